@@ -43,9 +43,9 @@ func recordAPI(t *testing.T, source, into string) {
 
 const module = "github.com/gesta-db/gesta"
 
-// publicPackages are those that other programs import: the root, client and api.
+// publicPackages returns the packages that other programs can import: the root, client, api and gestatest.
 func publicPackages(t *testing.T, source string) (public []*types.Package) {
-	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-json=ImportPath,Export", ".", "./client/...", "./api/...")
+	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-json=ImportPath,Export", ".", "./client/...", "./api/...", "./gestatest/...")
 	list.Dir, list.Stderr = source, os.Stderr
 	out, err := list.Output()
 	if err != nil {
@@ -114,7 +114,12 @@ func (u *use) of(p *types.Package) string {
 	return u.imports[p.Path()]
 }
 
-func (u *use) text(t types.Type) string { return types.TypeString(t, u.of) }
+func (u *use) text(t types.Type) string {
+	return syntheticName.ReplaceAllString(types.TypeString(t, u.of), "_")
+}
+
+// syntheticName matches the names that the compiler assigns to the results of a function that ranges over a function.
+var syntheticName = regexp.MustCompile(`#rv\d+`)
 
 // private is a type's name that only its own package can write.
 var private = regexp.MustCompile(`\w\.[a-z]`)
@@ -179,6 +184,12 @@ func (u *use) typeName(name string, o *types.TypeName) {
 	}
 	named := o.Type().(*types.Named)
 	declared, given := u.parameters(named.TypeParams())
+	if i, ok := named.Underlying().(*types.Interface); ok && !i.IsMethodSet() {
+		if declared == "" { // a generic constraint is checked through the functions that use it
+			u.line("\nfunc _[_ %s]() {}", name)
+		}
+		return
+	}
 	u.line("\nfunc _%s(v *%s%s) {", declared, name, given)
 	switch t := named.Underlying().(type) {
 	case *types.Struct:

@@ -170,6 +170,9 @@ func keepFolder(t *testing.T, into, dir string) {
 		if err != nil || path == dir || filepath.Ext(path) == ".log" && filepath.Dir(path) == dir {
 			return err
 		}
+		if entry.Name() == "admin.token" { // a credential, which the node creates again at every start
+			return nil
+		}
 		return pack(files, dir, path, entry)
 	})
 	if err := errorsOf(err, files.Close(), packed.Close(), f.Close()); err != nil {

@@ -11,6 +11,10 @@ type release struct{ name string }
 
 func (r release) path(name string) string { return filepath.Join("testdata", r.name, name) }
 
+// predatesResources reports whether the release lacks resources, access control, imported histories and deletion
+// (feature levels 3 and higher).
+func (r release) predatesResources() bool { return r.name == "956b377" }
+
 func everyRelease(t *testing.T, check func(*testing.T, release)) {
 	folders, err := os.ReadDir("testdata")
 	if err != nil || len(folders) == 0 {

@@ -43,8 +43,8 @@ func TestRollingUpgrade(t *testing.T) {
 			if n := w.upgraded(t, ctx); n != i+1 {
 				t.Fatalf("%d nodes are today's, not %d", n, i+1)
 			}
-			w.bringHistory(t, ctx, i+1 == len(f.Nodes()))
-			if i+1 < len(f.Nodes()) {
+			w.bringHistory(t, ctx, i+1 == len(f.Nodes()) || !r.predatesResources())
+			if i+1 < len(f.Nodes()) && r.predatesResources() {
 				w.beats.refused(t, ctx, f)
 			}
 		}
