@@ -103,6 +103,8 @@ type Loading struct {
 	warm    uint64 // the session that lacks only what is read
 	began   time.Time
 	events  int
+
+	migrations Migrations // those applied to Got; nil if the handler gets events as stored
 }
 
 // Confirm asks whether an entity is still where answers were judged that write nothing.
@@ -124,17 +126,17 @@ type Core struct {
 	out   Step
 	dirty []*Attachment // that have something to be sent
 
-	pending  commands // all that wait for an outcome, oldest first
-	byID     map[idKey]*command
-	delayed  []*command
-	nextID   uint64 // of commands, tasks, sessions, attachments
-	bytes    int64  // of the entities known
-	entities int
-	folds    map[*fold]bool
-	made     madeStates
-	losses   losses
-	stamper  event.Stamper
-	leaving  string // why all handlers are to go when nothing is under way
+	pending   commands // all that wait for an outcome, oldest first
+	byID      map[idKey]*command
+	delayed   []*command
+	nextID    uint64 // of commands, tasks, sessions, attachments
+	bytes     int64  // of the entities known
+	entities  int
+	folds     map[*fold]bool
+	foldCache foldCache
+	losses    losses
+	stamper   event.Stamper
+	leaving   string // why all handlers are to go when nothing is under way
 
 	configured func(*KindConfig) // told how a kind is served from now on
 }

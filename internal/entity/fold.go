@@ -1,32 +1,37 @@
 package entity
 
 import (
-	"bytes"
 	"strconv"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// fold is a state that a handler makes of what is stored: it touches no session and writes nothing.
+// fold is a request to a handler to compute a state from stored events: a caller's read, or a check of a snapshot. It
+// uses no session and writes nothing.
 type fold struct {
 	call   *Call
 	kind   *kind
+	seat   *seat  // the handler of the current attempt
 	at     uint64 // the revision
+	all    bool   // start from the first event, not from a snapshot
 	over   bool
-	losses int       // processes that ended with it in hand
-	waits  bool      // for a handler that can make it
+	losses int       // handler processes that crashed while working on it
+	waits  bool      // for a handler that can compute it
 	holds  []version // events that not all handlers read
 
-	// want is a carried state that is made again from what was before it, and then given to done; nil: somebody asked for the state.
-	want *event.State
-	done func(o *Outcome, err error)
-	// sound is the revision of the carried state that was; all tells that there is none to begin with.
-	sound uint64
-	all   bool
-	// from is a state that the same process has made, to go on with; anew tells that what follows it is gone.
-	from madeState
-	anew bool
+	// Fields of a check (snapshotcheck.go).
+	want  *event.State                // the snapshot to reproduce
+	early bool                        // it checks the early snapshot
+	done  func(o *Outcome, err error) // receives the result; nil for a read
+
+	// Fields of a read.
+	sound            uint64      // the revision of a base state that needs no further verification
+	trustSnapshots   bool        // the early events are gone, so snapshots are authoritative
+	memo             *foldMemo   // nil for a handler that folds only once
+	from             foldedState // the cached result that the current attempt continues from, if any
+	skipCached       bool        // the cached result turned out to be unusable
+	noCloserSnapshot bool        // no snapshot is closer to the revision than the cached result
 }
 
 // Fold takes a question for a state at a revision.
@@ -56,13 +61,28 @@ func (c *Core) startFold(f *fold) {
 	default:
 		s.att.credit--
 		f.kind.inHand++
-		spec := event.LoadSpec{Below: f.below(), Topic: f.kind.topic, Key: []byte(f.call.Key), AtMost: f.at, Accept: s.conf.States, Bytes: pieceBytes}
-		if f.all {
-			spec.Accept = event.States{}
-		}
-		c.made.begin(f, s, &spec)
-		c.out.Loads = append(c.out.Loads, &Loading{f: f, seat: s, Barrier: true, Spec: spec, began: c.now})
+		c.out.Loads = append(c.out.Loads, &Loading{f: f, seat: s, Barrier: true, Spec: c.planFold(f, s), began: c.now})
 	}
+}
+
+// planFold prepares an attempt on a handler and returns its first load.
+func (c *Core) planFold(f *fold, s *seat) event.LoadSpec {
+	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), AtMost: f.at, Accept: s.conf.States, Bytes: pieceBytes}
+	f.seat, f.memo, f.from = s, nil, foldedState{}
+	switch {
+	case f.locating():
+		spec.Bytes = 1 // only the snapshot is needed
+	case f.want != nil:
+		spec.Below = f.at
+	case !s.foldsOnce:
+		f.memo = c.foldCache.get(s, f.call.Key)
+		f.all = f.all || f.memo.stale && !f.trustSnapshots
+		f.chooseBase(&spec, c.now)
+	}
+	if f.all {
+		spec.Accept = event.States{}
+	}
+	return spec
 }
 
 // foldAgain begins a fold again whose handler is gone.
@@ -88,14 +108,14 @@ func (c *Core) endFold(f *fold, o *Outcome, err error) {
 
 func (c *Core) foldLoaded(l *Loading) {
 	f, got := l.f, &l.Got
-	f.goOn(l)
+	restart := !c.applyCache(f, l)
 	if l.Err == nil && !l.seat.conf.NewLife && strayed(l) {
 		got.Deleted, got.Events, got.More = true, nil, false
 		got.Revision = max(got.Revision, f.at)
 	}
 	unread := l.seat.conf.unread(got.Events)
-	doubt := !l.seat.foldsOnce && l.task == 0 && f.done == nil && l.seat.conf.writes(got.Carried) && f.sound != got.Base
-	if l.Err == nil && !f.over && !l.seat.att.gone && unread == nil && got.More && !doubt {
+	unverified := f.needsVerification(l)
+	if l.Err == nil && !f.over && !l.seat.att.gone && unread == nil && got.More && !unverified && !restart && !f.locating() {
 		c.sendPiece(l, &Task{Kind: f.kind.name, Key: f.call.Key})
 		return
 	}
@@ -103,20 +123,26 @@ func (c *Core) foldLoaded(l *Loading) {
 	defer c.passOn(l)
 	switch {
 	case f.over:
-	case l.overtaken():
-		f.anew = true
+	case restart:
 		c.startFold(f)
-	case f.all && !f.call.FromEvents && errs.CodeOf(l.Err) == errs.Trimmed: // what is left begins with a state, which is the truth then
-		f.all = false
+	case l.overtaken() && !(f.all && f.skipCached): // a fold of all events would only reach the same gap again
+		f.skipCached = true
+		c.startFold(f)
+	case f.all && !f.call.FromEvents && errs.CodeOf(l.Err) == errs.Trimmed:
+		f.all, f.trustSnapshots = false, true
 		c.startFold(f)
 	case l.Err != nil:
 		c.endFold(f, nil, l.Err)
 	case l.seat.att.gone:
 		c.foldAgain(f)
+	case f.locating():
+		c.located(f, l)
+	case unread != nil && f.early:
+		c.endFold(f, nil, nil)
 	case unread != nil:
 		f.holds = append(f.holds, unread...)
 		c.startFold(f)
-	case doubt:
+	case unverified:
 		c.verify(f, got)
 	case got.Revision < f.at:
 		c.endFold(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d yet; its newest is %d", f.kind.name, f.call.Key, f.at, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
@@ -171,8 +197,8 @@ func (c *Core) foldResult(t *inHand, r *Result) {
 		o := f.call.Outcome
 		o.State = r.State
 		err := c.checkState(r.State)
-		if err == nil && f.want == nil && t.seat.conf.writes(r.State) {
-			c.made.put(t.seat, f.call.Key, madeState{o.Revision, r.State})
+		if err == nil && f.memo != nil && t.seat.conf.writes(r.State) {
+			c.remember(f, &o)
 		}
 		c.endFold(f, &o, err)
 	}
@@ -187,7 +213,7 @@ func (l *Loading) unchecked() bool {
 func (c *Core) check(e *entity, l *Loading) {
 	e.checking = true
 	call := &Call{Kind: e.kind.name, Key: e.key, Received: c.now, Deadline: c.now.Add(l.seat.conf.Timeout)}
-	c.makeAgain(call, e.kind, &l.Got, func(same bool, err error) {
+	c.recompute(call, &fold{kind: e.kind, at: l.Got.Base, want: l.Got.Carried}, func(same bool, err error) {
 		e.checking = false
 		switch {
 		case err != nil:
@@ -202,53 +228,3 @@ func (c *Core) check(e *entity, l *Loading) {
 		}
 	})
 }
-
-// verify makes the carried state again that a state is to begin with. When the handler's fold has changed since, the two do not go together:
-// the state is made of all events, unless the kind wants that to be an error.
-func (c *Core) verify(f *fold, got *event.Loaded) {
-	strict := f.kind.conf != nil && f.kind.conf.CheckReplay
-	c.makeAgain(f.call, f.kind, got, func(same bool, err error) {
-		switch {
-		case err == nil && !same && strict:
-			err = errReplay(f.call, got.Base)
-		case err == nil && !same:
-			f.all = true
-		}
-		if err != nil {
-			c.endFold(f, nil, err)
-			return
-		}
-		f.sound = got.Base
-		c.startFold(f)
-	})
-}
-
-// makeAgain makes a carried state again, from the one before it, and compares. One that another version of the handler wrote cannot be made
-// any more, nor one whose events are gone: it counts as the same.
-func (c *Core) makeAgain(call *Call, k *kind, got *event.Loaded, done func(same bool, err error)) {
-	own := &Call{Kind: call.Kind, Key: call.Key, Received: call.Received, Deadline: call.Deadline}
-	f := &fold{call: own, kind: k, at: got.Base, want: got.Carried}
-	f.done = func(o *Outcome, err error) {
-		if errs.CodeOf(err) == errs.Trimmed {
-			done(true, nil)
-			return
-		}
-		done(err == nil && (!sameVersion(o.State, f.want) || bytes.Equal(o.State.Data, f.want.Data)), err)
-	}
-	c.folds[f] = true
-	c.startFold(f)
-}
-
-func errReplay(call *Call, revision uint64) error {
-	return errs.New(errs.Internal, "the state carried at revision %d of %s/%s is not what the events before it fold to: the handler's fold has changed, or depends on more than the events; raise the version of the state", revision, call.Kind, call.Key).With("reason", "replay")
-}
-
-// below leaves out the state that is made again.
-func (f *fold) below() uint64 {
-	if f.want == nil {
-		return 0
-	}
-	return f.at
-}
-
-func sameVersion(a, b *event.State) bool { return a.Type == b.Type && a.Version == b.Version }

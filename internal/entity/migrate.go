@@ -6,7 +6,7 @@ import (
 )
 
 // Migrations bring events into versions that handlers read, as the schemas have it that are declared at one time. They are
-// safe for concurrent use.
+// safe for concurrent use. Values must be comparable, and equal only if they migrate events in the same way.
 type Migrations interface {
 	// For gives a recorded event, of which v is the view, in the first version on its way of whose type and version reads is
 	// true, and v is the view of that. One that reads is true of, or that has no way there, is returned as it is.
@@ -19,10 +19,11 @@ type Migrations interface {
 // they are stored.
 func (d *Dispatcher) migrate(l *Loading) error {
 	conf := l.seat.conf
-	if conf.migrations == nil || conf.Events == nil || len(l.Got.Events) == 0 {
+	if conf.migrations == nil || conf.Events == nil {
 		return nil
 	}
 	by := conf.migrations()
+	l.migrations = by
 	for i, recorded := range l.Got.Events {
 		var v eventwire.View
 		if eventwire.ViewRecorded(recorded, &v) != nil {

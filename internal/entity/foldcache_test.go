@@ -1,7 +1,7 @@
 package entity
 
 import (
-	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -9,8 +9,8 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Who goes through a history has each event folded once, by one process; another one begins anew.
-func TestFoldsGoOn(t *testing.T) {
+// A scan of consecutive revisions folds each event once. Another handler does not reuse those results.
+func TestScanContinuesFromPreviousResult(t *testing.T) {
 	kind := &gestav1.EntityKind{State: &gestav1.StateType{Name: "S", Version: 1}}
 	s := newStage(t, kind)
 	e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E"})
@@ -43,20 +43,29 @@ func TestFoldsGoOn(t *testing.T) {
 	}
 }
 
-// What is kept for that has its bounds.
-func TestMadeStatesAreBounded(t *testing.T) {
-	var m madeStates
+func TestFoldCacheIsBounded(t *testing.T) {
+	var c foldCache
 	large := stateOf(1)
-	large.Data = make([]byte, mostMadeBytes/10)
-	for i := range 3 * mostMade {
-		m.put(nil, string(rune(i)), madeState{1, stateOf(1)})
-		m.put(nil, string(rune(i/2)), madeState{2, large})
+	large.Data = make([]byte, maxFoldMemoBytes/10)
+	for i := range 3 * maxFoldMemos {
+		m := c.get(nil, strconv.Itoa(i))
+		m.record(1, true, false)
+		if i < maxFoldMemos {
+			m.last.state = large
+		}
+		if c.charge(m); i%3 == 0 {
+			c.reset(m, nil)
+			c.charge(m)
+		}
+		if len(c.memos) > maxFoldMemos || c.bytes > maxFoldMemoBytes || len(c.order) != len(c.memos) {
+			t.Fatalf("%d memos (%d in the eviction order) with %d bytes", len(c.memos), len(c.order), c.bytes)
+		}
 	}
 	sum := 0
-	for _, made := range m.of {
-		sum += len(made.state.Data)
+	for _, m := range c.memos {
+		sum += m.charged
 	}
-	if len(m.of) > mostMade || m.bytes > mostMadeBytes || sum != m.bytes || len(m.order) != len(m.of) || slices.Contains(m.order, madeBy{key: "\x00"}) {
-		t.Errorf("%d states with %d bytes, which count as %d", len(m.of), sum, m.bytes)
+	if sum != c.bytes {
+		t.Errorf("the memos have %d bytes, but the cache counts %d", sum, c.bytes)
 	}
 }

@@ -1,0 +1,154 @@
+package entity
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"reflect"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// A snapshot does not record which code wrote it, so a fold that changed without a new state version can only be
+// detected by recomputing snapshots. Recomputing all of them would cost as much as having none. A past-state read
+// therefore verifies two:
+//
+//   - its base snapshot, from the snapshot before it, which detects a change made after the base was written;
+//   - the early snapshot, from the first event, which detects a change made before the base was written. The base passes
+//     in that case although it is wrong, because commands built it on the snapshots of the old fold.
+
+// earlyLimit returns the highest revision that the early snapshot can have: two snapshot intervals.
+func (k *KindConfig) earlyLimit() uint64 { return 2 * cmp.Or(k.Every, defaultEvery) }
+
+// needsVerification reports whether a read's first load starts from a snapshot that must be verified before use.
+// Snapshots of older state versions cannot be recomputed, and neither can those of a handler that folds only once.
+func (f *fold) needsVerification(l *Loading) bool {
+	if f.memo == nil || f.trustSnapshots || l.task != 0 {
+		return false
+	}
+	return l.seat.conf.writes(l.Got.Carried) && f.sound != l.Got.Base && !f.memo.verified[l.Got.Base]
+}
+
+// verify checks the snapshot that a read would start from, and then restarts the read. After a mismatch the read folds
+// all events, or fails if the kind has check_replay. Such a kind needs no early check, because its commands never
+// build on a snapshot that fails verification.
+func (c *Core) verify(f *fold, got *event.Loaded) {
+	memo, base := f.memo, got.Base
+	strict := f.kind.conf != nil && f.kind.conf.CheckReplay
+	limit := memo.seat.conf.earlyLimit()
+	cacheable := !memo.seat.stateless
+
+	finish := func(same bool, err error) {
+		if err == nil && !same && strict {
+			err = errReplay(f.call, base)
+		}
+		if err != nil {
+			c.endFold(f, nil, err)
+			return
+		}
+		if cacheable {
+			memo.record(base, same, base > limit)
+			c.foldCache.charge(memo)
+		}
+		f.sound, f.all = base, f.all || !same
+		c.startFold(f)
+	}
+	// A check runs on another handler if this one detaches or cannot read the events. Its result then counts for this
+	// read only.
+	run := func(check *fold, then func(same bool, err error)) {
+		c.recompute(f.call, check, func(same bool, err error) {
+			cacheable = cacheable && check.seat == memo.seat
+			then(same, err)
+		})
+	}
+	run(&fold{kind: f.kind, at: base, want: got.Carried, all: !strict && base <= limit}, func(same bool, err error) {
+		if err != nil || !same || strict || base <= limit || memo.earlyChecked || f.over {
+			finish(same, err)
+			return
+		}
+		run(&fold{kind: f.kind, at: limit, early: true}, finish)
+	})
+}
+
+// record stores the result of a verification; early reports whether it included the early snapshot.
+func (m *foldMemo) record(revision uint64, same, early bool) {
+	if !same {
+		m.stale, m.verified = true, nil
+		return
+	}
+	if m.verified == nil {
+		m.verified = map[uint64]bool{}
+	}
+	m.verified[revision], m.earlyChecked = true, m.earlyChecked || early
+}
+
+// recompute runs a check on behalf of a call and reports whether it reproduced its snapshot. A snapshot that cannot be
+// recomputed counts as reproduced.
+func (c *Core) recompute(call *Call, check *fold, done func(same bool, err error)) {
+	check.call = &Call{Kind: call.Kind, Key: call.Key, Received: call.Received, Deadline: call.Deadline}
+	check.done = func(o *Outcome, err error) {
+		switch {
+		case err != nil && !check.inconclusive(err):
+			done(false, err)
+		case o == nil:
+			done(true, nil)
+		default:
+			done(!sameVersion(o.State, check.want) || sameData(o.State, check.want), nil)
+		}
+	}
+	c.folds[check] = true
+	c.startFold(check)
+}
+
+// inconclusive reports whether an error only means that a check is impossible. The early check covers events that the
+// read itself does not need, so their absence, or a handler that can no longer fold them, must not fail the read.
+func (f *fold) inconclusive(err error) bool {
+	e := errs.As(err)
+	if e.Code == errs.Trimmed {
+		return true
+	}
+	reason := e.Details["reason"]
+	return f.early && (e.Code == errs.NotFound || e.Code == errs.Gone || reason == "handler_failed" || reason == "unreadable")
+}
+
+// locating reports whether an early check has yet to find its snapshot.
+func (f *fold) locating() bool { return f.early && f.want == nil }
+
+// located continues an early check with the snapshot that its first load found, or ends it if there is none.
+func (c *Core) located(f *fold, l *Loading) {
+	if !l.seat.conf.writes(l.Got.Carried) {
+		c.endFold(f, nil, nil)
+		return
+	}
+	f.at, f.want, f.all = l.Got.Base, l.Got.Carried, true
+	c.startFold(f)
+}
+
+func errReplay(call *Call, revision uint64) error {
+	return errs.New(errs.Internal, "the snapshot at revision %d of %s/%s does not match the fold of the events before it: the handler's fold has changed, or depends on more than the events; raise the version of the state", revision, call.Kind, call.Key).With("reason", "replay")
+}
+
+func sameVersion(a, b *event.State) bool { return a.Type == b.Type && a.Version == b.Version }
+
+// sameData reports whether two states are equal. JSON is compared by value, since imported states and some encoders
+// differ in key order and whitespace.
+func sameData(a, b *event.State) bool {
+	if bytes.Equal(a.Data, b.Data) {
+		return true
+	}
+	x, okX := jsonValue(a)
+	y, okY := jsonValue(b)
+	return okX && okY && reflect.DeepEqual(x, y)
+}
+
+func jsonValue(s *event.State) (v any, ok bool) {
+	if !strings.Contains(s.ContentType, "json") || !json.Valid(s.Data) {
+		return nil, false
+	}
+	d := json.NewDecoder(bytes.NewReader(s.Data))
+	d.UseNumber()
+	err := d.Decode(&v)
+	return v, err == nil
+}
