@@ -14,7 +14,7 @@ import (
 
 // The commands of Helm on the page work as they are printed, one after the other, for a release gesta in the namespace prod.
 func TestDocumentedCommands(t *testing.T) {
-	page, err := os.ReadFile("../docs/how-to/kubernetes.md")
+	page, err := os.ReadFile("../docs/operations/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

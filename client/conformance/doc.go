@@ -1,7 +1,7 @@
 // Package conformance holds a handler against the protocol, whatever language it is written in.
 //
 // It plays the server: a handler attaches to it (service gesta.v1.Runtime), gets the frames of a script, and its results are
-// compared with those of the script. The scripts that come with it are about the kind "account" that docs/how-to/test-a-handler.md
+// compared with those of the script. The scripts that come with it are about the kind "account" that docs/guides/testing-handlers.md
 // describes; the examples in Go, Python and TypeScript serve it. Scripts for other kinds are read with [Parse].
 //
 // A script is lines of text:

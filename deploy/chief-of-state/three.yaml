@@ -1,4 +1,4 @@
-# Three nodes in the place of Chief of State. What to change in an application's own manifest: docs/how-to/chief-of-state.md
+# Three nodes in the place of Chief of State. What to change in an application's own manifest: docs/migration/chief-of-state.md
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -1,4 +1,4 @@
-# Three nodes of one cluster on one machine: to try it, and for tests. How: docs/how-to/containers.md
+# Three nodes of one cluster on one machine: to try it, and for tests. How: docs/operations/docker.md
 #
 #   docker compose -f deploy/compose/compose.yaml up --build --wait
 #

@@ -1,12 +1,12 @@
-# The image of Gesta: one static binary and nothing else. How to use it: docs/how-to/containers.md
+# The image of Gesta: one static binary and nothing else. How to use it: docs/operations/docker.md
 #
 #   docker build -f deploy/docker/Dockerfile --build-arg VERSION="$(git describe --tags --always)" -t gesta .
 #
-# The same, to run in the place of Chief of State (docs/how-to/chief-of-state.md):
+# The same, to run in the place of Chief of State (docs/migration/chief-of-state.md):
 #
 #   docker build -f deploy/docker/Dockerfile --target chief-of-state -t gesta-chief-of-state .
 #
-# Or in that of Goethe (docs/how-to/goethe.md) or BKES (docs/how-to/bkes.md): --target goethe, --target bkes
+# Or in that of Goethe (docs/migration/goethe.md) or BKES (docs/migration/bkes.md): --target goethe, --target bkes
 
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
 WORKDIR /src

@@ -156,7 +156,7 @@ func audit(ctx context.Context, c *client.Client, args []string, out io.Writer) 
 }
 
 // totals is a read model: it follows the events of all accounts and keeps what a bank wants to see at once. It keeps it in memory,
-// and reads everything each time; docs/concepts/reading.md shows how to continue from where it was.
+// and reads everything each time; docs/concepts/reading-and-cursors.md shows how to continue from where it was.
 func totals(ctx context.Context, c *client.Client, follow bool, out io.Writer) error {
 	accounts := map[string]account.Account{}
 	options := client.ReadOptions{Follow: follow}

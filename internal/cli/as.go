@@ -32,7 +32,7 @@ type chiefOfStateCmd struct {
 // Help is the long form of gesta as chief-of-state --help.
 func (chiefOfStateCmd) Help() string {
 	return `The environment variables of Chief of State (COS_…) hold as they are: an application's handlers, clients and read sides stay unchanged.
-Everything of "gesta serve" is there besides, with other defaults: larger limits, and no TLS. See docs/how-to/chief-of-state.md.`
+Everything of "gesta serve" is there besides, with other defaults: larger limits, and no TLS. See docs/migration/chief-of-state.md.`
 }
 
 // Run is a server in the place of Chief of State.

@@ -14,7 +14,7 @@ type bkesCmd struct {
 // Help is the long form of gesta as bkes --help.
 func (bkesCmd) Help() string {
 	return `The environment variables of BKES hold as they are: KAFKA_TOPIC and KAFKA_BROKERS, which must be set, API_PORT, DATA_PATH and RUST_LOG. Its clients
-stay unchanged. Everything of "gesta serve" is there besides. See docs/how-to/bkes.md.`
+stay unchanged. Everything of "gesta serve" is there besides. See docs/migration/bkes.md.`
 }
 
 // Run is a server in the place of BKES.

@@ -14,7 +14,7 @@ type goetheCmd struct {
 // Help is the long form of gesta as goethe --help.
 func (goetheCmd) Help() string {
 	return `The environment variables of Goethe hold as they are (PORT, PROMETHEUS_PORT, STORAGE_FILE, LOG_LEVEL, also with GOETHE_ before them), and its
-clients stay unchanged. Everything of "gesta serve" is there besides. See docs/how-to/goethe.md.`
+clients stay unchanged. Everything of "gesta serve" is there besides. See docs/migration/goethe.md.`
 }
 
 // Run is a server in the place of Goethe.

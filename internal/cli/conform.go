@@ -23,7 +23,7 @@ type conformCmd struct {
 func (conformCmd) Help() string {
 	return `Starts a handler, written in any language, sends it recorded messages of the protocol gesta.v1.Runtime, and compares its answers. The
 handler must connect to the address in GESTA_ADDR, and again whenever the connection ends. The scripts use the kind account, which
-docs/how-to/test-a-handler.md describes. The exit code is 1 if the handler does not answer as a script expects.
+docs/guides/testing-handlers.md describes. The exit code is 1 if the handler does not answer as a script expects.
 
 Example:
 

@@ -90,7 +90,7 @@ func asked(t *testing.T) map[string]string {
 			all["panel "+p.Title+": "+target.Expr] = target.Expr
 		}
 	}
-	for _, p := range pages(t, "docs/operations", "docs/how-to", "docs/concepts") {
+	for _, p := range pages(t, "docs/operations", "docs/guides", "docs/concepts", "docs/migration") {
 		for _, m := range quoted.FindAllString(p.text, -1) {
 			all[p.name+": "+m] = m
 		}

@@ -1,6 +1,6 @@
 // Package docs holds the documentation against the product. It has tests alone.
 //
-// What stands in the pages is run: every block of kind "console" in README.md, docs/tutorial, docs/concepts, docs/how-to, docs/operations
+// What stands in the pages is run: every block of kind "console" in README.md, the guides under docs
 // and examples is a session with the real binary and a real node, in a fresh folder for each page, from top to bottom.
 //
 //	$ COMMAND              runs in a shell; it must end with 0, or with N where "# exits with N" stands behind it

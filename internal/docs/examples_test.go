@@ -18,7 +18,7 @@ var tools = regexp.MustCompile(`\b(curl|jq|openssl|python3|sqlite3|tar|gzip|psql
 // TestExamples runs what the pages show.
 func TestExamples(t *testing.T) {
 	built := build(t)
-	for _, p := range pages(t, "README.md", "docs/tutorial", "docs/concepts", "docs/how-to", "docs/operations", "examples") {
+	for _, p := range pages(t, "README.md", "docs/getting-started", "docs/concepts", "docs/guides", "docs/operations", "docs/migration", "examples") {
 		steps := p.steps(t)
 		if len(steps) == 0 {
 			continue

@@ -103,7 +103,7 @@ bytes. Nothing is labelled by topic or key: there may be millions.
 A subscription is reported by the nodes that lead its shards, and one that fills a SQLite file by the node that has the file. The first 200 by
 name have series of their own; ` + "`(other)`" + ` stands for the rest. A source is reported by the node that leads its shard.
 
-They are also pushed, under the same names, when [OpenTelemetry's variables](telemetry.md) ask for it.
+They are also pushed, under the same names, when [OpenTelemetry's variables](../operations/monitoring.md) ask for it.
 
 | metric | kind | unit | labels | what |
 |---|---|---|---|---|

@@ -1100,7 +1100,7 @@ type Filter struct {
 	KeyPrefix string `protobuf:"bytes,2,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	// The event has all of these tags; up to 32.
 	Tags []string `protobuf:"bytes,3,rep,name=tags,proto3" json:"tags,omitempty"`
-	// An expression of CEL over the event that must be true, up to 4 KiB: docs/concepts/reading.md tells what it sees. It is
+	// An expression of CEL over the event that must be true, up to 4 KiB: docs/concepts/reading-and-cursors.md tells what it sees. It is
 	// evaluated for the events that all other parts keep. `invalid` when it does not compile; a read that it makes too expensive
 	// ends with `too_large`.
 	Where         string `protobuf:"bytes,4,opt,name=where,proto3" json:"where,omitempty"`

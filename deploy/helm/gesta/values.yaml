@@ -1,6 +1,6 @@
 # Every value is checked against values.schema.json. What the server's own settings mean: docs/reference/configuration.md
 
-# The pods that run. To go below the number of members, take members out of the cluster first: docs/how-to/kubernetes.md
+# The pods that run. To go below the number of members, take members out of the cluster first: docs/operations/kubernetes.md
 replicas: 3
 
 # Pods 0 to replicas-1, and at least this many, know each other by name. They found the cluster together when all of their volumes are
@@ -32,7 +32,7 @@ discovery: none
 
 # The server's settings, as in its file; these win over what the chart sets in no other way.
 settings: {}
-#  initial_access: closed # a new cluster refuses from the start what no rule allows: docs/how-to/access.md
+#  initial_access: closed # a new cluster refuses from the start what no rule allows: docs/operations/access-control.md
 #  limits:
 #    event_bytes: 2MiB
 extraEnv: []

@@ -88,7 +88,7 @@ func same(t *testing.T, db *sql.DB, want, got string) {
 
 // TestTutorialWithMySQL: the tutorial's files do the same with MySQL once their addresses lead there.
 func TestTutorialWithMySQL(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/tutorial/table-elsewhere.md")
+	page, err := os.ReadFile("../../../docs/getting-started/cdc-replication.md")
 	must(t, err)
 	files := map[string]string{}
 	for _, block := range regexp.MustCompile("(?s)<!-- file: (\\S+) -->\n```\\w+\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
