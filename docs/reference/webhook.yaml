@@ -1,38 +1,39 @@
 openapi: 3.1.0
 info:
-  title: A Gesta handler by HTTP
+  title: Gesta HTTP handler
   version: '1'
   description: |
-    What a service implements that decides about entities, and that the server asks by POST. It keeps nothing: each request brings the
-    state, or the newest that is known with the events after it. Deciding and folding are pure, and may be asked for twice.
+    The API that a service implements to handle entity commands over HTTP. Gesta calls it with POST requests. The service
+    is stateless: each request contains the latest known state and the events after it. Deciding and folding must be
+    pure, because Gesta can send the same request twice.
 paths:
   /:
     post:
       operationId: decide
-      summary: Fold the events, decide the commands, each on what the one before it led to
-      description: The path is that of the configured URL. The request has the configured Authorization header.
+      summary: Fold the events, then decide each command on the state that the previous command produced
+      description: Gesta sends the request to the configured URL, with the configured Authorization header.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/Request'}}}
       responses:
         '200':
-          description: Decisions, one for each command in their order; the state when it is wanted.
+          description: One decision per command, in order, or the state if want_state is set.
           content: {application/json: {schema: {$ref: '#/components/schemas/Answer'}}}
         '422':
-          description: A "no" to every command of the request.
+          description: Rejects every command in the request.
           content: {application/json: {schema: {$ref: '#/components/schemas/Rejection'}}}
-        '429': {description: 'Every command again, after the seconds of Retry-After (by default 1).'}
-        '503': {description: 'The same.'}
-        '502': {description: 'The service was not reached: its callers get the error unavailable, and nothing is written.'}
-        '504': {description: 'The same.'}
-        default: {description: 'The request failed, as with a redirect, which is not followed: its callers get the error internal, and nothing is written.'}
+        '429': {description: 'Gesta resends every command after the number of seconds in Retry-After (default: 1).'}
+        '503': {description: 'Same as 429.'}
+        '502': {description: 'The service is unreachable. Callers receive the error unavailable, and nothing is written.'}
+        '504': {description: 'Same as 502.'}
+        default: {description: 'The request failed. Callers receive the error internal, and nothing is written. Redirects are not followed.'}
 components:
   schemas:
     Data:
       type: object
-      description: JSON is in data; anything else in data_base64.
+      description: A payload. JSON is in data, and any other content is in data_base64.
       properties:
-        content_type: {type: string, description: 'By default application/json.'}
+        content_type: {type: string, description: 'Defaults to application/json.'}
         data: {}
         data_base64: {type: string}
     Request:
@@ -41,22 +42,22 @@ components:
       properties:
         kind: {type: string}
         key: {type: string}
-        revision: {type: integer, description: 'The commands are decided on the state after this event of the stream; 0, on no state.'}
-        state: {$ref: '#/components/schemas/State', description: 'What to begin with; left out, with no state.'}
-        events: {type: array, items: {$ref: '#/components/schemas/Recorded'}, description: 'To fold on it, in their order.'}
+        revision: {type: integer, description: 'The stream revision at which to decide the commands. 0 means that the entity has no state yet.'}
+        state: {$ref: '#/components/schemas/State', description: 'The state to start from. If absent, start without a state.'}
+        events: {type: array, items: {$ref: '#/components/schemas/Recorded'}, description: 'The events to fold into the state, in order.'}
         commands: {type: array, items: {$ref: '#/components/schemas/Command'}}
-        want_state: {type: boolean, description: 'The state after revision is wanted. There are then no commands.'}
-        state_at: {type: integer, description: 'The first decision that leads to this revision or a later one brings the state along; 0 or left out, none needs to.'}
+        want_state: {type: boolean, description: 'If true, return the state at revision. The request then has no commands.'}
+        state_at: {type: integer, description: 'The first decision that reaches or passes this revision must include the state. If 0 or absent, the state is optional.'}
         every_state:
           type: boolean
-          description: 'The log keeps the state after each event: every decision with events brings state, and earlier_states.'
+          description: 'If true, Gesta stores a snapshot after each event. Every decision with events should include state and earlier_states.'
     State:
       allOf: [{$ref: '#/components/schemas/Data'}]
       type: object
       properties:
-        type: {type: string, description: 'As in the kind''s configuration.'}
+        type: {type: string, description: 'The state type that is configured for the entity kind.'}
         version: {type: integer}
-        revision: {type: integer, description: 'It is the state after this event. In answers it may be left out.'}
+        revision: {type: integer, description: 'The revision of the last event that the state includes. Optional in responses.'}
     Recorded:
       allOf: [{$ref: '#/components/schemas/Data'}]
       type: object
@@ -75,10 +76,10 @@ components:
       properties:
         id: {type: string}
         name: {type: string}
-        type: {type: string, description: 'The name of the data''s type.'}
+        type: {type: string, description: 'The type name of the command data.'}
         metadata: {type: object, additionalProperties: {type: string}}
-        return_state: {type: boolean, description: 'The decision brings the state along, if it is a yes.'}
-        received: {type: string, format: date-time, description: 'What deciding should take for now.'}
+        return_state: {type: boolean, description: 'If true and the command is accepted, the decision must include the state.'}
+        received: {type: string, format: date-time, description: 'The time at which Gesta received the command. Use it as the current time when deciding.'}
     Answer:
       type: object
       properties:
@@ -86,25 +87,25 @@ components:
         state: {$ref: '#/components/schemas/State'}
     Decision:
       type: object
-      description: A yes has events, reply, state, delete, each of which may be left out; the others have one of reject, retry and failure.
+      description: An acceptance has any of events, reply, state and delete. Any other decision has one of reject, retry and failure.
       properties:
         events: {type: array, items: {$ref: '#/components/schemas/Event'}}
         reply: {$ref: '#/components/schemas/Reply'}
-        state: {$ref: '#/components/schemas/State', description: 'After the events.'}
+        state: {$ref: '#/components/schemas/State', description: 'The state after the events.'}
         earlier_states:
           type: array
           items: {$ref: '#/components/schemas/State'}
-          description: 'After each of the events before the last, where every_state asks for it.'
-        delete: {type: boolean, description: 'The entity ends: a tombstone is written after the events.'}
+          description: 'The state after each event except the last, if every_state is set.'
+        delete: {type: boolean, description: 'If true, Gesta deletes the entity by writing a tombstone after the events.'}
         reject: {$ref: '#/components/schemas/Rejection'}
         retry: {$ref: '#/components/schemas/Retry'}
-        failure: {type: string, description: 'Deciding failed; the caller gets the error internal.'}
+        failure: {type: string, description: 'The reason that the handler failed. The caller receives the error internal.'}
     Event:
       allOf: [{$ref: '#/components/schemas/Data'}]
       type: object
       required: [type]
       properties:
-        id: {type: string, description: 'By default made of the command''s.'}
+        id: {type: string, description: 'Derived from the command ID by default.'}
         type: {type: string}
         schema_version: {type: integer}
         metadata: {type: object, additionalProperties: {type: string}}
@@ -118,11 +119,11 @@ components:
       type: object
       required: [code]
       properties:
-        code: {type: string, description: 'For programs, for instance insufficient_funds. invalid, with the detail field, says that the command is malformed: callers get the error invalid.'}
-        message: {type: string, description: 'For people.'}
+        code: {type: string, description: 'A machine-readable code, such as insufficient_funds. For a malformed command, use the code invalid and set details.field. The caller then receives the error invalid.'}
+        message: {type: string, description: 'A human-readable explanation.'}
         details: {type: object, additionalProperties: {type: string}}
     Retry:
       type: object
       properties:
-        after_ms: {type: integer, description: 'From 1 to 60,000.'}
+        after_ms: {type: integer, description: 'The delay before the retry, from 1 to 60,000 milliseconds.'}
         message: {type: string}
