@@ -90,7 +90,7 @@ func TestAnOutboxThatHasRows(t *testing.T) {
 // The outbox of the reference page does what the page says.
 func TestTheOutboxOfThePage(t *testing.T) {
 	d := databaseOn(t, kindMySQL)
-	text, err := os.ReadFile("../../../docs/reference/mysql-rows.md")
+	text, err := os.ReadFile("../../../docs/reference/mysql-source.md")
 	must(t, err)
 	blocks := strings.Split(string(text), "```sql\n")
 	table, _, _ := strings.Cut(blocks[1], "```")

@@ -19,7 +19,7 @@ var inQuotes = regexp.MustCompile("`([^`]*)`")
 // pageOfTypes gives the table of the reference page, without what only another product has.
 func pageOfTypes(t *testing.T, kind string) (all []typed) {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/reference/mysql-rows.md")
+	text, err := os.ReadFile("../../../docs/reference/mysql-source.md")
 	must(t, err)
 	_, section, _ := strings.Cut(string(text), "## Types")
 	others := map[string]string{kindMySQL: "| MariaDB's ", kindMariaDB: "| MySQL's "}[kind]

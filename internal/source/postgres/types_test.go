@@ -17,7 +17,7 @@ var inQuotes = regexp.MustCompile("`([^`]*)`")
 // page is the reference page.
 func page(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/reference/postgres-rows.md")
+	text, err := os.ReadFile("../../../docs/reference/postgres-source.md")
 	must(t, err)
 	return string(text)
 }
