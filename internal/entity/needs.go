@@ -106,7 +106,7 @@ func errNoCommand(k *kind, command string) error {
 // errNoHandler tells why nobody can serve an entity that holds certain events.
 func errNoHandler(k *kind, key string, holds []version) error {
 	if len(k.seats) == 0 {
-		return errs.New(errs.Unavailable, "no handler serves the kind %s; nothing was decided: start a process that attaches for it, see docs/concepts/entities.md", k.name).With("reason", "no_handler").With("kind", k.name)
+		return errs.New(errs.Unavailable, "no handler serves the kind %s; nothing was decided: start a process that attaches for it, see docs/concepts/entities-and-snapshots.md", k.name).With("reason", "no_handler").With("kind", k.name)
 	}
 	if len(holds) == 0 {
 		return errSpared(k.name, key)
