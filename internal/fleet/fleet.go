@@ -24,6 +24,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"github.com/gesta-db/gesta/internal/ports"
 )
 
 // Options is what a fleet is made of.
@@ -61,6 +63,8 @@ type Fleet struct {
 	o     Options
 	mu    sync.Mutex
 	nodes []*Node
+
+	releasePorts []func() // release the ports that were reserved for port 0
 }
 
 // portsFile keeps the addresses.
@@ -95,7 +99,7 @@ func (f *Fleet) found() error {
 			to    *string
 			first string
 		}{{&n.GRPC, f.o.GRPC}, {&n.HTTP, f.o.HTTP}, {&n.Peer, f.o.Peer}} {
-			addr, err := addrOf(a.first, i)
+			addr, err := f.addrOf(a.first, i)
 			if err != nil {
 				return err
 			}
@@ -110,8 +114,8 @@ func (f *Fleet) found() error {
 	return os.WriteFile(filepath.Join(f.o.Dir, portsFile), append(text, '\n'), 0o644)
 }
 
-// addrOf is the address i after the first, which must be free.
-func addrOf(first string, i int) (string, error) {
+// addrOf returns the address of node i, whose port is i above that of first. For port 0 it reserves a free port.
+func (f *Fleet) addrOf(first string, i int) (string, error) {
 	host, port, err := net.SplitHostPort(first)
 	if err != nil {
 		return "", fmt.Errorf("%q is not HOST:PORT", first)
@@ -122,23 +126,23 @@ func addrOf(first string, i int) (string, error) {
 	}
 	if n > 0 {
 		addr := net.JoinHostPort(host, strconv.Itoa(n+i))
-		_, err := free(addr)
-		return addr, err
+		return addr, checkFree(addr)
 	}
-	return free(first)
-}
-
-// free listens at an address for a moment, and gives it with the port that was taken for port 0.
-func free(addr string) (string, error) {
-	l, err := net.Listen("tcp", addr)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return "", fmt.Errorf("cannot listen on %s: %w", addr, syscall.EADDRINUSE)
-	}
+	n, release, err := ports.Reserve(host, 1)
 	if err != nil {
 		return "", err
 	}
-	defer l.Close()
-	return l.Addr().String(), nil
+	f.releasePorts = append(f.releasePorts, release)
+	return net.JoinHostPort(host, strconv.Itoa(n)), nil
+}
+
+// checkFree returns an error if a node could not listen on addr.
+func checkFree(addr string) error {
+	err := ports.Check(addr)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("cannot listen on %s: %w", addr, syscall.EADDRINUSE)
+	}
+	return err
 }
 
 // Nodes lists the nodes.
@@ -196,7 +200,7 @@ func (f *Fleet) Start(n *Node) error {
 		return fmt.Errorf("%s is running already", n.ID)
 	}
 	for _, addr := range []string{n.GRPC, n.HTTP, n.Peer} {
-		if _, err := free(addr); err != nil {
+		if err := checkFree(addr); err != nil {
 			return err
 		}
 	}
@@ -301,6 +305,9 @@ func (f *Fleet) end(n *Node, sig os.Signal) error {
 func (f *Fleet) Close(ctx context.Context) {
 	defer context.AfterFunc(ctx, func() { f.endAll(f.Kill) })()
 	f.endAll(f.Stop)
+	for _, release := range f.releasePorts {
+		release()
+	}
 }
 
 func (f *Fleet) endAll(end func(*Node) error) {
