@@ -48,6 +48,10 @@ func onGround(name string, at place) bool {
 
 // testMay lets a test use everything on its own floor and below, and what upward names.
 func testMay(name, to string, from place) bool {
+	if within(name, "client") && strings.HasPrefix(to, "internal/") {
+		// "go mod tidy" in a program that imports the client also downloads what the client's tests import.
+		return to == "internal/testkit" || to == "internal/testbin" || slices.Contains(upward[name], to)
+	}
 	at, known := find(to)
 	return known && at.floor <= from.floor || isDisk(to) || slices.Contains(upward[name], to)
 }

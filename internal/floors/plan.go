@@ -31,6 +31,7 @@ var foundation = map[string]place{
 	"internal/clock":   {floor: ground},
 	"internal/limits":  {floor: ground, may: []string{"internal/errs"}},
 	"internal/vfs":     {floor: ground, may: []string{"internal/errs"}},
+	"internal/ports":   {floor: ground},
 	"internal/secured": {floor: ground}, // connections by TLS and in plain text at one address
 }
 
@@ -108,7 +109,10 @@ var plan = map[string]place{
 	// What removes events that no rule keeps. It works on the segments that the leader's replica has.
 	"internal/retention": {floor: workers, may: []string{"internal/shard", "internal/index", "internal/event", "internal/resource"}},
 
-	"internal/servers": {floor: ground}, // other products' servers, for tests
+	"internal/servers": {floor: ground, may: []string{"internal/ports"}}, // other products' servers, for tests
+	"internal/testkit": {floor: ground, may: []string{"internal/ports"}},
+	"internal/testbin": {floor: ground},
+	"internal/testrun": {floor: ground},
 
 	"internal/gateway/gatewaytest": {floor: workers, may: []string{"internal/access", "internal/router", "internal/gateway", "internal/event"}}, // contracts, for tests
 
@@ -184,6 +188,8 @@ var plan = map[string]place{
 	"internal/hostile/faulty":    {floor: house, may: []string{"internal/cli", "internal/node", "internal/vfs/faultfs"}}, // the binary on a disk and a clock that fail, for those tests
 	"internal/examples":          {floor: house, may: []string{"client", "client/conformance"}},                          // tests of the examples in other languages
 
+	"test/projection": {floor: house},
+
 	"cmd/gesta": {floor: house, may: []string{"internal/cli"}},
 
 	// The root is a node for programs that have one inside: it brings client and node together.
@@ -227,9 +233,9 @@ var guests = map[string][]string{
 	"github.com/jackc/pgx":            {"internal/sink/postgres", "internal/source/postgres", "internal/compat/..."},
 	"modernc.org":                     {"internal/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "internal/servers", "internal/kafka/kafkatest"},
+	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "internal/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest"},
 	"pgregory.net/rapid":              {},
-	"github.com/rogpeppe/go-internal": {},
+	"github.com/rogpeppe/go-internal": {"internal/testbin"},
 	"go.uber.org/goleak":              {},
 	"github.com/google/go-cmp":        {},
 }
@@ -240,7 +246,7 @@ var upward = map[string][]string{
 	"internal/shard":  {"internal/gateway/gatewaytest"},                     // the contracts it fills
 	"internal/router": {"internal/gateway/gatewaytest", "internal/gateway"}, // logs and topics in memory
 	"internal/meta":   {"internal/gateway/gatewaytest"},
-	"client":          {"internal/node", "internal/errs", "internal/limits"},
+	"client":          {"internal/errs", "internal/limits"},
 	"internal/backed": {"internal/kafka", "internal/kafka/kafkatest"},
 	"internal/bench":  {"internal/node"},
 	"internal/node":   {"client", "internal/sink/postgres", "internal/sink/mysql", "internal/sink/sqlite", "internal/sink/kafka", "internal/kafka", "internal/source/kafka"}, // clusters of nodes are used as programs use them

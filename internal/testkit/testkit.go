@@ -1,0 +1,100 @@
+// Package testkit contains the fixtures that the tests of many packages share: test tiers, polling, addresses and
+// random seeds. It imports no server code, so the client's tests can use it.
+package testkit
+
+import (
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/ports"
+)
+
+// Timeout bounds a wait for something that must happen. It only ends a test that would otherwise hang, so it is far
+// longer than the slowest machine needs.
+const Timeout = 2 * time.Minute
+
+// Slow skips the test under -short, which is the quick tier (make test). Call it in a fixture where possible. The
+// reason says what makes the test slow.
+func Slow(t testing.TB, reason string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("not in the quick tier: " + reason)
+	}
+}
+
+// Scale returns n, or a tenth of it (at least 1) under -short. Use it for numbers of seeds and rounds.
+func Scale(n int) int {
+	if testing.Short() {
+		return max(n/10, 1)
+	}
+	return n
+}
+
+// Eventually polls until condition returns true, and fails the test after Timeout.
+func Eventually(t testing.TB, description string, condition func() bool) {
+	t.Helper()
+	deadline := time.After(Timeout)
+	for interval := time.Millisecond; !condition(); interval = min(2*interval, 10*time.Millisecond) {
+		select {
+		case <-deadline:
+			t.Fatalf("timed out after %v waiting for: %s", Timeout, description)
+		case <-time.After(interval):
+		}
+	}
+}
+
+// FreeAddr returns a loopback address that stays reserved for the test, also while no server listens on it.
+func FreeAddr(t testing.TB) string {
+	t.Helper()
+	return "127.0.0.1:" + strconv.Itoa(FreePorts(t, 1))
+}
+
+// FreePorts reserves count consecutive loopback ports for the test and returns the first.
+func FreePorts(t testing.TB, count int) int {
+	t.Helper()
+	first, release, err := ports.Reserve("127.0.0.1", count)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(release)
+	return first
+}
+
+// Chaos marks a test that kills or freezes processes at random. It skips the test under -short and logs the seed of
+// Random.
+func Chaos(t testing.TB) {
+	t.Helper()
+	Slow(t, "kills processes at random")
+	t.Logf("TEST_SEED=%d", seed)
+}
+
+// Random is the source of random choices in chaos tests. It is safe for concurrent use. Setting TEST_SEED repeats its
+// sequence, though not the scheduling of the processes under test.
+var Random = rand.New(&lockedSource{source: rand.NewPCG(seed, 0)})
+
+var seed = func() uint64 {
+	given := os.Getenv("TEST_SEED")
+	if given == "" {
+		return rand.Uint64()
+	}
+	n, err := strconv.ParseUint(given, 10, 64)
+	if err != nil {
+		panic("invalid TEST_SEED: " + err.Error())
+	}
+	return n
+}()
+
+type lockedSource struct {
+	mu     sync.Mutex
+	source rand.Source
+}
+
+func (s *lockedSource) Uint64() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.source.Uint64()
+}
