@@ -5,8 +5,7 @@ import (
 	"testing"
 	"time"
 
-	server "github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // One of three nodes is made a cluster of its own beside the others. A client that worked with the three stays with the two, also when it
@@ -14,20 +13,18 @@ import (
 func TestAClientDoesNotMixClusters(t *testing.T) {
 	t.Parallel()
 	c := startTrio(t)
-	cl := newClient(t, Options{Addrs: []string{c.conf["n3"].GRPC, c.conf["n1"].GRPC, c.conf["n2"].GRPC}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n3"].addr, c.nodes["n1"].addr, c.nodes["n2"].addr}, Timeout: longEnough})
 	c.leader(cl)
 	put := func() error {
 		_, err := cl.Append(t.Context(), Append{Topic: "orders", Key: "a", Events: []Event{{Type: "T"}}})
 		return err
 	}
-	until(t, "the client knows its cluster", func() bool { return put() == nil && cl.member.cluster.Load() != nil })
+	testkit.Eventually(t, "the client knows its cluster", func() bool { return put() == nil && cl.member.cluster.Load() != nil })
 
-	c.stop("n3")
-	if _, err := server.Recover(vfs.OS(), c.conf["n3"].Data, server.Recovery{BesideOthers: true}); err != nil {
-		t.Fatal(err)
-	}
+	c.kill("n3")
+	c.forceRecovery("n3")
 	c.start("n3")
-	alone := newClient(t, Options{Addrs: []string{c.conf["n3"].GRPC}})
+	alone := newClient(t, Options{Addrs: []string{c.nodes["n3"].addr}})
 	before, err := alone.Status(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +32,7 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 	for range 5 {
 		for _, name := range []string{"n1", "n2"} { // as if these had failed
 			cl.nodes.mu.Lock()
-			n := cl.nodes.find(c.conf[name].GRPC)
+			n := cl.nodes.find(c.nodes[name].addr)
 			cl.nodes.mu.Unlock()
 			cl.nodes.pass(n)
 		}
@@ -50,8 +47,8 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 		t.Fatalf("the recovered node took %d events of the other cluster's client, %v", after.Shards[0].LastOffset-before.Shards[0].LastOffset, err)
 	}
 
-	c.stop("n1")
-	c.stop("n2")
+	c.kill("n1")
+	c.kill("n2")
 	for end := time.Now().Add(patience + time.Second); time.Now().Before(end); { // refusals of which no call learns change nothing
 		s, err := cl.appends.first.open()
 		if err != nil {

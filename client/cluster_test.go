@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -12,114 +10,13 @@ import (
 	"testing"
 	"time"
 
-	server "github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
-
-// trio is three nodes in this process, on fixed ports, so that each can come back where it was.
-type trio struct {
-	t     *testing.T
-	conf  map[string]server.Config
-	mu    sync.Mutex
-	nodes map[string]*server.Node
-}
-
-// freeAddr is an address for a node that is stopped and started again where it was. In between nobody listens there, so it is one of an IP
-// address of this process alone: on the usual one any connection of any program may take the port meanwhile.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	host := fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()>>16&0x7f, os.Getpid()>>8&0xff, os.Getpid()&0xff)
-	l, err := net.Listen("tcp", host+":0")
-	if err != nil { // only Linux has so many
-		l, err = net.Listen("tcp", "127.0.0.1:0")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	if _, given := givenAddrs.LoadOrStore(l.Addr().String(), true); given {
-		return freeAddr(t)
-	}
-	return l.Addr().String()
-}
-
-var givenAddrs sync.Map
-
-func startTrio(t *testing.T) *trio {
-	t.Helper()
-	c := &trio{t: t, conf: map[string]server.Config{}, nodes: map[string]*server.Node{}}
-	var list []string
-	for _, name := range []string{"n1", "n2", "n3"} {
-		o := server.DefaultConfig()
-		o.Data, o.GRPC, o.HTTP = t.TempDir(), freeAddr(t), freeAddr(t)
-		o.Cluster.NodeID, o.Cluster.PeerListen = name, freeAddr(t)
-		o.Limits.CommitBytes, o.Limits.CommitEvents, o.Limits.SegmentBytes = 2<<20, 256, 16<<20
-		list = append(list, name+"="+o.Cluster.PeerListen)
-		c.conf[name] = o
-	}
-	for name, o := range c.conf {
-		o.Cluster.Initial = strings.Join(list, ",")
-		c.conf[name] = o
-	}
-	var starting sync.WaitGroup
-	for name := range c.conf {
-		starting.Go(func() { c.start(name) })
-	}
-	starting.Wait()
-	if t.Failed() {
-		t.FailNow()
-	}
-	return c
-}
-
-func (c *trio) start(name string) {
-	ctx, cancel := context.WithTimeout(context.Background(), longEnough)
-	defer cancel()
-	n, err := server.Start(ctx, c.conf[name])
-	if err != nil {
-		c.t.Errorf("start %s: %v", name, err)
-		return
-	}
-	c.mu.Lock()
-	c.nodes[name] = n
-	c.mu.Unlock()
-	c.t.Cleanup(func() { _ = n.Close(ended()) })
-}
-
-// stop stops a node at once.
-func (c *trio) stop(name string) {
-	c.t.Helper()
-	if err := c.nodes[name].Close(ended()); err != nil {
-		c.t.Fatalf("close %s: %v", name, err)
-	}
-}
-
-// ended is a context that has: what is closed with it hands nothing over.
-func ended() context.Context {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	return ctx
-}
-
-const longEnough = 30 * time.Second
-
-// until waits for what another process would be asked for again and again.
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	end, tick := time.After(longEnough), time.NewTicker(10*time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-end:
-			t.Fatalf("not within %v: %s", longEnough, what)
-		case <-tick.C:
-		}
-	}
-}
 
 // leader asks through c who leads shard 1, once all nodes are ready.
 func (c *trio) leader(cl *Client) (name string) {
 	c.t.Helper()
-	until(c.t, "three nodes that are ready, and a leader", func() bool {
+	testkit.Eventually(c.t, "three nodes that are ready, and a leader", func() bool {
 		s, err := cl.Cluster(c.t.Context())
 		if err != nil || len(s.Nodes) != 3 {
 			return false
@@ -228,20 +125,20 @@ func TestTheClientLearnsTheLeader(t *testing.T) {
 	t.Parallel()
 	c := startTrio(t)
 	for _, name := range []string{"n1", "n2", "n3"} {
-		cl := newClient(t, Options{Addrs: []string{c.conf[name].GRPC}, Timeout: longEnough})
+		cl := newClient(t, Options{Addrs: []string{c.nodes[name].addr}, Timeout: longEnough})
 		leader := ""
-		until(t, "appends go to the leader", func() bool {
+		testkit.Eventually(t, "appends go to the leader", func() bool {
 			leader = c.leader(cl) // it may move while the cluster settles
 			_, err := cl.Append(t.Context(), Append{Topic: "orders", Key: name, Events: []Event{{Type: "T"}}})
-			return err == nil && cl.nodes.count() == 3 && cl.nodes.append(nil).addr == c.conf[leader].GRPC
+			return err == nil && cl.nodes.count() == 3 && cl.nodes.append(nil).addr == c.nodes[leader].addr
 		})
 		next := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]
 		if err := cl.TransferShard(t.Context(), 1, next); err != nil {
 			t.Fatal(err)
 		}
-		until(t, "appends go to "+next, func() bool {
+		testkit.Eventually(t, "appends go to "+next, func() bool {
 			_, err := cl.Append(t.Context(), Append{Topic: "orders", Key: name, Events: []Event{{Type: "T"}}})
-			return err == nil && cl.nodes.append(nil).addr == c.conf[next].GRPC
+			return err == nil && cl.nodes.append(nil).addr == c.nodes[next].addr
 		})
 	}
 }
@@ -250,20 +147,16 @@ func TestTheClientLearnsTheLeader(t *testing.T) {
 func TestRollingRestartFailsNoCall(t *testing.T) {
 	t.Parallel()
 	c := startTrio(t)
-	cl := newClient(t, Options{Addrs: []string{c.conf["n1"].GRPC}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
 	c.leader(cl)
 	var w writers
 	w.start(cl, 8, longEnough)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		before := w.count()
-		until(t, "appends go on", func() bool { return w.count() > before+20 })
-		ctx, cancel := context.WithTimeout(context.Background(), longEnough)
-		if err := c.nodes[name].Close(ctx); err != nil {
-			t.Errorf("close %s: %v", name, err)
-		}
-		cancel()
+		testkit.Eventually(t, "appends go on", func() bool { return w.count() > before+20 })
+		c.drainAndStop(name)
 		before = w.count()
-		until(t, "appends go on without "+name, func() bool { return w.count() > before+20 })
+		testkit.Eventually(t, "appends go on without "+name, func() bool { return w.count() > before+20 })
 		c.start(name)
 		c.leader(cl)
 	}
@@ -279,16 +172,14 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 func TestLostLeaderEndsCallsTruthfully(t *testing.T) {
 	t.Parallel()
 	c := startTrio(t)
-	cl := newClient(t, Options{Addrs: []string{c.conf["n1"].GRPC}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
 	was := c.leader(cl)
 	var w writers
 	w.start(cl, 8, 5*time.Second)
-	until(t, "appends", func() bool { return w.count() > 50 })
-	if err := c.nodes[was].Close(ended()); err != nil {
-		t.Errorf("close %s: %v", was, err)
-	}
+	testkit.Eventually(t, "appends", func() bool { return w.count() > 50 })
+	c.kill(was)
 	began, before := time.Now(), w.count()
-	until(t, "appends go on", func() bool { return w.count() > before+50 })
+	testkit.Eventually(t, "appends go on", func() bool { return w.count() > before+50 })
 	t.Logf("appends went on after %v", time.Since(began))
 	w.stop.Store(true)
 	w.run.Wait()
@@ -299,12 +190,12 @@ func TestLostLeaderEndsCallsTruthfully(t *testing.T) {
 func TestTheClientGoesOnWithoutTheNodeThatItRemoved(t *testing.T) {
 	t.Parallel()
 	c := startTrio(t)
-	cl := newClient(t, Options{Addrs: []string{c.conf["n1"].GRPC}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
 	c.leader(cl)
 	if err := cl.RemoveNode(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
-	_ = c.nodes["n1"].Close(ended()) // it may have stopped by itself
+	c.kill("n1") // it may have stopped by itself
 	if s, err := cl.Cluster(t.Context()); err != nil || s.NodeID == "n1" {
 		t.Errorf("%+v %v", s, err)
 	}

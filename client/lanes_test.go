@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/api/partition"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // leads tells by what c learned which node's lane a stream's appends take; empty: that of all.
@@ -39,12 +40,12 @@ func (c *trio) spreadTopic(cl *Client, name string) (leaderOf func(key string) s
 		at := made.Partitions[partition.Of([]byte(key), 3)]
 		for _, s := range shards {
 			if s.Shard == at && s.Leader != "" {
-				return c.conf[s.Leader].GRPC
+				return c.nodes[s.Leader].addr
 			}
 		}
 		return "nobody"
 	}
-	until(t, "n1 leads shard 1, n2 shard 2, and n3 shard 3", func() bool {
+	testkit.Eventually(t, "n1 leads shard 1, n2 shard 2, and n3 shard 3", func() bool {
 		shards, err := cl.Shards(t.Context())
 		all := err == nil && len(shards) == 3
 		for _, s := range shards {
@@ -63,7 +64,7 @@ func (c *trio) spreadTopic(cl *Client, name string) (leaderOf func(key string) s
 func TestEachPartitionHasItsLeader(t *testing.T) {
 	t.Parallel()
 	c := startTrio(t)
-	cl := newClient(t, Options{Addrs: []string{c.conf["n1"].GRPC}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
 	leaderOf := c.spreadTopic(cl, "orders")
 	var keys []string
 	for i := range 8 {
@@ -82,7 +83,7 @@ func TestEachPartitionHasItsLeader(t *testing.T) {
 	}
 	straight := func() {
 		t.Helper()
-		until(t, "each partition's appends go to its leader", func() bool {
+		testkit.Eventually(t, "each partition's appends go to its leader", func() bool {
 			start()
 			for _, p := range started[len(started)-len(keys)/2:] { // so that most are under way
 				if _, err := p.Wait(t.Context()); err != nil {

@@ -1,18 +1,19 @@
-package client
+package projection
 
 import (
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc/codes"
 	_ "modernc.org/sqlite" // a database in memory
 
 	"github.com/gesta-db/gesta/api/position"
-	server "github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // ledger is a read model: the events that were applied, and the position.
@@ -45,14 +46,14 @@ func (l ledger) exec(statement string, args ...any) {
 	}
 }
 
-func (l ledger) projection() Projection {
-	return Projection{
+func (l ledger) projection() client.Projection {
+	return client.Projection{
 		DB:       l.DB,
 		Position: `select position from progress where name = 'model'`,
 		Advance:  `update progress set position = ? where name = 'model' and position = ?`,
-		Apply: func(ctx context.Context, tx *sql.Tx, events []*Recorded) error {
+		Apply: func(ctx context.Context, tx *sql.Tx, events []*client.Recorded) error {
 			for _, e := range events {
-				if _, err := tx.ExecContext(ctx, `insert into applied values (?)`, e.Offset); err != nil {
+				if _, err := tx.ExecContext(ctx, `insert into applied values (?)`, e.Revision); err != nil {
 					return err
 				}
 			}
@@ -61,7 +62,7 @@ func (l ledger) projection() Projection {
 	}
 }
 
-// expect fails unless the events of the offsets 1 to n are applied, once each and in order.
+// expect fails unless revisions 1 to n are applied, once each and in order.
 func (l ledger) expect(n uint64) {
 	l.t.Helper()
 	rows, err := l.Query(`select at from applied order by rowid`)
@@ -80,26 +81,55 @@ func (l ledger) expect(n uint64) {
 	if err := rows.Err(); err != nil {
 		l.t.Fatal(err)
 	}
-	if n == 0 && len(got) == 0 {
-		return
+	var want []uint64
+	for revision := range n {
+		want = append(want, revision+1)
 	}
-	expectRun(l.t, got, 1, n)
+	if !slices.Equal(got, want) {
+		l.t.Fatalf("applied %v, want revisions 1 to %d", got, n)
+	}
 }
 
-// A program continues where it was, and so does each read that loses its server.
+// A projection that loses its server resumes after the last event that it applied.
+func TestProjectSurvivesServerRestarts(t *testing.T) {
+	f, l := newServer(t), newLedger(t)
+	f.fill(7)
+	ctx, stop := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	c := f.client()
+	go func() {
+		done <- c.Project(ctx, client.TopicScope("t"), l.projection(), client.ReadOptions{Follow: true})
+	}()
+	for n := 7; n <= 21; n += 7 {
+		if n > 7 {
+			f.stop()
+			f.start()
+			f.fill(7)
+		}
+		testkit.Eventually(t, "the new events are applied", func() bool {
+			var applied int
+			return l.QueryRow(`select count(*) from applied`).Scan(&applied) == nil && applied >= n
+		})
+	}
+	stop()
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+	l.expect(21)
+}
+
+// A projection that is started again resumes at its stored position.
 func TestProjectContinuesAtItsPosition(t *testing.T) {
-	f, l := newFake(t), newLedger(t)
-	c := newClient(t, Options{}, f)
+	f, l := newServer(t), newLedger(t)
+	c := f.client()
 	for n := uint64(30); n <= 90; n += 30 {
-		f.fill("t", "a", 30)
-		f.breakAfter = []int{0, 7}
-		f.refuseRead = []error{failure(codes.Unavailable, "no_leader", "wait", nil)}
-		if err := c.Project(t.Context(), TopicScope("t"), l.projection(), ReadOptions{}); err != nil {
+		f.fill(30)
+		if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		l.expect(n)
 	}
-	if err := c.Project(t.Context(), TopicScope("t"), l.projection(), ReadOptions{}); err != nil {
+	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
 		t.Error("with nothing new:", err)
 	}
 	l.expect(90)
@@ -107,22 +137,22 @@ func TestProjectContinuesAtItsPosition(t *testing.T) {
 
 // Each event is applied without waiting for the next one, also long after the read has caught up.
 func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
-	f, l := newFake(t), newLedger(t)
-	c := newClient(t, Options{}, f)
-	f.fill("t", "a", 3)
+	f, l := newServer(t), newLedger(t)
+	c := f.client()
+	f.fill(3)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	live, applied, ended := make(chan int, 1), make(chan uint64, 8), make(chan error, 1)
 	p := l.projection()
 	apply := p.Apply
-	p.Apply = func(ctx context.Context, tx *sql.Tx, events []*Recorded) error {
+	p.Apply = func(ctx context.Context, tx *sql.Tx, events []*client.Recorded) error {
 		for _, e := range events {
-			applied <- e.Offset
+			applied <- e.Revision
 		}
 		return apply(ctx, tx, events)
 	}
 	go func() {
-		ended <- c.Project(ctx, TopicScope("t"), p, ReadOptions{Follow: true, OnLive: func() {
+		ended <- c.Project(ctx, client.TopicScope("t"), p, client.ReadOptions{Follow: true, OnLive: func() {
 			var n int
 			if err := l.QueryRow(`select count(*) from applied`).Scan(&n); err != nil {
 				t.Error(err)
@@ -135,7 +165,7 @@ func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
 	}
 	for want := uint64(1); want <= 6; want++ {
 		if want > 3 {
-			f.fill("t", "a", 1)
+			f.fill(1)
 		}
 		if at := <-applied; at != want {
 			t.Fatalf("offset %d is applied, want %d", at, want)
@@ -146,7 +176,7 @@ func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
 		t.Errorf("at the end of its context: %v", err)
 	}
 	// The last one may have been rolled back.
-	if err := c.Project(t.Context(), TopicScope("t"), l.projection(), ReadOptions{}); err != nil {
+	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
 		t.Error(err)
 	}
 	l.expect(6)
@@ -154,16 +184,16 @@ func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
 
 // A model that wants only what is new keeps the place where it began, before there is anything to apply.
 func TestProjectFromTheEndKeepsItsPlace(t *testing.T) {
-	f, l := newFake(t), newLedger(t)
-	c := newClient(t, Options{}, f)
-	f.fill("t", "a", 2)
+	f, l := newServer(t), newLedger(t)
+	c := f.client()
+	f.fill(2)
 	ctx, stop := context.WithCancel(t.Context())
-	o := ReadOptions{From: "end", Follow: true, OnLive: stop}
-	if err := c.Project(ctx, TopicScope("t"), l.projection(), o); err != nil {
+	o := client.ReadOptions{From: "end", Follow: true, OnLive: stop}
+	if err := c.Project(ctx, client.TopicScope("t"), l.projection(), o); err != nil {
 		t.Fatal(err)
 	}
-	f.fill("t", "a", 1)
-	if err := c.Project(t.Context(), TopicScope("t"), l.projection(), ReadOptions{From: "end"}); err != nil {
+	f.fill(1)
+	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{From: "end"}); err != nil {
 		t.Fatal(err)
 	}
 	var at uint64
@@ -173,12 +203,12 @@ func TestProjectFromTheEndKeepsItsPlace(t *testing.T) {
 }
 
 func TestProjectAppliesAllOfABatchOrNothing(t *testing.T) {
-	f, l := newFake(t), newLedger(t)
-	c := newClient(t, Options{}, f)
-	f.fill("t", "a", 9)
+	f, l := newServer(t), newLedger(t)
+	c := f.client()
+	f.fill(9)
 	p, broken := l.projection(), errors.New("no such customer")
 	apply := p.Apply
-	p.Apply = func(ctx context.Context, tx *sql.Tx, events []*Recorded) error {
+	p.Apply = func(ctx context.Context, tx *sql.Tx, events []*client.Recorded) error {
 		if err := apply(ctx, tx, events); err != nil {
 			return err
 		}
@@ -187,14 +217,14 @@ func TestProjectAppliesAllOfABatchOrNothing(t *testing.T) {
 		}
 		return nil
 	}
-	if err := c.Project(t.Context(), TopicScope("t"), p, ReadOptions{Follow: true}); err != broken {
+	if err := c.Project(t.Context(), client.TopicScope("t"), p, client.ReadOptions{Follow: true}); err != broken {
 		t.Errorf("got %v", err)
 	}
 	var n int
 	if err := l.QueryRow(`select count(*) from applied where at >= 5`).Scan(&n); err != nil || n > 0 {
 		t.Errorf("%d events of the batch that failed are applied, %v", n, err)
 	}
-	if err := c.Project(t.Context(), TopicScope("t"), l.projection(), ReadOptions{}); err != nil {
+	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	l.expect(9)
@@ -202,27 +232,30 @@ func TestProjectAppliesAllOfABatchOrNothing(t *testing.T) {
 
 // Of several processes that keep one model, one applies a batch.
 func TestProjectInSeveralProcesses(t *testing.T) {
-	f, l := newFake(t), newLedger(t)
-	f.frames = 1
-	f.fill("t", "a", 40)
-	ended := make(chan error, 3)
-	for range cap(ended) {
-		c := newClient(t, Options{}, f)
-		go func() { ended <- c.Project(t.Context(), TopicScope("t"), l.projection(), ReadOptions{}) }()
-	}
-	for range cap(ended) {
-		if err := <-ended; err != nil {
-			t.Error(err)
+	f, l := newServer(t), newLedger(t)
+	clients := []*client.Client{f.client(), f.client(), f.client()}
+	for range 20 {
+		f.fill(2)
+		ended := make(chan error, len(clients))
+		for _, c := range clients {
+			go func() { ended <- c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}) }()
+		}
+		for range clients {
+			if err := <-ended; err != nil {
+				t.Error(err)
+			}
 		}
 	}
 	l.expect(40)
 }
 
 func TestProjectRefuses(t *testing.T) {
+	f := newServer(t)
+	f.fill(3)
 	type set struct {
 		ledger
-		Projection
-		ReadOptions
+		client.Projection
+		client.ReadOptions
 	}
 	store := func(position string) func(*set) {
 		return func(s *set) { s.exec(`update progress set position = ` + position) }
@@ -245,12 +278,11 @@ func TestProjectRefuses(t *testing.T) {
 		"the position of others": {func(s *set) { s.Advance = unnamed }, "changes 2 rows"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, l := newFake(t), newLedger(t)
-			f.fill("t", "a", 3)
-			s := set{l, l.projection(), ReadOptions{Follow: true}}
+			l := newLedger(t)
+			s := set{l, l.projection(), client.ReadOptions{Follow: true}}
 			c.spoil(&s)
-			err := newClient(t, Options{}, f).Project(t.Context(), TopicScope("t"), s.Projection, s.ReadOptions)
-			var e *Error
+			err := f.client().Project(t.Context(), client.TopicScope("t"), s.Projection, s.ReadOptions)
+			var e *client.Error
 			if !errors.As(err, &e) || !strings.Contains(e.Message, c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
@@ -266,23 +298,18 @@ const (
 
 // A topic over several shards is applied whole, each stream in its order, however often the program begins again.
 func TestProjectOverSeveralShards(t *testing.T) {
-	o := server.DefaultConfig()
-	o.Data, o.GRPC, o.HTTP = t.TempDir(), freeAddr(t), freeAddr(t)
-	o.Limits.CommitBytes, o.Limits.CommitEvents, o.Limits.SegmentBytes = 2<<20, 256, 16<<20
-	node := &trio{t: t, conf: map[string]server.Config{"n1": o}, nodes: map[string]*server.Node{}}
-	node.start("n1")
-	c := newClient(t, Options{Addrs: []string{o.GRPC}, Timeout: longEnough})
+	c := newServer(t).client()
 	for range 2 {
 		if _, err := c.AddShard(t.Context(), 1); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := c.CreateTopic(t.Context(), "orders", Partitioned(3)); err != nil {
+	if _, err := c.CreateTopic(t.Context(), "orders", client.Partitioned(3)); err != nil {
 		t.Fatal(err)
 	}
 	const keys, each = 10, 6
 	for i := range keys * each {
-		a := Append{Topic: "orders", Key: fmt.Sprint("k", i%keys), Events: []Event{{Type: "T"}}}
+		a := client.Append{Topic: "orders", Key: fmt.Sprint("k", i%keys), Events: []client.Event{{Type: "T"}}}
 		if _, err := c.Append(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
@@ -291,7 +318,7 @@ func TestProjectOverSeveralShards(t *testing.T) {
 	p, stopped := l.projection(), errors.New("stopped")
 	for stops := 0; ; stops++ {
 		n := 0
-		p.Apply = func(_ context.Context, _ *sql.Tx, events []*Recorded) error {
+		p.Apply = func(_ context.Context, _ *sql.Tx, events []*client.Recorded) error {
 			if n++; n > 1 && stops < 5 {
 				return stopped
 			}
@@ -302,7 +329,7 @@ func TestProjectOverSeveralShards(t *testing.T) {
 			}
 			return nil
 		}
-		if err := c.Project(t.Context(), TopicScope("orders"), p, ReadOptions{}); err == nil {
+		if err := c.Project(t.Context(), client.TopicScope("orders"), p, client.ReadOptions{}); err == nil {
 			break
 		} else if err != stopped {
 			t.Fatal(err)
@@ -320,8 +347,8 @@ func TestProjectOverSeveralShards(t *testing.T) {
 	// The model was built from another log: going on here would mix the two.
 	other := position.List{{Shard: 1, History: 7, Offset: 1}, {Shard: 2, History: 7, Offset: 1}, {Shard: 3, History: 7, Offset: 1}}
 	l.exec(`update progress set position = ? where name = 'model'`, other.String())
-	err := c.Project(t.Context(), TopicScope("orders"), p, ReadOptions{Follow: true})
-	if CodeOf(err) != CodeInvalid || !strings.Contains(err.Error(), "another cluster") || !strings.Contains(err.Error(), "To rebuild") {
+	err := c.Project(t.Context(), client.TopicScope("orders"), p, client.ReadOptions{Follow: true})
+	if client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "another cluster") || !strings.Contains(err.Error(), "To rebuild") {
 		t.Errorf("a position of another log: %v", err)
 	}
 }
