@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // killRounds is how often the server is killed: enough to meet every moment of a batch, few enough for every test run.
@@ -26,13 +26,14 @@ const killRounds = 12
 // TestKilledServerKeepsWhatItAcknowledged kills the real binary under load, again and again, on one data folder. In the end every
 // acknowledged event is where its caller was told, once, in the order in which each caller sent them; and the folder is sound.
 func TestKilledServerKeepsWhatItAcknowledged(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}
 	bin := binary(t)
 	data := filepath.Join(t.TempDir(), "data")
 	acked := map[string]ack{}
-	rng := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 1))
+	rng := testkit.Random
 	for round := range killRounds {
 		s := serve(t, bin, data)
 		load(t, s, round, acked, time.Duration(50+rng.IntN(250))*time.Millisecond)

@@ -22,6 +22,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var (
@@ -33,6 +34,7 @@ var (
 // until it is answered, and somebody else writes to the same streams. In the end every command had at most one effect, every answer is
 // true of the log, and the states are what it folds to, asked of each node.
 func TestKilledClusterOfEntities(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}
@@ -86,13 +88,13 @@ func newKillCluster(t *testing.T) *killCluster {
 	w := &killCluster{killing: killing{t: t, bin: binary(t), answers: map[string]answered{}, foreign: map[string]bool{}}, nodes: make([]killNode, 3)}
 	var members []string
 	for i := range w.nodes {
-		members = append(members, fmt.Sprintf("n%d=%s", i+1, freeAddr(t)))
+		members = append(members, fmt.Sprintf("n%d=%s", i+1, testkit.FreeAddr(t)))
 	}
 	dir := t.TempDir()
 	for i := range w.nodes {
 		n := &w.nodes[i]
 		name, peer, _ := strings.Cut(members[i], "=")
-		n.killing = killing{t: t, bin: w.bin, data: filepath.Join(dir, name), addr: freeAddr(t)}
+		n.killing = killing{t: t, bin: w.bin, data: filepath.Join(dir, name), addr: testkit.FreeAddr(t)}
 		n.more = []string{"--node-id", name, "--peer-listen", peer, "--initial-members", strings.Join(members, ",")}
 		conn, err := grpc.NewClient(n.addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
 		if err != nil {

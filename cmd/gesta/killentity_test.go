@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // handlerAddr makes this test's binary a handler of accounts, at the server of that address.
@@ -72,14 +72,15 @@ func serveAccounts(addr string) {
 // TestKilledHandlersAndServers kills the handler, the server or both under load, again and again, while callers retry until they have
 // an answer. In the end every command had at most one effect, every answer is true of the log, and the states are what it folds to.
 func TestKilledHandlersAndServers(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}
-	w := &killing{t: t, bin: binary(t), data: filepath.Join(t.TempDir(), "data"), addr: freeAddr(t), answers: map[string]answered{}}
+	w := &killing{t: t, bin: binary(t), data: filepath.Join(t.TempDir(), "data"), addr: testkit.FreeAddr(t), answers: map[string]answered{}}
 	w.startServer()
 	w.startHandler()
 	stop := w.callers()
-	rng := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 2))
+	rng := testkit.Random
 	for range entityRounds {
 		<-time.After(time.Duration(50+rng.IntN(250)) * time.Millisecond)
 		what := rng.IntN(3)
@@ -126,16 +127,6 @@ type killing struct {
 	answers map[string]answered
 	again   int
 	foreign map[string]bool // events that no handler decided
-}
-
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func (w *killing) startServer() {

@@ -20,11 +20,13 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal/journaltest"
 	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestKilledImportOfAJournal kills the import of Chief of State's journal, and the server that it writes to, by
 // turns. In the end every event is there once, in its place.
 func TestKilledImportOfAJournal(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}
@@ -45,7 +47,7 @@ func TestKilledImportOfAJournal(t *testing.T) {
 	}
 	from := chiefofstate.Journal{Host: db.Config().Host, Port: int(db.Config().Port), Database: "postgres",
 		Schema: "public", User: "postgres"}
-	bin, data, addr := binary(t), filepath.Join(t.TempDir(), "data"), freeAddr(t)
+	bin, data, addr := binary(t), filepath.Join(t.TempDir(), "data"), testkit.FreeAddr(t)
 	s := serve(t, bin, data, "--grpc", addr)
 	c, err := client.New(client.Options{Addrs: []string{addr}})
 	if err != nil {

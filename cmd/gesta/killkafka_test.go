@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const clicksSource = `
@@ -32,6 +32,7 @@ const kafkaRounds = 5
 // TestKafkaSourceOfAKilledServer kills the real binary and the broker at any moment while a topic of Kafka grows. In the end the log has every
 // committed record once, those of each key in their order, and none that was rolled back.
 func TestKafkaSourceOfAKilledServer(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}
@@ -46,7 +47,7 @@ func TestKafkaSourceOfAKilledServer(t *testing.T) {
 		if round == 0 {
 			declare(t, bin, s.addr, strings.Replace(clicksSource, "BROKER", broker.Addr, 1))
 		}
-		for until := time.Now().Add(time.Duration(50+rand.IntN(500)) * time.Millisecond); time.Now().Before(until); {
+		for until := time.Now().Add(time.Duration(50+testkit.Random.IntN(500)) * time.Millisecond); time.Now().Before(until); {
 			w.transaction(t)
 		}
 		if round == 1 {
@@ -114,12 +115,12 @@ func (w *clicks) twice(t *testing.T) {
 
 func (w *clicks) transaction(t *testing.T) {
 	t.Helper()
-	records := make([]*kgo.Record, 1+rand.IntN(100))
+	records := make([]*kgo.Record, 1+testkit.Random.IntN(100))
 	for i := range records {
 		w.n++
-		records[i] = kgo.KeySliceRecord(fmt.Appendf(nil, "k%d", rand.IntN(50)), fmt.Appendf(nil, "%d", w.n))
+		records[i] = kgo.KeySliceRecord(fmt.Appendf(nil, "k%d", testkit.Random.IntN(50)), fmt.Appendf(nil, "%d", w.n))
 	}
-	w.write(t, rand.IntN(4) > 0, records...)
+	w.write(t, testkit.Random.IntN(4) > 0, records...)
 }
 
 func (w *clicks) write(t *testing.T, commit bool, records ...*kgo.Record) {

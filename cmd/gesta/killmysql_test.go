@@ -2,7 +2,6 @@ package main
 
 import (
 	"database/sql"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/mysql"
 	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const mysqlSource = `
@@ -26,6 +26,7 @@ mysql: {url: "URL", tables: [orders]}
 // TestMySQLSourceOfAKilledServer kills the real binary, and sometimes the database, at any moment while that changes. In the end the log has
 // every change of every row once and in order, and folds to the table.
 func TestMySQLSourceOfAKilledServer(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}
@@ -44,8 +45,8 @@ func TestMySQLSourceOfAKilledServer(t *testing.T) {
 				if round == 0 {
 					declare(t, bin, s.addr, strings.Replace(mysqlSource, "URL", database.Follower, 1))
 				}
-				for until := time.Now().Add(time.Duration(50+rand.IntN(500)) * time.Millisecond); time.Now().Before(until); {
-					i := rand.IntN(90)
+				for until := time.Now().Add(time.Duration(50+testkit.Random.IntN(500)) * time.Millisecond); time.Now().Before(until); {
+					i := testkit.Random.IntN(90)
 					changeMySQL(t, db, "update orders set changes = changes + 1 where id in (?, ?)", i, i+10)
 				}
 				if round == 2 { // as tools do that change a schema online

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const shopSource = `
@@ -30,6 +30,7 @@ const sourceRounds = 6
 // TestSourceOfAKilledServer kills the real binary at any moment while a database changes. In the end the log has every change of every row
 // once and in order, and folds to the table.
 func TestSourceOfAKilledServer(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}
@@ -49,8 +50,8 @@ func TestSourceOfAKilledServer(t *testing.T) {
 		if round == 0 {
 			declare(t, bin, s.addr, strings.Replace(shopSource, "URL", database.URL, 1))
 		}
-		for until := time.Now().Add(time.Duration(50+rand.IntN(500)) * time.Millisecond); time.Now().Before(until); {
-			change(t, db, "update orders set changes = changes + 1 where id in ($1, $1 + 10)", rand.IntN(90))
+		for until := time.Now().Add(time.Duration(50+testkit.Random.IntN(500)) * time.Millisecond); time.Now().Before(until); {
+			change(t, db, "update orders set changes = changes + 1 where id in ($1, $1 + 10)", testkit.Random.IntN(90))
 		}
 		s.end(t, os.Kill)
 	}

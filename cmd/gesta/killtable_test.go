@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // orderTables are two read sides of one file: the newest event of each order, and sums, where an event that came twice would count twice.
@@ -53,6 +53,7 @@ type order struct {
 // TestTableOfAKilledServer kills the real binary at any moment while SQL tables follow its log. In the end they are what the log folds to, row
 // by row.
 func TestTableOfAKilledServer(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}
@@ -66,7 +67,7 @@ func TestTableOfAKilledServer(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		stop := place(t, ctx, s.addr)
-		<-time.After(time.Duration(50+rand.IntN(400)) * time.Millisecond)
+		<-time.After(time.Duration(50+testkit.Random.IntN(400)) * time.Millisecond)
 		s.end(t, os.Kill)
 		cancel()
 		stop()
@@ -133,7 +134,7 @@ func place(t *testing.T, ctx context.Context, addr string) (done func()) {
 	for caller := range 8 {
 		callers.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
-				e := client.Event{Type: "Placed", Data: fmt.Appendf(nil, `{"total":%d}`, rand.IntN(1000))}
+				e := client.Event{Type: "Placed", Data: fmt.Appendf(nil, `{"total":%d}`, testkit.Random.IntN(1000))}
 				_, _ = c.Append(ctx, client.Append{Topic: "orders", Key: fmt.Sprint("o-", (caller+n)%30), Events: []client.Event{e}}) // the log says what was written
 			}
 		})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // orderHistory is a second table of the file: a row for each event.
@@ -26,6 +27,7 @@ to: {sqlite: {file: orders.db, table: history}}
 // TestRebuildOnAKilledServer rebuilds two tables at once, twice in a row, while orders are placed and the server is killed. In the end they are
 // what the log folds to.
 func TestRebuildOnAKilledServer(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}

@@ -19,7 +19,7 @@ import (
 func serve(t *testing.T) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "gesta")
-	build := exec.Command("go", "build", "-o", binary, "./cmd/gesta")
+	build := exec.Command("go", "build", "-trimpath", "-o", binary, "./cmd/gesta")
 	build.Dir = "../.."
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)

@@ -3,13 +3,14 @@
 package docs
 
 import (
-	"fmt"
-	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testbin"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // tools are programs that a machine may lack; a page that uses one is then passed over.
@@ -24,6 +25,9 @@ func TestExamples(t *testing.T) {
 			continue
 		}
 		t.Run(strings.TrimSuffix(p.name, ".md"), func(t *testing.T) {
+			if p.name != "README.md" {
+				testkit.Slow(t, "runs every command of a page")
+			}
 			t.Parallel()
 			needTools(t, steps)
 			s := newSession(t, built)
@@ -37,39 +41,17 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// build makes the binary and the example programs, once for all tests.
+// build builds the binary and the other programs that pages run, and returns their directory. The quick tier runs only
+// the README, which needs the binary alone.
 func build(t *testing.T) string {
 	t.Helper()
-	built, err := programs()
-	if err != nil {
-		t.Fatal(err)
+	if !testing.Short() {
+		for _, pkg := range []string{"internal/compat/chiefofstate/cosbank", "internal/compat/goethe/goethecall",
+			"examples/bank", "examples/embedded", "examples/orders", "examples/search"} {
+			testbin.Build(t, pkg)
+		}
 	}
-	return built
-}
-
-// builtIn is the folder of the programs, or "" when no test has asked for them.
-var builtIn string
-
-var programs = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "gesta-docs-")
-	if err != nil {
-		return "", err
-	}
-	builtIn = dir
-	cmd := exec.Command("go", "build", "-o", dir+"/", "./cmd/gesta", "./internal/compat/chiefofstate/cosbank", "./internal/compat/goethe/goethecall", "./examples/...")
-	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return dir, fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return dir, nil
-})
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	if builtIn != "" {
-		os.RemoveAll(builtIn)
-	}
-	os.Exit(code)
+	return filepath.Dir(testbin.Gesta(t))
 }
 
 func needTools(t *testing.T, steps []step) {

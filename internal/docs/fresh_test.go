@@ -19,6 +19,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // usualPrograms are what a machine has that has neither Go nor a compiler.
@@ -166,6 +168,7 @@ func golang(t *testing.T) []byte {
 
 // The README's commands are all that a machine without Go needs.
 func TestBuildsWithoutGo(t *testing.T) {
+	testkit.Slow(t, "builds the binary with a downloaded toolchain")
 	tests := regexp.MustCompile(`_test\.go$|(^|/)testdata/|^(docs|deploy|examples|bench)/`)
 	f := freshMachine(t, func(name string) bool { return !tests.MatchString(name) })
 	f.offers(golang(t))

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,10 +15,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // patience is how long one command of a page may take on a busy machine.
@@ -84,35 +84,10 @@ func newSession(t *testing.T, programs string) *session {
 // nodePorts is how many nodes a page may have.
 const nodePorts = 4
 
-// lastPort is the highest of those that freePorts has given. They are below those that systems choose from, so that nobody else is
-// given one while a page runs.
-var lastPort = func() *atomic.Int64 {
-	var n atomic.Int64
-	n.Store(int64(12_000 + os.Getpid()%4_000*nodePorts))
-	return &n
-}()
-
-// freePorts finds ports in a row that are free, and gives the first.
+// freePorts reserves one port for each node that a page may start, and returns the first.
 func freePorts(t *testing.T) string {
 	t.Helper()
-	for range 100 {
-		if first := int(lastPort.Add(nodePorts)); inARow(first) {
-			return strconv.Itoa(first)
-		}
-	}
-	t.Fatal("no ports in a row are free")
-	return ""
-}
-
-func inARow(first int) bool {
-	for i := range nodePorts {
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(first+i))
-		if err != nil {
-			return false
-		}
-		defer l.Close()
-	}
-	return true
+	return strconv.Itoa(testkit.FreePorts(t, nodePorts))
 }
 
 // environ keeps what the machine has set for gesta out, and the segments small: they are quick to fill with zeros.

@@ -5,7 +5,6 @@ package examples
 import (
 	"context"
 	"encoding/json"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,8 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/client/conformance"
+	"github.com/gesta-db/gesta/internal/testbin"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // root is the repository's folder.
@@ -219,7 +220,7 @@ func (l language) serves(t *testing.T, folder string) {
 // startServer runs the real binary on a fresh folder until the test ends.
 func startServer(t *testing.T) (grpc, http string) {
 	t.Helper()
-	grpc, http = freeAddr(t), freeAddr(t)
+	grpc, http = testkit.FreeAddr(t), testkit.FreeAddr(t)
 	cmd := withEnv(exec.Command(build(t)+"/gesta", "serve", "--data", filepath.Join(t.TempDir(), "data")),
 		"GESTA_GRPC="+grpc, "GESTA_HTTP="+http, "GESTA_LIMITS_COMMIT_BYTES=2MiB", "GESTA_LIMITS_COMMIT_EVENTS=256", "GESTA_LIMITS_SEGMENT_BYTES=16MiB")
 	log := &readyLog{ready: make(chan struct{})}
@@ -267,42 +268,11 @@ func (l *readyLog) String() string {
 	return l.text.String()
 }
 
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 // build makes the binary and the examples in Go, once for all tests, and returns their folder.
 func build(t *testing.T) string {
 	t.Helper()
-	folder, err := built()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return folder
-}
-
-var folder string
-
-var built = sync.OnceValues(func() (string, error) {
-	var err error
-	if folder, err = os.MkdirTemp("", "gesta-examples-"); err != nil {
-		return "", err
-	}
-	cmd := withEnv(exec.Command("go", "build", "-o", folder+"/", "./cmd/gesta", "./examples/bank", "./examples/search"), "CGO_ENABLED=0")
-	cmd.Dir, cmd.Stderr = root, os.Stderr
-	return folder, cmd.Run()
-})
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	if folder != "" {
-		os.RemoveAll(folder)
-	}
-	os.Exit(code)
+	testkit.Slow(t, "installs and runs the examples in every language")
+	testbin.Build(t, "examples/bank")
+	testbin.Build(t, "examples/search")
+	return filepath.Dir(testbin.Gesta(t))
 }

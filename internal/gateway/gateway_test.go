@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var nobody gateway.Caller
@@ -54,16 +54,6 @@ func receive[T any](t *testing.T, from <-chan T) T {
 	case <-time.After(patience):
 		t.Fatal("nothing came")
 		panic("unreachable")
-	}
-}
-
-// eventually waits for something another goroutine is about to do.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); runtime.Gosched() {
-		if time.Now().After(deadline) {
-			t.Fatal("never: " + what)
-		}
 	}
 }
 
@@ -158,7 +148,7 @@ func TestAppendWhoseCallerLeavesHasAnUnknownOutcome(t *testing.T) {
 		_, _, err := f.Append(ctx, nobody, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
 		result <- err
 	}()
-	eventually(t, "the call is held", func() bool { return f.shard.Held() == 1 })
+	testkit.Eventually(t, "the call is held", func() bool { return f.shard.Held() == 1 })
 	cancel()
 	if err := receive(t, result); errs.CodeOf(err) != errs.UnknownOutcome {
 		t.Fatal(err)
@@ -368,7 +358,7 @@ func TestDeletionAndAppendsUnderWay(t *testing.T) {
 	// The next append holds up until the deletion has ended: it can only be held by the shard before, so wait for the mark first.
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	eventually(t, "the deletion has begun", func() bool {
+	testkit.Eventually(t, "the deletion has begun", func() bool {
 		_, err := f.CreateTopic(expired(t), nobody, "a", gateway.Layout{})
 		return errs.CodeOf(err) == errs.Unavailable
 	})

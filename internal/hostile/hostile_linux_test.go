@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"syscall"
 	"testing"
@@ -18,15 +17,6 @@ var (
 	only = flag.String("only", "", "have nothing happen but this, again and again")
 	last = flag.Duration("last", 0, "how long each thing lasts in TestSoak; 0: drawn")
 )
-
-func TestMain(m *testing.M) {
-	flag.Parse()
-	code := m.Run()
-	if dir, err := built(); flag.Lookup("test.list").Value.String() == "" && err == nil {
-		_ = os.RemoveAll(dir)
-	}
-	os.Exit(code)
-}
 
 // event is something that happens to a cluster under load.
 type event struct {

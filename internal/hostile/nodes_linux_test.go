@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 )
 
 // Where every node listens, in its own namespace.
@@ -32,25 +32,11 @@ const (
 	heal  = 10 * time.Second
 )
 
-var built = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "gesta-hostile-")
-	if err != nil {
-		return "", err
-	}
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", dir+"/", "../../cmd/gesta", "./faulty").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return dir, nil
-})
-
-// binary builds what is tested, once: gesta, and faulty, which is the same on a disk and a clock that can be made to fail.
+// binary returns the path of "gesta", or of "faulty", which is the same program with a disk and a clock that can be made
+// to fail.
 func binary(t *testing.T, name string) string {
 	t.Helper()
-	dir, err := built()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return filepath.Join(dir, name)
+	return testbin.Build(t, map[string]string{"gesta": "cmd/gesta", "faulty": "internal/hostile/faulty"}[name])
 }
 
 // node is a place for a process: its namespaces, its address, its folder.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // world says what a cluster is made of.
@@ -48,6 +49,7 @@ type cluster struct {
 // needs skips the test where the world cannot be built.
 func needs(t *testing.T) {
 	t.Helper()
+	testkit.Slow(t, "kills, freezes and partitions real nodes")
 	if os.Geteuid() != 0 {
 		t.Skip("SKIPPED: namespaces for nodes need root")
 	}

@@ -5,13 +5,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
@@ -43,19 +43,6 @@ func (g *trio) start(t *testing.T, id uint64, disk *crashfs.FS, changed func()) 
 	return m
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	end, tick := time.After(20*time.Second), time.NewTicker(5*time.Millisecond)
-	defer tick.Stop()
-	for !holds() {
-		select {
-		case <-end:
-			t.Fatalf("it never came about: %s", what)
-		case <-tick.C:
-		}
-	}
-}
-
 func (g *trio) leader() *Meta {
 	for id, m := range g.metas {
 		if s := m.Status(); s.Role == replica.Leader && id != g.deaf.Load() {
@@ -81,7 +68,7 @@ func TestFarBehind(t *testing.T) {
 			_ = m.Close()
 		}
 	}()
-	eventually(t, "a leader", func() bool { return g.leader() != nil })
+	testkit.Eventually(t, "a leader", func() bool { return g.leader() != nil })
 	slow := uint64(1)
 	if g.leader().o.Replica == slow {
 		slow = 2
@@ -92,7 +79,7 @@ func TestFarBehind(t *testing.T) {
 		t.Helper()
 		n++
 		name := fmt.Sprintf("topic-%d", n)
-		eventually(t, name, func() bool {
+		testkit.Eventually(t, name, func() bool {
 			l := g.leader()
 			if l == nil {
 				return false
@@ -107,10 +94,10 @@ func TestFarBehind(t *testing.T) {
 	}
 	told.Store(false)
 	g.deaf.Store(0)
-	eventually(t, "it caught up", func() bool { return m.Count() == n })
-	eventually(t, "who asked to be is told of the change", told.Load)
+	testkit.Eventually(t, "it caught up", func() bool { return m.Count() == n })
+	testkit.Eventually(t, "who asked to be is told of the change", told.Load)
 	add()
-	eventually(t, "it follows", func() bool { return m.Count() == n })
+	testkit.Eventually(t, "it follows", func() bool { return m.Count() == n })
 	if err := m.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +106,7 @@ func TestFarBehind(t *testing.T) {
 	}
 	add()
 	m = g.start(t, slow, disks[slow], nil)
-	eventually(t, "it caught up after a restart", func() bool { return m.Count() == n })
+	testkit.Eventually(t, "it caught up after a restart", func() bool { return m.Count() == n })
 }
 
 // TestInstallThroughEveryCrash cuts the power at every operation: the folder opens as it was, or with the new state.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/replica"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
@@ -102,7 +103,7 @@ func TestDamageAmongThree(t *testing.T) {
 		t.Helper()
 		n++
 		name := fmt.Sprintf("topic-%d-%s", n, strings.Repeat("x", 200))
-		eventually(t, name, func() bool {
+		testkit.Eventually(t, name, func() bool {
 			l := g.leader()
 			if l == nil {
 				return false
@@ -134,7 +135,7 @@ func TestDamageAmongThree(t *testing.T) {
 	}
 	follows := func(m *Meta, what string) {
 		t.Helper()
-		eventually(t, what, func() bool { return m.Count() == n })
+		testkit.Eventually(t, what, func() bool { return m.Count() == n })
 	}
 	for _, name := range []string{"newest header", "entry", "snapshot", "a file"} {
 		m := g.metas[ill]

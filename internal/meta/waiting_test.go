@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
@@ -34,7 +35,7 @@ func TestWhatWasRefusedIsNotMadeLater(t *testing.T) {
 		wantCode(t, <-refused, errs.NoLeader)
 	}
 	g.start(t, 2, crashfs.New(2), nil)
-	eventually(t, "a topic is made", func() bool {
+	testkit.Eventually(t, "a topic is made", func() bool {
 		l := g.leader()
 		if l == nil {
 			return false

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // shown is the certificate that a listener shows.
@@ -46,7 +47,7 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	at := clock.NewManual(time.Now())
 	c := testConfig(t, t.TempDir())
 	c.TLSCert, c.TLSKey = certificate(t)
-	c.Cluster.PeerListen, c.Cluster.PeerCA = freeAddr(t), c.TLSCert
+	c.Cluster.PeerListen, c.Cluster.PeerCA = testkit.FreeAddr(t), c.TLSCert
 	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(&told, &slog.HandlerOptions{Level: slog.LevelError}))))
 	expect := func(what string, same bool, was string) string {
 		t.Helper()
@@ -163,7 +164,7 @@ func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
 		return by.sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: end})
 	}
 	c.TLSCert, c.TLSKey = sign()
-	c.Cluster.PeerListen, c.Cluster.PeerCA = freeAddr(t), by.file
+	c.Cluster.PeerListen, c.Cluster.PeerCA = testkit.FreeAddr(t), by.file
 	at := clock.NewManual(time.Now())
 	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(told, nil))))
 	expect := func(when, says string) {
@@ -187,7 +188,7 @@ func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
 	at.Set(end.Add(-renewWithin))
 	expect("a month before", "tls.cert ends at "+end.UTC().Format(time.RFC3339))
 	expect("a month before the authority's end", "the authority in tls.peer_ca")
-	eventually(t, "the log has it", func() bool { return told.has("must be renewed") })
+	testkit.Eventually(t, "the log has it", func() bool { return told.has("must be renewed") })
 	at.Set(end)
 	expect("at the end", "ended at")
 	if n.certificates.cutOff() == "" {

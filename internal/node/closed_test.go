@@ -5,6 +5,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // What the server does itself goes on in a closed cluster: it delivers, and derives topics from others.
@@ -28,8 +29,8 @@ func TestWorkersGoOnInAClosedCluster(t *testing.T) {
 	if _, err := c.Append(t.Context(), client.Append{Topic: "orders", Key: "a", Events: []client.Event{{Type: "OrderPaid"}}}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the table has the event", func() bool { return table.has(1) })
-	eventually(t, "the derived topic has it", func() bool {
+	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
+	testkit.Eventually(t, "the derived topic has it", func() bool {
 		topic, err := gestav1.NewTopicsClient(n.gate.As(server)).GetTopic(t.Context(), &gestav1.GetTopicRequest{Name: "payments"})
 		return err == nil && topic.GetTopic().GetEvents() == 1
 	})

@@ -5,10 +5,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,6 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -33,27 +32,6 @@ type crew struct {
 	nodes map[string]*Node
 }
 
-// freeAddr is an address for a node that is stopped and started again where it was. In between nobody listens there, so it is one of an IP
-// address of this process alone: on the usual one any connection of any program may take the port meanwhile.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	host := fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()>>16&0x7f, os.Getpid()>>8&0xff, os.Getpid()&0xff)
-	l, err := net.Listen("tcp", host+":0")
-	if err != nil { // only Linux has so many
-		l, err = net.Listen("tcp", "127.0.0.1:0")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	if _, given := givenAddrs.LoadOrStore(l.Addr().String(), true); given {
-		return freeAddr(t)
-	}
-	return l.Addr().String()
-}
-
-var givenAddrs sync.Map
-
 // newCrew gives nodes that found a cluster when they are started. Most of what such a test does is wait, so several run at once.
 func newCrew(t *testing.T, names ...string) *crew {
 	t.Parallel()
@@ -62,6 +40,12 @@ func newCrew(t *testing.T, names ...string) *crew {
 
 // anotherCrew is of a second cluster of a test.
 func anotherCrew(t *testing.T, names ...string) *crew {
+	testkit.Slow(t, "starts a cluster")
+	return unstartedCluster(t, names...)
+}
+
+// unstartedCluster configures the nodes of a new cluster. Unlike newCrew, it also runs in the quick tier.
+func unstartedCluster(t *testing.T, names ...string) *crew {
 	c := &crew{t: t, conf: map[string]Config{}, with: map[string]Option{}, nodes: map[string]*Node{}}
 	var list []string
 	for _, name := range names {
@@ -79,7 +63,7 @@ func anotherCrew(t *testing.T, names ...string) *crew {
 // config makes the settings of one more node.
 func (c *crew) config(name string) Config {
 	conf := testConfig(c.t, c.t.TempDir())
-	conf.Cluster.NodeID, conf.Cluster.PeerListen = name, freeAddr(c.t)
+	conf.Cluster.NodeID, conf.Cluster.PeerListen = name, testkit.FreeAddr(c.t)
 	c.conf[name] = conf
 	return conf
 }
@@ -396,7 +380,7 @@ func TestForeignNodesAreRefused(t *testing.T) {
 	c.leader(1)
 
 	twice := testConfig(t, t.TempDir())
-	twice.Cluster.NodeID, twice.Cluster.PeerListen, twice.Cluster.Join = "n2", freeAddr(t), c.conf["n1"].Cluster.PeerListen
+	twice.Cluster.NodeID, twice.Cluster.PeerListen, twice.Cluster.Join = "n2", testkit.FreeAddr(t), c.conf["n1"].Cluster.PeerListen
 	if _, err := Start(within(t), twice); errs.CodeOf(err) != errs.Exists {
 		t.Errorf("a second n2: %v", err)
 	}

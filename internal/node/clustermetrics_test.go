@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // has reports whether a node's metrics have all of these lines, as beginnings.
@@ -51,7 +52,7 @@ func TestClusterMetrics(t *testing.T) {
 		return has(t, c.nodes[leader], `gesta_cluster_nodes{state="silent"} 1`, `gesta_shard_tolerates{shard="1"} 0`) && strings.Contains(body, lag) && !strings.Contains(body, lag+"0\n")
 	})
 	stranger := testConfig(t, t.TempDir())
-	stranger.Cluster.NodeID, stranger.Cluster.PeerListen, stranger.Cluster.Join = other, freeAddr(t), c.conf[leader].Cluster.PeerListen
+	stranger.Cluster.NodeID, stranger.Cluster.PeerListen, stranger.Cluster.Join = other, testkit.FreeAddr(t), c.conf[leader].Cluster.PeerListen
 	if _, err := Start(within(t), stranger); errs.CodeOf(err) != errs.Exists {
 		t.Errorf("a second %s: %v", other, err)
 	}

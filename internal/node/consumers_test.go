@@ -13,6 +13,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // book notes what subscribers have done, and how often.
@@ -63,7 +64,7 @@ func TestConsumersShare(t *testing.T) {
 	for i := range 200 {
 		put(t, log, "orders", fmt.Sprint("k", i%5))
 	}
-	eventually(t, "all events are done", func() bool { return all.has(200) })
+	testkit.Eventually(t, "all events are done", func() bool { return all.has(200) })
 	for k := range 5 {
 		for r := range 40 {
 			one, next := fmt.Sprintf("k%d/%d", k, r+1), fmt.Sprintf("k%d/%d", k, r+2)
@@ -105,12 +106,12 @@ func TestVerdicts(t *testing.T) {
 		all.note(d)
 		return nil
 	})
-	eventually(t, "both streams are done", func() bool { return all.has(2) })
+	testkit.Eventually(t, "both streams are done", func() bool { return all.has(2) })
 	if slices.Sort(all.done); !slices.Equal(all.done, []string{"late/1", "lost/1"}) {
 		t.Error(all.done)
 	}
 	var held []client.HeldStream
-	eventually(t, "one of them is held", func() bool {
+	testkit.Eventually(t, "one of them is held", func() bool {
 		lanes, err := c.SubscriptionLanes(within(t), "mails")
 		if err == nil && len(lanes) == 1 {
 			held = lanes[0].Held

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestEveryNodeIsAsked declares on one node what another could not deliver: the answer names that one. A file is tried
@@ -124,18 +125,18 @@ func TestWiderScope(t *testing.T) {
 		put(t, log, topic, "k")
 	}
 	declare("topics: [a]\nfrom: start", hook)
-	eventually(t, "a is delivered", func() bool { return list.has("a/1", "a/2") })
+	testkit.Eventually(t, "a is delivered", func() bool { return list.has("a/1", "a/2") })
 	if e := declare("topics: [a, b]\nfrom: start", hook); e.Events != 2 {
 		t.Errorf("%+v", e)
 	}
-	eventually(t, "b is delivered from its start", func() bool { return list.has("a/1", "a/2", "b/1", "b/2") })
+	testkit.Eventually(t, "b is delivered from its start", func() bool { return list.has("a/1", "a/2", "b/1", "b/2") })
 	if e := declare("topics: ['*']", hook); e.Events != 0 {
 		t.Errorf("%+v", e)
 	}
 	for _, topic := range []string{"a", "b", "c", "d"} {
 		put(t, log, topic, "k")
 	}
-	eventually(t, "all go on, and c from then on", func() bool {
+	testkit.Eventually(t, "all go on, and c from then on", func() bool {
 		return list.has("a/1", "a/2", "a/3", "b/1", "b/2", "b/3", "c/2", "d/1")
 	})
 	list.forget()
@@ -143,5 +144,5 @@ func TestWiderScope(t *testing.T) {
 	if e := declare("topic: c", "{sqlite: {file: c.db, table: c}}"); e.Events != 2 {
 		t.Errorf("%+v", e)
 	}
-	eventually(t, "another receiver gets everything", func() bool { return list.has("c/1", "c/2") })
+	testkit.Eventually(t, "another receiver gets everything", func() bool { return list.has("c/1", "c/2") })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const largeItems = `
@@ -79,7 +80,7 @@ func compareItems(t *testing.T, c *client.Client) {
 	var want map[string][]int
 	var total int
 	var made []*client.Recorded
-	eventually(t, "all items are there", func() bool { // an append that was given up may still come
+	testkit.Eventually(t, "all items are there", func() bool { // an append that was given up may still come
 		want, total = itemsOf(t, c)
 		made, _ = readAll(t, c, "large-items", 0, client.ReadOptions{})
 		return len(made) == total
@@ -126,8 +127,8 @@ func TestDerivedTopicAcrossShards(t *testing.T) {
 			}
 			return found.Events
 		}
-		eventually(t, "the topic is there", func() bool { before = events(); return before > 0 })
-		eventually(t, "the topic grows", func() bool { return events() > before+50 })
+		testkit.Eventually(t, "the topic is there", func() bool { before = events(); return before > 0 })
+		testkit.Eventually(t, "the topic grows", func() bool { return events() > before+50 })
 	}
 	for _, shard := range []uint32{1, 2} {
 		grows()
@@ -166,7 +167,7 @@ func TestDerivedTopicIsDeclared(t *testing.T) {
 	types := func(want ...string) {
 		t.Helper()
 		var got []string
-		eventually(t, strings.Join(want, " "), func() bool {
+		testkit.Eventually(t, strings.Join(want, " "), func() bool {
 			made, _ := readAll(t, c, "large-items", 0, client.ReadOptions{})
 			got = nil
 			for _, e := range made {

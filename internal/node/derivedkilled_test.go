@@ -5,16 +5,18 @@ package node
 import (
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestDerivedTopicOfAKilledNode kills a node again and again while it appends and derives. In the end the topic has
 // what the orders give, each once and in order.
 func TestDerivedTopicOfAKilledNode(t *testing.T) {
+	testkit.Chaos(t)
 	if dir := os.Getenv(killedFolder); dir != "" {
 		n := start(t, testConfig(t, dir))
 		if err := declareSource(t, n, largeItems); err != nil {
@@ -40,7 +42,7 @@ func TestDerivedTopicOfAKilledNode(t *testing.T) {
 		if _, err := io.ReadFull(out, make([]byte, len(appending))); err != nil {
 			t.Fatal(err)
 		}
-		<-time.After(time.Duration(200+rand.IntN(500)) * time.Millisecond)
+		<-time.After(time.Duration(200+testkit.Random.IntN(500)) * time.Millisecond)
 		_ = child.Process.Kill()
 		_, _ = io.Copy(io.Discard, out)
 		_ = child.Wait()

@@ -4,11 +4,11 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -30,21 +30,11 @@ func (f firstError) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 // A node that starts on a full disk says what it waits for, ends when it is stopped, and goes on when there is space.
 func TestStartOnAFullDisk(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	closeNode(t, start(t, c))
-	c.HTTP = freeAddress(t)
+	c.HTTP = testkit.FreeAddr(t)
 	disk := &scarce{FS: vfs.OS()}
 	disk.free.Store(1)
 	begin := func(ctx context.Context) (started chan *Node, failed chan error, logged chan string) {

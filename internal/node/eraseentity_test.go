@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestEraseAnEventOfAnEntity erases an event once a state stands for it that the attached handler reads. The entity is loaded without it, and a build that reads
@@ -34,13 +35,13 @@ func TestEraseAnEventOfAnEntity(t *testing.T) {
 	wantCode(t, erase(1), client.CodeConflict)
 	move()
 	move()
-	eventually(t, "the event goes", func() bool { return erase(1) == nil })
+	testkit.Eventually(t, "the event goes", func() bool { return erase(1) == nil })
 	stop()
 	newer := stocks("stock", 3)
 	newer.StateVersion = 1
 	service.Kinds = []client.Kind{newer}
 	stop = serves(t, n, service)
-	eventually(t, "the refusal names the state that is read now", func() bool {
+	testkit.Eventually(t, "the refusal names the state that is read now", func() bool {
 		err := erase(2)
 		return client.CodeOf(err) == client.CodeConflict && strings.Contains(err.Error(), "which is stock/1")
 	})

@@ -24,6 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/servers"
 	httpsink "github.com/gesta-db/gesta/internal/sink/http"
 	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 type (
@@ -118,10 +119,10 @@ func TestStatesAfterEachEvent(t *testing.T) {
 			}
 			defer running.Wait()
 			defer stop()
-			eventually(t, "two streams are parked", func() bool { return len(parked(t, n)) == 2 })
+			testkit.Eventually(t, "two streams are parked", func() bool { return len(parked(t, n)) == 2 })
 			f.mend(n)
 			all := gestav1.NewSubscriptionsClient(n.Connect())
-			eventually(t, "none is parked", func() bool {
+			testkit.Eventually(t, "none is parked", func() bool {
 				if len(parked(t, n)) > 0 { // also by the worker that has not heard of the new declaration
 					_, _ = all.ReplaySubscription(within(t), &gestav1.ReplaySubscriptionRequest{Name: "stocks"})
 					return false
@@ -356,7 +357,7 @@ func statesOfOneVersion(t *testing.T, n *Node, all ...*Node) {
 	serves(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{newer}})
 	move(3)
 	old := &event.State{Payload: event.Payload{Type: "stock"}}
-	eventually(t, "all know the newer version", func() bool {
+	testkit.Eventually(t, "all know the newer version", func() bool {
 		return !slices.ContainsFunc(all, func(n *Node) bool { return !n.outdated("stock", old) })
 	})
 	apply(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)

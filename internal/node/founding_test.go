@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -79,7 +80,7 @@ func TestARemovedNodeStops(t *testing.T) {
 func TestAFounderThatWaitsSaysForWhom(t *testing.T) {
 	c := newCrew(t, "n1", "n2")
 	conf := c.conf["n1"]
-	conf.GRPC, conf.HTTP = freeAddr(t), freeAddr(t)
+	conf.GRPC, conf.HTTP = testkit.FreeAddr(t), testkit.FreeAddr(t)
 	ctx, stop := context.WithCancel(within(t))
 	stopped := make(chan error, 1)
 	go func() {
@@ -134,12 +135,12 @@ func TestAFounderIsWhereItIsListed(t *testing.T) {
 	}
 	c := newCrew(t, "n1", "n2")
 	conf := c.conf["n1"]
-	conf.Cluster.PeerListen = freeAddr(t)
+	conf.Cluster.PeerListen = testkit.FreeAddr(t)
 	if _, err := Start(within(t), conf); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "initial_members" {
 		t.Fatal(err)
 	}
 	c.start("n1", "n2") // where they are listed
-	conf.Cluster.PeerListen = freeAddr(t)
+	conf.Cluster.PeerListen = testkit.FreeAddr(t)
 	c.drop("n1")
 	c.conf["n1"] = conf
 	c.start("n1") // a member may move

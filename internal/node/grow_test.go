@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // clusterOf returns the calls about the cluster, as a node serves them.
@@ -88,7 +89,7 @@ func TestANodeIsAdded(t *testing.T) {
 	default:
 	}
 	for what, want := range map[[2]string]errs.Code{
-		{"n2", freeAddr(t)}:                      errs.Exists,  // a member's name
+		{"n2", testkit.FreeAddr(t)}:              errs.Exists,  // a member's name
 		{"n5", c.conf["n3"].Cluster.PeerListen}:  errs.Invalid, // another node is there
 		{"n5", "10.0.0.1"}:                       errs.Invalid,
 		{"n/5", addr}:                            errs.Invalid,
@@ -155,7 +156,7 @@ func TestOnlyWhoWasAddedComesIn(t *testing.T) {
 		conf.Cluster.Join = c.conf["n1"].Cluster.PeerListen
 		return conf
 	}
-	elsewhere := freeAddr(t)
+	elsewhere := testkit.FreeAddr(t)
 	if err := c.add("n1", "n2", elsewhere); err != nil {
 		t.Fatal(err)
 	}

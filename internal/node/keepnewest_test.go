@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestKeepNewestOfKeys declares that the newest event of each key is kept: for a topic that is not there yet, but not for one with events without a key, nor for
@@ -69,7 +70,7 @@ func TestKeepNewestOfKeys(t *testing.T) {
 		put("prices", "a")
 		put("prices", "b")
 	}
-	eventually(t, "just the newest events are left", func() bool {
+	testkit.Eventually(t, "just the newest events are left", func() bool {
 		now.Advance(2 * time.Minute)
 		found, err := db.Topic(within(t), "prices")
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestEntityWithoutBeginning has an entity of 100,000 events lose what is before one of its states. Whoever may have it loads it from there on: commands at a
@@ -47,7 +48,7 @@ func TestEntityWithoutBeginning(t *testing.T) {
 		}
 		return e.Revision
 	}
-	eventually(t, "events go that a state has replaced", func() bool { return first() > commands*each/2 })
+	testkit.Eventually(t, "events go that a state has replaced", func() bool { return first() > commands*each/2 })
 	begins := first()
 
 	check := func(n *Node, revision uint64) {

@@ -5,13 +5,13 @@ package node
 import (
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"testing"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // The variables by which the test below starts itself as a node that it can kill.
@@ -24,6 +24,7 @@ const (
 // TestTableOfAKilledNode kills a node again and again while it appends and a table follows, then its database too. In the
 // end the table has the log's events, each once.
 func TestTableOfAKilledNode(t *testing.T) {
+	testkit.Chaos(t)
 	if dir := os.Getenv(killedFolder); dir != "" {
 		appendUntilKilled(t, dir, os.Getenv(killedReceiver), os.Getenv(killedTable))
 		return
@@ -53,7 +54,7 @@ func killAppending(t *testing.T, db *killable, dir string, both bool) {
 	if _, err := io.ReadFull(out, make([]byte, len(appending))); err != nil {
 		t.Fatal(err)
 	}
-	<-time.After(time.Duration(300+rand.IntN(700)) * time.Millisecond)
+	<-time.After(time.Duration(300+testkit.Random.IntN(700)) * time.Millisecond)
 	if both {
 		db.Kill()
 	}
@@ -101,7 +102,7 @@ func compareTable(t *testing.T, n *Node, in *killable) {
 		}
 	}
 	db, rows := in.open(t), []string(nil)
-	eventually(t, "the table has all events", func() bool {
+	testkit.Eventually(t, "the table has all events", func() bool {
 		rows = rowsOf(t, db, "select o.id, o.key, revision from orders o")
 		return len(rows) >= len(events)
 	})

@@ -26,6 +26,7 @@ import (
 	hook "github.com/gesta-db/gesta/internal/sink/http"
 	"github.com/gesta-db/gesta/internal/sink/kafka"
 	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // killedNode is the variable by which the test below starts itself as a node of a cluster.
@@ -88,6 +89,7 @@ from: start
 // PostgreSQL, MySQL and SQLite are what a fold of the log gives, row by row; a webhook and consumers had each event, in the
 // order of its stream.
 func TestTablesOfKilledNodes(t *testing.T) {
+	testkit.Chaos(t)
 	if config := os.Getenv(killedNode); config != "" {
 		liveUntilKilled(t, config)
 		return
@@ -165,7 +167,7 @@ func TestTablesOfKilledNodes(t *testing.T) {
 func members(t *testing.T, names ...string) (all []*member) {
 	var initial []string
 	for _, name := range names {
-		m := &member{Folder: t.TempDir(), Name: name, GRPC: freeAddr(t), Peer: freeAddr(t)}
+		m := &member{Folder: t.TempDir(), Name: name, GRPC: testkit.FreeAddr(t), Peer: testkit.FreeAddr(t)}
 		initial, all = append(initial, name+"="+m.Peer), append(all, m)
 	}
 	for _, m := range all {

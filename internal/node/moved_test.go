@@ -3,13 +3,15 @@ package node
 import (
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // moveTo gives nodes that are stopped new addresses for their peers, and tells each of them where to look.
 func (c *crew) moveTo(seeds func(addrs map[string]string) (initial, join string), names ...string) {
 	addrs := map[string]string{}
 	for _, name := range names {
-		addrs[name] = freeAddr(c.t)
+		addrs[name] = testkit.FreeAddr(c.t)
 	}
 	initial, join := seeds(addrs)
 	for _, name := range names {

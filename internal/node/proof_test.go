@@ -28,6 +28,7 @@ import (
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // authority signs the certificates of a test's nodes.
@@ -124,7 +125,7 @@ func TestAClusterInPlainTextStaysOpen(t *testing.T) {
 
 func TestANodeAloneIsClosedWithoutACertificate(t *testing.T) {
 	c := testConfig(t, t.TempDir())
-	c.Cluster.PeerListen = freeAddr(t)
+	c.Cluster.PeerListen = testkit.FreeAddr(t)
 	n := start(t, c)
 	if err := n.closes(t); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -101,7 +102,7 @@ func TestKeep(t *testing.T) {
 	k.follow()
 	k.declare("kind: subscription\nname: quiet\ntopic: others\nfrom: start\nto: {consumers: {}}\n")
 	k.declare("kind: topic\nname: others\nschemas: required\nshards: [1]\n")
-	eventually(t, "the table has the first events", func() bool { return k.table.has(50) })
+	testkit.Eventually(t, "the table has the first events", func() bool { return k.table.has(50) })
 	k.pause()
 	k.write(50, 12_000)
 	k.now.Advance(2 * time.Minute)
@@ -109,7 +110,7 @@ func TestKeep(t *testing.T) {
 		t.Errorf("a dry run says %s", notes)
 	}
 	k.declare(fourThousand, client.AtOnce())
-	eventually(t, "the table is said to hold back events", func() bool {
+	testkit.Eventually(t, "the table is said to hold back events", func() bool {
 		is := k.topic().Keep
 		return is != nil && len(is.Shards) == 1 && len(is.Shards[0].Holders) == 1 && is.Shards[0].Holders[0].Name == "table"
 	})
@@ -117,13 +118,13 @@ func TestKeep(t *testing.T) {
 		t.Errorf("%d events are left while the table wants them", events)
 	}
 	k.resume()
-	eventually(t, "events go that the table has", func() bool { return k.topic().Events < 9000 })
+	testkit.Eventually(t, "events go that the table has", func() bool { return k.topic().Events < 9000 })
 	if events := k.topic().Events; !k.table.has(12_000) || events < 4000 {
 		t.Errorf("%d events are left", events)
 	}
 	closeNode(t, k.n)
 	k.start().write(12_000, 12_050)
-	eventually(t, "the table goes on", func() bool { return k.table.has(12_050) })
+	testkit.Eventually(t, "the table goes on", func() bool { return k.table.has(12_050) })
 }
 
 // TestAwayForTooLong lets events go that a subscription has not had in a week, be it in the middle or before its first event. It stops and says so, and goes on with
@@ -135,7 +136,7 @@ func TestAwayForTooLong(t *testing.T) {
 			k.write(0, 50)
 			if had > 0 {
 				k.follow()
-				eventually(t, "the table has the first events", func() bool { return k.table.has(had) })
+				testkit.Eventually(t, "the table has the first events", func() bool { return k.table.has(had) })
 				k.pause()
 			} else {
 				k.table.away.Store(true)
@@ -161,7 +162,7 @@ func (k *keeping) awayForTooLong(had int) {
 	k.write(50, 12_000)
 	k.now.Advance(8 * 24 * time.Hour)
 	k.declare(fourThousand, client.AtOnce())
-	eventually(t, "events go that the table has not had", func() bool { return k.topic().Events < 9000 })
+	testkit.Eventually(t, "events go that the table has not had", func() bool { return k.topic().Events < 9000 })
 	closeNode(t, k.n)
 	k.table.away.Store(false)
 	k.start().resume()
@@ -174,9 +175,9 @@ func (k *keeping) awayForTooLong(had int) {
 		lane = all[0]
 		return lane.State == "stopped"
 	}
-	eventually(t, "the subscription stops", stops)
+	testkit.Eventually(t, "the subscription stops", stops)
 	k.resume()
-	eventually(t, "it stops again, since that brings nothing back", stops)
+	testkit.Eventually(t, "it stops again, since that brings nothing back", stops)
 	if !strings.Contains(lane.Reason, "rebuild") || !strings.Contains(lane.Reason, "--from start") {
 		t.Errorf("it says %q", lane.Reason)
 	}
@@ -185,7 +186,7 @@ func (k *keeping) awayForTooLong(had int) {
 	}
 	k.resume()
 	left := int(k.topic().Events)
-	eventually(t, "it goes on with what is left", func() bool { return k.table.has(had + left) })
+	testkit.Eventually(t, "it goes on with what is left", func() bool { return k.table.has(had + left) })
 }
 
 // TestKeepOnAFullDisk lowers a limit while appends are refused because the disk is full: they go on by themselves.
@@ -200,9 +201,9 @@ func TestKeepOnAFullDisk(t *testing.T) {
 			Streams: []*gestav1.StreamAppend{{Topic: "beats", Key: "k", Events: []*gestav1.Event{{Type: "Beat"}}}}})
 		return err != nil && strings.Contains(err.Error(), "disk_floor")
 	}
-	eventually(t, "appends are refused", refused)
+	testkit.Eventually(t, "appends are refused", refused)
 	k.declare(fourThousand, client.AtOnce())
-	eventually(t, "events go", func() bool { return k.topic().Events < 9000 })
+	testkit.Eventually(t, "events go", func() bool { return k.topic().Events < 9000 })
 	k.disk.free.Store(1 << 40)
-	eventually(t, "appends go on", func() bool { return !refused() })
+	testkit.Eventually(t, "appends go on", func() bool { return !refused() })
 }

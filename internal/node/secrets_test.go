@@ -20,6 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // output is all that a node says, whoever hears it.
@@ -68,7 +69,7 @@ func TestSecretsStayInside(t *testing.T) {
 	for header := range secrets {
 		callAll(t, n, header, out)
 	}
-	eventually(t, "refusals are logged", func() bool { return out.has("msg=refused") })
+	testkit.Eventually(t, "refusals are logged", func() bool { return out.has("msg=refused") })
 	for _, page := range []string{"cmdline", "goroutine?debug=2", "heap?debug=1", "allocs?debug=1"} {
 		fetch(t, "http://"+n.AdminAddr()+"/debug/pprof/"+page, "Bearer "+n.ownKeys.token, out)
 	}

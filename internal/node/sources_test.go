@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // ledgerOfFacts is another system, in memory: its transactions, and how much of them it may forget.
@@ -141,13 +142,13 @@ func TestFactsComeIn(t *testing.T) {
 	for i := range each {
 		facts.happen(tx(i)...)
 	}
-	eventually(t, "all are confirmed", func() bool { return facts.confirmed() == each })
+	testkit.Eventually(t, "all are confirmed", func() bool { return facts.confirmed() == each })
 	closeNode(t, n)
 	n = start(t, c, facts.origins())
 	for i := range each {
 		facts.happen(tx(each + i)...)
 	}
-	eventually(t, "all are confirmed", func() bool { return facts.confirmed() == 2*each })
+	testkit.Eventually(t, "all are confirmed", func() bool { return facts.confirmed() == 2*each })
 	reader, err := client.New(client.Options{Addrs: []string{n.Addr()}})
 	if err != nil {
 		t.Fatal(err)
@@ -178,7 +179,7 @@ func TestFactsThatAreRefused(t *testing.T) {
 	again.Data = []byte(`{"another":1}`)
 	facts.happen(large, small, fine)
 	facts.happen(again)
-	eventually(t, "all are confirmed", func() bool { return facts.confirmed() == 2 })
+	testkit.Eventually(t, "all are confirmed", func() bool { return facts.confirmed() == 2 })
 	reader, err := client.New(client.Options{Addrs: []string{n.Addr()}})
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestSubscriptionMetrics holds what /metrics says of a subscription: every state, and ages, not times.
@@ -53,7 +54,7 @@ func TestLagOfPaused(t *testing.T) {
 	n := start(t, c, table.receivers())
 	apply(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
-	eventually(t, "the table has the event", func() bool { return table.has(1) })
+	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
 	state := func() delivery.Status {
 		lanes, err := n.subscriptions.Lanes(t.Context(), "")
 		if err != nil || len(lanes) != 1 {
@@ -61,11 +62,11 @@ func TestLagOfPaused(t *testing.T) {
 		}
 		return lanes[0]
 	}
-	eventually(t, "the worker knows that", func() bool { return state().Counts.Delivered == 1 })
+	testkit.Eventually(t, "the worker knows that", func() bool { return state().Counts.Delivered == 1 })
 	if err := n.engine.host.Meta().Pause(within(t), "subscription", "", true); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it is paused", func() bool { return state().State == delivery.Paused })
+	testkit.Eventually(t, "it is paused", func() bool { return state().State == delivery.Paused })
 	began := time.Now()
 	put(t, dial(t, n), "others", "a")
 	if s := state(); !s.Oldest.IsZero() {
@@ -78,6 +79,6 @@ func TestLagOfPaused(t *testing.T) {
 		}
 		closeNode(t, n)
 		n = start(t, c, table.receivers())
-		eventually(t, "it is known", func() bool { s, err := n.subscriptions.Lanes(t.Context(), ""); return err == nil && len(s) == 1 })
+		testkit.Eventually(t, "it is known", func() bool { s, err := n.subscriptions.Lanes(t.Context(), ""); return err == nil && len(s) == 1 })
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -16,6 +15,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -86,17 +86,6 @@ func apply(t *testing.T, n *Node, name string, spec string) {
 	}
 }
 
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for ctx := within(t); !is(); {
-		select {
-		case <-ctx.Done():
-			t.Fatal("waited in vain until " + what)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-}
-
 // TestTableFollowsTheLog declares a table, and starts the node anew in between: each event has its effect once.
 func TestTableFollowsTheLog(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
@@ -108,14 +97,14 @@ func TestTableFollowsTheLog(t *testing.T) {
 		put(t, log, "orders", "a")
 		put(t, log, "others", "a")
 	}
-	eventually(t, "the table has all events", func() bool { return table.has(21) })
+	testkit.Eventually(t, "the table has all events", func() bool { return table.has(21) })
 	closeNode(t, n)
 	n = start(t, c, table.receivers())
 	log = dial(t, n)
 	for range 20 {
 		put(t, log, "orders", "b")
 	}
-	eventually(t, "the table has all events", func() bool { return table.has(41) })
+	testkit.Eventually(t, "the table has all events", func() bool { return table.has(41) })
 	lanes, err := n.subscriptions.Lanes(t.Context(), "order-table")
 	if err != nil || len(lanes) != 1 || lanes[0].State != delivery.Running || lanes[0].Lag() != 0 {
 		t.Fatalf("%+v %v", lanes, err)
@@ -133,7 +122,7 @@ func TestCopiesDeliverNothing(t *testing.T) {
 	n := start(t, c, table.receivers())
 	apply(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
-	eventually(t, "the table has the event", func() bool { return table.has(1) })
+	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
 	closeNode(t, n)
 	paused := func(n *Node) {
 		t.Helper()
@@ -151,7 +140,7 @@ func TestCopiesDeliverNothing(t *testing.T) {
 	if err := n.engine.host.Meta().Pause(within(t), "subscription", "", false); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it goes on", func() bool { return table.has(2) })
+	testkit.Eventually(t, "it goes on", func() bool { return table.has(2) })
 	closeNode(t, n)
 	if _, err := Recover(vfs.OS(), c.Data, Recovery{}); err != nil {
 		t.Fatal(err)
@@ -169,7 +158,7 @@ func TestFileOfANode(t *testing.T) {
 	apply(t, n, "others", `{"topic":"orders","to":{"sqlite":{"file":"x.db","node_id":"elsewhere","table":"orders"}}}`)
 	apply(t, n, "mine", `{"topic":"orders","to":{"sqlite":{"file":"x.db","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
-	eventually(t, "the file has the event", func() bool { return table.has(1) })
+	testkit.Eventually(t, "the file has the event", func() bool { return table.has(1) })
 	if lanes, err := n.subscriptions.Lanes(t.Context(), ""); err != nil || len(lanes) != 1 || lanes[0].Subscription != "mine" {
 		t.Fatalf("%+v %v", lanes, err)
 	}
@@ -197,7 +186,7 @@ func TestManageSubscriptions(t *testing.T) {
 		}
 		return r.GetLanes()[0]
 	}
-	eventually(t, "it is paused", func() bool { return state().GetState() == delivery.Paused })
+	testkit.Eventually(t, "it is paused", func() bool { return state().GetState() == delivery.Paused })
 	if !table.paused() {
 		t.Error("the pause does not stand in the cursor's row")
 	}
@@ -205,7 +194,7 @@ func TestManageSubscriptions(t *testing.T) {
 	if _, err := all.PauseSubscription(within(t), &gestav1.PauseSubscriptionRequest{Name: name}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it has gone on", func() bool { return state().GetLag() == 0 && table.has(2) })
+	testkit.Eventually(t, "it has gone on", func() bool { return state().GetLag() == 0 && table.has(2) })
 	r, err := all.RestartSubscription(within(t), &gestav1.RestartSubscriptionRequest{Name: name, DryRun: true})
 	if err != nil || r.GetEvents() < 2 {
 		t.Fatalf("%v %v", r, err)

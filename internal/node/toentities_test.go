@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestTableOfStates has a table follow what entities amount to, without code: its rows are what the handler folds, and a
@@ -107,9 +108,9 @@ func TestEventsCommandEntities(t *testing.T) {
 		return string(r.State.Data)
 	}
 	const want = `{"N":12046,"Events":23}`
-	eventually(t, "the counter is "+want, func() bool { return state() == want })
+	testkit.Eventually(t, "the counter is "+want, func() bool { return state() == want })
 	var held []delivery.Held
-	eventually(t, "the rejected event is parked", func() bool {
+	testkit.Eventually(t, "the rejected event is parked", func() bool {
 		lanes, err := n.subscriptions.Lanes(t.Context(), "sums")
 		if err != nil || len(lanes) != 1 {
 			t.Fatal(lanes, err)

@@ -7,6 +7,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // troublesOf is what a node's status says of a member: its state, then its reasons.
@@ -65,7 +66,7 @@ func TestACloneIsNamed(t *testing.T) {
 	c.puts("n1", "a", 1)
 	c.until("n2 is ready", func() bool { return c.isReady("n2") })
 	clone := c.conf["n2"]
-	clone.Data, clone.Cluster.PeerListen = t.TempDir(), freeAddr(t)
+	clone.Data, clone.Cluster.PeerListen = t.TempDir(), testkit.FreeAddr(t)
 	if err := os.CopyFS(clone.Data, os.DirFS(c.conf["n2"].Data)); err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +88,7 @@ func TestANodeThatNobodyReaches(t *testing.T) {
 	c.puts("n1", "a", 1)
 	c.drop("n3")
 	conf := c.conf["n3"]
-	conf.Cluster.PeerAdvertise = freeAddr(t)
+	conf.Cluster.PeerAdvertise = testkit.FreeAddr(t)
 	c.conf["n3"] = conf
 	c.start("n3")
 	c.until("n3 says that it is not reached", func() bool {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // A source finds the streams that it has written in its shard, with what ended them, and what is older than a place.
@@ -29,13 +30,13 @@ func TestSourcesKnowWhatTheyHaveWritten(t *testing.T) {
 	}
 	facts.happen(row("a", "RowInserted"), row("b", "RowInserted"))
 	facts.happen(row("a", "RowDeleted"))
-	eventually(t, "both are confirmed", func() bool { return facts.confirmed() == 2 })
+	testkit.Eventually(t, "both are confirmed", func() bool { return facts.confirmed() == 2 })
 	end, err := written.End(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	facts.happen(row("b", "RowUpdated"), row("c", "RowInserted"))
-	eventually(t, "all are confirmed", func() bool { return facts.confirmed() == 3 })
+	testkit.Eventually(t, "all are confirmed", func() bool { return facts.confirmed() == 3 })
 	for before, want := range map[uint64][]string{end: {"a 2 RowDeleted"}, end + 100: {"a 2 RowDeleted", "b 2 RowUpdated", "c 1 RowInserted"}} {
 		var got []string
 		for s, err := range written.Streams(t.Context(), "shop.orders", "", before) {

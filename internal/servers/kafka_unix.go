@@ -26,6 +26,9 @@ type Kafka struct {
 
 // StartKafka makes a broker; settings are like log.retention.ms=1000. Whoever starts it calls Stop.
 func StartKafka(settings ...string) (k *Kafka, err error) {
+	if err := checkTier(); err != nil {
+		return nil, err
+	}
 	if found, _ := filepath.Glob(filepath.Join(kafkaJars, "kafka_*.jar")); len(found) == 0 {
 		return nil, missing("Kafka")
 	}

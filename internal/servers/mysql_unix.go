@@ -49,6 +49,9 @@ var mysqls = map[string]mysqlPrograms{
 
 // StartMySQL makes a server of a kind, mysql or mariadb; settings are like --max-allowed-packet=1M. Whoever starts it calls Stop.
 func StartMySQL(kind string, settings ...string) (*MySQL, error) {
+	if err := checkTier(); err != nil {
+		return nil, err
+	}
 	m := &MySQL{programs: mysqls[kind], settings: settings}
 	if !exists(m.programs.server) {
 		if _, err := exec.LookPath("micromamba"); err != nil && kind == "mysql" {

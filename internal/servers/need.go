@@ -13,6 +13,17 @@ var errMissing = errors.New("is not installed: run tools/servers")
 // errNowhere is for those that tools/servers cannot install on this machine.
 var errNowhere = errors.New("cannot be installed without micromamba")
 
+// errQuickTier is returned under -short, where no test may start an external server.
+var errQuickTier = errors.New("the quick tier starts no external servers")
+
+// checkTier returns errQuickTier under -short.
+func checkTier() error {
+	if testing.Testing() && testing.Short() {
+		return errQuickTier
+	}
+	return nil
+}
+
 func missing(name string) error { return fmt.Errorf("%s %w", name, errMissing) }
 
 // Need ends a test whose server could not be started.
@@ -20,6 +31,8 @@ func Need(t testing.TB, err error) {
 	t.Helper()
 	switch {
 	case err == nil:
+	case errors.Is(err, errQuickTier):
+		t.Skip(err.Error())
 	case errors.Is(err, errMissing) && os.Getenv("CI") == "", errors.Is(err, errNowhere):
 		t.Skipf("NOTE: not tested here, since %v", err)
 	default:

@@ -25,6 +25,9 @@ type Postgres struct {
 
 // StartPostgres makes a server; settings are like fsync=off. Whoever starts it calls Stop.
 func StartPostgres(settings ...string) (*Postgres, error) {
+	if err := checkTier(); err != nil {
+		return nil, err
+	}
 	bin := postgresPrograms()
 	if bin == "" {
 		return nil, missing("PostgreSQL")

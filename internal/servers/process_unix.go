@@ -4,10 +4,7 @@ package servers
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"os/user"
@@ -16,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/ports"
 )
 
 // patience is how long a server may take to start or to end, on a machine that does much else.
@@ -119,15 +118,15 @@ func folder(as *syscall.Credential, name string) (string, error) {
 	return dir, err
 }
 
-// freePort finds one below those that systems give to outgoing connections: a server that starts again on its port would
-// find such a connection there. Somebody else may take it before the server does: then starting fails, and is to be tried again.
+// freePort reserves a port until the test process exits, so that a server can restart on it.
 func freePort() (string, error) {
-	for range 100 {
-		port := strconv.Itoa(15000 + rand.IntN(15000))
-		l, err := net.Listen("tcp", "127.0.0.1:"+port)
-		if err == nil {
-			return port, l.Close()
-		}
+	port, release, err := ports.Reserve("127.0.0.1", 1)
+	if err != nil {
+		return "", err
 	}
-	return "", errors.New("no port between 15000 and 30000 is free")
+	reservations.Store(port, release)
+	return strconv.Itoa(port), nil
 }
+
+// reservations keeps each port's lock reachable; the garbage collector would otherwise close it.
+var reservations sync.Map

@@ -32,6 +32,9 @@ type Provider struct {
 
 // StartProvider starts one. Whoever does calls Stop.
 func StartProvider() (*Provider, error) {
+	if err := checkTier(); err != nil {
+		return nil, err
+	}
 	node, err := exec.LookPath("node")
 	if err != nil || !exists(filepath.Join(providerFolder, "node_modules")) {
 		return nil, missing("oidc-provider")

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -10,13 +11,15 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var (
-	seeds = flag.Int("seeds", 1000, "how many seeds of each world to play")
-	first = flag.Uint64("seed", 1, "the first seed")
-	soak  = flag.Duration("soak", 0, "how long TestSoak plays all worlds, from ever new seeds")
-	steps = flag.Int("steps", 8000, "how many actions the hostile part of a run has")
+	seedsFlag = flag.Int("seeds", 0, "number of seeds to run (default 1000, or a tenth with -short)")
+	first     = flag.Uint64("seed", 1, "the first seed")
+	soak      = flag.Duration("soak", 0, "how long TestSoak plays all worlds, from ever new seeds")
+	steps     = flag.Int("steps", 8000, "how many actions the hostile part of a run has")
 )
 
 // The worlds, as a seed makes them.
@@ -38,9 +41,9 @@ func alone(seed uint64) Config { return Config{Seed: seed, Nodes: 1, Steps: *ste
 //	go test ./internal/sim -run TestSeeds -seed N -seeds 1
 func TestSeeds(t *testing.T) {
 	var total Stats
-	playAll(t, *seeds, three, Run, total.add)
-	t.Logf("%d seeds: %+v", *seeds, total)
-	if *seeds >= 250 && (total.Acked == 0 || total.Begun == 0 || total.Conflicts == 0 || total.Repeated == 0 || total.Crashes == 0 || total.Killed == 0 || total.Elections < *seeds || total.Sealed == 0 || total.Cuts == 0 || total.Rotten == 0 || total.Refused == 0 || total.Broken == 0 || total.Installed == 0 || total.Repaired == 0 || total.Mended == 0 || total.Salvaged == 0 || total.Changes == 0) {
+	playAll(t, seeds(), three, Run, total.add)
+	t.Logf("%d seeds: %+v", seeds(), total)
+	if seeds() >= 250 && (total.Acked == 0 || total.Begun == 0 || total.Conflicts == 0 || total.Repeated == 0 || total.Crashes == 0 || total.Killed == 0 || total.Elections < seeds() || total.Sealed == 0 || total.Cuts == 0 || total.Rotten == 0 || total.Refused == 0 || total.Broken == 0 || total.Installed == 0 || total.Repaired == 0 || total.Mended == 0 || total.Salvaged == 0 || total.Changes == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
 	}
 }
@@ -48,9 +51,9 @@ func TestSeeds(t *testing.T) {
 // TestMembers plays groups whose members change all the time.
 func TestMembers(t *testing.T) {
 	var total Stats
-	playAll(t, *seeds, members, Run, total.add)
-	t.Logf("%d seeds: %+v", *seeds, total)
-	if *seeds >= 250 && (total.Acked == 0 || total.Elections < *seeds || total.Removed == 0 || total.Lost == 0 || total.Transfers == 0 || total.Installed == 0 || total.Cuts == 0) {
+	playAll(t, seeds(), members, Run, total.add)
+	t.Logf("%d seeds: %+v", seeds(), total)
+	if seeds() >= 250 && (total.Acked == 0 || total.Elections < seeds() || total.Removed == 0 || total.Lost == 0 || total.Transfers == 0 || total.Installed == 0 || total.Cuts == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
 	}
 }
@@ -58,10 +61,10 @@ func TestMembers(t *testing.T) {
 // TestRemovals plays groups whose leaders remove events.
 func TestRemovals(t *testing.T) {
 	var total Stats
-	count := max(1, *seeds/15) // they are long, so that there is something to remove
+	count := max(1, seeds()/15) // they are long, so that there is something to remove
 	playAll(t, count, removing, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if *seeds >= 250 && (total.Acked == 0 || total.Ordered < count || total.Compacted == 0 || total.Installed == 0 || total.Crashes == 0 || total.Repaired == 0 || total.Mended == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Ordered < count || total.Compacted == 0 || total.Installed == 0 || total.Crashes == 0 || total.Repaired == 0 || total.Mended == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
 	}
 }
@@ -69,10 +72,10 @@ func TestRemovals(t *testing.T) {
 // TestSchemas plays groups whose events are held against schemas that change.
 func TestSchemas(t *testing.T) {
 	var total Stats
-	count := max(1, *seeds/10)
+	count := max(1, seeds()/10)
 	playAll(t, count, checking, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if *seeds >= 250 && (total.Acked == 0 || total.Entered < count/2 || total.Misfit < count || total.Repeated == 0 || total.Installed == 0 || total.Crashes == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Entered < count/2 || total.Misfit < count || total.Repeated == 0 || total.Installed == 0 || total.Crashes == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
 	}
 }
@@ -80,9 +83,9 @@ func TestSchemas(t *testing.T) {
 // TestMeta plays the meta group: changes from every node, forwarded to the one that leads.
 func TestMeta(t *testing.T) {
 	var total MetaStats
-	playAll(t, *seeds, council3, RunMeta, total.add)
-	t.Logf("%d seeds: %+v", *seeds, total)
-	if *seeds >= 250 && (total.Acked == 0 || total.Refused == 0 || total.Unknown == 0 || total.Forwarded == 0 || total.AnswersLost == 0 || total.Crashes == 0 || total.Killed == 0 || total.Installed == 0 || total.Whole < *seeds/2) {
+	playAll(t, seeds(), council3, RunMeta, total.add)
+	t.Logf("%d seeds: %+v", seeds(), total)
+	if seeds() >= 250 && (total.Acked == 0 || total.Refused == 0 || total.Unknown == 0 || total.Forwarded == 0 || total.AnswersLost == 0 || total.Crashes == 0 || total.Killed == 0 || total.Installed == 0 || total.Whole < seeds()/2) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
 	}
 }
@@ -90,10 +93,10 @@ func TestMeta(t *testing.T) {
 // TestOneNode plays a group of one, where every crash may tear the last batch.
 func TestOneNode(t *testing.T) {
 	var total Stats
-	count := max(1, *seeds/3)
+	count := max(1, seeds()/3)
 	playAll(t, count, alone, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if *seeds >= 250 && (total.Acked == 0 || total.Crashes == 0 || total.Killed == 0 || total.Sealed == 0 || total.Cuts == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Crashes == 0 || total.Killed == 0 || total.Sealed == 0 || total.Cuts == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
 	}
 }
@@ -265,3 +268,6 @@ func TestFailedMembers(t *testing.T) {
 		t.Errorf("a replica whose snapshot was ahead of its log said that it had applied less than its state held: %v", err)
 	}
 }
+
+// seeds returns the number of seeds to run for each scenario.
+func seeds() int { return cmp.Or(*seedsFlag, testkit.Scale(1000)) }

@@ -25,6 +25,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/compat/goethe/goethepb"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const patience = time.Minute
@@ -49,17 +50,6 @@ type server struct {
 	cmd   *exec.Cmd
 	ended chan struct{}
 	at    chan string // where clients of Goethe are served, once they are
-}
-
-// freeAddr is one that stays free while its process does not run: of an IP address of this test alone.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+os.Getpid()>>16&0x7f, os.Getpid()>>8&0xff, os.Getpid()&0xff))
-	if err != nil {
-		t.Skip("only Linux has so many addresses: ", err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func (s *server) start(t *testing.T, initial string) {
@@ -123,7 +113,7 @@ func deploy(t *testing.T) (all []*server, initial string) {
 	t.Helper()
 	var names []string
 	for i := range 3 {
-		s := &server{id: fmt.Sprint("n", i+1), own: freeAddr(t), peer: freeAddr(t), data: t.TempDir()}
+		s := &server{id: fmt.Sprint("n", i+1), own: testkit.FreeAddr(t), peer: testkit.FreeAddr(t), data: t.TempDir()}
 		all, names = append(all, s), append(names, s.id+"="+s.peer)
 	}
 	initial = strings.Join(names, ",")
@@ -211,6 +201,7 @@ func read(ctx context.Context, c goethepb.GoetheClient, consumer string, most in
 // TestALeaderIsKilled kills the leader while clients produce and consume: nothing answered is missing, no id changes, and a consumer goes on at
 // another node without leaving anything out.
 func TestALeaderIsKilled(t *testing.T) {
+	testkit.Chaos(t)
 	t.Parallel()
 	all, initial := deploy(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)

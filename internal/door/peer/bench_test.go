@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // BenchmarkMessages sends small messages one way, as a node with many groups does.
@@ -29,7 +30,7 @@ func BenchmarkMessages(b *testing.B) {
 		}
 		a.Send(uint32(i%64), []*raftpb.Message{beat(1, 2, uint64(i+1))})
 	}
-	eventually(b, "all", func() bool { return got.Load() == int64(b.N) })
+	testkit.Eventually(b, "all", func() bool { return got.Load() == int64(b.N) })
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "messages/s")
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // commitOf is a commit of one event for a/k.
@@ -156,13 +157,13 @@ func TestALostStreamLeavesTheOutcomeUnknown(t *testing.T) {
 	b.h.shard.Hold()
 	list, done := calls(commitOf("1", event.Expect{}, 1), commitOf("2", event.Expect{}, 1))
 	a.Submit(2, 1, list)
-	eventually(t, "it has them", func() bool { return b.h.shard.Held() == 2 })
+	testkit.Eventually(t, "it has them", func() bool { return b.h.shard.Held() == 2 })
 	b.kill(t)
 	for range list {
 		wantCode(t, receive(t, done).Err, errs.UnknownOutcome)
 	}
 	again := start(t, a.book, 2, b.addr)
-	eventually(t, "commits go again", func() bool {
+	testkit.Eventually(t, "commits go again", func() bool {
 		list, done := calls(commitOf("1", event.Expect{}, 1))
 		a.Submit(2, 1, list)
 		return receive(t, done).Err == nil
@@ -192,7 +193,7 @@ func TestWhatIsOnItsWayIsBounded(t *testing.T) {
 		wantCode(t, receive(t, done).Err, errs.Busy)
 		busy++
 	}
-	eventually(t, "the rest is there", func() bool { return b.h.shard.Held() == 100-busy })
+	testkit.Eventually(t, "the rest is there", func() bool { return b.h.shard.Held() == 100-busy })
 	b.h.shard.Release()
 	for range 100 - busy {
 		if err := receive(t, done).Err; err != nil {
@@ -255,7 +256,7 @@ func TestAStoppingLeaderAnswersWhatItTook(t *testing.T) {
 	b.h.shard.Hold()
 	list, done := calls(commitOf("1", event.Expect{}, 1))
 	a.Submit(2, 1, list)
-	eventually(t, "it has it", func() bool { return b.h.shard.Held() == 1 })
+	testkit.Eventually(t, "it has it", func() bool { return b.h.shard.Held() == 1 })
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)
@@ -279,7 +280,7 @@ func TestCommitsAreRecalled(t *testing.T) {
 	b.h.shard.Hold()
 	list, done := calls(commitOf("1", event.Expect{}, 1), commitOf("2", event.Expect{}, 1))
 	a.Submit(2, 1, list)
-	eventually(t, "it has them", func() bool { return b.h.shard.Held() == 2 })
+	testkit.Eventually(t, "it has them", func() bool { return b.h.shard.Held() == 2 })
 	a.Recall(2, 7)
 	a.Recall(3, 1)
 	select {
@@ -306,7 +307,7 @@ func TestAStoppingNodeWaitsForItsCommits(t *testing.T) {
 	b.h.shard.Hold()
 	list, done := calls(commitOf("1", event.Expect{}, 1))
 	a.Submit(2, 1, list)
-	eventually(t, "it has it", func() bool { return b.h.shard.Held() == 1 })
+	testkit.Eventually(t, "it has it", func() bool { return b.h.shard.Held() == 1 })
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // inOrder fails unless the numbers of a class ascend.
@@ -46,7 +47,7 @@ func TestMessagesArriveInOrder(t *testing.T) {
 	}
 	for _, n := range nodes[1:] {
 		for g := uint32(0); g < groups; g++ {
-			eventually(t, "all messages", func() bool { return n.count(g) == 2*each })
+			testkit.Eventually(t, "all messages", func() bool { return n.count(g) == 2*each })
 			n.h.mu.Lock()
 			apps := inOrder(t, n.h.got[g], Log, (*raftpb.Message).GetIndex)
 			beats := inOrder(t, n.h.got[g], Control, (*raftpb.Message).GetCommit)
@@ -67,7 +68,7 @@ func TestFirstMessagesWaitForTheConnection(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	a.Send(1, []*raftpb.Message{beat(1, 2, 1), app(1, 2, 1, 1)})
-	eventually(t, "both", func() bool { return b.count(1) == 2 })
+	testkit.Eventually(t, "both", func() bool { return b.count(1) == 2 })
 }
 
 // ahead is a clock that is wrong.
@@ -94,7 +95,7 @@ func TestPeersTellHealthAndTime(t *testing.T) {
 	if got := receive(t, heard); got != "2 well" {
 		t.Fatal(got)
 	}
-	eventually(t, "a round trip", func() bool { return a.peer(2).RoundTrip > 0 })
+	testkit.Eventually(t, "a round trip", func() bool { return a.peer(2).RoundTrip > 0 })
 	s := a.peer(2)
 	if s.Node != "n2" || s.Version != "w" || s.Feature != 3 || string(s.Health) != "well" || s.HealthAt.IsZero() || s.LastHeard.IsZero() || s.Addr != b.addr || s.Reason != "" {
 		t.Errorf("%+v", s)
@@ -126,16 +127,16 @@ func TestAPeerThatRestartsIsFoundAgain(t *testing.T) {
 	a.Send(4, []*raftpb.Message{app(1, 2, 1, 10)})
 	a.Send(5, []*raftpb.Message{snap(1, 2)})
 	a.Send(6, []*raftpb.Message{beat(1, 2, 1)})
-	eventually(t, "the messages", func() bool { return b.count(4) == 1 && b.count(5) == 1 && b.count(6) == 1 })
+	testkit.Eventually(t, "the messages", func() bool { return b.count(4) == 1 && b.count(5) == 1 && b.count(6) == 1 })
 	b.kill(t)
-	eventually(t, "unreachable", func() bool { return a.told(4, 2, false) > 0 && a.told(5, 2, true) > 0 && !a.peer(2).Connected })
+	testkit.Eventually(t, "unreachable", func() bool { return a.told(4, 2, false) > 0 && a.told(5, 2, true) > 0 && !a.peer(2).Connected })
 	if a.told(6, 2, false) != 0 || a.told(5, 2, false) != 0 {
 		t.Error("told of groups that were sent no entries")
 	}
 	again := start(t, a.book, 2, b.addr)
-	eventually(t, "connected", func() bool { return a.peer(2).Connected })
+	testkit.Eventually(t, "connected", func() bool { return a.peer(2).Connected })
 	a.Send(4, []*raftpb.Message{app(1, 2, 2, 10)})
-	eventually(t, "the next message", func() bool { return again.count(4) == 1 })
+	testkit.Eventually(t, "the next message", func() bool { return again.count(4) == 1 })
 }
 
 // A folder that came back empty is another replica: what is for the lost one does not reach it.
@@ -148,13 +149,13 @@ func TestAnotherIncarnationGetsNothing(t *testing.T) {
 		o.Self.Node, o.Listener = "n2", &Listener{Refused: func(why string) { refused.Store(why, true) }}
 	})
 	a.Send(1, []*raftpb.Message{beat(1, 2, 1), app(1, 2, 1, 1)})
-	eventually(t, "a refusal", func() bool { _, ok := refused.Load("addressee"); return ok })
-	eventually(t, "the reason", func() bool { return strings.Contains(a.peer(2).Reason, "incarnation 16") })
-	eventually(t, "unreachable", func() bool { return a.told(1, 2, false) > 0 })
+	testkit.Eventually(t, "a refusal", func() bool { _, ok := refused.Load("addressee"); return ok })
+	testkit.Eventually(t, "the reason", func() bool { return strings.Contains(a.peer(2).Reason, "incarnation 16") })
+	testkit.Eventually(t, "unreachable", func() bool { return a.told(1, 2, false) > 0 })
 	if c.count(1) != 0 {
 		t.Error("messages for another incarnation were delivered")
 	}
-	eventually(t, "several attempts", func() bool { return a.peer(2).Dropped >= 2 })
+	testkit.Eventually(t, "several attempts", func() bool { return a.peer(2).Dropped >= 2 })
 	if n := c.logs.count("a node was refused"); n != 1 {
 		t.Errorf("logged %d times", n)
 	}
@@ -176,7 +177,7 @@ func TestMisdirectedMessagesAreDropped(t *testing.T) {
 	lane := a.link(2).control
 	lane.put(1, beat(1, 7, 1))
 	a.Send(1, []*raftpb.Message{foreign, hup, beat(1, 2, 3)})
-	eventually(t, "the good one", func() bool { return b.count(1) == 1 })
+	testkit.Eventually(t, "the good one", func() bool { return b.count(1) == 1 })
 	if b.h.got[1][0].GetCommit() != 3 {
 		t.Error("the wrong one was delivered")
 	}
@@ -195,10 +196,10 @@ func TestSilentPeersAreNoticed(t *testing.T) {
 			a.book.set(2, wire.addr())
 			a.connectTo(t, 2)
 			a.Send(1, []*raftpb.Message{app(1, 2, 1, 1)})
-			eventually(t, "the message", func() bool { return b.count(1) == 1 })
+			testkit.Eventually(t, "the message", func() bool { return b.count(1) == 1 })
 			wire.hold(directions...)
 			began := time.Now()
-			eventually(t, "noticed", func() bool { return !a.peer(2).Connected && a.told(1, 2, false) > 0 })
+			testkit.Eventually(t, "noticed", func() bool { return !a.peer(2).Connected && a.told(1, 2, false) > 0 })
 			if took := time.Since(began); took > 5*time.Second {
 				t.Errorf("it took %v", took)
 			}
@@ -206,9 +207,9 @@ func TestSilentPeersAreNoticed(t *testing.T) {
 				t.Error("no reason is given")
 			}
 			wire.let()
-			eventually(t, "connected again", func() bool { return a.peer(2).Connected })
+			testkit.Eventually(t, "connected again", func() bool { return a.peer(2).Connected })
 			a.Send(1, []*raftpb.Message{app(1, 2, 2, 1)})
-			eventually(t, "the next message", func() bool { return b.count(1) == 2 })
+			testkit.Eventually(t, "the next message", func() bool { return b.count(1) == 2 })
 		})
 	}
 }
@@ -239,17 +240,17 @@ func TestAPeerThatDoesNotRead(t *testing.T) {
 		}
 	}
 	a.Send(2, []*raftpb.Message{beat(1, 2, 9)})
-	eventually(t, "the heartbeat", func() bool { return b.count(2) == 1 })
+	testkit.Eventually(t, "the heartbeat", func() bool { return b.count(2) == 1 })
 	if class := receive(t, dropped); class != Log {
 		t.Error("dropped", class)
 	}
-	eventually(t, "unreachable", func() bool { return a.told(1, 2, false) > 0 })
+	testkit.Eventually(t, "unreachable", func() bool { return a.told(1, 2, false) > 0 })
 	lost := int(a.peer(2).Dropped)
 	if lost < many/2 || lost >= many {
 		t.Errorf("%d of %d were dropped", lost, many)
 	}
 	close(stuck)
-	eventually(t, "the rest", func() bool { return b.count(1) == many-lost })
+	testkit.Eventually(t, "the rest", func() bool { return b.count(1) == many-lost })
 	b.h.mu.Lock()
 	defer b.h.mu.Unlock()
 	inOrder(t, b.h.got[1], Log, (*raftpb.Message).GetIndex)
@@ -259,7 +260,7 @@ func TestMessagesForNobodyAreDropped(t *testing.T) {
 	t.Parallel()
 	a := start(t, newBook(), 1, "")
 	a.Send(3, []*raftpb.Message{app(1, 77, 1, 1), beat(1, 77, 1), snap(1, 77)})
-	eventually(t, "unreachable", func() bool { return a.told(3, 77, false) == 1 && a.told(3, 77, true) == 1 })
+	testkit.Eventually(t, "unreachable", func() bool { return a.told(3, 77, false) == 1 && a.told(3, 77, true) == 1 })
 	if len(a.Peers()) != 0 {
 		t.Error("a stranger is listed")
 	}
@@ -275,7 +276,7 @@ func TestOrderOverReconnections(t *testing.T) {
 	number := uint64(0)
 	for range 5 {
 		from := b.count(1)
-		eventually(t, "messages come", func() bool {
+		testkit.Eventually(t, "messages come", func() bool {
 			number++
 			a.Send(1, []*raftpb.Message{app(1, 2, number, 10), beat(1, 2, number)})
 			return b.count(1) > from+20
@@ -294,7 +295,7 @@ func TestPeersCanMove(t *testing.T) {
 	a.connectTo(t, 2)
 	b.kill(t)
 	moved := start(t, a.book, 2, "")
-	eventually(t, "a message", func() bool {
+	testkit.Eventually(t, "a message", func() bool {
 		a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
 		return moved.count(1) > 0
 	})
@@ -312,10 +313,10 @@ func TestPeersThatAreNotWantedAreLetGo(t *testing.T) {
 		t.Errorf("still there: %+v", s)
 	}
 	a.Send(1, []*raftpb.Message{beat(1, 3, 1)})
-	eventually(t, "the message", func() bool { return c.count(1) == 1 })
+	testkit.Eventually(t, "the message", func() bool { return c.count(1) == 1 })
 	known.remove(3) // a member that was removed
 	a.link(3).control.cutNow(errSilent)
-	eventually(t, "retired", func() bool { return len(a.Peers()) == 0 })
+	testkit.Eventually(t, "retired", func() bool { return len(a.Peers()) == 0 })
 	known.remove(2)
 	if _, err := a.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
 		t.Error(err)
@@ -335,6 +336,6 @@ func TestAWholeStateArrives(t *testing.T) {
 	state.Snapshot.Data = make([]byte, limits.GroupBytes-limits.KiB)
 	a.Send(metaGroup, []*raftpb.Message{state})
 	a.Send(1, []*raftpb.Message{state})
-	eventually(t, "the state is there", func() bool { return b.count(metaGroup) == 1 })
-	eventually(t, "a shard's is refused", func() bool { return a.told(1, 2, true) == 1 })
+	testkit.Eventually(t, "the state is there", func() bool { return b.count(metaGroup) == 1 })
+	testkit.Eventually(t, "a shard's is refused", func() bool { return a.told(1, 2, true) == 1 })
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -317,23 +317,6 @@ func pair(t testing.TB, change ...func(*Options)) (a, b *node) {
 	return a, b
 }
 
-// eventually waits for what must become true.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for late := time.After(patience); !ok(); {
-		select {
-		case <-tick.C:
-		case <-late:
-			if f := os.Getenv("GESTA_TEST_STACKS"); f != "" {
-				panic(what)
-			}
-			t.Fatal("never:", what)
-		}
-	}
-}
-
 // receive waits for a value.
 func receive[T any](t testing.TB, c <-chan T) (v T) {
 	t.Helper()
@@ -375,7 +358,7 @@ func (n *node) connectTo(t testing.TB, others ...uint64) {
 	t.Helper()
 	n.SetPeers(others)
 	for _, id := range others {
-		eventually(t, fmt.Sprintf("%d connected to %d", n.o.Self.Incarnation, id), func() bool { return n.peer(id).Connected })
+		testkit.Eventually(t, fmt.Sprintf("%d connected to %d", n.o.Self.Incarnation, id), func() bool { return n.peer(id).Connected })
 	}
 }
 

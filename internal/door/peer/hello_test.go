@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/door/rpc"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // knock opens an exchange with a hello of its own making, and gives how it is refused.
@@ -110,13 +111,13 @@ func TestAMemberSecedes(t *testing.T) {
 	made := start(t, known, 2, "", func(o *Options) { o.Self.Cluster = event.RecoveredCluster("c", "1") })
 	old.SetPeers([]uint64{2})
 	made.SetPeers([]uint64{1})
-	eventually(t, "the old one knows", func() bool { return old.Seceded(2) })
-	eventually(t, "the new one has been refused as well", func() bool { return made.logs.count("trying again") > 0 })
+	testkit.Eventually(t, "the old one knows", func() bool { return old.Seceded(2) })
+	testkit.Eventually(t, "the new one has been refused as well", func() bool { return made.logs.count("trying again") > 0 })
 	if made.Seceded(1) || old.Seceded(3) {
 		t.Error("the wrong one seceded")
 	}
 	made.SetCluster("c")
-	eventually(t, "they are of one cluster again", func() bool { return old.Connected(2) && !old.Seceded(2) })
+	testkit.Eventually(t, "they are of one cluster again", func() bool { return old.Connected(2) && !old.Seceded(2) })
 	if n := old.logs.count("level=ERROR"); n != 1 {
 		t.Errorf("it was told %d times", n)
 	}
@@ -129,7 +130,7 @@ func TestANodeWithoutANameIsToldByItsAddress(t *testing.T) {
 	a, b := start(t, known, 1, ""), start(t, known, 2, "")
 	b.kill(t)
 	a.SetPeers([]uint64{2})
-	eventually(t, "it cannot be reached", func() bool { return a.logs.count("cannot be reached") > 0 })
+	testkit.Eventually(t, "it cannot be reached", func() bool { return a.logs.count("cannot be reached") > 0 })
 	if a.logs.count(`node=""`) > 0 || a.logs.count("addr="+b.addr) == 0 {
 		t.Error("it is not named by its address")
 	}
@@ -150,11 +151,11 @@ func TestANodesNameIsForOneIncarnation(t *testing.T) {
 	a, b := start(t, known, 1, ""), start(t, known, 2, "")
 	a.connectTo(t, 2)
 	a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
-	eventually(t, "the first is in", func() bool { return b.count(1) == 1 })
+	testkit.Eventually(t, "the first is in", func() bool { return b.count(1) == 1 })
 	twin := start(t, known, 11, "", func(o *Options) { o.Self.Node = "n1" })
 	wantCode(t, twin.knock(t, b, func(*peerv1.Hello) {}), errs.Conflict)
 	a.kill(t)
-	eventually(t, "the name is free again", func() bool { return twin.knock(t, b, func(*peerv1.Hello) {}) == nil })
+	testkit.Eventually(t, "the name is free again", func() bool { return twin.knock(t, b, func(*peerv1.Hello) {}) == nil })
 }
 
 func TestStrangersAreNotAnswered(t *testing.T) {

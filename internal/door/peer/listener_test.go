@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // ears count what a listener hears.
@@ -79,19 +80,19 @@ func TestListenersHearWhatIsDone(t *testing.T) {
 	size := list[0].Commit.Bytes
 	for what, n := range map[string]int{"connected control": 1, "connected log": 1, "sent control": 2, "sent log": 1, "dropped control": 1,
 		"forwarded": size, "forwarded conflict": size, "fetched": 1000, "round trip": 1} {
-		eventually(t, what, func() bool { return at.of(what) >= n })
+		testkit.Eventually(t, what, func() bool { return at.of(what) >= n })
 		if at.of(what) != n && what != "round trip" {
 			t.Errorf("%s: %d, want %d", what, at.of(what), n)
 		}
 	}
 	for what, n := range map[string]int{"received control": 2, "received log": 1, "served": 1000} {
-		eventually(t, what, func() bool { return there.of(what) == n })
+		testkit.Eventually(t, what, func() bool { return there.of(what) == n })
 	}
 	if at.of("sent bytes") == 0 || there.of("received bytes") == 0 {
 		t.Error("no bytes")
 	}
 	b.kill(t)
-	eventually(t, "lost", func() bool { return at.of("lost control") == 1 && at.of("lost log") == 1 })
+	testkit.Eventually(t, "lost", func() bool { return at.of("lost control") == 1 && at.of("lost log") == 1 })
 	if t.Failed() {
 		t.Log(slices.Sorted(maps.Keys(at.heard)))
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/door/rpc"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // filled writes n events of a/k to a node's shard.
@@ -229,7 +230,7 @@ func TestFilesAreFetched(t *testing.T) {
 			t.Errorf("%d of %d bytes", len(got), size)
 		}
 		f.Close()
-		eventually(t, "closed there", func() bool { return src.open.Load() == 0 })
+		testkit.Eventually(t, "closed there", func() bool { return src.open.Load() == 0 })
 	}
 }
 
@@ -264,7 +265,7 @@ func TestFetchesResume(t *testing.T) {
 		t.Fatalf("it came to %d of %d, with %d bytes", from.Offset, f.Size(), len(got))
 	}
 	size := f.Size()
-	eventually(t, "the rest comes", func() bool { // in several parts, should the node notice the cut only after it has begun again
+	testkit.Eventually(t, "the rest comes", func() bool { // in several parts, should the node notice the cut only after it has begun again
 		if f, err = a.Fetch(within(t), 2, 4, "x", from); err != nil {
 			return false
 		}
@@ -297,7 +298,7 @@ func TestFetchesArePacedByTheReceiver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it begins", func() bool { return src.reads.Load() > 0 })
+	testkit.Eventually(t, "it begins", func() bool { return src.reads.Load() > 0 })
 	if _, err := a.Call(within(t), 2, "shard.events", nil); errs.CodeOf(err) != errs.NotFound { // meanwhile others go on
 		t.Error(err)
 	}
@@ -305,7 +306,7 @@ func TestFetchesArePacedByTheReceiver(t *testing.T) {
 		t.Errorf("%d chunks were read for nobody", n)
 	}
 	f.Close()
-	eventually(t, "closed there", func() bool { return src.open.Load() == 0 })
+	testkit.Eventually(t, "closed there", func() bool { return src.open.Load() == 0 })
 }
 
 // frames is a stream that gives what it was given.

@@ -12,6 +12,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // member is one replica of a group in memory, stepped by a goroutine, over a node's transport.
@@ -118,7 +120,7 @@ func TestAGroupLivesBesideBulk(t *testing.T) {
 		members[id] = startMember(t, known, id, ids)
 	}
 	leader := func() (l *member) {
-		eventually(t, "a leader", func() bool {
+		testkit.Eventually(t, "a leader", func() bool {
 			for _, m := range members {
 				if m.leads.Load() {
 					l = m
@@ -142,7 +144,7 @@ func TestAGroupLivesBesideBulk(t *testing.T) {
 	for i := range many {
 		old.ask <- make([]byte, size)
 		if i%50 == 49 {
-			eventually(t, "committed everywhere", func() bool {
+			testkit.Eventually(t, "committed everywhere", func() bool {
 				for _, m := range members {
 					if m.stored.Load() < int64(i+1) {
 						return false
@@ -162,7 +164,7 @@ func TestAGroupLivesBesideBulk(t *testing.T) {
 	delete(members, old.id)
 	next := leader()
 	next.ask <- []byte("more")
-	eventually(t, "it goes on", func() bool { return next.stored.Load() == many+1 })
+	testkit.Eventually(t, "it goes on", func() bool { return next.stored.Load() == many+1 })
 }
 
 func (m *member) fetchWhile(ctx context.Context, t *testing.T, from uint64) {

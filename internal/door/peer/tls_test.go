@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // authority signs certificates of one test.
@@ -76,7 +77,7 @@ func TestCertificatesAreAskedForAtBothEnds(t *testing.T) {
 	b := start(t, known, 2, "", with(ca.config(t, "node-2")))
 	a.connectTo(t, 2)
 	a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
-	eventually(t, "the message", func() bool { return b.count(1) == 1 })
+	testkit.Eventually(t, "the message", func() bool { return b.count(1) == 1 })
 	names := make(chan string, 1)
 	b.h.call = nameOf(names)
 	if _, err := a.Call(within(t), 2, "x", nil); err != nil {
@@ -120,7 +121,7 @@ func TestCallersProveThemselvesWhileTheyAreConnected(t *testing.T) {
 	name := "node-1"
 	only.Store(&name)
 	b.Review(t.Context())
-	eventually(t, "the stranger is cut off", func() bool { return !stranger.peer(2).Connected })
+	testkit.Eventually(t, "the stranger is cut off", func() bool { return !stranger.peer(2).Connected })
 	if _, err := stranger.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("the stranger is heard: %v", err)
 	}
@@ -155,6 +156,6 @@ func TestCertificatesAreRenewed(t *testing.T) {
 		t.Fatal("a certificate of another authority was taken")
 	}
 	now.Store(next.config(t, "renewed"))
-	eventually(t, "the new node reaches the old one", reaches(fresh, 1))
-	eventually(t, "the old node reaches the new one", reaches(old, 2))
+	testkit.Eventually(t, "the new node reaches the old one", reaches(fresh, 1))
+	testkit.Eventually(t, "the old node reaches the new one", reaches(old, 2))
 }

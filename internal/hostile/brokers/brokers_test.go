@@ -6,7 +6,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,6 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/fleet"
 	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var last = flag.Duration("last", 0, "how long things are killed and frozen, each once at least")
@@ -70,6 +70,7 @@ type world struct {
 }
 
 func TestKafkaAndTheLogAreTheSameWhateverIsKilled(t *testing.T) {
+	testkit.Chaos(t)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) { carry(t, nodes) })
 	}
@@ -87,9 +88,9 @@ func carry(t *testing.T, nodes int) {
 	working.Go(func() { w.foreign(ctx) })
 	said.goesOn(t)
 	for began, first := time.Now(), true; first || time.Since(began) < *last; first = false {
-		for _, which := range rand.Perm(harms) {
+		for _, which := range testkit.Random.Perm(harms) {
 			w.harm(which)
-			if rand.IntN(3) > 0 {
+			if testkit.Random.IntN(3) > 0 {
 				said.goesOn(t)
 			}
 		}
@@ -153,8 +154,8 @@ const harms = 4
 // harm kills something and starts it again, or freezes it for a while.
 func (w *world) harm(which int) {
 	all := w.nodes.Nodes()
-	node := all[rand.IntN(len(all))]
-	frozen := time.Duration(500+rand.IntN(2500)) * time.Millisecond
+	node := all[testkit.Random.IntN(len(all))]
+	frozen := time.Duration(500+testkit.Random.IntN(2500)) * time.Millisecond
 	switch which {
 	case 0:
 		w.t.Log("the broker is killed")
@@ -180,20 +181,20 @@ func (w *world) harm(which int) {
 // foreign writes to the topic in Kafka without Gesta, to keys of its own and to those of callers.
 func (w *world) foreign(ctx context.Context) {
 	c := w.kafka(kgo.TransactionalID("foreign"), kgo.TransactionTimeout(5*time.Second))
-	for n := 0; ctx.Err() == nil; pause(ctx, time.Duration(rand.IntN(200))*time.Millisecond) {
+	for n := 0; ctx.Err() == nil; pause(ctx, time.Duration(testkit.Random.IntN(200))*time.Millisecond) {
 		if c.BeginTransaction() != nil {
 			c = w.kafka(kgo.TransactionalID("foreign"), kgo.TransactionTimeout(5*time.Second))
 			continue
 		}
 		var records []*kgo.Record
-		for range 1 + rand.IntN(3) {
+		for range 1 + testkit.Random.IntN(3) {
 			n++
-			records = append(records, &kgo.Record{Topic: "payments", Key: []byte(keyOf(rand.IntN(2 * keys))), Value: fmt.Appendf(nil, `"foreign %d"`, n)})
+			records = append(records, &kgo.Record{Topic: "payments", Key: []byte(keyOf(testkit.Random.IntN(2 * keys))), Value: fmt.Appendf(nil, `"foreign %d"`, n)})
 		}
 		within, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		err := c.ProduceSync(within, records...).FirstErr()
-		if pause(ctx, time.Duration(rand.IntN(100))*time.Millisecond); err == nil {
-			_ = c.EndTransaction(within, rand.IntN(3) > 0) // what becomes of it is read later
+		if pause(ctx, time.Duration(testkit.Random.IntN(100))*time.Millisecond); err == nil {
+			_ = c.EndTransaction(within, testkit.Random.IntN(3) > 0) // what becomes of it is read later
 		} else {
 			_ = c.EndTransaction(within, kgo.TryAbort)
 		}

@@ -5,13 +5,13 @@ package brokers
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // keys is how many callers write to. The other producer writes to as many more.
@@ -45,9 +45,9 @@ func (one *told) met(revision int) bool {
 func (l *ledger) work(ctx context.Context, worker int) {
 	revisions := map[string]uint64{}
 	for n := 0; ctx.Err() == nil; n++ {
-		key, id := keyOf(rand.IntN(keys)), fmt.Sprintf("%d-%d", worker, n)
+		key, id := keyOf(testkit.Random.IntN(keys)), fmt.Sprintf("%d-%d", worker, n)
 		one := &told{append: client.Append{Topic: "payments", Key: key, Events: []client.Event{{ID: id, Type: "Paid", Data: fmt.Appendf(nil, "%q", id)}}}}
-		if rand.IntN(3) > 0 {
+		if testkit.Random.IntN(3) > 0 {
 			one.append.Expect = client.Revision(revisions[key])
 		}
 		l.try(one)
@@ -63,7 +63,7 @@ func (l *ledger) work(ctx context.Context, worker int) {
 }
 
 func (l *ledger) try(one *told) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(1+rand.IntN(10))*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(1+testkit.Random.IntN(10))*time.Second)
 	defer cancel()
 	one.result, one.err = l.client.Append(ctx, one.append)
 	if one.err == nil {
@@ -83,7 +83,7 @@ func (l *ledger) goesOn(t *testing.T) {
 		pause(t.Context(), 20*time.Millisecond)
 	}
 	t.Logf("appends go on after %s", time.Since(began).Round(time.Millisecond))
-	pause(t.Context(), time.Duration(rand.IntN(1500))*time.Millisecond)
+	pause(t.Context(), time.Duration(testkit.Random.IntN(1500))*time.Millisecond)
 }
 
 // settle repeats what was left open until the truth is known.

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/fleet"
 	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var (
@@ -84,6 +85,7 @@ to:
 `
 
 func TestTablesAreTheSameWhateverIsKilled(t *testing.T) {
+	testkit.Chaos(t)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) { carry(t, nodes) })
 	}
@@ -141,7 +143,7 @@ func carry(t *testing.T, nodes int) {
 	for i := range uint64(3) {
 		working.Go(func() { app.work(ctx, rand.New(rand.NewPCG(i, uint64(nodes)))) })
 	}
-	for began := time.Now(); time.Since(began) < *last || app.committed.Load() < enough; pause(ctx, time.Duration(rand.IntN(1500))*time.Millisecond) {
+	for began := time.Now(); time.Since(began) < *last || app.committed.Load() < enough; pause(ctx, time.Duration(testkit.Random.IntN(1500))*time.Millisecond) {
 		w.kill()
 	}
 	cancel()
@@ -153,7 +155,7 @@ func carry(t *testing.T, nodes int) {
 
 // kill ends something, and starts it again.
 func (w *world) kill() {
-	switch which := rand.IntN(4); which {
+	switch which := testkit.Random.IntN(4); which {
 	case 0, 1:
 		server := []*servers.Postgres{w.from, w.to}[which]
 		w.t.Log("a database is killed:", []string{"the source", "the target"}[which])
@@ -161,7 +163,7 @@ func (w *world) kill() {
 		must(w.t, server.Start())
 	default:
 		all := w.nodes.Nodes()
-		node := all[rand.IntN(len(all))]
+		node := all[testkit.Random.IntN(len(all))]
 		w.t.Log("a node is killed:", node.ID)
 		must(w.t, w.nodes.Kill(node))
 		must(w.t, w.nodes.Start(node))

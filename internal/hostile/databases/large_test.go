@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const largeSource = `kind: source
@@ -26,6 +27,7 @@ const mostGrowth = 256 << 20
 
 // A transaction that is far too large for one commit, and a row that is too large for any event, pass without harm: what follows them comes.
 func TestLargeTransactionsAndRows(t *testing.T) {
+	testkit.Chaos(t)
 	w := &world{t: t, from: database(t, "wal_level=logical")}
 	run(t, w.from, "create table large(id bigint primary key, note text)")
 	w.start(1)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"regexp"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // onMySQL runs a test with a node, and a server that has the databases shop and reports.
@@ -88,6 +88,7 @@ func same(t *testing.T, db *sql.DB, want, got string) {
 
 // TestTutorialWithMySQL: the tutorial's files do the same with MySQL once their addresses lead there.
 func TestTutorialWithMySQL(t *testing.T) {
+	testkit.Chaos(t)
 	page, err := os.ReadFile("../../../docs/getting-started/cdc-replication.md")
 	must(t, err)
 	files := map[string]string{}
@@ -110,6 +111,7 @@ func TestTutorialWithMySQL(t *testing.T) {
 
 // TestMySQLTableIsTheSameWhateverIsKilled kills nodes and the server while an application works.
 func TestMySQLTableIsTheSameWhateverIsKilled(t *testing.T) {
+	testkit.Chaos(t)
 	onMySQL(t, func(w *world, db *sql.DB, server *servers.MySQL, kind string) {
 		execute(t, db, "create table shop.orders (id int primary key, n int not null, note varchar(99))")
 		w.apply(fmt.Sprintf(`{kind: source, name: shop, topic: "{table}", mysql: {url: "%[1]s", tables: [orders]}}
@@ -121,7 +123,7 @@ func TestMySQLTableIsTheSameWhateverIsKilled(t *testing.T) {
 		committed := make(chan int)
 		go func() { committed <- change(ctx, db) }()
 		for round := range 4 {
-			pause(ctx, time.Duration(500+rand.IntN(1000))*time.Millisecond)
+			pause(ctx, time.Duration(500+testkit.Random.IntN(1000))*time.Millisecond)
 			node := w.nodes.Nodes()[0]
 			if round > 0 {
 				must(t, w.nodes.Kill(node))
@@ -154,7 +156,7 @@ func change(ctx context.Context, db *sql.DB) (committed int) {
 			"delete from shop.orders where id = ? + 7", "update ignore shop.orders set id = id + 50 where id = ? + 3",
 		} {
 			if err == nil {
-				_, err = tx.ExecContext(ctx, statement, 1+rand.IntN(40))
+				_, err = tx.ExecContext(ctx, statement, 1+testkit.Random.IntN(40))
 			}
 		}
 		if err == nil && i%5 > 0 && tx.Commit() == nil {
@@ -178,6 +180,7 @@ var everyType = [][2]string{
 
 // TestEveryTypeOfMySQL carries values of all types into a table like their own.
 func TestEveryTypeOfMySQL(t *testing.T) {
+	testkit.Chaos(t)
 	onMySQL(t, func(w *world, db *sql.DB, server *servers.MySQL, kind string) {
 		url := strings.TrimSuffix(server.URL, "/shop")
 		types := everyType

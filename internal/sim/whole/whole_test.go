@@ -2,6 +2,7 @@ package whole
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -9,23 +10,25 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var (
-	seeds = flag.Int("seeds", 8, "how many seeds to play")
-	first = flag.Uint64("seed", 1, "the first seed")
-	soak  = flag.Duration("soak", 0, "how long TestSoak plays, from ever new seeds")
-	lasts = flag.Duration("lasts", 40*time.Second, "how long, in virtual time, the hostile part of a run is")
+	seedsFlag = flag.Int("seeds", 0, "number of seeds to run (default 8, or a tenth with -short)")
+	first     = flag.Uint64("seed", 1, "the first seed")
+	soak      = flag.Duration("soak", 0, "how long TestSoak plays, from ever new seeds")
+	lasts     = flag.Duration("lasts", 40*time.Second, "how long, in virtual time, the hostile part of a run is")
 )
 
 // TestWhole plays whole clusters.
 func TestWhole(t *testing.T) {
 	var total Stats
-	for seed := *first; seed < *first+uint64(*seeds); seed++ {
+	for seed := *first; seed < *first+uint64(seeds()); seed++ {
 		total.add(play(t, seed))
 	}
-	t.Logf("%d seeds: %+v", *seeds, total)
-	if *seeds > 5 && (total.Acked == 0 || total.Repeated == 0 || total.Conflicts == 0 || total.Unknown == 0 || total.Reads == 0 || total.Followed == 0 || total.Crashes == 0 || total.Doomed == 0 ||
+	t.Logf("%d seeds: %+v", seeds(), total)
+	if seeds() > 5 && (total.Acked == 0 || total.Repeated == 0 || total.Conflicts == 0 || total.Unknown == 0 || total.Reads == 0 || total.Followed == 0 || total.Crashes == 0 || total.Doomed == 0 ||
 		total.PowerCuts == 0 || total.Restarts == 0 || total.Cuts == 0 || total.Resets == 0 || total.Transfers == 0 || total.Shards == 0 || total.Joined == 0 || total.Removed == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
 	}
@@ -84,3 +87,6 @@ func (s *Stats) add(o Stats) {
 	s.Removed += o.Removed
 	s.Lost += o.Lost
 }
+
+// seeds returns the number of seeds to run for each scenario.
+func seeds() int { return cmp.Or(*seedsFlag, testkit.Scale(8)) }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -26,6 +25,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const (
@@ -104,18 +104,6 @@ func (p *process) kill() {
 	<-p.ended
 }
 
-// freeAddr is one that stays free while its process does not run: of an IP address of this test alone.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	host := fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()>>16&0x7f, os.Getpid()>>8&0xff, os.Getpid()&0xff)
-	l, err := net.Listen("tcp", host+":0")
-	if err != nil {
-		t.Skip("only Linux has so many addresses: ", err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 // deployment is an application with its Chief of State.
 type deployment struct {
 	t         *testing.T
@@ -128,7 +116,7 @@ type deployment struct {
 
 func deploy(t *testing.T, nodes int) *deployment {
 	t.Helper()
-	writes, reads := freeAddr(t), freeAddr(t)
+	writes, reads := testkit.FreeAddr(t), testkit.FreeAddr(t)
 	d := &deployment{t: t, statement: filepath.Join(t.TempDir(), "statement")}
 	d.writeside = &process{t: t, what: "cosbank", args: []string{"writeside", writes}, ready: "listening"}
 	d.readside = &process{t: t, what: "cosbank", args: []string{"readside", reads, d.statement}, ready: "listening"}
@@ -142,7 +130,7 @@ func deploy(t *testing.T, nodes int) *deployment {
 	}
 	peers := make([]string, nodes)
 	for i := range peers {
-		peers[i] = freeAddr(t)
+		peers[i] = testkit.FreeAddr(t)
 	}
 	for i := range peers {
 		d.node(i, peers, env)
@@ -157,7 +145,7 @@ func deploy(t *testing.T, nodes int) *deployment {
 
 // node makes one that serves clients at an address of its own.
 func (d *deployment) node(i int, peers, env []string) {
-	at := freeAddr(d.t)
+	at := testkit.FreeAddr(d.t)
 	host, port, _ := net.SplitHostPort(at)
 	args := []string{"as", "chief-of-state", "run", "--data", filepath.Join(d.t.TempDir(), "data"), "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--probes", "127.0.0.1:0"}
 	if len(peers) > 1 {
@@ -176,7 +164,7 @@ func (d *deployment) node(i int, peers, env []string) {
 func (d *deployment) ask(id, command string, amount uint64) (*cospb.ProcessCommandResponse, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	return d.clients[rand.IntN(len(d.clients))].ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: id, Command: pack(command, amount)}, grpc.WaitForReady(true))
+	return d.clients[testkit.Random.IntN(len(d.clients))].ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: id, Command: pack(command, amount)}, grpc.WaitForReady(true))
 }
 
 // open opens an account, also while nodes still choose a leader.
@@ -282,6 +270,7 @@ func (d *deployment) awaitDelivery(want map[string]uint64) {
 // TestKilledDeployment kills nodes and handlers under load, again and again. What was answered is true, and stays so; the read side gets
 // every event.
 func TestKilledDeployment(t *testing.T) {
+	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
 	}
@@ -323,7 +312,7 @@ func (d *deployment) killUnderLoad(accounts []account) {
 	}
 	parts := append([]*process{d.writeside, d.readside}, d.nodes...)
 	for i := range rounds {
-		<-time.After(time.Duration(50+rand.IntN(250)) * time.Millisecond)
+		<-time.After(time.Duration(50+testkit.Random.IntN(250)) * time.Millisecond)
 		p := parts[i%len(parts)]
 		p.kill()
 		p.start()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // counting is a trivial read handler.
@@ -50,7 +51,7 @@ func BenchmarkSixteenTags(b *testing.B) {
 	if _, err := d.manager().ResumeReadSide(b.Context(), &cospb.ResumeReadSideRequest{ReadSideId: "reads"}); err != nil {
 		b.Fatal(err)
 	}
-	eventually(b, "all events have arrived", func() bool { return h.events.Load() >= all })
+	testkit.Eventually(b, "all events have arrived", func() bool { return h.events.Load() >= all })
 	b.StopTimer()
 	b.ReportMetric(float64(all)/time.Since(began).Seconds(), "events/s")
 	b.ReportMetric(float64((processor()-before).Microseconds())/float64(all), "µs-cpu/event")

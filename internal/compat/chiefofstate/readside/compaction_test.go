@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestCompactionIsDeclared starts a node with and without the deletion of events: the entities' topic keeps what the settings say, read sides hold back what they have
@@ -39,18 +40,18 @@ func TestCompactionIsDeclared(t *testing.T) {
 	d.stop()
 	d.settings.Compaction = chiefofstate.Compaction{Deletes: true, Every: 10, Retain: 3}
 	d.start(reads)
-	eventually(t, "the topic keeps the newest states", func() bool {
+	testkit.Eventually(t, "the topic keeps the newest states", func() bool {
 		k := keep()
 		return k != nil && k.State == "chief_of_state.v1.StateWrapper/0" && k.States == 30
 	})
-	eventually(t, "read sides hold back for as long as they need", func() bool {
+	testkit.Eventually(t, "read sides hold back for as long as they need", func() bool {
 		s, is := spec(resource.KindSubscription, "reads").(*resource.Subscription)
 		return is && s.Hold == always
 	})
 	d.send("a", "y")
-	eventually(t, "both events arrive", func() bool { return len(h.of("a")) >= 2 })
+	testkit.Eventually(t, "both events arrive", func() bool { return len(h.of("a")) >= 2 })
 	d.stop()
 	d.settings.Compaction.Off = true
 	d.start(reads)
-	eventually(t, "the topic keeps everything", func() bool { return keep() == nil })
+	testkit.Eventually(t, "the topic keeps everything", func() bool { return keep() == nil })
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // patience is for what succeeds, on however busy a machine.
@@ -32,19 +33,6 @@ func within(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-func eventually(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	look := time.NewTicker(5 * time.Millisecond)
-	defer look.Stop()
-	for ctx := within(t); !is(); {
-		select {
-		case <-ctx.Done():
-			t.Fatal("waited in vain until " + what)
-		case <-look.C:
-		}
-	}
 }
 
 // writeHandler adds each command's text to the state. "50 events" causes that many, which change nothing.
@@ -283,7 +271,7 @@ func (d *deployment) send(entity, text string) *cospb.MetaData {
 	d.t.Helper()
 	var r *cospb.ProcessCommandResponse
 	var err error
-	eventually(d.t, fmt.Sprintf("a command of %q is processed", entity), func() bool {
+	testkit.Eventually(d.t, fmt.Sprintf("a command of %q is processed", entity), func() bool {
 		q := &cospb.ProcessCommandRequest{EntityId: entity, Command: message("test.Add", text)}
 		traced := metadata.AppendToOutgoingContext(within(d.t), "traceparent", "00-"+trace+"-00f067aa0ba902b7-01")
 		r, err = cospb.NewChiefOfStateServiceClient(d.conn).ProcessCommand(traced, q)
@@ -299,7 +287,7 @@ func (d *deployment) manager() cospb.ReadSideManagerServiceClient {
 // offsets are those of all tags, once the read side is declared.
 func (d *deployment) offsets(id string) (all []uint64) {
 	d.t.Helper()
-	eventually(d.t, id+" has offsets", func() bool {
+	testkit.Eventually(d.t, id+" has offsets", func() bool {
 		r, err := d.manager().GetLatestOffset(within(d.t), &cospb.GetLatestOffsetRequest{ReadSideId: id})
 		all = nil
 		for i, o := range r.GetOffsets() {

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func read1(at Definition) Definition {
@@ -29,7 +30,7 @@ func read1(at Definition) Definition {
 func (d *deployment) lane(id string, tag uint32) *gestav1.SubscriptionLane {
 	d.t.Helper()
 	var lane *gestav1.SubscriptionLane
-	eventually(d.t, id+" is there", func() bool {
+	testkit.Eventually(d.t, id+" is there", func() bool {
 		q := &gestav1.ListSubscriptionsRequest{Name: id, Lane: &tag}
 		r, err := gestav1.NewSubscriptionsClient(d.node.Connect()).ListSubscriptions(within(d.t), q)
 		if err != nil || len(r.GetLanes()) != 1 {
@@ -52,7 +53,7 @@ func TestEventsArrive(t *testing.T) {
 		last = d.send("ä", text)
 	}
 	for _, h := range []*readHandler{one, two} {
-		eventually(t, "three events have arrived", func() bool { return len(h.of("ä")) == 3 })
+		testkit.Eventually(t, "three events have arrived", func() bool { return len(h.of("ä")) == 3 })
 		got := h.of("ä")[2]
 		if !proto.Equal(got.GetMeta(), last) || string(got.GetState().GetValue()) != "abc" || string(got.GetEvent().GetValue()) != "c" {
 			t.Errorf("%v, and the command's answer had %v", got, last)
@@ -62,12 +63,12 @@ func TestEventsArrive(t *testing.T) {
 		}
 	}
 	var before []uint64
-	eventually(t, "the tag's offset is there", func() bool { before = d.offsets("READSIDE_1"); return before[3] > 2 })
+	testkit.Eventually(t, "the tag's offset is there", func() bool { before = d.offsets("READSIDE_1"); return before[3] > 2 })
 	if len(before) != 9 || !slices.Equal(before[:3], []uint64{0, 0, 0}) || before[4] != 0 {
 		t.Errorf("tags without events have offsets: %v", before)
 	}
 	d.send("test-id-0", "x") // tag 5
-	eventually(t, "an offset is a place in the whole journal", func() bool { return d.offsets("READSIDE_1")[5] > before[3] })
+	testkit.Eventually(t, "an offset is a place in the whole journal", func() bool { return d.offsets("READSIDE_1")[5] > before[3] })
 }
 
 // TestManager holds the calls of the original's command line, and their errors.
@@ -79,7 +80,7 @@ func TestManager(t *testing.T) {
 	d.offsets("reads")
 	d.send("test-id-0", "x") // tag 5
 	d.send("test-id-1", "x") // tag 4
-	eventually(t, "both have arrived", func() bool { return len(h.of("")) == 2 })
+	testkit.Eventually(t, "both have arrived", func() bool { return len(h.of("")) == 2 })
 	m, ctx := d.manager(), within(t)
 
 	if r, err := m.PauseReadSide(ctx, &cospb.PauseReadSideRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
@@ -90,18 +91,18 @@ func TestManager(t *testing.T) {
 	}
 	d.send("test-id-0", "y")
 	d.send("test-id-1", "y")
-	eventually(t, "the tag that was resumed goes on", func() bool { return len(h.of("test-id-1")) == 2 })
+	testkit.Eventually(t, "the tag that was resumed goes on", func() bool { return len(h.of("test-id-1")) == 2 })
 	if d.lane("reads", 5).GetState() != delivery.Paused || len(h.of("test-id-0")) != 1 {
 		t.Errorf("the others do not wait: %v", d.lane("reads", 5))
 	}
 	if r, err := m.RestartReadSideByShard(ctx, &cospb.RestartReadSideByShardRequest{ReadSideId: "reads", ClusterShardNumber: 4}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
 	}
-	eventually(t, "the tag begins again", func() bool { return len(h.of("test-id-1")) == 4 })
+	testkit.Eventually(t, "the tag begins again", func() bool { return len(h.of("test-id-1")) == 4 })
 	if r, err := m.ResumeReadSide(ctx, &cospb.ResumeReadSideRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
 	}
-	eventually(t, "all go on", func() bool { return len(h.of("test-id-0")) == 2 })
+	testkit.Eventually(t, "all go on", func() bool { return len(h.of("test-id-0")) == 2 })
 	one, err := m.GetLatestOffsetByShard(ctx, &cospb.GetLatestOffsetByShardRequest{ReadSideId: "reads", ClusterShardNumber: 5})
 	if err != nil || one.GetOffsets().GetClusterShardNumber() != 5 || one.GetOffsets().GetOffset() != d.offsets("reads")[5] {
 		t.Errorf("%v %v", one, err)
@@ -134,8 +135,8 @@ func TestSkipOffset(t *testing.T) {
 	d.send("test-id-0", "bad")
 	d.send("test-id-1", "good")
 	d.send("test-id-0", "good")
-	eventually(t, "it fails", func() bool { return len(h.of("test-id-0")) > 0 && len(h.of("test-id-1")) == 1 })
-	eventually(t, "that is known", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
+	testkit.Eventually(t, "it fails", func() bool { return len(h.of("test-id-0")) > 0 && len(h.of("test-id-1")) == 1 })
+	testkit.Eventually(t, "that is known", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
 	before := d.offsets("reads")
 	if r, err := d.manager().SkipOffset(within(t), &cospb.SkipOffsetRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
@@ -143,7 +144,7 @@ func TestSkipOffset(t *testing.T) {
 	if after := d.offsets("reads"); after[5] <= before[5] || after[4] != before[4] {
 		t.Errorf("the offsets were %v and are %v", before, after)
 	}
-	eventually(t, "what follows arrives", func() bool {
+	testkit.Eventually(t, "what follows arrives", func() bool {
 		all := h.of("test-id-0")
 		return string(all[len(all)-1].GetEvent().GetValue()) == "good"
 	})
@@ -158,7 +159,7 @@ func TestSkipOffsetWhileAway(t *testing.T) {
 	for _, text := range []string{"a", "b", "c"} {
 		d.send("test-id-0", text)
 	}
-	eventually(t, "that is known", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
+	testkit.Eventually(t, "that is known", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
 	if r, err := d.manager().SkipOffset(within(t), &cospb.SkipOffsetRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() || d.lane("reads", 5).GetSkipped() != 0 {
 		t.Errorf("%v %v, %v", r, err, d.lane("reads", 5))
 	}
@@ -167,7 +168,7 @@ func TestSkipOffsetWhileAway(t *testing.T) {
 		t.Errorf("%v %v, %v", r, err, d.lane("reads", 5))
 	}
 	handler.start()
-	eventually(t, "the others arrive", func() bool { return len(h.of("test-id-0")) == 2 })
+	testkit.Eventually(t, "the others arrive", func() bool { return len(h.of("test-id-0")) == 2 })
 }
 
 // TestPolicies holds what becomes of a tag whose handler refuses an event, and that the others go on.
@@ -196,8 +197,8 @@ func TestPolicies(t *testing.T) {
 	d.send("test-id-0", "bad")
 	d.send("test-id-0", "good")
 	d.send("test-id-1", "good")
-	eventually(t, "one goes on", func() bool { return len(skips.of("test-id-0")) == 2 && len(skips.of("test-id-1")) == 1 })
-	eventually(t, "the other has stopped", func() bool { return d.lane("stops", 5).GetState() == delivery.Stopped })
+	testkit.Eventually(t, "one goes on", func() bool { return len(skips.of("test-id-0")) == 2 && len(skips.of("test-id-1")) == 1 })
+	testkit.Eventually(t, "the other has stopped", func() bool { return d.lane("stops", 5).GetState() == delivery.Stopped })
 	if n := len(stops.of("test-id-0")); n != 1 || d.lane("stops", 4).GetState() != delivery.Running {
 		t.Errorf("it was tried %d times; the next tag: %v", n, d.lane("stops", 4))
 	}
@@ -208,7 +209,7 @@ func TestPolicies(t *testing.T) {
 	if _, err := gestav1.NewSubscriptionsClient(d.node.Connect()).ReplaySubscription(within(t), &gestav1.ReplaySubscriptionRequest{Name: "skips"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "what was skipped is delivered", func() bool { return len(skips.of("test-id-0")) == 3 })
+	testkit.Eventually(t, "what was skipped is delivered", func() bool { return len(skips.of("test-id-0")) == 3 })
 }
 
 // TestThreeNodesAtOnce declares the same from several nodes, and holds that it is declared once. What an import has declared is the deployment's, too.
@@ -217,7 +218,7 @@ func TestThreeNodesAtOnce(t *testing.T) {
 	all := []Definition{read1(Definition{ID: "one", Handler: at}), read1(Definition{ID: "TWO", Handler: at, Policy: skip})}
 	d := deploy(t, 9)
 	var gate *gateway.Gateway
-	eventually(t, "the node serves", func() bool { gate = d.gate.Load(); return gate != nil })
+	testkit.Eventually(t, "the node serves", func() bool { gate = d.gate.Load(); return gate != nil })
 	declare := func(all []Definition) {
 		var nodes sync.WaitGroup
 		for range 3 {
@@ -251,7 +252,7 @@ func TestDefinitionsChange(t *testing.T) {
 	waits := Definition{ID: "waits", Handler: at, Enabled: true}
 	d := deploy(t, 9, reads, waits)
 	d.send("test-id-0", "x")
-	eventually(t, "it arrives", func() bool { return len(h.of("")) == 1 })
+	testkit.Eventually(t, "it arrives", func() bool { return len(h.of("")) == 1 })
 	if s := d.lane("waits", 5).GetState(); s != delivery.Paused {
 		t.Errorf("without autoStart a new one is %s", s)
 	}
@@ -261,19 +262,19 @@ func TestDefinitionsChange(t *testing.T) {
 	if _, err := d.manager().PauseReadSide(within(t), &cospb.PauseReadSideRequest{ReadSideId: "reads"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it goes on", func() bool { return len(h.of("")) == 2 })
+	testkit.Eventually(t, "it goes on", func() bool { return len(h.of("")) == 2 })
 
 	d.stop()
 	d.start(reads, waits)
 	d.send("test-id-0", "y")
-	eventually(t, "the one that was resumed goes on", func() bool { return len(h.of("")) == 3 })
+	testkit.Eventually(t, "the one that was resumed goes on", func() bool { return len(h.of("")) == 3 })
 	if s := d.lane("reads", 5).GetState(); s != delivery.Paused {
 		t.Errorf("a pause is over when the node starts again: %s", s)
 	}
 
 	d.stop()
 	d.start(reads)
-	eventually(t, "one without a definition is disabled", func() bool {
+	testkit.Eventually(t, "one without a definition is disabled", func() bool {
 		_, err := d.manager().GetLatestOffset(within(t), &cospb.GetLatestOffsetRequest{ReadSideId: "waits"})
 		return status.Code(err) == codes.Internal
 	})
@@ -282,7 +283,7 @@ func TestDefinitionsChange(t *testing.T) {
 	d.stop()
 	d.settings.Tags = 16 // test-id-0 has the tag 7
 	d.start(reads, waits)
-	eventually(t, "it goes on where it was", func() bool {
+	testkit.Eventually(t, "it goes on where it was", func() bool {
 		all := h.of("")
 		last := all[len(all)-1]
 		return string(last.GetEvent().GetValue()) == "z" && last.metadata.Get("x-cos-event-tag")[0] == "7"
@@ -334,7 +335,7 @@ func TestNothingIsLost(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			eventually(t, "everything has arrived", func() bool { return newest() == r.GetMeta().GetRevisionNumber() })
+			testkit.Eventually(t, "everything has arrived", func() bool { return newest() == r.GetMeta().GetRevisionNumber() })
 		}
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
-	"os"
 	"strings"
 	"testing"
 
@@ -19,22 +17,8 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
-
-// free is an address on which nobody listened just now, and which no connection takes before a node does: on Linux it
-// is one of an IP address of this process alone.
-func free(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+os.Getpid()>>16&0x7f, os.Getpid()>>8&0xff, os.Getpid()&0xff))
-	if err != nil {
-		l, err = net.Listen("tcp", "127.0.0.1:0")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
 
 // member is a node of a cluster, and a connection to it.
 type member struct {
@@ -52,7 +36,7 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 		c := node.DefaultConfig()
 		small(&c)
 		c.Data, c.GRPC, c.HTTP, c.DrainTimeout = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", patience
-		c.Cluster.NodeID, c.Cluster.PeerListen = fmt.Sprint("n", i+1), free(t)
+		c.Cluster.NodeID, c.Cluster.PeerListen = fmt.Sprint("n", i+1), testkit.FreeAddr(t)
 		initial = append(initial, c.Cluster.NodeID+"="+c.Cluster.PeerListen)
 		configs[i] = c
 	}
