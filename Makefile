@@ -1,4 +1,4 @@
-# Gesta needs git and make, and Go, which is fetched where there is none. `make help` lists the targets.
+# Building Gesta requires git and make. Go is downloaded if it is missing. `make help` lists the targets.
 
 VERSION   ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 RELEASE   ?= $(VERSION)
@@ -13,107 +13,121 @@ ONLY      ?=
 VULNDB    ?= https://vuln.go.dev
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
-# Packages in which one goroutine does everything, or one at a time, and those that test processes of the binary: the race detector would
-# only slow them down, and so would SQLite, which takes minutes to compile for it. All others run under it.
-SINGLE := /api/|/examples/|/cmd/|/internal/(cli|cli/scripts|demo|docs|errs|event|examples|floors|inspect|limits|released|sim|sim/whole|sink/sqlite|vfs/crashfs)$$
+# Every tier builds with the flags of the binary, so that they all share one set of compiled packages.
+export CGO_ENABLED := 0
+TEST = go run -trimpath ./internal/testrun -trimpath -vet=off -count=1 -timeout 30m
 
-# These play clusters and other servers on the whole machine, and what they wait for has its time: one after the other, by themselves.
-WHOLE := /internal/hostile
+# Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
+CHAOS := /cmd/gesta$$|/internal/hostile
 
-# A package of clusters takes minutes, and more on a machine that does much else.
-PATIENCE := -timeout 20m
+# Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
+# minutes to compile for it.
+NO_RACE := /api/|/examples/|/internal/(cli|cli/scripts|demo|docs|errs|event|examples|floors|inspect|limits|released|sim|sim/whole|sink/sqlite|testrun|vfs/crashfs)$$
 
-# Where there is no Go, or one too old, it is fetched into bin/tools/go, and everything runs with that.
+# If Go is missing or too old, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
-export PATH := $(or $(shell tools/golang),$(error there is no Go to build with))
+export PATH := $(or $(shell tools/golang),$(error cannot find or download Go))
 ifneq ($(findstring $(CURDIR)/bin/tools/go/bin,$(PATH)),)
 unexport GOROOT
 endif
 endif
 
-# The race detector needs a C compiler. On a machine without one the same tests run without it, and say so.
+# The race detector needs a C compiler. Without one, the same tests run without it and print a note.
 HAVE_CC := $(shell PATH='$(PATH)'; command -v "$$(go env CC | cut -d' ' -f1)" 2>/dev/null)
-RACE    := $(if $(HAVE_CC),-race)
+RACE_TEST = $(if $(HAVE_CC),CGO_ENABLED=1 $(TEST) -race,echo "NOTE: no C compiler found; testing without the race detector" >&2; $(TEST))
+RACE_PACKAGES = $$(go list ./... | grep -vE '$(NO_RACE)|$(CHAOS)')
 
 TOOLS := bin/tools/buf
 BUF   := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test lint unit deploy vulnerabilities soak generate baseline release release-test bench mutate fuzz soak-hostile clean
+.PHONY: help build demo test test-all test-race test-integration test-chaos format-check lint unit deploy vulnerabilities soak generate
+.PHONY: baseline release release-test bench bench-compare mutate fuzz soak-hostile clean
+.NOTPARALLEL:
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## build bin/gesta
-	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
+	go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
 
-demo: build ## a node, a real history imported, folded and asked about its past (ARGS=--exit ends it)
+demo: build ## start a node, import a sample history and query it (ARGS=--exit stops it afterwards)
 	@bin/gesta demo $(ARGS)
 
-test: lint unit deploy ## everything that needs no outside service: lint, unit, deploy
+test: format-check ## run the quick tests: a few minutes, no root, no external servers
+	go vet -trimpath ./...
+	$(TEST) -short ./...
 
-lint: $(TOOLS) ## formatting, vet, staticcheck, go.mod, generated code, the protocol
+test-all: test lint test-integration test-chaos deploy release-test ## run every test; needs root and tools/servers
+
+test-race: ## run the quick tests of the concurrent packages under the race detector
+	$(RACE_TEST) -short $(RACE_PACKAGES)
+
+test-integration: ## test clusters, real databases, Kafka, docs, examples, upgrades and all simulator seeds
+	@failed=0; \
+	  $(TEST) $$(go list ./... | grep -E '$(NO_RACE)') || failed=1; \
+	  $(RACE_TEST) $(RACE_PACKAGES) || failed=1; \
+	  exit $$failed
+
+test-chaos: ## kill, freeze and partition real nodes, and fill their disks; needs root
+	$(TEST) -p 1 $$(go list ./... | grep -E '$(CHAOS)')
+
+unit: test-integration test-chaos
+
+format-check:
 	@unformatted=$$(gofmt -l *.go $$(ls -d */ | grep -v '^bin/')); \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
+
+lint: format-check $(TOOLS) ## check formatting, vet, staticcheck, go.mod, generated code and protocol compatibility
 	go mod tidy -diff
-	go vet ./...
+	go vet -trimpath ./...
 	GOOS=darwin go vet ./internal/vfs
 	GOOS=windows go vet ./internal/vfs
-	bin/tools/staticcheck ./...
+	GOFLAGS="$$(go env GOFLAGS) -trimpath" bin/tools/staticcheck ./...
 	$(BUF) lint
 	$(BUF) breaking api --against api/baseline.binpb
 	@rm -rf bin/generated && mkdir -p bin/generated && $(BUF) generate -o bin/generated
 	@for f in $$(cd bin/generated && find . -name '*.go') $$(git ls-files "*.pb.go"); do \
-	  cmp -s "bin/generated/$$f" "$$f" || { echo "$$f is not what the .proto files generate: run make generate"; exit 1; }; done
+	  cmp -s "bin/generated/$$f" "$$f" || { echo "$$f is out of date; run make generate"; exit 1; }; done
 	@rm -rf bin/generated # it would be a package of the module
 
-# In continuous integration a package that fails is tested a second time: some tests play real clusters, and a machine may be busy for a moment.
-unit: ## the tests, under the race detector where there is concurrency
-	@[ -n "$(RACE)" ] || echo "NOTE: there is no C compiler here, so the tests run without the race detector" >&2
-	@failed=0; \
-	  tested() { "$$@" || { [ -n "$$CI" ] && echo "NOTE: the packages that failed are tested once more" && "$$@"; }; }; \
-	  tested go test $(PATIENCE) $$(go list ./... | grep -E '$(SINGLE)') || failed=1; \
-	  tested go test $(PATIENCE) -p 1 $$(go list ./... | grep -E '$(WHOLE)') || failed=1; \
-	  tested $(if $(RACE),env CGO_ENABLED=1) go test $(PATIENCE) $(RACE) $$(go list ./... | grep -vE '$(SINGLE)|$(WHOLE)') || failed=1; \
-	  exit $$failed
-
-# Its tests are modules of their own, and large ones: where the modules cannot be had, that is said and the rest still counts.
-deploy: ## chart, image, compose file and openapi.yaml against Helm, Kubernetes, compose, a validator and the product
+# These tests are separate modules with large dependencies. If those cannot be downloaded, the tests are skipped with a note.
+deploy: ## validate the Helm chart, the image, the Compose file and openapi.yaml
 	@for at in deploy deploy/openapi; do \
 	  if why=$$(go list -C $$at -deps -test ./... 2>&1 >/dev/null); then go vet -C $$at ./... && go test -C $$at -count=1 ./... || exit 1; \
-	  else echo "NOTE: $$at is not tested, since the modules of its tests cannot be had: $$why" >&2; fi; done
+	  else echo "NOTE: $$at was not tested because its dependencies are unavailable: $$why" >&2; fi; done
 
-# It is no part of `make test`: what is known changes from day to day, and the same code would pass and fail.
-vulnerabilities: $(TOOLS) ## look for known vulnerabilities in the code that Gesta calls (VULNDB=address: in another database)
+# Not part of any test tier: the vulnerability database changes daily, so the same code could pass and then fail.
+vulnerabilities: $(TOOLS) ## run govulncheck (VULNDB=URL selects another database)
 	@if why=$$(bin/tools/govulncheck -db '$(VULNDB)' -mode query -format json example.com@v1.0.0 2>&1 >/dev/null); \
 	  then bin/tools/govulncheck -db '$(VULNDB)' ./...; \
-	  else echo "NOTE: nothing was checked, since the database of vulnerabilities cannot be reached: $$why" >&2; fi
+	  else echo "NOTE: nothing was checked because the vulnerability database is unreachable: $$why" >&2; fi
 
-soak: ## play simulated worlds from ever new seeds for SOAK (1h); a failing seed says how it is played again
+soak: ## run the simulators with new seeds for SOAK (1h); a failure prints how to reproduce it
 	go test ./internal/sim ./internal/sim/whole -run '^TestSoak$$' -soak $(SOAK) -timeout 0 -v
 
-mutate: ## break one rule after another, and see whether the simulator notices (ONLY=regexp)
+mutate: ## run mutation tests: check that the simulator detects injected bugs (ONLY=regexp)
 	go test ./internal/sim/mutations -run '^TestMutations$$' -mutate -only '$(ONLY)' -timeout 0 -v
 
-generate: $(TOOLS) ## generate the code of the .proto files
+generate: $(TOOLS) ## generate Go code from the .proto files
 	$(BUF) generate
 
-baseline: $(TOOLS) ## after a release: record what later versions are held to (RELEASE=TAG)
+baseline: $(TOOLS) ## record a release for the compatibility tests (RELEASE=TAG)
 	$(BUF) build api --exclude-source-info -o api/baseline.binpb
 	go test -count=1 -timeout 30m ./internal/released -run '^TestRecord$$' -record '$(RELEASE)'
 
-soak-hostile: ## kill, freeze, cut off and change real nodes for DURATION (10m), as SEED says; needs root
-	CGO_ENABLED=0 go test -count=1 -v -timeout 0 -run TestSoak ./internal/hostile -soak $(DURATION) -seed $(SEED)
+soak-hostile: ## run chaos tests for DURATION (10m) from SEED; needs root
+	go test -count=1 -v -timeout 0 -run TestSoak ./internal/hostile -soak $(DURATION) -seed $(SEED)
 
-release: ## binaries, archives, packages, images, checksums and the list of parts, in dist/ (PUSH=registry/name: the image goes there too)
+release: ## build archives, packages, images, checksums and the SBOM in dist/ (PUSH=registry/name pushes the image)
 	rm -rf dist
 	go run -C deploy/release . -to '$(CURDIR)/dist' -version '$(VERSION)' -ldflags '$(LDFLAGS)' $(if $(PUSH),-push '$(PUSH)') $(PLATFORMS)
 
-release-test: ## install what `make release` makes for this machine on copies of it, and use it; needs root
-	@tested() { go test -C deploy/release -count=1 -timeout 30m ./...; }; \
-	  go vet -C deploy/release ./... && { tested || { [ -n "$$CI" ] && echo "NOTE: what failed is tested once more" && tested; }; }
+release-test: ## install and run the release artifacts for this platform; needs root
+	go vet -C deploy/release ./...
+	go test -C deploy/release -count=1 -timeout 30m ./...
 
-bench: build ## measure against the bars and beside other databases (ARGS=--quick: a smoke run); BENCH=regexp COUNT=n: the packages' own benchmarks
+bench: build ## run the benchmark suite (ARGS=--quick for a smoke run), or Go benchmarks (BENCH=regexp COUNT=n)
 ifeq ($(BENCH),)
 	@bench/run $(ARGS)
 else
@@ -125,9 +139,9 @@ fuzz: ## run every fuzz target for FUZZTIME (30s)
 	  for f in $$(go test -list '^Fuzz' $$pkg | grep '^Fuzz'); do echo "$$pkg $$f"; \
 	    go test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$pkg; done; done
 
-clean: ## remove what was built
+clean: ## remove build output
 	rm -rf bin dist
 
 $(TOOLS): tools/go.mod tools/go.sum
-	go build -C tools -o ../bin/tools/ tool
+	go build -C tools -trimpath -o ../bin/tools/ tool
 	@touch $(TOOLS)
