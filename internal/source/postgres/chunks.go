@@ -200,12 +200,14 @@ func (c *chunks) look(ctx context.Context, set bool) error {
 
 // tableQuery reads a table in the order of its key.
 type tableQuery struct {
-	of     *Relation
-	keys   []int // the columns of the key, in the index's order
-	sql    string
-	bare   string // the same with nulls for all that is no key
-	behind string // the condition for the rows behind one
-	order  string
+	table   *table
+	of      *Relation
+	numbers []int // the attribute numbers of the columns
+	keys    []int // the columns of the key, in the index's order
+	sql     string
+	bare    string // the same with nulls for all that is no key
+	behind  string // the condition for the rows behind one
+	order   string
 }
 
 const askKeyOrder = `select a.attname from pg_class c join pg_index i on i.indrelid = c.oid and case c.relreplident when 'i' then i.indisreplident else i.indisprimary end,
@@ -213,17 +215,19 @@ const askKeyOrder = `select a.attname from pg_class c join pg_index i on i.indre
 	where c.oid = $1 and a.attrelid = c.oid and k.place <= i.indnkeyatts order by k.place`
 
 func (c *chunks) queryOf(ctx context.Context, t *table) (*tableQuery, error) {
-	columns, where, err := c.origin.publications.parts(ctx, c.sql, t, c.server.version)
+	if _, err := c.sql.run(ctx, beginLocked(t)); err != nil {
+		return nil, err
+	}
+	of, numbers, where, err := c.readable(ctx, c.sql, t)
 	if err != nil {
 		return nil, err
 	}
-	of, err := kinds{}.relation(ctx, c.sql, t, columns)
-	if err != nil {
-		return nil, err
-	}
-	q := &tableQuery{of: of}
+	q := &tableQuery{table: t, of: of, numbers: numbers}
 	order, err := c.sql.ask(ctx, askKeyOrder, t.oid)
 	if err != nil {
+		return nil, err
+	}
+	if _, err = c.sql.run(ctx, "rollback"); err != nil {
 		return nil, err
 	}
 	var names, places []string
@@ -249,11 +253,17 @@ func (c *chunks) queryOf(ctx context.Context, t *table) (*tableQuery, error) {
 
 // chunk reads the next rows. The server alone compares keys: their order is that of its collations.
 func (c *chunks) chunk(ctx context.Context, q *tableQuery, after []string, limit int) (found *chunk, size int, err error) {
-	all, err := c.sql.run(ctx, "begin isolation level repeatable read read only; select pg_current_snapshot()")
+	all, err := c.sql.run(ctx, beginLocked(q.table)+"; select pg_current_snapshot()")
 	if err != nil {
 		return nil, 0, err
 	}
-	found = &chunk{of: q.of}
+	// The query names its columns. After a rename it could read one that is excluded or not published.
+	if numbers, err := attributeNumbers(ctx, c.sql, q.of); err != nil {
+		return nil, 0, err
+	} else if !slices.Equal(numbers, q.numbers) {
+		return nil, 0, errAltered(q.of)
+	}
+	found = &chunk{of: q.of, numbers: q.numbers}
 	if found.seen, err = readSnapshot(all[0][0]); err != nil {
 		return nil, 0, err
 	}
@@ -344,7 +354,11 @@ func (c *chunks) came(ctx context.Context, prefix, text []byte) error {
 }
 
 // write gives the rows to the log, with the place up to which the table was read.
-func (c *chunks) write(ctx context.Context, found *chunk) error {
+func (c *chunks) write(ctx context.Context, found *chunk) (err error) {
+	// Exclusions are applied only now, when the stream has shown every name that the columns had before the query.
+	if found.of, err = c.excluded.flag(ctx, found.of, found.numbers); err != nil {
+		return err
+	}
 	name := found.of.Schema + "." + found.of.Table
 	b, size, at := capture.Batch{}, 0, &place{lsn: c.at.At}
 	for i, row := range found.rows {
@@ -376,6 +390,6 @@ func (c *chunks) write(ctx context.Context, found *chunk) error {
 		return err
 	}
 	done := patch{"tables": patch{name: patch{"after": nil, "unread": false}}, "began": patch{name: nil}}
-	_, err := c.queue.Put(ctx, capture.Batch{Due: true, Moved: done.Bytes()}, 0)
+	_, err = c.queue.Put(ctx, capture.Batch{Due: true, Moved: done.Bytes()}, 0)
 	return err
 }

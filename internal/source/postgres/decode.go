@@ -120,22 +120,27 @@ func (d *decoder) row(r *reader, m *message) {
 	if r.err != nil {
 		return
 	}
+	defer func() {
+		if r.err != nil {
+			r.err = fmt.Errorf("table %s.%s: %w", of.Schema, of.Table, r.err)
+		}
+	}()
 	m.change = Change{Op: m.kind, Relation: of}
 	what := r.byte()
 	if m.kind != msgInsert && (what == 'K' || what == 'O') {
 		m.change.OldIsKey = what == 'K'
-		d.old = r.cells(d.old, len(of.Columns))
+		d.old = r.cells(d.old, of.Columns)
 		m.change.Old = d.old
 		if m.kind == msgDelete {
 			return
 		}
 		what = r.byte()
 	}
-	if what != 'N' && r.err == nil {
+	if (what != 'N' || m.kind == msgDelete) && r.err == nil {
 		r.err = fmt.Errorf("a row begins with %q", what)
 		return
 	}
-	d.new = r.cells(d.new, len(of.Columns))
+	d.new = r.cells(d.new, of.Columns)
 	m.change.New = d.new
 }
 
@@ -211,15 +216,15 @@ var epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func (r *reader) time() time.Time { return epoch.Add(time.Duration(r.uint64()) * time.Microsecond) }
 
-func (r *reader) cells(into []Cell, want int) []Cell {
-	if count := int(r.uint16()); count != want && r.err == nil {
-		r.err = fmt.Errorf("a row has %d columns, its table %d", count, want)
+func (r *reader) cells(into []Cell, columns []Column) []Cell {
+	if count := int(r.uint16()); count != len(columns) && r.err == nil {
+		r.err = fmt.Errorf("a row has %d columns, its table %d", count, len(columns))
+	}
+	if r.err != nil {
+		return nil
 	}
 	into = into[:0]
-	for range want {
-		if r.err != nil {
-			return nil
-		}
+	for i := range columns {
 		c := Cell{Kind: r.byte()}
 		switch c.Kind {
 		case cellText:
@@ -229,6 +234,10 @@ func (r *reader) cells(into []Cell, want int) []Cell {
 			if r.err == nil {
 				r.err = fmt.Errorf("a value is of the unknown kind %q", c.Kind)
 			}
+		}
+		if r.err != nil {
+			r.err = fmt.Errorf("column %s: %w", columns[i].Name, r.err)
+			return nil
 		}
 		into = append(into, c)
 	}

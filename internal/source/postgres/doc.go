@@ -31,6 +31,8 @@
 //	a table is dropped                                 the others are captured; it is read when it is there again
 //	a column has other values, type or name            the table is read again
 //	a partition comes with rows, goes, or is emptied   the table is read again
+//	the publication has other tables                   their changes are skipped
+//	an excluded column is renamed                      it stays excluded; the source stops if it cannot identify the column
 //	the publication is dropped                         a gap
 //	a value makes the stream fail at the same place    after three times the place is named, and a person asked
 //	rights, wal_level, kinds of table, poolers         refused when the source is declared, with what to do

@@ -22,6 +22,9 @@ type feed struct {
 	tables      []*table
 	absent      []string // declared tables that are not there
 
+	excluded exclusions
+	lost     atomic.Pointer[string] // a selected table whose changes arrived under another name and were skipped
+
 	kinds  kinds
 	noted  patch    // what the cursor lacks since a person or a standby has changed the history
 	advice []string // warnings that hold as long as the feed
@@ -115,13 +118,20 @@ func (f *feed) follow(ctx context.Context) error {
 	})
 	defer reporting.Wait()
 	defer cancel(nil)
+	selected := &selection{feed: f, decided: map[uint32]decision{}}
 	err = st.run(&listening{st, f, &transactions{
 		translator: beside, bounds: f.origin.bounds, at: f.at.At, written: f.at.At, part: f.at.Part,
 		give: func(b capture.Batch, upTo LSN) error {
 			_, err := f.queue.Put(ctx, b, uint64(upTo))
 			return err
 		},
-		describe: func(of *Relation) error { return f.kinds.complete(ctx, f.sql, of) },
+		describe: func(of *Relation) error {
+			if !f.origin.selects(of) {
+				return nil
+			}
+			return f.kinds.complete(ctx, f.sql, of)
+		},
+		filter:   func(of *Relation, at place) (*Relation, string, error) { return selected.filter(ctx, of, at) },
 		complete: func(c *Change, at place) error { return f.complete(ctx, c, at) },
 		emptied: func(of *Relation, pending []capture.Event, add func(*Change) error) error {
 			return beside.streams.Emptied(ctx, of, pending, add)

@@ -37,11 +37,12 @@ const maxNotes = 200_000
 
 // chunk is what a query has found.
 type chunk struct {
-	mark int
-	seen snapshot
-	of   *Relation
-	rows [][]Cell
-	keys []int // the columns of the key, in the order of reading
+	mark    int
+	seen    snapshot
+	of      *Relation
+	numbers []int // the attribute numbers of the columns
+	rows    [][]Cell
+	keys    []int // the columns of the key, in the order of reading
 	// refused says why the only row has nothing but its key.
 	refused string
 	last    []string // the key of the last row, as PostgreSQL writes it; nil: the table has no more

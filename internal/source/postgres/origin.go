@@ -165,10 +165,14 @@ func (f *feed) open(ctx context.Context) error {
 	for _, name := range f.absent {
 		f.advice = append(f.advice, "there is no table "+name+". The others are captured, and this one when it is there: make it, or take it out of the source")
 	}
+	stored, open := f.at, f.openAgain
 	if f.at.At == 0 || f.at.Resume == resumeResync {
-		return f.openNew(ctx)
+		open = f.openNew
 	}
-	return f.openAgain(ctx)
+	if err := open(ctx); err != nil {
+		return err
+	}
+	return f.excluded.open(ctx, f, stored)
 }
 
 // arrive connects, and finds out whether the server and the tables will do.

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/capture"
@@ -119,13 +120,23 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 // parts are the columns of a table that are published, and the filter of its rows; both only where somebody else has made the
 // publication, from version 15 on.
 func (p publications) parts(ctx context.Context, sql session, t *table, version int) (columns []string, where string, err error) {
+	columns, where, published, err := p.lookUp(ctx, sql, t, version)
+	if err == nil && !published {
+		err = fmt.Errorf("table %s is no longer in publication %s", t, p.name)
+	}
+	return columns, where, err
+}
+
+// lookUp is like parts, but reports a table that is not published instead of failing.
+func (p publications) lookUp(ctx context.Context, sql session, t *table, version int) (columns []string, where string, published bool, err error) {
 	if !p.foreign || version < 150000 {
-		return nil, "", nil
+		return nil, "", true, nil
 	}
 	all, err := sql.ask(ctx, "select to_json(attnames), coalesce(rowfilter, '') from pg_publication_tables where pubname = $1 and schemaname = $2 and tablename = $3",
 		p.name, t.schema, t.name)
 	if err != nil || len(all) == 0 {
-		return nil, "", err
+		return nil, "", false, err
 	}
-	return columns, all[0][1], json.Unmarshal([]byte(all[0][0]), &columns)
+	err = json.Unmarshal([]byte(all[0][0]), &columns)
+	return columns, all[0][1], true, err
 }

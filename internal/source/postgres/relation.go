@@ -60,7 +60,7 @@ func (c *codec) Key(text []byte) string {
 		return string(text)
 	}
 	value := c.Append(nil, text)
-	if value[0] != '"' {
+	if len(value) == 0 || value[0] != '"' {
 		return string(value)
 	}
 	if c.form == asTime {

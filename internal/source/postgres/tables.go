@@ -113,3 +113,5 @@ func (t *table) refuse(row []string, sql session) error {
 
 // tableName is a schema and the name in it.
 type tableName [2]string
+
+func (n tableName) String() string { return n[0] + "." + n[1] }

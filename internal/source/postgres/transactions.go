@@ -20,6 +20,8 @@ type transactions struct {
 	give   give
 	// describe completes what the stream says of a table.
 	describe func(*Relation) error
+	// filter selects tables and columns; see selection.filter.
+	filter func(*Relation, place) (selected *Relation, lost string, err error)
 	// complete finds large values that the stream left out and the log lacks.
 	complete func(*Change, place) error
 	// emptied adds the deletions of rows that a TRUNCATE takes away; pending are the transaction's events that the log lacks.
@@ -39,6 +41,7 @@ type transactions struct {
 	events  []capture.Event
 	bytes   int
 	message message
+	lost    patch // marks the selected tables of which the transaction's changes were skipped
 }
 
 // take handles one message of pgoutput.
@@ -94,6 +97,19 @@ func (t *transactions) change(c *Change) error {
 	if t.covered || t.inParts() && t.changes <= t.part.Changes {
 		return nil
 	}
+	if t.filter != nil { // skipped changes are counted too, so that stored positions stay valid
+		selected, lost, err := t.filter(c.Relation, t.place)
+		if lost != "" && t.lost[lost] == nil {
+			if t.lost == nil {
+				t.lost = patch{}
+			}
+			t.lost[lost] = patch{"published": interrupted}
+		}
+		if selected == nil || err != nil {
+			return err
+		}
+		c.Relation = selected
+	}
 	if t.complete != nil {
 		if err := t.complete(c, t.place); err != nil {
 			return err
@@ -134,7 +150,7 @@ func (t *transactions) cut(count int) error {
 	events, rest := t.events[:count:count], t.events[count:]
 	t.events, t.bytes = append(make([]capture.Event, 0, count), rest...), 0
 	tables.MarkPart(events, t.commit.String(), next.Number, false)
-	return t.give(capture.Batch{Events: events, Moved: patch{"at": t.at, "part": next}.Bytes()}, t.at)
+	return t.give(capture.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": next})}, t.at)
 }
 
 func (t *transactions) finish(m *message) error {
@@ -149,12 +165,23 @@ func (t *transactions) finish(m *message) error {
 	case t.inParts():
 		tables.MarkPart(events, t.commit.String(), t.part.Number+1, true)
 		t.part, t.written = nil, t.at
-		return t.give(capture.Batch{Events: events, Moved: patch{"at": t.at, "part": nil}.Bytes(), Due: len(events) == 0}, t.at)
+		return t.give(capture.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": nil}), Due: len(events) == 0}, t.at)
+	case t.lost != nil:
+		t.written = t.at
+		return t.give(capture.Batch{Events: events, Moved: t.withLost(patch{"at": t.at}), Due: true}, t.at)
 	case len(events) == 0:
 		return t.passed()
 	}
 	t.written = t.at
 	return t.give(capture.Batch{Events: events, Moved: moved(t.at)}, t.at)
+}
+
+// withLost encodes a checkpoint update together with the pending marks of tables that lost changes.
+func (t *transactions) withLost(p patch) []byte {
+	if t.lost != nil {
+		p["tables"], t.lost = t.lost, nil
+	}
+	return p.Bytes()
 }
 
 // idle is a place up to which the server has nothing more for us. Within a transaction it means nothing.

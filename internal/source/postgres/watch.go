@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,7 +56,7 @@ func (w *watcher) look(ctx context.Context) error {
 	if w.queue.Stuck(w.origin.stuckAfter) {
 		return errors.New("what came was not taken for a long time: the slot is let go, for another worker")
 	}
-	warnings := slices.Clone(w.advice)
+	warnings := slices.Concat(w.advice, w.excluded.warnings())
 	lost, err := w.identities(ctx)
 	if err != nil {
 		return err
@@ -235,8 +236,36 @@ func (w *watcher) compare(ctx context.Context) error {
 			again = append(again, name+" is there now")
 		}
 	}
+	if name := w.lost.Load(); name != nil {
+		again = append(again, *name+" had changes published under another name")
+	}
 	if len(again) > 0 {
 		return errors.New(strings.Join(again, "; ") + ": the source begins anew there")
 	}
-	return nil
+	return w.checkPublished(ctx)
+}
+
+// checkPublished stops the source if an existing publication no longer contains a selected table. Marks do not show
+// that when the table was published through its schema or its partition root.
+func (w *watcher) checkPublished(ctx context.Context) error {
+	if !w.origin.publications.foreign {
+		return nil
+	}
+	published, err := w.origin.publications.members(ctx, w.sql)
+	if err != nil {
+		return err
+	}
+	lost := patch{}
+	for _, t := range w.tables {
+		if published[tableName{t.schema, t.name}] == nil {
+			lost[t.String()] = patch{"published": interrupted}
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	if err = w.queue.Settle(ctx, capture.Batch{Due: true, Moved: patch{"tables": lost}.Bytes()}); err != nil {
+		return err
+	}
+	return cmp.Or(w.origin.publications.covers(ctx, w.sql, w.tables), errors.New("the publication changed; reconnecting"))
 }

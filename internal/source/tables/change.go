@@ -21,6 +21,8 @@ type Column struct {
 	Element uint32
 	// Key says that the column belongs to what names a row.
 	Key bool
+	// Excluded marks a column whose values must not be captured even if exclude_columns does not list its current name.
+	Excluded bool
 }
 
 // The kinds of cells.

@@ -133,7 +133,7 @@ func (r *Events) Table(rel *Relation) *Table {
 	}
 	for i := range rel.Columns {
 		c := &rel.Columns[i]
-		excluded := r.of.Excludes(rel, c.Name)
+		excluded := c.Excluded || r.of.Excludes(rel, c.Name)
 		t.columns = append(t.columns, column{member: append(AppendString(nil, []byte(c.Name)), ':'), codec: r.of.Codec(c), excluded: excluded})
 		if c.Key {
 			t.keys = append(t.keys, i)

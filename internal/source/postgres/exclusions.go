@@ -1,0 +1,294 @@
+package postgres
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source/tables"
+)
+
+// exclusions keeps excluded columns out of the log when they are renamed or their table is replaced. The stream, the
+// snapshot and the watcher share it.
+type exclusions struct {
+	feed *feed
+
+	mu       sync.Mutex
+	lineages map[string]*lineage // by table OID
+}
+
+// open brings the checkpoint's lineages up to date with the catalog and with exclude_columns. before is the checkpoint
+// as it was stored.
+func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
+	e.feed, e.lineages = f, map[string]*lineage{}
+	for name, m := range before.Tables {
+		i := slices.IndexFunc(f.origin.tables, func(t tableName) bool { return t.String() == name })
+		if i >= 0 && before.Lineages == nil && m.OID != "" {
+			e.seed(f.origin.tables[i], m)
+		}
+	}
+	for oid, l := range before.Lineages {
+		renamed := slices.ContainsFunc(f.tables, func(t *table) bool { return t.oid == oid })
+		if renamed || slices.Contains(f.origin.tables, l.Table) {
+			e.lineages[oid] = l
+		}
+	}
+	if before.System != f.server.system { // OIDs and attribute numbers of another cluster mean nothing here
+		foreign := e.lineages
+		e.lineages = map[string]*lineage{}
+		for oid, l := range foreign {
+			if l.Retired == 0 {
+				e.lineages["former "+oid] = l
+			}
+		}
+	}
+	for _, t := range f.tables {
+		if err := e.openTable(ctx, t, before.Resume == resumeAccept); err != nil {
+			return err
+		}
+	}
+	changes := patch{}
+	for oid := range before.Lineages {
+		changes[oid] = nil
+	}
+	for oid, l := range e.lineages {
+		if l.Retired != 0 && (f.at.At == 0 || l.Retired <= f.at.At) {
+			delete(e.lineages, oid)
+		} else {
+			changes[oid] = l
+		}
+	}
+	if len(changes) > 0 {
+		f.noted["lineages"] = changes
+	}
+	return nil
+}
+
+// seed derives a lineage from a table's mark, for checkpoints that were written without lineages.
+func (e *exclusions) seed(name tableName, m *mark) {
+	l := &lineage{Table: name, Entries: m.Excluded}
+	entries := e.entries(name)
+	if m.To == "" { // sources that start from the end do not record Excluded
+		l.Entries = entries
+	}
+	for _, text := range m.Columns {
+		c := column(text)
+		for len(l.Columns) < int(number(c[1])) {
+			l.Columns = append(l.Columns, attribute{Number: len(l.Columns) + 1, Dropped: true, Since: e.feed.server.end})
+		}
+		a := &l.Columns[len(l.Columns)-1]
+		a.Name, a.Dropped, a.Sent = c[4], false, true
+		if slices.Contains(l.Entries, a.Name) {
+			a.exclude(a.Name)
+		}
+	}
+	if len(l.Entries) > 0 {
+		e.lineages[m.OID] = l
+	}
+}
+
+func (e *exclusions) entries(name tableName) []string {
+	return e.feed.origin.rows.ExcludedNames(name[0], name[1])
+}
+
+// current returns the lineage of the table that last had a selected name, or nil.
+func (e *exclusions) current(name tableName) *lineage {
+	for _, l := range e.lineages {
+		if l.Table == name && l.Retired == 0 {
+			return l
+		}
+	}
+	return nil
+}
+
+// tracks reports whether a table has excluded columns. The caller holds mu.
+func (e *exclusions) tracks(oid string, name tableName) bool {
+	return e.lineages[oid] != nil || len(e.entries(name)) > 0
+}
+
+// openTable updates the lineage of a table that has a selected name now.
+func (e *exclusions) openTable(ctx context.Context, t *table, accepted bool) error {
+	f, name := e.feed, tableName{t.schema, t.name}
+	previous, entries := e.current(name), e.entries(name)
+	if previous == nil && !e.tracks(t.oid, name) {
+		return nil
+	}
+	catalog, now, err := f.attributes(ctx, f.sql, t.oid)
+	if err != nil {
+		return err
+	}
+	l, suspicion := e.updated(t.oid, name, catalog, now)
+	if suspicion != "" {
+		edited := previous != nil && !slices.Equal(previous.Entries, entries) && tables.ContainsAll(l.names(), entries)
+		if !edited && !accepted {
+			return tables.UncertainExclusion(t.String(), suspicion, l.names())
+		}
+	}
+	// Accepting the history suppresses the snapshot of a replaced table, but here it only confirms exclude_columns.
+	if l.release(entries, f.at.At) && !f.origin.fromEnd || suspicion != "" && previous != e.lineages[t.oid] {
+		f.snapshotAgain(t.String())
+	}
+	if previous != nil {
+		previous.Retired = now
+	}
+	l.Table, l.Entries, l.Retired, e.lineages[t.oid] = name, entries, 0, l
+	if len(entries) == 0 && !slices.ContainsFunc(l.Columns, func(a attribute) bool { return a.excluded() }) {
+		delete(e.lineages, t.oid)
+	}
+	return nil
+}
+
+// snapshotAgain schedules a new snapshot of a table while the feed opens.
+func (f *feed) snapshotAgain(name string) {
+	m := f.at.Tables[name]
+	if m == nil {
+		return
+	}
+	m.Unread, m.After = true, nil
+	changes, _ := f.noted["tables"].(patch)
+	if changes == nil {
+		changes = patch{}
+	}
+	changes[name], f.noted["tables"] = m, changes
+}
+
+// updated returns a table's lineage with the catalog merged in, and a reason if excluded data may be in a column that
+// is not excluded. A table that replaces another one inherits its exclusions by name.
+func (e *exclusions) updated(oid string, name tableName, catalog []attribute, now LSN) (*lineage, string) {
+	if known := e.lineages[oid]; known != nil {
+		l := known.clone()
+		suspicion := l.update(catalog, e.entries(name), now)
+		for _, a := range l.Columns {
+			if l.Table != name && !a.Dropped && a.excluded() && !slices.Contains(e.entries(name), a.Name) {
+				suspicion = "it was renamed from " + l.Table.String() + ", where column " + a.Name + " is excluded"
+			}
+		}
+		return l, suspicion
+	}
+	l := &lineage{Table: name, Entries: e.entries(name), Retired: now}
+	l.update(catalog, l.Entries, now)
+	previous := e.current(name)
+	if previous == nil {
+		return l, ""
+	}
+	for i := range l.Columns {
+		if a := &l.Columns[i]; !a.Dropped {
+			a.exclude(previous.excludedBy(a.Name)...)
+		}
+	}
+	suspicion := tables.SuspectedRename(previous.names(), l.names(), func(column string) bool {
+		return len(previous.excludedBy(column)) > 0 || len(l.excludedBy(column)) > 0
+	})
+	if suspicion != "" {
+		suspicion = "the table was replaced and " + suspicion
+	}
+	return l, suspicion
+}
+
+// refresh returns the up-to-date lineage of a relation's table without storing it. The caller holds mu.
+func (e *exclusions) refresh(ctx context.Context, sql session, of *Relation) (*lineage, error) {
+	oid, name := oidOf(of), tableName{of.Schema, of.Table}
+	catalog, now, err := e.feed.attributes(ctx, sql, oid)
+	if err != nil {
+		return nil, err
+	}
+	if len(catalog) == 0 && e.lineages[oid] == nil { // the table was created and dropped while the stream was behind
+		for _, c := range of.Columns {
+			catalog = append(catalog, attribute{Name: c.Name, Sent: true})
+		}
+	}
+	l, suspicion := e.updated(oid, name, catalog, now)
+	if suspicion != "" {
+		return nil, tables.UncertainExclusion(name.String(), suspicion, l.names())
+	}
+	return l, nil
+}
+
+// store writes a lineage to the checkpoint if it has changed. The caller holds mu.
+func (e *exclusions) store(ctx context.Context, oid string, l *lineage) error {
+	encode := func(l *lineage) []byte { return patch{"lineages": patch{oid: l}}.Bytes() }
+	moved := encode(l)
+	if bytes.Equal(moved, encode(e.lineages[oid])) {
+		return nil
+	}
+	e.lineages[oid] = l
+	_, err := e.feed.queue.Put(ctx, capture.Batch{Due: true, Moved: moved}, 0)
+	return err
+}
+
+// resolve flags the excluded columns of a relation that the stream described in the transaction at.
+func (e *exclusions) resolve(ctx context.Context, of *Relation, at place) (*Relation, error) {
+	name := tableName{of.Schema, of.Table}
+	if !e.applies(of) {
+		return of, nil
+	}
+	if err := e.feed.awaitSeen(ctx, at.xid); err != nil { // the transaction itself may have altered the table
+		return nil, err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	l, err := e.refresh(ctx, e.feed.sql, of)
+	if err != nil {
+		return nil, err
+	}
+	candidates := l.identify(of.Columns, at.lsn)
+	if candidates == nil {
+		return nil, stop("cannot tell which columns of %s held excluded data at %s, because columns were renamed, added "+
+			"and dropped while the source was behind. Resync the source to continue from the current table", name, at.lsn)
+	}
+	entries := e.entries(name)
+	for c, indexes := range candidates {
+		if column := of.Columns[c].Name; len(indexes) == 1 && slices.Contains(entries, column) {
+			l.Columns[indexes[0]].exclude(column)
+		}
+	}
+	flagged := of.WithExcluded(func(c int) bool { return l.Columns[candidates[c][0]].excluded() })
+	return flagged, e.store(ctx, oidOf(of), l)
+}
+
+// applies reports whether a relation's table has excluded columns.
+func (e *exclusions) applies(of *Relation) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.tracks(oidOf(of), tableName{of.Schema, of.Table})
+}
+
+// flag flags the excluded columns of a relation that was read from the catalog, given their attribute numbers.
+func (e *exclusions) flag(ctx context.Context, of *Relation, numbers []int) (*Relation, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	l := e.lineages[oidOf(of)]
+	if l == nil {
+		return of, nil
+	}
+	if len(numbers) > 0 && slices.Max(numbers) > len(l.Columns) {
+		var err error
+		if l, err = e.refresh(ctx, e.feed.sql, of); err == nil {
+			err = e.store(ctx, oidOf(of), l)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return of.WithExcluded(func(c int) bool { return l.Columns[numbers[c]-1].excluded() }), nil
+}
+
+// warnings lists the columns that are excluded only because of an earlier name.
+func (e *exclusions) warnings() (warnings []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, l := range e.lineages {
+		for _, a := range l.Columns {
+			if l.Retired == 0 && !a.Dropped && a.excluded() && !slices.Contains(l.Entries, a.Name) {
+				warnings = append(warnings, tables.RenameWarning(l.Table.String(), a.Name, a.ExcludedBy[0]))
+			}
+		}
+	}
+	slices.Sort(warnings)
+	return warnings
+}
+
+func oidOf(of *Relation) string { return strconv.FormatUint(uint64(of.ID), 10) }

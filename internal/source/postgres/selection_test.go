@@ -1,0 +1,110 @@
+package postgres
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/capture"
+)
+
+func requirePublicationOptions(t *testing.T) {
+	t.Helper()
+	if _, sql := database(t); versionOf(sql) < 15 {
+		t.Skip("NOTE: schema publications and column lists need version 15")
+	}
+}
+
+func TestUnselectedTablesAreSkipped(t *testing.T) {
+	const others = `create table keys(id int primary key, value text);
+		create schema other; create table other.users(id int primary key, value text);
+		create table child(value text, primary key (id)) inherits (users);
+		create table parts(id int primary key, value text) partition by range (id);
+		create table part partition of parts default`
+	for name, tables := range map[string]string{
+		"all": "all tables", "schemas": "tables in schema public, other", "list": "table users, keys, other.users, parts",
+	} {
+		t.Run(name, func(t *testing.T) {
+			if name == "schemas" {
+				requirePublicationOptions(t)
+			}
+			r := newPrivacyRig(t, "p", others, "create publication p for "+tables)
+			r.exec("create table later(id int primary key, value text)")
+			if name == "list" {
+				r.exec("alter publication p add table later")
+			}
+			r.commits = nil
+			for _, table := range []string{"keys", "other.users", "child", "parts", "later"} {
+				r.exec("insert into "+table+"(id, value) values (1, 'secret')", "update "+table+" set value = 'secret 2'",
+					"delete from "+table, "truncate "+table)
+			}
+			r.exec("select pg_logical_emit_message(true, 'gesta', 'secret'), pg_logical_emit_message(false, 'app', 'secret')",
+				"truncate keys, users, parts")
+			r.mustCatchUp()
+			r.expect(`TableTruncated shop {"table":"public.users"}`, "-",
+				`RowInserted shop {"key":{"id":1002},"after":{"id":1002,"name":null,"note":null}}`, "-")
+		})
+	}
+}
+
+// Skipped changes count towards the position inside a transaction, as they did when they were captured.
+func TestSkippedChangesKeepTheirPosition(t *testing.T) {
+	var batches []capture.Batch
+	selected, skipped := orders(), orders()
+	tx := &transactions{translator: plain{}, part: &part{Commit: 10, Changes: 2, Number: 1}, commit: 10,
+		give: func(b capture.Batch, _ LSN) error {
+			batches = append(batches, b)
+			return nil
+		},
+		filter: func(of *Relation, _ place) (*Relation, string, error) {
+			return map[*Relation]*Relation{selected: selected}[of], "", nil
+		}}
+	for _, of := range []*Relation{skipped, selected, selected, skipped} {
+		must(t, tx.change(&Change{Op: opTruncate, Relation: of}))
+	}
+	must(t, tx.finish(&message{end: 20}))
+	if len(batches) != 1 || len(batches[0].Events) != 1 {
+		t.Fatalf("got %v, want one batch with the third change", batches)
+	}
+}
+
+func TestTableRenamedAwayIsNotCaptured(t *testing.T) {
+	r := newPrivacyRig(t, "p", publishAll)
+	r.exec(replaceTable("name text, password text, note text", "name, password, note")...)
+	r.exec("update users_old set note = 'secret'")
+	r.mustCatchUp()
+}
+
+func TestChangesUnderATemporaryNameCauseASnapshot(t *testing.T) {
+	r := newPrivacyRig(t, "p", publishAll)
+	r.exec("alter table users rename to tmp; update tmp set note = 'changed'; alter table tmp rename to users")
+	r.mustCatchUp()
+	r.close()
+	r.mustCatchUp()
+	r.expectCaptured(`"note":"changed"`)
+}
+
+func TestTableThatLeavesThePublicationStopsTheSource(t *testing.T) {
+	requirePublicationOptions(t)
+	r := newPrivacyRig(t, "p", "create publication p for tables in schema public")
+	r.exec("alter publication p drop tables in schema public", "update users set note = 'changed'")
+	if r.catchUp() == nil {
+		t.Fatal("the source did not stop")
+	}
+	r.exec("alter publication p add tables in schema public")
+	r.mustCatchUp()
+	r.expectCaptured(`"note":"changed"`)
+}
+
+func TestUnpublishedColumnStaysOutAfterASwap(t *testing.T) {
+	requirePublicationOptions(t)
+	r := newPrivacyRig(t, "p", "create publication p for table users(id, name, note)")
+	r.configure()
+	r.exec("update users set note = repeat('x', 5000)", touchRows,
+		"alter table users rename note to remark", "alter table users rename password to note")
+	r.mustCatchUp()
+	r.exec("alter table users rename note to password")
+	exclusionScenarios["during_snapshot"](r)
+	if !strings.Contains(strings.Join(r.lines(), "\n"), `"password":"bob"`) {
+		t.Fatal("the published column was not captured under its new name")
+	}
+}
