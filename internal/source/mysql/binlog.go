@@ -125,6 +125,9 @@ func (d dump) next() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(packet) == 0 {
+		return nil, errors.New("the server sent an empty packet")
+	}
 	switch packet[0] {
 	case mysql.OK_HEADER:
 		return packet[1:], nil

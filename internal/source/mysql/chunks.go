@@ -120,6 +120,9 @@ func (c *chunks) read(ctx context.Context, name string, m *mark) error {
 			return err
 		}
 		if !written {
+			if q, err = c.queryOf(ctx, name); err != nil {
+				return err
+			}
 			before = c.beside.begin()
 			continue
 		}
@@ -163,15 +166,23 @@ type tableQuery struct {
 	selects string
 	from    string
 	order   string
+	// tracked reports that the table has excluded columns, and ddlCount is feed.ddlCount before the catalog was read.
+	tracked  bool
+	ddlCount uint64
 }
 
 // queryOf makes the query of a table as it is now.
 func (c *chunks) queryOf(ctx context.Context, name string) (*tableQuery, error) {
+	c.beside.mu.Lock()
+	tracked, ddlCount := c.at.Lineages[name] != nil, c.ddlCount
+	c.beside.mu.Unlock()
 	all, err := c.catalog(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return queryOf(all[name]), nil
+	q := queryOf(all[name])
+	q.tracked, q.ddlCount = tracked, ddlCount
+	return q, nil
 }
 
 // queryOf names the columns that the binlog has, which are all of them.
@@ -249,6 +260,9 @@ func (f *feed) chunk(ctx context.Context, q *tableQuery, where string, limit int
 	found = &chunk{of: q.of}
 	if f.server.mariadb {
 		size, err = f.inSnapshot(ctx, session, q, query, found)
+		if err == nil && q.tracked { // the query sees renames that are newer than its snapshot
+			found.high, err = f.server.executed(ctx, f.sql)
+		}
 	} else if found.low, err = f.server.gtids(ctx, session, "select @@global.gtid_executed"); err == nil {
 		if size, err = f.take(ctx, session, q, query, found); err == nil {
 			found.high, err = f.server.gtids(ctx, session, "select @@global.gtid_executed")
@@ -350,9 +364,18 @@ func (q *tableQuery) keyOf(row []tables.Cell) []string {
 func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery, found *chunk) (bool, error) {
 	c.beside.mu.Lock() // nothing of the stream comes between
 	defer c.beside.mu.Unlock()
-	if c.at.Tables[name] != m || !c.beside.merge(found) {
+	// The stream has passed the query. If it saw no DDL since before the query, the lineage applies to the query's names.
+	if c.at.Tables[name] != m || q.tracked && q.ddlCount != c.ddlCount || !c.beside.merge(found) {
 		return false, nil
 	}
+	flagged, changed, err := c.flagExcluded(name, found.of)
+	if err == nil && changed != nil {
+		_, err = c.queue.Put(ctx, moves(patch{"lineages": patch{name: changed}}), 0)
+	}
+	if err != nil {
+		return false, err
+	}
+	found.of = flagged
 	b, size, at := capture.Batch{}, 0, &place{}
 	for _, row := range found.rows {
 		before := len(b.Events)
@@ -373,7 +396,7 @@ func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery,
 	if len(b.Events) == 0 && !b.Due {
 		return true, nil
 	}
-	_, err := c.queue.Put(ctx, b, 0)
+	_, err = c.queue.Put(ctx, b, 0)
 	return true, err
 }
 
@@ -414,7 +437,7 @@ func columnOf(c *catalogued) column {
 func labelsOf(typ string) (labels [][]byte) {
 	for at := strings.IndexByte(typ, '\''); at >= 0 && at < len(typ) && typ[at] == '\''; at++ {
 		n := behindQuote(typ[at:])
-		labels = append(labels, []byte(strings.ReplaceAll(typ[at+1:at+n-1], "''", "'")))
+		labels = append(labels, []byte(strings.ReplaceAll(typ[at+1:at+max(n-1, 1)], "''", "'")))
 		at += n
 	}
 	return labels

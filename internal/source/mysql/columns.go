@@ -16,6 +16,8 @@ import (
 
 // layout is how the rows of a table stand in the binlog, at one place.
 type layout struct {
+	name     string                     // as the source's configuration has it
+	table    *replication.TableMapEvent // the latest table map
 	relation *tables.Relation
 	columns  []column
 	keyed    bool
@@ -40,44 +42,52 @@ func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, name
 		return nil, errors.New("the binlog does not name the columns")
 	}
 	l := &layout{raw: bytes.Clone(raw), relation: &tables.Relation{Schema: string(e.Schema), Table: string(e.Table)}, keyed: len(e.PrimaryKey) > 0}
-	collations, labelled := e.CollationMap(), e.EnumSetCollationMap()
+	var collations, labelled map[int]uint64
+	if err := guarded(func() error {
+		collations, labelled = e.CollationMap(), e.EnumSetCollationMap()
+		return nil
+	}); err != nil {
+		return nil, fmt.Errorf("collations: %w", err)
+	}
 	enums, sets := e.EnumStrValue, e.SetStrValue
 	for i := range int(e.ColumnCount) {
-		c := column{typ: e.ColumnType[i]}
-		length := int(e.ColumnMeta[i])
-		if c.typ == mysql.MYSQL_TYPE_STRING && length >= 256 {
-			high, low := byte(length>>8), length&0xff
-			if c.typ, length = high, low; high&0x30 != 0x30 {
-				c.typ, length = high|0x30, low|int((high&0x30)^0x30)<<4
-			}
-		}
+		typ, length := realType(e.ColumnType[i], int(e.ColumnMeta[i]))
+		c, name := column{typ: typ}, string(e.ColumnName[i])
 		collation := collations[i]
 		switch c.typ {
 		case mysql.MYSQL_TYPE_ENUM:
 			if len(enums) == 0 {
-				return nil, errors.New("the binlog does not name the values of an ENUM")
+				return nil, fmt.Errorf("column %s: the binlog does not name the values of the ENUM", name)
 			}
 			c.labels, enums, collation = enums[0], enums[1:], labelled[i]
 		case mysql.MYSQL_TYPE_SET:
 			if len(sets) == 0 {
-				return nil, errors.New("the binlog does not name the values of a SET")
+				return nil, fmt.Errorf("column %s: the binlog does not name the values of the SET", name)
 			}
 			c.labels, sets, collation = sets[0], sets[1:], labelled[i]
 		}
-		name := string(e.ColumnName[i])
 		if err := c.complete(collation, length, named[name], charsets); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("column %s: %w", name, err)
 		}
 		l.columns = append(l.columns, c)
 		l.relation.Columns = append(l.relation.Columns, tables.Column{Name: name, Type: uint32(c.form)})
 	}
 	for _, i := range e.PrimaryKey {
+		if i >= e.ColumnCount {
+			return nil, fmt.Errorf("the primary key refers to column %d of %d", i, e.ColumnCount)
+		}
 		l.relation.Columns[i].Key = true
 	}
 	return l, nil
 }
 
 const binaryCollation = 63
+
+// Column types that only MariaDB has.
+const mariadbCompressedBlob, mariadbCompressedVarchar = 140, 141
+
+// verbatim is the character set of ENUM and SET labels with the binary collation, which queries return unconverted.
+var verbatim = &charset{is: true}
 
 func (c *column) complete(collation uint64, length int, named string, charsets *charsets) (err error) {
 	switch c.typ {
@@ -99,6 +109,12 @@ func (c *column) complete(collation uint64, length int, named string, charsets *
 	case mysql.MYSQL_TYPE_DATE:
 	case mysql.MYSQL_TYPE_GEOMETRY, mysql.MYSQL_TYPE_VECTOR:
 		c.form = asBytes
+	case mysql.MYSQL_TYPE_ENUM, mysql.MYSQL_TYPE_SET:
+		if c.charset = verbatim; collation != binaryCollation {
+			c.charset, err = charsets.of(collation)
+		}
+	case mariadbCompressedBlob, mariadbCompressedVarchar:
+		return stop("MariaDB's COMPRESSED columns are not supported; remove the attribute, then resync the source")
 	case mysql.MYSQL_TYPE_STRING:
 		if c.length = length; collation == binaryCollation && named != "" {
 			c.named = named
@@ -149,10 +165,16 @@ func (c *column) append(to []byte, value any) ([]byte, error) {
 	case string:
 		return c.appendText(to, v)
 	case []byte:
-		if c.form == asBytes {
+		switch {
+		case c.form == asBytes:
 			return appendBytes(to, v), nil
+		case c.form == asJSON && len(v) == 0:
+			// Rows that predate a JSON NOT NULL column, or that were written with IGNORE, hold an empty document.
+			// MySQL reads it as the JSON literal null.
+			return append(to, "null"...), nil
+		case c.charset != nil:
+			return c.charset.append(to, v)
 		}
-		return c.charset.append(to, v)
 	}
 	return nil, fmt.Errorf("the binlog has a %T", value)
 }
@@ -163,7 +185,7 @@ func (c *column) appendNumber(to []byte, v int64) ([]byte, error) {
 	case mysql.MYSQL_TYPE_BIT:
 		return strconv.AppendUint(to, uint64(v), 10), nil
 	case mysql.MYSQL_TYPE_ENUM:
-		if v < 1 || int(v) > len(c.labels) {
+		if v < 1 || v > int64(len(c.labels)) {
 			return to, nil // an invalid value is the empty text
 		}
 		return c.charset.append(to, c.labels[v-1])
@@ -223,6 +245,8 @@ func (c *column) ofQuery(to []byte, value any) ([]byte, error) {
 		return strconv.AppendUint(to, v, 10), nil
 	case []byte:
 		switch {
+		case c.typ == mysql.MYSQL_TYPE_BIT && len(v) > 8: // the column's type changed after the query was built
+			return nil, fmt.Errorf("a BIT value has %d bytes", len(v))
 		case c.typ == mysql.MYSQL_TYPE_BIT:
 			return strconv.AppendUint(to, binary.BigEndian.Uint64(append(make([]byte, 8-len(v)), v...)), 10), nil
 		case c.form == asBytes:

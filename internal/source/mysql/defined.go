@@ -30,7 +30,14 @@ func (f *feed) defined(ctx context.Context, schema, text string) (emptied []*tab
 	if err != nil {
 		return nil, nil, err
 	}
-	marks := patch{}
+	lineages, err := f.followDDL(all)
+	if err != nil {
+		return nil, nil, err
+	}
+	changes, marks := patch{}, patch{}
+	if len(lineages) > 0 {
+		changes["lineages"] = lineages
+	}
 	for _, e := range all {
 		name := e.table.String()
 		t := catalog[name]
@@ -46,7 +53,7 @@ func (f *feed) defined(ctx context.Context, schema, text string) (emptied []*tab
 		}
 	}
 	if len(marks) > 0 {
-		changes = patch{"tables": marks}
+		changes["tables"] = marks
 		f.want()
 	}
 	return emptied, changes, nil
@@ -79,6 +86,11 @@ func (f *feed) redefine(name string, t *table, e effect) *mark {
 	if e.what == tableDefined {
 		why = was.changed(now, t)
 	}
+	for _, to := range e.renames {
+		if to != "" { // columns that swap names leave the catalog as it was
+			why = "has a renamed column"
+		}
+	}
 	switch {
 	case why != "" && !f.origin.outbox:
 		now.Unread = true
@@ -103,7 +115,8 @@ func (f *feed) complete(ctx context.Context, c *tables.Change, lacks lacks, at *
 	if len(missing) == 0 {
 		return nil
 	}
-	t, err := f.origin.find(ctx, f.sql, f.declared(c.Relation.Schema+"."+c.Relation.Table))
+	name := f.declared(c.Relation.Schema + "." + c.Relation.Table)
+	t, err := f.find(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -129,9 +142,16 @@ func (f *feed) complete(ctx context.Context, c *tables.Change, lacks lacks, at *
 			}
 			continue
 		}
-		if len(found.rows) == 1 {
-			fill(c, missing, q.of, found.rows[0])
+		if len(found.rows) != 1 {
+			return nil
 		}
+		if t, err = f.find(ctx, name); err != nil {
+			return err
+		}
+		if !f.sameColumns(name, c.Relation, queryOf(t).of) { // a new snapshot supplies the values instead
+			return f.readAgain(ctx, name, time.Now().Add(time.Second))
+		}
+		fill(c, missing, q.of, found.rows[0])
 		return nil
 	}
 }

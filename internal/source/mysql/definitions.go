@@ -16,6 +16,10 @@ type effect struct {
 	table tableName
 	what  byte
 	why   string
+	// renames is the result of columnRenames. It is nil unless the statement alters the table in place.
+	renames map[string]string
+	// from is the previous name of a renamed table.
+	from tableName
 }
 
 // words cuts a statement into names, words and signs. Names in backquotes begin with one; texts, numbers and comments are left out, but not
@@ -29,9 +33,11 @@ func words(text string) (all []string) {
 			for i < len(text) && text[i] >= '0' && text[i] <= '9' {
 				i++
 			}
+		case strings.HasPrefix(rest, "*/") && !strings.HasPrefix(rest, "*/*"): // the end of an executable comment
+			i += 2
 		case strings.HasPrefix(rest, "/*"):
 			i += behind(rest, "*/", 2)
-		case c == '#' || strings.HasPrefix(rest, "-- "):
+		case c == '#' || len(rest) > 2 && rest[:2] == "--" && rest[2] <= ' ':
 			i += behind(rest, "\n", 1)
 		case c == '\'':
 			i += behindQuote(rest)
@@ -153,7 +159,7 @@ func effects(schema, text string) []effect {
 	switch {
 	case s.is("truncate"):
 		s.skip("table")
-		return []effect{{s.table(), tableEmptied, ""}}
+		return []effect{{table: s.table(), what: tableEmptied}}
 	case s.is("rename"):
 		s.skip("table", "tables")
 		return s.renamed()
@@ -200,10 +206,10 @@ func (s *statement) renamed() (all []effect) {
 func renamedFrom(from, to tableName) effect {
 	for _, suffix := range []string{"_gho", "_new"} {
 		if strings.HasPrefix(from.name, "_") && strings.TrimLeft(from.name, "_") == strings.TrimLeft(to.name, "_")+suffix {
-			return effect{to, tableDefined, ""}
+			return effect{table: to, what: tableDefined, from: from}
 		}
 	}
-	return effect{to, tableAnew, "was " + from.String() + " before"}
+	return effect{table: to, what: tableAnew, why: "was " + from.String() + " before", from: from}
 }
 
 func (s *statement) altered() []effect {
@@ -219,16 +225,18 @@ func (s *statement) altered() []effect {
 			continue
 		}
 		rest.skip("to", "as", "=")
-		return []effect{renamedFrom(t, rest.table())}
+		if to := rest.table(); to != t {
+			return []effect{renamedFrom(t, to)}
+		}
 	}
 	const why = "has lost or got rows with a partition"
 	if other := s.after("table", "with", "to", "convert"); other != nil { // it gives its rows, or gets some
-		return []effect{{t, tableAnew, why}, {other.table(), tableAnew, why}}
+		return []effect{{table: t, what: tableAnew, why: why}, {table: other.table(), what: tableAnew, why: why}}
 	}
 	if s.after("partition", "drop", "truncate", "import", "discard") != nil || s.after("tablespace", "import", "discard") != nil {
-		return []effect{{t, tableAnew, why}}
+		return []effect{{table: t, what: tableAnew, why: why}}
 	}
-	return []effect{{t, tableDefined, ""}}
+	return []effect{{table: t, what: tableDefined, renames: s.columnRenames()}}
 }
 
 func (s *statement) created() []effect {
@@ -237,22 +245,22 @@ func (s *statement) created() []effect {
 		return nil
 	}
 	if s.is("if", "not", "exists") && !replaces {
-		return []effect{{s.table(), tableDefined, ""}} // it changes nothing where there is one; otherwise that was dropped
+		return []effect{{table: s.table(), what: tableDefined}} // it changes nothing where there is one; otherwise that was dropped
 	}
-	return []effect{{s.table(), tableAnew, "was made anew"}}
+	return []effect{{table: s.table(), what: tableAnew, why: "was made anew"}}
 }
 
 func (s *statement) dropped() (all []effect) {
 	if s.is("database") || s.is("schema") {
 		s.is("if", "exists")
-		return []effect{{tableName{schema: s.table().name}, tableAnew, "was dropped with its database"}}
+		return []effect{{table: tableName{schema: s.table().name}, what: tableAnew, why: "was dropped with its database"}}
 	}
 	if !s.is("table") && !s.is("tables") {
 		return nil
 	}
 	s.is("if", "exists")
 	for len(s.words) > 0 {
-		if all = append(all, effect{s.table(), tableAnew, "was dropped"}); !s.is(",") {
+		if all = append(all, effect{table: s.table(), what: tableAnew, why: "was dropped"}); !s.is(",") {
 			break
 		}
 	}
@@ -267,12 +275,12 @@ func (s *statement) written() (all []effect) {
 	switch {
 	case s.is("insert"), s.is("replace"):
 		s.skip(append(modifiers, "into")...)
-		return []effect{{s.table(), tableAnew, why}}
+		return []effect{{table: s.table(), what: tableAnew, why: why}}
 	case s.is("load"):
 		for len(s.words) > 0 && !s.is("into", "table") {
 			s.words = s.words[1:]
 		}
-		return []effect{{s.table(), tableAnew, why}}
+		return []effect{{table: s.table(), what: tableAnew, why: why}}
 	case s.is("update"):
 		until = "set"
 	case s.is("delete"):
@@ -286,7 +294,7 @@ func (s *statement) written() (all []effect) {
 			s.words = s.words[1:]
 			continue
 		}
-		all = append(all, effect{s.table(), tableAnew, why})
+		all = append(all, effect{table: s.table(), what: tableAnew, why: why})
 	}
 	return all
 }

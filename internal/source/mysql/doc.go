@@ -24,6 +24,7 @@
 //	a session logs parts of rows                       what is missing is read from the table
 //	a column has other values, type or name            the table is read again
 //	a copy of the table is renamed into place          the source goes on; another table of that name is read
+//	an excluded column is renamed                      it stays excluded; the source stops if it cannot identify the column
 //	a partition goes, or is exchanged                  the table is read again
 //	a key changes, or a table is emptied               there are deletions for the rows that are gone
 //	settings, rights, engines, proxies                 refused when the source is declared, with what to do

@@ -21,6 +21,11 @@ func stop(format string, args ...any) error {
 	return &capture.Stop{Words: fmt.Sprintf(format, args...)}
 }
 
+// malformed stops the source at a binlog event that cannot be decoded, since a retry would fail in the same way.
+func malformed(err error) error {
+	return stop("cannot decode a binlog event: %v. Resync the source to continue after this event", err)
+}
+
 // number is the server's own of an error, or 0.
 func number(err error) int {
 	var asked *driver.MySQLError

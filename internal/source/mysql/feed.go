@@ -24,6 +24,8 @@ type feed struct {
 	noted    patch             // what the cursor lacks
 	accepted bool              // a person knows that nothing is missing
 	again    bool              // all tables are to be read anew
+	skipped  bool              // the feed starts at the server's position, not at a checkpoint
+	ddlCount uint64            // counts the statements that changed a lineage; guarded by beside.mu
 	cascades map[string]string // tables whose rows change without a word in the binlog, and why
 
 	beside *beside
@@ -79,9 +81,14 @@ func (f *feed) run(ctx context.Context) error {
 			_, err := f.queue.Put(ctx, b, 0)
 			return err
 		},
-		passed:   f.beside.pass,
-		decided:  f.beside.decided,
-		undone:   f.beside.forget,
+		passed:  f.beside.pass,
+		decided: f.beside.decided,
+		undone:  f.beside.forget,
+		flag: func(name string, of *tables.Relation) (*tables.Relation, *lineage, error) {
+			f.beside.mu.Lock()
+			defer f.beside.mu.Unlock()
+			return f.flagExcluded(name, of)
+		},
 		complete: func(c *tables.Change, lacks lacks, at *place) error { return f.complete(ctx, c, lacks, at) },
 		defined:  func(schema, text string) ([]*tables.Relation, patch, error) { return f.defined(ctx, schema, text) },
 		emptied: func(of *tables.Relation, pending []capture.Event, add func(*tables.Change) error) error {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/source/tables"
 )
 
@@ -30,6 +32,7 @@ type listener struct {
 	checksum int    // how many bytes each event has at its end
 	wanted   map[string]*layout
 	name     []byte
+	kind     replication.EventType // of the event being parsed
 
 	change   tables.Change
 	old, new []tables.Cell
@@ -57,9 +60,9 @@ func (l *listener) newParser() *replication.BinlogParser {
 	return p
 }
 
-// key names a table as the map of those that are wanted does.
+// key returns a table's key in wanted. Names can contain dots, but not NUL.
 func (l *listener) key(schema, name []byte) string {
-	l.name = append(append(append(l.name[:0], schema...), '.'), name...)
+	l.name = append(append(append(l.name[:0], schema...), 0), name...)
 	if l.feed.server.folded {
 		return strings.ToLower(string(l.name))
 	}
@@ -72,10 +75,29 @@ func (l *listener) decode(e *replication.RowsEvent, data []byte) error {
 	if err != nil || l.into.covered {
 		return err
 	}
-	if _, wanted := l.wanted[l.key(e.Table.Schema, e.Table.Table)]; !wanted {
+	layout, wanted := l.wanted[l.key(e.Table.Schema, e.Table.Table)]
+	if !wanted {
 		return nil
 	}
-	return e.DecodeData(at, data)
+	if layout == nil || layout.table != e.Table {
+		err = errors.New("the rows do not belong to the latest table map")
+	} else if err = validateRows(e, l.kind, data[at:]); err == nil && e.DecodeData(at, data) != nil {
+		err = errors.New("a row has an invalid value") // the library's error quotes the row, excluded columns included
+	}
+	if err != nil {
+		return fmt.Errorf("table %s.%s: %w", e.Table.Schema, e.Table.Table, err)
+	}
+	return nil
+}
+
+// guarded calls into the binlog library, which panics on truncated input.
+func guarded(call func() error) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("%v", r)
+		}
+	}()
+	return call()
 }
 
 // follow listens until there is an error.
@@ -100,9 +122,10 @@ func (l *listener) follow(ctx context.Context, known gtids) error {
 const kindAt = 4 // of an event's type in its header
 
 func (l *listener) event(raw []byte) error {
-	if len(raw) < replication.EventHeaderSize {
-		return errors.New("the binlog has an event without a header")
+	if len(raw) < replication.EventHeaderSize+l.checksum {
+		return malformed(errTruncated)
 	}
+	body := raw[replication.EventHeaderSize : len(raw)-l.checksum]
 	switch replication.EventType(raw[kindAt]) {
 	case replication.FORMAT_DESCRIPTION_EVENT:
 		l.format = bytes.Clone(raw)
@@ -110,42 +133,77 @@ func (l *listener) event(raw []byte) error {
 			l.checksum = replication.BinlogChecksumLength
 		}
 	case replication.TRANSACTION_PAYLOAD_EVENT:
-		return l.compressed(raw[replication.EventHeaderSize : len(raw)-l.checksum])
+		return l.compressed(body)
 	case replication.EXECUTE_LOAD_QUERY_EVENT:
-		return l.into.loaded(raw[replication.EventHeaderSize : len(raw)-l.checksum])
+		return l.into.loaded(body)
 	case replication.GTID_EVENT, replication.GTID_TAGGED_LOG_EVENT, replication.MARIADB_GTID_EVENT:
 		l.heard = true
 	}
 	return l.parse(l.parser, raw, l.checksum)
 }
 
-func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) error {
-	e, err := p.Parse(raw)
+func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) (err error) {
+	if len(raw) < replication.EventHeaderSize+checksum {
+		return malformed(errTruncated)
+	}
+	body := raw[replication.EventHeaderSize : len(raw)-checksum]
+	switch l.kind = replication.EventType(raw[kindAt]); l.kind {
+	case replication.MARIADB_GTID_LIST_EVENT, replication.PREVIOUS_GTIDS_EVENT:
+		return nil // not needed, and the library trusts the counts in them
+	case replication.TRANSACTION_PAYLOAD_EVENT:
+		err = errors.New("a compressed transaction contains another one")
+	case replication.TABLE_MAP_EVENT:
+		err = validateTableMap(body)
+	case replication.MARIADB_QUERY_COMPRESSED_EVENT:
+		err = validateCompressedQuery(body)
+	}
 	if err != nil {
-		return err
+		return malformed(err)
+	}
+	var e *replication.BinlogEvent
+	var parseErr error
+	err = guarded(func() error {
+		e, parseErr = p.Parse(slices.Clip(raw))
+		return nil
+	})
+	var invalid *replication.EventError
+	switch {
+	case err != nil:
+		return malformed(fmt.Errorf("%s: %w", l.kind, err))
+	case errors.As(parseErr, &invalid): // its text quotes the whole event, excluded columns included
+		return malformed(errors.New(invalid.Err))
+	case parseErr != nil: // a checksum or size mismatch, which a new connection may not repeat
+		return parseErr
 	}
 	switch of := e.Event.(type) {
 	case *replication.TableMapEvent:
-		return l.describe(of, raw[replication.EventHeaderSize:len(raw)-checksum])
+		return l.describe(of, body)
 	case *replication.RowsEvent:
 		return l.rows(of)
 	}
 	return l.into.take(e.Header, e.Event)
 }
 
+// maxZstdWindow is the window of the highest compression level.
+const maxZstdWindow = 128 << 20
+
 // compressed opens a transaction that comes as one event, piece by piece.
 func (l *listener) compressed(body []byte) error {
 	if l.into.covered {
 		return l.into.finish()
 	}
-	for len(body) > 0 && body[0] != replication.OTW_PAYLOAD_HEADER_END_MARK {
-		length := 2 + int(body[1])
-		if body[0] == replication.OTW_PAYLOAD_COMPRESSION_TYPE_FIELD && body[2] != replication.ZSTD {
-			return fmt.Errorf("a transaction is compressed by method %d", body[2])
+	s := &scanner{rest: body}
+	for field := s.packed(); field != replication.OTW_PAYLOAD_HEADER_END_MARK; field = s.packed() {
+		method := (&scanner{rest: s.take(s.packed())}).packed()
+		if field == replication.OTW_PAYLOAD_COMPRESSION_TYPE_FIELD && method != replication.ZSTD {
+			return fmt.Errorf("a transaction is compressed by method %d", method)
 		}
-		body = body[length:]
 	}
-	opened, err := zstd.NewReader(bytes.NewReader(body[1:]), zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true))
+	if s.err != nil || l.format == nil {
+		return malformed(errors.New("a compressed transaction has no header or no format description"))
+	}
+	opened, err := zstd.NewReader(bytes.NewReader(s.rest), zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
+		zstd.WithDecoderMaxWindow(maxZstdWindow))
 	if err != nil {
 		return err
 	}
@@ -153,19 +211,12 @@ func (l *listener) compressed(body []byte) error {
 	within := l.newParser()
 	format := bytes.Clone(l.format)
 	format[len(format)-replication.BinlogChecksumLength-1] = 0 // what lies within has no checksums
-	if _, err = within.Parse(format); err != nil {
+	if err = l.parse(within, format, 0); err != nil {
 		return err
 	}
-	header := make([]byte, replication.EventHeaderSize)
 	for {
-		if _, err = io.ReadFull(opened, header); errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		raw := make([]byte, binary.LittleEndian.Uint32(header[9:]))
-		if _, err = io.ReadFull(opened, raw[copy(raw, header):]); err != nil {
+		raw, err := readEvent(opened)
+		if raw == nil || err != nil {
 			return err
 		}
 		if err = l.parse(within, raw, 0); err != nil {
@@ -174,25 +225,70 @@ func (l *listener) compressed(body []byte) error {
 	}
 }
 
+// readEvent returns the next event of a decompressed transaction, or nil at its end. The buffer grows with the data
+// that arrives, not with the size that the header declares.
+func readEvent(r io.Reader) ([]byte, error) {
+	header := make([]byte, replication.EventHeaderSize)
+	if _, err := io.ReadFull(r, header); errors.Is(err, io.EOF) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	size := int64(binary.LittleEndian.Uint32(header[9:]))
+	if size < replication.EventHeaderSize || size > maxEventBytes {
+		return nil, malformed(fmt.Errorf("a compressed transaction contains an event of %d bytes", size))
+	}
+	raw := bytes.NewBuffer(header)
+	if _, err := io.CopyN(raw, r, size-replication.EventHeaderSize); err != nil {
+		return nil, fmt.Errorf("reading a compressed transaction: %w", err)
+	}
+	return raw.Bytes(), nil
+}
+
 // describe takes what the binlog says of a table before its rows.
-func (l *listener) describe(e *replication.TableMapEvent, raw []byte) error {
+func (l *listener) describe(e *replication.TableMapEvent, raw []byte) (err error) {
 	key := l.key(e.Schema, e.Table)
 	known, wanted := l.wanted[key]
-	if raw = raw[6:]; !wanted || l.into.covered || known != nil && bytes.Equal(known.raw, raw) { // in front is the number of the table
+	if !wanted || l.into.covered {
 		return nil
 	}
-	named := map[string]string{}
-	if l.feed.server.mariadb {
-		if t, err := l.feed.origin.find(l.charsets.ctx, l.feed.sql, l.feed.declared(key)); err == nil { // the stream can be behind a change of the table
-			named = t.named()
+	if raw = raw[6:]; known == nil || !bytes.Equal(known.raw, raw) { // in front is the number of the table
+		name := l.feed.declared(string(e.Schema) + "." + string(e.Table))
+		if known, err = layoutOf(e, raw, l.charsets, l.namedTypes(name)); err != nil {
+			return inTable(name, err)
 		}
+		known.name, l.wanted[key] = name, known
 	}
-	layout, err := layoutOf(e, raw, l.charsets, named)
+	flagged, changed, err := l.into.flag(known.name, known.relation)
 	if err != nil {
-		return fmt.Errorf("%s: %w", key, err)
+		return err
 	}
-	l.wanted[key] = layout
+	if changed != nil {
+		l.into.merge("lineages", patch{known.name: changed})
+	}
+	known.table, known.relation = e, flagged
 	return nil
+}
+
+// namedTypes returns the columns whose MariaDB types the table map does not show.
+func (l *listener) namedTypes(name string) map[string]string {
+	if !l.feed.server.mariadb {
+		return nil
+	}
+	t, err := l.feed.find(l.charsets.ctx, name)
+	if err != nil { // the stream can be behind a change of the table
+		return nil
+	}
+	return t.named()
+}
+
+// inTable adds a table's name to an error, which stays a *capture.Stop if it was one.
+func inTable(name string, err error) error {
+	var stopped *capture.Stop
+	if errors.As(err, &stopped) {
+		return stop("table %s: %v", name, err)
+	}
+	return fmt.Errorf("table %s: %w", name, err)
 }
 
 // declared gives a table's name as the source has it.
@@ -224,13 +320,16 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 			c.Old, _, err = l.cells(&l.old, layout, e.Rows[i], e.SkippedColumns[i])
 		default:
 			c.Op = tables.Update
+			if i+1 == len(e.Rows) {
+				return malformed(inTable(layout.name, errors.New("an update has no new row")))
+			}
 			if c.Old, _, err = l.cells(&l.old, layout, e.Rows[i], e.SkippedColumns[i]); err == nil {
 				i++
 				c.New, lacks, err = l.cells(&l.new, layout, e.Rows[i], e.SkippedColumns[i])
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("%s.%s: %w", layout.relation.Schema, layout.relation.Table, err)
+			return inTable(layout.name, err)
 		}
 		if !layout.keyed && c.Op != tables.Insert { // nobody could say which row it is
 			l.into.rows++
@@ -254,7 +353,11 @@ func (l *listener) cells(into *[]tables.Cell, of *layout, values []any, skipped 
 			row[i] = tables.Cell{Kind: tables.Null}
 			continue
 		}
-		if _, difference := value.(*replication.JsonDiff); difference {
+		// In a partial update, an empty JSON value is either an empty document or an empty list of differences.
+		text, isBytes := value.([]byte)
+		empty := isBytes && len(text) == 0 && of.columns[i].form == asJSON && into == &l.new &&
+			l.kind == replication.PARTIAL_UPDATE_ROWS_EVENT
+		if _, difference := value.(*replication.JsonDiff); difference || empty {
 			row[i], lacks.some, lacks.changed = tables.Cell{Kind: tables.Unchanged}, true, append(lacks.changed, i)
 			continue
 		}

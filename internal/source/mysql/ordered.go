@@ -33,7 +33,7 @@ func (f *feed) readOutbox(ctx context.Context, to tables.Translator) error {
 
 func (f *feed) readInOrder(ctx context.Context, to tables.Translator, newer *newRows) error {
 	name := f.origin.tables[0].String()
-	t, err := f.origin.find(ctx, f.sql, name)
+	t, err := f.find(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -142,6 +142,7 @@ func (n *newRows) transactions(from gtids) *transactions {
 		holds:    func(map[string]held) {},
 		hurry:    func() bool { return false },
 		drained:  func(gtids) {},
+		flag:     func(_ string, of *tables.Relation) (*tables.Relation, *lineage, error) { return of, nil, nil },
 		complete: func(*tables.Change, lacks, *place) error { return nil },
 		emptied:  func(*tables.Relation, []capture.Event, func(*tables.Change) error) error { return nil },
 		defined:  func(string, string) ([]*tables.Relation, patch, error) { return nil, nil, nil },

@@ -3,7 +3,6 @@ package mysql
 import (
 	"context"
 	"crypto/sha256"
-	"database/sql"
 	"encoding/binary"
 	"strings"
 	"time"
@@ -144,8 +143,8 @@ func (o *Origin) catalog(ctx context.Context, db asker, folded bool) (map[string
 }
 
 // find looks one of them up.
-func (o *Origin) find(ctx context.Context, db *sql.DB, name string) (*table, error) {
-	all, err := o.catalog(ctx, db, true)
+func (f *feed) find(ctx context.Context, name string) (*table, error) {
+	all, err := f.origin.catalog(ctx, f.sql, f.server.folded)
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +168,9 @@ func (f *feed) open(ctx context.Context) error {
 	} else if err = f.goesOn(ctx, executed); err != nil {
 		return err
 	}
+	marks := f.at.Tables
 	f.compare(catalog)
+	f.openLineages(catalog, marks, executed)
 	f.began = f.at.Began
 	if err = f.findCascades(ctx); err != nil {
 		return err
@@ -198,7 +199,7 @@ func (f *feed) begins(executed gtids) {
 	for _, m := range f.at.Tables {
 		m.Unread, m.After = again, nil
 	}
-	f.again = again
+	f.again, f.skipped = again, true
 }
 
 // compare holds the tables against what the cursor says of them, and notes what is to be read.

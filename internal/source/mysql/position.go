@@ -25,6 +25,8 @@ type position struct {
 	Held map[string]held `json:"held,omitempty"`
 	// Tables are those that are captured, by name.
 	Tables map[string]*mark `json:"tables,omitempty"`
+	// Lineages track the columns of tables that have excluded columns, by name.
+	Lineages map[string]*lineage `json:"lineages,omitempty"`
 	// Began are the offsets in the log at which the readings of tables began that the log had rows of before.
 	Began map[string]uint64 `json:"began,omitempty"`
 	// Resume is how to go on after a gap.

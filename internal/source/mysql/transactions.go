@@ -1,9 +1,9 @@
 package mysql
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"time"
@@ -28,6 +28,8 @@ type transactions struct {
 	give   func(capture.Batch) error
 	// passed hears of each transaction that was given.
 	passed func(gtid, time.Time)
+	// flag marks the excluded columns of a table; see feed.flagExcluded.
+	flag func(name string, of *tables.Relation) (*tables.Relation, *lineage, error)
 	// complete finds values that the binlog left out of a row.
 	complete func(*tables.Change, lacks, *place) error
 	// emptied adds the deletions of rows that a TRUNCATE takes away; pending are the transaction's events that the log lacks.
@@ -108,6 +110,9 @@ func (t *transactions) take(h *replication.EventHeader, e replication.Event) err
 func (t *transactions) beginMySQL(h *replication.EventHeader, e *replication.GTIDEvent) error {
 	if h.EventType == replication.ANONYMOUS_GTID_EVENT {
 		return stop("the server writes transactions without GTIDs: turn gtid_mode on")
+	}
+	if len(e.SID) != 16 || e.GNO < 1 {
+		return malformed(errors.New("invalid GTID"))
 	}
 	source := uuidOf(e.SID)
 	if tag := e.Tag.String(); tag != "" {
@@ -213,13 +218,16 @@ func (t *transactions) undo(events int) {
 
 // loaded takes LOAD DATA, which is written as a statement with a file before it.
 func (t *transactions) loaded(body []byte) error {
-	const schemaLength, statusLength, status = 8, 11, 26
-	if len(body) < status {
-		return errors.New("the binlog has a LOAD DATA that ends too early")
+	s := &scanner{rest: body}
+	s.take(8) // thread and duration
+	schemaLength := s.fixed(1)
+	s.take(2)               // error code
+	s.take(s.fixed(2) + 13) // the file's position in the statement, and status variables
+	schema := s.take(schemaLength)
+	if s.take(1); s.err != nil {
+		return malformed(fmt.Errorf("LOAD DATA: %w", s.err))
 	}
-	rest := body[status+int(binary.LittleEndian.Uint16(body[statusLength:])):]
-	name := int(body[schemaLength])
-	return t.define(string(rest[:name]), string(rest[name+1:]))
+	return t.define(string(schema), string(s.rest))
 }
 
 // define finds out what a statement means for the captured tables.
@@ -239,10 +247,19 @@ func (t *transactions) define(schema, text string) error {
 			return err
 		}
 	}
-	if len(changes) > 0 {
-		maps.Copy(t.others(), changes)
+	for section, entries := range changes {
+		t.merge(section, entries.(patch))
 	}
 	return nil
+}
+
+// merge adds entries to a section of the checkpoint update that is written with the current transaction.
+func (t *transactions) merge(section string, entries patch) {
+	if pending, ok := t.changes[section].(patch); ok {
+		maps.Copy(pending, entries)
+	} else {
+		t.set(section, entries)
+	}
 }
 
 // change adds the events of one row. Rows always come in the same order, so their number is a place.
@@ -298,7 +315,7 @@ func (t *transactions) finish() error {
 		t.set("part", nil)
 		t.part = nil
 	}
-	events, due := t.events, t.changes["tables"] != nil
+	events, due := t.events, t.changes["tables"] != nil || t.changes["lineages"] != nil
 	t.events, t.bytes = nil, 0
 	if len(events) == 0 && t.changes == nil {
 		t.passed(t.place.gtid, t.place.time)

@@ -41,6 +41,7 @@ func (f *feed) behindBy(executed gtids, warnings []string) {
 				name, since.Round(time.Minute))
 		}
 	}
+	warnings = append(warnings, f.renameWarnings()...)
 	f.beside.mu.Unlock()
 	if keeps := f.server.keeps(); keeps > 0 && lag > keeps/2 {
 		warnings = append(warnings, fmt.Sprintf("the source is %s behind, and the server keeps its binlog for %s: past that, changes are missing",

@@ -1,0 +1,177 @@
+package mysql
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/source/tables"
+)
+
+// This file applies lineages to the stream and to snapshots. Once the feed runs, beside.mu guards the lineages.
+
+// openLineages reconciles the checkpoint's lineages with exclude_columns. marks are the checkpoint's marks as they
+// were stored, and executed is the server's position.
+func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, executed gtids) {
+	changes, stored := patch{}, f.at.Lineages
+	for name := range stored {
+		changes[name] = nil
+	}
+	f.at.Lineages = map[string]*lineage{}
+	for name, t := range catalog {
+		entries, columns := f.origin.rows.ExcludedNames(t.schema, t.name), columnNames(queryOf(t).of)
+		l := stored[name]
+		if l == nil {
+			l = newLineage(marks[name], entries, columns)
+		}
+		f.finishEdit(l, f.position)
+		edited := !slices.Equal(l.Entries, entries)
+		if edited || f.accepted || f.skipped && l.EditedAt != "" {
+			if l.edit(entries, executed.String()) && !f.origin.fromEnd {
+				f.snapshotAgain(name)
+			}
+			if f.accepted || edited && tables.ContainsAll(columns, entries) {
+				l.Approved = columns
+			}
+		}
+		l.Replaced = l.Replaced || f.skipped
+		if f.finishEdit(l, f.position); len(l.Entries) > 0 || len(l.Aliases) > 0 {
+			copied := *l
+			f.at.Lineages[name], changes[name] = l, &copied
+		}
+	}
+	if len(changes) > 0 {
+		f.noted["lineages"] = changes
+	}
+}
+
+// newLineage starts a lineage from the table's stored mark, or from the catalog if there is none.
+func newLineage(m *mark, entries, columns []string) *lineage {
+	l := &lineage{Entries: entries, Columns: columns}
+	if m == nil {
+		return l
+	}
+	l.Columns = nil
+	for _, text := range m.Columns {
+		l.Columns = append(l.Columns, strings.ToLower(strings.SplitN(text, " ", 3)[2]))
+	}
+	if m.To != "" { // sources that start from the end do not record Excluded
+		l.Entries = nil
+		for _, name := range m.Excluded {
+			l.Entries = append(l.Entries, strings.ToLower(name))
+		}
+		slices.Sort(l.Entries)
+	}
+	return l
+}
+
+// snapshotAgain schedules a new snapshot of a table while the feed opens.
+func (f *feed) snapshotAgain(name string) {
+	m := f.at.Tables[name]
+	m.Unread, m.After = true, nil
+	changes, _ := f.noted["tables"].(patch)
+	if changes == nil {
+		changes = patch{}
+	}
+	changes[name], f.noted["tables"] = m, changes
+}
+
+// finishEdit completes a pending edit if the stream has passed it.
+func (f *feed) finishEdit(l *lineage, passed gtids) {
+	if l.EditedAt == "" {
+		return
+	}
+	if at, err := readGTIDs(l.EditedAt, f.server.mariadb); err == nil && at.within(passed) {
+		l.finishEdit()
+	}
+}
+
+func columnNames(of *tables.Relation) []string {
+	names := make([]string, len(of.Columns))
+	for i, c := range of.Columns {
+		names[i] = strings.ToLower(c.Name)
+	}
+	return names
+}
+
+// flagExcluded verifies a table's layout at the stream's position and flags its excluded columns. It also returns the
+// lineage if it changed and must be written to the checkpoint. The caller holds beside.mu.
+func (f *feed) flagExcluded(name string, of *tables.Relation) (flagged *tables.Relation, changed *lineage, err error) {
+	l := f.at.Lineages[name]
+	if l == nil {
+		return of, nil, nil
+	}
+	columns, editedAt := columnNames(of), l.EditedAt
+	f.finishEdit(l, f.beside.passed)
+	if l.Altered || l.Replaced || l.EditedAt != editedAt || !slices.Equal(l.Columns, columns) {
+		if suspicion := l.observe(columns); suspicion != "" {
+			return nil, nil, tables.UncertainExclusion(name, suspicion, columns)
+		}
+		copied := *l
+		changed = &copied
+	}
+	return of.WithExcluded(func(i int) bool { return l.excludes(columns[i]) }), changed, nil
+}
+
+// followDDL applies the effects of a statement to the lineages, and returns those that changed.
+func (f *feed) followDDL(effects []effect) (patch, error) {
+	f.beside.mu.Lock()
+	defer f.beside.mu.Unlock()
+	for _, e := range effects {
+		if err := f.checkTableRename(e); err != nil {
+			return nil, err
+		}
+	}
+	changes := patch{}
+	for _, e := range effects {
+		l := f.at.Lineages[e.table.String()]
+		if l == nil || e.what == tableEmptied {
+			continue
+		}
+		if f.finishEdit(l, f.beside.passed); e.renames != nil {
+			l.alter(e.renames)
+		} else {
+			l.Replaced = true
+		}
+		f.ddlCount++
+		changes[e.table.String()] = *l
+	}
+	return changes, nil
+}
+
+// checkTableRename stops the source if a table with excluded columns takes the name of another selected table, for
+// which those columns are not excluded.
+func (f *feed) checkTableRename(e effect) error {
+	from, to := f.at.Lineages[f.declared(e.from.String())], f.at.Lineages[e.table.String()]
+	if from == nil || f.accepted {
+		return nil
+	}
+	for _, name := range from.Columns {
+		if from.excludes(name) && (to == nil || !to.excludes(name)) {
+			reason := "it was renamed from " + e.from.String() + ", where column " + name + " is excluded"
+			return tables.UncertainExclusion(e.table.String(), reason, from.Columns)
+		}
+	}
+	return nil
+}
+
+// sameColumns reports whether the column names of a relation in the stream can be used to query the table, which may
+// be ahead of the stream, without reading an excluded column.
+func (f *feed) sameColumns(name string, streamed, current *tables.Relation) bool {
+	f.beside.mu.Lock()
+	defer f.beside.mu.Unlock()
+	l := f.at.Lineages[name]
+	return l == nil || tables.SuspectedRename(columnNames(streamed), columnNames(current), l.excludes) == ""
+}
+
+// renameWarnings lists the columns that are excluded only because of an earlier name. The caller holds beside.mu.
+func (f *feed) renameWarnings() (warnings []string) {
+	for table, l := range f.at.Lineages {
+		for _, name := range l.Columns {
+			if entries := l.excludedBy(name); len(entries) > 0 && entries[0] != name && l.EditedAt == "" {
+				warnings = append(warnings, tables.RenameWarning(table, name, entries[0]))
+			}
+		}
+	}
+	slices.Sort(warnings)
+	return warnings
+}

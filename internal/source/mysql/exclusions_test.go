@@ -1,0 +1,312 @@
+package mysql
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// privacyRig is a source on the table users. Every value that must not be captured contains "secret".
+type privacyRig struct {
+	*journal
+	exec      func(statements ...string)
+	newOrigin func() *Origin
+	excluded  []string
+	lastID    int
+}
+
+var testLimits = &limits.Limits{CommitEvents: 4096, CommitBytes: 4 << 20}
+
+func newPrivacyRig(d *database) *privacyRig {
+	r := &privacyRig{journal: d.journal(), exec: d.run}
+	r.newOrigin = func() *Origin {
+		m := &resource.MySQLSource{Tables: []string{d.name + ".users"}}
+		for _, column := range r.excluded {
+			m.ExcludeColumns = append(m.ExcludeColumns, d.name+".users."+column)
+		}
+		o, err := New(capture.Place{ID: d.name, Limits: testLimits}, &resource.Source{Topic: "shop", MySQL: m}, d.url)
+		must(d.t, err)
+		return o
+	}
+	d.run("create table users(id int primary key, name text, password text, note text)",
+		"insert into users values (1, 'ann', 'secret', 'public')")
+	r.configure("password")
+	r.mustCatchUp()
+	return r
+}
+
+func TestExcludedColumnSurvivesMigration(t *testing.T) {
+	for _, m := range exclusionMigrations {
+		for suffix, stopped := range map[string]bool{"": false, "_down": true} {
+			t.Run(m.name+suffix, func(t *testing.T) {
+				each(t, func(_ *testing.T, d *database) { m.test(newPrivacyRig(d), stopped) })
+			})
+		}
+	}
+}
+
+func TestExclusionScenarios(t *testing.T) {
+	for name, scenario := range exclusionScenarios {
+		t.Run(name, func(t *testing.T) {
+			each(t, func(_ *testing.T, d *database) { scenario(newPrivacyRig(d)) })
+		})
+	}
+}
+
+func TestUnselectedTablesAreSkipped(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		// Both tables are called <database>.a.b when schema and name are joined with a dot.
+		other := quoted(d.name+".a", "b")
+		d.run("drop database if exists "+quoted(d.name+".a"), "create database "+quoted(d.name+".a"),
+			"create table `a.b`(id int primary key)", "insert into `a.b` values (1)")
+		j := d.journal("a.b")
+		must(t, j.open())
+		j.until("R a.b >1")
+		for _, name := range []string{other, "users"} {
+			d.run("create table "+name+"(id int primary key)", "insert into "+name+" values (1), (2)",
+				"delete from "+name+" where id = 1", "truncate "+name)
+		}
+		d.run("insert into `a.b` values (3)")
+		j.until("I a.b >3")
+		j.expect("R a.b >1", "-", "I a.b >3", "-")
+	})
+}
+
+// configure replaces the source's exclude_columns, as applying the resource does.
+func (r *privacyRig) configure(columns ...string) {
+	r.close()
+	r.excluded = columns
+	r.origin = r.newOrigin()
+}
+
+// catchUp inserts a row and consumes batches until it has arrived and no snapshot is pending. It reconnects after
+// transient errors, and returns the error if the source stops. It fails the test if a secret is written.
+func (r *privacyRig) catchUp() *capture.Stop {
+	r.t.Helper()
+	r.lastID++
+	r.exec(fmt.Sprintf("insert into users(id) values (%d)", 1000+r.lastID))
+	for arrived, failures := false, 0; !arrived || strings.Contains(string(r.at()), `"unread":true`); {
+		var b capture.Batch
+		var err error
+		if r.feed == nil {
+			err = r.open()
+		}
+		if err == nil {
+			b, err = r.next()
+		}
+		if err != nil {
+			r.close()
+			if stopped := (*capture.Stop)(nil); errors.As(err, &stopped) {
+				return stopped
+			}
+			if failures++; failures > 3 || errors.Is(err, context.DeadlineExceeded) {
+				r.t.Fatal(err)
+			}
+			continue
+		}
+		r.write(b)
+		for _, e := range b.Events {
+			if strings.Contains(string(e.Data), "secret") {
+				r.t.Fatalf("excluded data was captured: %s", lineOf(e))
+			}
+			arrived = arrived || e.Key == strconv.Itoa(1000+r.lastID)
+		}
+	}
+	return nil
+}
+
+func (r *privacyRig) mustCatchUp() {
+	r.t.Helper()
+	if stopped := r.catchUp(); stopped != nil {
+		r.t.Fatalf("the source stopped: %v", stopped)
+	}
+}
+
+// resume restarts the source with capture.Resync or capture.Accept.
+func (r *privacyRig) resume(how string) {
+	r.close()
+	var p map[string]any
+	must(r.t, json.Unmarshal([]byte(how), &p))
+	merge(r.cursor, p)
+}
+
+// expectCaptured checks that an event since the last call contains a text.
+func (r *privacyRig) expectCaptured(text string) {
+	r.t.Helper()
+	if all := strings.Join(r.lines(), "\n"); !strings.Contains(all, text) {
+		r.t.Fatalf("no event contains %s:\n%s", text, all)
+	}
+	r.commits = nil
+}
+
+// migration changes users(id, name, password, note), in which password is excluded.
+type migration struct {
+	name       string
+	statements []string
+	// remedy is nil if the source must continue. Otherwise it must stop, and continue with these excluded columns.
+	remedy []string
+}
+
+const (
+	renamePassword = "alter table users rename column password to hash"
+	touchRows      = "update users set id = id + 10 where id < 1000"
+)
+
+var swapNames = []string{
+	"alter table users rename column password to tmp", "alter table users rename column name to password",
+	"alter table users rename column tmp to name",
+}
+
+// replaceTable swaps in a copy of the table that has the given columns.
+func replaceTable(columns, values string) []string {
+	return []string{
+		"create table _users_new(id int primary key, " + columns + ")",
+		"insert into _users_new select id, " + values + " from users",
+		"rename table users to users_old, _users_new to users",
+	}
+}
+
+var exclusionMigrations = []migration{
+	{name: "rename", statements: []string{renamePassword}},
+	{name: "rename_twice", statements: []string{renamePassword, touchRows, "alter table users rename column hash to h2"}},
+	{name: "swap", statements: swapNames},
+	{name: "swap_and_back", statements: slices.Concat(swapNames, []string{touchRows}, swapNames)},
+	{name: "reuse_name", statements: []string{renamePassword, "alter table users add password text"}},
+	{name: "drop_and_add", statements: []string{
+		"alter table users drop column password", touchRows, "alter table users add password text",
+		"update users set password = 'secret'",
+	}},
+	{name: "add_under_alias", statements: []string{
+		renamePassword, touchRows, "", "alter table users drop column hash", "alter table users add hash text",
+		"update users set hash = 'secret'",
+	}},
+	{name: "other_columns", statements: []string{
+		"alter table users drop column name", touchRows, "alter table users add age int", touchRows,
+	}},
+	{name: "replace", statements: replaceTable("name text, password text, note text, age int", "name, password, note, 1")},
+	{name: "replace_renamed", remedy: []string{"hash"},
+		statements: replaceTable("name text, hash text, note text", "name, password, note")},
+	{name: "replace_swapped", remedy: []string{"name"},
+		statements: replaceTable("password text, name text, note text", "name, password, note")},
+	{name: "change", statements: []string{"alter table users add n decimal(4,2) first, CHANGE `Password` `pass word` text after id"}},
+	{name: "swap_at_once", statements: []string{"alter table users change password name text, change column name password text"}},
+	{name: "comments", statements: []string{"alter table users /*!50100 rename column */ password --\tto x\n to hash"}},
+	{name: "add_then_rename", statements: []string{
+		"alter table users drop password", "alter table users add password varchar(9) default 'secret'", renamePassword,
+	}},
+	{name: "unlogged", remedy: []string{"hash"},
+		statements: []string{"", "set sql_log_bin = 0", renamePassword, "set sql_log_bin = 1"}},
+}
+
+// run executes the migration. An empty statement lets a running source catch up.
+func (m *migration) run(r *privacyRig) {
+	for _, statement := range slices.Concat([]string{touchRows}, m.statements, []string{touchRows}) {
+		if statement == "" {
+			running := r.feed != nil
+			if r.mustCatchUp(); !running {
+				r.close()
+			}
+		} else {
+			r.exec(statement)
+		}
+	}
+}
+
+func (m *migration) test(r *privacyRig, stopped bool) {
+	if stopped {
+		r.close()
+	}
+	m.run(r)
+	if m.remedy != nil {
+		for range 2 { // a retry must not get past the stop
+			if r.catchUp() == nil {
+				r.t.Fatal("the source did not stop")
+			}
+		}
+		r.configure(m.remedy...)
+	}
+	r.mustCatchUp()
+	r.close()
+	r.exec(touchRows)
+	r.mustCatchUp()
+	r.expectCaptured(`"note":"public"`)
+	r.resume(capture.Resync)
+	r.mustCatchUp()
+	r.expectCaptured(`"note":"public"`)
+}
+
+var exclusionScenarios = map[string]func(r *privacyRig){
+	// The backlog still uses the old name when exclude_columns already has the new one.
+	"edit_while_behind": func(r *privacyRig) {
+		r.configure("hash")
+		r.exec(touchRows, renamePassword, touchRows)
+		r.mustCatchUp()
+	},
+	"swap_and_edit": func(r *privacyRig) {
+		r.configure("name")
+		r.exec(slices.Concat([]string{touchRows}, swapNames, []string{touchRows})...)
+		r.mustCatchUp()
+	},
+	"remove_entry": func(r *privacyRig) {
+		r.exec("update users set password = 'harmless'", renamePassword)
+		r.mustCatchUp()
+		r.configure()
+		r.mustCatchUp()
+		r.expectCaptured(`"hash":"harmless"`)
+	},
+	"old_checkpoint": func(r *privacyRig) {
+		r.close()
+		delete(r.cursor, "lineages")
+		r.exec(touchRows, renamePassword, touchRows)
+		r.mustCatchUp()
+	},
+	"accept": func(r *privacyRig) {
+		r.exec(replaceTable("name text, note text", "name, 'copied'")...)
+		if r.catchUp() == nil {
+			r.t.Fatal("the source did not stop")
+		}
+		r.resume(capture.Accept)
+		r.mustCatchUp()
+		r.expectCaptured(`"note":"copied"`)
+	},
+	"during_snapshot": func(r *privacyRig) {
+		r.exec(`insert into users(id, name, password) with recursive s(n) as (select 0 union all select n + 1 from s where n < 54)
+			select 2000 + a.n * 55 + b.n, 'bob', 'secret' from s a, s b`)
+		r.mustCatchUp()
+		r.resume(capture.Resync)
+		must(r.t, r.open())
+		for r.commits = nil; len(r.lines()) == 0; {
+			b, err := r.next()
+			must(r.t, err)
+			r.write(b)
+		}
+		r.exec(swapNames...)
+		r.mustCatchUp()
+	},
+	// A value that a minimal row image omits is read from the table, in which its name now belongs to the excluded column.
+	"minimal_image": func(r *privacyRig) {
+		r.close()
+		r.exec("set binlog_row_image = MINIMAL", touchRows, "set binlog_row_image = FULL")
+		r.exec(swapNames...)
+		r.mustCatchUp()
+	},
+	// A resync skips the part of the binlog that contains the rename.
+	"rename_in_gap": func(r *privacyRig) {
+		r.resume(capture.Resync)
+		r.exec(swapNames...)
+		if r.catchUp() == nil {
+			r.t.Fatal("the source did not stop")
+		}
+		r.configure("name")
+		r.mustCatchUp()
+	},
+}

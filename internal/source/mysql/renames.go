@@ -1,0 +1,60 @@
+package mysql
+
+import "strings"
+
+// columnRenames parses the clauses of an ALTER TABLE statement. It maps the lower-case name of each renamed column to
+// its new name, and that of each dropped column to "". All clauses refer to the names before the statement.
+func (s *statement) columnRenames() map[string]string {
+	renames, depth := map[string]string{}, 0
+	s.skip("wait", "nowait")
+	for i, start := 0, true; i < len(s.words); i++ {
+		if start {
+			if from, to := (&statement{words: s.words[i:]}).columnClause(); from != "" && from != to {
+				renames[from] = to
+			}
+		}
+		switch s.words[i] {
+		case "(":
+			depth++
+		case ")":
+			depth--
+		}
+		start = depth == 0 && s.words[i] == ","
+	}
+	return renames
+}
+
+// columnClause parses one clause. from is empty unless the clause renames or drops a column.
+func (s *statement) columnClause() (from, to string) {
+	switch {
+	case s.is("rename", "column"):
+		s.is("if", "exists")
+		from = s.column()
+		s.is("to")
+		return from, s.column()
+	case s.is("change"):
+		s.is("column")
+		s.is("if", "exists")
+		from = s.column()
+		return from, s.column()
+	case s.is("drop"):
+		for _, object := range []string{"index", "key", "primary", "foreign", "check", "constraint", "partition"} {
+			if s.is(object) {
+				return "", ""
+			}
+		}
+		s.is("column")
+		s.is("if", "exists")
+		return s.column(), ""
+	}
+	return "", ""
+}
+
+// column consumes a column name, which MariaDB allows to be qualified, and returns it in lower case.
+func (s *statement) column() (name string) {
+	s.is(".")
+	for more := true; more && len(s.words) > 0; more = s.is(".") {
+		name, s.words = strings.TrimPrefix(s.words[0], "`"), s.words[1:]
+	}
+	return strings.ToLower(name)
+}
