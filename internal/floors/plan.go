@@ -192,6 +192,8 @@ var plan = map[string]place{
 
 	"cmd/gesta": {floor: house, may: []string{"internal/cli"}},
 
+	"bench/compare": {floor: house, may: []string{"client", "internal/fleet"}}, // compares the performance of two builds
+
 	// The root is a node for programs that have one inside: it brings client and node together.
 	".": {floor: house, may: []string{"internal/node", "client"}},
 
