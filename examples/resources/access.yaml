@@ -1,4 +1,4 @@
-# Who may do what, once the cluster is closed (gesta access close).
+# Access rules, enforced after gesta access enable.
 kind: access
 name: admins
 subjects: [token:ops]

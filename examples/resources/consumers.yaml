@@ -1,11 +1,11 @@
-# Programs that dial in share the events; each order's come in their order.
+# A consumer group. Consumers share the events, and each stream is delivered in order.
 kind: subscription
 name: pickers
 topic: orders
 to:
   consumers: {ack_timeout: 30s}
 ---
-# A read side gets each event with the state after it.
+# Delivers each event with the entity's resulting state.
 kind: subscription
 name: account-search
 topic: account

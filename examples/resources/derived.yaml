@@ -1,4 +1,4 @@
-# A topic made of another one: an event for each item of an order, in the stream of its article.
+# A derived topic with one event per order item, keyed by article.
 kind: source
 name: large-items
 topic: large-items

@@ -1,4 +1,4 @@
-# An event sends a command to an entity.
+# Sends a command to an entity for each event.
 kind: subscription
 name: invoice-when-paid
 topic: orders

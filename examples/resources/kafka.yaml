@@ -1,12 +1,12 @@
-# Orders of each region in a topic of Kafka, each exactly once for whoever reads what is committed. Missing topics are made.
+# Writes orders to one Kafka topic per region, exactly once for read_committed consumers. Creates missing topics.
 kind: subscription
 name: orders-to-kafka
 topic: orders
 to:
   kafka:
     brokers: ["kafka-1:9092", "kafka-2:9092"]
-    topic: "orders.{data.region}"                  # left out: key and data of the event, as they are
-    partitions: 12                                  # of a topic that is made
+    topic: "orders.{data.region}"                  # the record key and value default to the event's key and data
+    partitions: 12                                  # used when creating a topic
     tls: {}
     sasl:
       mechanism: SCRAM-SHA-512

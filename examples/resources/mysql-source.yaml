@@ -1,9 +1,9 @@
-# The rows of two tables of MySQL or MariaDB as events: of orders in the topic store.orders. The address is the secret store-db.
+# Captures two MySQL or MariaDB tables. Changes to orders go to the topic store.orders. The URL is the secret store-db.
 kind: source
 name: store
 topic: "store.{table}"
 mysql:
   url: {secret: store-db}                     # mysql://gesta:password@db:3306/store
-  tables: [orders, crm.customers]             # of the address's database, unless another stands before the name
+  tables: [orders, crm.customers]             # unqualified names use the database in the URL
   exclude_columns: [crm.customers.password]
   on_gap: resync

@@ -1,4 +1,4 @@
-# A row for each order in MySQL or MariaDB. The address is the secret orders-mysql: mysql://user:password@host:3306/shop
+# One MySQL or MariaDB row per order. The URL is the secret orders-mysql: mysql://user:password@host:3306/shop
 kind: subscription
 name: order-rows
 topic: orders
@@ -12,7 +12,7 @@ to:
       paid_at: recorded
     delete: type == "OrderDeleted"
 ---
-# Your own SQL, by the type of event: a ? for each value.
+# Custom SQL for each event type, with a ? placeholder for each value.
 kind: subscription
 name: order-sums
 topic: orders

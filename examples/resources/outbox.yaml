@@ -1,4 +1,4 @@
-# The events that an application writes into its table outbox. Its column aggregatetype names the topic: order becomes shop.order.
+# Ingests a transactional outbox table. The aggregatetype column selects the topic: order becomes shop.order.
 kind: source
 name: shop-events
 topic: "shop.{aggregatetype}"

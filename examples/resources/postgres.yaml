@@ -1,4 +1,4 @@
-# A row for each order in PostgreSQL. The address is the secret orders-db.
+# One PostgreSQL row per order. The URL is the secret orders-db.
 kind: subscription
 name: order-table
 topic: orders
@@ -7,7 +7,7 @@ to:
   postgres:
     url: {secret: orders-db}
     table: orders
-    upsert: {id: key}                         # the columns that name a row, each with its expression
+    upsert: {id: key}                         # the key columns and their expressions
     columns:
       total: {value: data.total, type: numeric}
       paid_at: recorded

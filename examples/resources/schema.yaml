@@ -1,9 +1,9 @@
-# What events of a type look like. What does not fit is counted, or refused with mode: enforce.
+# Schemas for event types. Violations are counted, or rejected with mode: enforce.
 kind: schema
 name: order-placed
 topic: orders
 type: OrderPlaced
-versions:                     # by the events' schema_version; 0 is that of events without one
+versions:                     # keyed by schema_version; 0 applies to events without a version
   0:
     json: {type: object, required: [buyer], properties: {buyer: {type: string}, total: {type: number}}}
 ---
@@ -14,7 +14,7 @@ type: OrderPaid
 mode: enforce
 versions:
   0:
-    message: shop.OrderPaid   # a .proto file of its own is better: proto: "@shop/orders.proto"
+    message: shop.OrderPaid   # prefer a separate file: proto: "@shop/orders.proto"
     proto: |
       syntax = "proto3";
       package shop;

@@ -1,15 +1,15 @@
-# The rows of two tables of PostgreSQL as events: of orders in the topic shop.orders. The address is the secret shop-db.
+# Captures two PostgreSQL tables. Changes to orders go to the topic shop.orders. The URL is the secret shop-db.
 kind: source
 name: shop
 topic: "shop.{table}"
 postgres:
   url: {secret: shop-db}
-  tables: [orders, sales.customers]           # of the schema public, unless one stands before the name
+  tables: [orders, sales.customers]           # unqualified names use the public schema
   exclude_columns: [sales.customers.password]
-  wal_limit: 20GiB                            # what the database may keep for the source; then the tables are read anew
+  wal_limit: 20GiB                            # maximum WAL retained for the source; exceeding it causes a resync
   on_gap: resync
 ---
-# An orders table in another database that is always as the shop's.
+# Replicates the orders table to another database.
 kind: subscription
 name: order-report
 topic: shop.orders

@@ -1,4 +1,4 @@
-# Your own SQL, by the type of event.
+# Custom SQL for each event type.
 kind: subscription
 name: order-totals
 topic: orders

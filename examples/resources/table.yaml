@@ -1,4 +1,4 @@
-# A row for each event, in a file on the node: nothing need be installed.
+# One row per event in a SQLite file on the node. No external database is required.
 kind: subscription
 name: order-log
 topics: [orders, "invoices-*"]

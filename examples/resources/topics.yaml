@@ -1,15 +1,15 @@
-# Topics are made by their first event. Declare one to say where it lies, who writes to it, or how much it keeps.
+# The first append creates a topic. Declare a topic to set its placement, writers or retention.
 kind: topic
 name: orders
 ---
 kind: topic
 name: account
-writers: handler              # only the handler of its entities appends; default: any
+writers: handler              # only the entity handler may append; default: any
 ---
 kind: topic
 name: beats
-keep: {age: 30d, bytes: 10GiB} # the oldest events go past one of these; default: everything stays
+keep: {age: 30d, bytes: 10GiB} # delete the oldest events beyond either limit; default: retain all
 ---
 kind: topic
 name: prices
-keep: newest                  # the newest event of each key stays
+keep: newest                  # compaction: retain the newest event of each key

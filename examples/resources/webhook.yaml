@@ -1,13 +1,13 @@
-# A webhook gets each payment, as CloudEvents. It begins with the events that come from now on.
+# Sends each new payment to a webhook as a CloudEvent.
 kind: subscription
 name: mails
 topic: orders
 types: [OrderPaid]
 retry: {attempts: 5, at_least: 1m}
-on_error: park                                # the order waits, others go on
+on_error: park                                # park the failing stream and continue with the others
 to:
   http:
     url: https://mail.example/paid
     headers:
-      Authorization: {secret: mail-token}     # the whole value, "Bearer …"
+      Authorization: {secret: mail-token}     # the complete header value, "Bearer …"
     sign: {secret: mail-signature}
