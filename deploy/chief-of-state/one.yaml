@@ -1,4 +1,4 @@
-# One node in the place of Chief of State. What to change in an application's own manifest: docs/migration/chief-of-state.md
+# A single-node replacement for Chief of State. To adapt an existing manifest, see docs/migration/chief-of-state.md.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -6,7 +6,7 @@ metadata:
 spec:
   serviceName: chief-of-state-nodes
   replicas: 1
-  podManagementPolicy: Parallel # the first nodes wait for each other
+  podManagementPolicy: Parallel # the initial nodes must start together to bootstrap
   selector:
     matchLabels:
       app: chief-of-state
@@ -16,7 +16,7 @@ spec:
         app: chief-of-state
     spec:
       serviceAccountName: chief-of-state
-      terminationGracePeriodSeconds: 30 # a stop finishes what is under way, for up to 15 s
+      terminationGracePeriodSeconds: 30 # graceful shutdown takes up to 15 s
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -36,7 +36,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: status.podIP
-            - name: GESTA_NODE_ID # names the node in gesta cluster status
+            - name: GESTA_NODE_ID # the node's name in gesta cluster status
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
@@ -69,7 +69,7 @@ spec:
           requests:
             storage: 20Gi
 ---
-# Where clients call.
+# Client service.
 apiVersion: v1
 kind: Service
 metadata:
@@ -82,7 +82,7 @@ spec:
       port: 9000
       targetPort: grpc
 ---
-# Names the pods, ready or not.
+# Headless service that resolves pods even before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -96,7 +96,7 @@ spec:
     - name: nodes
       port: 7090
 ---
-# Nodes find each other by their label, which takes the right to list pods.
+# Peer discovery by label requires permission to list pods.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

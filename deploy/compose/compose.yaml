@@ -1,8 +1,8 @@
-# Three nodes of one cluster on one machine: to try it, and for tests. How: docs/operations/docker.md
+# A three-node cluster on one machine, for evaluation and testing. See docs/operations/docker.md.
 #
 #   docker compose -f deploy/compose/compose.yaml up --build --wait
 #
-# There are no certificates here: the ports are published on 127.0.0.1 alone, and the nodes talk in a network of their own.
+# TLS is disabled. Ports are published only on 127.0.0.1, and the nodes use a private network.
 
 name: gesta
 
@@ -15,7 +15,7 @@ x-node: &node
       VERSION: ${GESTA_VERSION:-unknown}
   environment:
     GESTA_INSECURE: "true"
-    GESTA_INITIAL_MEMBERS: n1=n1:7090,n2=n2:7090,n3=n3:7090 # the same for every node
+    GESTA_INITIAL_MEMBERS: n1=n1:7090,n2=n2:7090,n3=n3:7090 # identical on all nodes
     GESTA_PEER_LISTEN: :7090
   restart: unless-stopped
   stop_grace_period: 30s # longer than drain_timeout (15s)

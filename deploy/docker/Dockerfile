@@ -1,12 +1,12 @@
-# The image of Gesta: one static binary and nothing else. How to use it: docs/operations/docker.md
+# Builds the Gesta image, which contains one static binary. See docs/operations/docker.md.
 #
 #   docker build -f deploy/docker/Dockerfile --build-arg VERSION="$(git describe --tags --always)" -t gesta .
 #
-# The same, to run in the place of Chief of State (docs/migration/chief-of-state.md):
+# To build the replacement for Chief of State (docs/migration/chief-of-state.md):
 #
 #   docker build -f deploy/docker/Dockerfile --target chief-of-state -t gesta-chief-of-state .
 #
-# Or in that of Goethe (docs/migration/goethe.md) or BKES (docs/migration/bkes.md): --target goethe, --target bkes
+# For Goethe (docs/migration/goethe.md) or BKES (docs/migration/bkes.md), use --target goethe or --target bkes.
 
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
 WORKDIR /src
@@ -17,7 +17,7 @@ ARG VERSION=unknown
 ARG TARGETOS
 ARG TARGETARCH
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/gesta ./cmd/gesta
-# A volume begins with what the image has in its place: with the owner, that is.
+# A new volume inherits the ownership of its mount point in the image.
 RUN mkdir /out/data
 
 FROM scratch AS node
@@ -28,28 +28,29 @@ LABEL org.opencontainers.image.title="Gesta" \
       org.opencontainers.image.documentation="https://github.com/gesta-db/gesta/tree/main/docs" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="$VERSION"
-# Public authorities, for what the node itself calls: a collector of traces.
+# Public CA certificates for outbound connections, for example to a trace collector.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build --chown=65532:65532 --chmod=0700 /out/data /data
 COPY --from=build /out/gesta /gesta
 
-# All that is written goes to /data: the rest may be read-only. Numbers, so that Kubernetes can see that it is not root.
+# Only /data must be writable. The user is numeric so that Kubernetes can verify runAsNonRoot.
 USER 65532:65532
 VOLUME /data
-# A container that listens to itself alone is of no use. Without certificates the node refuses that, and says what to set.
+# Listen on all interfaces. Without TLS, the node refuses to start and names the required settings.
 ENV GESTA_DATA=/data \
     GESTA_GRPC=:7070 \
     GESTA_HTTP=:7080
-# 7070 gRPC, 7080 HTTP, 7090 the other nodes
+# 7070 gRPC, 7080 HTTP, 7090 peers
 EXPOSE 7070 7080 7090
-# Healthy is who answers gRPC, which a node that waits for the others does not yet. With certificates it needs GESTA_ADDR, a name that is in them, and GESTA_TLS_CA.
+# The check uses gRPC, so it fails while the node waits for peers. With TLS, set GESTA_TLS_CA, and set GESTA_ADDR to a
+# name in the certificate.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["/gesta", "status", "--timeout", "4s"]
-# The drain: at most drain_timeout, 15 s. Let docker wait longer: --stop-timeout 30.
+# Graceful shutdown takes up to drain_timeout (15 s). Run the container with --stop-timeout 30.
 STOPSIGNAL SIGTERM
 
-# Arguments that deployments of Chief of State give, such as "run", mean nothing.
+# Arguments from existing Chief of State deployments, such as "run", are ignored.
 FROM node AS chief-of-state
-# Only the original's ports are for others.
+# Only Chief of State's ports are reachable from outside the container.
 ENV GESTA_GRPC=127.0.0.1:7070 \
     GESTA_HTTP=127.0.0.1:7080
 # 9000 gRPC, 9001 HTTP, 8558 probes
@@ -57,7 +58,7 @@ EXPOSE 9000 9001 8558
 ENTRYPOINT ["/gesta", "as", "chief-of-state"]
 
 FROM node AS goethe
-# The volume is where the original's is.
+# Use the same volume path as the original image.
 COPY --from=build --chown=65532:65532 --chmod=0700 /out/data /var/lib/goethe
 VOLUME /var/lib/goethe
 ENV GESTA_DATA=/var/lib/goethe/data \

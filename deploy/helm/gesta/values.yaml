@@ -1,51 +1,51 @@
-# Every value is checked against values.schema.json. What the server's own settings mean: docs/reference/configuration.md
+# Values are validated against values.schema.json. For server settings, see docs/reference/configuration.md.
 
-# The pods that run. To go below the number of members, take members out of the cluster first: docs/operations/kubernetes.md
+# Number of pods. Remove members from the cluster before scaling down; see docs/operations/kubernetes.md.
 replicas: 3
 
-# Pods 0 to replicas-1, and at least this many, know each other by name. They found the cluster together when all of their volumes are
-# empty; a pod that comes later finds it founded, and asks to be taken in. Keep it when replicas goes down.
+# Minimum number of pods in the static member list, which covers pods 0 to replicas-1. These pods bootstrap the
+# cluster if all their volumes are empty, and later pods join it. Do not change this value when scaling down.
 initialMembers: 3
 
 image:
   repository: gesta
   tag: "" # default: the chart's appVersion
   pullPolicy: IfNotPresent
-  pullSecrets: [] # names
+  pullSecrets: [] # Secret names
 
-# Encryption: a Secret with tls.crt, tls.key and ca.crt. Clients see the certificate; between nodes both ends show it, and it must be
-# from ca.crt. Without a Secret the chart refuses to render unless insecure is true: whoever reaches the ports then reads and writes
-# everything.
+# TLS Secret with tls.crt, tls.key and ca.crt. The certificate is presented to clients and used for mutual TLS between
+# nodes, and must be signed by ca.crt. The chart requires this Secret unless insecure is true, in which case anyone
+# who can reach the ports can read and write all data.
 tls:
   secretName: ""
 insecure: false
 
-# A Secret with a key "token": who shows that token is an admin, for automation. Who may run commands in a pod is one
-# without it.
+# Secret with an admin token under the key "token", for automation. Anyone who can run commands in a pod is already an
+# admin.
 adminTokenSecret: ""
 
-# With a way to find the others no cluster is ever founded, also when all volumes are lost: a pod with an empty volume asks those that it
-# finds to be taken in. To be set once the cluster stands; then another number of replicas restarts nobody. srv and dns ask for the
-# headless service, kubernetes asks the API for the release's pods (and brings a Role to do so). With certificates dns and kubernetes
-# need the pods' addresses in them.
+# Peer discovery. Enable it after the cluster has bootstrapped. Pods with empty volumes then only join and never
+# bootstrap, even if all volumes are lost, and changing replicas no longer restarts pods. srv and dns query the headless
+# service. kubernetes lists the release's pods through the API and adds a Role for that. With TLS, dns and kubernetes
+# require the pod IP addresses in the certificates.
 discovery: none
 
-# The server's settings, as in its file; these win over what the chart sets in no other way.
+# Server settings, in the configuration file format. Environment variables set by the chart take precedence.
 settings: {}
-#  initial_access: closed # a new cluster refuses from the start what no rule allows: docs/operations/access-control.md
+#  initial_access: closed # start a new cluster in enforced mode; see docs/operations/access-control.md
 #  limits:
 #    event_bytes: 2MiB
 extraEnv: []
 #  - name: OTEL_EXPORTER_OTLP_ENDPOINT
 #    value: http://collector.monitoring:4317
 
-# How long a stopping pod is given: first it leaves the services while it still answers, then it drains.
+# Shutdown timing. A pod keeps serving while it is removed from the services, and then drains.
 preStopSeconds: 5
 drainSeconds: 15
 
 persistence:
   size: 20Gi
-  storageClassName: "" # default: the cluster's
+  storageClassName: "" # default: the cluster's default StorageClass
   annotations: {}
 
 resources:
@@ -61,18 +61,18 @@ service:
 
 clusterDomain: cluster.local
 
-# The label of the pod that tells its zone, so that replicas are spread over zones. From Kubernetes 1.35 on, pods have
-# topology.kubernetes.io/zone by themselves. Empty: no zone is told.
+# Pod label that identifies the zone, used to spread replicas. Kubernetes 1.35 and later sets
+# topology.kubernetes.io/zone on pods automatically. Leave empty to disable zone awareness.
 zoneLabel: ""
 
-# Pods are spread over nodes and zones. DoNotSchedule keeps a pod waiting rather than put two on one node.
+# Spreads pods across nodes and zones. DoNotSchedule leaves a pod pending instead of placing two on one node.
 topologySpread:
   whenUnsatisfiable: ScheduleAnyway
 
 podDisruptionBudget:
   enabled: true
 
-# Who may connect. The port between the nodes is theirs alone. An empty list lets in the pods of the release's namespace.
+# Allowed clients. An empty list allows the release's namespace. The peer port accepts only Gesta pods.
 networkPolicy:
   enabled: true
   from: []
@@ -83,7 +83,7 @@ serviceAccount:
   name: ""
   annotations: {}
 
-# For the Prometheus operator.
+# ServiceMonitor for the Prometheus Operator.
 serviceMonitor:
   enabled: false
   interval: 15s

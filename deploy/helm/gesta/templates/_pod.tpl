@@ -44,7 +44,7 @@
 - name: GESTA_ADMIN_TOKEN_FILE
   value: /etc/gesta-admin/token
 {{- end }}
-# For `kubectl exec … -- /gesta status`
+# Used by `kubectl exec … -- /gesta status`.
 - name: GESTA_ADDR
   value: $(GESTA_NODE_ID).{{ include "gesta.domain" . }}:7070
 {{- if .Values.tls.secretName }}

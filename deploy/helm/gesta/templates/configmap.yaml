@@ -7,7 +7,7 @@ metadata:
     {{- include "gesta.labels" . | nindent 4 }}
 data:
   gesta.yaml: |
-    # values.yaml: settings
+    # From "settings" in values.yaml.
     {{- with .Values.settings }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -12,7 +12,7 @@ spec:
       {{- include "gesta.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # the nodes among themselves
+    # Peer traffic.
     - from:
         - podSelector:
             matchLabels:
@@ -21,7 +21,7 @@ spec:
         - port: peer
         - port: grpc
         - port: http
-    # clients
+    # Client traffic.
     - from:
         {{- toYaml (.Values.networkPolicy.from | default (list (dict "podSelector" dict))) | nindent 8 }}
       ports:

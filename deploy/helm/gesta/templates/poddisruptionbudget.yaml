@@ -1,5 +1,5 @@
 {{- if and .Values.podDisruptionBudget.enabled (gt (int .Values.replicas) 1) }}
-# One at a time: of three nodes two are the majority that decides.
+# Evict one pod at a time to preserve the quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

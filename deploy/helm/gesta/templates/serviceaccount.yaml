@@ -14,7 +14,7 @@ automountServiceAccountToken: false
 {{- end }}
 {{- if eq .Values.discovery "kubernetes" }}
 ---
-# All that discovery asks for.
+# The minimum permissions for peer discovery.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -10,8 +10,8 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  jobLabel: app.kubernetes.io/name # the job is gesta, as in deploy/prometheus/alerts.yaml, whatever the release is called
-  # The client service has the same labels: each pod is to be scraped once, by the headless one.
+  jobLabel: app.kubernetes.io/name # sets job="gesta", which deploy/prometheus/alerts.yaml expects
+  # Select only the headless service, so that each pod is scraped once. The client service has the same labels.
   selector:
     matchLabels:
       {{- include "gesta.selector" . | nindent 6 }}

@@ -23,7 +23,7 @@ spec:
       targetPort: http
       appProtocol: {{ if .Values.tls.secretName }}https{{ else }}http{{ end }}
 ---
-# The nodes by name, whether ready or not: they become ready by finding each other.
+# Resolves pods even before they are ready, because they must find each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -38,7 +38,7 @@ spec:
   selector:
     {{- include "gesta.selector" . | nindent 4 }}
   ports:
-    - name: gesta-peer # the SRV records are called by it
+    - name: gesta-peer # used in the SRV record name
       port: 7090
       targetPort: peer
     - name: grpc

@@ -11,11 +11,11 @@ metadata:
 spec:
   serviceName: {{ include "gesta.peers" . }}
   replicas: {{ .Values.replicas }}
-  # The founders wait for each other, so none may wait for another to be ready. Updates still go one by one.
+  # The initial members must start together to bootstrap. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  # A volume outlives its pod and the release: it is the truth.
+  # Retain volumes when pods or the release are deleted, because they contain the event log.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: Retain
@@ -24,7 +24,7 @@ spec:
       {{- include "gesta.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: # not the chart's version: a new chart alone restarts nobody
+      labels: # omits the chart version, so that a chart upgrade alone does not restart pods
         {{- include "gesta.selector" . | nindent 8 }}
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
@@ -37,7 +37,7 @@ spec:
     spec:
       serviceAccountName: {{ include "gesta.serviceAccount" . }}
       automountServiceAccountToken: {{ eq .Values.discovery "kubernetes" }}
-      enableServiceLinks: false # they would be settings that the server does not know
+      enableServiceLinks: false # service link variables would be read as unknown GESTA_* settings
       terminationGracePeriodSeconds: {{ add .Values.preStopSeconds .Values.drainSeconds 10 }}
       securityContext:
         runAsNonRoot: true
@@ -91,7 +91,7 @@ spec:
               containerPort: 7080
             - name: peer
               containerPort: 7090
-          # The server answers /health as soon as it has begun, and /ready when it has caught up: an update stops the next pod only then.
+          # /health succeeds from startup. /ready succeeds once the node has caught up, which paces rolling updates.
           startupProbe:
             {{- include "gesta.probe" (list . "/health") | nindent 12 }}
             periodSeconds: 2

@@ -1,4 +1,4 @@
-# helm test: a client that comes through the service is answered.
+# helm test: checks that a client can connect through the service.
 apiVersion: v1
 kind: Pod
 metadata:
