@@ -20,63 +20,66 @@ import (
 
 // commands is the grammar of the command line.
 type commands struct {
-	Serve   serveCmd   `cmd:"" group:"server" help:"Run a server."`
-	As      asCmd      `cmd:"" group:"server" help:"Run a server in the place of another product."`
-	Demo    demoCmd    `cmd:"" group:"server" help:"Start a temporary server, import a real history, and query its past."`
-	Dev     devCmd     `cmd:"" group:"server" help:"Run a local cluster in one terminal, to try what happens when a node fails."`
-	Status  statusCmd  `cmd:"" group:"server" help:"Show the state of a server and its shards."`
-	Cluster clusterCmd `cmd:"" group:"server" help:"Show the state of a cluster's nodes, and add, remove or drain them."`
-	Shards  shardsCmd  `cmd:"" group:"server" help:"List, add and move the shards of a cluster."`
-	Recover recoverCmd `cmd:"" group:"server" help:"Continue with one stopped node as the whole cluster: the last resort when most nodes are lost."`
-	Check   checkCmd   `cmd:"" group:"server" help:"Verify a data folder offline: every checksum, offset, revision, and the index."`
-	Bench   benchCmd   `cmd:"" group:"server" help:"Measure a running server, or the disk under it."`
+	Serve   serveCmd   `cmd:"" group:"server" help:"Start a Gesta server."`
+	As      asCmd      `cmd:"" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe or BKES."`
+	Demo    demoCmd    `cmd:"" group:"server" help:"Run a guided demo on a temporary server with a sample data set."`
+	Dev     devCmd     `cmd:"" group:"server" help:"Run a local multi-node cluster for development and failover testing."`
+	Status  statusCmd  `cmd:"" group:"server" help:"Show the status of a server and its shards."`
+	Cluster clusterCmd `cmd:"" group:"server" help:"Show cluster health, manage nodes, and transfer leadership."`
+	Shards  shardsCmd  `cmd:"" group:"server" help:"List, add, move and replicate shards."`
+	Recover recoverCmd `cmd:"" group:"server" help:"Force a new single-node cluster after quorum loss, or to restore a backup."`
+	Check   checkCmd   `cmd:"" group:"server" help:"Check a data directory or backup for corruption (offline)."`
+	Bench   benchCmd   `cmd:"" group:"server" help:"Benchmark a server or a disk."`
 
-	Append appendCmd `cmd:"" group:"events" help:"Append one event to a stream."`
-	Read   readCmd   `cmd:"" group:"events" help:"Read a stream, a topic or a shard."`
-	Import importCmd `cmd:"" group:"events" help:"Import CloudEvents, one JSON object per line."`
-	Export exportCmd `cmd:"" group:"events" help:"Export a topic as CloudEvents, one JSON object per line."`
+	Append appendCmd `cmd:"" group:"events" help:"Append an event to a stream, with optional optimistic concurrency control."`
+	Read   readCmd   `cmd:"" group:"events" help:"Read, filter or follow the events of a stream, topic or shard."`
+	Import importCmd `cmd:"" group:"events" help:"Import events from a file of CloudEvents or plain JSON (NDJSON)."`
+	Export exportCmd `cmd:"" group:"events" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
 
-	ImportJournal importJournalCmd `cmd:"" group:"events" help:"Import what Chief of State kept in PostgreSQL."`
+	ImportJournal importJournalCmd `cmd:"" group:"events" help:"Migrate a Chief of State journal from PostgreSQL."`
 
-	Topics  topicsCmd  `cmd:"" group:"events" help:"List, describe, create and delete topics."`
-	Streams streamsCmd `cmd:"" group:"events" help:"List and delete the streams of a topic."`
-	Cursors cursorsCmd `cmd:"" group:"events" help:"List, get, set and delete cursors, which are named positions."`
+	Topics  topicsCmd  `cmd:"" group:"events" help:"Manage topics, and show their retention and compaction status."`
+	Streams streamsCmd `cmd:"" group:"events" help:"List and delete streams."`
+	Cursors cursorsCmd `cmd:"" group:"events" help:"Manage cursors: named read positions stored on the server."`
 
-	Erase    eraseCmd    `cmd:"" group:"events" help:"Remove streams, or single events, from every disk."`
-	Erasures erasuresCmd `cmd:"" group:"events" help:"Show what was erased, and who may still hold it."`
+	Erase    eraseCmd    `cmd:"" group:"events" help:"Permanently erase streams or events from all replicas (GDPR erasure)."`
+	Erasures erasuresCmd `cmd:"" group:"events" help:"Show erasure receipts: progress, and where copies may remain."`
 
-	Apply    applyCmd    `cmd:"" group:"resources" help:"Declare topics, subscriptions, sources, schemas and rules of access."`
-	Get      getCmd      `cmd:"" group:"resources" help:"Show what is declared."`
-	History  historyCmd  `cmd:"" group:"resources" help:"Show the versions of a resource, and who declared them."`
-	Rollback rollbackCmd `cmd:"" group:"resources" help:"Declare a resource as it was."`
+	Apply    applyCmd    `cmd:"" group:"resources" help:"Create or update resources from YAML: topics, retention policies, CDC sources and more."`
+	Get      getCmd      `cmd:"" group:"resources" help:"List resources, or print one as YAML."`
+	History  historyCmd  `cmd:"" group:"resources" help:"Show the version history of a resource."`
+	Rollback rollbackCmd `cmd:"" group:"resources" help:"Roll a resource back to an earlier version."`
 	Delete   deleteCmd   `cmd:"" group:"resources" help:"Delete a resource."`
-	Schema   schemaCmd   `cmd:"" group:"resources" help:"Print the JSON Schema of declarations, for editors."`
+	Schema   schemaCmd   `cmd:"" group:"resources" help:"Print the JSON Schema of resource files, for editor validation and completion."`
 
-	Schemas       schemasCmd       `cmd:"" group:"resources" help:"See how events fit their schemas, and draft schemas."`
-	Sources       sourcesCmd       `cmd:"" group:"resources" help:"See how far sources are; pause, resume and resync."`
-	Subscriptions subscriptionsCmd `cmd:"" group:"resources" help:"See how far subscriptions are; pause, resume, restart, skip, replay and wait."`
+	Schemas       schemasCmd       `cmd:"" group:"resources" help:"Inspect the schema registry, validate stored events, and generate schemas."`
+	Sources       sourcesCmd       `cmd:"" group:"resources" help:"Monitor and control sources: change data capture (CDC), Kafka ingestion, derived topics."`
+	Subscriptions subscriptionsCmd `cmd:"" group:"resources" help:"Monitor and control subscriptions: projections, webhooks, consumer groups, dead letters."`
 
-	Access accessCmd `cmd:"" group:"access" help:"Say who may do what: close and open a cluster, check, and block."`
-	Tokens tokensCmd `cmd:"" group:"access" help:"Create, list and revoke tokens, by which clients prove who they are."`
+	Access accessCmd `cmd:"" group:"access" help:"Manage access control (RBAC): enable enforcement, check permissions, block subjects."`
+	Tokens tokensCmd `cmd:"" group:"access" help:"Create, list and revoke authentication tokens."`
 
-	Send     sendCmd     `cmd:"" group:"entities" help:"Send a command to an entity."`
-	State    stateCmd    `cmd:"" group:"entities" help:"Show an entity's state, now or at an earlier point."`
-	Entities entitiesCmd `cmd:"" group:"entities" help:"Compare what entities have kept with their events."`
-	Conform  conformCmd  `cmd:"" group:"entities" help:"Test a handler against recorded protocol messages."`
+	Send     sendCmd     `cmd:"" group:"entities" help:"Send a command to an entity (aggregate)."`
+	State    stateCmd    `cmd:"" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
+	Entities entitiesCmd `cmd:"" group:"entities" help:"Verify entity snapshots against their events."`
+	Conform  conformCmd  `cmd:"" group:"entities" help:"Run the protocol conformance tests against a command handler."`
 
-	Login      loginCmd      `cmd:"" group:"other" help:"Keep a token for a server, for later commands."`
-	Whoami     whoamiCmd     `cmd:"" group:"other" help:"Show who you are to a server, by what, and what you may do."`
-	Version    versionCmd    `cmd:"" group:"other" help:"Print the version."`
-	Completion completionCmd `cmd:"" group:"other" help:"Print a completion script for a shell."`
-	Man        manCmd        `cmd:"" group:"other" help:"Write the manual pages into a folder."`
+	Login      loginCmd      `cmd:"" group:"other" help:"Save an authentication token for a server."`
+	Whoami     whoamiCmd     `cmd:"" group:"other" help:"Show your identity and permissions on a server."`
+	Version    versionCmd    `cmd:"" group:"other" help:"Print the version of this binary."`
+	Completion completionCmd `cmd:"" group:"other" help:"Generate a shell completion script."`
+	Man        manCmd        `cmd:"" group:"other" help:"Generate man pages."`
 }
 
-const description = `Gesta, an event-sourcing database in one binary.
+const description = `Gesta is an event-sourcing database in a single binary.
 
-Start a server with "gesta serve", or see one at work with "gesta demo".`
+Run "gesta serve" to start a server, or "gesta demo" for a guided tour.`
 
 // groups are the headings of the help.
-var groups = kong.Groups{"server": "Server:", "events": "Events:", "resources": "Resources:", "access": "Access:", "entities": "Entities:", "other": "Other:", "limits": "Limits:"}
+var groups = kong.Groups{
+	"server": "Server and cluster:", "events": "Events:", "resources": "Resources:", "access": "Access control:",
+	"entities": "Entities:", "other": "Other:", "limits": "Limits:",
+}
 
 // app is one run of the command line.
 type app struct {
@@ -150,8 +153,8 @@ func (a *app) checkGiven(parsed *kong.Context) error {
 		if p.Flag == nil || serve && isSetting(p.Flag) || !isEmpty(p.Flag.Target) {
 			continue
 		}
-		return withHint(errs.New(errs.Invalid, "--%s is empty", p.Flag.Name).With("field", p.Flag.Name),
-			"give it a value or leave it out; if the value comes from a shell variable, check that the variable is set")
+		return withHint(errs.New(errs.Invalid, "--%s must not be empty", p.Flag.Name).With("field", p.Flag.Name),
+			"set a value or omit the flag; if the value comes from a shell variable, check that the variable is set")
 	}
 	return nil
 }
@@ -170,7 +173,7 @@ func isEmpty(v reflect.Value) bool {
 func checkText(args []string) error {
 	for _, arg := range args {
 		if !utf8.ValidString(arg) {
-			return withHint(errs.New(errs.Invalid, "the argument %s is not UTF-8", visible(arg)), "data of any bytes can be given as @FILE or -")
+			return withHint(errs.New(errs.Invalid, "argument %s is not valid UTF-8", visible(arg)), "pass binary data as @FILE, or as - for standard input")
 		}
 	}
 	return nil

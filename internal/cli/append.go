@@ -9,16 +9,16 @@ type appendCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Stream string  `arg:"" name:"topic/key" help:"The stream, for instance orders/42. Its topic is created if it does not exist."`
-	Type   string  `arg:"" help:"The event's type, for instance OrderPlaced."`
-	Data   *string `arg:"" optional:"" help:"JSON or text; @FILE reads a file, - standard input, and @@ stands for an @ at the beginning of a text."`
+	Stream string  `arg:"" name:"topic/key" help:"Stream to append to, for example orders/42. The topic is created if it does not exist."`
+	Type   string  `arg:"" help:"Event type, for example OrderPlaced."`
+	Data   *string `arg:"" optional:"" help:"Event data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
 
-	Expect      string   `default:"any" placeholder:"N|none|exists|any" help:"Append only if the stream is at revision N, has no events, or has events (default: any)."`
-	ID          string   `name:"id" placeholder:"ID" help:"The event's id. An event that is appended again with the same id is not written twice (default: a random id)."`
-	Meta        []string `sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the event; can be repeated."`
-	Tag         []string `sep:"none" placeholder:"TAG" help:"A tag that readers can filter by; can be repeated."`
-	ContentType string   `placeholder:"TYPE" help:"The media type of the data (default: application/json for JSON, text/plain for other text)."`
-	Version     uint32   `name:"schema-version" placeholder:"N" help:"The version of the form that the data have (default: 0)."`
+	Expect      string   `default:"any" placeholder:"N|none|exists|any" help:"Expected revision, for optimistic concurrency control: append only if the stream is at revision N, is empty (none), or is not empty (exists) (default any)."`
+	ID          string   `name:"id" placeholder:"ID" help:"Event ID, for idempotent appends: a retry with the same ID is deduplicated (default: a random ID)."`
+	Meta        []string `sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the event. Repeatable."`
+	Tag         []string `sep:"none" placeholder:"TAG" help:"Tag that readers can filter by. Repeatable."`
+	ContentType string   `placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
+	Version     uint32   `name:"schema-version" placeholder:"N" help:"Schema version of the data (default 0)."`
 	NoCreate    bool     `help:"Fail if the topic does not exist, instead of creating it."`
 }
 
@@ -88,7 +88,7 @@ func (c *appendCmd) event(a *app) (client.Event, error) {
 	}
 	e := client.Event{ID: c.ID, Type: c.Type, SchemaVersion: c.Version, ContentType: c.ContentType, Metadata: metadata, Tags: c.Tag}
 	if e.Type == "" {
-		return e, errs.New(errs.Invalid, "TYPE is empty; it says what happened, for instance OrderPlaced").With("field", "type")
+		return e, errs.New(errs.Invalid, "event type must not be empty; pass a type such as OrderPlaced").With("field", "type")
 	}
 	if e.ID == "" {
 		e.ID = client.NewID()
@@ -106,7 +106,7 @@ func parseExpect(s string) (client.Expect, error) {
 	if err == nil {
 		return e, nil
 	}
-	refused := errs.New(errs.Invalid, "--expect %q is not a revision, none, exists or any", s).With("field", "expect")
+	refused := errs.New(errs.Invalid, "invalid --expect %q: must be a revision number, none, exists or any", s).With("field", "expect")
 	if near := nearest(s, []string{"none", "exists", "any"}); len(near) > 0 {
 		return e, withHint(refused, "did you mean "+near[0]+"?")
 	}
@@ -117,9 +117,9 @@ func parseExpect(s string) (client.Expect, error) {
 func (c *appendCmd) failed(a *app, server *client.Client, to target, id string, err error) error {
 	switch client.CodeOf(err) {
 	case client.CodeUnknownOutcome:
-		return withHint(err, "it may have been written; to find out, append it again with "+flagWord("--id", id))
+		return withHint(err, "the event may have been written; it is safe to retry with "+flagWord("--id", id))
 	case client.CodeConflict:
-		return withHint(err, "see what happened in the meantime: gesta read "+shellWord(to.topic+"/"+to.key)+" --tail 10"+c.flags(a))
+		return withHint(err, "to see the latest events, run: gesta read "+shellWord(to.topic+"/"+to.key)+" --tail 10"+c.flags(a))
 	case client.CodeNotFound:
 		return a.topicHint(server, to.topic, err)
 	}
@@ -135,13 +135,13 @@ func (a *app) noteCreated(topics []string) {
 func (c *appendCmd) print(a *app, to target, e client.Event, r client.Result) error {
 	at := r.Streams[0]
 	if r.Repeated {
-		a.note("this event is already in the stream; nothing was written")
+		a.note("duplicate event: it is already in the stream, so nothing was written")
 	}
 	if r.Overtaken {
-		a.note("somebody else had written to this key in Kafka: the event is written, at revision %d, and not where it was expected", at.LastRevision)
+		a.note("another Kafka producer wrote to this key first: the event was written at revision %d instead of the expected revision", at.LastRevision)
 	}
 	if !to.stream && at.FirstRevision == 1 && !r.Repeated {
-		a.note("this event has no key, as in a plain log; to give each thing a stream of its own, append to %s/KEY", to.topic)
+		a.note("the event was appended without a key; to keep one stream per entity, append to %s/KEY", to.topic)
 	}
 	if c.json() {
 		return a.printJSON(appended{to.topic, to.key, e.Type, e.ID, at.LastRevision, at.LastOffset, r.Position, r.Repeated, r.Overtaken})

@@ -18,7 +18,7 @@ type target struct {
 func parseTarget(s string) (target, error) {
 	topic, key, stream := strings.Cut(s, "/")
 	if topic == "" {
-		return target{}, errs.New(errs.Invalid, "%q has no topic; write TOPIC/KEY, for instance orders/42", s)
+		return target{}, errs.New(errs.Invalid, "missing topic in %q; use TOPIC/KEY, for example orders/42", s)
 	}
 	return target{topic, key, stream}, nil
 }
@@ -37,7 +37,7 @@ type amount uint64
 func (a *amount) UnmarshalText(text []byte) error {
 	n, err := strconv.ParseUint(string(text), 10, 64)
 	if err != nil || n == 0 {
-		return fmt.Errorf("%.40q is not a number from 1 up; leave the flag out for all", text)
+		return fmt.Errorf("%.40q is not a positive integer; omit the flag for no limit", text)
 	}
 	*a = amount(n)
 	return nil
@@ -52,10 +52,10 @@ func parseMetadata(pairs []string) (map[string]string, error) {
 	for _, p := range pairs {
 		name, value, ok := strings.Cut(p, "=")
 		if !ok || name == "" {
-			return nil, errs.New(errs.Invalid, "--meta %q is not NAME=VALUE", p).With("field", "metadata")
+			return nil, errs.New(errs.Invalid, "invalid --meta %q: expected NAME=VALUE", p).With("field", "metadata")
 		}
 		if _, twice := m[name]; twice {
-			return nil, errs.New(errs.Invalid, "--meta names %q twice", name).With("field", "metadata")
+			return nil, errs.New(errs.Invalid, "duplicate --meta name %q", name).With("field", "metadata")
 		}
 		m[name] = value
 	}

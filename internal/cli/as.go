@@ -16,23 +16,24 @@ import (
 )
 
 type asCmd struct {
-	ChiefOfState chiefOfStateCmd `cmd:"" name:"chief-of-state" help:"Take the place of Chief of State: its ports, protocol and settings."`
-	Goethe       goetheCmd       `cmd:"" help:"Take the place of Goethe: its ports, protocol and settings."`
-	BKES         bkesCmd         `cmd:"" name:"bkes" help:"Take the place of BKES, on its topic of Kafka: its port, protocol and settings."`
+	ChiefOfState chiefOfStateCmd `cmd:"" name:"chief-of-state" help:"Start a server with the ports, protocol and settings of Chief of State."`
+	Goethe       goetheCmd       `cmd:"" help:"Start a server with the ports, protocol and settings of Goethe."`
+	BKES         bkesCmd         `cmd:"" name:"bkes" help:"Start a server with the port, protocol and settings of BKES, on its existing Kafka topic."`
 }
 
 type chiefOfStateCmd struct {
-	Word string `arg:"" optional:"" name:"run" enum:"run," default:"" help:"Means nothing; deployments of the original give it."`
+	Word string `arg:"" optional:"" name:"run" enum:"run," default:"" help:"Ignored. Accepted because Chief of State deployments pass it."`
 
-	Probes string `placeholder:"HOST:PORT" default:"0.0.0.0:8558" env:"GESTA_PROBES" help:"Where to answer /ready and /alive (default 0.0.0.0:8558)."`
+	Probes string `placeholder:"HOST:PORT" default:"0.0.0.0:8558" env:"GESTA_PROBES" help:"Listen address for the /ready and /alive probes (default 0.0.0.0:8558)."`
 
 	serveCmd
 }
 
 // Help is the long form of gesta as chief-of-state --help.
 func (chiefOfStateCmd) Help() string {
-	return `The environment variables of Chief of State (COS_…) hold as they are: an application's handlers, clients and read sides stay unchanged.
-Everything of "gesta serve" is there besides, with other defaults: larger limits, and no TLS. See docs/migration/chief-of-state.md.`
+	return `Reads the Chief of State environment variables (COS_*), so existing handlers, clients and read sides work unchanged.
+All "gesta serve" settings are also available, with different defaults: higher limits and no TLS.
+See docs/migration/chief-of-state.md.`
 }
 
 // Run is a server in the place of Chief of State.
@@ -49,12 +50,12 @@ func (c *chiefOfStateCmd) Run(a *app) error {
 		_ = os.Setenv("OTEL_SDK_DISABLED", "true") // which is where all that pushes looks
 	}
 	log := config.NewLogger(a.Err)
-	log.Warn("clients and handlers of Chief of State speak without TLS: anyone who reaches the port reads and writes everything", "grpc", s.GRPC, "http", s.HTTP)
+	log.Warn("serving Chief of State clients and handlers without TLS; anyone who can reach the port can read and write all data", "grpc", s.GRPC, "http", s.HTTP)
 	if len(ignored) > 0 {
-		log.Warn("these variables have no effect here", "names", ignored)
+		log.Warn("ignoring unsupported environment variables", "names", ignored)
 	}
 	if s.WriteSide.Host == "" || s.WriteSide.Port == 0 {
-		log.Warn("there is no write handler, so every command fails: set COS_WRITE_SIDE_HOST and COS_WRITE_SIDE_PORT")
+		log.Warn("no write handler is configured, so every command will fail; set COS_WRITE_SIDE_HOST and COS_WRITE_SIDE_PORT")
 	}
 	doors, err := c.doors(&s, log)
 	if err != nil {

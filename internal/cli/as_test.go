@@ -109,7 +109,7 @@ func TestAPortThatIsTaken(t *testing.T) {
 	var said strings.Builder
 	code := Run(t.Context(), []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", t.TempDir()},
 		World{Out: io.Discard, Err: &said, Environ: []string{"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port}})
-	if code == 0 || !strings.Contains(said.String(), "choose another for COS_PORT") {
+	if code == 0 || !strings.Contains(said.String(), "choose another address for COS_PORT") {
 		t.Errorf("%d %s", code, said.String())
 	}
 }

@@ -6,15 +6,15 @@ import (
 )
 
 type bkesCmd struct {
-	ReplyBytes int `default:"4194304" placeholder:"BYTES" help:"The most bytes of records that Retrieve answers. Clients in Java refuse more than 4 MiB, unless they are told to take it (default 4194304)."`
+	ReplyBytes int `default:"4194304" placeholder:"BYTES" help:"Maximum total size of the records in a Retrieve response. Java clients reject responses over 4 MiB by default (default 4194304)."`
 
 	serveCmd
 }
 
 // Help is the long form of gesta as bkes --help.
 func (bkesCmd) Help() string {
-	return `The environment variables of BKES hold as they are: KAFKA_TOPIC and KAFKA_BROKERS, which must be set, API_PORT, DATA_PATH and RUST_LOG. Its clients
-stay unchanged. Everything of "gesta serve" is there besides. See docs/migration/bkes.md.`
+	return `Reads the BKES environment variables, so existing clients work unchanged: KAFKA_TOPIC and KAFKA_BROKERS (both required),
+API_PORT, DATA_PATH and RUST_LOG. All "gesta serve" settings are also available. See docs/migration/bkes.md.`
 }
 
 // Run is a server in the place of BKES.
@@ -29,7 +29,7 @@ func (c *bkesCmd) Run(a *app) error {
 		return err
 	}
 	log := config.NewLogger(a.Err)
-	log.Warn("clients of BKES speak without TLS: anyone who reaches the port reads and writes the topic", "grpc", s.Addr, "topic", s.Topic)
+	log.Warn("serving BKES clients without TLS; anyone who can reach the port can read and write the topic", "grpc", s.Addr, "topic", s.Topic)
 	topic := bkes.New(&s, log)
 	return a.serve(config, log, node.WithCheck(topic.Check),
 		node.WithDoor(node.OwnDoor{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, New: func(p *node.Parts) node.Door {

@@ -25,7 +25,7 @@ func findEachOther(ctx context.Context, s *chiefofstate.Settings) (map[string]st
 	own, how := s.PodIP, "kubernetes:app="+s.AppLabel+",port="+peerPort
 	switch {
 	case s.Kubernetes && s.AppLabel == "":
-		return nil, errs.New(errs.Invalid, "COS_KUBERNETES_APP_LABEL is not set, and COS_DEPLOYMENT_MODE is kubernetes: set it to the value of the pods' label app").
+		return nil, errs.New(errs.Invalid, "COS_KUBERNETES_APP_LABEL is required when COS_DEPLOYMENT_MODE is kubernetes; set it to the value of the pods' app label").
 			With("field", "COS_KUBERNETES_APP_LABEL")
 	case !s.Kubernetes:
 		how = "dns:" + s.ServiceName + ":" + peerPort

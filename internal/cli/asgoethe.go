@@ -13,8 +13,8 @@ type goetheCmd struct {
 
 // Help is the long form of gesta as goethe --help.
 func (goetheCmd) Help() string {
-	return `The environment variables of Goethe hold as they are (PORT, PROMETHEUS_PORT, STORAGE_FILE, LOG_LEVEL, also with GOETHE_ before them), and its
-clients stay unchanged. Everything of "gesta serve" is there besides. See docs/migration/goethe.md.`
+	return `Reads the Goethe environment variables, so existing clients work unchanged: PORT, PROMETHEUS_PORT, STORAGE_FILE and LOG_LEVEL,
+with or without the GOETHE_ prefix. All "gesta serve" settings are also available. See docs/migration/goethe.md.`
 }
 
 // Run is a server in the place of Goethe.
@@ -28,7 +28,7 @@ func (c *goetheCmd) Run(a *app) error {
 		return err
 	}
 	log := config.NewLogger(a.Err)
-	log.Warn("clients of Goethe speak without TLS: anyone who reaches the port reads and writes every topic", "grpc", s.GRPC, "metrics", s.Metrics)
+	log.Warn("serving Goethe clients without TLS; anyone who can reach the port can read and write every topic", "grpc", s.GRPC, "metrics", s.Metrics)
 	m := goethe.NewMetrics(config.Web.MetricsPrivate)
 	return a.serve(config, log,
 		node.WithDoor(node.OwnDoor{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Parts) node.Door {

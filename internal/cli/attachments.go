@@ -65,7 +65,7 @@ func (a *attachments) add(d *resource.Declaration, file, as string) ([]byte, err
 	}
 	text, err := readFile(file)
 	if err != nil {
-		return nil, errs.New(errs.CodeOf(err), "%s %s names a file that cannot be read: %w", d.Kind, d.Name, err)
+		return nil, errs.New(errs.CodeOf(err), "%s %s: cannot read a referenced file: %w", d.Kind, d.Name, err)
 	}
 	a.known[as] = true
 	a.files = append(a.files, client.Declarations{Name: as, Text: text})

@@ -23,10 +23,10 @@ type promises struct {
 }
 
 var ofKafka = promises{
-	Durability: "Kafka's: its replicas and min.insync.replicas; the events are in Gesta's log, too",
-	Order:      "Kafka's, for each key",
-	Conditions: "Gesta's: a conflict wrote nothing; a success can be overtaken by other producers, and says so",
-	Appends:    "one event each, answered when it has come back from Kafka",
+	Durability: "determined by Kafka (replication factor and min.insync.replicas); events are also stored in Gesta's log",
+	Order:      "Kafka's order, per key",
+	Conditions: "checked by Gesta: a conflict writes nothing; a successful append reports interleaved writes by other producers",
+	Appends:    "one event per append, acknowledged after it is read back from Kafka",
 }
 
 // printBacked shows a topic that has its truth in Kafka, and how far it has come in.
@@ -43,7 +43,7 @@ func (a *app) printBacked(o output, server *client.Client, t client.Topic) error
 		return a.printJSON(shown)
 	}
 	s, p := &shown.Source, &shown.Promises
-	return a.facts(o, "topic", t.Name, "events", thousands(t.Events), "shards", shardsText(t), "created", timeText(t.Created), "truth", "topic "+t.Kafka+" in Kafka",
+	return a.facts(o, "topic", t.Name, "events", thousands(t.Events), "shards", shardsText(t), "created", timeText(t.Created), "backed by", "Kafka topic "+t.Kafka,
 		"state", s.State, "reason", s.Reason, "position", s.Position, "lag", sourceLag(s), "last error", s.LastError,
 		"warnings", strings.Join(s.Warnings, "; "),
 		"durability", p.Durability, "order", p.Order, "conditions", p.Conditions, "appends", p.Appends)

@@ -9,92 +9,93 @@ import (
 )
 
 type benchCmd struct {
-	Append   benchAppendCmd   `cmd:"" help:"Append as fast as the acknowledgements come, then count the events again in the log."`
-	Execute  benchExecuteCmd  `cmd:"" help:"Measure commands to entities that this process handles, compared with plain appends, then count the events."`
-	Read     benchReadCmd     `cmd:"" help:"Read a whole shard with one reader."`
-	Consume  benchConsumeCmd  `cmd:"" help:"Have consumers share a subscription and acknowledge each event; then measure how soon single events come."`
-	Load     benchLoadCmd     `cmd:"" help:"Read random streams that are not cached, one after another."`
-	Grow     benchGrowCmd     `cmd:"" help:"Grow a log, and compare the append rate at the end with the rate at the start."`
-	Keep     benchKeepCmd     `cmd:"" help:"Write many times what a topic keeps, and watch the size of the log."`
-	Filter   benchFilterCmd   `cmd:"" help:"Compare reading one type, one tag or one topic with reading everything."`
-	SSE      benchSSECmd      `cmd:"" name:"sse" help:"Open many followers by HTTP, and measure what they cost while nothing happens."`
-	Failover benchFailoverCmd `cmd:"" help:"Start three servers, kill the leader repeatedly, and measure how long appends fail."`
-	Disk     benchDiskCmd     `cmd:"" help:"Measure a disk: syncs per second, and the speed of filling and writing a file."`
+	Append   benchAppendCmd   `cmd:"" help:"Measure append throughput and latency, then verify the events in the log."`
+	Execute  benchExecuteCmd  `cmd:"" help:"Measure entity command throughput and latency, compared with plain appends."`
+	Read     benchReadCmd     `cmd:"" help:"Measure the throughput of one reader scanning a shard."`
+	Consume  benchConsumeCmd  `cmd:"" help:"Measure consumer group throughput and delivery latency."`
+	Load     benchLoadCmd     `cmd:"" help:"Measure the latency of reading random uncached streams."`
+	Grow     benchGrowCmd     `cmd:"" help:"Measure how append throughput changes as the log grows."`
+	Keep     benchKeepCmd     `cmd:"" help:"Measure retention, compaction and erasure under a sustained write load."`
+	Filter   benchFilterCmd   `cmd:"" help:"Compare reads filtered by type, tag or topic with a full scan."`
+	SSE      benchSSECmd      `cmd:"" name:"sse" help:"Measure the cost of many idle server-sent events (SSE) connections."`
+	Failover benchFailoverCmd `cmd:"" help:"Measure failover time by repeatedly killing the leader of a three-node cluster."`
+	Disk     benchDiskCmd     `cmd:"" help:"Measure a disk's fsync rate and write throughput."`
 }
 
 // Help is the long form of gesta bench --help.
 func (benchCmd) Help() string {
-	return `Writes to topics whose names start with "bench", and does not delete them. The exit code is 1 if the result could not be verified.`
+	return `Benchmarks write to topics whose names start with "bench" and do not delete them afterward. The exit code is 1 if the result
+fails verification.`
 }
 
 type benchAppendCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Topic       string        `placeholder:"TOPIC" help:"The topic to write to (default bench)."`
-	Concurrency int           `placeholder:"N" help:"The number of callers, each of which waits for its acknowledgement (default 256; 1 with --batch)."`
-	Size        int           `placeholder:"BYTES" help:"The payload size of an event (default 256)."`
-	Payload     []byte        `type:"filecontent" placeholder:"FILE" help:"A file with the payload of each event (default: random bytes)."`
-	Batch       int           `placeholder:"N" help:"The number of events in a commit (default 1)."`
-	InFlight    int           `placeholder:"N" help:"How many commits each caller sends without waiting (default 1; 8 with --batch)."`
-	Streams     int           `placeholder:"N" help:"The number of streams to write to (default 100,000)."`
-	Partitions  int           `placeholder:"N" help:"The number of partitions of the topic; each N has a topic of its own (default 1)."`
-	Duration    time.Duration `placeholder:"TIME" help:"How long to measure (default 10s)."`
-	Warmup      time.Duration `default:"2s" placeholder:"TIME" help:"The time to warm up before measuring (default 2s)."`
-	Expect      bool          `help:"Append with each stream's exact revision as the condition."`
-	NoVerify    bool          `help:"Do not count the events again."`
+	Topic       string        `placeholder:"TOPIC" help:"Topic to write to (default bench)."`
+	Concurrency int           `placeholder:"N" help:"Number of concurrent writers; each waits for its acknowledgments (default 256, or 1 with --batch)."`
+	Size        int           `placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	Payload     []byte        `type:"filecontent" placeholder:"FILE" help:"File to use as the payload of every event (default: random bytes)."`
+	Batch       int           `placeholder:"N" help:"Number of events per commit (default 1)."`
+	InFlight    int           `placeholder:"N" help:"Number of unacknowledged commits per writer (default 1, or 8 with --batch)."`
+	Streams     int           `placeholder:"N" help:"Number of streams to write to (default 100,000)."`
+	Partitions  int           `placeholder:"N" help:"Number of topic partitions; each value uses a separate topic (default 1)."`
+	Duration    time.Duration `placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
+	Warmup      time.Duration `default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
+	Expect      bool          `help:"Set the expected revision on every append (optimistic concurrency control)."`
+	NoVerify    bool          `help:"Skip reading the events back for verification."`
 }
 
 type benchExecuteCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Concurrency int           `placeholder:"N" help:"The number of callers, each of which waits for its reply (default 256)."`
-	Entities    int           `placeholder:"N" help:"The number of entities that get commands (default 10,000)."`
-	Size        int           `placeholder:"BYTES" help:"The payload size of a command and of its event (default 256)."`
-	Duration    time.Duration `placeholder:"TIME" help:"How long to measure (default 10s)."`
-	Warmup      time.Duration `default:"2s" placeholder:"TIME" help:"The time to warm up before measuring (default 2s)."`
-	Once        bool          `help:"Send one command to each entity, however long it takes."`
-	Cold        int           `placeholder:"EVENTS" help:"Create 20 entities with this many events each, and load their states at random points in the past."`
-	NoHandler   bool          `help:"Use a handler that another process runs."`
-	InProcess   string        `placeholder:"FOLDER" type:"path" help:"Run a node on this data folder inside this process, and measure that."`
-	NoAppends   bool          `help:"Do not measure plain appends for comparison."`
+	Concurrency int           `placeholder:"N" help:"Number of concurrent clients; each waits for its reply (default 256)."`
+	Entities    int           `placeholder:"N" help:"Number of entities to send commands to (default 10,000)."`
+	Size        int           `placeholder:"BYTES" help:"Payload size of each command and its event (default 256)."`
+	Duration    time.Duration `placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
+	Warmup      time.Duration `default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
+	Once        bool          `help:"Send exactly one command to each entity, ignoring --duration."`
+	Cold        int           `placeholder:"EVENTS" help:"Create 20 entities with this many events each, then load their states at random past revisions."`
+	NoHandler   bool          `help:"Do not attach the built-in handler; use one that runs in another process."`
+	InProcess   string        `placeholder:"DIR" type:"path" help:"Benchmark an embedded node that uses this data directory."`
+	NoAppends   bool          `help:"Skip the comparison with plain appends."`
 }
 
 type benchReadCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Shard uint32 `default:"1" placeholder:"N" help:"The shard (default 1)."`
-	Limit uint64 `placeholder:"N" help:"End after N events."`
+	Shard uint32 `default:"1" placeholder:"N" help:"Shard to read (default 1)."`
+	Limit uint64 `placeholder:"N" help:"Stop after N events."`
 }
 
 type benchLoadCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Streams     int           `placeholder:"N" help:"The number of streams to choose from (default 200,000). Missing ones are written first."`
-	Events      int           `placeholder:"N" help:"The number of events in each stream (default 10)."`
-	Size        int           `placeholder:"BYTES" help:"The payload size of an event (default 256)."`
-	Concurrency int           `placeholder:"N" help:"The number of callers (default 1)."`
-	Duration    time.Duration `placeholder:"TIME" help:"How long to measure (default 10s)."`
+	Streams     int           `placeholder:"N" help:"Number of streams to choose from; missing streams are created first (default 200,000)."`
+	Events      int           `placeholder:"N" help:"Number of events per stream (default 10)."`
+	Size        int           `placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	Concurrency int           `placeholder:"N" help:"Number of concurrent readers (default 1)."`
+	Duration    time.Duration `placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
 }
 
 type benchSSECmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	HTTP     string        `name:"http" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"The server's HTTP address (default 127.0.0.1:7080)."`
-	Readers  int           `placeholder:"N" help:"Streams of server-sent events, each on a connection of its own (default 1,000)."`
-	Duration time.Duration `placeholder:"TIME" help:"How long to measure while no events are written (default 10s)."`
+	HTTP     string        `name:"http" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"HTTP address of the server (default 127.0.0.1:7080)."`
+	Readers  int           `placeholder:"N" help:"Number of SSE streams, one connection each (default 1,000)."`
+	Duration time.Duration `placeholder:"DURATION" help:"Duration of the idle measurement (default 10s)."`
 }
 
 type benchDiskCmd struct {
 	output `embed:""`
 
-	Dir       string        `default:"." placeholder:"DIR" help:"A folder on the disk to measure (default: the current folder)."`
-	FileBytes int64         `placeholder:"BYTES" help:"The size of the file (default 64 MiB, like a segment)."`
-	Duration  time.Duration `placeholder:"TIME" help:"How long each of the two measurements takes (default 3s)."`
+	Dir       string        `default:"." placeholder:"DIR" help:"Directory on the disk to measure (default: the current directory)."`
+	FileBytes int64         `placeholder:"BYTES" help:"Size of the test file (default 64 MiB, the size of a segment)."`
+	Duration  time.Duration `placeholder:"DURATION" help:"Duration of each of the two measurements (default 3s)."`
 }
 
 func (c *benchAppendCmd) Run(a *app) error {
@@ -125,7 +126,7 @@ func (c *benchExecuteCmd) Run(a *app) error {
 		}
 		facts := append([]string{what + "/s", perSecond(r.CommandsPerSecond)}, latencies(what, r.Latency)...)
 		if r.Appends > 0 {
-			facts = append(facts, "plain appends/s", fmt.Sprintf("%s: commands are %.0f %% of that", perSecond(r.Appends), 100*r.Share))
+			facts = append(facts, "plain appends/s", fmt.Sprintf("%s (commands reach %.0f %% of this rate)", perSecond(r.Appends), 100*r.Share))
 		}
 		return r, r.Verified, append(facts, what, thousands(r.Commands)+" in "+fmt.Sprintf("%.1f s", r.Seconds), "verified", verifiedCommands(r)), err
 	})
@@ -134,7 +135,7 @@ func (c *benchExecuteCmd) Run(a *app) error {
 func verifiedCommands(r bench.ExecuteResult) string {
 	text := fmt.Sprintf("%s: %s acknowledged, %s events found", yesNo(r.Verified), thousands(r.Acknowledged), thousands(r.Found))
 	if r.Failed > 0 {
-		text += fmt.Sprintf("; %s failed, the first with: %s", count(r.Failed, "command"), r.FirstError)
+		text += fmt.Sprintf("; %s failed, first error: %s", count(r.Failed, "command"), r.FirstError)
 	}
 	return text
 }
@@ -148,12 +149,12 @@ func warmup(d time.Duration) time.Duration {
 }
 
 func verifiedAppends(r bench.AppendResult, skipped bool) string {
-	text := fmt.Sprintf("%s: %s acknowledged, %s found again, %s more than once", yesNo(r.Verified), thousands(r.Acknowledged), thousands(r.Found), thousands(r.Duplicates))
+	text := fmt.Sprintf("%s: %s acknowledged, %s read back, %s duplicated", yesNo(r.Verified), thousands(r.Acknowledged), thousands(r.Found), thousands(r.Duplicates))
 	if skipped {
-		text = "not asked for"
+		text = "skipped"
 	}
 	if r.Failed > 0 {
-		text += fmt.Sprintf("; %s failed, the first with: %s", count(r.Failed, "commit"), r.FirstError)
+		text += fmt.Sprintf("; %s failed, first error: %s", count(r.Failed, "commit"), r.FirstError)
 	}
 	return text
 }
@@ -170,9 +171,9 @@ func (c *benchReadCmd) Run(a *app) error {
 
 func offsetsRead(skipped uint64) string {
 	if skipped == 0 {
-		return "offsets without a gap"
+		return "offsets are contiguous"
 	}
-	return fmt.Sprintf("offsets rise, %s of them taken by the server's own notes", thousands(skipped))
+	return fmt.Sprintf("offsets are increasing; %s are used by internal records", thousands(skipped))
 }
 
 func (c *benchLoadCmd) Run(a *app) error {
@@ -185,7 +186,7 @@ func (c *benchLoadCmd) Run(a *app) error {
 			[]string{"streams/s", perSecond(r.StreamsPerSecond), "events/s", perSecond(r.EventsPerSecond)},
 			append(latencies("loads", r.Latency),
 				"loads", thousands(r.Loads)+" in "+fmt.Sprintf("%.1f s", r.Seconds),
-				"verified", yesNo(r.Verified)+": every stream had its events, in order")...), err
+				"verified", yesNo(r.Verified)+": every stream was complete and in order")...), err
 	})
 }
 
@@ -196,11 +197,11 @@ func (c *benchSSECmd) Run(a *app) error {
 	return a.bench(c.remote, c.output, func(t bench.Target) (any, bool, []string, error) {
 		r, err := bench.SSE(a.ctx, bench.SSEConfig{Target: t, HTTP: c.HTTP, Readers: c.Readers, Duration: c.Duration})
 		return r, r.Verified, []string{
-			"followers", thousands(uint64(r.Readers)) + fmt.Sprintf(", all following after %.2f s", r.OpenSeconds),
-			"memory", fmt.Sprintf("%.1f MiB more than before, %.1f MiB in all", r.MemoryMiB, r.ServerMiB),
-			"CPU", fmt.Sprintf("%.2f %% of a core while nothing happened", r.CPUPercent),
-			"an event to all", fmt.Sprintf("%.1f ms", r.DeliverMs),
-			"verified", yesNo(r.Verified) + ": every follower got it"}, err
+			"followers", thousands(uint64(r.Readers)) + fmt.Sprintf(", all connected after %.2f s", r.OpenSeconds),
+			"memory", fmt.Sprintf("%.1f MiB added, %.1f MiB total", r.MemoryMiB, r.ServerMiB),
+			"CPU", fmt.Sprintf("%.2f %% of one core while idle", r.CPUPercent),
+			"fan-out latency", fmt.Sprintf("%.1f ms", r.DeliverMs),
+			"verified", yesNo(r.Verified) + ": every follower received the event"}, err
 	})
 }
 
@@ -210,7 +211,7 @@ func (c *benchDiskCmd) Run(a *app) error {
 		return err
 	}
 	return a.printBench(c.output, r, r.Verified, append(
-		[]string{"fdatasync/s", perSecond(r.SyncsPerSecond) + ", each after 4 KiB over zeros", "fill+write", fmt.Sprintf("%.0f MiB/s, zeros and then the bytes, synced", r.FillMiBPerSec)},
+		[]string{"fdatasync/s", perSecond(r.SyncsPerSecond) + ", each after a 4 KiB write to a zero-filled file", "fill+write", fmt.Sprintf("%.0f MiB/s, including zero-fill and fsync", r.FillMiBPerSec)},
 		append(latencies("syncs", r.Latency), "verified", yesNo(r.Verified)+": read back")...))
 }
 
@@ -239,7 +240,7 @@ func (a *app) printBench(o output, result any, verified bool, facts []string) er
 		err = a.facts(o, facts...)
 	}
 	if err == nil && !verified {
-		err = errs.New(errs.Internal, "the result could not be verified")
+		err = errs.New(errs.Internal, "benchmark result failed verification")
 	}
 	return err
 }

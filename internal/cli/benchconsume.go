@@ -10,11 +10,11 @@ type benchConsumeCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Consumers int `placeholder:"N" help:"The number of consumers, each with a connection of its own (default 8)."`
-	InHand    int `placeholder:"N" help:"The number of events that each consumer handles at the same time (default 32)."`
-	Streams   int `placeholder:"N" help:"The number of streams of 10 events (default 20,000). Missing ones are written first."`
-	Size      int `placeholder:"BYTES" help:"The payload size of an event (default 256)."`
-	Singles   int `placeholder:"N" help:"The number of single events whose delivery is timed (default 500)."`
+	Consumers int `placeholder:"N" help:"Number of consumers, one connection each (default 8)."`
+	InHand    int `placeholder:"N" help:"Number of events that each consumer processes concurrently (default 32)."`
+	Streams   int `placeholder:"N" help:"Number of streams, with 10 events each; missing streams are created first (default 20,000)."`
+	Size      int `placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	Singles   int `placeholder:"N" help:"Number of individual events used to measure delivery latency (default 500)."`
 }
 
 func (c *benchConsumeCmd) Run(a *app) error {
@@ -28,6 +28,6 @@ func (c *benchConsumeCmd) Run(a *app) error {
 		return r, r.Verified, append([]string{"events/s", perSecond(r.EventsPerSecond)},
 			append(latencies("single events", r.Latency),
 				"events", thousands(r.Events)+" in "+fmt.Sprintf("%.1f s", r.Seconds),
-				"verified", yesNo(r.Verified)+": each event came once")...), err
+				"verified", yesNo(r.Verified)+": each event was delivered once")...), err
 	})
 }

@@ -12,21 +12,21 @@ type benchGrowCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Events      uint64        `placeholder:"N" help:"Commits of one event (default 20,000,000)."`
-	Streams     int           `placeholder:"N" help:"The number of streams to write to; another run uses the same ones (default 2,000,000)."`
-	Concurrency int           `placeholder:"N" help:"The number of callers, each of which waits for its acknowledgement (default 256)."`
-	Size        int           `placeholder:"BYTES" help:"The payload size of an event (default 256)."`
-	AtMost      time.Duration `placeholder:"TIME" help:"Give up after this time, even if some are missing."`
+	Events      uint64        `placeholder:"N" help:"Number of single-event commits (default 20,000,000)."`
+	Streams     int           `placeholder:"N" help:"Number of streams to write to; later runs reuse them (default 2,000,000)."`
+	Concurrency int           `placeholder:"N" help:"Number of concurrent writers; each waits for its acknowledgment (default 256)."`
+	Size        int           `placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	AtMost      time.Duration `placeholder:"DURATION" help:"Stop after this duration, even if not all events have been written."`
 }
 
 type benchFilterCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Events int `placeholder:"N" help:"The number of events to read (default 1,000,000). Missing ones are written first."`
-	Topics int `placeholder:"N" help:"Topics that they are dealt to in turn; one in so many has the type and the tag that are looked for (default 1,000)."`
-	Size   int `placeholder:"BYTES" help:"The payload size of an event (default 256)."`
-	Rounds int `placeholder:"N" help:"How many times to read each (default 5)."`
+	Events int `placeholder:"N" help:"Number of events to read; missing events are written first (default 1,000,000)."`
+	Topics int `placeholder:"N" help:"Number of topics to distribute the events over; one in N events has the type and tag being searched for (default 1,000)."`
+	Size   int `placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	Rounds int `placeholder:"N" help:"Number of times to repeat each read (default 5)."`
 }
 
 func (c *benchGrowCmd) Run(a *app) error {
@@ -36,11 +36,11 @@ func (c *benchGrowCmd) Run(a *app) error {
 	return a.bench(c.remote, c.output, func(t bench.Target) (any, bool, []string, error) {
 		r, err := bench.Grow(a.ctx, bench.GrowConfig{Target: t, Events: c.Events, Streams: c.Streams, Concurrency: c.Concurrency, Size: c.Size, AtMost: c.AtMost})
 		return r, r.Verified, append([]string{"events/s", perSecond(r.EventsPerSecond),
-			"from the 100,000th", perSecond(r.First) + fmt.Sprintf(" over %.1f s", r.Window),
+			"after event 100,000", perSecond(r.First) + fmt.Sprintf(" over %.1f s", r.Window),
 			"at the end", perSecond(r.Last) + fmt.Sprintf(" over %.1f s", r.Window)},
 			append(latencies("commits", r.Latency),
 				"events", thousands(r.Events)+" in "+fmt.Sprintf("%.1f s", r.Seconds),
-				"verified", fmt.Sprintf("%s: %s acknowledged, the topic got %s, %s failed", yesNo(r.Verified), thousands(r.Events), thousands(r.Topic), thousands(r.Failed)))...), err
+				"verified", fmt.Sprintf("%s: %s acknowledged, %s found in the topic, %s failed", yesNo(r.Verified), thousands(r.Events), thousands(r.Topic), thousands(r.Failed)))...), err
 	})
 }
 
@@ -52,8 +52,8 @@ func (c *benchFilterCmd) Run(a *app) error {
 		r, err := bench.Filter(a.ctx, bench.FilterConfig{Target: t, Events: c.Events, Topics: c.Topics, Size: c.Size, Rounds: c.Rounds})
 		return r, r.Verified, []string{
 			"everything", partRead(r.All), "one type", partRead(r.Type) + times(r.ByType, "as fast"), "one tag", partRead(r.Tag) + times(r.ByTag, "as fast"),
-			"one topic", partRead(r.Topic) + times(r.PerByte, "the cost of a byte"),
-			"verified", yesNo(r.Verified) + ": every read found what was written"}, err
+			"one topic", partRead(r.Topic) + times(r.PerByte, "the cost per byte"),
+			"verified", yesNo(r.Verified) + ": every read returned the expected events"}, err
 	})
 }
 

@@ -10,17 +10,17 @@ type benchKeepCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Events uint64 `placeholder:"N" help:"The number of events, in commits of 100 (default 10,000,000)."`
-	Size   int    `placeholder:"BYTES" help:"The payload size of an event (default 100)."`
-	MiB    int    `name:"mib" placeholder:"N" help:"How much the topic keeps, in MiB; with --dir, how much log is rewritten (default 1024)."`
-	Dir    string `placeholder:"DIR" help:"Start a server in this folder instead, and measure how it removes events from its files."`
+	Events uint64 `placeholder:"N" help:"Number of events, written in commits of 100 (default 10,000,000)."`
+	Size   int    `placeholder:"BYTES" help:"Payload size per event (default 100)."`
+	MiB    int    `name:"mib" placeholder:"N" help:"Retention limit of the topic in MiB; with --dir, the amount of log to rewrite (default 1024)."`
+	Dir    string `placeholder:"DIR" help:"Start an embedded server in this directory and measure segment rewrites instead."`
 }
 
 // Help is the long form of gesta bench keep --help.
 func (benchKeepCmd) Help() string {
-	return `With --dir, the server runs in this process, in a folder that is removed at the end. The command then measures how fast segments are
-rewritten compared with copying them, what that costs appends beside, how many segments are rewritten to erase a stream that is in one,
-and what "keep: newest" leaves of many updates of 10,000 keys.`
+	return `With --dir, the server runs in this process, in a temporary directory that is removed afterward. The command then measures
+segment rewrite throughput compared with a file copy, the effect of rewrites on concurrent appends, the number of segments rewritten
+to erase a stream that is stored in one segment, and the log size after compacting ("keep: newest") many updates to 10,000 keys.`
 }
 
 func (c *benchKeepCmd) Run(a *app) error {
@@ -34,8 +34,8 @@ func (c *benchKeepCmd) Run(a *app) error {
 		r, err := bench.Keep(a.ctx, bench.KeepConfig{Target: t, Events: c.Events, Size: c.Size, MiB: c.MiB})
 		return r, r.Verified, []string{
 			"events/s", perSecond(r.EventsPerSecond),
-			"events", fmt.Sprintf("%s in %.1f s; %s are left", thousands(r.Events), r.Seconds, thousands(r.Left)),
-			"log", fmt.Sprintf("%s at most, with a limit of %s; a minute brings %s, which always stays", bytesText(r.Most), bytesText(r.Limit), bytesText(r.Minute)),
+			"events", fmt.Sprintf("%s in %.1f s; %s retained", thousands(r.Events), r.Seconds, thousands(r.Left)),
+			"log", fmt.Sprintf("%s peak, with a limit of %s; the last minute of writes (%s) is always retained", bytesText(r.Most), bytesText(r.Limit), bytesText(r.Minute)),
 			"verified", fmt.Sprintf("%s: %s failed", yesNo(r.Verified), thousands(r.Failed))}, err
 	})
 }
@@ -48,12 +48,12 @@ func (c *benchKeepCmd) disk(a *app) error {
 	}
 	var facts []string
 	for i, one := range r.Rounds {
-		facts = append(facts, fmt.Sprintf("round %d", i+1), fmt.Sprintf("%.0f MiB/s rewritten, %.2f × copying; beside it %s appends/s, %.2f × alone, p99 %.2f ms, %.2f × alone",
+		facts = append(facts, fmt.Sprintf("round %d", i+1), fmt.Sprintf("%.0f MiB/s rewritten (%.2f × file copy); concurrent appends %s/s (%.2f × baseline), p99 %.2f ms (%.2f × baseline)",
 			one.Rewrite, ratio(one.Rewrite, one.Copy), perSecond(one.Beside), ratio(one.Beside, one.Appends), one.BesideP99, ratio(one.BesideP99, one.AppendsP99)))
 	}
 	return a.printBench(c.output, r, r.Verified, append(facts,
 		"one erasure", fmt.Sprintf("%d of %s rewritten", r.Touched, count(uint64(r.Segments), "segment")),
-		"keep: newest", fmt.Sprintf("%s of %s left of %s; the log takes %s, %.1f × their size, and opens in %.0f ms",
+		"compaction", fmt.Sprintf("%s for %s retained after %s; the log uses %s (%.1f × the live data) and opens in %.0f ms",
 			count(uint64(r.Events), "event"), count(uint64(r.Keys), "key"), count(r.Updates, "update"), bytesText(r.Left), ratio(float64(r.Left), float64(r.Newest)), r.Open),
 		"verified", yesNo(r.Verified)))
 }

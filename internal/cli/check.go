@@ -12,13 +12,14 @@ import (
 type checkCmd struct {
 	output `embed:""`
 
-	Dir string `arg:"" help:"The data folder of a stopped server, or a copy of one."`
+	Dir string `arg:"" help:"Data directory of a stopped server, or a backup of one."`
 }
 
 // Help is the long form of gesta check --help.
 func (checkCmd) Help() string {
-	return `Reads every byte and changes nothing. If there is damage, it lists each place by file and offset, and the exit code is 1. A last batch that
-was interrupted by a power cut is reported too, but it is not damage: the next start removes it.`
+	return `Verifies every checksum, offset and revision, and the index, without modifying anything. Corruption is reported by file and offset,
+and the exit code is 1. A final batch that was torn by a power failure is also reported, but is not corruption: the server truncates
+it at the next start.`
 }
 
 func (c *checkCmd) Run(a *app) error {
@@ -46,10 +47,10 @@ func (c *checkCmd) Run(a *app) error {
 		return err
 	}
 	if report.Sound() {
-		a.note("%s is sound; %s", c.Dir, secondsText(elapsed))
+		a.note("no corruption found in %s; %s", c.Dir, secondsText(elapsed))
 		return nil
 	}
-	return errs.New(errs.Corrupt, "%s is damaged in %s", c.Dir, count(uint64(damages(&report)), "place"))
+	return errs.New(errs.Corrupt, "%s is corrupt in %s", c.Dir, count(uint64(damages(&report)), "place"))
 }
 
 func damages(r *inspect.Report) int {
@@ -87,9 +88,9 @@ func (c *checkCmd) print(a *app, r *inspect.Report) error {
 }
 
 func findingText(f inspect.Finding) string {
-	kind := "damage"
+	kind := "corruption"
 	if f.Doubtful {
-		kind = "doubtful last batch"
+		kind = "possibly torn final batch"
 	}
 	return visible(fmt.Sprintf("%s: %s at %d: %s", kind, f.File, f.Offset, f.Message))
 }

@@ -11,24 +11,25 @@ import (
 )
 
 type clusterCmd struct {
-	Status   clusterStatusCmd   `cmd:"" help:"Show the state of a cluster's nodes, and how many may fail."`
-	Add      clusterAddCmd      `cmd:"" help:"Add a node: expect it, or let it in if it is already waiting."`
-	Remove   clusterRemoveCmd   `cmd:"" help:"Remove a node from the cluster for good, whether it is running or not."`
-	Drain    clusterDrainCmd    `cmd:"" help:"Drain a node: it hands over the shards it leads and gets no new replicas."`
-	Undrain  clusterUndrainCmd  `cmd:"" help:"Stop draining a node."`
-	Transfer clusterTransferCmd `cmd:"" help:"Make a node the leader of a shard."`
+	Status   clusterStatusCmd   `cmd:"" name:"status" help:"Show the health of each node and how many node failures the cluster tolerates."`
+	Add      clusterAddCmd      `cmd:"" name:"add" help:"Add a node: register it in advance, or admit a node that is waiting to join."`
+	Remove   clusterRemoveCmd   `cmd:"" name:"remove" help:"Permanently remove a node, whether or not it is running."`
+	Drain    clusterDrainCmd    `cmd:"" name:"drain" help:"Drain a node for maintenance: transfer its leaderships and assign it no new replicas."`
+	Undrain  clusterUndrainCmd  `cmd:"" name:"undrain" help:"Return a drained node to service."`
+	Transfer clusterTransferCmd `cmd:"" name:"transfer" help:"Transfer the leadership of a shard to a node (manual failover)."`
 }
 
 // Help is the long form of gesta cluster --help.
 func (clusterCmd) Help() string {
-	return `You can ask any node of the cluster, and make every change through it. A change is recorded at once. Commands whose change takes longer wait
-until it is complete; Ctrl-C ends the waiting, not the change, and "gesta cluster status" shows its progress. A node that is started with
---join joins by itself; with --join-wait as well, it waits until it is added.`
+	return `These commands work through any node of the cluster. A change is recorded immediately, and the command then waits for it to complete.
+Ctrl-C stops the wait but does not cancel the change; use "gesta cluster status" to follow its progress.
+
+A node started with --join joins automatically. With --join-wait as well, it waits for "gesta cluster add".`
 }
 
 // waiting is for changes that are carried out by and by.
 type waiting struct {
-	NoWait bool `help:"Return once the change is recorded, without waiting until it is complete."`
+	NoWait bool `name:"no-wait" help:"Return as soon as the change is recorded, without waiting for it to complete."`
 }
 
 type clusterStatusCmd struct {
@@ -39,36 +40,36 @@ type clusterStatusCmd struct {
 type clusterAddCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Node   string `arg:"" name:"id=host:port" help:"The node's id, and the address at which the other nodes will reach it, for instance n4=10.0.0.4:7090."`
+	Node   string `arg:"" name:"id=host:port" help:"Node ID and peer address, for example n4=10.0.0.4:7090."`
 }
 
 type clusterRemoveCmd struct {
 	remote  `embed:""`
 	output  `embed:""`
 	waiting `embed:""`
-	Node    string `arg:"" help:"The node's id."`
-	Lossy   bool   `name:"accept-data-loss" help:"The node is lost for good, and a shard has no majority without it: the shard goes on with the best copy that is left, and events that only lost nodes have are lost. Refused while the node answers."`
+	Node    string `arg:"" name:"node" help:"Node ID."`
+	Lossy   bool   `name:"accept-data-loss" help:"Remove a permanently lost node even though a shard has no quorum without it. The shard continues from the best remaining replica, and events stored only on lost nodes are lost. Fails if the node is still reachable."`
 }
 
 type clusterDrainCmd struct {
 	remote  `embed:""`
 	output  `embed:""`
 	waiting `embed:""`
-	Node    string `arg:"" help:"The node's id."`
+	Node    string `arg:"" name:"node" help:"Node ID."`
 }
 
 type clusterUndrainCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Node   string `arg:"" help:"The node's id."`
+	Node   string `arg:"" name:"node" help:"Node ID."`
 }
 
 type clusterTransferCmd struct {
 	remote  `embed:""`
 	output  `embed:""`
 	waiting `embed:""`
-	Shard   uint32 `arg:"" help:"The shard's number; 0 is the meta group."`
-	Node    string `arg:"" help:"The id of the node that should lead it."`
+	Shard   uint32 `arg:"" name:"shard" help:"Shard number; 0 is the meta group, which stores cluster metadata."`
+	Node    string `arg:"" name:"node" help:"ID of the node that becomes the leader."`
 }
 
 func (c *clusterStatusCmd) Run(a *app) error {
@@ -85,7 +86,7 @@ func (c *clusterStatusCmd) Run(a *app) error {
 		return a.printJSON(s)
 	}
 	t := newTable(a.Out, c.width(a.World), column{title: "node"}, column{title: "zone"}, column{title: "version", min: 8}, column{title: "address"}, column{title: "state"},
-		column{title: "leads"}, column{title: "lag", right: true}, column{title: "appends/s", right: true}, column{title: "cpu", right: true}, column{title: "disk free", right: true}, column{title: "clock", right: true}, column{title: "heard", right: true})
+		column{title: "leads"}, column{title: "lag", right: true}, column{title: "appends/s", right: true}, column{title: "cpu", right: true}, column{title: "disk free", right: true}, column{title: "clock skew", right: true}, column{title: "last seen", right: true})
 	for _, n := range s.Nodes {
 		if err := t.row(nodeRow(n, s)...); err != nil {
 			return err
@@ -128,7 +129,7 @@ func standing(s client.ClusterStatus) []string {
 	told := []string{"tolerates: " + bears(s.Tolerates)}
 	if least := weakest(s); len(least) < len(s.Groups) {
 		for _, g := range least {
-			text := "  because of " + groupText(g.Shard)
+			text := "  limited by " + groupText(g.Shard)
 			if g.Leader != "" {
 				text += ": " + members(g)
 			}
@@ -140,7 +141,7 @@ func standing(s client.ClusterStatus) []string {
 		case g.Leader == "":
 			told = append(told, groupText(g.Shard)+" has no leader")
 		case !g.Settled:
-			told = append(told, groupText(g.Shard)+" is changing: "+members(g))
+			told = append(told, groupText(g.Shard)+" is being reconfigured: "+members(g))
 		}
 	}
 	return append(told, "feature level: "+number(uint64(s.Feature))+behind(s))
@@ -148,19 +149,16 @@ func standing(s client.ClusterStatus) []string {
 
 // members names who votes and who does not.
 func members(g client.ClusterGroup) string {
-	text := strings.Join(g.Voters, ", ") + " vote"
-	if len(g.Voters) == 1 {
-		text += "s"
-	}
+	text := "voters " + strings.Join(g.Voters, ", ")
 	if len(g.Learners) > 0 {
-		text += "; without a vote: " + strings.Join(g.Learners, ", ")
+		text += "; learners " + strings.Join(g.Learners, ", ")
 	}
 	return text
 }
 
 func bears(nodes int) string {
 	if nodes < 0 {
-		return "nothing right now; a shard has no known leader, or too few of its nodes answer"
+		return "no failures; a shard has no known leader or has lost quorum"
 	}
 	return count(uint64(nodes), "node")
 }
@@ -179,7 +177,7 @@ func behind(s client.ClusterStatus) string {
 	if len(lower) == 0 {
 		return ""
 	}
-	return " (of " + number(uint64(newest)) + "; older: " + strings.Join(lower, ", ") + ")"
+	return " (latest supported: " + number(uint64(newest)) + "; nodes on an older release: " + strings.Join(lower, ", ") + ")"
 }
 
 // nodeRow is a node as the one that answers knows it. What it does not know is a dash.

@@ -14,11 +14,11 @@ func TestStandingNamesTheShardThatIsTheReason(t *testing.T) {
 		{Shard: 1, Leader: "n1", Voters: three, Tolerates: 1, Settled: true},
 		{Shard: 2, Leader: "n2", Voters: three[1:2], Tolerates: 0, Settled: true},
 	}}
-	if got, want := strings.Join(standing(s), "\n"), "tolerates: 0 nodes\n  because of shard 2: n2 votes\nfeature level: 2"; got != want {
+	if got, want := strings.Join(standing(s), "\n"), "tolerates: 0 nodes\n  limited by shard 2: voters n2\nfeature level: 2"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	s.Groups[2].Leader, s.Groups[2].Voters, s.Groups[2].Tolerates, s.Tolerates = "", nil, -1, -1
-	if got := strings.Join(standing(s), "\n"); !strings.Contains(got, "  because of shard 2\n") || strings.Contains(got, "shard 1") {
+	if got := strings.Join(standing(s), "\n"); !strings.Contains(got, "  limited by shard 2\n") || strings.Contains(got, "shard 1") {
 		t.Error(got)
 	}
 	if got := leads("n1", s.Groups); got != "meta, 1" {
@@ -36,8 +36,8 @@ func TestADrainThatNobodyCanFollowSaysHowToGoOn(t *testing.T) {
 	}
 	for state, want := range map[string]string{
 		"ready":    "shard 1 is led by n3",
-		"draining": "shard 1 is led by n3, and no other node can lead it: n1 is draining, n2 is draining; to let one lead again: gesta cluster undrain n1",
-		"silent":   "shard 1 is led by n3, and no other node can lead it: n1 is draining, n2 is silent; to let one lead again: gesta cluster undrain n1",
+		"draining": "shard 1 is led by n3, and no other node can take over: n1 is draining, n2 is draining; to make one eligible, run: gesta cluster undrain n1",
+		"silent":   "shard 1 is led by n3, and no other node can take over: n1 is draining, n2 is silent; to make one eligible, run: gesta cluster undrain n1",
 	} {
 		s.Nodes[1].State = state
 		if done, what := leadsNothing("n3")(s); done || what != want {
@@ -45,7 +45,7 @@ func TestADrainThatNobodyCanFollowSaysHowToGoOn(t *testing.T) {
 		}
 	}
 	s.Nodes[0].State, s.Nodes[1].State = "silent", "silent"
-	if _, what := leadsNothing("n3")(s); !strings.HasSuffix(what, "start one of them again") {
+	if _, what := leadsNothing("n3")(s); !strings.HasSuffix(what, "restart one of these nodes") {
 		t.Error(what)
 	}
 }
@@ -54,8 +54,8 @@ func TestTooFewNodesLeft(t *testing.T) {
 	shards := []client.Shard{{Shard: 1, Factor: 3}, {Shard: 2, Factor: 1}, {Shard: 3, Factor: 5}}
 	for left, want := range map[int]string{
 		5: "",
-		4: "4 nodes left: too few for all replicas of shard 3. The cluster tolerates the failure of at most 1 node until you add a node",
-		2: "2 nodes left: too few for all replicas of shard 1, shard 3. The cluster tolerates no failure until you add a node",
+		4: "4 nodes left, which is too few for all replicas of shard 3. The cluster tolerates the failure of at most 1 node until you add a node",
+		2: "2 nodes left, which is too few for all replicas of shard 1, shard 3. The cluster tolerates no failures until you add a node",
 	} {
 		if got := tooFew(left, shards); got != want {
 			t.Errorf("%d: %s", left, got)

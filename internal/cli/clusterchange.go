@@ -34,7 +34,7 @@ func (a *app) change(r remote, o output, told clusterChange, says string, do fun
 		last, err := a.await(server, o, until)
 		switch removed := told.Done == "removed" && last == told.NodeID; {
 		case err != nil && removed && client.CodeOf(err) == client.CodeUnavailable && a.ctx.Err() == nil: // it did as it was told
-			a.note("node %s has stopped, and no other node can be reached from here. The change goes on by itself; to see how far it is: gesta cluster status --addr HOST:PORT", last)
+			a.note("node %s has stopped and no other node is reachable. The change continues in the background; to check its progress, run: gesta cluster status --addr HOST:PORT", last)
 		case err != nil:
 			return err
 		}
@@ -55,7 +55,7 @@ func (a *app) await(server *client.Client, o output, until func(client.ClusterSt
 	for said := ""; ; {
 		s, err := server.Cluster(a.ctx)
 		if err != nil {
-			return last, withHint(err, "the change is recorded and goes on by itself")
+			return last, withHint(err, "the change is recorded and continues in the background")
 		}
 		last = s.NodeID
 		done, what := until(s)
@@ -71,7 +71,7 @@ func (a *app) await(server *client.Client, o output, until func(client.ClusterSt
 		}
 		select {
 		case <-a.ctx.Done():
-			return last, withHint(a.ctx.Err(), "the change is recorded and goes on by itself")
+			return last, withHint(a.ctx.Err(), "the change is recorded and continues in the background")
 		case <-tick.C:
 		}
 	}
@@ -91,7 +91,7 @@ func replaced(node string) func(client.ClusterStatus) (bool, string) {
 				return false, settling(g)
 			}
 		}
-		return len(s.Groups) > 0, "nothing is known of the shards yet"
+		return len(s.Groups) > 0, "shard status is not available yet"
 	}
 }
 
@@ -110,7 +110,7 @@ func leadsNothing(node string) func(client.ClusterStatus) (bool, string) {
 				return false, groupText(g.Shard) + " is led by " + cmp.Or(g.Leader, "no node") + noHeir(g, s.Nodes)
 			}
 		}
-		return len(s.Groups) > 0, "nothing is known of the shards yet"
+		return len(s.Groups) > 0, "shard status is not available yet"
 	}
 }
 
@@ -133,9 +133,9 @@ func noHeir(g client.ClusterGroup, nodes []client.ClusterNode) string {
 	case len(why) == 0:
 		return ""
 	case draining != "":
-		return ", and no other node can lead it: " + strings.Join(why, ", ") + "; to let one lead again: gesta cluster undrain " + draining
+		return ", and no other node can take over: " + strings.Join(why, ", ") + "; to make one eligible, run: gesta cluster undrain " + draining
 	}
-	return ", and no other node can lead it: " + strings.Join(why, ", ") + "; start one of them again"
+	return ", and no other node can take over: " + strings.Join(why, ", ") + "; restart one of these nodes"
 }
 
 // unless gives nil where nothing is to be waited for.
@@ -149,16 +149,16 @@ func (w waiting) unless(until func(client.ClusterStatus) (bool, string)) func(cl
 func (c *clusterAddCmd) Run(a *app) error {
 	node, addr, ok := strings.Cut(c.Node, "=")
 	if !ok || node == "" || addr == "" {
-		return errs.New(errs.Invalid, "%q is not ID=HOST:PORT: give the node's id and the address at which the other nodes will reach it, for instance n4=10.0.0.4:7090", c.Node).With("field", "node")
+		return errs.New(errs.Invalid, "invalid node %q: expected ID=HOST:PORT with the node's peer address, for example n4=10.0.0.4:7090", c.Node).With("field", "node")
 	}
-	says := "node " + node + " is expected at " + addr + ": start it there with --node-id " + node + " and --join, unless it is waiting there already"
+	says := "node " + node + " is registered at " + addr + "; unless it is already waiting to join, start it there with --node-id " + node + " and --join"
 	return a.change(c.remote, c.output, clusterChange{NodeID: node, Done: "expected"}, says,
 		func(s *client.Client) error { return s.AddNode(a.ctx, node, addr) }, nil)
 }
 
 func (a *app) nodeHint(err error) error {
 	if client.CodeOf(err) == client.CodeNotFound {
-		return withHint(err, `"gesta cluster status" lists the nodes, "gesta shards list" the shards`)
+		return withHint(err, `run "gesta cluster status" to list nodes, or "gesta shards list" to list shards`)
 	}
 	return err
 }
@@ -203,15 +203,15 @@ func tooFew(left int, shards []client.Shard) string {
 	if len(short) == 0 {
 		return ""
 	}
-	bears := "no failure"
+	bears := "no failures"
 	if left > 2 {
 		bears = "the failure of at most " + count(uint64(left-1)/2, "node")
 	}
-	return count(uint64(left), "node") + " left: too few for all replicas of " + strings.Join(short, ", ") + ". The cluster tolerates " + bears + " until you add a node"
+	return count(uint64(left), "node") + " left, which is too few for all replicas of " + strings.Join(short, ", ") + ". The cluster tolerates " + bears + " until you add a node"
 }
 
 func (c *clusterDrainCmd) Run(a *app) error {
-	return a.change(c.remote, c.output, clusterChange{NodeID: c.Node, Done: "draining"}, "node "+c.Node+" is draining: it hands over the shards it leads and gets no new replicas",
+	return a.change(c.remote, c.output, clusterChange{NodeID: c.Node, Done: "draining"}, "node "+c.Node+" is draining: it transfers its leaderships and is assigned no new replicas",
 		func(s *client.Client) error { return s.DrainNode(a.ctx, c.Node, true) }, c.unless(leadsNothing(c.Node)))
 }
 
@@ -221,7 +221,7 @@ func (c *clusterUndrainCmd) Run(a *app) error {
 }
 
 func (c *clusterTransferCmd) Run(a *app) error {
-	return a.change(c.remote, c.output, clusterChange{NodeID: c.Node, Done: "transferred", Shard: &c.Shard}, "handing over "+groupText(c.Shard)+" to node "+c.Node,
+	return a.change(c.remote, c.output, clusterChange{NodeID: c.Node, Done: "transferred", Shard: &c.Shard}, "transferring leadership of "+groupText(c.Shard)+" to node "+c.Node,
 		func(s *client.Client) error { return s.TransferShard(a.ctx, c.Shard, c.Node) }, c.unless(ledBy(c.Shard, c.Node)))
 }
 
@@ -233,7 +233,7 @@ func ledBy(shard uint32, node string) func(client.ClusterStatus) (bool, string) 
 				return g.Leader == node, groupText(shard) + " is led by " + cmp.Or(g.Leader, "no node")
 			}
 		}
-		return false, "nothing is known of " + groupText(shard) + " yet"
+		return false, "the status of " + groupText(shard) + " is not available yet"
 	}
 }
 

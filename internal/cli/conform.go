@@ -14,16 +14,16 @@ import (
 )
 
 type conformCmd struct {
-	Script  []string      `sep:"none" placeholder:"FILE" help:"Run this script instead of the built-in ones for the kind account; can be repeated."`
-	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"How long the handler may take for each step (default 10s)."`
-	Command []string      `arg:"" passthrough:"" help:"The handler's program and its arguments."`
+	Script  []string      `sep:"none" placeholder:"FILE" help:"Test script to run instead of the built-in scripts, which use the account entity kind. Repeatable."`
+	Timeout time.Duration `default:"10s" placeholder:"DURATION" help:"Time limit for each step (default 10s)."`
+	Command []string      `arg:"" passthrough:"" help:"Handler executable and its arguments."`
 }
 
 // Help is the long form of gesta conform --help.
 func (conformCmd) Help() string {
-	return `Starts a handler, written in any language, sends it recorded messages of the protocol gesta.v1.Runtime, and compares its answers. The
-handler must connect to the address in GESTA_ADDR, and again whenever the connection ends. The scripts use the kind account, which
-docs/guides/testing-handlers.md describes. The exit code is 1 if the handler does not answer as a script expects.
+	return `Starts a handler written in any language, sends it recorded gesta.v1.Runtime protocol messages, and checks its responses. The handler
+must connect to the address in GESTA_ADDR and reconnect whenever the connection closes. The built-in scripts use the account entity
+kind described in docs/guides/testing-handlers.md. The exit code is 1 if a response differs from the script.
 
 Example:
 
@@ -37,7 +37,7 @@ func (c *conformCmd) Run(a *app) error {
 	}
 	server, err := conformance.New()
 	if err != nil {
-		return errs.New(errs.Internal, "the conformance server cannot listen: %w", err)
+		return errs.New(errs.Internal, "cannot start the conformance server: %w", err)
 	}
 	defer server.Close()
 	server.Patience = c.Timeout
@@ -79,7 +79,7 @@ func (c *conformCmd) start(ctx context.Context, a *app, addr string) (ended chan
 		words = words[1:]
 	}
 	if len(words) == 0 {
-		return nil, errs.New(errs.Invalid, "no handler is given: gesta conform -- COMMAND")
+		return nil, errs.New(errs.Invalid, "missing handler command; usage: gesta conform -- COMMAND")
 	}
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Env = append(os.Environ(), "GESTA_ADDR="+addr)
@@ -87,7 +87,7 @@ func (c *conformCmd) start(ctx context.Context, a *app, addr string) (ended chan
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = c.Timeout
 	if err := cmd.Start(); err != nil {
-		return nil, errs.New(errs.NotFound, "the handler cannot be started: %w", err)
+		return nil, errs.New(errs.NotFound, "cannot start the handler: %w", err)
 	}
 	ended = make(chan struct{})
 	go func() {
@@ -112,7 +112,7 @@ func (c *conformCmd) play(ctx context.Context, a *app, server *conformance.Serve
 			if a.ctx.Err() != nil {
 				return a.ctx.Err()
 			}
-			return &client.Error{Code: client.CodeInternal, Message: "the handler does not conform: " + err.Error()}
+			return &client.Error{Code: client.CodeInternal, Message: "conformance test failed: " + err.Error()}
 		}
 		a.note("ok  %s", s.Name)
 	}

@@ -44,10 +44,10 @@ func readCredentials(file string) (credentials, error) {
 		return c, nil
 	}
 	if err != nil {
-		return c, errs.New(errs.Invalid, "the credentials that gesta login keeps cannot be read: %w", err)
+		return c, errs.New(errs.Invalid, "cannot read the credentials saved by gesta login: %w", err)
 	}
 	if json.Unmarshal(text, &c) != nil { // its error would show a part of the text
-		return c, errs.New(errs.Invalid, "%s is not what gesta login writes: delete it, and log in again", file)
+		return c, errs.New(errs.Invalid, "%s is not a valid credentials file; delete it and run gesta login again", file)
 	}
 	return c, nil
 }

@@ -10,36 +10,36 @@ import (
 )
 
 type cursorsCmd struct {
-	List   cursorsListCmd   `cmd:"" help:"List the cursors."`
+	List   cursorsListCmd   `cmd:"" help:"List cursors."`
 	Get    cursorsGetCmd    `cmd:"" help:"Show a cursor's position."`
-	Set    cursorsSetCmd    `cmd:"" help:"Create or move a cursor."`
+	Set    cursorsSetCmd    `cmd:"" help:"Create a cursor or set its position."`
 	Delete cursorsDeleteCmd `cmd:"" help:"Delete a cursor."`
 }
 
 type cursorsListCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Prefix string `placeholder:"TEXT" help:"Only cursors whose name starts with this text."`
-	Limit  amount `placeholder:"N" help:"At most N cursors."`
+	Prefix string `placeholder:"PREFIX" help:"List only cursors whose name starts with this prefix."`
+	Limit  amount `placeholder:"N" help:"Maximum number of cursors to list."`
 }
 
 type cursorsGetCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Name   string `arg:"" help:"The cursor's name."`
+	Name   string `arg:"" help:"Cursor name."`
 }
 
 type cursorsSetCmd struct {
 	remote   `embed:""`
 	output   `embed:""`
-	Expect   *string `placeholder:"TOKEN" help:"Move it only if it is at this position; an empty text: only create it."`
-	Name     string  `arg:"" help:"The cursor's name: a to z, 0 to 9, dot, dash and underscore."`
-	Position string  `arg:"" help:"A position, as printed by append -o json or cursors get."`
+	Expect   *string `placeholder:"TOKEN" help:"Update the cursor only if it is at this position (compare-and-set). An empty string requires that the cursor does not exist."`
+	Name     string  `arg:"" help:"Cursor name: lowercase letters, digits, dots, hyphens and underscores."`
+	Position string  `arg:"" help:"Position token, as printed by gesta append -o json or gesta cursors get."`
 }
 
 type cursorsDeleteCmd struct {
 	remote `embed:""`
-	Name   string `arg:"" help:"The cursor's name."`
+	Name   string `arg:"" help:"Cursor name."`
 }
 
 func (c *cursorsListCmd) Run(a *app) error {
@@ -48,7 +48,7 @@ func (c *cursorsListCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
-	l := newListing(a, c.output, uint64(c.Limit), "cursors", column{title: "cursor", min: 12}, column{title: "offset", right: true}, column{title: "moved"}, column{title: "position"})
+	l := newListing(a, c.output, uint64(c.Limit), "cursors", column{title: "cursor", min: 12}, column{title: "offset", right: true}, column{title: "updated"}, column{title: "position"})
 	for found, err := range server.Cursors(a.ctx, c.Prefix) {
 		if err != nil {
 			return err
@@ -57,7 +57,7 @@ func (c *cursorsListCmd) Run(a *app) error {
 			return err
 		}
 	}
-	return l.end(c.Prefix, "no cursors yet; \"gesta read TOPIC --cursor NAME\" makes one")
+	return l.end(c.Prefix, "no cursors found; create one with \"gesta read TOPIC --cursor NAME\"")
 }
 
 // cursorOffset is where a cursor is in its shard, or SHARD:OFFSET in each of several.
@@ -80,7 +80,7 @@ func (a *app) printCursor(o output, c client.Cursor) error {
 	if o.json() {
 		return a.printJSON(c)
 	}
-	return a.facts(o, "cursor", c.Name, "offset", cursorOffset(c), "moved", timeText(c.Updated), "position", c.Position)
+	return a.facts(o, "cursor", c.Name, "offset", cursorOffset(c), "updated", timeText(c.Updated), "position", c.Position)
 }
 
 func (c *cursorsGetCmd) Run(a *app) error {

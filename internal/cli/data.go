@@ -33,8 +33,8 @@ func (a *app) readData(argument, declared string) (data []byte, contentType stri
 		name = argument[1:]
 		data, err = readFile(name)
 	case declared == "" && isQuoted(argument):
-		return nil, "", withHint(errs.New(errs.Invalid, "the data begins and ends with a quote, which the shell has left there").With("field", "data"),
-			"quote it once, or pass --content-type text/plain if the quotes belong to it")
+		return nil, "", withHint(errs.New(errs.Invalid, "the data is enclosed in literal quotes that the shell did not remove").With("field", "data"),
+			"remove one level of quoting, or pass --content-type text/plain if the quotes are part of the data")
 	default:
 		data = []byte(argument)
 	}
@@ -74,11 +74,11 @@ func dataHint(argument, declared string, text bool) []string {
 	case !text:
 		return nil
 	case declared != "":
-		return []string{"--content-type says what the data is: correct one of the two"}
+		return []string{"the data must match --content-type; correct one of them"}
 	case strings.HasPrefix(argument, "@"), argument == "-":
-		return []string{"correct it, or pass --content-type text/plain if it is not meant as JSON"}
+		return []string{"fix the JSON, or pass --content-type text/plain if the data is not JSON"}
 	}
-	return []string{"correct it (did the shell remove the quotes?), or pass --content-type text/plain if it is not meant as JSON"}
+	return []string{"fix the JSON (the shell may have removed its quotes), or pass --content-type text/plain if the data is not JSON"}
 }
 
 func readFile(name string) ([]byte, error) {
@@ -118,7 +118,7 @@ func readAll(r io.Reader, name string) ([]byte, error) {
 	case err != nil:
 		return nil, fileError(fmt.Errorf("reading %s: %w", name, err))
 	case len(data) == maxData:
-		return nil, errs.New(errs.TooLarge, "%s is larger than the largest possible event, 16 MiB", name).With("limit", "event_bytes")
+		return nil, errs.New(errs.TooLarge, "%s exceeds the maximum event size of 16 MiB", name).With("limit", "event_bytes")
 	}
 	return data, nil
 }

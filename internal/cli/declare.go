@@ -18,60 +18,62 @@ import (
 type applyCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	DryRun bool     `help:"Change nothing: show what would change, and try expressions on the newest events."`
-	Expect *uint64  `placeholder:"N" help:"Declare only if N is the number of the newest change of any resource."`
-	Force  bool     `help:"Declare also what does not work now: a secret that is missing, a system that does not answer."`
-	Now    bool     `help:"Let events go at once that the topics in the files do not keep, not an hour after the rule; also after the clock has jumped."`
-	Files  []string `arg:"" name:"file" help:"Files, folders whose .yaml, .yml and .json files are taken, or - for standard input."`
+	DryRun bool     `help:"Preview the changes without applying them, and test expressions against the latest events."`
+	Expect *uint64  `placeholder:"N" help:"Apply only if the latest resource version, across all resources, is N (optimistic concurrency control)."`
+	Force  bool     `help:"Apply even if a preflight check fails, for example because a secret is missing or an external system is unreachable."`
+	Now    bool     `help:"Enforce the retention policies in these files immediately, skipping the one-hour grace period and any delay caused by a clock jump."`
+	Files  []string `arg:"" name:"file" help:"Resource files, directories of .yaml, .yml and .json files, or - for standard input."`
 }
 
 // Help is the long form of gesta apply --help.
 func (applyCmd) Help() string {
-	return `All of it holds, or nothing. A resource is replaced whole: what its declaration leaves out has its default. What no file names stays.
+	return `Resources describe the desired state of topics (including retention and compaction), subscriptions, change data capture (CDC) sources,
+schemas (including migrations for upcasting), access rules (RBAC) and OIDC issuers.
+
+All files are applied atomically. Each resource is replaced as a whole, so omitted fields return to their defaults. Resources that do
+not appear in the files are unchanged. Files that a schema references with @ are uploaded too, along with the files they reference.
 
 Examples:
 
     gesta apply orders.yaml
-    gesta apply --dry-run resources/
-
-Files that a schema names with an @ are sent along, with those that they refer to.`
+    gesta apply --dry-run resources/`
 }
 
 type getCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Kind   string `arg:"" optional:"" help:"topic, subscription, source, schema, access or issuer; without it, everything that is declared."`
-	Name   string `arg:"" optional:"" help:"One resource, as YAML that gesta apply takes."`
+	Kind   string `arg:"" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it to list all resources."`
+	Name   string `arg:"" optional:"" help:"Name of a resource to print as YAML, in the format that gesta apply accepts."`
 }
 
 type historyCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Kind   string `arg:"" help:"topic, subscription, source, schema, access or issuer."`
-	Name   string `arg:"" help:"The resource's name."`
+	Kind   string `arg:"" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
+	Name   string `arg:"" help:"Resource name."`
 }
 
 type rollbackCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	DryRun bool    `help:"Change nothing: show what would change."`
-	Expect *uint64 `placeholder:"N" help:"Do it only if N is the number of the newest change of any resource."`
-	Kind   string  `arg:"" help:"topic, subscription, source, schema, access or issuer."`
-	Name   string  `arg:"" help:"The resource's name."`
-	Change uint64  `arg:"" optional:"" help:"The change whose version it gets, as gesta history shows it (default: the version before)."`
+	DryRun bool    `help:"Preview the changes without applying them."`
+	Expect *uint64 `placeholder:"N" help:"Roll back only if the latest resource version, across all resources, is N."`
+	Kind   string  `arg:"" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
+	Name   string  `arg:"" help:"Resource name."`
+	Change uint64  `arg:"" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
 }
 
 type deleteCmd struct {
 	remote `embed:""`
-	Expect *uint64 `placeholder:"N" help:"Delete it only if N is the number of the newest change of any resource."`
-	Force  bool    `help:"Delete a source though the other system does not answer: its replication slot stays there. Delete a schema by which events are read: they are read as they are stored."`
-	Kind   string  `arg:"" help:"topic, subscription, source, schema, access or issuer."`
-	Name   string  `arg:"" help:"The resource's name."`
+	Expect *uint64 `placeholder:"N" help:"Delete only if the latest resource version, across all resources, is N."`
+	Force  bool    `help:"Delete a source even if its upstream is unreachable, which leaves its replication slot behind; or delete a schema whose migrations are in use, after which events are read as stored."`
+	Kind   string  `arg:"" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
+	Name   string  `arg:"" help:"Resource name."`
 }
 
 type schemaCmd struct {
 	remote `embed:""`
-	Kind   string `arg:"" optional:"" help:"topic, subscription, source, schema, access or issuer; without it, one schema for files with any of them."`
+	Kind   string `arg:"" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it for a schema that covers all kinds."`
 }
 
 func applyOptions(dry, force bool, expect *uint64) (opts []client.ApplyOption) {
@@ -123,7 +125,7 @@ func eachProblem(err error) error {
 	if strings.HasPrefix(problems[1], " ") { // the lines are of one
 		return withHint(errs.New(errs.Invalid, "%s", problems[0]), problems[1:]...)
 	}
-	return withHint(errs.New(errs.Invalid, "nothing was declared; there are %d problems:", len(problems)), problems...)
+	return withHint(errs.New(errs.Invalid, "nothing was applied; found %d problems:", len(problems)), problems...)
 }
 
 // declarations reads what the command line names.
@@ -168,7 +170,7 @@ func filesIn(name string) ([]string, error) {
 		}
 	}
 	if len(files) == 0 {
-		return nil, errs.New(errs.NotFound, "there is no .yaml, .yml or .json file in the folder %s", name).With("file", name)
+		return nil, errs.New(errs.NotFound, "no .yaml, .yml or .json files found in directory %s", name).With("file", name)
 	}
 	return files, nil
 }
@@ -184,7 +186,7 @@ func (a *app) printEffects(o output, dry bool, effects []client.ResourceEffect, 
 	if o.json() {
 		return a.printJSON(applied{dry, change, effects})
 	}
-	t := newTable(a.Out, o.width(a.World), column{title: "kind"}, column{title: "name", min: 12}, column{title: "action"}, column{title: "what"})
+	t := newTable(a.Out, o.width(a.World), column{title: "kind"}, column{title: "name", min: 12}, column{title: "action"}, column{title: "details"})
 	for _, e := range effects {
 		if err := t.row(e.Kind, e.Name, e.Action, effectText(e)); err != nil {
 			return err
@@ -204,9 +206,9 @@ func (a *app) printEffects(o output, dry bool, effects []client.ResourceEffect, 
 		}
 	}
 	if dry {
-		a.note("nothing was changed; the newest change is %d", change)
+		a.note("dry run: nothing was changed; the latest resource version is %d", change)
 	} else {
-		a.note("the newest change is %d", change)
+		a.note("the latest resource version is %d", change)
 	}
 	return nil
 }
@@ -228,7 +230,7 @@ func differenceText(d client.Difference) string {
 	case d.Now == nil:
 		return "- " + d.Field + ": " + string(d.Was)
 	case bytes.Equal(d.Was, d.Now):
-		return "~ " + d.Field + ": " + string(d.Now) + ", with another password"
+		return "~ " + d.Field + ": " + string(d.Now) + " (password changed)"
 	}
 	return "~ " + d.Field + ": " + string(d.Was) + " → " + string(d.Now)
 }
@@ -253,8 +255,8 @@ func (c *getCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	l := newListing(a, c.output, 0, "resources", column{title: "kind"}, column{title: "name", min: 12}, column{title: "change", right: true},
-		column{title: "declared"}, column{title: "by"}, column{title: "state"})
+	l := newListing(a, c.output, 0, "resources", column{title: "kind"}, column{title: "name", min: 12}, column{title: "version", right: true},
+		column{title: "applied"}, column{title: "by"}, column{title: "state"})
 	for _, r := range all {
 		state := ""
 		if r.Paused {
@@ -264,7 +266,7 @@ func (c *getCmd) Run(a *app) error {
 			return err
 		}
 	}
-	return l.end("", "nothing is declared yet; \"gesta apply FILE\" declares resources")
+	return l.end("", "no resources found; create them with \"gesta apply FILE\"")
 }
 
 // printDeclaration writes a resource as a file that can be applied.
@@ -301,7 +303,7 @@ func (c *historyCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	l := newListing(a, c.output, 0, "versions", column{title: "change", right: true}, column{title: "declared"}, column{title: "by"}, column{title: "what"})
+	l := newListing(a, c.output, 0, "versions", column{title: "version", right: true}, column{title: "applied"}, column{title: "by"}, column{title: "action"})
 	for _, v := range versions {
 		var what []string
 		for _, d := range v.Differences {
@@ -311,7 +313,7 @@ func (c *historyCmd) Run(a *app) error {
 			return err
 		}
 	}
-	return l.end("", "no versions")
+	return l.end("", "no versions found")
 }
 
 func (c *rollbackCmd) Run(a *app) error {
@@ -338,7 +340,7 @@ func (c *deleteCmd) Run(a *app) error {
 	}
 	a.note("deleted %s %s", c.Kind, c.Name)
 	if c.Kind == "source" && !c.Force {
-		a.note("its events stay here; what it made in the other system is dropped")
+		a.note("the source's events are kept; the objects it created upstream were dropped")
 	}
 	return nil
 }

@@ -22,15 +22,21 @@ import (
 )
 
 type demoCmd struct {
-	Exit bool `help:"Exit after the check. Otherwise, on a terminal, the server keeps running so that you can try it."`
+	Exit bool `help:"Exit when the demo finishes. By default, in a terminal, the server keeps running so that you can explore it."`
 }
 
 // Help is the long form of gesta demo --help.
 func (demoCmd) Help() string {
-	return `Runs a server on a temporary folder, on the usual ports if they are free, imports the history of a public repository (10,246
-events, one stream for each of 763 files), folds every stream, and compares the result with what git says. The exit code is 1
-if any stream differs. Then it attaches a handler, sends 4,000 commands to entities, and shows the state of one of them, now and at an earlier
-point. At last it declares a SQL table that follows the events, and asks it a question. The folder is removed at the end.`
+	return `Starts a server in a temporary directory, on the default ports if they are free, and shows three features:
+
+Event store: imports the Git history of a public repository (10,246 events, one stream for each of 763 files), replays every stream,
+and compares the results with Git. The exit code is 1 if any stream differs.
+
+Entities: attaches a command handler, sends 4,000 commands, and shows an entity's current and past state.
+
+Projections: projects the events into a SQL table and queries it.
+
+The directory is removed on exit.`
 }
 
 const demoTopic = "files"
@@ -48,19 +54,19 @@ type demoShow struct {
 func (c *demoCmd) Run(a *app) error {
 	folder, err := os.MkdirTemp("", "gesta-demo-")
 	if err != nil {
-		return errs.New(errs.NoSpace, "no folder for the demo: %w", err)
+		return errs.New(errs.NoSpace, "cannot create a temporary directory for the demo: %w", err)
 	}
 	defer os.RemoveAll(folder)
 	defer a.endWith(folder)()
 	d := &demoShow{app: a, tables: filepath.Join(folder, "sqlite")}
-	d.title("Gesta: the history of a public repository, %s events in %d streams, one for each file", thousands(demo.Events), demo.Streams)
+	d.title("Gesta demo: the Git history of a public repository, %s events in %d streams, one per file", thousands(demo.Events), demo.Streams)
 	running, err := startDemoNode(a, folder, d.tables)
 	if err != nil {
 		return err
 	}
 	defer closeSoon(running)
 	d.addr = running.Addr()
-	d.step("A server on a fresh folder", "%s, data in %s", d.addr, folder)
+	d.step("Start a server", "%s, data in %s", d.addr, folder)
 	if d.server, err = a.connect(remote{Addr: []string{d.addr}, Timeout: demoTimeout}); err != nil {
 		return err
 	}
@@ -159,10 +165,10 @@ func (d *demoShow) load() error {
 		return err
 	}
 	if total.New != demo.Events {
-		return errs.New(errs.Internal, "%d events were recorded, not %d", total.New, demo.Events)
+		return errs.New(errs.Internal, "imported %d events, expected %d", total.New, demo.Events)
 	}
 	elapsed := time.Duration(total.Seconds * float64(time.Second))
-	d.step("Import", "%s events in %s, %s, each on disk before it was acknowledged", thousands(uint64(total.New)), secondsText(elapsed), rate(total.New, elapsed))
+	d.step("Import", "%s events in %s, %s, each synced to disk before it was acknowledged", thousands(uint64(total.New)), secondsText(elapsed), rate(total.New, elapsed))
 	return nil
 }
 
@@ -182,7 +188,7 @@ func (d *demoShow) fold() error {
 			exist, lines = exist+1, lines+f.Lines
 		}
 	}
-	d.step("Fold", "%d streams in %s: %d files exist, with %s lines", len(d.files), secondsText(time.Since(started)), exist, thousands(uint64(lines)))
+	d.step("Replay", "%d streams in %s: %d files exist, with %s lines", len(d.files), secondsText(time.Since(started)), exist, thousands(uint64(lines)))
 	return d.busiest()
 }
 
@@ -201,7 +207,7 @@ func (d *demoShow) streams() ([]string, error) {
 const readers = 16
 
 func (d *demoShow) foldAll(keys []string) (map[string]demo.File, error) {
-	p := startProgress(d.World, "folding  ", "streams")
+	p := startProgress(d.World, "replaying  ", "streams")
 	defer p.finish()
 	ctx, cancel := context.WithCancelCause(d.ctx)
 	defer cancel(nil)
@@ -255,7 +261,7 @@ func (d *demoShow) foldStream(ctx context.Context, key string, limit uint64) (de
 func (d *demoShow) busiest() error {
 	paths := demo.Busiest(d.files, 5)
 	most := d.files[paths[0]].Changes
-	t := newTable(d.Out, d.screenWidth(), column{title: "    busiest files", min: 12}, column{title: "changes", right: true}, column{}, column{title: "lines", right: true})
+	t := newTable(d.Out, d.screenWidth(), column{title: "    most changed files", min: 12}, column{title: "changes", right: true}, column{}, column{title: "lines", right: true})
 	for _, path := range paths {
 		f := d.files[path]
 		err := t.row("    "+path, thousands(uint64(f.Changes)), strings.TrimRight(bar(float64(f.Changes)/float64(most), 20), "░"), thousands(uint64(f.Lines)))
@@ -285,9 +291,9 @@ func (d *demoShow) askThePast() error {
 	}
 	now := d.files[path]
 	if then.Changes != pastRevision {
-		return errs.New(errs.Internal, "%s has %d events, not at least %d", path, then.Changes, pastRevision)
+		return errs.New(errs.Internal, "%s has %d events, expected at least %d", path, then.Changes, pastRevision)
 	}
-	d.step("Ask the past", "%s at revision %d, %s: %s lines; now, at revision %d: %s lines", path, pastRevision,
+	d.step("Query a past state", "%s at revision %d, %s: %s lines; now, at revision %d: %s lines", path, pastRevision,
 		at.Format(time.DateOnly), thousands(uint64(then.Lines)), now.Changes, thousands(uint64(now.Lines)))
 	return nil
 }
@@ -299,13 +305,13 @@ func (d *demoShow) check() error {
 	}
 	found := demo.Compare(d.files, want)
 	if len(found) == 0 {
-		d.step("Check", "all %d streams fold to exactly what git says", len(want))
+		d.step("Verify", "the replayed state of all %d streams matches Git", len(want))
 		return nil
 	}
 	for _, f := range found {
-		d.note("differs: %s", f)
+		d.note("mismatch: %s", f)
 	}
-	return errs.New(errs.Internal, "%s of %d differ from what git says", count(uint64(len(found)), "stream"), len(want))
+	return errs.New(errs.Internal, "%s of %d did not match Git", count(uint64(len(found)), "stream"), len(want))
 }
 
 // stay shows what to do with a server that is full of history.
@@ -314,7 +320,7 @@ func (d *demoShow) stay() {
 	if d.addr != client.DefaultAddr {
 		addr = " --addr " + d.addr
 	}
-	d.title("\nThe server stays. Try, in another terminal:")
+	d.title("\nThe server is still running. Try these commands in another terminal:")
 	gesta := "  " + shellWord(d.Called)
 	d.say("%s read %s/store/store.go --tail 5%s", gesta, demoTopic, addr)
 	d.say("%s streams list %s --prefix http/%s", gesta, demoTopic, addr)
@@ -323,7 +329,7 @@ func (d *demoShow) stay() {
 	d.say("%s state account/a-1 --at 10%s", gesta, addr)
 	d.say("%s get subscription changes%s", gesta, addr)
 	d.say("  sqlite3 %s 'select path, sum(added) from changes group by path order by 2 desc limit 5'", shellWord(filepath.Join(d.tables, demoFile)))
-	d.say("\nCtrl-C ends it and removes its folder.")
+	d.say("\nPress Ctrl-C to stop the server and remove its data.")
 }
 
 func (d *demoShow) title(format string, values ...any) {

@@ -42,7 +42,7 @@ func (d *demoShow) attach() error {
 	case <-d.ctx.Done():
 		return d.ctx.Err()
 	}
-	d.step("Attach a handler", "two functions in Go, decide and fold, for the kind %s", demo.Accounts.Kind)
+	d.step("Attach a handler", "two Go functions, decide and fold, for entity kind %s", demo.Accounts.Kind)
 	return nil
 }
 
@@ -86,7 +86,7 @@ func (d *demoShow) command() error {
 		return came.err
 	}
 	elapsed := time.Since(started)
-	d.step("Send commands", "%s in %s, %s: %s accepted, %s refused", thousands(demoCallers*demoCommands), secondsText(elapsed),
+	d.step("Send commands", "%s in %s, %s: %s accepted, %s rejected", thousands(demoCallers*demoCommands), secondsText(elapsed),
 		rate(demoCallers*demoCommands, elapsed), thousands(uint64(came.accepted)), thousands(uint64(came.refused)))
 	return d.balance(came.accepted)
 }
@@ -102,7 +102,7 @@ func (d *demoShow) balance(accepted int) error {
 		events += int(revision)
 	}
 	if events != accepted {
-		return errs.New(errs.Internal, "the accounts have %d events, and %d commands were accepted", events, accepted)
+		return errs.New(errs.Internal, "the accounts have %d events, but %d commands were accepted", events, accepted)
 	}
 	now, last, err := demo.Accounts.State(d.ctx, d.server, "a-1")
 	if err != nil {
@@ -112,6 +112,6 @@ func (d *demoShow) balance(accepted int) error {
 	if err != nil {
 		return err
 	}
-	d.step("The state, now and then", "account a-1 holds %d at revision %d, and held %d at revision %d", now.Balance, last, then.Balance, last/2)
+	d.step("Query an entity", "account a-1 has a balance of %d at revision %d, and had %d at revision %d", now.Balance, last, then.Balance, last/2)
 	return nil
 }

@@ -48,9 +48,9 @@ func (d *demoShow) follow() error {
 		return err
 	}
 	if found := demo.Compare(has, d.files); len(found) > 0 {
-		return errs.New(errs.Internal, "the table differs from the streams: %s", found[0])
+		return errs.New(errs.Internal, "the projection does not match the streams: %s", found[0])
 	}
-	d.step("Declare a SQL table", "nine lines of YAML fill a SQLite file: %s rows in %s, the same as the streams", thousands(demo.Events), secondsText(elapsed))
+	d.step("Project into SQL", "nine lines of YAML fill a SQLite table: %s rows in %s, matching the streams", thousands(demo.Events), secondsText(elapsed))
 	if err := d.live(db); err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (d *demoShow) live(db *sql.DB) error {
 			time.Sleep(demoEvery)
 		}
 	}
-	d.step("It follows", "one more event, and its row is there %d ms after it was sent", time.Since(started).Milliseconds()+1)
+	d.step("Follow new events", "the row for a new event appeared %d ms after the append was sent", time.Since(started).Milliseconds()+1)
 	return nil
 }
 
@@ -119,9 +119,9 @@ func (d *demoShow) question(db *sql.DB) error {
 		since--
 	}
 	if since == 0 || since == len(years) {
-		return errs.New(errs.Internal, "the table has no year from which on there are more tests than code: %v", years)
+		return errs.New(errs.Internal, "the projection has no year since which test lines outnumber code lines: %v", years)
 	}
-	d.step("Ask it in SQL", "Since when does the team write more tests than code? Since %s:", years[since].name)
+	d.step("Query the projection", "Since when has the project added more test lines than code lines? Since %s:", years[since].name)
 	t := newTable(d.Out, d.screenWidth(), column{title: "    lines of Go added in", min: 12}, column{title: "code", right: true}, column{title: "tests", right: true})
 	for _, y := range years[max(0, since-2):] {
 		if err := t.row("    "+y.name, thousands(y.code), thousands(y.tests)); err != nil {

@@ -19,25 +19,26 @@ import (
 )
 
 type devCmd struct {
-	Nodes int    `default:"3" placeholder:"N" help:"How many nodes to run (default 3)."`
-	Data  string `default:"gesta-dev" placeholder:"DIR" help:"The folder for the nodes' data and logs (default gesta-dev). Start again on the same folder to get the same cluster."`
-	GRPC  string `name:"grpc" env:"GESTA_DEV_GRPC" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"The gRPC address of the first node; the other nodes take the next ports (default 127.0.0.1:7070). Used only when the folder is new."`
-	HTTP  string `name:"http" env:"GESTA_DEV_HTTP" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"The same for HTTP (default 127.0.0.1:7080)."`
-	Peer  string `env:"GESTA_DEV_PEER" default:"127.0.0.1:7090" placeholder:"HOST:PORT" help:"The same for the traffic between the nodes (default 127.0.0.1:7090)."`
-	Logs  bool   `help:"Also show the nodes' logs in the terminal."`
+	Nodes int    `default:"3" placeholder:"N" help:"Number of nodes (default 3)."`
+	Data  string `default:"gesta-dev" placeholder:"DIR" help:"Directory for the nodes' data and logs. Reuse it to restart the same cluster (default gesta-dev)."`
+	GRPC  string `name:"grpc" env:"GESTA_DEV_GRPC" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"gRPC address of the first node; the other nodes use consecutive ports. Applies only to a new directory (default 127.0.0.1:7070)."`
+	HTTP  string `name:"http" env:"GESTA_DEV_HTTP" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"HTTP address of the first node, assigned like --grpc (default 127.0.0.1:7080)."`
+	Peer  string `env:"GESTA_DEV_PEER" default:"127.0.0.1:7090" placeholder:"HOST:PORT" help:"Peer address of the first node, assigned like --grpc (default 127.0.0.1:7090)."`
+	Logs  bool   `help:"Also print the nodes' logs to the terminal."`
 }
 
 // Help is the long form of gesta dev --help.
 func (devCmd) Help() string {
-	return `Runs the nodes of a cluster in one terminal, each as a process of its own. Then type what should happen to them:
+	return `Runs each node as a separate process and reads these commands from the terminal:
 
-    kill N    end node N at once, like a crash
-    stop N    let node N finish its work and stop
-    start N   start node N again
-    status    show the state of the cluster
+    kill N    kill node N, to simulate a crash
+    stop N    shut node N down gracefully
+    start N   restart node N
+    status    show the cluster status
     quit      stop all nodes (or press Ctrl-C)
 
-Each node's log is written to a file in the data folder. Commands can also be piped in; with empty input the cluster runs until it gets a signal.`
+Each node logs to a file in the data directory. Commands can also be piped to standard input. If the input is empty, the cluster runs
+until it receives a signal.`
 }
 
 // readyPatience is how long nodes may take to be ready: a folder that was not closed well is read first.
@@ -82,7 +83,7 @@ func (c *devCmd) Run(a *app) error {
 func devError(err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return withHint(errs.New(errs.Unavailable, "%w", err),
-			"stop what listens there, perhaps another gesta dev; or run a second cluster in a folder and on ports of its own, with --data, --grpc, --http and --peer")
+			"stop the process that uses the port (possibly another gesta dev), or choose another directory and ports with --data, --grpc, --http and --peer")
 	}
 	return errs.New(errs.Unavailable, "%w", err)
 }
@@ -184,7 +185,7 @@ func (d *devShow) do(words []string) error {
 	case len(words) == 1 && words[0] == "status":
 		return d.status()
 	case len(words) != 2:
-		return fmt.Errorf("%q is not a command: type kill N, stop N, start N, status or quit", strings.Join(words, " "))
+		return fmt.Errorf("unknown command %q; type kill N, stop N, start N, status or quit", strings.Join(words, " "))
 	}
 	n, err := d.fleet.Find(words[1])
 	if err != nil {
@@ -202,7 +203,7 @@ func (d *devShow) do(words []string) error {
 	case "start":
 		err = d.start(n)
 	default:
-		err = fmt.Errorf("%q is not a command: type kill N, stop N, start N, status or quit", words[0])
+		err = fmt.Errorf("unknown command %q; type kill N, stop N, start N, status or quit", words[0])
 	}
 	return err
 }
@@ -212,7 +213,7 @@ func (d *devShow) start(n *fleet.Node) error {
 		return err
 	}
 	if most := len(d.fleet.Nodes())/2 + 1; d.running() < most {
-		d.say("%s has started, and waits for others: %d of %d nodes must run", n.ID, most, len(d.fleet.Nodes()))
+		d.say("%s has started and is waiting for a quorum: %d of %d nodes must be running", n.ID, most, len(d.fleet.Nodes()))
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(d.ctx, readyPatience)

@@ -8,30 +8,31 @@ import (
 )
 
 type entitiesCmd struct {
-	Verify entitiesVerifyCmd `cmd:"" help:"Compare the newest state that each entity has kept with what its events amount to."`
+	Verify entitiesVerifyCmd `cmd:"" help:"Compare each entity's latest snapshot with the state replayed from its events."`
 }
 
 type entitiesVerifyCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Entity string `arg:"" name:"kind[/key]" help:"A kind, or one entity of it: account, or account/ann."`
-	Prefix string `placeholder:"TEXT" help:"Only entities whose key starts with this text."`
-	Limit  amount `placeholder:"N" help:"At most N entities."`
+	Entity string `arg:"" name:"kind[/key]" help:"Entity kind or a single entity, for example account or account/ann."`
+	Prefix string `placeholder:"PREFIX" help:"Verify only entities whose key starts with this prefix."`
+	Limit  amount `placeholder:"N" help:"Maximum number of entities to verify."`
 }
 
 // Help is the long form of gesta entities verify --help.
 func (entitiesVerifyCmd) Help() string {
-	return `Some commits carry the state after their events, so that loading need not begin at the first one. The attached handler makes that state again from all
-events, and the two are compared. Do it before a topic keeps states instead of events (keep: {state: …}): afterwards the state is all there is.
+	return `Some commits include a snapshot of the entity's state, so that loading the entity does not replay every event. This command has the
+attached handler rebuild the state from all events and compares it with the snapshot. Run it before you enable snapshot-based retention
+(keep: {state: ...}), which deletes the events that a snapshot covers. The exit code is 1 if any snapshot differs.
 
-The exit code is 1 if a state differs. The result of an entity is one of
+Each entity gets one of these results:
 
-    same             the state is what the events amount to
-    differs          it is not: the handler's fold has changed, or depends on more than the events. Raise the version of the state
-    other version    the handler writes states of another version by now
-    no state         no commit carries one yet
-    events are gone  the state is all there is
+    same             the snapshot matches the replayed state
+    differs          the fold function changed or is not deterministic; increase the state version
+    other version    the snapshot has a different state version than the handler
+    no state         the entity has no snapshot yet
+    events are gone  the events were deleted, so only the snapshot remains
 
 Examples:
 
@@ -84,10 +85,10 @@ func (c *entitiesVerifyCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if err := l.end(c.Prefix, "no entities"); err != nil || differ == 0 {
+	if err := l.end(c.Prefix, "no entities found"); err != nil || differ == 0 {
 		return err
 	}
-	return &client.Error{Code: client.CodeInternal, Message: number(uint64(differ)) + " of the states are not what the events amount to: raise the version of the state that the handler writes"}
+	return &client.Error{Code: client.CodeInternal, Message: number(uint64(differ)) + " of the snapshots did not match the replayed state; increase the handler's state version"}
 }
 
 func (c *entitiesVerifyCmd) all(a *app, server *client.Client, kind string, one func(kind, key string) (bool, error)) error {

@@ -13,18 +13,21 @@ import (
 type eraseCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	File   string   `short:"f" placeholder:"FILE" help:"Erase the streams in this file, one a line; - is standard input."`
-	Event  []string `sep:"none" placeholder:"ID" help:"Erase only the event with this id; may be repeated. The newest event of a stream stays."`
-	Now    bool     `help:"Rewrite files at once. A late repeat of an append that wrote what is erased is then written again: be sure that no producer still tries."`
-	Yes    bool     `help:"Do it; without this, only say what would go."`
-	Stream []string `arg:"" optional:"" help:"TOPIC/KEY."`
+	File   string   `short:"f" placeholder:"FILE" help:"File that lists the streams to erase, one per line; - reads standard input."`
+	Event  []string `sep:"none" placeholder:"ID" help:"Erase only the event with this ID. Repeatable. The latest event of a stream cannot be erased this way."`
+	Now    bool     `help:"Rewrite the log files immediately. A late retry of an erased append would then be written again, so make sure that no producer is still retrying."`
+	Yes    bool     `help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
+	Stream []string `arg:"" optional:"" help:"Stream as TOPIC/KEY, for example customers/ann."`
 }
 
 // Help is the long form of gesta erase --help.
 func (eraseCmd) Help() string {
-	return `All that the streams have goes for good: events, replies, states, command ids and tags. Readers are not given them any more when the command ends. Files are rewritten once the ids of the events need not be remembered, a day later at most. "gesta erasures" says when that is done, and who may still hold something.
+	return `Permanently deletes the streams' events, replies, snapshots, command IDs and tags, for example to honor a data subject's right to be
+forgotten. The data is unreadable as soon as the command returns. The log files are rewritten once the event IDs have left the
+deduplication window, within one day. Use "gesta erasures" to track progress and to see where copies may remain.
 
-The names of the streams stay, and so do copies that others have made. A stream may go on: its next event follows an event of type gesta.deleted.
+Stream names are not erased, and neither are copies in other systems. You can append to an erased stream again; the new events follow
+a tombstone event of type gesta.deleted.
 
 Examples:
 
@@ -36,20 +39,21 @@ Examples:
 type erasuresCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Wait   bool     `help:"Wait until no file of a member holds the events any more."`
-	Stream []string `arg:"" help:"TOPIC/KEY, or TOPIC for all that was erased from it."`
+	Wait   bool     `help:"Wait until the events have been removed from the files of every cluster member."`
+	Stream []string `arg:"" help:"Stream as TOPIC/KEY, or TOPIC for all erasures in a topic."`
 }
 
 type streamsDeleteCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Yes    bool   `help:"Do it; without this, only say what would go."`
-	Stream string `arg:"" help:"TOPIC/KEY."`
+	Yes    bool   `help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
+	Stream string `arg:"" help:"Stream as TOPIC/KEY, for example customers/ann."`
 }
 
 // Help is the long form of gesta streams delete --help.
 func (streamsDeleteCmd) Help() string {
-	return `The events go for good. The stream may go on: its next event follows an event of type gesta.deleted, and revisions continue. Where events must be gone from every disk by some time, use "gesta erase".`
+	return `Deletion is permanent. You can append to the stream again: the new events follow a tombstone event of type gesta.deleted, and revision
+numbers continue. To guarantee that the events are removed from every disk by a deadline, use "gesta erase".`
 }
 
 func (c *streamsDeleteCmd) Run(a *app) error {
@@ -58,7 +62,7 @@ func (c *streamsDeleteCmd) Run(a *app) error {
 		return err
 	}
 	if !t.stream {
-		return errs.New(errs.Invalid, "%s is a topic: write TOPIC/KEY, or delete the topic (gesta topics delete)", t)
+		return errs.New(errs.Invalid, "%s is a topic, not a stream; use TOPIC/KEY, or delete the topic with gesta topics delete", t)
 	}
 	server, err := a.connect(c.remote)
 	if err != nil {
@@ -70,13 +74,13 @@ func (c *streamsDeleteCmd) Run(a *app) error {
 		return a.topicHint(server, t.topic, err)
 	}
 	if !c.Yes && !e.Before {
-		return errs.New(errs.Invalid, "%s would go for good: add --yes to do it", going(&e))
+		return errs.New(errs.Invalid, "%s would be permanently deleted; add --yes to confirm", going(&e))
 	}
 	if c.json() {
 		return a.printJSON(e)
 	}
 	if e.Before {
-		a.note("nothing is left to delete of %s: %s went at %s", t, count(e.Events, "event"), timeText(e.Requested))
+		a.note("nothing to delete in %s: %s already deleted at %s", t, count(e.Events, "event"), timeText(e.Requested))
 		return nil
 	}
 	a.note("deleted %s: %s", t, gone(&e))
@@ -86,7 +90,7 @@ func (c *streamsDeleteCmd) Run(a *app) error {
 // going says what would go.
 func going(e *client.Erasure) string {
 	if e.Events == 0 {
-		return "no event of " + visible(e.Topic+"/"+e.Key)
+		return "0 events of " + visible(e.Topic+"/"+e.Key)
 	}
 	return count(e.Events, "event") + " of " + visible(e.Topic+"/"+e.Key) + ", recorded since " + timeText(e.Since) + ","
 }
@@ -94,9 +98,9 @@ func going(e *client.Erasure) string {
 // gone says what has gone.
 func gone(e *client.Erasure) string {
 	if e.State == "requested" {
-		return count(e.Events, "event") + " will be gone in a moment"
+		return count(e.Events, "event") + " pending removal"
 	}
-	return count(e.Events, "event") + " gone"
+	return count(e.Events, "event") + " removed"
 }
 
 func (c *eraseCmd) Run(a *app) error {
@@ -124,14 +128,14 @@ func (c *eraseCmd) Run(a *app) error {
 	example := shellWord(some[0].Topic + "/" + some[0].Key)
 	asked := slices.DeleteFunc(slices.Clone(some), func(e client.Erasure) bool { return e.Before })
 	if before := len(some) - len(asked); before > 0 {
-		a.note("%d of %d had been erased before", before, len(all))
+		a.note("%d of %d streams were already erased", before, len(all))
 	}
 	if len(asked) > 0 {
 		if err := c.say(a, asked); err != nil {
 			return err
 		}
 	}
-	a.note(`"gesta erasures %s" says when that is done, and who may still hold something`, example)
+	a.note(`run "gesta erasures %s" to track progress and see where copies may remain`, example)
 	return nil
 }
 
@@ -144,14 +148,14 @@ func (c *eraseCmd) say(a *app, all []client.Erasure) error {
 		}
 	}
 	if !c.Yes {
-		return errs.New(errs.Invalid, "%s of %s would go for good, from every disk: add --yes to do it", count(n, "event"), count(streamsOf(all), "stream"))
+		return errs.New(errs.Invalid, "%s in %s would be permanently erased from every disk; add --yes to confirm", count(n, "event"), count(streamsOf(all), "stream"))
 	}
-	a.note("erased %s; the names of the streams stay", count(n, "event"))
+	a.note("erased %s; stream names are kept", count(n, "event"))
 	switch {
 	case c.Now:
-		a.note("files are being rewritten: a late repeat of what was erased would be written again")
+		a.note("rewriting log files now; a late retry of an erased append would be written again")
 	case !due.IsZero():
-		a.note("files are rewritten by %s; --now does it at once", timeText(due))
+		a.note("log files will be rewritten by %s; use --now to rewrite them immediately", timeText(due))
 	}
 	return nil
 }
@@ -168,7 +172,7 @@ func streamsOf(all []client.Erasure) uint64 {
 func (a *app) noteMissing(all []client.Erasure) {
 	missing := slices.DeleteFunc(slices.Clone(all), func(e client.Erasure) bool { return e.Events > 0 })
 	if len(missing) > 0 {
-		a.note("%s of %d had nothing to erase, such as %s: look whether the names are right", count(uint64(len(missing)), "stream"), len(all), visible(missing[0].Topic+"/"+missing[0].Key))
+		a.note("%s of %d had nothing to erase, for example %s; check the stream names", count(uint64(len(missing)), "stream"), len(all), visible(missing[0].Topic+"/"+missing[0].Key))
 	}
 }
 
@@ -177,7 +181,7 @@ func (c *eraseCmd) streams(a *app) (all []target, err error) {
 	for _, name := range c.Stream {
 		t, err := parseTarget(name)
 		if err == nil && !t.stream {
-			err = errs.New(errs.Invalid, "%s is a topic: write TOPIC/KEY, or delete the topic (gesta topics delete --with-events)", t)
+			err = errs.New(errs.Invalid, "%s is a topic, not a stream; use TOPIC/KEY, or delete the topic with gesta topics delete --with-events", t)
 		}
 		if err != nil {
 			return nil, err
@@ -193,9 +197,9 @@ func (c *eraseCmd) streams(a *app) (all []target, err error) {
 	}
 	switch {
 	case len(all) == 0:
-		return nil, errs.New(errs.Invalid, "say what is to be erased: TOPIC/KEY, or -f with a file of such names")
+		return nil, errs.New(errs.Invalid, "no streams specified; pass TOPIC/KEY, or -f with a file of stream names")
 	case len(c.Event) > 0 && len(all) > 1:
-		return nil, errs.New(errs.Invalid, "--event erases events of one stream, and %d are given", len(all))
+		return nil, errs.New(errs.Invalid, "--event requires exactly one stream, got %d", len(all))
 	}
 	slices.SortFunc(all, func(a, b target) int { return strings.Compare(a.String(), b.String()) })
 	return slices.Compact(all), nil
@@ -218,7 +222,7 @@ func (c *eraseCmd) erase(a *app, server *client.Client, streams []target, dry bo
 		some, err := server.Erase(a.ctx, streams[0].topic, keys, o)
 		if err != nil {
 			if len(all) > 0 && !dry {
-				a.note("erased %s before this failed; the same command goes on", count(uint64(len(all)), "stream"))
+				a.note("erased %s before the failure; run the same command again to continue", count(uint64(len(all)), "stream"))
 			}
 			return nil, a.topicHint(server, streams[0].topic, err)
 		}
@@ -299,7 +303,7 @@ func (c *erasuresCmd) receipts(a *app, server *client.Client) (all []client.Eras
 			all = append(all, e)
 		}
 		if len(all) == n && t.stream {
-			return nil, errs.New(errs.NotFound, "nothing of %s was erased or deleted", t)
+			return nil, errs.New(errs.NotFound, "no erasures or deletions found for %s", t)
 		}
 	}
 	return all, nil
@@ -308,7 +312,7 @@ func (c *erasuresCmd) receipts(a *app, server *client.Client) (all []client.Eras
 // print shows receipts, and below them who may still hold what.
 func (c *erasuresCmd) print(a *app, all []client.Erasure) error {
 	if len(all) == 0 {
-		a.note("nothing was erased or deleted")
+		a.note("no erasures or deletions found")
 		return nil
 	}
 	if err := a.printErasures(c.output, all); err != nil || c.json() {

@@ -38,12 +38,12 @@ func (a *app) readStreams(file string) (all []target, err error) {
 			continue
 		}
 		if len(all) == mostStreams {
-			return nil, errs.New(errs.TooLarge, "%s has more than %d streams: split it", file, mostStreams)
+			return nil, errs.New(errs.TooLarge, "%s lists more than %d streams; split it into smaller files", file, mostStreams)
 		}
 		all = append(all, t)
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return nil, errs.New(errs.Invalid, "%s has a line of more than %d bytes: write one TOPIC/KEY on each", file, longestName)
+		return nil, errs.New(errs.Invalid, "%s has a line longer than %d bytes; put one TOPIC/KEY on each line", file, longestName)
 	}
 	return all, lines.Err()
 }
@@ -84,7 +84,7 @@ func streamIn(line string, first bool) (t target, ok bool, err error) {
 	}
 	t, err = parseTarget(line)
 	if err == nil && (!t.stream || t.key == "") {
-		err = errs.New(errs.Invalid, "%q has no key; write TOPIC/KEY, for instance customers/ann", line)
+		err = errs.New(errs.Invalid, "missing key in %q; use TOPIC/KEY, for example customers/ann", line)
 	}
 	return t, err == nil, err
 }
@@ -94,5 +94,5 @@ func unquoted(line string) (string, error) {
 	if closed && !strings.Contains(strings.ReplaceAll(body, `""`, ""), `"`) {
 		return strings.TrimSpace(strings.ReplaceAll(body, `""`, `"`)), nil
 	}
-	return "", errs.New(errs.Invalid, "%.80q has more than one value, or a quote that is not closed: write one TOPIC/KEY on each line", line)
+	return "", errs.New(errs.Invalid, "%.80q has multiple values or an unclosed quote; put one TOPIC/KEY on each line", line)
 }

@@ -12,16 +12,16 @@ import (
 type exportCmd struct {
 	remote `embed:""`
 
-	Output      string `short:"o" enum:"json" default:"json" placeholder:"json" help:"The output format: one CloudEvent per line."`
-	Topic       string `required:"" placeholder:"TOPIC" help:"The topic to export."`
-	From        string `placeholder:"POINT" help:"Where to start: start, pos:TOKEN, time:RFC3339, time:YYYY-MM-DD, -2h."`
+	Output      string `short:"o" enum:"json" default:"json" placeholder:"json" help:"Output format. Only json, one CloudEvent per line, is supported."`
+	Topic       string `required:"" placeholder:"TOPIC" help:"Topic to export."`
+	From        string `placeholder:"POINT" help:"Start position: start, pos:TOKEN, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h."`
 	filterFlags `embed:""`
 }
 
 // Help is the long form of gesta export --help.
 func (exportCmd) Help() string {
-	return `Writes what "gesta import" reads: one CloudEvent per line, with the key as its subject. States that the log keeps after events stand
-in their lines.
+	return `Writes one CloudEvent per line, in the format that "gesta import" reads. The stream key becomes the CloudEvents subject. An entity
+snapshot is included in the line of the event that it follows.
 
 Example:
 

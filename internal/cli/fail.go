@@ -37,12 +37,12 @@ func usageError(err error) error {
 	coded := errs.New(errs.Invalid, "%w", err)
 	parse := parsing(err)
 	if parse == nil {
-		return withHint(coded, `"gesta --help" lists the commands`)
+		return withHint(coded, `run "gesta --help" for a list of commands`)
 	}
 	if parse.Context.Selected() == nil {
-		return withHint(coded, append(helpful(parse), `"gesta --help" says what each does`)...)
+		return withHint(coded, append(helpful(parse), `run "gesta --help" for usage`)...)
 	}
-	return withHint(coded, append(helpful(parse), `"gesta `+commandPath(parse.Context.Selected())+` --help" shows how to use it`)...)
+	return withHint(coded, append(helpful(parse), `run "gesta `+commandPath(parse.Context.Selected())+` --help" for usage`)...)
 }
 
 func commandPath(n *kong.Node) string {

@@ -13,8 +13,8 @@ import (
 type benchFailoverCmd struct {
 	output `embed:""`
 
-	Kills int    `placeholder:"N" help:"How many times to kill the leader (default 20)."`
-	Dir   string `placeholder:"DIR" help:"The folder for the servers' data, which is kept (default: a temporary folder, which is deleted)."`
+	Kills int    `placeholder:"N" help:"Number of times to kill the leader (default 20)."`
+	Dir   string `placeholder:"DIR" help:"Directory for the servers' data, kept after the run (default: a temporary directory that is removed)."`
 }
 
 // benchNodes lets a run kill and start the servers of a fleet.
@@ -49,7 +49,7 @@ func (c *benchFailoverCmd) Run(a *app) error {
 	if dir == "" {
 		var err error
 		if dir, err = os.MkdirTemp("", "gesta-bench-"); err != nil {
-			return errs.New(errs.NoSpace, "no folder for the servers: %w", err)
+			return errs.New(errs.NoSpace, "cannot create a temporary directory for the servers: %w", err)
 		}
 		defer os.RemoveAll(dir)
 	}
@@ -67,8 +67,8 @@ func (c *benchFailoverCmd) Run(a *app) error {
 	return a.bench(remote{Addr: f.Addrs(), Timeout: readyPatience}, c.output, func(t bench.Target) (any, bool, []string, error) {
 		r, err := bench.Failover(a.ctx, bench.FailoverConfig{Target: t, Nodes: benchNodes{f}, Kills: c.Kills})
 		return r, r.Verified, []string{
-			"without an append", fmt.Sprintf("p50 %.2f s, worst of %d %.2f s", r.P50, len(r.Gaps), r.Worst),
+			"write downtime", fmt.Sprintf("p50 %.2f s, max of %d failovers %.2f s", r.P50, len(r.Gaps), r.Worst),
 			"failed calls", thousands(r.Failed),
-			"verified", fmt.Sprintf("%s: %s acknowledged, %s found again, %s more than once", yesNo(r.Verified), thousands(r.Acknowledged), thousands(r.Found), thousands(r.Duplicates))}, err
+			"verified", fmt.Sprintf("%s: %s acknowledged, %s read back, %s duplicated", yesNo(r.Verified), thousands(r.Acknowledged), thousands(r.Found), thousands(r.Duplicates))}, err
 	})
 }

@@ -12,11 +12,11 @@ import (
 
 // filterFlags choose events.
 type filterFlags struct {
-	Type      []string `sep:"none" placeholder:"TYPE" help:"Only events of this type; can be repeated, also with commas between."`
-	Tag       []string `sep:"none" placeholder:"TAG" help:"Only events with this tag; if repeated, only events with all of the tags."`
-	KeyPrefix string   `placeholder:"TEXT" help:"Only events whose key starts with this text."`
-	Where     string   `placeholder:"CEL" help:"Only events for which this CEL expression is true, for instance data.total > 100. It can use id, type, topic, key, revision, offset, source, time, recorded, content_type, schema_version, tags, metadata and data."`
-	Schema    string   `enum:"stored,latest" default:"stored" placeholder:"FORM" help:"The form of events, also for --where: stored, or latest, to which the migrations of their schemas lead."`
+	Type      []string `sep:"none" placeholder:"TYPE" help:"Select events of this type. Repeatable; also accepts a comma-separated list."`
+	Tag       []string `sep:"none" placeholder:"TAG" help:"Select events with this tag. If repeated, events must have all of the tags."`
+	KeyPrefix string   `placeholder:"PREFIX" help:"Select events whose key starts with this prefix."`
+	Where     string   `placeholder:"CEL" help:"Select events that match this CEL expression, for example data.total > 100. Available fields: id, type, topic, key, revision, offset, source, time, recorded, content_type, schema_version, tags, metadata and data."`
+	Schema    string   `enum:"stored,latest" default:"stored" placeholder:"stored|latest" help:"Return events as stored, or upcast to the latest schema version by applying migrations. Also affects --where (default stored)."`
 }
 
 // narrow adds the filter to what is read.
@@ -29,7 +29,7 @@ func (f *filterFlags) narrow(o client.ReadOptions) client.ReadOptions {
 // noteUnmigrated says how many events of a read could not be given their latest form.
 func (a *app) noteUnmigrated(events *client.Reader) {
 	if n, first := events.Unmigrated(); n > 0 {
-		a.note("could not migrate %s, given as stored; the first: %s", count(n, "event"), first)
+		a.note("could not migrate %s, returned as stored; first error: %s", count(n, "event"), first)
 	}
 }
 

@@ -34,7 +34,7 @@ var foreigners = []foreign{
 		`{specversion:"1.0",id,source:"/message-db",type,subject:.stream_name,data}`},
 	{"Axon", []string{"aggregateIdentifier", "sequenceNumber", "payloadType"},
 		`{specversion:"1.0",id:.eventIdentifier,source:"/axon",type:.payloadType,subject:.aggregateIdentifier,data:.payload}`},
-	{"Gesta's own HTTP API, which gives CloudEvents with ?envelope=cloudevents", []string{"type", "revision", "offset", "recorded"},
+	{"Gesta's HTTP API (which returns CloudEvents with ?envelope=cloudevents)", []string{"type", "revision", "offset", "recorded"},
 		`{specversion:"1.0",id,source:(.source // "urn:gesta:unstated"),type,subject:.key,time,data}`},
 }
 
@@ -57,17 +57,17 @@ func (m *importer) explainForeign(text []byte, err error) error {
 	}
 	for _, f := range foreigners {
 		if f.fits(object) {
-			return withHint(errs.New(errs.Invalid, "specversion is missing: the line is no CloudEvent, but looks like one of %s", f.name).With("field", "specversion"),
-				"make CloudEvents of the lines, for instance with: "+m.throughJQ(each+f.jq))
+			return withHint(errs.New(errs.Invalid, "missing specversion: the line is not a CloudEvent, but looks like an event from %s", f.name).With("field", "specversion"),
+				"convert the lines to CloudEvents, for example: "+m.throughJQ(each+f.jq))
 		}
 	}
 	for name, value := range object {
 		if len(object) < 4 && beginsList(value) {
-			return withHint(errs.New(errs.Invalid, "specversion is missing: the line is no CloudEvent, but an object with a list in %q", name).With("field", "specversion"),
-				"take the list out of it: "+m.throughJQ("."+jqName(name)+"[]"))
+			return withHint(errs.New(errs.Invalid, "missing specversion: the line is not a CloudEvent, but an object with an array in %q", name).With("field", "specversion"),
+				"extract the array: "+m.throughJQ("."+jqName(name)+"[]"))
 		}
 	}
-	return withHint(err, "if the lines are plain data, add --type TYPE, which says what happened, and --key-from data.FIELD")
+	return withHint(err, "if the lines are plain JSON data, add --type TYPE to set the event type and --key-from data.FIELD to set the key")
 }
 
 // explainTable says what makes JSON of a table's rows, when the first line looks like the names of its columns.
@@ -86,7 +86,7 @@ func (m *importer) explainTable(text []byte, err error) error {
 	if m.source.name != standardInput {
 		name = shellWord(m.source.name)
 	}
-	return withHint(err, "if it is a table (CSV), make JSON of its rows: python3 -c "+shellWord(program)+" "+name+
+	return withHint(err, "if the file is CSV, convert its rows to JSON: python3 -c "+shellWord(program)+" "+name+
 		" | gesta import - --topic "+shellWord(m.topic)+" --type "+cmp.Or(m.typ, "TYPE")+" --key-from data.COLUMN")
 }
 

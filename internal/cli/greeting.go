@@ -30,13 +30,13 @@ func welcome(called string, config *node.Config, grpc, http string) string {
 		flags += " --token-file " + shellWord(filepath.Join(config.Data, node.TokenName))
 	}
 	web := scheme + "://" + reachable(http)
-	return fmt.Sprintf(`Gesta listens at %s (gRPC) and %s, and keeps its data in %s.
-Try it in another terminal; Ctrl-C stops the server:
+	return fmt.Sprintf(`Gesta is listening on %s (gRPC) and %s. Data directory: %s
+Try these commands in another terminal, or press Ctrl-C to stop the server:
 
   %s append orders/42 OrderPlaced '{"total": 12}'%s
   %s read orders%s
 
-All calls by HTTP: %s/docs
+HTTP API reference: %s/docs
 
 `, grpc, web, visible(config.Data), called, flags, called, flags, web)
 }

@@ -12,21 +12,21 @@ type importCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	File     string `arg:"" help:"A file with one CloudEvent in JSON per line, plain or gzipped; - reads standard input."`
-	Topic    string `required:"" placeholder:"TOPIC" help:"The topic to import into. It is created if it does not exist."`
-	KeyFrom  string `default:"subject" placeholder:"NAME" help:"Where to take the key from: subject (the default), none, source, type, id, an extension's name, or data.FIELD."`
-	Type     string `placeholder:"TYPE" help:"The lines are plain data, not CloudEvents: make an event of this type of each. --key-from data.FIELD says whose it is."`
-	OnError  string `enum:"stop,skip" default:"stop" help:"What to do with an invalid line: stop (the default) or skip it."`
+	File     string `arg:"" help:"File with one JSON CloudEvent per line, optionally gzipped; - reads standard input."`
+	Topic    string `required:"" placeholder:"TOPIC" help:"Topic to import into. It is created if it does not exist."`
+	KeyFrom  string `default:"subject" placeholder:"NAME" help:"Field to use as the stream key: subject, none, source, type, id, an extension attribute, or data.FIELD (default subject)."`
+	Type     string `placeholder:"TYPE" help:"Treat each line as plain JSON data instead of a CloudEvent, and import it with this event type. Use --key-from data.FIELD to set the key."`
+	OnError  string `enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop or skip (default stop)."`
 	NoCreate bool   `help:"Fail if the topic does not exist, instead of creating it."`
 }
 
 // Help is the long form of gesta import --help.
 func (importCmd) Help() string {
-	return `An event is identified by its id within its stream, so importing a file a second time adds nothing, however long ago the first time was.
-What streams already have is therefore looked at first, which makes the import slower. A line without an id gets one derived
-from its number and from the file's content up to that line. The events of one key keep their order.
+	return `Imports are idempotent. An event is identified by its ID within its stream, so importing the same file again adds nothing, no matter
+how much later. To guarantee this, the import checks existing streams first, which makes it slower. A line without an ID gets one
+derived from its line number and the file's content up to that line. Events with the same key keep their order.
 
-While the server is away the import waits, and then goes on; --timeout says for how long.
+If the server becomes unavailable, the import waits and then resumes. Use --timeout to limit the wait.
 
 Examples:
 
@@ -67,13 +67,13 @@ func (c *importCmd) Run(a *app) error {
 		return a.printJSON(total)
 	}
 	if a.ctx.Err() != nil {
-		return withHint(err, "interrupted: run the same import again to continue; it skips what is already there")
+		return withHint(err, "interrupted: run the same import again to resume; events that were already imported are skipped")
 	}
 	switch client.CodeOf(err) {
 	case client.CodeNotFound:
 		return a.topicHint(server, c.Topic, err)
 	case client.CodeUnknownOutcome, client.CodeUnavailable, client.CodeNoLeader, client.CodeBusy, client.CodeNoSpace:
-		return withHint(err, "run the same import again to continue; it skips what is already there")
+		return withHint(err, "run the same import again to resume; events that were already imported are skipped")
 	}
 	return err
 }
@@ -92,9 +92,9 @@ func (a *app) noteImported(t imported) {
 	elapsed := time.Duration(t.Seconds * float64(time.Second))
 	skipped := ""
 	if t.Skipped > 0 {
-		skipped = ", " + count(uint64(t.Skipped), "bad line") + " skipped"
+		skipped = ", " + count(uint64(t.Skipped), "invalid line") + " skipped"
 	}
-	a.note("%s: %s new, %s there already%s; %s, %s", t.Topic, count(uint64(t.New), "event"), thousands(uint64(t.Known)), skipped,
+	a.note("%s: %s imported, %s already present%s; %s, %s", t.Topic, count(uint64(t.New), "event"), thousands(uint64(t.Known)), skipped,
 		secondsText(elapsed), rate(t.New+t.Known, elapsed))
 }
 

@@ -132,5 +132,5 @@ func (m *importer) expectation(ctx context.Context, l *parsedLine) (client.Expec
 
 // otherContent says what a conflict means at a place that was found by the event's id.
 func otherContent(id string) error {
-	return errs.New(errs.Invalid, "the stream already has an event with the id %q and other content: use a new id for a new fact", id).With("field", "id")
+	return errs.New(errs.Invalid, "the stream already has an event with ID %q and different content; use a new ID for a new event", id).With("field", "id")
 }

@@ -127,7 +127,7 @@ func (m *importer) watch() {
 			since, said, last = time.Now(), false, done
 		case !said && time.Since(since) >= silentFor:
 			said = true
-			m.app.noteAbove(m.progress, "gesta: the server is away, and the import waits for it")
+			m.app.noteAbove(m.progress, "gesta: the server is unavailable; waiting to resume the import")
 		}
 	}
 }
@@ -332,7 +332,7 @@ func (m *importer) bad(number int, err error) error {
 		if errors.As(err, new(hinted)) {
 			return err
 		}
-		return withHint(err, "correct the line and run the import again, which skips what is already there; or pass --on-error skip")
+		return withHint(err, "fix the line and run the import again (already imported events are skipped), or pass --on-error skip")
 	}
 	m.count(func(t *imported) { t.Skipped++ })
 	code, message := codeOf(err)

@@ -22,24 +22,25 @@ type importJournalCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	DBHost    string   `name:"db-host" placeholder:"HOST" help:"Where PostgreSQL is (COS_DB_HOST; default localhost)."`
-	DBPort    string   `name:"db-port" placeholder:"PORT" help:"Its port (COS_DB_PORT; default 5432)."`
-	DBName    string   `name:"db-name" placeholder:"NAME" help:"The database (COS_DB_NAME; default postgres)."`
-	DBSchema  string   `name:"db-schema" placeholder:"NAME" help:"The schema of the tables (COS_DB_SCHEMA; default public)."`
-	DBUser    string   `name:"db-user" placeholder:"NAME" help:"Who reads them (COS_DB_USER; default postgres). The password is in COS_DB_PASSWORD."`
-	NumShards string   `placeholder:"N" help:"The COS_NUM_SHARDS that holds from now on (default 9)."`
-	LeaveOut  []string `placeholder:"ENTITY" sep:"none" help:"Import nothing of this entity; may be repeated."`
-	IsStopped bool     `help:"Chief of State is stopped: the sessions that look like its own belong to another program."`
-	DryRun    bool     `help:"Read everything, and say what would come; change nothing."`
+	DBHost    string   `name:"db-host" placeholder:"HOST" help:"PostgreSQL host (COS_DB_HOST; default localhost)."`
+	DBPort    string   `name:"db-port" placeholder:"PORT" help:"PostgreSQL port (COS_DB_PORT; default 5432)."`
+	DBName    string   `name:"db-name" placeholder:"NAME" help:"Database name (COS_DB_NAME; default postgres)."`
+	DBSchema  string   `name:"db-schema" placeholder:"NAME" help:"Database schema that contains the journal tables (COS_DB_SCHEMA; default public)."`
+	DBUser    string   `name:"db-user" placeholder:"NAME" help:"Database user (COS_DB_USER; default postgres). Set the password in COS_DB_PASSWORD."`
+	NumShards string   `placeholder:"N" help:"Value of COS_NUM_SHARDS to use after the migration (default 9)."`
+	LeaveOut  []string `placeholder:"ENTITY" sep:"none" help:"Entity to exclude from the import. Repeatable."`
+	IsStopped bool     `help:"Confirm that Chief of State is stopped, even though the database has sessions that appear to belong to it."`
+	DryRun    bool     `help:"Read the journal and report what would be imported, without writing anything."`
 }
 
 // Help is the long form of gesta import-journal --help.
 func (importJournalCmd) Help() string {
-	return `Stop Chief of State first, all of its nodes. The import reads its PostgreSQL database, where it changes nothing, and writes to a running
-server without entities: every event with its revision, its time and the state after it, and how far each read side was. No handler is asked.
+	return `Stop all Chief of State nodes first. The import reads their PostgreSQL database without modifying it, and writes to a running Gesta
+server that has no entities yet. It copies every event with its revision, timestamp and resulting state, and the position of each read
+side. No handler is called. At the end, the imported data is verified against the journal.
 
-The settings are those of Chief of State, in its own environment variables; flags override them. An import that was interrupted goes on where it
-was when it is run again. At its end it compares what has arrived with the journal.
+Connection settings come from the Chief of State environment variables; flags override them. To resume an interrupted import, run the
+command again.
 
 Examples:
 
@@ -84,7 +85,7 @@ func (c *importJournalCmd) Run(a *app) error {
 	switch err := from.CheckStopped(a.ctx, c.IsStopped); {
 	case err != nil && c.DryRun:
 		_, message := codeOf(err)
-		a.note("before the import itself: %s", message)
+		a.note("resolve before importing: %s", message)
 	case err != nil:
 		return withHint(err, "if these sessions belong to another program, add --is-stopped")
 	}
@@ -150,8 +151,7 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	}
 	plan, err := i.from.Plan(ctx, settings.Tags, i.command.LeaveOut, i.step("checking"))
 	if errs.CodeOf(err) == errs.Invalid {
-		return withHint(err, "restore them in the journal from a backup, or leave these entities out with "+
-			"--leave-out ENTITY")
+		return withHint(err, "restore the missing journal rows from a backup, or skip these entities with --exclude ENTITY")
 	}
 	if err != nil {
 		return err
@@ -218,11 +218,11 @@ func (i *journalImport) letWrite(ctx context.Context) error {
 	case err != nil:
 		return err
 	case there > 0:
-		return errs.New(errs.Conflict, "this server has taken the place of Chief of State already, with an earlier "+
-			"import: import into one with an empty folder")
+		return errs.New(errs.Conflict, "this server has already replaced Chief of State after an earlier import; "+
+			"import into a server with an empty data directory")
 	case status.Ready:
-		return errs.New(errs.Conflict, "this server serves clients of Chief of State already: start it again with "+
-			"COS_DB_HOST set, so that it waits for the import")
+		return errs.New(errs.Conflict, "this server is already serving Chief of State clients; "+
+			"restart it with COS_DB_HOST set so that it waits for the import")
 	}
 	text := []byte("kind: topic\nname: " + chiefofstate.Topic)
 	_, _, err = i.server.Apply(ctx, []client.Declarations{{Name: "import-journal", Text: text}})
@@ -269,7 +269,7 @@ func (t *journalImported) plan(p *journal.Plan) {
 
 // explain adds what to do.
 func (i *journalImport) explain(err error) error {
-	const again = "run the same import again to continue where it is"
+	const again = "run the same import again to resume"
 	if i.app.ctx.Err() != nil {
 		return withHint(err, "interrupted: "+again)
 	}
@@ -277,8 +277,7 @@ func (i *journalImport) explain(err error) error {
 	case errs.Busy, errs.NoSpace, errs.NoLeader, errs.Unavailable, errs.UnknownOutcome:
 		return withHint(err, again)
 	case errs.TooLarge:
-		return withHint(err, "start the server with \"gesta as chief-of-state\", which takes all that Chief of "+
-			"State took, and "+again)
+		return withHint(err, "start the server with \"gesta as chief-of-state\", which raises the limits to match Chief of State, and "+again)
 	}
 	return err
 }
@@ -292,24 +291,24 @@ func (t *journalImported) say(a *app, elapsed time.Duration) {
 	what := count(uint64(t.Events), "event") + " of " + entities(t.Entities)
 	sides := count(uint64(len(t.ReadSides)), "read side")
 	if t.DryRun {
-		a.note("%s and %s would come; nothing was changed; %s", what, sides, took)
+		a.note("dry run: %s and %s would be imported; nothing was changed; %s", what, sides, took)
 	} else {
-		a.note("%s: %s are there, %s of them new; %s compared with snapshots; %s; %s", chiefofstate.Topic, what,
+		a.note("%s: %s present, %s of them new; %s verified against snapshots; %s; %s", chiefofstate.Topic, what,
 			thousands(uint64(t.New)), count(uint64(t.States), "state"), sides, took)
 	}
 	for n, entity := range slices.Sorted(maps.Keys(t.Incomplete)) {
 		if n == mostNamed {
-			a.note("so do %s; -o json names them all", entities(int64(len(t.Incomplete)-n)))
+			a.note("%s not shown also have incomplete histories; use -o json to list them all", entities(int64(len(t.Incomplete)-n)))
 			break
 		}
-		a.note("the entity %q begins at revision %d, since the event before that is missing in the journal", entity,
+		a.note("entity %q starts at revision %d because the preceding event is missing from the journal", entity,
 			t.Incomplete[entity])
 	}
 	for _, entity := range t.Without {
-		a.note("the entity %q was left out", entity)
+		a.note("entity %q was excluded", entity)
 	}
 	if t.Eventless > 0 {
-		a.note("%s did not come: the journal has only a snapshot of each, and no event", entities(t.Eventless))
+		a.note("skipped %s with a snapshot but no events in the journal", entities(t.Eventless))
 	}
 }
 

@@ -44,9 +44,9 @@ func keepFacts(k *client.TopicKeep, now time.Time) (pairs []string) {
 	if k == nil {
 		return nil
 	}
-	pairs = []string{"keep", keepText(k)}
+	pairs = []string{"retention", keepText(k)}
 	if k.From.After(now) {
-		pairs = append(pairs, "", "followed from "+timeText(k.From)+" on")
+		pairs = append(pairs, "", "takes effect at "+timeText(k.From))
 	}
 	for _, s := range k.Shards {
 		name := "shard " + number(uint64(s.Shard))
@@ -54,11 +54,11 @@ func keepFacts(k *client.TopicKeep, now time.Time) (pairs []string) {
 		for _, h := range s.Holders {
 			what := bytesText(h.Bytes)
 			if h.Bytes == 0 {
-				what = "replaced events"
+				what = "superseded events"
 			}
-			held := fmt.Sprintf("%s held back by %s %s since %s", what, h.Kind, h.Name, timeText(h.Since))
+			held := fmt.Sprintf("deletion of %s blocked by %s %s since %s", what, h.Kind, h.Name, timeText(h.Since))
 			if h.Until.IsZero() {
-				held += ", which keeps everything"
+				held += ", which retains all events"
 			} else {
 				held += ", until " + timeText(h.Until)
 			}
@@ -69,18 +69,18 @@ func keepFacts(k *client.TopicKeep, now time.Time) (pairs []string) {
 }
 
 func shardKeepText(s *client.ShardKeep) string {
-	parts := []string{"its log takes " + bytesText(s.Bytes)}
+	parts := []string{"log size " + bytesText(s.Bytes)}
 	if !s.Oldest.IsZero() {
-		parts[0] += " and begins at " + timeText(s.Oldest)
+		parts[0] += ", oldest event " + timeText(s.Oldest)
 	}
 	if !s.Trimmed.IsZero() {
-		parts = append(parts, "events went last at "+timeText(s.Trimmed))
+		parts = append(parts, "last trimmed at "+timeText(s.Trimmed))
 	}
 	if s.Due > 0 {
-		parts = append(parts, bytesText(s.Due)+" go next")
+		parts = append(parts, bytesText(s.Due)+" due for deletion")
 	}
 	if s.Waits != "" {
-		parts = append(parts, "the topic's next events stay: "+s.Waits)
+		parts = append(parts, "further deletion is waiting: "+s.Waits)
 	}
 	if !s.ClockJumped.IsZero() {
 		parts = append(parts, clockText(s))
@@ -90,11 +90,11 @@ func shardKeepText(s *client.ShardKeep) string {
 
 // clockText says what becomes of ages after the clock has jumped. An older server does not say until when.
 func clockText(s *client.ShardKeep) string {
-	text := "the clock has jumped at " + timeText(s.ClockJumped) + ", so "
+	text := "the system clock jumped at " + timeText(s.ClockJumped) + ", so "
 	if s.ClockTrusted.IsZero() {
-		text += "nothing goes by age for a day"
+		text += "age-based deletion is suspended for one day"
 	} else {
-		text += "events go by age as much later until " + timeText(s.ClockTrusted)
+		text += "age-based deletion is delayed by the size of the jump until " + timeText(s.ClockTrusted)
 	}
-	return text + ": gesta apply --now says that it is right"
+	return text + "; if the clock is correct, run gesta apply --now"
 }

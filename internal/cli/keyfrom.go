@@ -40,7 +40,7 @@ func parseKeyFrom(s string) (keyFrom, error) {
 	case "id":
 		return func(_ string, e *client.Event) (string, error) { return e.ID, nil }, nil
 	case "", "data", "time", "specversion", "datacontenttype", "dataschema":
-		return nil, errs.New(errs.Invalid, "--key-from %q is not subject, none, source, type, id, an extension's name or data.FIELD", s)
+		return nil, errs.New(errs.Invalid, "invalid --key-from %q: must be subject, none, source, type, id, an extension attribute or data.FIELD", s)
 	}
 	return keyFromExtension(s), nil
 }
@@ -49,7 +49,7 @@ func keyFromExtension(name string) keyFrom {
 	return func(_ string, e *client.Event) (string, error) {
 		key, ok := e.Metadata[name]
 		if !ok {
-			return "", errs.New(errs.Invalid, "the event has no attribute %q to take the key from", name).With("field", name)
+			return "", errs.New(errs.Invalid, "cannot determine the key: the event has no attribute %q", name).With("field", name)
 		}
 		return key, nil
 	}
@@ -60,7 +60,7 @@ func keyFromData(name string, path []string) keyFrom {
 	return func(_ string, e *client.Event) (string, error) {
 		value, err := valueAt(path, e)
 		if err != nil {
-			return "", errs.New(errs.Invalid, "the event has no %s to take the key from, or it is not text or a number", name).With("field", name)
+			return "", errs.New(errs.Invalid, "cannot determine the key: %s is missing, or is not a string or number", name).With("field", name)
 		}
 		if value[0] != '"' {
 			return plainNumber(string(value)), nil
@@ -71,7 +71,7 @@ func keyFromData(name string, path []string) keyFrom {
 	}
 }
 
-var errNoScalar = errors.New("not there, or neither text nor a number")
+var errNoScalar = errors.New("missing, or not a string or number")
 
 // valueAt gives a text, a number or a truth value of the data as it stands there.
 func valueAt(path []string, e *client.Event) (json.RawMessage, error) {

@@ -31,7 +31,7 @@ func (l *listing) add(object any, row ...string) (bool, error) {
 	if l.limit > 0 && l.n == l.limit {
 		err := l.flush()
 		if l.paged {
-			l.app.note("… more %s: --limit N shows N, --prefix TEXT narrows it, -o json shows everything", l.noun)
+			l.app.note("… more %s not shown; use --limit N, --prefix PREFIX, or -o json to list all", l.noun)
 		}
 		return false, err
 	}
@@ -50,7 +50,7 @@ func (l *listing) add(object any, row ...string) (bool, error) {
 func (l *listing) end(prefix, nothing string) error {
 	switch {
 	case l.n == 0 && prefix != "":
-		l.app.note("no %s begin with %s", l.noun, shellWord(prefix))
+		l.app.note("no %s found with prefix %s", l.noun, shellWord(prefix))
 	case l.n == 0:
 		l.app.note("%s", nothing)
 	}

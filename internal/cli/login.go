@@ -17,8 +17,11 @@ type loginCmd struct {
 
 // Help is what kong shows below the summary.
 func (*loginCmd) Help() string {
-	return `The token comes on standard input, or from --token-file. The server is asked first whether it takes it. It is kept for the addresses of --addr
-alone, in gesta/credentials.json in the user's folder for settings, or in the file that GESTA_CREDENTIALS names.
+	return `Reads a token from standard input or --token-file, verifies it with the server, and saves it for later commands. The token is used only
+for the addresses in --addr. It is stored in gesta/credentials.json in your user configuration directory, or in the file named by
+GESTA_CREDENTIALS.
+
+Examples:
 
     gesta login < token
     gesta login --addr gesta.example.org:7070 --tls < token`
@@ -31,7 +34,7 @@ func (c *loginCmd) Run(a *app) error {
 	}
 	file := a.credentialsFile()
 	if file == "" {
-		return errs.New(errs.Invalid, "there is no folder to keep the token in: set HOME, or GESTA_CREDENTIALS to the name of a file")
+		return errs.New(errs.Invalid, "cannot locate a directory for the credentials file; set HOME, or set GESTA_CREDENTIALS to a file path")
 	}
 	kept, err := readCredentials(file)
 	if err != nil {
@@ -47,11 +50,11 @@ func (c *loginCmd) Run(a *app) error {
 		kept.Tokens[addr] = token
 	}
 	if err := kept.write(file); err != nil {
-		return errs.New(errs.Invalid, "the token could not be kept: %w", err)
+		return errs.New(errs.Invalid, "cannot save the token: %w", err)
 	}
-	a.note("the token for %s is kept in %s", strings.Join(c.Addr, ", "), file)
+	a.note("saved the token for %s in %s", strings.Join(c.Addr, ", "), file)
 	if a.variable("GESTA_TOKEN", "") != "" {
-		a.note("GESTA_TOKEN is set, and counts as long as it is: unset it to use what was kept")
+		a.note("GESTA_TOKEN is set and takes precedence; unset it to use the saved token")
 	}
 	return nil
 }
@@ -66,7 +69,7 @@ func (a *app) givenToken(file string) (string, error) {
 		from = file
 		text, err = readFile(file)
 	case isFile && term.IsTerminal(int(keyboard.Fd())):
-		a.note("the token (it is not shown):")
+		a.note("Token (input is hidden):")
 		text, err = term.ReadPassword(int(keyboard.Fd()))
 	case a.In != nil:
 		text, err = io.ReadAll(io.LimitReader(a.In, longestToken))
@@ -98,7 +101,7 @@ func (a *app) tryToken(r remote, token string) error {
 		return err
 	}
 	if me, err := server.WhoAmI(a.ctx); err == nil && me.Problem != "" { // older servers do not know the call
-		a.note("the cluster is open and takes any token; closed, it would not accept this one: %s", me.Problem)
+		a.note("warning: the cluster is in permissive mode; this token would be rejected in enforced mode: %s", me.Problem)
 	}
 	return nil
 }

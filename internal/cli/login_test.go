@@ -117,11 +117,11 @@ func TestNoFlagTakesASecret(t *testing.T) {
 // TestWhoami: in an open cluster a token that is none of it is no error, but is said to be one later.
 func TestWhoami(t *testing.T) {
 	addr := testServer(t)
-	if o := as(t, nil, nil, "whoami", "--addr", addr); o.code != 0 || !strings.Contains(o.out, "nobody in particular") || !strings.Contains(o.out, "the cluster is open") {
+	if o := as(t, nil, nil, "whoami", "--addr", addr); o.code != 0 || !strings.Contains(o.out, "anonymous") || !strings.Contains(o.out, "permissive mode") {
 		t.Error(o)
 	}
 	o := as(t, []string{"GESTA_TOKEN=gesta_marked"}, nil, "whoami", "--addr", addr)
-	if o.code != 0 || !strings.Contains(o.err, "not be accepted") || strings.Contains(o.out+o.err, "marked") {
+	if o.code != 0 || !strings.Contains(o.err, "would be rejected") || strings.Contains(o.out+o.err, "marked") {
 		t.Error(o)
 	}
 }

@@ -11,12 +11,14 @@ import (
 )
 
 type manCmd struct {
-	Dir string `arg:"" name:"dir" help:"The folder, which is made if there is none."`
+	Dir string `arg:"" name:"dir" help:"Output directory. It is created if it does not exist."`
 }
 
 // Help is the long form of gesta man --help.
 func (manCmd) Help() string {
-	return `There is a page for gesta, and one for each of its commands. Example:
+	return `Writes one man page for gesta and one for each command.
+
+Example:
 
     gesta man ~/.local/share/man/man1 && man gesta-append`
 }
@@ -35,7 +37,7 @@ func (c *manCmd) Run(a *app) error {
 
 // manual has the pages of section 1 by their names.
 func manual(root *kong.Node, version string) map[string]string {
-	first := manPage("gesta", "an event-sourcing database in one binary", version)
+	first := manPage("gesta", "an event-sourcing database in a single binary", version)
 	first.section("SYNOPSIS")
 	first.text("gesta COMMAND [flags]")
 	first.section("DESCRIPTION")

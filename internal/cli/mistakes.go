@@ -15,13 +15,13 @@ func inOrder(first, second, example string) error {
 	var wrong string
 	switch begins := strings.HasPrefix(second, "{") || strings.HasPrefix(second, "["); {
 	case begins && json.Valid([]byte(second)):
-		wrong = "the second argument is JSON, and data come last"
+		wrong = "the second argument is JSON, but the data must come last"
 	case strings.Contains(second, "/") && !isTopic(first) && isTopic(second):
-		wrong = second + " comes before " + first
+		wrong = second + " must come before " + first
 	default:
 		return nil
 	}
-	return withHint(errs.New(errs.Invalid, "the arguments are swapped: %s", wrong), "write it as in: "+example)
+	return withHint(errs.New(errs.Invalid, "arguments are in the wrong order: %s", wrong), "example: "+example)
 }
 
 // isTopic tells whether a name, without the key behind it, can be a topic's.
@@ -32,10 +32,10 @@ func isTopic(name string) bool {
 
 // habits are flags that other tools have, and what does the same here.
 var habits = []struct{ command, flag, instead string }{
-	{"apply", "-f", "files stand without a flag: gesta apply FILE"},
-	{"serve", "--port", "a port is part of an address: --grpc HOST:PORT or --http HOST:PORT"},
-	{"serve", "-p", "a port is part of an address: --grpc HOST:PORT or --http HOST:PORT"},
-	{"read", "--since", "--from says where to begin: --from time:2006-01-02, or --from=-2h"},
+	{"apply", "-f", "pass files as arguments, without a flag: gesta apply FILE"},
+	{"serve", "--port", "set the port in the listen address: --grpc HOST:PORT or --http HOST:PORT"},
+	{"serve", "-p", "set the port in the listen address: --grpc HOST:PORT or --http HOST:PORT"},
+	{"read", "--since", "use --from to set the start position: --from time:2006-01-02 or --from=-2h"},
 }
 
 // helpful are the lines that help who has written what the parser does not know: what there is, and what the shell may have done.
@@ -56,11 +56,11 @@ func helpful(parse *kong.ParseError) (lines []string) {
 		}
 	}
 	if len(names) > 0 && strings.Contains(parse.Error(), "argument") {
-		lines = folded("there are: " + strings.Join(names, ", "))
+		lines = folded("available commands: " + strings.Join(names, ", "))
 	}
 	for _, p := range at.Positional {
 		if p.Name == "data" && strings.Contains(parse.Error(), "unexpected argument") {
-			lines = append(lines, `data with spaces need quotes, or the shell takes them apart: '{"total": 12}'`)
+			lines = append(lines, `quote data that contains spaces so that the shell passes it as one argument: '{"total": 12}'`)
 		}
 	}
 	return lines

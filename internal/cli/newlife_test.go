@@ -24,12 +24,12 @@ func TestImportCopiesNewLives(t *testing.T) {
 	}
 	first := event("1", "A") + event("2", "gesta.deleted")
 	lives := first + event("3", "A") + event("4", "A") + event("5", "gesta.deleted") + event("6", "A")
-	load("from", lives, "6 events new")
+	load("from", lives, "6 events imported")
 	whole := read("from")
-	load("copy", whole, "6 events new")
-	load("copy", whole, "0 events new, 6 there already")
-	load("broken-off", first, "2 events new")
-	load("broken-off", whole, "4 events new, 2 there already")
+	load("copy", whole, "6 events imported")
+	load("copy", whole, "0 events imported, 6 already present")
+	load("broken-off", first, "2 events imported")
+	load("broken-off", whole, "4 events imported, 2 already present")
 	for _, topic := range []string{"copy", "broken-off"} {
 		if got := read(topic); strings.Count(got, "\n") != 6 || !strings.Contains(got, `"id":"6"`) {
 			t.Errorf("%s has %s", topic, got)

@@ -42,7 +42,7 @@ type patience struct {
 func (p *patience) begin(why string) {
 	if p.timer == nil {
 		p.timer = time.AfterFunc(p.most, func() {
-			p.giveUp(errs.New(errs.Unavailable, "given up after --timeout %v: %s", p.most, why))
+			p.giveUp(errs.New(errs.Unavailable, "timed out after %v (--timeout): %s", p.most, why))
 		})
 	}
 }

@@ -75,7 +75,7 @@ func TestImportOutlivesItsServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-r.err.seen
-	waits := &watched{text: "the server is away", seen: make(chan struct{})}
+	waits := &watched{text: "gesta: ", seen: make(chan struct{})}
 	r.err.forward(waits)
 	server.stop(t)
 	line := `{"specversion":"1.0","source":"s","type":"Late","subject":"k"}` + "\n"
@@ -87,10 +87,10 @@ func TestImportOutlivesItsServer(t *testing.T) {
 	if err := feeder.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if code := <-r.ended; code != 0 || !strings.Contains(r.err.String(), "t: 6 events new, 0 there already") {
+	if code := <-r.ended; code != 0 || !strings.Contains(r.err.String(), "t: 6 events imported, 0 already present") {
 		t.Errorf("exit code %d: %s", code, r.err)
 	}
-	if said := r.err.String(); strings.Count(said, "the server is away") != 1 {
+	if said := r.err.String(); strings.Count(said, "gesta: ") != 1 {
 		t.Errorf("one outage has more than one line: %s", said)
 	}
 }
@@ -113,7 +113,7 @@ func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 	<-limited.out.seen
 	server.stop(t)
 	<-r.err.seen
-	if code := <-limited.ended; code != 4 || !strings.Contains(limited.err.String(), "given up after --timeout 2s") {
+	if code := <-limited.ended; code != 4 || !strings.Contains(limited.err.String(), "timed out after 2s (--timeout)") {
 		t.Errorf("the follower with a limit ended with %d: %s", code, limited.err)
 	}
 	server.start(t)

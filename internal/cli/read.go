@@ -13,18 +13,18 @@ type readCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	From        string `xor:"start" placeholder:"POINT" help:"Where to start: start, end, N (a revision, or with --shard an offset), pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD, -2h."`
+	From        string `xor:"start" placeholder:"POINT" help:"Start position: start, end, N (a revision, or an offset with --shard), pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h."`
 	filterFlags `embed:""`
-	ByTime      bool   `xor:"order" help:"Print the events of a partitioned topic in the order in which they were recorded. Cannot be combined with --follow."`
-	Limit       amount `xor:"amount" placeholder:"N" help:"At most N events."`
-	Tail        amount `xor:"amount,start,direction" placeholder:"N" help:"The last N events, oldest first."`
-	Backwards   bool   `xor:"direction,endless" help:"Newest first."`
+	ByTime      bool   `xor:"order" help:"Merge the partitions of a topic in order of recorded time. Cannot be combined with --follow."`
+	Limit       amount `xor:"amount" placeholder:"N" help:"Maximum number of events to print."`
+	Tail        amount `xor:"amount,start,direction" placeholder:"N" help:"Print the last N events, oldest first."`
+	Backwards   bool   `xor:"direction,endless" help:"Read in reverse order, newest first."`
 	Follow      bool   `short:"f" xor:"endless,order" help:"Keep running and print new events as they are recorded."`
-	Stale       bool   `help:"Read what this node has without asking the leader. Works without a leader, but the newest events may be missing."`
-	Cursor      string `xor:"direction" placeholder:"NAME" help:"Continue from this cursor, unless --from is given, and move it past what was printed. The cursor is created if it does not exist."`
-	Shard       uint32 `placeholder:"N" help:"Read the whole shard N instead of a topic."`
+	Stale       bool   `help:"Allow a stale read from the local replica without contacting the leader. Works without a leader, but may miss the latest events."`
+	Cursor      string `xor:"direction" placeholder:"NAME" help:"Resume from this cursor (unless --from is set) and advance it past the printed events. The cursor is created if it does not exist."`
+	Shard       uint32 `placeholder:"N" help:"Read all events in shard N instead of a topic."`
 
-	Target string `arg:"" optional:"" name:"topic[/key]" help:"A topic, or one of its streams."`
+	Target string `arg:"" optional:"" name:"topic[/key]" help:"Topic or stream to read, for example orders or orders/42."`
 }
 
 // Help is the long form of gesta read --help.
@@ -42,7 +42,7 @@ func (readCmd) Help() string {
 
 func (c *readCmd) Run(a *app) error {
 	if c.Tail > mostTail {
-		return errs.New(errs.TooLarge, "--tail is %d; the most is %d, which is fixed. Use --from for more", c.Tail, mostTail).With("limit", "tail")
+		return errs.New(errs.TooLarge, "--tail %d exceeds the fixed maximum of %d; use --from to read more events", c.Tail, mostTail).With("limit", "tail")
 	}
 	from, scope, err := c.scope()
 	if err != nil {
@@ -79,11 +79,11 @@ const mostTail = 100_000
 func (c *readCmd) scope() (target, client.Scope, error) {
 	switch {
 	case c.Shard > 0 && c.Target != "":
-		return target{}, client.Scope{}, errs.New(errs.Invalid, "--shard reads everything in a shard; leave out either %s or --shard", c.Target)
+		return target{}, client.Scope{}, errs.New(errs.Invalid, "cannot combine %s with --shard, which reads a whole shard; omit one of them", c.Target)
 	case c.Shard > 0:
 		return target{topic: fmt.Sprintf("shard %d", c.Shard)}, client.ShardScope(c.Shard), nil
 	case c.Target == "":
-		return target{}, client.Scope{}, errs.New(errs.Invalid, "say what to read: TOPIC, TOPIC/KEY or --shard N")
+		return target{}, client.Scope{}, errs.New(errs.Invalid, "nothing to read; specify TOPIC, TOPIC/KEY or --shard N")
 	}
 	t, err := parseTarget(c.Target)
 	if err != nil || !t.stream {

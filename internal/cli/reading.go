@@ -118,15 +118,15 @@ func (r *reading) nothing(o client.ReadOptions) string {
 	filter, newer := r.cmd.filterFlags.String(), strings.HasPrefix(o.From, "pos:") && !o.Backwards
 	switch {
 	case o.From == "end" && !o.Backwards:
-		return r.name + ": this is the end; --follow waits for what comes"
+		return r.name + ": no events after the end; use --follow to wait for new events"
 	case filter != "" && r.any(client.ReadOptions{From: o.From, Backwards: o.Backwards}) && newer:
 		return "none of the newer events in " + r.name + " matches " + filter
 	case filter != "" && r.any(client.ReadOptions{From: o.From, Backwards: o.Backwards}):
-		return "there are events in " + r.name + ", but none matches " + filter
+		return "no events in " + r.name + " match " + filter
 	case newer:
 		return "no newer events in " + r.name
 	case o.From != "" && r.any(client.ReadOptions{}):
-		return "there are events in " + r.name + ", but none on this side of " + o.From
+		return "no events in " + r.name + " in the range starting at " + o.From
 	}
 	return "no events in " + r.name
 }
@@ -154,7 +154,7 @@ func (r *reading) keep(events *client.Reader) error {
 // noteGap says when the read does not begin where it was asked to.
 func (r *reading) noteGap(events *client.Reader) {
 	if first := events.Resolved(); first > 0 {
-		r.note("the events at the starting point are no longer kept; the first event after it has offset %d", first)
+		r.note("the events at the start position have been deleted; resuming at offset %d", first)
 	}
 }
 
@@ -162,7 +162,7 @@ func (r *reading) more(last string) error {
 	if err := r.sink.flush(); err != nil {
 		return err
 	}
-	r.note("… more: --from pos:%s continues from here, --limit N shows N events, --tail N the newest, -o json everything", last)
+	r.note("… more events not shown; use --from pos:%s to continue, --limit N, --tail N for the latest, or -o json for all", last)
 	return nil
 }
 
@@ -272,7 +272,7 @@ func (r *reading) last(n uint64) (tailed, error) {
 func pointAfter(token string, shard uint32, offset uint64) (string, error) {
 	list, err := position.ParseList(token)
 	if err != nil {
-		return "", errs.New(errs.Internal, "the server's position cannot be read: %w", err)
+		return "", errs.New(errs.Internal, "cannot parse the position returned by the server: %w", err)
 	}
 	for i := range list {
 		if list[i].Shard == shard {

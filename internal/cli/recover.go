@@ -7,37 +7,40 @@ import (
 )
 
 type recoverCmd struct {
-	Dir    string `arg:"" help:"The data folder of a stopped node."`
-	Accept bool   `name:"accept-loss-of-acknowledged-events" help:"Confirm that you accept losing events that other nodes acknowledged and this folder does not have."`
-	Beside bool   `name:"although-other-nodes-answer" help:"Continue although another node of the cluster still answers: there are two separate clusters afterwards."`
-	Keep   bool   `name:"keep-tokens" xor:"tokens" help:"The tokens in the folder hold, also those that were revoked after it was copied."`
-	Drop   bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all tokens in the folder."`
-	Lacks  bool   `name:"although-shards-are-missing" help:"Continue although the folder has no copy of some shards, or only an old one: they continue with that, or begin anew, empty."`
+	Dir    string `arg:"" help:"Data directory of a stopped node, or a restored backup."`
+	Accept bool   `name:"accept-loss-of-acknowledged-events" help:"Confirm that acknowledged events that are missing from this directory will be lost."`
+	Beside bool   `name:"although-other-nodes-answer" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
+	Keep   bool   `name:"keep-tokens" xor:"tokens" help:"Keep the tokens in the directory valid, including any that were revoked after it was copied."`
+	Drop   bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all tokens in the directory."`
+	Lacks  bool   `name:"although-shards-are-missing" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. Those shards restart from the stale data, or empty."`
 }
 
 // Help is the long form of gesta recover --help.
 func (recoverCmd) Help() string {
-	return `The last resort when most nodes of a cluster are lost for good, and the last step of restoring an older copy of a folder. The node becomes
-the only one of its cluster, with the data in its folder:
+	return `Forced recovery is the last resort for disaster recovery after a cluster has permanently lost its quorum, and the final step of
+restoring a backup. The node becomes the only member of a new cluster, with the data in its directory:
 
-- events that were acknowledged by others and are not in this folder are lost;
-- every shard continues with a new history: positions beyond the end of the folder's data are refused from then on, so that no reader skips
-  the events that are written in place of the lost ones;
-- all other nodes are removed: with empty data folders they can join again;
-- the cluster gets a new id: nodes of the old one that come back with their folders, and clients that use them, are refused.
+- Acknowledged events that are not in this directory are lost.
 
-While another node of the cluster answers, this command and the next start are refused: otherwise two halves would serve different events
-under the same numbers. As long as most nodes can still run, start them instead.
+- Every shard starts a new history (like a PostgreSQL timeline). Positions beyond the end of the recovered data are rejected, so readers
+cannot silently skip the events that replace the lost ones.
 
-A folder holds only the shards that had a replica on its node. When some are missing, the command names them and refuses.
+- All other nodes are removed. They can rejoin with empty data directories.
 
-Use the folder of the node with the longest log (gesta check shows the last offset), and keep the other folders until you are sure that
-nothing is missing.`
+- The cluster gets a new ID. Old nodes that return with their data, and clients that use those nodes, are rejected.
+
+This command and the next start fail while another node of the cluster is reachable, because two clusters would then serve different
+events at the same offsets. If a majority of the nodes can still run, start them instead.
+
+A directory contains only the shards that had a replica on its node. If any are missing, the command lists them and fails.
+
+Use the directory of the node with the longest log ("gesta check" shows the last offset), and keep the other directories until you have
+confirmed that nothing is missing.`
 }
 
 func (c *recoverCmd) Run(a *app) error {
 	if !c.Accept {
-		return errs.New(errs.Invalid, "this can lose acknowledged events: read gesta recover --help, then pass --accept-loss-of-acknowledged-events").With("field", "accept-loss-of-acknowledged-events")
+		return errs.New(errs.Invalid, "forced recovery can lose acknowledged events; read gesta recover --help, then pass --accept-loss-of-acknowledged-events").With("field", "accept-loss-of-acknowledged-events")
 	}
 	tokens := node.AskTokens
 	switch {
@@ -50,6 +53,6 @@ func (c *recoverCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	a.note("%s is prepared, with %s; start the node to complete the recovery", c.Dir, count(uint64(len(shards)), "shard"))
+	a.note("prepared %s with %s; start the node to complete the recovery", c.Dir, count(uint64(len(shards)), "shard"))
 	return nil
 }

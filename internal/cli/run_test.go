@@ -236,7 +236,7 @@ func TestInterruptedImportSaysHowFarItCame(t *testing.T) {
 	if code := <-ended; code != exitInterrupted {
 		t.Errorf("exit code %d", code)
 	}
-	if text := stderr.String(); !strings.Contains(text, "interrupted: run the same import again") || !strings.Contains(text, " new, 0 there already") {
+	if text := stderr.String(); !strings.Contains(text, "interrupted: run the same import again") || !strings.Contains(text, " imported, 0 already present") {
 		t.Errorf("said %q", text)
 	}
 }
@@ -310,14 +310,14 @@ func TestImportKnowsWhatTheIDWindowForgot(t *testing.T) {
 	mustRun(t, false, nil, "append", "t/k1", "Else", "--addr", n.Addr())
 	load("other", numbered(1000))
 
-	if got := load("t", numbered(150)); !strings.Contains(got, "50 events new, 100 there already") {
+	if got := load("t", numbered(150)); !strings.Contains(got, "50 events imported, 100 already present") {
 		t.Errorf("a longer file, after the id window: %s", got)
 	}
 	event := `{"specversion":"1.0","id":"1","source":"s","type":"T","subject":"k1","data":%d}` + "\n"
 	load("t", strings.NewReader(fmt.Sprintf(event, 1)))
 	load("other", strings.NewReader(strings.ReplaceAll(fmt.Sprintf(event, 2), `"id":"1"`, `"id":"2"`)))
 	load("third", numbered(1000))
-	if got := load("t", strings.NewReader(fmt.Sprintf(event, 2))); !strings.Contains(got, `"1" and other content`) {
+	if got := load("t", strings.NewReader(fmt.Sprintf(event, 2))); !strings.Contains(got, `"1" and different content`) {
 		t.Errorf("an old id with new content: %s", got)
 	}
 }

@@ -7,10 +7,10 @@ import (
 )
 
 type schemasCmd struct {
-	List     schemasListCmd     `cmd:"" help:"List the schemas, and how many events did not fit them."`
-	Describe schemasDescribeCmd `cmd:"" help:"Show in which fields events did not fit a schema."`
-	Check    schemasCheckCmd    `cmd:"" help:"Hold all events that there are against their schema."`
-	Draft    schemasDraftCmd    `cmd:"" help:"Write schemas of what the events of a topic look like."`
+	List     schemasListCmd     `cmd:"" help:"List schemas and their violation counts."`
+	Describe schemasDescribeCmd `cmd:"" help:"Show a schema's violations by field."`
+	Check    schemasCheckCmd    `cmd:"" help:"Validate stored events against their schema."`
+	Draft    schemasDraftCmd    `cmd:"" help:"Generate schemas from the events in a topic."`
 }
 
 type schemasListCmd struct {
@@ -21,12 +21,12 @@ type schemasListCmd struct {
 type schemasDescribeCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Name   string `arg:"" help:"The schema's name."`
+	Name   string `arg:"" help:"Schema name."`
 }
 
 // Help is shown by --help.
 func (schemasDescribeCmd) Help() string {
-	return "The nodes count while they lead, and forget the counts when they stop."
+	return "Violations are counted in memory by each shard's leader. The counts reset when that node stops."
 }
 
 func (c *schemasListCmd) Run(a *app) error {
@@ -41,7 +41,7 @@ func (c *schemasListCmd) Run(a *app) error {
 	}
 	l := newListing(a, c.output, 0, "schemas", column{title: "schema", min: 12}, column{title: "topic"},
 		column{title: "type"}, column{title: "mode"},
-		column{title: "versions"}, column{title: "misfits", right: true}, column{title: "refused", right: true})
+		column{title: "versions"}, column{title: "violations", right: true}, column{title: "rejected", right: true})
 	for _, s := range all {
 		written, refused := misfitsOf(&s)
 		name := s.Name
@@ -53,7 +53,7 @@ func (c *schemasListCmd) Run(a *app) error {
 			return err
 		}
 	}
-	return l.end("", "no schemas yet; \"gesta apply FILE\" declares them")
+	return l.end("", "no schemas found; create one with \"gesta apply FILE\"")
 }
 
 func misfitsOf(s *client.SchemaStatus) (written, refused uint64) {
@@ -83,7 +83,7 @@ func (c *schemasDescribeCmd) Run(a *app) error {
 	}
 	l := newListing(a, c.output, 0, "fields", column{title: "version", right: true}, column{title: "field", min: 12},
 		column{title: "written", right: true},
-		column{title: "refused", right: true}, column{title: "last"}, column{title: "rule"})
+		column{title: "rejected", right: true}, column{title: "last"}, column{title: "rule"})
 	for _, s := range all {
 		for _, m := range s.Misfits {
 			more, err := l.add(m, number(uint64(m.Version)), m.Field, thousands(m.Written), thousands(m.Refused),
@@ -93,5 +93,5 @@ func (c *schemasDescribeCmd) Run(a *app) error {
 			}
 		}
 	}
-	return l.end("", "every event fitted since the nodes lead")
+	return l.end("", "no schema violations recorded by the current leaders")
 }

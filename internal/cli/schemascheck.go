@@ -12,12 +12,12 @@ import (
 type schemasCheckCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Name   string `arg:"" help:"The schema's name."`
+	Name   string `arg:"" help:"Schema name."`
 }
 
 // Help is shown by --help.
 func (schemasCheckCmd) Help() string {
-	return "All events of its type are asked. Where one does not fit, the command fails."
+	return "Validates every stored event of the schema's event type. The command fails if any event violates the schema."
 }
 
 func (c *schemasCheckCmd) Run(a *app) error {
@@ -60,7 +60,7 @@ func addMisfits(all, more []client.SchemaMisfit) []client.SchemaMisfit {
 
 func (c *schemasCheckCmd) print(a *app, events uint64, misfits []client.SchemaMisfit) error {
 	if len(misfits) == 0 {
-		a.note("%s: all fit", count(events, "event"))
+		a.note("checked %s: no schema violations", count(events, "event"))
 		return nil
 	}
 	slices.SortStableFunc(misfits, func(a, b client.SchemaMisfit) int { return cmp.Compare(b.Written, a.Written) })
@@ -79,5 +79,5 @@ func (c *schemasCheckCmd) print(a *app, events uint64, misfits []client.SchemaMi
 	if err := l.end("", ""); err != nil {
 		return err
 	}
-	return errs.New(errs.Invalid, "of %s, %s do not fit schema %s", count(events, "event"), thousands(unfit), c.Name)
+	return errs.New(errs.Invalid, "checked %s: %s failed validation against schema %s", count(events, "event"), thousands(unfit), c.Name)
 }

@@ -21,13 +21,13 @@ import (
 
 type schemasDraftCmd struct {
 	remote `embed:""`
-	Topic  string `arg:"" help:"The topic whose events are described."`
+	Topic  string `arg:"" help:"Topic to generate schemas for."`
 }
 
 // Help is shown by --help.
 func (schemasDraftCmd) Help() string {
-	return `Reads all events of the topic, and writes a schema for each type that all of its events fit. Comments list the forms that there are, each with its
-first and its last event. Events that are Protobuf messages are described as their handlers do.
+	return `Reads all events in the topic and prints, for each event type, a schema that accepts all of its events. Comments list each distinct event
+shape with its first and last occurrence. Protobuf events use the message descriptors provided by their handlers.
 
 Example:
 
@@ -264,21 +264,21 @@ func (c *schemasDraftCmd) write(a *app, types map[string]*drafted, names taken) 
 	for _, typ := range slices.Sorted(maps.Keys(types)) {
 		d := types[typ]
 		if len(d.versions) == 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(d.messages)), d.isMessage) {
-			a.note("type %s: no event is JSON, so there is no draft; name its Protobuf message, if it is one", typ)
+			a.note("type %s: no schema generated because none of its events are JSON; if they are Protobuf, specify the message type in a schema", typ)
 			continue
 		}
 		if written++; written > 1 {
 			fmt.Fprintln(a.Out, "---")
 		}
 		if d.others > 0 {
-			a.note("type %s: %s no JSON, and do not fit", typ, count(d.others, "event"))
+			a.note("type %s: the schema does not cover %s with non-JSON data", typ, count(d.others, "event"))
 		}
 		if err := d.write(a.Out, names.name(c.Topic, typ), c.Topic, typ, names.as[typ]); err != nil {
 			return err
 		}
 	}
 	if written == 0 {
-		a.note("topic %s has no events that could be described", c.Topic)
+		a.note("topic %s has no events to generate a schema from", c.Topic)
 	}
 	return nil
 }
@@ -291,7 +291,7 @@ func (d *drafted) write(out io.Writer, name, topic, typ string, was declaredSche
 	fmt.Fprintf(out, "# %s of type %s\n", count(d.events, "event"), oneLine(typ))
 	for i, f := range forms {
 		if i == shownForms {
-			fmt.Fprintf(out, "#   and %d more forms\n", len(forms)-i)
+			fmt.Fprintf(out, "#   and %d more shapes\n", len(forms)-i)
 			break
 		}
 		fmt.Fprintf(out, "#   version %d, %s: %s; first %s, last %s\n", f.version, thousands(f.events),

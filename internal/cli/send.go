@@ -14,21 +14,21 @@ type sendCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Entity  string  `arg:"" name:"kind/key" help:"The entity, for instance account/ann."`
-	Command string  `arg:"" help:"The command's name, for instance Withdraw."`
-	Data    *string `arg:"" optional:"" help:"JSON or text; @FILE reads a file, - standard input, and @@ stands for an @ at the beginning of a text."`
+	Entity  string  `arg:"" name:"kind/key" help:"Entity as KIND/KEY, for example account/ann."`
+	Command string  `arg:"" help:"Command name, for example Withdraw."`
+	Data    *string `arg:"" optional:"" help:"Command data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
 
-	ID          string   `name:"id" placeholder:"ID" help:"The command's id. A command that is sent again with the same id is not executed twice (default: a random id)."`
-	Expect      string   `default:"any" placeholder:"N|none|any" help:"Execute the command only if the entity is at revision N, or has no events (default: any)."`
-	State       bool     `help:"Also print the state after the command."`
-	Meta        []string `sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the events; can be repeated."`
-	ContentType string   `placeholder:"TYPE" help:"The media type of the data (default: application/json for JSON, text/plain for other text)."`
+	ID          string   `name:"id" placeholder:"ID" help:"Command ID, for idempotency: a retry with the same ID is not executed twice (default: a random ID)."`
+	Expect      string   `default:"any" placeholder:"N|none|any" help:"Expected revision, for optimistic concurrency control: execute only if the entity is at revision N or has no events (none) (default any)."`
+	State       bool     `help:"Also print the entity's resulting state."`
+	Meta        []string `sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the events. Repeatable."`
+	ContentType string   `placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
 }
 
 // Help is the long form of gesta send --help.
 func (sendCmd) Help() string {
-	return `A handler for the kind must be attached. If there is none, the command waits for up to --timeout, then fails with "unavailable". If the
-handler rejects the command, the exit code is 7.
+	return `Requires an attached handler for the entity kind. Without one, the command waits for up to --timeout and then fails with "unavailable".
+The exit code is 7 if the handler rejects the command.
 
 Examples:
 
@@ -89,10 +89,10 @@ func (c *sendCmd) Run(a *app) error {
 		return c.failed(a, command, err)
 	}
 	if outcome.Repeated {
-		a.note("a command with this id was already executed; this is its outcome")
+		a.note("duplicate command ID: showing the result of the original execution")
 	}
 	if outcome.Overtaken {
-		a.note("others had written to this key in Kafka meanwhile: the event is written behind theirs, at revision %d", outcome.Revision)
+		a.note("another Kafka producer wrote to this key first: the event was written after its records, at revision %d", outcome.Revision)
 	}
 	if c.json() {
 		return a.printJSON(c.shown(command, outcome))
@@ -128,7 +128,7 @@ func (c *sendCmd) command(a *app) (client.Command, error) {
 func parseEntity(s string) (target, error) {
 	to, err := parseTarget(s)
 	if err != nil || !to.stream || to.key == "" {
-		return to, errs.New(errs.Invalid, "%q is not an entity; write KIND/KEY, for instance account/ann", s).With("field", "entity")
+		return to, errs.New(errs.Invalid, "invalid entity %q; use KIND/KEY, for example account/ann", s).With("field", "entity")
 	}
 	return to, nil
 }
@@ -137,9 +137,9 @@ func parseEntity(s string) (target, error) {
 func (c *sendCmd) failed(a *app, command client.Command, err error) error {
 	switch client.CodeOf(err) {
 	case client.CodeUnknownOutcome:
-		return withHint(err, "it may have been executed; to find out, send it again with "+flagWord("--id", command.ID))
+		return withHint(err, "the command may have been executed; it is safe to retry with "+flagWord("--id", command.ID))
 	case client.CodeConflict:
-		return withHint(err, "check its current state: gesta state "+shellWord(c.Entity)+c.flags(a))
+		return withHint(err, "to see the current state, run: gesta state "+shellWord(c.Entity)+c.flags(a))
 	case client.CodeRejected:
 		return withHint(err, rejectionHint(client.RejectionOf(err))...)
 	}
@@ -199,8 +199,8 @@ type stateCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Entity string `arg:"" name:"kind/key" help:"The entity, for instance account/ann."`
-	At     string `placeholder:"POINT" help:"The point in the past to show: a revision, pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD or -2h (default: now)."`
+	Entity string `arg:"" name:"kind/key" help:"Entity as KIND/KEY, for example account/ann."`
+	At     string `placeholder:"POINT" help:"Show the state as of this point: a revision, pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h (default: now)."`
 }
 
 // Help is the long form of gesta state --help.

@@ -20,15 +20,16 @@ import (
 )
 
 type serveCmd struct {
-	Config string `env:"GESTA_CONFIG" placeholder:"FILE" help:"A YAML file with settings. Environment variables and flags override it."`
+	Config string `env:"GESTA_CONFIG" placeholder:"FILE" help:"YAML configuration file. Environment variables and flags take precedence over it."`
 
 	kong.Plugins // a flag for each setting of the node
 }
 
 // Help is the long form of gesta serve --help.
 func (serveCmd) Help() string {
-	return `Every setting can be given in the file, as an environment variable (GESTA_… in capitals) or as a flag. On Ctrl-C or SIGTERM the server
-finishes running requests, for up to --drain-timeout; a second signal stops it at once.`
+	return `Each setting can be set in the configuration file, in an environment variable (GESTA_ followed by its uppercase name), or with a flag.
+On Ctrl-C or SIGTERM, the server shuts down gracefully, waiting up to --drain-timeout for in-flight requests. A second signal stops it
+immediately.`
 }
 
 // serveFlags makes a struct with one field for each setting of the node, which knows their names, defaults and help.

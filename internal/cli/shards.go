@@ -9,30 +9,30 @@ import (
 )
 
 type shardsCmd struct {
-	List shardsListCmd `cmd:"" help:"List the shards and the nodes that hold their replicas."`
+	List shardsListCmd `cmd:"" help:"List shards and their replica placement."`
 	Add  shardsAddCmd  `cmd:"" help:"Add a shard."`
-	Move shardsMoveCmd `cmd:"" help:"Move a replica of a shard from one node to another."`
+	Move shardsMoveCmd `cmd:"" help:"Move a shard replica to another node."`
 
-	Replicate shardsReplicateCmd `cmd:"" help:"Change the number of replicas of a shard."`
+	Replicate shardsReplicateCmd `cmd:"" help:"Change the replication factor of a shard."`
 }
 
 type shardsMoveCmd struct {
 	remote  `embed:""`
 	output  `embed:""`
 	waiting `embed:""`
-	Shard   uint32 `arg:"" help:"The shard's number."`
-	From    string `arg:"" help:"The id of the node that holds the replica now."`
-	To      string `arg:"" help:"The id of the node that should hold it."`
+	Shard   uint32 `arg:"" help:"Shard number."`
+	From    string `arg:"" help:"ID of the node that has the replica."`
+	To      string `arg:"" help:"ID of the destination node."`
 }
 
 // Help is the long form of gesta shards move --help.
 func (shardsMoveCmd) Help() string {
-	return `The new replica catches up and votes before the old one is removed, so the shard tolerates as many failures as before at any time. The
-command waits until the move is complete. It is refused while the shard's replicas are already changing, or if the shard would lose its majority.`
+	return `The new replica catches up and becomes a voter before the old one is removed, so fault tolerance is never reduced. The command waits for
+the move to complete. It fails if the shard is already being reconfigured or would lose its quorum.`
 }
 
 func (c *shardsMoveCmd) Run(a *app) error {
-	return a.change(c.remote, c.output, clusterChange{NodeID: c.To, Done: "moved", Shard: &c.Shard}, groupText(c.Shard)+" moves from node "+c.From+" to node "+c.To,
+	return a.change(c.remote, c.output, clusterChange{NodeID: c.To, Done: "moved", Shard: &c.Shard}, groupText(c.Shard)+" is moving from node "+c.From+" to node "+c.To,
 		func(s *client.Client) error { return s.MoveShard(a.ctx, c.Shard, c.From, c.To) }, c.unless(movedTo(c.Shard, c.From, c.To)))
 }
 
@@ -45,7 +45,7 @@ func movedTo(shard uint32, from, to string) func(client.ClusterStatus) (bool, st
 				return g.Settled && slices.Contains(has, to) && !slices.Contains(has, from), settling(g)
 			}
 		}
-		return false, "nothing is known of shard " + number(uint64(shard)) + " yet"
+		return false, "the status of shard " + number(uint64(shard)) + " is not available yet"
 	}
 }
 
@@ -57,7 +57,7 @@ type shardsListCmd struct {
 type shardsAddCmd struct {
 	remote   `embed:""`
 	output   `embed:""`
-	Replicas uint32 `placeholder:"N" help:"The number of replicas: 1, 3 or 5 (default: the server's replication setting)."`
+	Replicas uint32 `placeholder:"N" help:"Replication factor: 1, 3 or 5 (default: the server's replication setting)."`
 }
 
 func (c *shardsListCmd) Run(a *app) error {
@@ -74,13 +74,13 @@ func (c *shardsListCmd) Run(a *app) error {
 }
 
 func (a *app) printPlaces(o output, shards []client.Shard) error {
-	l := newListing(a, o, 0, "shards", column{title: "shard", right: true}, column{title: "leader"}, column{title: "replicas"}, column{title: "wanted", right: true}, column{title: "created"})
+	l := newListing(a, o, 0, "shards", column{title: "shard", right: true}, column{title: "leader"}, column{title: "replicas"}, column{title: "desired", right: true}, column{title: "created"})
 	for _, s := range shards {
 		if _, err := l.add(s, number(uint64(s.Shard)), cmp.Or(s.Leader, "-"), strings.Join(s.NodeIDs, ", "), number(uint64(s.Factor)), timeText(s.Created)); err != nil {
 			return err
 		}
 	}
-	return l.end("", "no shards yet: the cluster is being founded")
+	return l.end("", "no shards yet: the cluster is bootstrapping")
 }
 
 func (c *shardsAddCmd) Run(a *app) error {
@@ -97,7 +97,7 @@ func (c *shardsAddCmd) Run(a *app) error {
 		return err
 	}
 	if has := len(s.NodeIDs); has < int(s.Factor) {
-		a.note("%s has %d of %d replicas, because there are too few nodes: it gets the others as nodes join", groupText(s.Shard), has, s.Factor)
+		a.note("%s has %d of %d replicas because there are too few nodes; the rest are added as nodes join", groupText(s.Shard), has, s.Factor)
 	}
 	return nil
 }

@@ -10,15 +10,15 @@ type shardsReplicateCmd struct {
 	remote   `embed:""`
 	output   `embed:""`
 	waiting  `embed:""`
-	Shard    uint32 `arg:"" help:"The shard's number."`
-	Replicas uint32 `arg:"" help:"The number of replicas: 1, 3 or 5."`
+	Shard    uint32 `arg:"" help:"Shard number."`
+	Replicas uint32 `arg:"" help:"Replication factor: 1, 3 or 5."`
 }
 
 // Help is the long form of gesta shards replicate --help.
 func (shardsReplicateCmd) Help() string {
-	return `New replicas catch up before they vote; if there are too few nodes, the rest is added when nodes join. When replicas are removed, those on
-draining nodes go first, then those on nodes that do not answer. The command waits until the change is complete. It is refused while the shard's
-replicas are already changing, or if the shard has no majority.`
+	return `New replicas catch up before they become voters. If there are too few nodes, the remaining replicas are added as nodes join. When the
+factor is reduced, replicas on draining nodes are removed first, then those on unreachable nodes. The command waits for the change to
+complete. It fails if the shard is already being reconfigured or has no quorum.`
 }
 
 func (c *shardsReplicateCmd) Run(a *app) error {
@@ -32,10 +32,10 @@ func (c *shardsReplicateCmd) Run(a *app) error {
 		return a.nodeHint(ofFlag(err, "factor", "REPLICAS"))
 	}
 	if !c.json() {
-		a.note("%s has replicas on %s from now on", groupText(c.Shard), strings.Join(s.NodeIDs, ", "))
+		a.note("%s is now assigned to %s", groupText(c.Shard), strings.Join(s.NodeIDs, ", "))
 	}
 	if have := len(s.NodeIDs); have < int(c.Replicas) {
-		a.note("no other node can take one now: the rest of the %d replicas is added when nodes join", c.Replicas)
+		a.note("not enough nodes are available for %d replicas; the rest are added as nodes join", c.Replicas)
 	}
 	if until := c.unless(replicatedOn(s)); until != nil {
 		if _, err := a.await(server, c.output, until); err != nil {
@@ -57,6 +57,6 @@ func replicatedOn(s client.Shard) func(client.ClusterStatus) (bool, string) {
 				return g.Settled && has >= len(s.NodeIDs) && has <= int(s.Factor), settling(g)
 			}
 		}
-		return false, "nothing is known of " + groupText(s.Shard) + " yet"
+		return false, "the status of " + groupText(s.Shard) + " is not available yet"
 	}
 }

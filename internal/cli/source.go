@@ -85,8 +85,8 @@ func newSource(name string, r io.Reader, size int64) (*source, error) {
 	first, _ := s.lines.Peek(4)
 	for magic, program := range unzippers {
 		if bytes.HasPrefix(first, []byte(magic)) {
-			return nil, withHint(errs.New(errs.Invalid, "%s is compressed in a way that is not read here", name),
-				"unzip it first: "+throughUnzip(program, name)+" | gesta import - …")
+			return nil, withHint(errs.New(errs.Invalid, "%s uses an unsupported compression format", name),
+				"decompress it first: "+throughUnzip(program, name)+" | gesta import - …")
 		}
 	}
 	if order := orderOf(first); order != nil {

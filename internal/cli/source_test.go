@@ -122,10 +122,10 @@ func TestWrongValuesAreAlone(t *testing.T) {
 		"{\"a\":\"x\n{\"b\":2}\n":               "1:{\"a\":\"x 2:{\"b\":2}",
 		"{\"a\":1}}\n{\"b\":2}\n":               "1:{\"a\":1}} 2:{\"b\":2}",
 		"{\"a\":1} # one\n{\"b\":2}\n":          "1:{\"a\":1} # one 2:{\"b\":2}",
-		"{\n  \"a\": 1,\n}\n{\n  \"b\": 2\n}\n": "1:broken in line 3 4:{\"b\":2}",
-		"[\n  {\"a\":1},\n  {\"b\":2}\n":        "2:{\"a\":1} 3:{\"b\":2} 3:not closed",
+		"{\n  \"a\": 1,\n}\n{\n  \"b\": 2\n}\n": "1:error on line 3 4:{\"b\":2}",
+		"[\n  {\"a\":1},\n  {\"b\":2}\n":        "2:{\"a\":1} 3:{\"b\":2} 3:unexpected end of file",
 		"[INFO] started\n{\"b\":2}":             "1:[INFO] started 2:{\"b\":2}",
-		"{\n  \"a\": 1,\n  \"b\"":               "1:broken in line 3",
+		"{\n  \"a\": 1,\n  \"b\"":               "1:error on line 3",
 		"{\"a\":1}\nnonsense\n{\"b\":2}":        "1:{\"a\":1} 2:nonsense 3:{\"b\":2}",
 	} {
 		s, err := newSource("test", strings.NewReader(content), 0)
@@ -139,7 +139,7 @@ func TestWrongValuesAreAlone(t *testing.T) {
 				break
 			}
 			said := string(text)
-			for _, says := range []string{"broken in line 3", "not closed"} {
+			for _, says := range []string{"error on line 3", "unexpected end of file"} {
 				if err != nil && strings.Contains(err.Error(), says) {
 					said = says
 				}

@@ -8,11 +8,11 @@ import (
 )
 
 type sourcesCmd struct {
-	List     sourcesListCmd     `cmd:"" help:"List the sources, and how far they are."`
-	Describe sourcesDescribeCmd `cmd:"" help:"Show a source: where it is over there, what failed, and why something stands still."`
-	Pause    sourcesPauseCmd    `cmd:"" help:"Let nothing come in until it is resumed."`
-	Resume   sourcesResumeCmd   `cmd:"" help:"Go on after a pause, or try again at once."`
-	Resync   sourcesResyncCmd   `cmd:"" help:"Read everything anew."`
+	List     sourcesListCmd     `cmd:"" help:"List sources with their state and replication lag."`
+	Describe sourcesDescribeCmd `cmd:"" help:"Show a source's upstream position, its errors, and why it is stalled."`
+	Pause    sourcesPauseCmd    `cmd:"" help:"Pause ingestion from a source."`
+	Resume   sourcesResumeCmd   `cmd:"" help:"Resume a paused source, or retry a failing one immediately."`
+	Resync   sourcesResyncCmd   `cmd:"" help:"Resync a source by taking a new initial snapshot of the upstream data."`
 }
 
 type sourcesListCmd struct {
@@ -22,7 +22,7 @@ type sourcesListCmd struct {
 
 type namedSource struct {
 	remote `embed:""`
-	Name   string `arg:"" help:"The source's name."`
+	Name   string `arg:"" help:"Source name."`
 }
 
 type sourcesDescribeCmd struct {
@@ -31,17 +31,17 @@ type sourcesDescribeCmd struct {
 }
 
 type sourcesPauseCmd struct {
-	Drain       bool `help:"Bring in first what has happened over there up to now, as before an upgrade of the other system."`
+	Drain       bool `help:"Ingest all changes committed upstream so far before pausing, for example ahead of a database upgrade."`
 	namedSource `embed:""`
 }
 
 // Help is shown by --help.
 func (sourcesPauseCmd) Help() string {
-	return "The other system keeps its changes until the source is resumed. Its disk can fill meanwhile."
+	return "While the source is paused, the upstream database retains its change log, which can fill its disk."
 }
 
 type sourcesResumeCmd struct {
-	AcceptHistory bool `help:"Nothing is missing, although the other system has another history or a new replication slot, as after an upgrade."`
+	AcceptHistory bool `help:"Confirm that no changes were lost although the upstream has a new history (timeline) or replication slot, for example after an upgrade."`
 	namedSource   `embed:""`
 }
 
@@ -69,7 +69,7 @@ func (c *sourcesListCmd) Run(a *app) error {
 			return err
 		}
 	}
-	return l.end("", "no sources yet; \"gesta apply FILE\" declares them")
+	return l.end("", "no sources found; create one with \"gesta apply FILE\"")
 }
 
 // rowsRead says how much of the tables is read, while they are.
@@ -104,9 +104,9 @@ func (c *sourcesDescribeCmd) Run(a *app) error {
 			kept = "unknown" // nobody asks the other system
 		}
 		err := a.facts(c.output, "source", s.Source, "shard", number(uint64(s.Shard)), "state", s.State, "reason", s.Reason, "phase", s.Phase,
-			"rows read", thousands(s.RowsRead), "rows there", thousands(s.RowsTotal), "position", s.Position, "lag", sourceLag(&s),
-			"lag in bytes", thousands(s.LagBytes), "log kept over there", kept, "commits", thousands(s.Commits),
-			"events", thousands(s.Events), "refused", thousands(s.Refused), "last error", s.LastError, "failed", timeText(s.Failed),
+			"rows read", thousands(s.RowsRead), "rows total", thousands(s.RowsTotal), "position", s.Position, "lag", sourceLag(&s),
+			"lag bytes", thousands(s.LagBytes), "upstream log retained", kept, "commits", thousands(s.Commits),
+			"events", thousands(s.Events), "rejected", thousands(s.Refused), "last error", s.LastError, "failed", timeText(s.Failed),
 			"warnings", strings.Join(s.Warnings, "; "))
 		if err != nil {
 			return err
@@ -129,5 +129,5 @@ func (c *sourcesResumeCmd) Run(a *app) error {
 }
 
 func (c *sourcesResyncCmd) Run(a *app) error {
-	return c.with(a, "reading everything anew of", func(s *client.Client) error { return s.ResyncSource(a.ctx, c.Name) })
+	return c.with(a, "started a resync of", func(s *client.Client) error { return s.ResyncSource(a.ctx, c.Name) })
 }

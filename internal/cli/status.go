@@ -25,13 +25,13 @@ func (c *statusCmd) Run(a *app) error {
 		return err
 	}
 	if s.Version != a.Version {
-		a.note("the server has version %s, this command has version %s", s.Version, a.Version)
+		a.note("server version %s differs from client version %s", s.Version, a.Version)
 	}
 	if c.json() {
 		return a.printJSON(statusShown{s, shardsShown(s.Shards)})
 	}
 	if s.Uptime == 0 { // a closed cluster says no more
-		a.note("the rest is for who may observe: see gesta whoami")
+		a.note("more details require the observe permission; see gesta whoami")
 		return a.facts(c.output, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readiness(s))
 	}
 	if err := a.facts(c.output,
@@ -42,7 +42,7 @@ func (c *statusCmd) Run(a *app) error {
 		"up", s.Uptime.Truncate(time.Second).String(),
 		"ready", readiness(s),
 		"topics", thousands(uint64(s.Topics)),
-		"disk free", bytesText(s.DiskFreeBytes)+", appends stop below "+bytesText(s.DiskFloorBytes)); err != nil {
+		"disk free", bytesText(s.DiskFreeBytes)+", appends are rejected below "+bytesText(s.DiskFloorBytes)); err != nil {
 		return err
 	}
 	if _, err := a.Out.Write([]byte{'\n'}); err != nil {
@@ -84,7 +84,7 @@ func readiness(s client.Status) string {
 
 func (a *app) printShards(o output, shards []client.ShardStatus) error {
 	t := newTable(a.Out, o.width(a.World), column{title: "shard", right: true}, column{title: "role"}, column{title: "leader"}, column{title: "term", right: true},
-		column{title: "events", right: true}, column{title: "to apply", right: true}, column{title: "segments", right: true},
+		column{title: "events", right: true}, column{title: "unapplied", right: true}, column{title: "segments", right: true},
 		column{title: "unsealed", right: true}, column{title: "log", right: true}, column{title: "index", right: true})
 	for _, s := range shards {
 		if err := t.row(number(uint64(s.Shard)), s.Role, cmp.Or(s.Leader, "-"), number(s.Term), thousands(s.LastOffset), number(s.CommitIndex-min(s.AppliedIndex, s.CommitIndex)),

@@ -11,20 +11,20 @@ import (
 )
 
 type subscriptionsCmd struct {
-	List     subscriptionsListCmd     `cmd:"" help:"List the subscriptions, and how far they are."`
-	Describe subscriptionsDescribeCmd `cmd:"" help:"Show a subscription: what is parked, what failed, and why something stands still."`
-	Pause    subscriptionsPauseCmd    `cmd:"" help:"Let nothing go out until it is resumed."`
-	Resume   subscriptionsResumeCmd   `cmd:"" help:"Go on after a pause, or after a stop whose cause is mended."`
-	Restart  subscriptionsRestartCmd  `cmd:"" help:"Deliver again from another place."`
-	Rebuild  subscriptionsRebuildCmd  `cmd:"" help:"Fill a table anew, beside the one that is in use."`
-	Skip     subscriptionsSkipCmd     `cmd:"" help:"Pass over an event that fails."`
-	Replay   subscriptionsReplayCmd   `cmd:"" help:"Try again what is parked."`
-	Wait     subscriptionsWaitCmd     `cmd:"" help:"Wait until a position is handled."`
+	List     subscriptionsListCmd     `cmd:"" help:"List subscriptions with their state and lag."`
+	Describe subscriptionsDescribeCmd `cmd:"" help:"Show a subscription's checkpoint, errors and parked events (dead letters)."`
+	Pause    subscriptionsPauseCmd    `cmd:"" help:"Pause delivery."`
+	Resume   subscriptionsResumeCmd   `cmd:"" help:"Resume a paused subscription, or one that stopped on an error."`
+	Restart  subscriptionsRestartCmd  `cmd:"" help:"Reset the checkpoint and redeliver events from another position."`
+	Rebuild  subscriptionsRebuildCmd  `cmd:"" help:"Rebuild a projection (read model) while its table stays in use."`
+	Skip     subscriptionsSkipCmd     `cmd:"" help:"Skip an event that cannot be delivered."`
+	Replay   subscriptionsReplayCmd   `cmd:"" help:"Redeliver parked events from the dead-letter queue."`
+	Wait     subscriptionsWaitCmd     `cmd:"" help:"Wait until a subscription has processed a position (read-your-writes)."`
 }
 
 // oneLane is a part of a subscription.
 type oneLane struct {
-	Lane *uint32 `placeholder:"N" help:"One lane alone."`
+	Lane *uint32 `placeholder:"N" help:"Select only this lane (a unit of parallel delivery)."`
 }
 
 // has reports whether a lane is meant.
@@ -38,7 +38,7 @@ type subscriptionsListCmd struct {
 
 type namedSubscription struct {
 	remote `embed:""`
-	Name   string `arg:"" help:"The subscription's name."`
+	Name   string `arg:"" help:"Subscription name."`
 }
 
 type subscriptionsDescribeCmd struct {
@@ -54,46 +54,46 @@ type subscriptionsPauseCmd struct {
 
 type subscriptionsResumeCmd struct {
 	oneLane           `embed:""`
-	WithPolicy        bool `help:"From now on, do with events that fail what the declaration says, if that was held back."`
+	WithPolicy        bool `help:"Activate the subscription's on_error policy if it is suspended."`
 	namedSubscription `embed:""`
 }
 
 type subscriptionsRestartCmd struct {
-	From              string  `default:"start" placeholder:"POINT" help:"Where: as gesta read --from takes it."`
-	Shard             *uint32 `placeholder:"N" help:"One shard alone."`
+	From              string  `default:"start" placeholder:"POINT" help:"Position to restart from, in any format that gesta read --from accepts (default start)."`
+	Shard             *uint32 `placeholder:"N" help:"Restart only this shard."`
 	oneLane           `embed:""`
-	Emptied           bool `help:"The subscription is paused, and the tables that its own statements write were emptied since: otherwise they would count twice."`
-	Yes               bool `help:"Do it; without this, only say how many events go out again."`
+	Emptied           bool `help:"Confirm that the subscription is paused and that the tables written by its custom SQL statements have since been emptied. Otherwise events would be applied twice."`
+	Yes               bool `help:"Confirm the restart. Without this flag, the command only reports how many events would be redelivered."`
 	namedSubscription `embed:""`
 }
 
 type subscriptionsRebuildCmd struct {
-	DryRun            bool `xor:"how" help:"Change nothing: say whether it can be done, and what it takes."`
-	Cancel            bool `xor:"how" help:"Give up the rebuild that is under way."`
+	DryRun            bool `xor:"how" help:"Check whether a rebuild is possible and report what it requires, without starting it."`
+	Cancel            bool `xor:"how" help:"Cancel the rebuild in progress."`
 	namedSubscription `embed:""`
 }
 
 // Help is shown by --help.
 func (subscriptionsRebuildCmd) Help() string {
-	return "The table in use goes on, and gets all that differs in one step when the new one has caught up. The server does that also when " +
-		"this command is ended."
+	return "Builds a new table while the current one continues to be updated. Once the new table has caught up, the differences are " +
+		"applied to the current table atomically. The rebuild continues on the server if you interrupt this command."
 }
 
 type subscriptionsSkipCmd struct {
-	Lane              *uint32 `placeholder:"N" help:"Pass over what fails in this lane, instead of a named event."`
+	Lane              *uint32 `placeholder:"N" help:"Skip whichever event is failing in this lane, instead of naming an event."`
 	namedSubscription `embed:""`
-	Stream            string `arg:"" optional:"" help:"TOPIC/KEY, as describe shows it."`
-	Revision          uint64 `arg:"" optional:"" help:"The event that fails; another one is not skipped."`
+	Stream            string `arg:"" optional:"" help:"Stream as TOPIC/KEY, as shown by gesta subscriptions describe."`
+	Revision          uint64 `arg:"" optional:"" help:"Revision of the failing event. No other event is skipped."`
 }
 
 type subscriptionsReplayCmd struct {
 	namedSubscription `embed:""`
-	Stream            string `arg:"" optional:"" help:"TOPIC/KEY; without it, everything that is parked."`
+	Stream            string `arg:"" optional:"" help:"Stream as TOPIC/KEY. Omit it to replay all parked events."`
 }
 
 type subscriptionsWaitCmd struct {
 	namedSubscription `embed:""`
-	Position          string `placeholder:"TOKEN" help:"A position that an append or a read has given (default: the end of the log)."`
+	Position          string `placeholder:"TOKEN" help:"Position token returned by an append or a read (default: the end of the log)."`
 }
 
 // with connects for one call, and says what was done.
@@ -123,7 +123,7 @@ func (c *subscriptionsListCmd) Run(a *app) error {
 		return err
 	}
 	l := newListing(a, c.output, 0, "subscriptions", column{title: "subscription", min: 12}, column{title: "shard", right: true},
-		column{title: "lane", right: true}, column{title: "state"}, column{title: "lag", right: true}, column{title: "events/s", right: true}, column{title: "held", right: true}, column{title: "reason"})
+		column{title: "lane", right: true}, column{title: "state"}, column{title: "lag", right: true}, column{title: "events/s", right: true}, column{title: "blocked", right: true}, column{title: "reason"})
 	for _, s := range lanes {
 		if !c.has(s.Lane) {
 			continue
@@ -134,7 +134,7 @@ func (c *subscriptionsListCmd) Run(a *app) error {
 			return err
 		}
 	}
-	return l.end("", "no subscriptions yet; \"gesta apply FILE\" declares them")
+	return l.end("", "no subscriptions found; create one with \"gesta apply FILE\"")
 }
 
 func (c *subscriptionsDescribeCmd) Run(a *app) error {
@@ -164,7 +164,7 @@ func unanswered(s client.SubscriptionLane) string {
 	if s.Unanswered == 0 {
 		return "0"
 	}
-	return fmt.Sprintf("%s (%s); the last: %s", thousands(s.Unanswered), strings.Join(s.UnansweredTypes, ", "), s.LastUnanswered)
+	return fmt.Sprintf("%s (%s); last error: %s", thousands(s.Unanswered), strings.Join(s.UnansweredTypes, ", "), s.LastUnanswered)
 }
 
 // policyHeld says that the declaration's on_error does not hold.
@@ -172,19 +172,19 @@ func policyHeld(s client.SubscriptionLane) string {
 	if !s.PolicyHeld {
 		return ""
 	}
-	return "held back: what fails is tried again for as long as it takes, until \"gesta subscriptions resume " + s.Subscription + " --with-policy\""
+	return "suspended: failed events are retried indefinitely until you run \"gesta subscriptions resume " + s.Subscription + " --with-policy\""
 }
 
 func (a *app) describeLane(o output, s client.SubscriptionLane) error {
 	err := a.facts(o, "subscription", s.Subscription, "shard", number(uint64(s.Shard)), "lane", number(uint64(s.Lane)), "state", s.State,
 		"reason", s.Reason, "offset", thousands(s.Offset), "head", thousands(s.Head), "lag", thousands(s.Lag), "waiting since", timeText(s.WaitingSince),
 		"delivered", thousands(s.Delivered), "failures", thousands(s.Failures), "skipped", thousands(s.Skipped),
-		"events/s", perSecond(s.Rate), "unanswered", unanswered(s), "last error", s.LastError, "on_error", policyHeld(s), "position", s.Position)
+		"events/s", perSecond(s.Rate), "filter errors", unanswered(s), "last error", s.LastError, "on_error", policyHeld(s), "position", s.Position)
 	if err != nil || len(s.Held) == 0 {
 		return err
 	}
-	t := newTable(a.Out, o.width(a.World), column{title: "held", min: 12}, column{title: "revision", right: true}, column{title: "tries", right: true},
-		column{title: "since"}, column{title: "next try"}, column{title: "reason"})
+	t := newTable(a.Out, o.width(a.World), column{title: "blocked", min: 12}, column{title: "revision", right: true}, column{title: "attempts", right: true},
+		column{title: "since"}, column{title: "next retry"}, column{title: "reason"})
 	for _, h := range s.Held {
 		next := timeText(h.Next)
 		if h.Parked {
@@ -210,7 +210,7 @@ func (c *subscriptionsResumeCmd) Run(a *app) error {
 	return c.with(a, "resumed", func(s *client.Client) error {
 		switch {
 		case c.WithPolicy && c.Lane != nil:
-			return errs.New(errs.Invalid, "--with-policy is for the whole subscription: leave out --lane")
+			return errs.New(errs.Invalid, "--with-policy applies to the whole subscription and cannot be combined with --lane")
 		case c.WithPolicy:
 			return s.ResumeWithPolicy(a.ctx, c.Name)
 		case c.Lane != nil:
@@ -227,7 +227,7 @@ func (c *subscriptionsRestartCmd) Run(a *app) error {
 			return err
 		}
 		if !c.Yes {
-			return errs.New(errs.Invalid, "up to %s would go out again: add --yes to do it", count(n, "event"))
+			return errs.New(errs.Invalid, "up to %s would be redelivered; add --yes to confirm", count(n, "event"))
 		}
 		a.note("restarted %s: up to %s to deliver", c.Name, count(n, "event"))
 		return nil
@@ -236,7 +236,7 @@ func (c *subscriptionsRestartCmd) Run(a *app) error {
 
 func (c *subscriptionsRebuildCmd) Run(a *app) error {
 	if c.Cancel {
-		return c.with(a, "gave up the rebuild of", func(s *client.Client) error { return s.CancelRebuild(a.ctx, c.Name) })
+		return c.with(a, "canceled the rebuild of", func(s *client.Client) error { return s.CancelRebuild(a.ctx, c.Name) })
 	}
 	return c.with(a, "", func(s *client.Client) error {
 		takes, err := s.RebuildSubscription(a.ctx, c.Name, true)
@@ -253,7 +253,7 @@ func (c *subscriptionsRebuildCmd) Run(a *app) error {
 		if takes, err = s.RebuildSubscription(a.ctx, c.Name, false); err != nil {
 			return err
 		}
-		a.note("rebuilding %s from up to %s; \"gesta subscriptions describe %s\" shows how far it is", c.Name, count(takes.Events, "event"), takes.Name)
+		a.note("rebuilding %s from up to %s; run \"gesta subscriptions describe %s\" to see the progress", c.Name, count(takes.Events, "event"), takes.Name)
 		if err := a.waitForRebuild(s, takes.Name); err != nil {
 			return err
 		}
@@ -280,7 +280,7 @@ func (a *app) waitForRebuild(s *client.Client, name string) error {
 		for _, l := range lanes {
 			why := l.Reason
 			if len(l.Held) > 0 {
-				why = fmt.Sprintf("%s/%s waits at revision %d: %s", l.Held[0].Topic, l.Held[0].Key, l.Held[0].Revision, l.Held[0].Reason)
+				why = fmt.Sprintf("%s/%s is blocked at revision %d: %s", l.Held[0].Topic, l.Held[0].Key, l.Held[0].Revision, l.Held[0].Reason)
 			}
 			if why != "" && why != said {
 				a.note("%s: %s", name, why)
@@ -300,7 +300,7 @@ func (c *subscriptionsSkipCmd) Run(a *app) error {
 	return c.with(a, "skipped an event of", func(s *client.Client) error {
 		switch {
 		case (c.Lane != nil) == (c.Revision > 0 || c.Stream != ""):
-			return errs.New(errs.Invalid, "say what is to be skipped: TOPIC/KEY and its revision, or --lane for what fails there")
+			return errs.New(errs.Invalid, "specify either TOPIC/KEY and a revision, or --lane to skip the failing event in that lane")
 		case c.Lane != nil:
 			return s.SkipFailing(a.ctx, c.Name, *c.Lane)
 		}

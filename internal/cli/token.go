@@ -64,9 +64,9 @@ func fromFile(o *client.Options, file string) error {
 func checkToken(token, from string) error {
 	switch {
 	case token == "":
-		return errs.New(errs.Invalid, "%s is empty: it must hold a token", from)
+		return errs.New(errs.Invalid, "%s is empty; expected a token", from)
 	case strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return errs.New(errs.Invalid, "%s has more than a token in it: it must hold one alone", from)
+		return errs.New(errs.Invalid, "%s must contain exactly one token, without whitespace or non-ASCII characters", from)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (a *app) asOwner(code errs.Code) []string {
 	}
 	owner := ownerOf(filepath.Dir(*file))
 	if owner == "" {
-		return []string{*file + " has the token of the node's admin, and only the server's user can read it: run the command as that user"}
+		return []string{*file + " contains the node's admin token but is readable only by the server's user; run the command as that user"}
 	}
-	return []string{*file + " has the token of the node's admin, and only the user " + owner + " can read it: sudo -u " + owner + " gesta …"}
+	return []string{*file + " contains the node's admin token but is readable only by user " + owner + "; run: sudo -u " + owner + " gesta …"}
 }

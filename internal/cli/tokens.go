@@ -10,24 +10,25 @@ import (
 )
 
 type tokensCmd struct {
-	Create tokensCreateCmd `cmd:"" help:"Create a token, and print it: it is kept nowhere else."`
-	List   tokensListCmd   `cmd:"" help:"List the tokens, and the rules that name them."`
-	Revoke tokensRevokeCmd `cmd:"" help:"End a token, and the open calls of who has it."`
+	Create tokensCreateCmd `cmd:"" help:"Create a token and print it. The token cannot be retrieved later."`
+	List   tokensListCmd   `cmd:"" help:"List tokens and the access rules that reference them."`
+	Revoke tokensRevokeCmd `cmd:"" help:"Revoke a token and terminate its active requests."`
 }
 
 type tokensCreateCmd struct {
 	remote  `embed:""`
-	Expires string `placeholder:"TIME" help:"How long it holds, such as 90d or 12h (default: until it is revoked)."`
-	Name    string `arg:"" help:"The token's name. Rules call it token:NAME."`
+	Expires string `placeholder:"DURATION" help:"Token lifetime, for example 90d or 12h (default: valid until revoked)."`
+	Name    string `arg:"" help:"Token name. Access rules refer to it as token:NAME."`
 }
 
 // Help is the long form of gesta tokens create --help.
 func (tokensCreateCmd) Help() string {
-	return `Only the token goes to standard output, so that it can go straight into a file or a secret:
+	return `Only the token is written to standard output, so you can redirect it to a file or a secret store:
 
     (umask 077; gesta tokens create billing --expires 90d > billing.token)
 
-It may do what rules allow token:billing, once the cluster is closed; see gesta schema access.`
+When access control is enabled, this token has the permissions that access rules grant to token:billing. Run "gesta schema access" for
+the rule format.`
 }
 
 type tokensListCmd struct {
@@ -37,7 +38,7 @@ type tokensListCmd struct {
 
 type tokensRevokeCmd struct {
 	remote `embed:""`
-	Name   string `arg:"" help:"The token's name."`
+	Name   string `arg:"" help:"Token name."`
 }
 
 func (c *tokensCreateCmd) Run(a *app) error {
@@ -45,7 +46,7 @@ func (c *tokensCreateCmd) Run(a *app) error {
 	if c.Expires != "" {
 		var err error
 		if lifetime, err = resource.ParseDuration(c.Expires); err != nil || lifetime == 0 {
-			return refuseFlag("expires", "is %.40q: write how long it holds, such as 90d or 12h", c.Expires)
+			return refuseFlag("expires", "is %.40q; it must be a duration such as 90d or 12h", c.Expires)
 		}
 	}
 	server, err := a.connect(c.remote)
@@ -57,9 +58,9 @@ func (c *tokensCreateCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	a.noteSilent(made.SilentNodes, "do not know the token yet")
+	a.noteSilent(made.SilentNodes, "have not received the token yet")
 	if len(made.Rules) > 0 {
-		a.note("these rules name it already: %s", strings.Join(made.Rules, ", "))
+		a.note("existing access rules reference this token: %s", strings.Join(made.Rules, ", "))
 	}
 	_, err = fmt.Fprintln(a.Out, made.Secret)
 	return err
@@ -68,7 +69,7 @@ func (c *tokensCreateCmd) Run(a *app) error {
 // noteSilent names nodes that have not confirmed something.
 func (a *app) noteSilent(nodes []string, what string) {
 	if len(nodes) > 0 {
-		a.note("nodes that did not answer: %s; they %s", strings.Join(nodes, ", "), what)
+		a.note("these nodes did not respond: %s; they %s", strings.Join(nodes, ", "), what)
 	}
 }
 
@@ -88,7 +89,7 @@ func (c *tokensListCmd) Run(a *app) error {
 			return err
 		}
 	}
-	return l.end("", "no tokens yet; \"gesta tokens create NAME\" makes one")
+	return l.end("", "no tokens found; create one with \"gesta tokens create NAME\"")
 }
 
 func expiry(t client.IssuedToken) string {
@@ -109,9 +110,9 @@ func (c *tokensRevokeCmd) Run(a *app) error {
 		return err
 	}
 	a.note("revoked token %s", c.Name)
-	a.noteSilent(silent, "may take it until they hear of that")
+	a.noteSilent(silent, "may accept the token until they receive the update")
 	if len(rules) > 0 {
-		a.note("these rules still name it, and would allow the same to a new token of that name: %s", strings.Join(rules, ", "))
+		a.note("these access rules still reference the token and would apply to a new token with the same name: %s", strings.Join(rules, ", "))
 	}
 	return nil
 }

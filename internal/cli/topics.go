@@ -10,43 +10,44 @@ import (
 )
 
 type topicsCmd struct {
-	List     topicsListCmd     `cmd:"" help:"List the topics."`
-	Describe topicsDescribeCmd `cmd:"" help:"Describe a topic."`
-	Counts   topicsCountsCmd   `cmd:"" help:"Show how many events of a topic were recorded over time."`
-	Create   topicsCreateCmd   `cmd:"" help:"Create a topic. The first append to a topic creates it too."`
-	Delete   topicsDeleteCmd   `cmd:"" help:"Delete a topic, with its events if you say so."`
+	List     topicsListCmd     `cmd:"" help:"List topics."`
+	Describe topicsDescribeCmd `cmd:"" help:"Show a topic's shards, event count, and retention and compaction status."`
+	Counts   topicsCountsCmd   `cmd:"" help:"Show a histogram of a topic's events over time."`
+	Create   topicsCreateCmd   `cmd:"" help:"Create a topic. Topics are also created automatically on the first append."`
+	Delete   topicsDeleteCmd   `cmd:"" help:"Delete a topic and, optionally, its events."`
 }
 
 // Help is the long form of gesta topics list --help.
 func (topicsListCmd) Help() string {
-	return `The numbers of events are those that the node which answers knows. A node that was cut off may lag behind for a moment.`
+	return `Event counts come from the node that serves the request, and may briefly be stale on a node that was disconnected.`
 }
 
 type topicsListCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Prefix string `placeholder:"TEXT" help:"Only topics whose name starts with this text."`
-	Limit  amount `placeholder:"N" help:"At most N topics."`
+	Prefix string `placeholder:"PREFIX" help:"List only topics whose name starts with this prefix."`
+	Limit  amount `placeholder:"N" help:"Maximum number of topics to list."`
 }
 
 type topicsDescribeCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Topic  string `arg:"" help:"The topic's name."`
+	Topic  string `arg:"" help:"Topic name."`
 }
 
 type topicsCreateCmd struct {
 	remote     `embed:""`
 	output     `embed:""`
-	Shard      []uint32 `xor:"where" placeholder:"N" help:"The shard to put the topic on (default 1), or several, such as 2,3,5, to spread the keys over."`
-	Partitions uint32   `xor:"where" placeholder:"N" help:"Spread the topic over N shards. The cluster chooses those with the fewest topics."`
-	Colocate   string   `xor:"where" placeholder:"TOPIC" help:"Put the topic on the same shards as this one, so that streams with the same key share a shard."`
-	Topic      string   `arg:"" help:"The new topic's name: a to z, 0 to 9, dot, dash and underscore."`
+	Shard      []uint32 `xor:"where" placeholder:"N" help:"Shard to place the topic on, or a list such as 2,3,5 to partition it by key (default 1)."`
+	Partitions uint32   `xor:"where" placeholder:"N" help:"Partition the topic across N shards, choosing the shards with the fewest topics."`
+	Colocate   string   `xor:"where" placeholder:"TOPIC" help:"Place the topic on the same shards as TOPIC, so that streams with the same key share a shard."`
+	Topic      string   `arg:"" help:"Topic name: lowercase letters, digits, dots, hyphens and underscores."`
 }
 
 // Help is the long form of gesta topics create --help.
 func (topicsCreateCmd) Help() string {
-	return `The shards of a topic never change. If a topic may outgrow a single leader, give it several partitions from the start.
+	return `A topic's shards cannot be changed later. If the topic may need more throughput than one leader provides, create it with several
+partitions. To set a retention or compaction policy, use "gesta apply".
 
 Examples:
 
@@ -72,14 +73,15 @@ func (c *topicsCreateCmd) where() (where []client.TopicOption) {
 type topicsDeleteCmd struct {
 	remote     `embed:""`
 	output     `embed:""`
-	WithEvents bool   `help:"Delete the topic although it has events, and these with it."`
-	Yes        bool   `help:"Do it; without this, --with-events only says what would go."`
-	Topic      string `arg:"" help:"The topic's name."`
+	WithEvents bool   `help:"Delete a non-empty topic together with its events."`
+	Yes        bool   `help:"Confirm the deletion. Without this flag, --with-events only reports what would be deleted."`
+	Topic      string `arg:"" help:"Topic name."`
 }
 
 // Help is the long form of gesta topics delete --help.
 func (topicsDeleteCmd) Help() string {
-	return `With --with-events, all events of the topic go for good. No append makes the topic again, also not one of a program that still runs: "gesta topics create" does. Revisions then begin above those that there were.`
+	return `With --with-events, all events in the topic are permanently deleted. Appends, including those from producers that are still running, do
+not recreate the topic; use "gesta topics create". Revisions in a recreated topic start above the deleted ones.`
 }
 
 func (c *topicsDeleteCmd) withEvents(a *app, server *client.Client) error {
@@ -88,17 +90,17 @@ func (c *topicsDeleteCmd) withEvents(a *app, server *client.Client) error {
 		return a.topicHint(server, c.Topic, err)
 	}
 	for _, user := range t.UsedBy {
-		a.note("%s names the topic, and stays, as does what it has written", visible(user))
+		a.note("%s references the topic; that resource and the data it has written are not deleted", visible(user))
 	}
 	if !c.Yes {
-		return errs.New(errs.Invalid, "topic %s and %s would go for good: add --yes to do it", c.Topic, count(t.Events, "event"))
+		return errs.New(errs.Invalid, "topic %s and %s would be permanently deleted; add --yes to confirm", c.Topic, count(t.Events, "event"))
 	}
 	if c.json() {
 		return a.printJSON(t)
 	}
 	a.note("deleted topic %s with %s", c.Topic, count(t.Events, "event"))
 	if !t.Done {
-		a.note("some shards have no leader at the moment: the name is free when they have removed the events")
+		a.note("some shards have no leader; the topic name becomes available once they have deleted their events")
 	}
 	return nil
 }
@@ -110,7 +112,7 @@ func (c *topicsListCmd) Run(a *app) error {
 	}
 	defer server.Close()
 	l := newListing(a, c.output, uint64(c.Limit), "topics",
-		column{title: "topic", min: 12}, column{title: "events", right: true}, column{title: "shards", right: true}, column{title: "created"}, column{title: "keep"})
+		column{title: "topic", min: 12}, column{title: "events", right: true}, column{title: "shards", right: true}, column{title: "created"}, column{title: "retention"})
 	for t, err := range server.Topics(a.ctx, c.Prefix) {
 		if err != nil {
 			return err
@@ -119,7 +121,7 @@ func (c *topicsListCmd) Run(a *app) error {
 			return err
 		}
 	}
-	return l.end(c.Prefix, "no topics yet; \"gesta append TOPIC/KEY TYPE\" creates one")
+	return l.end(c.Prefix, "no topics found; create one with \"gesta append TOPIC/KEY TYPE\"")
 }
 
 func topicRow(t client.Topic) []string {
@@ -187,7 +189,7 @@ func (c *topicsDeleteCmd) Run(a *app) error {
 	if err := server.DeleteTopic(a.ctx, c.Topic); err != nil {
 		var refused *client.Error
 		if errors.As(err, &refused) && refused.Details["events"] != "" {
-			return withHint(err, "see what would go: gesta topics delete "+shellWord(c.Topic)+" --with-events")
+			return withHint(err, "to preview the deletion, run: gesta topics delete "+shellWord(c.Topic)+" --with-events")
 		}
 		return a.topicHint(server, c.Topic, err)
 	}
@@ -225,20 +227,20 @@ func (a *app) topicHint(server *client.Client, topic string, err error) error {
 	if near := nearest(topic, names); len(near) > 0 {
 		return withHint(err, "did you mean "+strings.Join(near, " or ")+"?")
 	}
-	return withHint(err, `"gesta topics list" lists the topics`)
+	return withHint(err, `run "gesta topics list" to list topics`)
 }
 
 type streamsCmd struct {
-	List   streamsListCmd   `cmd:"" help:"List the streams of a topic, in the order of their keys."`
-	Delete streamsDeleteCmd `cmd:"" help:"Delete all events of a stream."`
+	List   streamsListCmd   `cmd:"" help:"List the streams in a topic, sorted by key."`
+	Delete streamsDeleteCmd `cmd:"" help:"Delete all events in a stream."`
 }
 
 type streamsListCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Topic  string `arg:"" help:"The topic's name."`
-	Prefix string `placeholder:"TEXT" help:"Only streams whose key starts with this text."`
-	Limit  amount `placeholder:"N" help:"At most N streams."`
+	Topic  string `arg:"" help:"Topic name."`
+	Prefix string `placeholder:"PREFIX" help:"List only streams whose key starts with this prefix."`
+	Limit  amount `placeholder:"N" help:"Maximum number of streams to list."`
 }
 
 // streamOf is what -o json prints.
@@ -263,5 +265,5 @@ func (c *streamsListCmd) Run(a *app) error {
 			return err
 		}
 	}
-	return l.end(c.Prefix, "no streams")
+	return l.end(c.Prefix, "no streams found")
 }

@@ -55,7 +55,7 @@ func (r *utf16Reader) character() (rune, error) {
 	}
 	second, err := r.unit()
 	if c = utf16.DecodeRune(c, second); c == utf8.RuneError && (err == nil || errors.Is(err, io.EOF)) {
-		err = errs.New(errs.Invalid, "%s is not valid UTF-16: half of a character is missing", r.name)
+		err = errs.New(errs.Invalid, "%s is not valid UTF-16: unpaired surrogate", r.name)
 	}
 	return c, err
 }
@@ -64,7 +64,7 @@ func (r *utf16Reader) unit() (rune, error) {
 	var b [2]byte
 	_, err := io.ReadFull(r.in, b[:])
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = errs.New(errs.Invalid, "%s is not valid UTF-16: half of its last character is missing", r.name)
+		err = errs.New(errs.Invalid, "%s is not valid UTF-16: the last character is truncated", r.name)
 	}
 	return rune(r.order.Uint16(b[:])), err
 }

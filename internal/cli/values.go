@@ -15,7 +15,7 @@ import (
 const maxLine = 32 << 20
 
 // errLongLine is a line over maxLine; the source stands behind it.
-var errLongLine = errs.New(errs.TooLarge, "the line is longer than 32 MiB, a fixed limit that no event reaches; if it is a list, put each event on a line: jq -c '.[]'").With("limit", "line")
+var errLongLine = errs.New(errs.TooLarge, "the line exceeds the fixed limit of 32 MiB; if it is a JSON array, put each event on its own line with jq -c '.[]'").With("limit", "line")
 
 // wrongValue is what is wrong with one value alone: the source goes on behind it.
 type wrongValue struct{ error }
@@ -64,7 +64,7 @@ func (s *source) rest() ([]byte, error) {
 		err := s.readLine()
 		if errors.Is(err, io.EOF) && s.inside {
 			s.inside, s.line = false, s.done
-			return nil, wrongValue{errs.New(errs.Invalid, "the file ends inside a list, which is not closed: is it complete?")}
+			return nil, wrongValue{errs.New(errs.Invalid, "unexpected end of file inside a JSON array; the file may be truncated")}
 		}
 		if err != nil {
 			return nil, err
@@ -220,7 +220,7 @@ func (s *source) broken(text []byte) ([]byte, error) {
 	if errors.As(err, &wrong) {
 		at = max(0, int(wrong.Offset)-1)
 	}
-	return nil, wrongValue{errs.New(errs.Invalid, "the JSON that begins here is broken in line %d: %w", s.line+bytes.Count(text[:at], []byte("\n")), err)}
+	return nil, wrongValue{errs.New(errs.Invalid, "the JSON value that starts here has a syntax error on line %d: %w", s.line+bytes.Count(text[:at], []byte("\n")), err)}
 }
 
 // give takes the text up to an end in one of the lines ahead, and gives what the first line has of it.

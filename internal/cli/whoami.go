@@ -31,16 +31,16 @@ func (c *whoamiCmd) Run(a *app) error {
 		until = me.Until.Local().Format(time.RFC3339)
 	}
 	if err := a.facts(c.output,
-		"you are", cmp.Or(me.Subject, "nobody in particular"),
+		"subject", cmp.Or(me.Subject, "anonymous"),
 		"groups", listed(me.Groups),
-		"by", cmp.Or(me.By, "-"),
-		"until", until,
+		"credentials", cmp.Or(me.By, "-"),
+		"expires", until,
 		"rules", listed(me.Rules),
-		"allowed", allowed(me)); err != nil {
+		"permissions", allowed(me)); err != nil {
 		return err
 	}
 	if me.Problem != "" {
-		a.note("what you sent would not be accepted in a closed cluster: %s", me.Problem)
+		a.note("your credentials would be rejected in enforced mode: %s", me.Problem)
 	}
 	return nil
 }
@@ -49,7 +49,7 @@ func listed(all []string) string { return cmp.Or(strings.Join(all, ", "), "-") }
 
 func allowed(me client.Self) string {
 	if !me.Closed {
-		return "everything: the cluster is open; closed, it would be " + cmp.Or(strings.Join(me.Actions, ", "), "nothing")
+		return "everything (permissive mode); in enforced mode: " + cmp.Or(strings.Join(me.Actions, ", "), "nothing")
 	}
 	return cmp.Or(strings.Join(me.Actions, ", "), "nothing")
 }

@@ -45,7 +45,7 @@ type File struct {
 func (f File) Fold(eventType string, data []byte) (File, error) {
 	var change struct{ Added, Removed int64 }
 	if err := json.Unmarshal(data, &change); err != nil {
-		return f, fmt.Errorf("the data of a %s: %w", eventType, err)
+		return f, fmt.Errorf("decode %s event: %w", eventType, err)
 	}
 	return File{
 		Lines:   f.Lines + change.Added - change.Removed,
@@ -58,11 +58,11 @@ func (f File) Fold(eventType string, data []byte) (File, error) {
 func Expected() (map[string]File, error) {
 	unzipped, err := gzip.NewReader(bytes.NewReader(expected))
 	if err != nil {
-		return nil, fmt.Errorf("the expected table: %w", err)
+		return nil, fmt.Errorf("load expected results: %w", err)
 	}
 	table := make(map[string]File, Streams)
 	if err := json.NewDecoder(unzipped).Decode(&table); err != nil {
-		return nil, fmt.Errorf("the expected table: %w", err)
+		return nil, fmt.Errorf("load expected results: %w", err)
 	}
 	return table, nil
 }
@@ -80,9 +80,9 @@ func (d Difference) String() string {
 	case d.Missing:
 		return fmt.Sprintf("%s has no events", d.Path)
 	case d.Extra:
-		return fmt.Sprintf("%s is not in the expected table", d.Path)
+		return fmt.Sprintf("%s is not in the expected results", d.Path)
 	}
-	return fmt.Sprintf("%s folds to %+v, expected is %+v", d.Path, d.Got, d.Want)
+	return fmt.Sprintf("%s has state %+v, expected %+v", d.Path, d.Got, d.Want)
 }
 
 // Compare gives every difference between two tables, in the order of the paths.

@@ -41,7 +41,7 @@ func (n *Node) openAccess(o *options) error {
 		alone: !slices.ContainsFunc(all, func(a address) bool { return a.addr != "" && !loopback(a.addr) }),
 	}
 	if err := writePrivate(n.folder.fs, filepath.Join(n.folder.dir, TokenName), []byte(n.ownKeys.token+"\n")); err != nil {
-		n.log.Warn("the admin's token could not be written; commands that need it are refused until the next start", "file", TokenName, "error", err)
+		n.log.Warn("failed to write the admin token; commands that require it are denied until the next start", "file", TokenName, "error", err)
 	}
 	return nil
 }
@@ -53,11 +53,11 @@ const leastToken = 20
 func readToken(file string) (string, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return "", errs.New(errs.Invalid, "admin_token_file cannot be read: %w", err).With("field", "admin_token_file")
+		return "", errs.New(errs.Invalid, "cannot read admin_token_file: %w", err).With("field", "admin_token_file")
 	}
 	token := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
 	if len(token) < leastToken || strings.ContainsAny(token, " \t\r\n") {
-		return "", errs.New(errs.Invalid, "admin_token_file: %s must have one token of %d letters or more, such as openssl rand -hex 32 gives", file, leastToken).
+		return "", errs.New(errs.Invalid, "admin_token_file: %s must contain a single token of at least %d characters; generate one with openssl rand -hex 32", file, leastToken).
 			With("field", "admin_token_file")
 	}
 	return token, nil
@@ -111,7 +111,7 @@ func (a *ownKeys) reaches(who gateway.Caller) error {
 	case a.insecure, a.isAdmin(who), who.Local, a.alone && loopback(who.Addr) && !who.Forwarded:
 		return nil
 	case who.Token != "":
-		return errs.New(errs.Forbidden, "the token is not that of this node's admin, which only an admin needs to declare what reaches another system: it is in the file %s of the data folder, and is new at each start; the setting admin_token_file names one that stays", TokenName)
+		return errs.New(errs.Forbidden, "applying a resource that connects to an external system requires this node's admin token, and the token sent does not match; use the file %s in the data directory, which changes at every start, or set admin_token_file for a permanent token", TokenName)
 	}
-	return errs.New(errs.Forbidden, "only an admin may declare what reaches another system on a node that others can reach: run gesta on the node's machine as a user who can read its data folder, or give it the text of %s there by --token-file or GESTA_TOKEN", TokenName)
+	return errs.New(errs.Forbidden, "only an admin may apply a resource that connects to an external system on a node that is exposed to the network; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
 }

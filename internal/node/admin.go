@@ -17,11 +17,11 @@ import (
 // OpenTelemetry's own variables (package otlp).
 func observeFields() []Field {
 	return []Field{
-		text(Field{Name: "admin", Kind: Address, Help: "the address to serve profiles on (/debug/pprof), without encryption; not served if not given. Addresses that other machines can reach require insecure; port 0 picks a free port",
-			Reason: "a profile reveals the inside of the process, and taking one costs time"},
+		text(Field{Name: "admin", Kind: Address, Help: "listen address for pprof profiles (/debug/pprof), served without TLS; disabled if unset. A non-loopback address requires insecure. Port 0 selects a free port",
+			Reason: "profiles expose process internals and cost CPU time to collect"},
 			func(c *Config) *string { return &c.Admin }),
-		count(Field{Name: "trace.stream_every", Default: "1000", Help: "when traces are exported, trace the appends of one in this many frames of an append stream; 0 traces none",
-			Reason: "a frame holds up to hundreds of appends, and a span for each would cost more than the append"},
+		count(Field{Name: "trace.stream_every", Default: "1000", Help: "trace sampling interval for append streams: when traces are exported, one in this many frames is traced. 0 disables tracing of append streams",
+			Reason: "a frame can contain hundreds of appends, and a span for each would cost more than the append"},
 			func(c *Config) *int64 { return &c.TraceEvery }),
 	}
 }
@@ -34,10 +34,10 @@ func (c *Config) checkAdmin() error {
 		return err
 	}
 	if !loopback(c.Admin) && !c.Insecure {
-		return refuse("admin", "is %s, which other machines can reach, and profiles are served to anyone without encryption: listen on 127.0.0.1, or pass --insecure to accept that", c.Admin)
+		return refuse("admin", "is %s, which is reachable from other hosts, but profiles are served without authentication or TLS; listen on 127.0.0.1, or pass --insecure to accept the risk", c.Admin)
 	}
 	if (c.Admin == c.GRPC || c.Admin == c.HTTP) && !freePort(c.Admin) {
-		return refuse("admin", "is %s, where grpc or http listens; each needs its own port", c.Admin)
+		return refuse("admin", "is %s, which grpc or http already uses; each listener needs its own port", c.Admin)
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func (n *Node) adminDoor() Door {
 // Serve answers until Close.
 func (d *profileDoor) Serve(l net.Listener) error {
 	if err := d.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return errs.New(errs.Internal, "the admin listener failed: %w", err)
+		return errs.New(errs.Internal, "admin listener failed: %w", err)
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (d *profileDoor) Close(context.Context) error { return d.server.Close() }
 func ownHost(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if host, _, err := net.SplitHostPort(r.Host); err == nil && host != "localhost" && net.ParseIP(host) == nil {
-			http.Error(w, "profiles are asked for by address, not by a name", http.StatusForbidden)
+			http.Error(w, "profiles must be requested by IP address or as localhost, not by host name", http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, r)

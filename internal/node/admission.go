@@ -95,7 +95,7 @@ func (n *Node) awaitAccess(ctx context.Context) {
 func (n *Node) obstacles(o *options) (all []string) {
 	if n.config.DoorCaller == "" {
 		for _, d := range o.doors {
-			all = append(all, "callers at the door "+d.Name+" of node "+n.ID()+" mostly show no credentials, and would be refused: say who they are with the setting door_caller")
+			all = append(all, "clients of the "+d.Name+" listener on node "+n.ID()+" usually send no credentials and would be denied; assign them a subject with the compat_subject setting")
 		}
 	}
 	for _, what := range n.issuers.Problems() {
@@ -119,7 +119,7 @@ func (n *Node) askMembers(ctx context.Context, method string, body []byte) (answ
 		asked.Go(func() {
 			a := &answers[i]
 			if a.Node = m.Node; n.engine.peers == nil {
-				a.Err = errs.New(errs.Unavailable, "this node reaches no others")
+				a.Err = errs.New(errs.Unavailable, "this node has no peer connections")
 				return
 			}
 			a.Body, a.Err = nodes.Call(ctx, m.Replica, method, body)
@@ -134,7 +134,7 @@ func (n *Node) mayChangeAccess(who gateway.Caller) error {
 	if n.trusts(who) {
 		return nil
 	}
-	return errs.New(errs.Forbidden, "only an admin may say who may do what on a node that others can reach: run gesta on the node's machine as a user who can read its data folder, or give it the text of %s there by --token-file or GESTA_TOKEN", TokenName)
+	return errs.New(errs.Forbidden, "only an admin may change access control on a node that is exposed to the network; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
 }
 
 // mayReach refuses who may not declare what reaches another system: a stranger could use the node's secrets otherwise.

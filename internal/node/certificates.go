@@ -78,18 +78,18 @@ func (s *certificates) renew() {
 	s.files = files
 	fresh, err := s.config.readKeys()
 	if err != nil {
-		s.log.Error("the certificate's files have changed and cannot be used; the one before is shown on", "error", err)
+		s.log.Error("failed to reload the changed certificate files; continuing with the previous certificate", "error", err)
 		return
 	}
 	if was := s.keys.trusted; fresh.trusted != was && was != "" && fresh.authority != nil {
 		fresh.authority.AppendCertsFromPEM([]byte(was))
 		s.former = s.clock.Now().Add(formerHolds)
-		s.log.Info("the nodes' authorities have changed; those of before are trusted for a while", "until", s.former)
+		s.log.Info("peer CA certificates changed; the previous CAs remain trusted temporarily", "until", s.former)
 	} else if !s.former.IsZero() {
 		fresh.authority = s.keys.authority
 	}
 	s.keys = fresh
-	s.log.Info("the certificates were read anew", "valid_until", fresh.ends())
+	s.log.Info("reloaded TLS certificates", "valid_until", fresh.ends())
 }
 
 // forget ends the trust in the authorities of the file before.
@@ -167,7 +167,7 @@ func (c *Config) keyFiles() (states string) {
 func (c *Config) readKeys() (k keys, err error) {
 	if c.TLSCert != "" {
 		if k.pair, err = readPair(c.TLSCert, c.TLSKey); err != nil {
-			return k, refuse("tls.cert", "and tls.key cannot be used: %w", err)
+			return k, refuse("tls.cert", "and tls.key cannot be loaded: %w", err)
 		}
 	}
 	if k.clients, _, err = readAuthorities("tls.client_ca", c.TLSClientCA); err != nil {
@@ -180,7 +180,7 @@ func (c *Config) readKeys() (k keys, err error) {
 	if k.own = k.pair; c.Cluster.PeerCert != "" {
 		setting = "tls.peer_cert"
 		if k.own, err = readPair(c.Cluster.PeerCert, c.Cluster.PeerKey); err != nil {
-			return k, refuse(setting, "and tls.peer_key cannot be used: %w", err)
+			return k, refuse(setting, "and tls.peer_key cannot be loaded: %w", err)
 		}
 	}
 	k.signer = signerOf(k.own.Leaf, k.trusted)
@@ -194,7 +194,7 @@ func checkNodeUse(setting string, leaf *x509.Certificate) error {
 	}
 	for use, name := range map[x509.ExtKeyUsage]string{x509.ExtKeyUsageClientAuth: "clientAuth", x509.ExtKeyUsageServerAuth: "serverAuth"} {
 		if !slices.Contains(leaf.ExtKeyUsage, use) {
-			return refuse(setting, "has a certificate without the extended key usage %s, which other nodes refuse: public authorities no longer give both; use one of your own for the nodes, with tls.peer_cert and tls.peer_key", name)
+			return refuse(setting, "has a certificate without the extended key usage %s, so other nodes would reject it. Public CAs no longer issue certificates for both client and server authentication; use a private CA with tls.peer_cert and tls.peer_key", name)
 		}
 	}
 	return nil
@@ -211,7 +211,7 @@ func readAuthorities(setting, file string) (pool *x509.CertPool, text string, er
 	}
 	pool = x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, "", refuse(setting, "is %s, which holds no certificate in PEM", file)
+		return nil, "", refuse(setting, "is %s, which contains no PEM certificate", file)
 	}
 	return pool, string(pem), nil
 }

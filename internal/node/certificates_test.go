@@ -68,7 +68,7 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	replace(t, c.TLSKey, key)
 	at.Advance(lookAtFilesEvery)
 	second := expect("renewed", false, first)
-	if got := strings.Count(told.String(), "files have changed"); got != 1 {
+	if got := strings.Count(told.String(), "failed to reload"); got != 1 {
 		t.Errorf("told %d times: %s", got, told.String())
 	}
 
@@ -186,11 +186,11 @@ func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
 		t.Error("the metric does not say when the certificate ends")
 	}
 	at.Set(end.Add(-renewWithin))
-	expect("a month before", "tls.cert ends at "+end.UTC().Format(time.RFC3339))
-	expect("a month before the authority's end", "the authority in tls.peer_ca")
-	testkit.Eventually(t, "the log has it", func() bool { return told.has("must be renewed") })
+	expect("a month before", "tls.cert expires at "+end.UTC().Format(time.RFC3339))
+	expect("a month before the authority's end", "the CA in tls.peer_ca")
+	testkit.Eventually(t, "the log has it", func() bool { return told.has("needs renewal") })
 	at.Set(end)
-	expect("at the end", "ended at")
+	expect("at the end", "expired at")
 	if n.certificates.cutOff() == "" {
 		t.Error("the node does not know why the others refuse it")
 	}

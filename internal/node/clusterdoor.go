@@ -40,7 +40,7 @@ func (c clusterDoor) Ready() (bool, []string) {
 	}
 	cut := c.certificates.cutOff()
 	if c.host.Closed() && c.certificates.peers() == nil && len(c.host.Meta().Members()) > 1 {
-		cut = "this node has no certificate for the other nodes, and those of a closed cluster refuse it: give it tls.cert, tls.key and tls.peer_ca"
+		cut = "this node has no peer certificate, so other nodes reject it while access control is enabled; set tls.cert, tls.key and tls.peer_ca"
 	}
 	if cut != "" {
 		why = append([]string{cut}, why...)
@@ -67,7 +67,7 @@ func (c clusterDoor) GetNode(_ context.Context, q *gestav1.GetNodeRequest) (*ges
 			return &gestav1.GetNodeResponse{Node: n}, nil
 		}
 	}
-	return nil, errs.New(errs.NotFound, "there is no node %s in the cluster", q.GetNodeId()).With("node", q.GetNodeId())
+	return nil, errs.New(errs.NotFound, "node %s not found in the cluster", q.GetNodeId()).With("node", q.GetNodeId())
 }
 
 // nodes are the members.
@@ -195,15 +195,15 @@ func checkPeerAddress(addr string) error {
 	ip, why := net.ParseIP(host), ""
 	switch {
 	case err != nil, strings.ContainsFunc(host, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) || r == '/' }):
-		why = "write HOST:PORT, for instance 10.0.0.4:7090"
+		why = "expected HOST:PORT, for example 10.0.0.4:7090"
 	case host == "", ip != nil && ip.IsUnspecified():
-		why = "name the host at which the other nodes will reach it"
+		why = "the host must be an address that other nodes can connect to"
 	case wrong != nil, n < 1, n > 65535:
 		why = "the port must be a number from 1 to 65535"
 	default:
 		return nil
 	}
-	return errs.New(errs.Invalid, "peer_address is %q: %s", addr, why).With("field", "peer_address")
+	return errs.New(errs.Invalid, "invalid peer_address %q: %s", addr, why).With("field", "peer_address")
 }
 
 // MoveShard lets one node hold a replica in the place of another.

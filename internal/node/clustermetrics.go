@@ -37,20 +37,20 @@ type way struct {
 
 func (m *metrics) clusterMetrics() {
 	c := &m.cluster
-	c.sent = m.counterVec("gesta_peer_messages_sent_total", "Messages of Raft and health sent to another node, by class of connection (control: heartbeats, votes, acknowledgements; log: entries).", "node", "class")
-	c.sentBytes = m.counterVec("gesta_peer_sent_bytes_total", "Bytes of those.", "node", "class")
-	c.received = m.counterVec("gesta_peer_messages_received_total", "Messages that came from another node.", "node", "class")
-	c.receivedBytes = m.counterVec("gesta_peer_received_bytes_total", "Bytes of those.", "node", "class")
-	c.dropped = m.counterVec("gesta_peer_messages_dropped_total", "Messages that were not sent, because the queue was full or there was no connection; Raft repeats them.", "node", "class")
-	c.lost = m.counterVec("gesta_peer_connections_lost_total", "Connections to another node that stood and ended.", "node", "class")
-	c.refused = m.counterVec("gesta_peer_refused_total", "Nodes that were turned away: of another cluster (cluster), for another replica (addressee), under a name in use (node), of a release that does not fit (protocol, feature), without a certificate for the host of a node in a closed cluster (certificate), or no member (admission).", "reason")
-	c.forwarded = m.counterVec("gesta_forwarded_total", "Appends that were sent on to the leader of their shard, by how they ended: ok, or a code of the error table.", "code")
-	c.forwardedBytes = m.counter("gesta_forwarded_bytes_total", "Bytes of those.")
-	c.roundTrip = m.histogram("gesta_peer_round_trip_seconds", "Time from a ping to another node to its answer, in seconds.", latencyBuckets)
-	c.fetched = m.counter("gesta_catch_up_fetched_bytes_total", "Bytes of segments fetched from other nodes: to catch up, or to repair.")
-	c.served = m.counter("gesta_catch_up_served_bytes_total", "Bytes of segments sent to other nodes.")
-	c.repaired = m.counter("gesta_scrub_repaired_total", "Damaged segments that were replaced by another replica's.")
-	c.damaged = m.counter("gesta_scrub_damaged_total", "Damage that the scrubber found and no other replica could help with; it is told anew in each round.")
+	c.sent = m.counterVec("gesta_peer_messages_sent_total", "Raft and health messages sent to a peer, by connection class (control: heartbeats, votes and acknowledgments; log: entries).", "node", "class")
+	c.sentBytes = m.counterVec("gesta_peer_sent_bytes_total", "Bytes of messages sent to a peer.", "node", "class")
+	c.received = m.counterVec("gesta_peer_messages_received_total", "Messages received from a peer.", "node", "class")
+	c.receivedBytes = m.counterVec("gesta_peer_received_bytes_total", "Bytes of messages received from a peer.", "node", "class")
+	c.dropped = m.counterVec("gesta_peer_messages_dropped_total", "Messages dropped because the send queue was full or the peer was disconnected. Raft retransmits them.", "node", "class")
+	c.lost = m.counterVec("gesta_peer_connections_lost_total", "Established peer connections that were lost.", "node", "class")
+	c.refused = m.counterVec("gesta_peer_refused_total", "Peer connections rejected, by reason: wrong cluster (cluster), wrong replica (addressee), duplicate node ID (node), incompatible release (protocol, feature), certificate that matches no member's host in enforced mode (certificate), or not a member (admission).", "reason")
+	c.forwarded = m.counterVec("gesta_forwarded_total", "Appends forwarded to the shard leader, by result: ok or an error code.", "code")
+	c.forwardedBytes = m.counter("gesta_forwarded_bytes_total", "Bytes of appends forwarded to the shard leader.")
+	c.roundTrip = m.histogram("gesta_peer_round_trip_seconds", "Round-trip time of pings to peers, in seconds.", latencyBuckets)
+	c.fetched = m.counter("gesta_catch_up_fetched_bytes_total", "Segment bytes fetched from peers for catch-up or repair.")
+	c.served = m.counter("gesta_catch_up_served_bytes_total", "Segment bytes sent to peers.")
+	c.repaired = m.counter("gesta_scrub_repaired_total", "Corrupt segments repaired from another replica.")
+	c.damaged = m.counter("gesta_scrub_damaged_total", "Corruption found by the scrubber that no replica could repair. Counted again on every scrub.")
 	for _, reason := range []string{"cluster", "addressee", "node", "protocol", "feature", "certificate", "admission"} {
 		c.refused.WithLabelValues(reason)
 	}
@@ -58,7 +58,7 @@ func (m *metrics) clusterMetrics() {
 	for _, row := range errs.Table() {
 		c.forwarded.WithLabelValues(string(row.Code))
 	}
-	c.elections = m.counterVec("gesta_elections_total", "Elections seen here: times that the term of a group rose; 0 is the meta group.", "shard")
+	c.elections = m.counterVec("gesta_elections_total", "Raft elections observed by this node, counted as term increases. Shard 0 is the meta group.", "shard")
 }
 
 // way finds the counters of a connection, by the node's name once that is known.
@@ -128,19 +128,19 @@ var nodeStates = []string{gateway.NodeReady, gateway.NodeNotReady, gateway.NodeD
 
 // clusterGauges tell of the cluster as this node sees it.
 func (m *metrics) clusterGauges(c clusterDoor) {
-	m.gaugeFunc("gesta_cluster_feature_level", "The feature level that the cluster follows.", func() float64 { return float64(c.host.Level()) })
+	m.gaugeFunc("gesta_cluster_feature_level", "Active feature level of the cluster.", func() float64 { return float64(c.host.Level()) })
 	m.group([]metricDoc{
-		{Name: "gesta_cluster_nodes", Help: "Members of the cluster by their state, as this node sees them: ready, not_ready, draining, stopping, silent.", Labels: []string{"state"}},
-		{Name: "gesta_cluster_leads", Help: "Groups that a node leads, the meta group among them, as it last told.", Labels: []string{"node"}},
-		{Name: "gesta_cluster_disk_free_bytes", Help: "Bytes free on a node's volume, as it last told.", Labels: []string{"node"}},
-		{Name: "gesta_peer_connected", Help: "1 when messages can be sent to the node.", Labels: []string{"node"}},
-		{Name: "gesta_peer_clock_offset_seconds", Help: "How far the node's clock is ahead of that of this one, in seconds.", Labels: []string{"node"}},
-		{Name: "gesta_peer_shortest_round_trip_seconds", Help: "The shortest of the newest round trips to the node, in seconds.", Labels: []string{"node"}},
-		{Name: "gesta_shard_voters", Help: "Replicas of a shard that vote, as its leader last told; 0 is the meta group.", Labels: []string{"shard"}},
-		{Name: "gesta_shard_learners", Help: "Replicas of a shard that do not vote, for now or because they would make the number of voters even.", Labels: []string{"shard"}},
-		{Name: "gesta_shard_tolerates", Help: "How many nodes may fail now, whichever they are, and the shard still decides; -1: it does not now.", Labels: []string{"shard"}},
-		{Name: "gesta_replica_lag_entries", Help: "Raft entries that a node's replica is behind; told by the leader alone.", Labels: []string{"shard", "node"}},
-		{Name: "gesta_replica_lag_seconds", Help: "How long ago the leader's log ended where the replica's does, to the second and at most 600; told by the leader alone.", Labels: []string{"shard", "node"}},
+		{Name: "gesta_cluster_nodes", Help: "Cluster members by state, as seen by this node: ready, not_ready, draining, stopping or silent.", Labels: []string{"state"}},
+		{Name: "gesta_cluster_leads", Help: "Raft groups led by a node, including the meta group, as last reported by that node.", Labels: []string{"node"}},
+		{Name: "gesta_cluster_disk_free_bytes", Help: "Free bytes on a node's data volume, as last reported by that node.", Labels: []string{"node"}},
+		{Name: "gesta_peer_connected", Help: "1 if this node is connected to the peer.", Labels: []string{"node"}},
+		{Name: "gesta_peer_clock_offset_seconds", Help: "Offset of the peer's clock from this node's clock, in seconds. Positive if the peer is ahead.", Labels: []string{"node"}},
+		{Name: "gesta_peer_shortest_round_trip_seconds", Help: "Minimum recent round-trip time to the peer, in seconds.", Labels: []string{"node"}},
+		{Name: "gesta_shard_voters", Help: "Voting replicas of a shard, as last reported by its leader. Shard 0 is the meta group.", Labels: []string{"shard"}},
+		{Name: "gesta_shard_learners", Help: "Non-voting replicas of a shard: those that are catching up, or that would make the number of voters even.", Labels: []string{"shard"}},
+		{Name: "gesta_shard_tolerates", Help: "Number of node failures that the shard can currently tolerate without losing quorum; -1 if it has no quorum.", Labels: []string{"shard"}},
+		{Name: "gesta_replica_lag_entries", Help: "Replication lag of a replica in Raft entries. Reported only by the leader.", Labels: []string{"shard", "node"}},
+		{Name: "gesta_replica_lag_seconds", Help: "Replication lag of a replica in whole seconds, capped at 600. Reported only by the leader.", Labels: []string{"shard", "node"}},
 	}, func(give func(int, float64, ...string)) {
 		nodes := c.nodes()
 		giveNodes(nodes, give)

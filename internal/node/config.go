@@ -45,7 +45,7 @@ func DefaultConfig() Config {
 	c := Config{Limits: limits.Default()}
 	for _, f := range Fields() {
 		if err := f.Set(&c, f.Default); err != nil {
-			panic("the default of " + f.Name + " does not parse: " + err.Error())
+			panic("invalid default for " + f.Name + ": " + err.Error())
 		}
 	}
 	return c

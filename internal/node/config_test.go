@@ -120,7 +120,7 @@ func TestBadFiles(t *testing.T) {
 		"nothing near":     {"colour: red\n", `:1: unknown setting "colour"`},
 		"value":            {"\ndrain_timeout: soon\n", `:2: drain_timeout: "soon" is not a duration such as 15s`},
 		"size":             {"disk_floor: 12parsecs\n", `:1: disk_floor: "12parsecs" is not a size`},
-		"twice":            {"data: a\ndata: b\n", ":2: data is set a second time (first in line 1)"},
+		"twice":            {"data: a\ndata: b\n", ":2: duplicate setting data (first set on line 1)"},
 		"list":             {"data: [a, b]\n", ":1: data must be a single value (path)"},
 		"not a mapping":    {"- a\n", ":1: the file must be a mapping"},
 		"group as value":   {"limits: 5\n", ":1: limits must be a mapping"},
@@ -148,7 +148,7 @@ func TestBadEnvironmentAndFlags(t *testing.T) {
 		"unknown environment variable GESTA_DTA; did you mean GESTA_DATA?": {Env: []string{"GESTA_DTA=x"}},
 		`environment variable GESTA_INSECURE: "maybe" is neither`:          {Env: []string{"GESTA_INSECURE=maybe"}},
 		"unknown flag --drain-timeot; did you mean drain-timeout?":         {Flags: map[string]string{"drain-timeot": "1s"}},
-		`--limits-shards: "many" is not a whole number`:                    {Flags: map[string]string{"limits-shards": "many"}},
+		`--limits-shards: "many" is not a non-negative integer`:            {Flags: map[string]string{"limits-shards": "many"}},
 	} {
 		if _, err := LoadConfig(s); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v\nwant %s", err, says)
@@ -163,11 +163,11 @@ func TestValidate(t *testing.T) {
 		says   string // empty: it is fine
 	}{
 		"no data":              {func(c *Config) { c.Data = " " }, "data (--data) is empty"},
-		"no port":              {func(c *Config) { c.GRPC = "localhost" }, "write HOST:PORT"},
+		"no port":              {func(c *Config) { c.GRPC = "localhost" }, "expected HOST:PORT"},
 		"large port":           {func(c *Config) { c.HTTP = "localhost:70700" }, "port must be"},
 		"same port":            {func(c *Config) { c.HTTP = c.GRPC }, "its own port"},
 		"free ports":           {func(c *Config) { c.GRPC, c.HTTP = "127.0.0.1:0", "127.0.0.1:0" }, ""},
-		"small floor":          {func(c *Config) { c.DiskFloor = 1 }, "disk_floor (--disk-floor) is 1; it must be 64MiB or more"},
+		"small floor":          {func(c *Config) { c.DiskFloor = 1 }, "min_free_disk (--min-free-disk) is 1; it must be at least 64MiB"},
 		"small memory":         {func(c *Config) { c.MemoryLimit = 1 }, "memory_limit"},
 		"long drain":           {func(c *Config) { c.DrainTimeout = 2 * time.Hour }, "drain_timeout"},
 		"format":               {func(c *Config) { c.LogFormat = "xml" }, "log.format"},
@@ -182,12 +182,12 @@ func TestValidate(t *testing.T) {
 		"a node's pair alone":  {func(c *Config) { c.Cluster.PeerCert, c.Cluster.PeerKey = cert, key }, "tls.peer_ca"},
 		"a node's pair":        {func(c *Config) { c.Cluster.PeerCert, c.Cluster.PeerKey, c.Cluster.PeerCA = cert, key, cert }, ""},
 		"neither mode":         {func(c *Config) { c.TLSCert, c.TLSKey, c.TLSMode = cert, key, "maybe" }, "prefer, require"},
-		"TLS without any":      {func(c *Config) { c.TLSMode = "prefer" }, "needs tls.cert"},
+		"TLS without any":      {func(c *Config) { c.TLSMode = "prefer" }, "requires tls.cert"},
 		"plain text to others": {func(c *Config) { c.GRPC, c.TLSCert, c.TLSKey, c.TLSMode = ":7070", cert, key, "prefer" }, "insecure"},
 		"certificate alone":    {func(c *Config) { c.TLSCert = cert }, "tls.key"},
 		"key alone":            {func(c *Config) { c.TLSKey = key }, "tls.cert"},
-		"no certificate there": {func(c *Config) { c.TLSCert, c.TLSKey = "nowhere.pem", key }, "cannot be used"},
-		"mixed up":             {func(c *Config) { c.TLSCert, c.TLSKey = key, cert }, "cannot be used"},
+		"no certificate there": {func(c *Config) { c.TLSCert, c.TLSKey = "nowhere.pem", key }, "cannot be loaded"},
+		"mixed up":             {func(c *Config) { c.TLSCert, c.TLSKey = key, cert }, "cannot be loaded"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			conf := DefaultConfig()

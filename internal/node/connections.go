@@ -74,7 +74,7 @@ func (c *connections) refuse() {
 	if !c.logged.IsZero() && time.Since(c.logged) < reportRefusedEvery {
 		return
 	}
-	c.log.Warn("connections of clients are refused: the process may not have more files open (raise its limit, for example LimitNOFILE)",
+	c.log.Warn("rejecting client connections because the open file limit was reached; raise the limit, for example with LimitNOFILE",
 		"connections", c.open.Load(), "most", c.limit, "refused", c.refused)
 	c.refused, c.logged = 0, time.Now()
 }

@@ -27,7 +27,7 @@ func (d *damageLog) found(err error) {
 		return
 	}
 	d.count.Inc()
-	d.log.Error("damage was found in the log; nothing damaged is served, what is whole goes on: see all of it with gesta check, and restore the file from a copy",
+	d.log.Error("detected log corruption; corrupt data is not served and intact data remains available. Run gesta check for a full report and restore the file from a backup",
 		"file", e.Details["file"], "offset", e.Details["offset"], "error", err)
 }
 

@@ -90,7 +90,7 @@ func ownerOf(name string, all []string) ([]string, error) {
 		return all, nil
 	}
 	slices.Sort(all)
-	return nil, errs.New(errs.Invalid, "node_id is %q: name the node that has the file; there are %s",
+	return nil, errs.New(errs.Invalid, "node_id is %q; it must be the node that stores the file, one of: %s",
 		name, strings.Join(all, ", "))
 }
 
@@ -102,7 +102,7 @@ func (w workplaces) Ask(ctx context.Context, node, method string, body []byte) (
 	members := w.host.Meta().Members()
 	i := slices.IndexFunc(members, func(m meta.Member) bool { return m.Node == node })
 	if i < 0 || w.peers == nil {
-		return nil, errs.New(errs.Unavailable, "node %s cannot be reached", node)
+		return nil, errs.New(errs.Unavailable, "node %s is unreachable", node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
@@ -143,7 +143,7 @@ func try(ctx context.Context, open delivery.Factory, s *resource.Subscription) (
 		notes, err = remote.Check(ctx)
 	}
 	if err != nil {
-		return nil, errs.New(errs.Unavailable, "the receiver would take no events: %w", err)
+		return nil, errs.New(errs.Unavailable, "sink check failed: %w", err)
 	}
 	return notes, nil
 }

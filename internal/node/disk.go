@@ -30,14 +30,14 @@ func (n *Node) awaitSpace(ctx context.Context, fs vfs.FS) error {
 			return nil
 		}
 		if !waited {
-			why := fmt.Sprintf("the volume of %s is full: free some space; the node goes on by itself then", n.config.Data)
+			why := fmt.Sprintf("the volume of %s is full; free up disk space and the node resumes automatically", n.config.Data)
 			n.starting.waits.Store(&why)
-			n.log.Error("the log is not opened, since "+why, "free", roughSize(free), "needed", sizeText(openingSpace))
+			n.log.Error("cannot open the log: "+why, "free", roughSize(free), "needed", sizeText(openingSpace))
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return errs.New(errs.NoSpace, "the volume of %s is full: free some space and start again", n.config.Data).With("dir", n.config.Data)
+			return errs.New(errs.NoSpace, "the volume of %s is full; free up disk space and restart the node", n.config.Data).With("dir", n.config.Data)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func (w *diskWatch) look() {
 	free, err := w.fs.Free(w.dir)
 	if err != nil {
 		if !w.failed {
-			w.log.Warn("free disk space cannot be told; appends go on until the disk is full", "error", err)
+			w.log.Warn("cannot determine free disk space; appends are accepted until the disk is full", "error", err)
 		}
 		w.failed = true
 		return
@@ -75,14 +75,14 @@ func (w *diskWatch) look() {
 	case w.below && free >= w.floor+w.floor/16:
 		w.below = false
 		w.tell(nil)
-		w.log.Info("there is disk space again; appends are taken", "free", roughSize(free))
+		w.log.Info("free disk space recovered; accepting appends again", "free", roughSize(free))
 	}
 }
 
 func (w *diskWatch) refuse(free uint64) {
-	w.tell(errs.New(errs.NoSpace, "only %d MiB are free on the volume of %s, less than disk_floor (%d MiB): free some space; appends go on by themselves then", free>>20, w.dir, w.floor>>20).With("dir", w.dir))
+	w.tell(errs.New(errs.NoSpace, "only %d MiB is free on the volume of %s, less than min_free_disk (%d MiB); free up disk space and appends resume automatically", free>>20, w.dir, w.floor>>20).With("dir", w.dir))
 	if !w.below {
-		w.log.Error("the disk is nearly full; appends are refused until there is space", "free", roughSize(free), "floor", sizeText(int64(w.floor)))
+		w.log.Error("disk is nearly full; rejecting appends until space is freed", "free", roughSize(free), "floor", sizeText(int64(w.floor)))
 	}
 	w.below = true
 }

@@ -11,7 +11,7 @@ func (c *Config) doorCaller() *access.Identity {
 		return nil
 	}
 	who := access.Named(c.DoorCaller)
-	who.By = "the setting door_caller"
+	who.By = "the compat_subject setting"
 	return who
 }
 

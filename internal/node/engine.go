@@ -118,7 +118,7 @@ func (e *engine) others() gateway.Nodes {
 func discover(setting string) (func(context.Context) ([]string, error), error) {
 	finder, err := discovery.Parse(setting)
 	if err != nil {
-		return nil, refuse("discover", "is not a known way to find nodes: %w", err)
+		return nil, refuse("discover", "is not a valid discovery method: %w", err)
 	}
 	return finder.Seeds, nil
 }
@@ -172,11 +172,11 @@ func shardListener(log *slog.Logger, m *metrics) *shard.Listener {
 			}
 		},
 		Cut: func(c seglog.Cut) {
-			log.Warn("the last write before the stop is damaged and was cut: a write that a crash tore was not acknowledged; one that the disk damaged since may have been",
+			log.Warn("truncated a corrupt batch at the end of the log; a torn write is harmless, but disk corruption may have lost acknowledged events",
 				"file", c.File, "offset", c.Offset, "bytes", c.Bytes, "highest_index", c.HighestIndex, "reason", c.Reason)
 		},
 		Stopped: func(err error) {
-			log.Error("the shard stopped: it no longer takes appends; see the error, then restart the node", "error", err)
+			log.Error("shard stopped and no longer accepts appends; resolve the error, then restart the node", "error", err)
 		},
 	}
 }
@@ -185,7 +185,7 @@ func indexListener(l *index.Listener, log *slog.Logger) *index.Listener {
 	count := l.Discarded
 	l.Discarded = func(dir string, reason error) {
 		count(dir, reason)
-		log.Warn("the index was unusable and is built anew from the log; no event is lost", "dir", dir, "reason", reason)
+		log.Warn("index is unusable; rebuilding it from the log, no events are lost", "dir", dir, "reason", reason)
 	}
 	return l
 }
@@ -228,7 +228,7 @@ func (t topicsDoor) EnsureTopic(ctx context.Context, name string, l gateway.Layo
 // historiesOf lets the cluster follow the level that brings histories from elsewhere.
 func historiesOf(group *meta.Meta) func(context.Context) error {
 	return func(ctx context.Context) error {
-		return group.Require(ctx, meta.FeatureResources, "a stream that begins above revision 1, or the states after all events of an append,")
+		return group.Require(ctx, meta.FeatureResources, "appending with first_revision or per-event states")
 	}
 }
 

@@ -59,18 +59,18 @@ type entityMetrics struct {
 
 func (m *metrics) entityMetrics() {
 	e := &m.entity
-	e.kinds.commands = m.counterVec("gesta_commands_total", "Commands and questions for states by how they ended: ok, or a code of the error table. The kind, here and below, is (other) for those that had no handler here yet, and beyond 100.", "kind", "code")
-	e.repeated = m.counter("gesta_commands_repeated_total", "Commands that had been executed before, and got their first outcome again.")
-	e.seconds = m.histogram("gesta_command_seconds", "Time from a command's arrival to its outcome, in seconds.", latencyBuckets)
-	e.loads = m.histogram("gesta_entity_load_seconds", "Time to read an entity for a handler, in seconds.", latencyBuckets)
-	e.loaded = m.counter("gesta_entity_load_events_total", "Events read for that, beside carried states.")
-	forgotten := m.counterVec("gesta_entities_forgotten_total", "Entities that left the memory: idle for as long as their kind says, or over the budget.", "why")
+	e.kinds.commands = m.counterVec("gesta_commands_total", "Entity commands and state queries, by result: ok or an error code. In all entity metrics, kind is (other) for kinds that have never had a handler on this node and for kinds beyond the first 100.", "kind", "code")
+	e.repeated = m.counter("gesta_commands_repeated_total", "Duplicate commands that returned their original result.")
+	e.seconds = m.histogram("gesta_command_seconds", "Command latency from arrival to result, in seconds.", latencyBuckets)
+	e.loads = m.histogram("gesta_entity_load_seconds", "Time to load an entity for a handler, in seconds.", latencyBuckets)
+	e.loaded = m.counter("gesta_entity_load_events_total", "Events read to load entities, excluding snapshots.")
+	forgotten := m.counterVec("gesta_entities_forgotten_total", "Entities evicted from memory, by cause: the kind's idle timeout (idle) or the cache size limit (budget).", "why")
 	e.idle, e.budget = forgotten.WithLabelValues("idle"), forgotten.WithLabelValues("budget")
-	e.resets = m.counter("gesta_entity_resets_total", "Times that an entity was decided again from what is stored: an append was lost, or others wrote.")
-	e.kinds.faults = m.counterVec("gesta_handler_faults_total", "Faults of handlers by what they were: result (it could not be taken), failure (it failed, or did not answer), state (one that was to be kept could not be).", "kind", "what")
+	e.resets = m.counter("gesta_entity_resets_total", "Times that an entity was reloaded from the log because an append was lost or another writer changed its stream.")
+	e.kinds.faults = m.counterVec("gesta_handler_faults_total", "Handler faults, by cause: an invalid result (result), an error or timeout (failure), or a snapshot that could not be stored (state).", "kind", "what")
 	e.kinds.opened = m.counterVec("gesta_handler_breakers_opened_total", "Times that a circuit breaker opened.", "kind")
-	e.kinds.open = m.gaugeVec("gesta_handler_breakers_open", "Circuit breakers that are open: commands fail at once.", "kind")
-	e.handlers = m.gauge("gesta_handlers", "Handler processes attached.")
+	e.kinds.open = m.gaugeVec("gesta_handler_breakers_open", "Open circuit breakers. Commands fail immediately while a breaker is open.", "kind")
+	e.handlers = m.gauge("gesta_handlers", "Attached handler processes.")
 	e.kinds.begin()
 }
 

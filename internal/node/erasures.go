@@ -19,7 +19,7 @@ func (n *Node) serveErasures(work *retention.Retention) {
 		Topic: n.placeOf, Removed: group.Removed, Replicas: n.replicas, Self: n.ID(), ErasedUpTo: n.erasedUpTo, Readers: n.readers, Limits: &n.config.Limits,
 		TopicEvents: n.topicEvents, UsersOf: group.UsersOf, DropTopic: group.DropTopic,
 		Allow: func(ctx context.Context) error {
-			return group.Require(ctx, meta.FeatureRemovals, "to remove events")
+			return group.Require(ctx, meta.FeatureRemovals, "deleting events")
 		},
 		Others: func(ctx context.Context, method string, body []byte) []retention.Answer {
 			others := n.askOthers(ctx, method, body)
@@ -93,7 +93,7 @@ func (n *Node) erasedUpTo() map[uint32]uint64 {
 func (n *Node) readers(ctx context.Context, shards []uint32) (all []retention.Reader) {
 	list, err := n.consumers.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{})
 	if err != nil {
-		n.log.Warn("a receipt of an erasure lacks the subscriptions", "error", err)
+		n.log.Warn("cannot list subscriptions; the erasure receipt is incomplete", "error", err)
 	}
 	for _, l := range list.GetLanes() {
 		r, ok := n.engine.host.Meta().Resource(resource.KindSubscription, l.GetSubscription())

@@ -46,9 +46,9 @@ func (s *certificates) ending() (notes []string) {
 		end := c.leaf.NotAfter.UTC().Format(time.RFC3339)
 		switch ended, soon := s.ends(c.leaf); {
 		case ended:
-			notes = append(notes, fmt.Sprintf("the certificate in %s ended at %s, and %s refuse it: put a new one in its place, which needs no restart", c.setting, end, c.who))
+			notes = append(notes, fmt.Sprintf("the certificate in %s expired at %s and %s reject it; replace the file (no restart is needed)", c.setting, end, c.who))
 		case soon:
-			notes = append(notes, fmt.Sprintf("the certificate in %s ends at %s: put a new one in its place, which needs no restart", c.setting, end))
+			notes = append(notes, fmt.Sprintf("the certificate in %s expires at %s; replace the file (no restart is needed)", c.setting, end))
 		}
 	}
 	return append(notes, s.endingAuthority(all[1].setting)...)
@@ -70,8 +70,8 @@ func (s *certificates) endingAuthority(setting string) []string {
 		return nil
 	}
 	if ended, soon := s.ends(signer); ended || soon {
-		return []string{fmt.Sprintf("the authority in tls.peer_ca that has signed %s ends at %s, and nodes refuse all that it has signed from then on: "+
-			"put a new one beside it on every node, then certificates of the new one", setting, signer.NotAfter.UTC().Format(time.RFC3339))}
+		return []string{fmt.Sprintf("the CA in tls.peer_ca that signed %s expires at %s, after which nodes reject every certificate that it signed; "+
+			"add a new CA to the file on every node, then install certificates signed by the new CA", setting, signer.NotAfter.UTC().Format(time.RFC3339))}
 	}
 	return nil
 }
@@ -93,8 +93,8 @@ func signerOf(leaf *x509.Certificate, authorities string) (signer *x509.Certific
 // cutOff says that the other nodes refuse this one, because its certificate has ended; empty: they do not.
 func (s *certificates) cutOff() string {
 	if c := s.shown()[1]; c.leaf != nil && !s.clock.Now().Before(c.leaf.NotAfter) {
-		return "this node's certificate for the other nodes (" + c.setting + ") ended at " + c.leaf.NotAfter.UTC().Format(time.RFC3339) +
-			", so that it reaches none: put a new one in its place, which needs no restart"
+		return "this node's peer certificate (" + c.setting + ") expired at " + c.leaf.NotAfter.UTC().Format(time.RFC3339) +
+			", so it cannot connect to other nodes; replace the file (no restart is needed)"
 	}
 	return ""
 }
@@ -108,14 +108,14 @@ func (s *certificates) remind(log *slog.Logger) {
 	if notes := s.ending(); len(notes) > 0 && (s.reminded.IsZero() || now.Sub(s.reminded) >= remindEvery) {
 		s.reminded = now
 		for _, note := range notes {
-			log.Warn("a certificate must be renewed", "reason", note)
+			log.Warn("certificate needs renewal", "reason", note)
 		}
 	}
 }
 
 // expiryGauge has when the certificates end.
 func (m *metrics) expiryGauge(of *certificates) {
-	m.group([]metricDoc{{Name: "gesta_certificate_expiry_seconds", Help: "When this node's certificate for clients, or for nodes, ends: in seconds since 1970. 0: there is none.", Labels: []string{"use"}}},
+	m.group([]metricDoc{{Name: "gesta_certificate_expiry_seconds", Help: "Expiry time of this node's client-facing or peer certificate, in seconds since the Unix epoch; 0 if there is none.", Labels: []string{"use"}}},
 		func(give func(int, float64, ...string)) {
 			for _, c := range of.shown() {
 				at := 0.0

@@ -41,7 +41,7 @@ type followed struct {
 }
 
 func (followed) Append(context.Context, *event.Commit) (event.Outcome, error) {
-	return event.Outcome{}, errs.New(errs.Unsupported, "only what runs beside a shard's leader writes there")
+	return event.Outcome{}, errs.New(errs.Unsupported, "internal appends are supported only on the shard's leader")
 }
 
 // Read holds the condition against the events here: a subscription's counts its failures, and cannot be sent to another node.

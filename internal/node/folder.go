@@ -61,7 +61,7 @@ func makeFolder(fsys vfs.FS, dir string) error {
 	}
 	// Its name must last as long as what is in it. Not every system lets the folder above be synced by us; then it is not ours to.
 	if err := fsys.SyncDir(filepath.Dir(filepath.Clean(dir))); err != nil && !errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("sync the folder above %s: %w", dir, err)
+		return fmt.Errorf("sync the parent directory of %s: %w", dir, err)
 	}
 	return nil
 }
@@ -81,10 +81,10 @@ func checkOurs(fsys vfs.FS, dir string) error {
 	}
 	for _, name := range names {
 		if name == "shards" || name == "meta" {
-			return errs.New(errs.Corrupt, "%s is missing beside data: restore this one file from the newest copy of the folder", filepath.Join(dir, identityName)).With("file", filepath.Join(dir, identityName))
+			return errs.New(errs.Corrupt, "%s is missing although the directory contains data; restore this file from the latest backup of the directory", filepath.Join(dir, identityName)).With("file", filepath.Join(dir, identityName))
 		}
 		if !slices.Contains(ours, name) {
-			return refuse("data", "is %s, which is not empty and not a gesta data folder (it contains %s): choose a new or an empty folder", dir, some(names))
+			return refuse("data", "is %s, which is neither empty nor a Gesta data directory (it contains %s); choose a new or empty directory", dir, some(names))
 		}
 	}
 	return nil
@@ -100,12 +100,12 @@ func some(names []string) string {
 
 func lockFailed(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
-		return refuse("data", "is %s, and nothing can be written there (%w): give it to the user that runs gesta, or choose another folder", dir, err)
+		return refuse("data", "is %s, which is not writable (%w); make the user that runs gesta its owner, or choose another directory", dir, err)
 	}
 	if errs.CodeOf(err) != errs.Unavailable {
-		return fmt.Errorf("lock the data folder %s: %w", dir, err)
+		return fmt.Errorf("lock data directory %s: %w", dir, err)
 	}
-	return errs.New(errs.Unavailable, "the data folder %s is in use by another process: stop it, or use another folder", dir).With("file", filepath.Join(dir, lockName))
+	return errs.New(errs.Unavailable, "data directory %s is in use by another process; stop that process or use another directory", dir).With("file", filepath.Join(dir, lockName))
 }
 
 func (f *folder) identify(nodeID string) error {
@@ -115,13 +115,13 @@ func (f *folder) identify(nodeID string) error {
 		f.identity = i
 		return nil
 	case err == nil && !i.unused():
-		return refuse("node_id", "is %s, but the data folder %s belongs to node %s: the name of a folder's node cannot change once it belongs to a cluster", nodeID, f.dir, i.NodeID)
+		return refuse("node_id", "is %s, but data directory %s belongs to node %s; a node ID cannot change after the node has joined a cluster", nodeID, f.dir, i.NodeID)
 	case err != nil && !isNotExist(err):
 		return err
 	}
 	f.identity, f.fresh = newIdentity(nodeID), true
 	if err := writeIdentity(f.fs, f.dir, f.identity); err != nil {
-		return fmt.Errorf("make %s: %w", filepath.Join(f.dir, identityName), err)
+		return fmt.Errorf("create %s: %w", filepath.Join(f.dir, identityName), err)
 	}
 	return nil
 }

@@ -25,20 +25,20 @@ type gaugeSources struct {
 
 // startGauges are there from the first moment: an alert compares nothing with a series that a node which never gets out of its start lacks.
 func (m *metrics) startGauges(version string, ready func() bool) {
-	m.group([]metricDoc{{Name: "gesta_build_info", Help: "Always 1; what runs is in the labels.", Labels: []string{"go", "version"}}},
+	m.group([]metricDoc{{Name: "gesta_build_info", Help: "Always 1. The labels identify the build.", Labels: []string{"go", "version"}}},
 		func(give func(int, float64, ...string)) { give(0, 1, runtime.Version(), version) })
-	m.gaugeFunc("gesta_ready", "1 when the node takes calls and has caught up since its start, as /ready says; 0 while it starts.", func() float64 { return truth(ready()) })
+	m.gaugeFunc("gesta_ready", "1 if the node is serving requests and has caught up since it started, as reported by /ready; 0 during startup.", func() float64 { return truth(ready()) })
 }
 
 func (m *metrics) gauges(s gaugeSources) {
-	m.gaugeFunc("gesta_topics", "Topics there are.", func() float64 { return float64(s.topics()) })
+	m.gaugeFunc("gesta_topics", "Number of topics.", func() float64 { return float64(s.topics()) })
 	m.gaugeFunc("gesta_grpc_connections", "Open gRPC connections.", func() float64 { return float64(s.connections()) })
-	m.gaugeFunc("gesta_grpc_streams", "Append streams and reads under way by gRPC.", func() float64 { return float64(s.streams()) })
+	m.gaugeFunc("gesta_grpc_streams", "Active gRPC append streams and reads.", func() float64 { return float64(s.streams()) })
 	m.group([]metricDoc{
-		{Name: "gesta_entities", Help: "Entities in memory."},
-		{Name: "gesta_entity_bytes", Help: "What they are taken to cost, held to the limit entity_cache_bytes when idle."},
-		{Name: "gesta_commands_waiting", Help: "Commands without an outcome yet."},
-		{Name: "gesta_entities_in_hand", Help: "Entities that a handler decides about, or that are being read for one."},
+		{Name: "gesta_entities", Help: "Entities cached in memory."},
+		{Name: "gesta_entity_bytes", Help: "Estimated memory used by cached entities. Idle entities are evicted to stay within entity_cache_bytes."},
+		{Name: "gesta_commands_waiting", Help: "Commands waiting for a result."},
+		{Name: "gesta_entities_in_hand", Help: "Entities with a command or a state load in progress."},
 	}, func(give func(int, float64, ...string)) {
 		e := s.entities()
 		give(0, float64(e.Entities))
@@ -47,20 +47,20 @@ func (m *metrics) gauges(s gaugeSources) {
 		give(3, float64(e.InHand))
 	})
 	m.group([]metricDoc{
-		{Name: "gesta_disk_free_bytes", Help: "Bytes free on the data folder's volume, at the last look."},
-		{Name: "gesta_disk_floor_bytes", Help: "The floor below which appends are refused."},
+		{Name: "gesta_disk_free_bytes", Help: "Free bytes on the data volume at the last check."},
+		{Name: "gesta_disk_floor_bytes", Help: "Free space below which appends are rejected (min_free_disk)."},
 	}, func(give func(int, float64, ...string)) {
 		d := s.disk()
 		give(0, float64(d.Free))
 		give(1, float64(d.Floor))
 	})
-	m.gaugeFunc("gesta_index_heads_bytes", "Bytes of the cache of streams' heads.", func() float64 { return float64(s.index().HeadsBytes) })
-	m.gaugeFunc("gesta_index_block_cache_bytes", "Bytes of the cache of the index's blocks.", func() float64 { return float64(s.index().BlockCacheBytes) })
-	m.counterFunc("gesta_index_head_hits_total", "Heads of streams that were found in their cache.", func() float64 { return float64(s.index().HeadHits) })
-	m.counterFunc("gesta_index_head_misses_total", "Heads of streams that had to be looked up in the index.", func() float64 { return float64(s.index().HeadMisses) })
-	m.counterFunc("gesta_index_block_hits_total", "Blocks of the index that were found in their cache.", func() float64 { return float64(s.index().BlockHits) })
-	m.counterFunc("gesta_index_block_misses_total", "Blocks of the index that had to be read.", func() float64 { return float64(s.index().BlockMisses) })
-	m.counterFunc("gesta_log_freed_bytes_total", "Bytes of segments that removals have given back.", func() float64 { return float64(s.freed()) })
+	m.gaugeFunc("gesta_index_heads_bytes", "Size of the stream head cache in bytes.", func() float64 { return float64(s.index().HeadsBytes) })
+	m.gaugeFunc("gesta_index_block_cache_bytes", "Size of the index block cache in bytes.", func() float64 { return float64(s.index().BlockCacheBytes) })
+	m.counterFunc("gesta_index_head_hits_total", "Stream head cache hits.", func() float64 { return float64(s.index().HeadHits) })
+	m.counterFunc("gesta_index_head_misses_total", "Stream head cache misses.", func() float64 { return float64(s.index().HeadMisses) })
+	m.counterFunc("gesta_index_block_hits_total", "Index block cache hits.", func() float64 { return float64(s.index().BlockHits) })
+	m.counterFunc("gesta_index_block_misses_total", "Index block cache misses.", func() float64 { return float64(s.index().BlockMisses) })
+	m.counterFunc("gesta_log_freed_bytes_total", "Segment bytes reclaimed by deleting events.", func() float64 { return float64(s.freed()) })
 	m.group(shardGauges, func(give func(int, float64, ...string)) {
 		for number, values := range s.shards() {
 			for i, v := range values {
@@ -74,21 +74,21 @@ var byShard = []string{"shard"}
 
 // shardGauges and shardValues stand in the same order. Of the meta group, shard 0, there is the first alone.
 var shardGauges = []metricDoc{
-	{Name: "gesta_shard_stopped", Help: "1 when the shard's replica here takes part in nothing, because of damage or a failure; gesta cluster status says why. 0 is the meta group.", Labels: byShard},
-	{Name: "gesta_shard_leader", Help: "1 when this node leads the shard.", Labels: byShard},
-	{Name: "gesta_shard_term", Help: "Raft term.", Labels: byShard},
-	{Name: "gesta_shard_last_index", Help: "Newest Raft entry stored here.", Labels: byShard},
-	{Name: "gesta_shard_commit_index", Help: "Newest Raft entry known to be committed.", Labels: byShard},
-	{Name: "gesta_shard_applied_index", Help: "Newest Raft entry in the index; it lags behind the commit index by what readers cannot see yet.", Labels: byShard},
-	{Name: "gesta_shard_index_lag_entries", Help: "Committed Raft entries that are not in the index yet.", Labels: byShard},
-	{Name: "gesta_shard_last_offset", Help: "Offset of the newest event that can be read.", Labels: byShard},
-	{Name: "gesta_shard_segments", Help: "Segments of the log.", Labels: byShard},
-	{Name: "gesta_shard_unsealed_segments", Help: "Segments that are not sealed: the active one, and full ones whose index is still being built.", Labels: byShard},
-	{Name: "gesta_shard_log_bytes", Help: "Bytes of the log's segment files.", Labels: byShard},
-	{Name: "gesta_shard_index_bytes", Help: "Bytes of the index on disk.", Labels: byShard},
-	{Name: "gesta_shard_queued_bytes", Help: "Bytes of appends that wait for their outcome.", Labels: byShard},
-	{Name: "gesta_shard_removed_events", Help: "Events that were removed, so nobody is given them, and are still in files of this node: they go when it is worth to write a segment anew.", Labels: byShard},
-	{Name: "gesta_shard_removal_age_seconds", Help: "Age of the oldest removal of whole segments, or erasure, that the files of this node do not follow yet; 0 without one.", Labels: byShard},
+	{Name: "gesta_shard_stopped", Help: "1 if the local replica has stopped because of corruption or a failure; gesta cluster status shows the cause. Shard 0 is the meta group.", Labels: byShard},
+	{Name: "gesta_shard_leader", Help: "1 if this node is the shard's leader.", Labels: byShard},
+	{Name: "gesta_shard_term", Help: "Current Raft term.", Labels: byShard},
+	{Name: "gesta_shard_last_index", Help: "Index of the last Raft entry stored on this node.", Labels: byShard},
+	{Name: "gesta_shard_commit_index", Help: "Index of the last Raft entry known to be committed.", Labels: byShard},
+	{Name: "gesta_shard_applied_index", Help: "Index of the last applied Raft entry. Entries between it and the commit index are not yet visible to readers.", Labels: byShard},
+	{Name: "gesta_shard_index_lag_entries", Help: "Committed Raft entries that have not been applied to the index yet.", Labels: byShard},
+	{Name: "gesta_shard_last_offset", Help: "Offset of the latest readable event.", Labels: byShard},
+	{Name: "gesta_shard_segments", Help: "Number of log segments.", Labels: byShard},
+	{Name: "gesta_shard_unsealed_segments", Help: "Unsealed segments: the active segment, and full segments whose index is still being built.", Labels: byShard},
+	{Name: "gesta_shard_log_bytes", Help: "Size of the log's segment files in bytes.", Labels: byShard},
+	{Name: "gesta_shard_index_bytes", Help: "Size of the index on disk in bytes.", Labels: byShard},
+	{Name: "gesta_shard_queued_bytes", Help: "Bytes of appends waiting for a result.", Labels: byShard},
+	{Name: "gesta_shard_removed_events", Help: "Deleted events that are no longer readable but remain in this node's files until their segment is rewritten.", Labels: byShard},
+	{Name: "gesta_shard_removal_age_seconds", Help: "Age of the oldest segment deletion or erasure that has not been applied to this node's files yet; 0 if there is none.", Labels: byShard},
 }
 
 func shardValues(s *gestav1.ShardStatus, queued int64, removals shard.Removals, stopped bool) []float64 {

@@ -56,13 +56,13 @@ var placeholder = regexp.MustCompile(`^\$\w+|^%\w+%|\$\{[^}]*\}|\$\([^)]*\)`)
 // checkPlain refuses control characters, quotes that were not taken off, and placeholders.
 func checkPlain(value string) error {
 	if i := strings.IndexFunc(value, unicode.IsControl); i >= 0 {
-		return fmt.Errorf("%q has a line end or another control character in it: remove it", value)
+		return fmt.Errorf("%q contains a line break or another control character; remove it", value)
 	}
 	if value != "" && (value[0] == '"' || value[0] == '\'') {
-		return fmt.Errorf("%q begins with a quote that is taken as it stands there: remove the quotes", value)
+		return fmt.Errorf("%q starts with a literal quote; remove the quotes", value)
 	}
 	if name := placeholder.FindString(value); name != "" {
-		return fmt.Errorf("%q has %s in it, which is not replaced here: write what it stands for", value, name)
+		return fmt.Errorf("%q contains the unexpanded variable %s; replace it with its value", value, name)
 	}
 	return nil
 }
@@ -81,11 +81,11 @@ func PathOf(text string) (string, error) {
 	case first == "~":
 		home, err := os.UserHomeDir()
 		if err != nil {
-			return "", fmt.Errorf("%q needs the home folder, which is not known: %w; write the whole path", text, err)
+			return "", fmt.Errorf("cannot expand %q because the home directory is unknown: %w; use an absolute path", text, err)
 		}
 		return filepath.Join(home, rest), nil
 	case strings.HasPrefix(first, "~") && rest != "":
-		return "", errors.New("the home folder of another user is not looked up: write the whole path")
+		return "", errors.New("~user paths are not supported; use an absolute path")
 	}
 	return text, nil
 }

@@ -59,17 +59,17 @@ func TestFilesMeanWhatTheySay(t *testing.T) {
 
 func TestFilesThatCannotBeMeant(t *testing.T) {
 	for text, says := range map[string]string{
-		"data: a\n---\ngrpc: 127.0.0.1:1\n":          ":3: the file has a second document here (the first begins in line 1)",
+		"data: a\n---\ngrpc: 127.0.0.1:1\n":          ":3: unexpected second YAML document (the first starts on line 1)",
 		"data: [a]\n":                                ":1: data must be a single value (path)",
-		"cors_origins: [{a: b}]\n":                   "list of single values",
+		"cors_origins: [{a: b}]\n":                   "list of scalar values",
 		"cors_origins: {a: b}\n":                     "single value",
-		"data: |\n  d\n":                             "a line end or another control character",
-		"data: \"C:\\new\"\n":                        "a line end or another control character",
-		"data: '\"d\"'\n":                            "begins with a quote",
-		"data: $HOME/d\n":                            "has $HOME in it, which is not replaced here",
+		"data: |\n  d\n":                             "a line break or another control character",
+		"data: \"C:\\new\"\n":                        "a line break or another control character",
+		"data: '\"d\"'\n":                            "starts with a literal quote",
+		"data: $HOME/d\n":                            "contains the unexpanded variable $HOME",
 		"data: /var/${NODE}\n":                       "has ${NODE} in it",
 		"node_id: $(POD_NAME)\n":                     "has $(POD_NAME) in it",
-		"data: ~ann/d\n":                             "home folder of another user",
+		"data: ~ann/d\n":                             "~user paths are not supported",
 		"data: " + strings.Repeat("x", 1<<20) + "\n": "is larger than 1MiB",
 	} {
 		_, err := fromFile(t, text)
@@ -88,7 +88,7 @@ func TestVariablesAsFilesLeaveThem(t *testing.T) {
 		}
 	}
 	_, err := LoadConfig(Sources{Env: []string{"GESTA_DATA=./d  # checked"}})
-	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "has a comment in it") {
+	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "contains an inline comment") {
 		t.Errorf("a comment behind a value: %v", err)
 	}
 	c, err := LoadConfig(Sources{Env: []string{"GESTA_DRAIN_TIMEOUT=\"2s\"\r", "GESTA_INSECURE=true\r"}})
@@ -143,7 +143,7 @@ func TestFilesOfSettingsHaveALimit(t *testing.T) {
 		if c.Webhooks != "" {
 			_, err = c.readWebhooks()
 		}
-		if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "larger than") {
+		if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "exceeds the maximum size") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -106,21 +106,21 @@ func checkOf(body string) string {
 func decodeIdentity(name string, text []byte) (Identity, error) {
 	var f identityFile
 	if err := yaml.Unmarshal(text, &f); err != nil {
-		return Identity{}, damagedIdentity(name, "it does not parse")
+		return Identity{}, damagedIdentity(name, "invalid YAML")
 	}
 	if f.Format > FormatVersion {
-		return Identity{}, errs.New(errs.Unsupported, "the data folder was written by a newer version of gesta (%s says format %d, this version knows %d): use that version or a newer one", name, f.Format, FormatVersion).With("file", name)
+		return Identity{}, errs.New(errs.Unsupported, "the data directory was written by a newer version of Gesta (%s has format %d, this version supports %d); use that version or a later one", name, f.Format, FormatVersion).With("file", name)
 	}
 	body, _, _ := strings.Cut(string(text), "check:")
 	incarnation, err := strconv.ParseUint(f.Incarnation, 16, 64)
 	if err != nil || incarnation == 0 || f.Format < 1 || f.NodeID == "" || f.Check != checkOf(body) {
-		return Identity{}, damagedIdentity(name, "its check does not match")
+		return Identity{}, damagedIdentity(name, "checksum mismatch")
 	}
 	f.Identity.Incarnation = incarnation
 	for _, text := range f.Founders {
 		founder, err := parseFounder(text)
 		if err != nil {
-			return Identity{}, damagedIdentity(name, "its founders do not parse")
+			return Identity{}, damagedIdentity(name, "invalid founders list")
 		}
 		f.Identity.Founders = append(f.Identity.Founders, founder)
 	}
@@ -128,7 +128,7 @@ func decodeIdentity(name string, text []byte) (Identity, error) {
 }
 
 func damagedIdentity(name, why string) error {
-	return errs.New(errs.Corrupt, "%s is damaged (%s): restore this one file from the newest copy of the folder", name, why).With("file", name)
+	return errs.New(errs.Corrupt, "%s is corrupt (%s); restore this file from the latest backup of the data directory", name, why).With("file", name)
 }
 
 func readIdentity(fsys vfs.FS, dir string) (Identity, error) {
@@ -154,7 +154,7 @@ func readIdentity(fsys vfs.FS, dir string) (Identity, error) {
 func CheckIdentity(fsys vfs.FS, dir string) error {
 	_, err := readIdentity(fsys, dir)
 	if isNotExist(err) {
-		return damagedIdentity(filepath.Join(dir, identityName), "it is missing")
+		return damagedIdentity(filepath.Join(dir, identityName), "file not found")
 	}
 	return err
 }

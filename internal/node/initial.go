@@ -22,7 +22,7 @@ func (c *Config) checkInitialAccess() error {
 // checkFounding refuses to found a closed cluster whose nodes would turn each other away.
 func (c *Config) checkFounding(f *cluster.Forming) error {
 	if c.InitialAccess == beginsClosed && max(len(f.Initial), f.Count) > 1 && c.Cluster.PeerCA == "" {
-		return refuse("initial_access", "is closed, and the nodes of a closed cluster prove to each other who they are: give each of them tls.cert, tls.key and tls.peer_ca, or begin with an open cluster")
+		return refuse("initial_access", "is closed, which requires nodes to authenticate each other; set tls.cert, tls.key and tls.peer_ca on every node, or set initial_access to open")
 	}
 	return nil
 }
@@ -30,6 +30,6 @@ func (c *Config) checkFounding(f *cluster.Forming) error {
 // compareAccess warns who may believe that the cluster is closed.
 func (n *Node) compareAccess() {
 	if p := n.judge.Policy(); n.config.InitialAccess == beginsClosed && !p.Closed && !p.Unknown {
-		n.log.Warn("the cluster is open: everybody may do everything. initial_access is closed, which counts for a new cluster alone: gesta access close closes this one")
+		n.log.Warn("access control is disabled and all requests are allowed: initial_access=closed applies only to a new cluster; run gesta access enable to enforce it")
 	}
 }

@@ -51,14 +51,14 @@ func TestANewClusterBeginsClosed(t *testing.T) {
 		closeNode(t, n)
 		n = again()
 	}
-	if told.has("the cluster is open") {
+	if told.has("access control is disabled") {
 		t.Error("it warns that the cluster is open")
 	}
 	if _, err := gestav1.NewAccessClient(n.gate.As(server)).OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, n)
-	if err := again().lists(t, ""); err != nil || !told.has("the cluster is open") {
+	if err := again().lists(t, ""); err != nil || !told.has("access control is disabled") {
 		t.Errorf("a cluster that was opened is closed again, or nobody is warned: %v", err)
 	}
 }
@@ -68,7 +68,7 @@ func TestAnOpenClusterStaysOpen(t *testing.T) {
 	closeNode(t, start(t, conf))
 	conf.InitialAccess = "closed"
 	n := start(t, conf, WithLogger(slog.New(slog.NewTextHandler(told, nil))))
-	if err := n.lists(t, ""); err != nil || !told.has("gesta access close closes this one") {
+	if err := n.lists(t, ""); err != nil || !told.has("gesta access enable") {
 		t.Errorf("it is closed, or nobody is warned: %v", err)
 	}
 }
@@ -110,7 +110,7 @@ func TestNodesFoundAClosedCluster(t *testing.T) {
 	}
 	c.until("n4 says how old its rules are", func() bool {
 		ready, checks := c.nodes["n4"].gate.Ready()
-		return !ready && strings.Contains(checks[0].Reason, "who may do what is as this node last heard, at least ")
+		return !ready && strings.Contains(checks[0].Reason, "access rules were last updated at least ")
 	})
 }
 

@@ -21,13 +21,13 @@ func (n *Node) newIssuers(o *options) *issuer.Issuers {
 		Load: func(name string) []byte {
 			text, err := readWhole(fsys, filepath.Join(dir, name+".json"))
 			if err != nil && !isNotExist(err) {
-				log.Warn("the last keys of an issuer cannot be read, and are fetched anew", "issuer", name, "error", err)
+				log.Warn("failed to read the cached keys of an OIDC issuer; fetching them again", "issuer", name, "error", err)
 			}
 			return text
 		},
 		Keep: func(name string, text []byte) {
 			if err := keepKeys(fsys, dir, name+".json", text); err != nil {
-				log.Warn("the keys of an issuer could not be written; after a restart they are missing until it answers", "issuer", name, "error", err)
+				log.Warn("failed to cache the keys of an OIDC issuer; after a restart they are unavailable until the issuer responds", "issuer", name, "error", err)
 			}
 		},
 	})

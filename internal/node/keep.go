@@ -77,7 +77,7 @@ func (n *Node) removes(ctx context.Context, topic string, k *resource.Keep) (r d
 	shards := sourceTopics{n.engine.host.Meta()}.Shards(topic)
 	server := n.retention.Load()
 	if server == nil {
-		return r, errs.New(errs.Unavailable, "the node is starting: try again")
+		return r, errs.New(errs.Unavailable, "the node is starting; retry shortly")
 	}
 	ctx, cancel := context.WithTimeout(ctx, tryFor)
 	defer cancel()

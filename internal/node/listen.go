@@ -33,14 +33,14 @@ func listenOn(on Network, name, addr string) (net.Listener, error) {
 	case err == nil:
 		return l, nil
 	case errors.Is(err, syscall.EADDRINUSE):
-		another := "another for " + name
+		another := "another address for " + name
 		if f, ok := FieldOf(name); ok {
-			another = "another with --" + f.Flag()
+			another = "another address with --" + f.Flag()
 		}
-		e := errs.New(errs.Unavailable, "the address %s is in use: stop what listens there (perhaps another gesta), or choose %s",
+		e := errs.New(errs.Unavailable, "address %s is already in use; stop the process that uses it (possibly another gesta), or choose %s",
 			addr, another).With("field", name)
 		e.Err = err
 		return nil, e
 	}
-	return nil, refuse(name, "is %s, where this node cannot listen: %w", addr, err)
+	return nil, refuse(name, "is %s, but the node cannot listen on that address: %w", addr, err)
 }

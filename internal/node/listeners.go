@@ -45,8 +45,8 @@ type entry struct {
 // setting.
 func entries() []entry {
 	return []entry{
-		{"grpc", "grpc", forClients, (*Node).grpcDoor, "calls were cut off"},
-		{"http", "http", forClients, (*Node).httpDoor, "HTTP requests were cut off"},
+		{"grpc", "grpc", forClients, (*Node).grpcDoor, "canceled in-flight gRPC requests"},
+		{"http", "http", forClients, (*Node).httpDoor, "canceled in-flight HTTP requests"},
 		{"peer", "peer_listen", forNodes, (*Node).peerDoor, ""},
 		{"admin", "admin", always, (*Node).adminDoor, ""},
 	}
@@ -160,7 +160,7 @@ func (n *Node) serve(at stage) {
 		n.serving.Go(func() {
 			if err := l.served.Serve(taken); err != nil {
 				if !errors.Is(err, net.ErrClosed) { // which is how one ends with its node
-					n.log.Error("a listener stopped", "door", l.name, "error", err)
+					n.log.Error("listener stopped", "door", l.name, "error", err)
 				}
 				n.fail(err)
 			}

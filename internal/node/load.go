@@ -30,7 +30,7 @@ func LoadConfig(s Sources) (Config, error) {
 	for name, value := range s.Defaults {
 		f, _ := FieldOf(name)
 		if err := f.Set(&c, value); err != nil {
-			return c, errs.New(errs.Invalid, "the default of %s: %w", name, err).With("field", name)
+			return c, errs.New(errs.Invalid, "invalid default for %s: %w", name, err).With("field", name)
 		}
 	}
 	if s.File != "" {
@@ -65,8 +65,8 @@ func (c *Config) readEnv(environ []string) error {
 			return errs.New(errs.Invalid, "unknown environment variable %s%s", name, didYouMean(name, envNames())).With("field", name)
 		}
 		if strings.Contains(value, " # ") && !isThere(value) {
-			return errs.New(errs.Invalid, "environment variable %s: %q has a comment in it, which belongs to the value here: "+
-				"put it on a line of its own", name, value).With("field", f.Name)
+			return errs.New(errs.Invalid, "environment variable %s: %q contains an inline comment, which would become part of the value; "+
+				"move the comment to its own line", name, value).With("field", f.Name)
 		}
 		if err := f.give(c, f.plain(value)); err != nil {
 			return errs.New(errs.Invalid, "environment variable %s: %w", name, err).With("field", f.Name)

@@ -29,7 +29,7 @@ func readSmall(path string) ([]byte, error) {
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(f, mostFile+1))
 	if err == nil && len(text) > mostFile {
-		return nil, fmt.Errorf("%s is larger than %s, which no such file is: is it the right one?", path, sizeText(mostFile))
+		return nil, fmt.Errorf("%s exceeds the maximum size of %s; check that the path is correct", path, sizeText(mostFile))
 	}
 	return text, err
 }
@@ -38,9 +38,9 @@ func (c *Config) readFile(path string) error {
 	text, err := readSmall(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return errs.New(errs.NotFound, "the configuration file %s does not exist", path).With("file", path)
+		return errs.New(errs.NotFound, "configuration file %s does not exist", path).With("file", path)
 	case err != nil:
-		return errs.New(errs.Invalid, "the configuration file cannot be read: %w", err).With("file", path)
+		return errs.New(errs.Invalid, "cannot read the configuration file: %w", err).With("file", path)
 	}
 	return c.readYAML(path, text)
 }
@@ -60,7 +60,7 @@ func (c *Config) readYAML(path string, text []byte) error {
 			continue
 		}
 		if at := doc.Content[0].Line; first > 0 {
-			return r.refuse(at, "the file has a second document here (the first begins in line %d): put all settings into one", first)
+			return r.refuse(at, "unexpected second YAML document (the first starts on line %d); put all settings in one document", first)
 		}
 		first = doc.Content[0].Line
 		if err := r.mapping("", doc.Content[0]); err != nil {
@@ -109,7 +109,7 @@ func (r *fileReader) entry(name string, key, value *yaml.Node) error {
 		return r.refuse(key.Line, "unknown setting %q%s", name, didYouMean(name, fileNames()))
 	}
 	if line, twice := r.seen[name]; twice {
-		return r.refuse(key.Line, "%s is set a second time (first in line %d)", name, line)
+		return r.refuse(key.Line, "duplicate setting %s (first set on line %d)", name, line)
 	}
 	r.seen[name] = key.Line
 	if isNull(value) {
@@ -136,7 +136,7 @@ func valueText(f Field, n *yaml.Node) (string, error) {
 	var texts []string
 	for _, one := range n.Content {
 		if one.Kind != yaml.ScalarNode || isNull(one) || strings.Contains(one.Value, ",") {
-			return "", errors.New("must be a list of single values")
+			return "", errors.New("must be a list of scalar values")
 		}
 		texts = append(texts, one.Value)
 	}

@@ -74,51 +74,51 @@ func newMetrics() *metrics {
 }
 
 func (m *metrics) gatewayMetrics() {
-	calls := m.counterVec("gesta_appends_total", "Appends by how they ended: ok, or a code of the error table.", "code")
+	calls := m.counterVec("gesta_appends_total", "Appends, by result: ok or an error code.", "code")
 	m.appendedOK = calls.WithLabelValues("ok")
 	m.appends = map[errs.Code]prometheus.Counter{}
 	for _, row := range errs.Table() {
 		m.appends[row.Code] = calls.WithLabelValues(string(row.Code))
 	}
-	m.appendEvents = m.counter("gesta_append_events_total", "Events of appends that ended well, repeats included.")
-	m.appendBytes = m.counter("gesta_append_bytes_total", "Bytes of those events, as they are stored.")
-	m.appendSeconds = m.histogram("gesta_append_seconds", "Time from an append's arrival to its outcome, in seconds.", latencyBuckets)
+	m.appendEvents = m.counter("gesta_append_events_total", "Events in successful appends, including duplicates.")
+	m.appendBytes = m.counter("gesta_append_bytes_total", "Stored size in bytes of the events in successful appends.")
+	m.appendSeconds = m.histogram("gesta_append_seconds", "Append latency from arrival to result, in seconds.", latencyBuckets)
 	m.reads = m.counter("gesta_reads_total", "Reads started.")
-	failed := m.counterVec("gesta_reads_failed_total", "Reads that were refused or ended before their time, by code of the error table.", "code")
+	failed := m.counterVec("gesta_reads_failed_total", "Reads that were rejected or ended prematurely, by error code.", "code")
 	m.readsFailed = map[errs.Code]prometheus.Counter{}
 	for _, row := range errs.Table() {
 		m.readsFailed[row.Code] = failed.WithLabelValues(string(row.Code))
 	}
-	m.readsActive = m.gauge("gesta_reads_active", "Reads under way, those that follow included.")
-	m.readEvents = m.counter("gesta_read_events_total", "Events given to readers.")
-	m.readBytes = m.counter("gesta_read_bytes_total", "Bytes of those events.")
-	m.readSeconds = m.histogram("gesta_read_batch_seconds", "Time to find the next batch of a read that has not caught up, in seconds.", latencyBuckets)
+	m.readsActive = m.gauge("gesta_reads_active", "Reads in progress, including those that follow new events.")
+	m.readEvents = m.counter("gesta_read_events_total", "Events returned to readers.")
+	m.readBytes = m.counter("gesta_read_bytes_total", "Bytes of events returned to readers.")
+	m.readSeconds = m.histogram("gesta_read_batch_seconds", "Time to fetch the next batch for a read that has not caught up, in seconds.", latencyBuckets)
 	m.topicsCreated = m.counter("gesta_topics_created_total", "Topics created.")
 	m.topicsDeleted = m.counter("gesta_topics_deleted_total", "Topics deleted.")
-	m.refused = m.counterVec("gesta_access_refused_total", "Calls that were refused since no rule of a closed cluster allows them, by action.", "action")
+	m.refused = m.counterVec("gesta_access_refused_total", "Requests denied by access control, by action.", "action")
 	for _, action := range access.Actions() {
 		m.refused.WithLabelValues(action)
 	}
 }
 
 func (m *metrics) logMetrics() {
-	m.syncSeconds = m.histogram("gesta_log_write_seconds", "Time of one write to the log with its sync (fdatasync), in seconds.", latencyBuckets)
-	m.writeBytes = m.histogram("gesta_log_write_bytes", "Bytes of one write to the log.", byteBuckets)
-	m.writeEntries = m.histogram("gesta_log_write_entries", "Raft entries of one write to the log; each holds one or many commits.", countBuckets)
-	m.prepareSeconds = m.histogram("gesta_log_prepare_seconds", "Time to zero-fill the next segment file ahead, in seconds.", latencyBuckets)
-	m.rolled = m.counter("gesta_log_segments_begun_total", "Segments that took their first write.")
+	m.syncSeconds = m.histogram("gesta_log_write_seconds", "Duration of a log write including fdatasync, in seconds.", latencyBuckets)
+	m.writeBytes = m.histogram("gesta_log_write_bytes", "Bytes per log write.", byteBuckets)
+	m.writeEntries = m.histogram("gesta_log_write_entries", "Raft entries per log write. Each entry contains one or more commits.", countBuckets)
+	m.prepareSeconds = m.histogram("gesta_log_prepare_seconds", "Time to preallocate and zero-fill the next segment file, in seconds.", latencyBuckets)
+	m.rolled = m.counter("gesta_log_segments_begun_total", "Segments started.")
 	m.sealed = m.counter("gesta_log_segments_sealed_total", "Segments sealed.")
-	m.truncated = m.counter("gesta_log_truncations_total", "Times that entries of a lost leader were dropped from the log's end.")
-	m.cuts = m.counter("gesta_log_cuts_total", "Doubtful last writes that were cut at start, after a crash.")
-	m.damage = m.counter("gesta_log_damage_total", "Damaged places that reads and appends met in the log, each once; the log names file and offset.")
-	m.poisoned = m.gauge("gesta_log_failed", "1 when a write or sync has failed: nothing is written until the node is restarted.")
+	m.truncated = m.counter("gesta_log_truncations_total", "Times that uncommitted entries from a former leader were truncated from the log.")
+	m.cuts = m.counter("gesta_log_cuts_total", "Torn or corrupt final writes truncated during crash recovery.")
+	m.damage = m.counter("gesta_log_damage_total", "Distinct corrupt log locations encountered by reads and appends. The server log reports the file and offset.")
+	m.poisoned = m.gauge("gesta_log_failed", "1 if a log write or fsync has failed. The node writes nothing until it is restarted.")
 }
 
 func (m *metrics) indexMetrics() {
-	m.indexBuild = m.histogram("gesta_index_build_seconds", "Time to write a sealed segment's index table, in seconds.", latencyBuckets)
-	m.indexIngest = m.histogram("gesta_index_ingest_seconds", "Time to take such a table into the index, in seconds.", latencyBuckets)
-	m.indexDiscarded = m.counter("gesta_index_discarded_total", "Times that the index was unusable and was built anew.")
-	m.workerPanics = m.counter("gesta_worker_panics_total", "Workers beside a shard's leader that failed by a panic; each begins again with the shard's next leader.")
+	m.indexBuild = m.histogram("gesta_index_build_seconds", "Time to build the index table of a sealed segment, in seconds.", latencyBuckets)
+	m.indexIngest = m.histogram("gesta_index_ingest_seconds", "Time to ingest a segment's table into the index, in seconds.", latencyBuckets)
+	m.indexDiscarded = m.counter("gesta_index_discarded_total", "Times that an unusable index was discarded and rebuilt.")
+	m.workerPanics = m.counter("gesta_worker_panics_total", "Panics in background workers on a shard's leader. The worker restarts at the next leader change.")
 }
 
 func (m *metrics) handler() http.Handler {

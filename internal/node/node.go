@@ -134,7 +134,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.openMetrics()
 	if n.engine.peers == nil {
 		if others := n.engine.host.OtherVoters(); len(others) > 0 {
-			return refuse("peer_listen", "is not given, but this node decides together with others (%s), and cannot reach them: start it with the address it had; when the others are lost for good, see gesta recover", strings.Join(others, ", "))
+			return refuse("peer_listen", "is not set, but this node must reach other voters (%s); start it with its previous peer address, or see gesta recover if the other nodes are permanently lost", strings.Join(others, ", "))
 		}
 		// Nobody else can serve: what is true when this returns stays so.
 		if err := n.engine.host.Serving(ctx, gateway.FirstShard); err != nil {
@@ -172,10 +172,10 @@ func (n *Node) greet(exposed bool) {
 	n.config.logSettings(n.log)
 	n.certificates.remind(n.log)
 	if n.folder.fresh {
-		n.log.Info("a new data folder was made", "data", n.config.Data, "node", n.ID())
+		n.log.Info("created a new data directory", "data", n.config.Data, "node", n.ID())
 	}
 	if exposed {
-		n.log.Warn("listening beyond this machine without TLS: anyone who reaches the port reads and writes everything", "grpc", n.Addr(), "http", n.HTTPAddr())
+		n.log.Warn("listening on a non-loopback address without TLS; anyone who can reach the port can read and write all data", "grpc", n.Addr(), "http", n.HTTPAddr())
 	}
 }
 
@@ -186,7 +186,7 @@ func (n *Node) startPush(ctx context.Context, version string) {
 	}
 	n.push = otlp.Start(ctx, otlp.Options{Settings: what, Version: version, Node: n.ID(), Metrics: n.metrics.registry, Logger: n.log})
 	if what.Any() {
-		n.log.Info("pushing by OTLP", "traces", what.Traces, "metrics", what.Metrics)
+		n.log.Info("exporting telemetry over OTLP", "traces", what.Traces, "metrics", what.Metrics)
 	}
 }
 
@@ -333,21 +333,21 @@ func (n *Node) close(ctx context.Context) error {
 	n.gate.DrainEntities()
 	n.engine.router.Drain(ctx)
 	if err := n.engine.host.Drain(ctx); err != nil {
-		n.log.Warn("leadership was not handed over", "error", err)
+		n.log.Warn("failed to transfer leadership", "error", err)
 	}
 	n.closeDoors(ctx, forClients)
 	n.stopWebhooks()
 	n.gate.CloseEntities()
 	n.closeDoors(ctx, always)
 	if err := n.push.Close(ctx); err != nil { // before what the metrics are read from is closed
-		n.log.Warn("the last traces or metrics were not pushed", "error", err)
+		n.log.Warn("failed to export the final traces or metrics", "error", err)
 	}
 	err := n.engine.close()
 	n.closeDoors(ctx, forNodes)
 	n.serving.Wait()
 	err = errors.Join(err, n.folder.close())
 	if err != nil {
-		n.log.Error("the log was not closed well", "error", err)
+		n.log.Error("failed to close the log cleanly", "error", err)
 		return err
 	}
 	n.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond).String())

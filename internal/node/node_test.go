@@ -246,7 +246,7 @@ func TestBelowTheDiskFloorAppendsAreRefusedUntilThereIsSpace(t *testing.T) {
 		disk.free, disk.err = free, err
 		w.look()
 		_, failed := log.Append(within(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Events: []*gestav1.Event{{Type: "T"}}}}})
-		if (failed != nil) != refused || refused && !strings.Contains(failed.Error(), "disk_floor") {
+		if (failed != nil) != refused || refused && !strings.Contains(failed.Error(), "min_free_disk") {
 			t.Fatalf("with %d free: %v", free, failed)
 		}
 		if ready, _ := n.gate.Ready(); ready == refused {
@@ -257,7 +257,7 @@ func TestBelowTheDiskFloorAppendsAreRefusedUntilThereIsSpace(t *testing.T) {
 	expect(257<<20, nil, true) // not yet: it would waver
 	expect(280<<20, nil, false)
 	expect(0, errors.New("no such volume"), false) // what cannot be told refuses nothing
-	if !strings.Contains(out.String(), "nearly full") || !strings.Contains(out.String(), "disk space again") {
+	if !strings.Contains(out.String(), "nearly full") || !strings.Contains(out.String(), "disk space recovered") {
 		t.Fatal(out.String())
 	}
 }
@@ -340,7 +340,7 @@ func TestListeningToEverybodyIsSaid(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	c.GRPC, c.Insecure = "0.0.0.0:0", true
 	start(t, c, WithLogger(slog.New(slog.NewTextHandler(&out, nil))))
-	for _, want := range []string{"without TLS", "new data folder", "settings", "insecure=true"} {
+	for _, want := range []string{"without TLS", "new data directory", "settings", "insecure=true"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in %s", want, out.String())
 		}

@@ -136,7 +136,7 @@ func WithCheck(check func() gateway.Check) Option {
 // addresses are those of the doors that were given.
 func (o *options) addresses() (all []address) {
 	for _, d := range o.doors {
-		e := entry{name: d.Name, setting: cmp.Or(d.Setting, d.Name), stage: forClients, cutOff: "calls to " + d.Name + " were cut off"}
+		e := entry{name: d.Name, setting: cmp.Or(d.Setting, d.Name), stage: forClients, cutOff: "canceled in-flight " + d.Name + " requests"}
 		e.door = func(n *Node) Door { return d.New(n.parts) }
 		all = append(all, address{e, d.Addr})
 	}

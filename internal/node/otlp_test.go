@@ -257,7 +257,7 @@ func TestWithoutACollectorCallsGoOn(t *testing.T) {
 	}
 	put(t, dial(t, n), "orders", "1")
 	closeNode(t, n)
-	if !strings.Contains(out.String(), "not pushed") {
+	if !strings.Contains(out.String(), "failed to export the final") {
 		t.Error(out.String())
 	}
 }

@@ -120,7 +120,7 @@ func (p *peers) refused() (why []string) {
 		return nil
 	}
 	for _, r := range p.transport.Refused() {
-		why = append(why, fmt.Sprintf("node %s, which calls from %s, is refused here: %s", cmp.Or(r.Node, "without a name"), r.Addr, r.Why))
+		why = append(why, fmt.Sprintf("rejected node %s connecting from %s: %s", cmp.Or(r.Node, "(unknown ID)"), r.Addr, r.Why))
 	}
 	return why
 }
@@ -156,7 +156,7 @@ func (p *peers) Call(ctx context.Context, _ peer.Peer, method string, body []byt
 		answer, handled, err = s.AnswerPeer(ctx, method, body)
 	}
 	if !handled {
-		return nil, errs.New(errs.Unsupported, "this node does not know the question %s: it may run an older version", method)
+		return nil, errs.New(errs.Unsupported, "this node does not support peer method %s; it may be running an older version", method)
 	}
 	return answer, err
 }
@@ -166,7 +166,7 @@ func (p *peers) shard(number uint32) (event.Log, error) {
 	if l := p.host.Local(number); l != nil {
 		return l, nil
 	}
-	return nil, errs.New(errs.NoLeader, "shard %d has no replica on this node: try again, or another node", number)
+	return nil, errs.New(errs.NoLeader, "shard %d has no replica on this node; retry, or use another node", number)
 }
 
 // Submit takes commits for a shard that is led here.
@@ -178,7 +178,7 @@ func (p *peers) Execute(_ peer.Peer, body []byte, deadline time.Time, done func(
 		gate.ExecuteForPeer(body, deadline, done)
 		return
 	}
-	done(nil, errs.New(errs.Unavailable, "the node that runs the entity is starting; nothing was decided: try again"))
+	done(nil, errs.New(errs.Unavailable, "the node that hosts the entity is starting and did not execute the command; retry shortly"))
 }
 
 // Read reads from the replica here.
@@ -186,7 +186,7 @@ func (p *peers) Read(ctx context.Context, _ peer.Peer, shard uint32, spec event.
 	return p.host.Read(ctx, shard, spec)
 }
 
-var errStarting = errs.New(errs.Unavailable, "the node that has the shard is starting: try again")
+var errStarting = errs.New(errs.Unavailable, "the node that hosts the shard is starting; retry shortly")
 
 // latest migrates the events of a read that another node asks for.
 func (p *peers) latest() (event.Migrator, error) {

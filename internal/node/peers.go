@@ -36,37 +36,37 @@ const mostFounders = 100
 
 func clusterFields() []Field {
 	return []Field{
-		text(Field{Name: "node_id", Kind: Text, Range: "letters, digits, - _ and ., up to 63", Help: "the node's name in its cluster; random if not given. Fixed once the data folder belongs to a cluster"},
+		text(Field{Name: "node_id", Kind: Text, Range: "up to 63 letters, digits, hyphens, underscores and dots", Help: "unique ID of this node in the cluster; generated randomly if unset. It cannot change after the node has joined a cluster"},
 			func(c *Config) *string { return &c.Cluster.NodeID }),
-		text(Field{Name: "peer_listen", Kind: Address, Help: "the address to listen on for other nodes; without it the node runs alone. Addresses that other machines can reach require tls.cert, tls.key and tls.peer_ca, or insecure",
-			Reason: "a node that runs alone does not need to open a port for others"},
+		text(Field{Name: "peer_listen", Kind: Address, Help: "listen address for traffic between nodes. If unset, the node runs standalone. A non-loopback address requires either tls.cert, tls.key and tls.peer_ca, or insecure",
+			Reason: "a standalone node does not need a peer port"},
 			func(c *Config) *string { return &c.Cluster.PeerListen }),
-		text(Field{Name: "peer_advertise", Kind: Address, Help: "the address at which other nodes reach this one (default: peer_listen)"},
+		text(Field{Name: "peer_advertise", Kind: Address, Help: "peer address advertised to other nodes (default: peer_listen)"},
 			func(c *Config) *string { return &c.Cluster.PeerAdvertise }),
-		text(Field{Name: "advertise", Kind: Address, Help: "the address at which clients reach this node by gRPC (default: grpc)"},
+		text(Field{Name: "advertise", Kind: Address, Help: "address advertised to gRPC clients (default: grpc)"},
 			func(c *Config) *string { return &c.Cluster.Advertise }),
-		text(Field{Name: "http_advertise", Kind: Address, Help: "the address at which clients reach this node by HTTP (default: http)"},
+		text(Field{Name: "http_advertise", Kind: Address, Help: "address advertised to HTTP clients (default: http)"},
 			func(c *Config) *string { return &c.Cluster.HTTPAdvertise }),
-		text(Field{Name: "initial_members", Kind: Text, List: true, Range: "ID=HOST:PORT with commas between, this node among them", Help: "the nodes that form a new cluster, each with its node_id and the address at which the others reach it. Give every node the same list. A node that is not in the list needs join or discover. Used only while the data folder is new"},
+		text(Field{Name: "initial_members", Kind: Text, List: true, Range: "comma-separated ID=HOST:PORT entries, including this node", Help: "nodes that bootstrap a new cluster, each with its node_id and peer address. Use the same list on every node. A node that is not listed needs join or discover. Applies only to a new data directory"},
 			func(c *Config) *string { return &c.Cluster.Initial }),
-		text(Field{Name: "join", Kind: Text, List: true, Range: "HOST:PORT with commas between", Help: "the peer addresses of nodes whose cluster to join. Used only while the data folder is new"},
+		text(Field{Name: "join", Kind: Text, List: true, Range: "comma-separated HOST:PORT entries", Help: "peer addresses of an existing cluster to join. Applies only to a new data directory"},
 			func(c *Config) *string { return &c.Cluster.Join }),
-		boolean(Field{Name: "join_wait", Default: "false", Help: "wait to be added with gesta cluster add before joining, instead of joining at once"},
+		boolean(Field{Name: "join_wait", Default: "false", Help: "wait to be admitted with gesta cluster add instead of joining automatically"},
 			func(c *Config) *bool { return &c.Cluster.JoinWait }),
-		text(Field{Name: "discover", Kind: Text, Range: "static:…, dns:…, srv:… or kubernetes:…", Help: "how to find the nodes to join if join is not given"},
+		text(Field{Name: "discover", Kind: Text, Range: "static:…, dns:…, srv:… or kubernetes:…", Help: "service discovery method for finding the nodes to join if join is not set"},
 			func(c *Config) *string { return &c.Cluster.Discover }),
-		count(Field{Name: "founders", Default: "0", Range: "0 to 100", Help: "the number of nodes that found a new cluster, of those that discover or join finds. 0 means that the node only joins a cluster that exists. Used only while the data folder is new"},
+		count(Field{Name: "founders", Default: "0", Range: "0 to 100", Help: "number of nodes, found through discover or join, that bootstrap a new cluster. With 0, the node only joins an existing cluster. Applies only to a new data directory"},
 			func(c *Config) *int64 { return &c.Cluster.Founders }),
-		text(Field{Name: "zone", Kind: Text, Help: "the rack or data centre that the node is in; replicas are spread over zones, so that they do not all fail together"},
+		text(Field{Name: "zone", Kind: Text, Help: "failure domain of this node, such as a rack or availability zone. Replicas are spread across zones"},
 			func(c *Config) *string { return &c.Cluster.Zone }),
-		count(Field{Name: "replication", Default: "3", Range: "1, 3 or 5", Help: "the number of replicas of a new shard, once there are enough nodes; gesta shards replicate changes it for a shard that exists"},
+		count(Field{Name: "replication", Default: "3", Range: "1, 3 or 5", Help: "replication factor for new shards, reached once the cluster has enough nodes. Use gesta shards replicate to change an existing shard"},
 			func(c *Config) *int64 { return &c.Cluster.Replication }),
-		text(Field{Name: "tls.peer_ca", Kind: Path, Help: "the certificates (PEM) of the authorities that sign the nodes' certificates; nodes then use mutual TLS with tls.cert and tls.key, or with tls.peer_cert and tls.peer_key. It is reloaded when it changes; the authorities of before are trusted for another hour"},
+		text(Field{Name: "tls.peer_ca", Kind: Path, Help: "PEM CA certificates for verifying other nodes. Enables mutual TLS between nodes, using tls.peer_cert and tls.peer_key or else tls.cert and tls.key. The file is reloaded when it changes, and the previous CAs remain trusted for one hour"},
 			func(c *Config) *string { return &c.Cluster.PeerCA }),
-		text(Field{Name: "tls.peer_cert", Kind: Path, Help: "the certificate chain (PEM) for other nodes, for servers and clients; requires tls.peer_key and tls.peer_ca. Without it, nodes show each other tls.cert. It is reloaded when it changes",
-			Reason: "public authorities no longer sign certificates for clients, and nodes are clients of each other"},
+		text(Field{Name: "tls.peer_cert", Kind: Path, Help: "PEM certificate chain presented to other nodes, valid for both server and client authentication, and reloaded when the file changes. Requires tls.peer_key and tls.peer_ca (default: tls.cert)",
+			Reason: "nodes are TLS clients of each other, and public CAs no longer issue client certificates"},
 			func(c *Config) *string { return &c.Cluster.PeerCert }),
-		text(Field{Name: "tls.peer_key", Kind: Path, Help: "the private key (PEM) for tls.peer_cert"},
+		text(Field{Name: "tls.peer_key", Kind: Path, Help: "PEM private key for tls.peer_cert"},
 			func(c *Config) *string { return &c.Cluster.PeerKey }),
 	}
 }
@@ -84,22 +84,22 @@ func (c *Config) checkCluster() error {
 		}
 	}
 	if k.Replication != 1 && k.Replication != 3 && k.Replication != 5 {
-		return refuse("replication", "is %d; it must be 1, 3 or 5: an even number tolerates no more failures than the odd one below it", k.Replication)
+		return refuse("replication", "is %d; it must be 1, 3 or 5, because an even number of replicas adds no fault tolerance", k.Replication)
 	}
 	if err := checkNodeID(k.NodeID); k.NodeID != "" && err != nil {
 		return err
 	}
 	if k.PeerListen == "" && (k.Initial != "" || k.Join != "" || k.Discover != "") {
-		return refuse("peer_listen", "is not given; a node in a cluster must listen for the other nodes, for instance with --peer-listen 127.0.0.1:7090")
+		return refuse("peer_listen", "is not set; a cluster node must listen for its peers, for example with --peer-listen 127.0.0.1:7090")
 	}
 	if k.PeerCA != "" && c.TLSCert == "" && k.PeerCert == "" {
-		return refuse("tls.peer_ca", "needs tls.cert and tls.key: both ends of a connection between nodes show a certificate")
+		return refuse("tls.peer_ca", "requires tls.cert and tls.key, because nodes use mutual TLS")
 	}
 	if k.JoinWait && k.Join == "" && k.Discover == "" {
-		return refuse("join_wait", "needs join or discover: where to ask whether the node was added")
+		return refuse("join_wait", "requires join or discover to locate the cluster")
 	}
 	if k.Founders != 0 && (k.Founders < 0 || k.Founders > mostFounders || k.Join == "" && k.Discover == "" || k.Initial != "") {
-		return refuse("founders", "is %d; it must be from 0 to %d, and needs discover or join, by which the nodes find each other, and not initial_members", k.Founders, mostFounders)
+		return refuse("founders", "is %d; it must be from 0 to %d, requires discover or join, and cannot be combined with initial_members", k.Founders, mostFounders)
 	}
 	_, err := c.seeds()
 	return err
@@ -107,7 +107,7 @@ func (c *Config) checkCluster() error {
 
 func checkNodeID(id string) error {
 	if len(id) > 63 || id == "" || strings.Trim(id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") != "" {
-		return refuse("node_id", "is %q; use letters, digits, -, _ and ., up to 63", id)
+		return refuse("node_id", "is %q; use up to 63 letters, digits, hyphens, underscores and dots", id)
 	}
 	return nil
 }
@@ -118,16 +118,16 @@ func (c *Config) seeds() (seeds []cluster.Seed, err error) {
 	for _, one := range splitList(c.Cluster.Initial) {
 		id, addr, ok := strings.Cut(one, "=")
 		if !ok {
-			return nil, refuse("initial_members", "has %q; write ID=HOST:PORT, for instance n1=10.0.0.1:7090,n2=10.0.0.2:7090,n3=10.0.0.3:7090", one)
+			return nil, refuse("initial_members", "has invalid entry %q; use ID=HOST:PORT, for example n1=10.0.0.1:7090,n2=10.0.0.2:7090,n3=10.0.0.3:7090", one)
 		}
 		if err := checkNodeID(id); err != nil {
-			return nil, refuse("initial_members", "has the node id %q; use letters, digits, -, _ and ., up to 63", id)
+			return nil, refuse("initial_members", "has invalid node ID %q; use up to 63 letters, digits, hyphens, underscores and dots", id)
 		}
 		if err := checkAddress("initial_members", addr); err != nil {
 			return nil, err
 		}
 		if seen[id] || seen[addr] {
-			return nil, refuse("initial_members", "names %s twice", one)
+			return nil, refuse("initial_members", "has a duplicate ID or address in %s", one)
 		}
 		seen[id], seen[addr] = true, true
 		seeds = append(seeds, cluster.Seed{Node: id, Addr: addr})
@@ -136,11 +136,11 @@ func (c *Config) seeds() (seeds []cluster.Seed, err error) {
 	case len(seeds) == 0:
 		return nil, nil
 	case c.Cluster.NodeID == "":
-		return nil, refuse("node_id", "is not given; with --initial-members each node needs its name from that list")
+		return nil, refuse("node_id", "is not set; with --initial-members, each node must use its ID from that list")
 	case !seen[c.Cluster.NodeID] && (c.Cluster.Join != "" || c.Cluster.Discover != ""):
 		return nil, nil // it comes later, and joins
 	case !seen[c.Cluster.NodeID]:
-		return nil, refuse("initial_members", "does not contain this node, %s: give every node the same list of all nodes", c.Cluster.NodeID)
+		return nil, refuse("initial_members", "does not include this node (%s); use the same complete list on every node", c.Cluster.NodeID)
 	}
 	return seeds, nil
 }
@@ -172,7 +172,7 @@ func checkListed(self meta.Member, initial []cluster.Seed) error {
 	if i < 0 || samePlace(initial[i].Addr, self.Peer) {
 		return nil
 	}
-	return refuse("initial_members", "has node %s at %s, but the other nodes reach it at %s: correct the list on every node, or start this one with --peer-advertise %s", self.Node, initial[i].Addr, self.Peer, initial[i].Addr)
+	return refuse("initial_members", "lists node %s at %s, but its advertised peer address is %s; correct the list on every node, or start this node with --peer-advertise %s", self.Node, initial[i].Addr, self.Peer, initial[i].Addr)
 }
 
 // samePlace reports whether two addresses may be one: their ports are equal, and so are their hosts where both are IP addresses.
@@ -195,13 +195,13 @@ func advertised(set string, listens net.Listener) string {
 func checkAdvertised(name, addr string) error {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return refuse(name, "is %q; write HOST:PORT", addr)
+		return refuse(name, "is %q; expected HOST:PORT", addr)
 	}
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		return refuse(name, "is not given and the node listens on every interface: name the address at which the other nodes reach this one, HOST:%s", port)
+		return refuse(name, "is required when the node listens on all interfaces; set it to the address that other nodes use to reach this one, HOST:%s", port)
 	}
 	if n, err := strconv.Atoi(port); err != nil || n == 0 {
-		return refuse(name, "is %q; the others need the port", addr)
+		return refuse(name, "is %q; it must include a nonzero port", addr)
 	}
 	return nil
 }

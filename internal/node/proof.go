@@ -36,13 +36,13 @@ func (p *proofs) check(ctx context.Context, shown *tls.ConnectionState) error {
 		return nil
 	}
 	if shown == nil || len(shown.VerifiedChains) == 0 {
-		return errs.New(errs.Unavailable, "the cluster is closed and takes only nodes that prove who they are: give this one, and those that it calls, tls.cert, tls.key and tls.peer_ca")
+		return errs.New(errs.Unavailable, "access control is enabled, so nodes must authenticate with mutual TLS; set tls.cert, tls.key and tls.peer_ca on both nodes")
 	}
 	leaf := shown.PeerCertificates[0]
 	if p.isHome(ctx, leaf) {
 		return nil
 	}
-	return errs.New(errs.Unavailable, "the cluster is closed, and this certificate, for %s, is for the host of none of its nodes: announce a new node first (gesta cluster add), or give it a certificate for the host at which the others reach it",
+	return errs.New(errs.Unavailable, "access control is enabled, and the peer certificate (issued for %s) does not match the host of any cluster member; register a new node first with gesta cluster add, or issue a certificate for its advertised peer host",
 		namesOf(leaf))
 }
 
@@ -104,14 +104,14 @@ func (n *Node) unproved(o *options) string {
 		return ""
 	}
 	if o.certificates.peers() == nil {
-		return "node " + n.ID() + " speaks with the others in plain text: give it tls.cert, tls.key and tls.peer_ca, with tls.mode prefer until all nodes have theirs"
+		return "node " + n.ID() + " connects to its peers without TLS; set tls.cert, tls.key and tls.peer_ca, and use tls.mode prefer until every node has a certificate"
 	}
 	if leaf := o.certificates.current().own.Leaf; !n.engine.peers.proofs.isHome(context.Background(), leaf) {
 		known, _ := host.Meta().Member(self)
-		return fmt.Sprintf("the certificate of node %s is for %s: give it one for the host of %s, at which the others reach it", n.ID(), namesOf(leaf), known.Peer)
+		return fmt.Sprintf("the certificate of node %s is issued for %s; issue one for the host of its peer address %s", n.ID(), namesOf(leaf), known.Peer)
 	}
 	for _, f := range absent {
-		return "node " + f.Node + " founded the cluster and has not come up since, so that nobody knows what it lacks: start it, or take it out (gesta cluster remove " + f.Node + ")"
+		return "node " + f.Node + " is an initial member that has not been seen since bootstrap, so its TLS configuration cannot be checked; start it, or remove it (gesta cluster remove " + f.Node + ")"
 	}
 	return ""
 }

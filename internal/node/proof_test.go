@@ -160,7 +160,7 @@ func TestAClosedClusterTakesOnlyNodesThatProveThemselves(t *testing.T) {
 	conf.Cluster.Join, conf.Cluster.JoinWait = c.conf["n1"].Cluster.PeerListen, true
 	by.shows(&conf, "192.0.2.7") // as a client's may be
 	for _, plain := range []bool{false, true} {
-		stranger, says := conf, "for the host of none of its nodes"
+		stranger, says := conf, "does not match the host of any cluster member"
 		if plain {
 			stranger.TLSCert, stranger.TLSKey, stranger.Cluster.PeerCA, says = "", "", "", "waits for a cluster to take it in"
 		}
@@ -193,7 +193,7 @@ func (c *crew) saysThatItIsRefused(name string) {
 	c.start(name)
 	c.until(name+" says why it is alone", func() bool {
 		ready, checks := c.nodes[name].gate.Ready()
-		return !ready && strings.Contains(checks[0].Reason, "has no certificate")
+		return !ready && strings.Contains(checks[0].Reason, "has no peer certificate")
 	})
 	c.drop(name)
 	c.conf[name] = was

@@ -33,5 +33,5 @@ func (r *readiness) Ready() (bool, []gateway.Check) {
 			why = strings.TrimSuffix(cut+"; "+why, "; ")
 		}
 	}
-	return false, []gateway.Check{{Name: "starting", Reason: cmp.Or(why, "the node is opening its log; its own log tells how far it is")}}
+	return false, []gateway.Check{{Name: "starting", Reason: cmp.Or(why, "the node is opening its event log; see the server log for progress")}}
 }

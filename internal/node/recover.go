@@ -63,7 +63,7 @@ const (
 // known. The note goes first: whoever starts the node after a crash in between ends with the same.
 func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error) {
 	if _, err := readIdentity(fsys, dir); isNotExist(err) {
-		return nil, errs.New(errs.NotFound, "%s is no data folder of gesta: it has no %s", dir, identityName)
+		return nil, errs.New(errs.NotFound, "%s is not a Gesta data directory: %s not found", dir, identityName)
 	}
 	f, err := openFolder(fsys, dir, "")
 	if err != nil {
@@ -114,7 +114,7 @@ func knock(dial dialer, m *meta.Member) error {
 		return nil
 	}
 	_ = conn.Close() // nothing was sent
-	return errs.New(errs.Conflict, "node %s of this cluster answers at %s: when most of the nodes can still run, start them instead, for then nothing is lost; otherwise stop that one first. When it is not that node, or there shall be two clusters, use gesta recover with --although-other-nodes-answer", m.Node, m.Peer).
+	return errs.New(errs.Conflict, "node %s of this cluster is reachable at %s. If a majority of the nodes can still run, start them instead to avoid data loss; otherwise stop that node first. If the address belongs to another process, or you want two separate clusters, run gesta recover with --allow-reachable-nodes", m.Node, m.Peer).
 		With("node", m.Node)
 }
 
@@ -140,12 +140,12 @@ func (f *folder) complete() error {
 				at = append(at, m.Node)
 			}
 		}
-		missing = append(missing, fmt.Sprintf("shard %d (it was on %s)", s.Number, cmp.Or(strings.Join(at, ", "), "nodes that were removed")))
+		missing = append(missing, fmt.Sprintf("shard %d (previously on %s)", s.Number, cmp.Or(strings.Join(at, ", "), "removed nodes")))
 	}
 	if len(missing) == 0 {
 		return nil
 	}
-	return errs.New(errs.Conflict, "%s has no copy of %s, or only an old one from before the shard moved away: recover the folder of a node that has all shards, or first export from the others what only they have. To go on with what is here, or else empty, use gesta recover with --although-shards-are-missing", f.dir, strings.Join(missing, " and of ")).
+	return errs.New(errs.Conflict, "%s has no replica of %s, or only a stale one from before the shard was moved. Recover from a node that has all shards, or first export the missing data from the other nodes. To continue with stale or empty shards, run gesta recover with --allow-missing-shards", f.dir, strings.Join(missing, " and ")).
 		With("field", "although-shards-are-missing")
 }
 
@@ -157,9 +157,9 @@ func (f *folder) askTokens(said Tokens) error {
 	}
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(tokens)) {
-		all = append(all, fmt.Sprintf("%s (made %s)", name, tokens[name].Created.Format(time.DateOnly)))
+		all = append(all, fmt.Sprintf("%s (created %s)", name, tokens[name].Created.Format(time.DateOnly)))
 	}
-	return errs.New(errs.Conflict, "the folder has tokens, and those that were revoked since it was copied would hold again: %s. Use gesta recover with --keep-tokens, or with --drop-tokens, which revokes them all; admin.token holds in any case", strings.Join(all, ", ")).
+	return errs.New(errs.Conflict, "the data directory contains tokens that would become valid again if they were revoked after it was copied: %s. Run gesta recover with --keep-tokens, or with --drop-tokens to revoke them all; admin.token remains valid either way", strings.Join(all, ", ")).
 		With("field", "keep-tokens")
 }
 

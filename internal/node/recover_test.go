@@ -178,7 +178,7 @@ func TestRecoveredWithoutAShard(t *testing.T) {
 	for _, name := range names {
 		c.drop(name)
 	}
-	if _, err := Recover(vfs.OS(), c.conf[left].Data, Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "no copy of shard 1") {
+	if _, err := Recover(vfs.OS(), c.conf[left].Data, Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "no replica of shard 1") {
 		t.Fatalf("recovered a folder that lacks a shard: %v", err)
 	}
 	if _, err := Recover(vfs.OS(), c.conf[left].Data, Recovery{WithoutShards: true}); err != nil {

@@ -19,15 +19,15 @@ func remains(name string, s *resource.Subscription) string {
 	case to.Rows() != nil:
 		return rowsRemain(name, s, to.Rows())
 	case to.Kafka != nil && !recordOfStream(s, to.Kafka):
-		return "the data of events say where its records are: they stay in Kafka for as long as their topic keeps them"
+		return "its Kafka records are addressed by event data, so they remain until the Kafka topic's retention deletes them"
 	case to.Kafka != nil:
-		return "its records stay in Kafka until the topic is compacted, or for as long as it keeps them"
+		return "its Kafka records remain until the Kafka topic's compaction or retention deletes them"
 	case to.HTTP != nil && to.HTTP.Body != "" && needsData(s, to.HTTP.Body):
-		return "the body that it sends is made of the data of events, which a deletion does not have: tell the receiver"
+		return "its webhook body is built from event data, which a tombstone does not have; notify the endpoint's owner"
 	case to.Entity != nil && !slices.Contains(s.Types, event.Tombstone):
-		return "it gives events to entities, which do not hear of deletions: erase what they made of the events"
+		return "it delivers events to entities, which are not notified of deletions; erase the data that they derived from the events"
 	case to.ChiefOfState != nil:
-		return "read handlers of Chief of State cannot hear of deletions: delete what read side " + to.ChiefOfState.ReadSide + " keeps of the entity"
+		return "Chief of State read handlers are not notified of deletions; delete the data that read side " + to.ChiefOfState.ReadSide + " stores for the entity"
 	}
 	return ""
 }
@@ -37,7 +37,7 @@ func rowsRemain(name string, s *resource.Subscription, t *resource.Table) string
 		if _, has := t.Statements[event.Tombstone]; has {
 			return ""
 		}
-		return "it has no statement for events of type " + event.Tombstone + ": delete the rows by hand"
+		return "it has no statement for events of type " + event.Tombstone + "; delete the rows manually"
 	}
 	for _, c := range t.Upsert {
 		if ofStream(s, c.Value) {
@@ -47,7 +47,7 @@ func rowsRemain(name string, s *resource.Subscription, t *resource.Table) string
 	if len(t.Upsert) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the rows of table %s are named by the data of events: \"gesta subscriptions rebuild %s\" deletes those that no event makes any more", t.Table, name)
+	return fmt.Sprintf("the rows of table %s are keyed by event data; run \"gesta subscriptions rebuild %s\" to delete rows whose events no longer exist", t.Table, name)
 }
 
 // recordOfStream reports whether a deletion finds the topic and the key of a stream's records.
@@ -84,7 +84,7 @@ func otherKeys(s *resource.Source) bool { return s.Events.Key != "" || s.Events.
 // derivedRemains is remains for the source of a derived topic.
 func derivedRemains(s *resource.Source) string {
 	if otherKeys(s) {
-		return "its events have keys of their own: erase what it made of the stream in topic " + s.Topic
+		return "its derived events have different keys; erase the events derived from this stream in topic " + s.Topic
 	}
-	return fmt.Sprintf("what it made of the stream is erased as well: \"gesta erasures %s\" says when", s.Topic)
+	return fmt.Sprintf("the events derived from this stream are erased too; run \"gesta erasures %s\" to track progress", s.Topic)
 }

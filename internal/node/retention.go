@@ -48,11 +48,11 @@ func (n *Node) startRetention(o *options) {
 }
 
 func (m *metrics) keepMetrics(r *retention.Retention) {
-	m.gaugeFunc("gesta_keep_held_bytes", "Bytes of events that the topics' rules let go, and that another topic or a reader holds back on shards led here.", func() float64 {
+	m.gaugeFunc("gesta_keep_held_bytes", "Bytes of expired events whose deletion is blocked by another topic or a retention hold, on shards led by this node.", func() float64 {
 		bytes, _ := r.Held()
 		return float64(bytes)
 	})
-	m.gaugeFunc("gesta_keep_hold_used_ratio", "How much of its hold the reader has used that holds back events for longest; at 1, they go without it.", func() float64 {
+	m.gaugeFunc("gesta_keep_hold_used_ratio", "Largest fraction of a retention hold used by any reader. At 1, the events are deleted even though the reader has not processed them.", func() float64 {
 		_, used := r.Held()
 		return used
 	})
@@ -182,7 +182,7 @@ func (n *Node) derivedUpTo(ctx context.Context, r *resource.Resource, s *resourc
 		}
 		at, err := capture.CursorOf(ctx, log, r.ID)
 		if err != nil {
-			n.log.Debug("a derived topic cannot say how far it is, and events wait for it", "source", r.Name, "shard", number, "error", err)
+			n.log.Debug("cannot read the checkpoint of a derived topic; retention waits for it", "source", r.Name, "shard", number, "error", err)
 			return 0, nil
 		}
 		offset, err := derived.ReadUpTo(at, r, shard)

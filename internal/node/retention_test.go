@@ -199,7 +199,7 @@ func TestKeepOnAFullDisk(t *testing.T) {
 	refused := func() bool {
 		_, err := log.Append(within(t), &gestav1.AppendRequest{
 			Streams: []*gestav1.StreamAppend{{Topic: "beats", Key: "k", Events: []*gestav1.Event{{Type: "Beat"}}}}})
-		return err != nil && strings.Contains(err.Error(), "disk_floor")
+		return err != nil && strings.Contains(err.Error(), "min_free_disk")
 	}
 	testkit.Eventually(t, "appends are refused", refused)
 	k.declare(fourThousand, client.AtOnce())

@@ -35,6 +35,6 @@ func run(ctx context.Context, next func() (context.Context, context.CancelFunc),
 	}
 	hurry, release := next() // not before: the signal that ended ctx is no second one
 	defer release()
-	defer context.AfterFunc(hurry, func() { n.log.Warn("stopping at once") })()
+	defer context.AfterFunc(hurry, func() { n.log.Warn("forcing immediate shutdown") })()
 	return errors.Join(err, n.Close(hurry))
 }

@@ -10,9 +10,9 @@ var bySchema = []string{"schema"}
 
 var schemaDocs = []metricDoc{
 	{Name: "gesta_schema_misfits_total", Kind: "counter", Labels: bySchema,
-		Help: "Events that do not fit their schema and were written all the same, since this node leads: with observe, these are what enforce would refuse."},
+		Help: "Events that violated their schema but were accepted in observe mode, since this node became leader. Enforce mode would reject them."},
 	{Name: "gesta_schema_refused_total", Kind: "counter", Labels: bySchema,
-		Help: "Events that were refused since they do not fit their schema, or since their topic requires one and there is none for their type."},
+		Help: "Events rejected because they violated their schema, or because the topic requires a schema and their type has none."},
 }
 
 // undescribed stands for types that no schema describes.

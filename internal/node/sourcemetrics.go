@@ -14,17 +14,17 @@ var bySource = []string{"source"}
 // sourceDocs and sourceValues stand in the same order; the states come last.
 var sourceDocs = []metricDoc{
 	{Name: "gesta_source_lag_seconds", Labels: bySource,
-		Help: "How long the newest fact took from its commit in the other system to its own here, or for how long nothing has come since the source fails."},
+		Help: "Replication lag: time from the latest change's upstream commit to its commit in Gesta or, while the source is failing, time without progress."},
 	{Name: "gesta_source_lag_bytes", Labels: bySource,
-		Help: "How far the source is behind in the other system's log."},
+		Help: "Replication lag in bytes of the upstream log."},
 	{Name: "gesta_source_held_bytes", Labels: bySource,
-		Help: "How much of its log the other system keeps for the source. Its disk must have room for that."},
+		Help: "Bytes of log that the upstream retains for this source. The upstream disk must have room for them."},
 	{Name: "gesta_source_events_total", Kind: "counter", Labels: bySource,
-		Help: "Events that came in since the source works on this node."},
+		Help: "Events ingested since the source started on this node."},
 	{Name: "gesta_source_refused_total", Kind: "counter", Labels: bySource,
-		Help: "Facts that could not be events: events of type gesta.refused name them."},
+		Help: "Upstream changes that could not be converted to events. Each is recorded as an event of type gesta.refused."},
 	{Name: "gesta_source_state", Labels: []string{"source", "state"},
-		Help: "Parts of the source, one for each shard that it writes to, by their state."},
+		Help: "Source workers by state, one for each shard that the source writes to."},
 }
 
 var sourceStates = []string{capture.Running, capture.Starting, capture.Retrying, capture.Stopped, capture.Paused}

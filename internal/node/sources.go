@@ -79,10 +79,10 @@ func (t sourceTopics) Ensure(ctx context.Context, topic string, shard uint32, wh
 		return err
 	}
 	if t.meta.Reserved([]byte(topic)) {
-		return errs.New(errs.Conflict, "only the handler of its entities appends to topic %s: let the source write to another one", topic).With("topic", topic)
+		return errs.New(errs.Conflict, "topic %s accepts appends only from its entity handler; choose another topic for the source", topic).With("topic", topic)
 	}
 	if shards := t.Shards(topic); !slices.Contains(shards, shard) || whole && len(shards) > 1 {
-		return errs.New(errs.Conflict, "topic %s lies on other shards than the source, which writes to shard %d: let it write to a new topic, and derive %s from that", topic, shard, topic).
+		return errs.New(errs.Conflict, "topic %s is on different shards than the source, which writes to shard %d; write the source to a new topic and derive %s from it", topic, shard, topic).
 			With("topic", topic)
 	}
 	return nil
@@ -95,7 +95,7 @@ func (n *Node) tryTopic(ctx context.Context, open capture.Factory, r *resource.R
 		return nil, err
 	}
 	if open == nil {
-		return nil, errs.New(errs.Invalid, "this program reads no Kafka")
+		return nil, errs.New(errs.Invalid, "this binary was built without Kafka support")
 	}
 	return n.tryOrigin(ctx, open, r, &resource.Source{Topic: r.Name, From: resource.FromStart}, t.Kafka, nil)
 }
@@ -103,7 +103,7 @@ func (n *Node) tryTopic(ctx context.Context, open capture.Factory, r *resource.R
 // trySource makes an origin as its worker will, and looks whether the other system would do, where the origin can tell.
 func (n *Node) trySource(ctx context.Context, open capture.Factory, r *resource.Resource, s *resource.Source, by event.Reading) ([]string, error) {
 	if open == nil {
-		return nil, errs.New(errs.Invalid, "this program has no source %q", s.Kind())
+		return nil, errs.New(errs.Invalid, "this binary was built without the %q source connector", s.Kind())
 	}
 	return n.tryOrigin(ctx, open, r, s, nil, by)
 }
@@ -127,7 +127,7 @@ func (n *Node) tryOrigin(ctx context.Context, open capture.Factory, r *resource.
 	defer cancel()
 	notes, err := remote.Check(ctx)
 	if err != nil && errs.CodeOf(err) != errs.Invalid {
-		err = errs.New(errs.Unavailable, "nothing would come in: %w", err)
+		err = errs.New(errs.Unavailable, "upstream check failed: %w", err)
 	}
 	return notes, err
 }

@@ -19,25 +19,25 @@ var bySubscription = []string{"subscription"}
 // subscriptionDocs and subscriptionValues stand in the same order; the states come last.
 var subscriptionDocs = []metricDoc{
 	{Name: "gesta_subscription_lag_events", Labels: bySubscription,
-		Help: "Events behind the place that the subscription has reached, also while it is paused or fails."},
+		Help: "Events after the subscription's checkpoint, also reported while it is paused or failing."},
 	{Name: "gesta_subscription_lag_seconds", Labels: bySubscription,
-		Help: "How long ago the oldest event was recorded that is to go out; parked and failing streams are left out."},
+		Help: "Age of the oldest undelivered event, excluding parked and failing streams."},
 	{Name: "gesta_subscription_undelivered_seconds", Labels: bySubscription,
-		Help: "The same with parked and failing streams. 0: nothing waits."},
+		Help: "Age of the oldest undelivered event, including parked and failing streams; 0 if there is none."},
 	{Name: "gesta_subscription_parked", Labels: bySubscription,
-		Help: "Streams, and single events, that are parked: they wait until they are replayed or skipped."},
+		Help: "Parked streams and events (dead letters) waiting to be replayed or skipped."},
 	{Name: "gesta_subscription_delivered_total", Kind: "counter", Labels: bySubscription,
-		Help: "Events that were delivered."},
+		Help: "Events delivered."},
 	{Name: "gesta_subscription_attempts_total", Kind: "counter", Labels: bySubscription,
-		Help: "Deliveries that were tried; each has one or many events."},
+		Help: "Delivery attempts, each with one or more events."},
 	{Name: "gesta_subscription_failures_total", Kind: "counter", Labels: bySubscription,
-		Help: "Deliveries that failed."},
+		Help: "Failed delivery attempts."},
 	{Name: "gesta_subscription_skipped_total", Kind: "counter", Labels: bySubscription,
-		Help: "Events that were skipped, by a person or by on_error."},
+		Help: "Events skipped by an operator or by the on_error policy."},
 	{Name: "gesta_subscription_unanswered_total", Kind: "counter", Labels: bySubscription,
-		Help: "Events on which the condition failed, as on a missing field."},
+		Help: "Events for which the filter expression could not be evaluated, for example because of a missing field."},
 	{Name: "gesta_subscription_state", Labels: []string{"subscription", "state"},
-		Help: "Parts of the subscription, one or more for each shard, by their state."},
+		Help: "Subscription lanes by state, one or more per shard."},
 }
 
 var subscriptionStates = []string{delivery.Running, delivery.Starting, delivery.Retrying, delivery.Stopped, delivery.Paused}
@@ -77,11 +77,11 @@ func (m *metrics) subscriptionMetrics(summaries func(ctx context.Context, most i
 // takenDocs are about what receivers take, in the order in which takenMetrics gives it.
 var takenDocs = []metricDoc{
 	{Name: "gesta_postgres_connections",
-		Help: "Connections to PostgreSQL databases that subscriptions fill: all shards share a few for each address."},
+		Help: "Open connections of PostgreSQL sinks. All shards share one small pool per address."},
 	{Name: "gesta_mysql_connections",
-		Help: "Connections to MySQL and MariaDB databases that subscriptions fill: all shards share a few for each address."},
+		Help: "Open connections of MySQL and MariaDB sinks. All shards share one small pool per address."},
 	{Name: "gesta_sqlite_bytes",
-		Help: "Bytes of the SQLite files that subscriptions fill, with their write-ahead logs."},
+		Help: "Size in bytes of the SQLite sinks' database files, including their write-ahead logs."},
 }
 
 func (m *metrics) takenMetrics(taken func() Taken) {

@@ -39,7 +39,7 @@ func refuse(name, format string, args ...any) error {
 
 func (c *Config) checkPaths() error {
 	if strings.TrimSpace(c.Data) == "" {
-		return refuse("data", "is empty; name a folder, for instance ./gesta-data")
+		return refuse("data", "is empty; set it to a directory, for example ./gesta-data")
 	}
 	return nil
 }
@@ -56,7 +56,7 @@ func checkApart(all []address) error {
 			return err
 		}
 		if other := taken[a.addr]; other != "" && !freePort(a.addr) {
-			return refuse(a.setting, "is %s, the same as %s; each needs its own port", a.addr, other)
+			return refuse(a.setting, "is %s, the same as %s; each listener needs its own port", a.addr, other)
 		}
 		taken[a.addr] = a.setting
 	}
@@ -66,7 +66,7 @@ func checkApart(all []address) error {
 func checkAddress(name, addr string) error {
 	_, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return refuse(name, "is %q; write HOST:PORT, for instance 127.0.0.1:7070, or :7070 for every interface", addr)
+		return refuse(name, "is %q; expected HOST:PORT, for example 127.0.0.1:7070, or :7070 for all interfaces", addr)
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
 		return refuse(name, "is %q; the port must be a number from 0 to 65535", addr)
@@ -77,9 +77,9 @@ func checkAddress(name, addr string) error {
 func (c *Config) checkSizes() error {
 	switch {
 	case c.DiskFloor < leastDiskFloor:
-		return refuse("disk_floor", "is %s; it must be %s or more, so that a clean stop still has room", sizeText(c.DiskFloor), sizeText(leastDiskFloor))
+		return refuse("disk_floor", "is %s; it must be at least %s to leave room for a clean shutdown", sizeText(c.DiskFloor), sizeText(leastDiskFloor))
 	case c.MemoryLimit != 0 && c.MemoryLimit < leastMemoryLimit:
-		return refuse("memory_limit", "is %s; it must be 0 or %s or more", sizeText(c.MemoryLimit), sizeText(leastMemoryLimit))
+		return refuse("memory_limit", "is %s; it must be 0 or at least %s", sizeText(c.MemoryLimit), sizeText(leastMemoryLimit))
 	case c.DrainTimeout < 0 || c.DrainTimeout > mostDrainTimeout:
 		return refuse("drain_timeout", "is %s; it must be from 0s to %s", c.DrainTimeout, mostDrainTimeout)
 	}
@@ -108,17 +108,17 @@ func (c *Config) checkTLS() error {
 	case !slices.Contains(tlsModes, c.TLSMode):
 		return refuse("tls.mode", "is %q; it must be one of %s", c.TLSMode, strings.Join(tlsModes, ", "))
 	case (k.PeerCert == "") != (k.PeerKey == "") || k.PeerCert != "" && k.PeerCA == "":
-		return refuse("tls.peer_cert", "and tls.peer_key are set together, with tls.peer_ca")
+		return refuse("tls.peer_cert", "and tls.peer_key must be set together, and require tls.peer_ca")
 	case c.prefersTLS() && c.TLSCert == "" && k.PeerCert == "":
-		return refuse("tls.mode", "is prefer, which needs tls.cert and tls.key")
+		return refuse("tls.mode", "is prefer, which requires tls.cert and tls.key")
 	case c.TLSCert == "" && c.TLSClientCA != "":
-		return refuse("tls.client_ca", "needs tls.cert and tls.key: clients show certificates by TLS alone")
+		return refuse("tls.client_ca", "requires tls.cert and tls.key, because client certificates need TLS")
 	case c.TLSCert == "" && c.TLSKey == "" && k.PeerCert == "":
 		return nil
 	case c.TLSCert == "" && c.TLSKey != "":
-		return refuse("tls.cert", "is empty, but tls.key is set; both are needed")
+		return refuse("tls.cert", "is required when tls.key is set")
 	case c.TLSCert != "" && c.TLSKey == "":
-		return refuse("tls.key", "is empty, but tls.cert is set; both are needed")
+		return refuse("tls.key", "is required when tls.cert is set")
 	}
 	_, err := c.readKeys()
 	return err
@@ -139,13 +139,13 @@ func (c *Config) checkExposure() error {
 		return c.refusePreferred("peer_listen", k.PeerListen)
 	}
 	if k := c.Cluster; k.PeerListen != "" && k.PeerCA == "" && !c.Insecure && !loopback(k.PeerListen) {
-		return refuse("peer_listen", "is %s, which other machines can reach, but nodes do not prove who they are: set --tls-cert, --tls-key and --tls-peer-ca, listen on 127.0.0.1, or pass --insecure to accept that anyone can pose as a node", k.PeerListen)
+		return refuse("peer_listen", "is %s, which is reachable from other hosts, but peer authentication is not configured; set --tls-cert, --tls-key and --tls-peer-ca, listen on 127.0.0.1, or pass --insecure to accept that anyone can impersonate a node", k.PeerListen)
 	}
 	return c.checkSecured(c.clientAddresses())
 }
 
 func (c *Config) refusePreferred(setting, addr string) error {
-	return refuse(setting, "is %s, which others can reach, and plain text is taken with --tls-mode prefer: pass --insecure until all nodes and clients have TLS, or leave out --tls-mode", addr)
+	return refuse(setting, "is %s, which is reachable from other hosts, and --tls-mode prefer accepts plaintext; pass --insecure until all nodes and clients use TLS, or omit --tls-mode", addr)
 }
 
 func (c *Config) checkSecured(all []address) error {
@@ -154,7 +154,7 @@ func (c *Config) checkSecured(all []address) error {
 			return c.refusePreferred(a.setting, a.addr)
 		}
 		if c.TLSCert == "" && !c.Insecure && !loopback(a.addr) {
-			return refuse(a.setting, "is %s, which others can reach, and there is no TLS: set --tls-cert and --tls-key, listen on 127.0.0.1, or pass --insecure to accept that anyone may read and write everything", a.addr)
+			return refuse(a.setting, "is %s, which is reachable from other hosts, but TLS is not configured; set --tls-cert and --tls-key, listen on 127.0.0.1, or pass --insecure to accept that anyone can read and write all data", a.addr)
 		}
 	}
 	return nil

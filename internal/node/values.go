@@ -94,7 +94,7 @@ func parseDuration(s string) (int64, error) {
 func parseCount(s string) (int64, error) {
 	n, err := strconv.ParseInt(strings.ReplaceAll(s, "_", ""), 10, 64)
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("%q is not a whole number", s)
+		return 0, fmt.Errorf("%q is not a non-negative integer", s)
 	}
 	return n, nil
 }

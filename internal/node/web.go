@@ -59,34 +59,34 @@ func httpTimeouts() []Field {
 		return duration(Field{Name: name, Default: otherwise.String(), Range: httpTimeoutRange, Help: help, Reason: reason}, at)
 	}
 	return []Field{
-		one("http_header_timeout", d.HeaderTimeout, "how long the headers of an HTTP request may take to come", "",
+		one("http_header_timeout", d.HeaderTimeout, "timeout for reading the headers of an HTTP request", "",
 			func(c *Config) *time.Duration { return &c.Web.HeaderTimeout }),
-		one("http_body_timeout", d.ReadTimeout, "how long the body of an HTTP request may take to come", "",
+		one("http_body_timeout", d.ReadTimeout, "timeout for reading the body of an HTTP request", "",
 			func(c *Config) *time.Duration { return &c.Web.BodyTimeout }),
-		one("http_answer_timeout", d.WriteTimeout, "how long an HTTP answer may take to be made and taken; each piece of one that goes on",
-			"appends wait 10 s for their outcome", func(c *Config) *time.Duration { return &c.Web.AnswerTimeout }),
-		one("http_idle_timeout", d.IdleTimeout, "how long an HTTP connection may stay without a request", "",
+		one("http_answer_timeout", d.WriteTimeout, "timeout for producing and writing an HTTP response. For a streaming response, it applies to each chunk",
+			"an append can wait up to 10 s for its result", func(c *Config) *time.Duration { return &c.Web.AnswerTimeout }),
+		one("http_idle_timeout", d.IdleTimeout, "timeout for idle HTTP keep-alive connections", "",
 			func(c *Config) *time.Duration { return &c.Web.IdleTimeout }),
-		one("http_heartbeat", d.Heartbeat, "how often a stream of server-sent events says that it is there while nothing happens",
-			"proxies mostly cut off what is silent for 30 s or a minute", func(c *Config) *time.Duration { return &c.Web.Heartbeat }),
+		one("http_heartbeat", d.Heartbeat, "interval between heartbeats on an idle server-sent events stream",
+			"many proxies close connections that are idle for 30 to 60 s", func(c *Config) *time.Duration { return &c.Web.Heartbeat }),
 	}
 }
 
 // httpFields are the settings of the HTTP listener beside its address.
 func httpFields() []Field {
-	origins := text(Field{Name: "cors_origins", Kind: Text, List: true, Range: "origins like https://example.org, with commas between; * is every one",
-		Help:   "whose pages may call the HTTP API from a browser",
-		Reason: "none, so that a page on the internet cannot reach a server on the reader's own machine"},
+	origins := text(Field{Name: "cors_origins", Kind: Text, List: true, Range: "comma-separated origins such as https://example.org, or * for all",
+		Help:   "origins that may call the HTTP API from a browser (CORS)",
+		Reason: "allowing none prevents websites from reaching a server on the user's own machine"},
 		func(c *Config) *string { return &c.Web.CORSOrigins })
-	hosts := text(Field{Name: "http_hosts", Kind: Text, List: true, Range: "names like gesta.example.org, with commas between",
-		Help:   "names under which browsers may reach an open node that listens on this machine alone, beside addresses and localhost",
-		Reason: "none, because a page on the internet can have its own name lead to the reader's machine"},
+	hosts := text(Field{Name: "http_hosts", Kind: Text, List: true, Range: "comma-separated host names such as gesta.example.org",
+		Help:   "host names that browsers may use, in addition to IP addresses and localhost, to reach a loopback-only node in permissive mode",
+		Reason: "allowing none prevents DNS rebinding attacks"},
 		func(c *Config) *string { return &c.Web.Hosts })
-	metrics := boolean(Field{Name: "metrics_private", Default: "false", Help: "while the cluster is closed, answer /metrics only to callers who may observe",
-		Reason: "Prometheus mostly comes without credentials"},
+	metrics := boolean(Field{Name: "metrics_private", Default: "false", Help: "require the observe permission for /metrics when access control is enabled",
+		Reason: "Prometheus usually scrapes without credentials"},
 		func(c *Config) *bool { return &c.Web.MetricsPrivate })
-	certificates := boolean(Field{Name: "http_client_certificates", Default: "false", Help: "ask clients of the HTTP port for a certificate too, which one of tls.client_ca has signed",
-		Reason: "browsers would show their users a list to choose from"},
+	certificates := boolean(Field{Name: "http_client_certificates", Default: "false", Help: "also request client certificates, signed by a CA in tls.client_ca, on the HTTP port",
+		Reason: "browsers would prompt their users to choose a certificate"},
 		func(c *Config) *bool { return &c.Web.ClientCertificates })
 	return append(httpTimeouts(), origins, hosts, metrics, certificates)
 }
@@ -109,12 +109,12 @@ func (c *Config) checkHTTP() error {
 	for _, origin := range splitList(c.Web.CORSOrigins) {
 		u, err := url.Parse(origin)
 		if origin != "*" && (err != nil || u.Scheme == "" || u.Host == "" || origin != u.Scheme+"://"+u.Host) {
-			return refuse("cors_origins", "has %q; an origin is a scheme and a host, and a port if it is not the usual one, like https://example.org", origin)
+			return refuse("cors_origins", "has invalid origin %q; use a scheme, a host and an optional port, for example https://example.org", origin)
 		}
 	}
 	for _, host := range splitList(c.Web.Hosts) {
 		if strings.ContainsAny(host, ":/ ") {
-			return refuse("http_hosts", "has %q; a host is a name alone, without a scheme or a port, like gesta.example.org", host)
+			return refuse("http_hosts", "has invalid host %q; use a host name without a scheme or port, for example gesta.example.org", host)
 		}
 	}
 	return nil

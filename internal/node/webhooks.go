@@ -14,8 +14,8 @@ import (
 // handlerFields are the settings of handlers that do not attach themselves.
 func handlerFields() []Field {
 	return []Field{
-		text(Field{Name: "webhooks", Kind: Path, Help: "a JSON file that lists handlers to call by HTTP, with their URLs and the kinds they serve",
-			Reason: "only the operator should be able to name a URL that decides about entities, and its credentials"},
+		text(Field{Name: "webhooks", Kind: Path, Help: "JSON file that lists webhook command handlers, with their URLs and entity kinds",
+			Reason: "only the operator should be able to set the URL and credentials of a command handler"},
 			func(c *Config) *string { return &c.Webhooks }),
 	}
 }
