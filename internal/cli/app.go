@@ -20,55 +20,55 @@ import (
 
 // commands is the grammar of the command line.
 type commands struct {
-	Serve   serveCmd   `cmd:"" group:"server" help:"Start a Gesta server."`
-	As      asCmd      `cmd:"" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe or BKES."`
-	Demo    demoCmd    `cmd:"" group:"server" help:"Run a guided demo on a temporary server with a sample data set."`
-	Dev     devCmd     `cmd:"" group:"server" help:"Run a local multi-node cluster for development and failover testing."`
-	Status  statusCmd  `cmd:"" group:"server" help:"Show the status of a server and its shards."`
-	Cluster clusterCmd `cmd:"" group:"server" help:"Show cluster health, manage nodes, and transfer leadership."`
-	Shards  shardsCmd  `cmd:"" group:"server" help:"List, add, move and replicate shards."`
-	Recover recoverCmd `cmd:"" group:"server" help:"Force a new single-node cluster after quorum loss, or to restore a backup."`
-	Check   checkCmd   `cmd:"" group:"server" help:"Check a data directory or backup for corruption (offline)."`
-	Bench   benchCmd   `cmd:"" group:"server" help:"Benchmark a server or a disk."`
+	Serve   serveCmd   `cmd:"" name:"serve" group:"server" help:"Start a Gesta server."`
+	As      asCmd      `cmd:"" name:"as" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe or BKES."`
+	Demo    demoCmd    `cmd:"" name:"demo" group:"server" help:"Run a guided demo on a temporary server with a sample data set."`
+	Dev     devCmd     `cmd:"" name:"dev" group:"server" help:"Run a local multi-node cluster for development and failover testing."`
+	Status  statusCmd  `cmd:"" name:"status" group:"server" help:"Show the status of a server and its shards."`
+	Cluster clusterCmd `cmd:"" name:"cluster" group:"server" help:"Show cluster health, manage nodes, and transfer leadership."`
+	Shards  shardsCmd  `cmd:"" name:"shards" group:"server" help:"List, add, move and replicate shards."`
+	Recover recoverCmd `cmd:"" name:"recover" group:"server" help:"Force a new single-node cluster after quorum loss, or to restore a backup."`
+	Check   checkCmd   `cmd:"" name:"check" group:"server" help:"Check a data directory or backup for corruption (offline)."`
+	Bench   benchCmd   `cmd:"" name:"bench" group:"server" help:"Benchmark a server or a disk."`
 
-	Append appendCmd `cmd:"" group:"events" help:"Append an event to a stream, with optional optimistic concurrency control."`
-	Read   readCmd   `cmd:"" group:"events" help:"Read, filter or follow the events of a stream, topic or shard."`
-	Import importCmd `cmd:"" group:"events" help:"Import events from a file of CloudEvents or plain JSON (NDJSON)."`
-	Export exportCmd `cmd:"" group:"events" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
+	Append appendCmd `cmd:"" name:"append" group:"events" help:"Append an event to a stream, with optional optimistic concurrency control."`
+	Read   readCmd   `cmd:"" name:"read" group:"events" help:"Read, filter or follow the events of a stream, topic or shard."`
+	Import importCmd `cmd:"" name:"import" group:"events" help:"Import events from a file of CloudEvents or plain JSON (NDJSON)."`
+	Export exportCmd `cmd:"" name:"export" group:"events" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
 
-	ImportJournal importJournalCmd `cmd:"" group:"events" help:"Migrate a Chief of State journal from PostgreSQL."`
+	ImportJournal importJournalCmd `cmd:"" name:"import-journal" group:"events" help:"Migrate a Chief of State journal from PostgreSQL."`
 
-	Topics  topicsCmd  `cmd:"" group:"events" help:"Manage topics, and show their retention and compaction status."`
-	Streams streamsCmd `cmd:"" group:"events" help:"List and delete streams."`
-	Cursors cursorsCmd `cmd:"" group:"events" help:"Manage cursors: named read positions stored on the server."`
+	Topics  topicsCmd  `cmd:"" name:"topics" group:"events" help:"Manage topics, and show their retention and compaction status."`
+	Streams streamsCmd `cmd:"" name:"streams" group:"events" help:"List and delete streams."`
+	Cursors cursorsCmd `cmd:"" name:"cursors" group:"events" help:"Manage cursors: named read positions stored on the server."`
 
-	Erase    eraseCmd    `cmd:"" group:"events" help:"Permanently erase streams or events from all replicas (GDPR erasure)."`
-	Erasures erasuresCmd `cmd:"" group:"events" help:"Show erasure receipts: progress, and where copies may remain."`
+	Erase    eraseCmd    `cmd:"" name:"erase" group:"events" help:"Permanently erase streams or events from all replicas (GDPR erasure)."`
+	Erasures erasuresCmd `cmd:"" name:"erasures" group:"events" help:"Show erasure receipts: progress, and where copies may remain."`
 
-	Apply    applyCmd    `cmd:"" group:"resources" help:"Create or update resources from YAML: topics, retention policies, CDC sources and more."`
-	Get      getCmd      `cmd:"" group:"resources" help:"List resources, or print one as YAML."`
-	History  historyCmd  `cmd:"" group:"resources" help:"Show the version history of a resource."`
-	Rollback rollbackCmd `cmd:"" group:"resources" help:"Roll a resource back to an earlier version."`
-	Delete   deleteCmd   `cmd:"" group:"resources" help:"Delete a resource."`
-	Schema   schemaCmd   `cmd:"" group:"resources" help:"Print the JSON Schema of resource files, for editor validation and completion."`
+	Apply    applyCmd    `cmd:"" name:"apply" group:"resources" help:"Create or update resources from YAML: topics, retention policies, CDC sources and more."`
+	Get      getCmd      `cmd:"" name:"get" group:"resources" help:"List resources, or print one as YAML."`
+	History  historyCmd  `cmd:"" name:"history" group:"resources" help:"Show the version history of a resource."`
+	Rollback rollbackCmd `cmd:"" name:"rollback" group:"resources" help:"Roll a resource back to an earlier version."`
+	Delete   deleteCmd   `cmd:"" name:"delete" group:"resources" help:"Delete a resource."`
+	Schema   schemaCmd   `cmd:"" name:"schema" group:"resources" help:"Print the JSON Schema of resource files, for editor validation and completion."`
 
-	Schemas       schemasCmd       `cmd:"" group:"resources" help:"Inspect the schema registry, validate stored events, and generate schemas."`
-	Sources       sourcesCmd       `cmd:"" group:"resources" help:"Monitor and control sources: change data capture (CDC), Kafka ingestion, derived topics."`
-	Subscriptions subscriptionsCmd `cmd:"" group:"resources" help:"Monitor and control subscriptions: projections, webhooks, consumer groups, dead letters."`
+	Schemas       schemasCmd       `cmd:"" name:"schemas" group:"resources" help:"Inspect the schema registry, validate stored events, and generate schemas."`
+	Sources       sourcesCmd       `cmd:"" name:"sources" group:"resources" help:"Monitor and control sources: change data capture (CDC), Kafka ingestion, derived topics."`
+	Subscriptions subscriptionsCmd `cmd:"" name:"subscriptions" group:"resources" help:"Monitor and control subscriptions: projections, webhooks, consumer groups, dead letters."`
 
-	Access accessCmd `cmd:"" group:"access" help:"Manage access control (RBAC): enable enforcement, check permissions, block subjects."`
-	Tokens tokensCmd `cmd:"" group:"access" help:"Create, list and revoke authentication tokens."`
+	Access accessCmd `cmd:"" name:"access" group:"access" help:"Manage access control (RBAC): enable enforcement, check permissions, block subjects."`
+	Tokens tokensCmd `cmd:"" name:"tokens" group:"access" help:"Create, list and revoke authentication tokens."`
 
-	Send     sendCmd     `cmd:"" group:"entities" help:"Send a command to an entity (aggregate)."`
-	State    stateCmd    `cmd:"" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
-	Entities entitiesCmd `cmd:"" group:"entities" help:"Verify entity snapshots against their events."`
-	Conform  conformCmd  `cmd:"" group:"entities" help:"Run the protocol conformance tests against a command handler."`
+	Send     sendCmd     `cmd:"" name:"send" group:"entities" help:"Send a command to an entity (aggregate)."`
+	State    stateCmd    `cmd:"" name:"state" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
+	Entities entitiesCmd `cmd:"" name:"entities" group:"entities" help:"Verify entity snapshots against their events."`
+	Conform  conformCmd  `cmd:"" name:"conform" group:"entities" help:"Run the protocol conformance tests against a command handler."`
 
-	Login      loginCmd      `cmd:"" group:"other" help:"Save an authentication token for a server."`
-	Whoami     whoamiCmd     `cmd:"" group:"other" help:"Show your identity and permissions on a server."`
-	Version    versionCmd    `cmd:"" group:"other" help:"Print the version of this binary."`
-	Completion completionCmd `cmd:"" group:"other" help:"Generate a shell completion script."`
-	Man        manCmd        `cmd:"" group:"other" help:"Generate man pages."`
+	Login      loginCmd      `cmd:"" name:"login" group:"other" help:"Save an authentication token for a server."`
+	Whoami     whoamiCmd     `cmd:"" name:"whoami" group:"other" help:"Show your identity and permissions on a server."`
+	Version    versionCmd    `cmd:"" name:"version" group:"other" help:"Print the version of this binary."`
+	Completion completionCmd `cmd:"" name:"completion" group:"other" help:"Generate a shell completion script."`
+	Man        manCmd        `cmd:"" name:"man" group:"other" help:"Generate man pages."`
 }
 
 const description = `Gesta is an event-sourcing database in a single binary.

@@ -10,16 +10,16 @@ type appendCmd struct {
 	output `embed:""`
 
 	Stream string  `arg:"" name:"topic/key" help:"Stream to append to, for example orders/42. The topic is created if it does not exist."`
-	Type   string  `arg:"" help:"Event type, for example OrderPlaced."`
-	Data   *string `arg:"" optional:"" help:"Event data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
+	Type   string  `arg:"" name:"type" help:"Event type, for example OrderPlaced."`
+	Data   *string `arg:"" name:"data" optional:"" help:"Event data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
 
-	Expect      string   `default:"any" placeholder:"N|none|exists|any" help:"Expected revision, for optimistic concurrency control: append only if the stream is at revision N, is empty (none), or is not empty (exists) (default any)."`
+	Expect      string   `name:"expect" default:"any" placeholder:"N|none|exists|any" help:"Expected revision, for optimistic concurrency control: append only if the stream is at revision N, is empty (none), or is not empty (exists) (default any)."`
 	ID          string   `name:"id" placeholder:"ID" help:"Event ID, for idempotent appends: a retry with the same ID is deduplicated (default: a random ID)."`
-	Meta        []string `sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the event. Repeatable."`
-	Tag         []string `sep:"none" placeholder:"TAG" help:"Tag that readers can filter by. Repeatable."`
-	ContentType string   `placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
+	Meta        []string `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the event. Repeatable."`
+	Tag         []string `name:"tag" sep:"none" placeholder:"TAG" help:"Tag that readers can filter by. Repeatable."`
+	ContentType string   `name:"content-type" placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
 	Version     uint32   `name:"schema-version" placeholder:"N" help:"Schema version of the data (default 0)."`
-	NoCreate    bool     `help:"Fail if the topic does not exist, instead of creating it."`
+	NoCreate    bool     `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
 }
 
 // Help is the long form of gesta append --help.

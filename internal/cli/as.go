@@ -17,14 +17,14 @@ import (
 
 type asCmd struct {
 	ChiefOfState chiefOfStateCmd `cmd:"" name:"chief-of-state" help:"Start a server with the ports, protocol and settings of Chief of State."`
-	Goethe       goetheCmd       `cmd:"" help:"Start a server with the ports, protocol and settings of Goethe."`
+	Goethe       goetheCmd       `cmd:"" name:"goethe" help:"Start a server with the ports, protocol and settings of Goethe."`
 	BKES         bkesCmd         `cmd:"" name:"bkes" help:"Start a server with the port, protocol and settings of BKES, on its existing Kafka topic."`
 }
 
 type chiefOfStateCmd struct {
 	Word string `arg:"" optional:"" name:"run" enum:"run," default:"" help:"Ignored. Accepted because Chief of State deployments pass it."`
 
-	Probes string `placeholder:"HOST:PORT" default:"0.0.0.0:8558" env:"GESTA_PROBES" help:"Listen address for the /ready and /alive probes (default 0.0.0.0:8558)."`
+	Probes string `name:"probes" placeholder:"HOST:PORT" default:"0.0.0.0:8558" env:"GESTA_PROBES" help:"Listen address for the /ready and /alive probes (default 0.0.0.0:8558)."`
 
 	serveCmd
 }

@@ -6,7 +6,7 @@ import (
 )
 
 type bkesCmd struct {
-	ReplyBytes int `default:"4194304" placeholder:"BYTES" help:"Maximum total size of the records in a Retrieve response. Java clients reject responses over 4 MiB by default (default 4194304)."`
+	ReplyBytes int `name:"reply-bytes" default:"4194304" placeholder:"BYTES" help:"Maximum total size of the records in a Retrieve response. Java clients reject responses over 4 MiB by default (default 4194304)."`
 
 	serveCmd
 }

@@ -9,17 +9,17 @@ import (
 )
 
 type benchCmd struct {
-	Append   benchAppendCmd   `cmd:"" help:"Measure append throughput and latency, then verify the events in the log."`
-	Execute  benchExecuteCmd  `cmd:"" help:"Measure entity command throughput and latency, compared with plain appends."`
-	Read     benchReadCmd     `cmd:"" help:"Measure the throughput of one reader scanning a shard."`
-	Consume  benchConsumeCmd  `cmd:"" help:"Measure consumer group throughput and delivery latency."`
-	Load     benchLoadCmd     `cmd:"" help:"Measure the latency of reading random uncached streams."`
-	Grow     benchGrowCmd     `cmd:"" help:"Measure how append throughput changes as the log grows."`
-	Keep     benchKeepCmd     `cmd:"" help:"Measure retention, compaction and erasure under a sustained write load."`
-	Filter   benchFilterCmd   `cmd:"" help:"Compare reads filtered by type, tag or topic with a full scan."`
+	Append   benchAppendCmd   `cmd:"" name:"append" help:"Measure append throughput and latency, then verify the events in the log."`
+	Execute  benchExecuteCmd  `cmd:"" name:"execute" help:"Measure entity command throughput and latency, compared with plain appends."`
+	Read     benchReadCmd     `cmd:"" name:"read" help:"Measure the throughput of one reader scanning a shard."`
+	Consume  benchConsumeCmd  `cmd:"" name:"consume" help:"Measure consumer group throughput and delivery latency."`
+	Load     benchLoadCmd     `cmd:"" name:"load" help:"Measure the latency of reading random uncached streams."`
+	Grow     benchGrowCmd     `cmd:"" name:"grow" help:"Measure how append throughput changes as the log grows."`
+	Keep     benchKeepCmd     `cmd:"" name:"keep" help:"Measure retention, compaction and erasure under a sustained write load."`
+	Filter   benchFilterCmd   `cmd:"" name:"filter" help:"Compare reads filtered by type, tag or topic with a full scan."`
 	SSE      benchSSECmd      `cmd:"" name:"sse" help:"Measure the cost of many idle server-sent events (SSE) connections."`
-	Failover benchFailoverCmd `cmd:"" help:"Measure failover time by repeatedly killing the leader of a three-node cluster."`
-	Disk     benchDiskCmd     `cmd:"" help:"Measure a disk's fsync rate and write throughput."`
+	Failover benchFailoverCmd `cmd:"" name:"failover" help:"Measure failover time by repeatedly killing the leader of a three-node cluster."`
+	Disk     benchDiskCmd     `cmd:"" name:"disk" help:"Measure a disk's fsync rate and write throughput."`
 }
 
 // Help is the long form of gesta bench --help.
@@ -32,53 +32,53 @@ type benchAppendCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Topic       string        `placeholder:"TOPIC" help:"Topic to write to (default bench)."`
-	Concurrency int           `placeholder:"N" help:"Number of concurrent writers; each waits for its acknowledgments (default 256, or 1 with --batch)."`
-	Size        int           `placeholder:"BYTES" help:"Payload size per event (default 256)."`
-	Payload     []byte        `type:"filecontent" placeholder:"FILE" help:"File to use as the payload of every event (default: random bytes)."`
-	Batch       int           `placeholder:"N" help:"Number of events per commit (default 1)."`
-	InFlight    int           `placeholder:"N" help:"Number of unacknowledged commits per writer (default 1, or 8 with --batch)."`
-	Streams     int           `placeholder:"N" help:"Number of streams to write to (default 100,000)."`
-	Partitions  int           `placeholder:"N" help:"Number of topic partitions; each value uses a separate topic (default 1)."`
-	Duration    time.Duration `placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
-	Warmup      time.Duration `default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
-	Expect      bool          `help:"Set the expected revision on every append (optimistic concurrency control)."`
-	NoVerify    bool          `help:"Skip reading the events back for verification."`
+	Topic       string        `name:"topic" placeholder:"TOPIC" help:"Topic to write to (default bench)."`
+	Concurrency int           `name:"concurrency" placeholder:"N" help:"Number of concurrent writers; each waits for its acknowledgments (default 256, or 1 with --batch)."`
+	Size        int           `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	Payload     []byte        `name:"payload" type:"filecontent" placeholder:"FILE" help:"File to use as the payload of every event (default: random bytes)."`
+	Batch       int           `name:"batch" placeholder:"N" help:"Number of events per commit (default 1)."`
+	InFlight    int           `name:"in-flight" placeholder:"N" help:"Number of unacknowledged commits per writer (default 1, or 8 with --batch)."`
+	Streams     int           `name:"streams" placeholder:"N" help:"Number of streams to write to (default 100,000)."`
+	Partitions  int           `name:"partitions" placeholder:"N" help:"Number of topic partitions; each value uses a separate topic (default 1)."`
+	Duration    time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
+	Warmup      time.Duration `name:"warmup" default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
+	Expect      bool          `name:"expect" help:"Set the expected revision on every append (optimistic concurrency control)."`
+	NoVerify    bool          `name:"no-verify" help:"Skip reading the events back for verification."`
 }
 
 type benchExecuteCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Concurrency int           `placeholder:"N" help:"Number of concurrent clients; each waits for its reply (default 256)."`
-	Entities    int           `placeholder:"N" help:"Number of entities to send commands to (default 10,000)."`
-	Size        int           `placeholder:"BYTES" help:"Payload size of each command and its event (default 256)."`
-	Duration    time.Duration `placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
-	Warmup      time.Duration `default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
-	Once        bool          `help:"Send exactly one command to each entity, ignoring --duration."`
-	Cold        int           `placeholder:"EVENTS" help:"Create 20 entities with this many events each, then load their states at random past revisions."`
-	NoHandler   bool          `help:"Do not attach the built-in handler; use one that runs in another process."`
-	InProcess   string        `placeholder:"DIR" type:"path" help:"Benchmark an embedded node that uses this data directory."`
-	NoAppends   bool          `help:"Skip the comparison with plain appends."`
+	Concurrency int           `name:"concurrency" placeholder:"N" help:"Number of concurrent clients; each waits for its reply (default 256)."`
+	Entities    int           `name:"entities" placeholder:"N" help:"Number of entities to send commands to (default 10,000)."`
+	Size        int           `name:"size" placeholder:"BYTES" help:"Payload size of each command and its event (default 256)."`
+	Duration    time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
+	Warmup      time.Duration `name:"warmup" default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
+	Once        bool          `name:"once" help:"Send exactly one command to each entity, ignoring --duration."`
+	Cold        int           `name:"cold" placeholder:"EVENTS" help:"Create 20 entities with this many events each, then load their states at random past revisions."`
+	NoHandler   bool          `name:"no-handler" help:"Do not attach the built-in handler; use one that runs in another process."`
+	InProcess   string        `name:"in-process" placeholder:"DIR" type:"path" help:"Benchmark an embedded node that uses this data directory."`
+	NoAppends   bool          `name:"no-appends" help:"Skip the comparison with plain appends."`
 }
 
 type benchReadCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Shard uint32 `default:"1" placeholder:"N" help:"Shard to read (default 1)."`
-	Limit uint64 `placeholder:"N" help:"Stop after N events."`
+	Shard uint32 `name:"shard" default:"1" placeholder:"N" help:"Shard to read (default 1)."`
+	Limit uint64 `name:"limit" placeholder:"N" help:"Stop after N events."`
 }
 
 type benchLoadCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Streams     int           `placeholder:"N" help:"Number of streams to choose from; missing streams are created first (default 200,000)."`
-	Events      int           `placeholder:"N" help:"Number of events per stream (default 10)."`
-	Size        int           `placeholder:"BYTES" help:"Payload size per event (default 256)."`
-	Concurrency int           `placeholder:"N" help:"Number of concurrent readers (default 1)."`
-	Duration    time.Duration `placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
+	Streams     int           `name:"streams" placeholder:"N" help:"Number of streams to choose from; missing streams are created first (default 200,000)."`
+	Events      int           `name:"events" placeholder:"N" help:"Number of events per stream (default 10)."`
+	Size        int           `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	Concurrency int           `name:"concurrency" placeholder:"N" help:"Number of concurrent readers (default 1)."`
+	Duration    time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
 }
 
 type benchSSECmd struct {
@@ -86,16 +86,16 @@ type benchSSECmd struct {
 	output `embed:""`
 
 	HTTP     string        `name:"http" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"HTTP address of the server (default 127.0.0.1:7080)."`
-	Readers  int           `placeholder:"N" help:"Number of SSE streams, one connection each (default 1,000)."`
-	Duration time.Duration `placeholder:"DURATION" help:"Duration of the idle measurement (default 10s)."`
+	Readers  int           `name:"readers" placeholder:"N" help:"Number of SSE streams, one connection each (default 1,000)."`
+	Duration time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of the idle measurement (default 10s)."`
 }
 
 type benchDiskCmd struct {
 	output `embed:""`
 
-	Dir       string        `default:"." placeholder:"DIR" help:"Directory on the disk to measure (default: the current directory)."`
-	FileBytes int64         `placeholder:"BYTES" help:"Size of the test file (default 64 MiB, the size of a segment)."`
-	Duration  time.Duration `placeholder:"DURATION" help:"Duration of each of the two measurements (default 3s)."`
+	Dir       string        `name:"dir" default:"." placeholder:"DIR" help:"Directory on the disk to measure (default: the current directory)."`
+	FileBytes int64         `name:"file-bytes" placeholder:"BYTES" help:"Size of the test file (default 64 MiB, the size of a segment)."`
+	Duration  time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of each of the two measurements (default 3s)."`
 }
 
 func (c *benchAppendCmd) Run(a *app) error {

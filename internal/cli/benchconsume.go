@@ -10,11 +10,11 @@ type benchConsumeCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Consumers int `placeholder:"N" help:"Number of consumers, one connection each (default 8)."`
-	InHand    int `placeholder:"N" help:"Number of events that each consumer processes concurrently (default 32)."`
-	Streams   int `placeholder:"N" help:"Number of streams, with 10 events each; missing streams are created first (default 20,000)."`
-	Size      int `placeholder:"BYTES" help:"Payload size per event (default 256)."`
-	Singles   int `placeholder:"N" help:"Number of individual events used to measure delivery latency (default 500)."`
+	Consumers int `name:"consumers" placeholder:"N" help:"Number of consumers, one connection each (default 8)."`
+	InHand    int `name:"in-hand" placeholder:"N" help:"Number of events that each consumer processes concurrently (default 32)."`
+	Streams   int `name:"streams" placeholder:"N" help:"Number of streams, with 10 events each; missing streams are created first (default 20,000)."`
+	Size      int `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	Singles   int `name:"singles" placeholder:"N" help:"Number of individual events used to measure delivery latency (default 500)."`
 }
 
 func (c *benchConsumeCmd) Run(a *app) error {

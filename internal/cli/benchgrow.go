@@ -12,21 +12,21 @@ type benchGrowCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Events      uint64        `placeholder:"N" help:"Number of single-event commits (default 20,000,000)."`
-	Streams     int           `placeholder:"N" help:"Number of streams to write to; later runs reuse them (default 2,000,000)."`
-	Concurrency int           `placeholder:"N" help:"Number of concurrent writers; each waits for its acknowledgment (default 256)."`
-	Size        int           `placeholder:"BYTES" help:"Payload size per event (default 256)."`
-	AtMost      time.Duration `placeholder:"DURATION" help:"Stop after this duration, even if not all events have been written."`
+	Events      uint64        `name:"events" placeholder:"N" help:"Number of single-event commits (default 20,000,000)."`
+	Streams     int           `name:"streams" placeholder:"N" help:"Number of streams to write to; later runs reuse them (default 2,000,000)."`
+	Concurrency int           `name:"concurrency" placeholder:"N" help:"Number of concurrent writers; each waits for its acknowledgment (default 256)."`
+	Size        int           `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	AtMost      time.Duration `name:"at-most" placeholder:"DURATION" help:"Stop after this duration, even if not all events have been written."`
 }
 
 type benchFilterCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Events int `placeholder:"N" help:"Number of events to read; missing events are written first (default 1,000,000)."`
-	Topics int `placeholder:"N" help:"Number of topics to distribute the events over; one in N events has the type and tag being searched for (default 1,000)."`
-	Size   int `placeholder:"BYTES" help:"Payload size per event (default 256)."`
-	Rounds int `placeholder:"N" help:"Number of times to repeat each read (default 5)."`
+	Events int `name:"events" placeholder:"N" help:"Number of events to read; missing events are written first (default 1,000,000)."`
+	Topics int `name:"topics" placeholder:"N" help:"Number of topics to distribute the events over; one in N events has the type and tag being searched for (default 1,000)."`
+	Size   int `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
+	Rounds int `name:"rounds" placeholder:"N" help:"Number of times to repeat each read (default 5)."`
 }
 
 func (c *benchGrowCmd) Run(a *app) error {

@@ -10,10 +10,10 @@ type benchKeepCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Events uint64 `placeholder:"N" help:"Number of events, written in commits of 100 (default 10,000,000)."`
-	Size   int    `placeholder:"BYTES" help:"Payload size per event (default 100)."`
+	Events uint64 `name:"events" placeholder:"N" help:"Number of events, written in commits of 100 (default 10,000,000)."`
+	Size   int    `name:"size" placeholder:"BYTES" help:"Payload size per event (default 100)."`
 	MiB    int    `name:"mib" placeholder:"N" help:"Retention limit of the topic in MiB; with --dir, the amount of log to rewrite (default 1024)."`
-	Dir    string `placeholder:"DIR" help:"Start an embedded server in this directory and measure segment rewrites instead."`
+	Dir    string `name:"dir" placeholder:"DIR" help:"Start an embedded server in this directory and measure segment rewrites instead."`
 }
 
 // Help is the long form of gesta bench keep --help.

@@ -12,7 +12,7 @@ import (
 type checkCmd struct {
 	output `embed:""`
 
-	Dir string `arg:"" help:"Data directory of a stopped server, or a backup of one."`
+	Dir string `arg:"" name:"dir" help:"Data directory of a stopped server, or a backup of one."`
 }
 
 // Help is the long form of gesta check --help.

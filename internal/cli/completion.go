@@ -8,7 +8,7 @@ import (
 )
 
 type completionCmd struct {
-	Shell string `arg:"" enum:"bash,zsh,fish" help:"Shell to generate the script for: bash, zsh or fish."`
+	Shell string `arg:"" name:"shell" enum:"bash,zsh,fish" help:"Shell to generate the script for: bash, zsh or fish."`
 }
 
 // Help is the long form of gesta completion --help.

@@ -14,9 +14,9 @@ import (
 )
 
 type conformCmd struct {
-	Script  []string      `sep:"none" placeholder:"FILE" help:"Test script to run instead of the built-in scripts, which use the account entity kind. Repeatable."`
-	Timeout time.Duration `default:"10s" placeholder:"DURATION" help:"Time limit for each step (default 10s)."`
-	Command []string      `arg:"" passthrough:"" help:"Handler executable and its arguments."`
+	Script  []string      `name:"script" sep:"none" placeholder:"FILE" help:"Test script to run instead of the built-in scripts, which use the account entity kind. Repeatable."`
+	Timeout time.Duration `name:"timeout" default:"10s" placeholder:"DURATION" help:"Time limit for each step (default 10s)."`
+	Command []string      `arg:"" name:"command" passthrough:"" help:"Handler executable and its arguments."`
 }
 
 // Help is the long form of gesta conform --help.

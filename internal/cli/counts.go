@@ -11,10 +11,10 @@ import (
 type topicsCountsCmd struct {
 	remote  `embed:""`
 	output  `embed:""`
-	Topic   string `arg:"" help:"Topic name."`
-	From    string `placeholder:"TIME" help:"Start of the time range: 2026-01-01 (UTC), 2026-01-01T12:00:00Z, -7d, -2h, or start for the topic's creation time (default: 24 hours before --to)."`
-	To      string `placeholder:"TIME" help:"End of the time range, in the same formats as --from, or end for now (default: the end of the current hour)."`
-	Buckets uint32 `placeholder:"N" default:"24" help:"Number of intervals to divide the range into, up to 10,000 (default 24)."`
+	Topic   string `arg:"" name:"topic" help:"Topic name."`
+	From    string `name:"from" placeholder:"TIME" help:"Start of the time range: 2026-01-01 (UTC), 2026-01-01T12:00:00Z, -7d, -2h, or start for the topic's creation time (default: 24 hours before --to)."`
+	To      string `name:"to" placeholder:"TIME" help:"End of the time range, in the same formats as --from, or end for now (default: the end of the current hour)."`
+	Buckets uint32 `name:"buckets" placeholder:"N" default:"24" help:"Number of intervals to divide the range into, up to 10,000 (default 24)."`
 }
 
 // Help is the long form of gesta topics counts --help.

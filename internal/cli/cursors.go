@@ -10,36 +10,36 @@ import (
 )
 
 type cursorsCmd struct {
-	List   cursorsListCmd   `cmd:"" help:"List cursors."`
-	Get    cursorsGetCmd    `cmd:"" help:"Show a cursor's position."`
-	Set    cursorsSetCmd    `cmd:"" help:"Create a cursor or set its position."`
-	Delete cursorsDeleteCmd `cmd:"" help:"Delete a cursor."`
+	List   cursorsListCmd   `cmd:"" name:"list" help:"List cursors."`
+	Get    cursorsGetCmd    `cmd:"" name:"get" help:"Show a cursor's position."`
+	Set    cursorsSetCmd    `cmd:"" name:"set" help:"Create a cursor or set its position."`
+	Delete cursorsDeleteCmd `cmd:"" name:"delete" help:"Delete a cursor."`
 }
 
 type cursorsListCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Prefix string `placeholder:"PREFIX" help:"List only cursors whose name starts with this prefix."`
-	Limit  amount `placeholder:"N" help:"Maximum number of cursors to list."`
+	Prefix string `name:"prefix" placeholder:"PREFIX" help:"List only cursors whose name starts with this prefix."`
+	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of cursors to list."`
 }
 
 type cursorsGetCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Name   string `arg:"" help:"Cursor name."`
+	Name   string `arg:"" name:"name" help:"Cursor name."`
 }
 
 type cursorsSetCmd struct {
 	remote   `embed:""`
 	output   `embed:""`
-	Expect   *string `placeholder:"TOKEN" help:"Update the cursor only if it is at this position (compare-and-set). An empty string requires that the cursor does not exist."`
-	Name     string  `arg:"" help:"Cursor name: lowercase letters, digits, dots, hyphens and underscores."`
-	Position string  `arg:"" help:"Position token, as printed by gesta append -o json or gesta cursors get."`
+	Expect   *string `name:"expect" placeholder:"TOKEN" help:"Update the cursor only if it is at this position (compare-and-set). An empty string requires that the cursor does not exist."`
+	Name     string  `arg:"" name:"name" help:"Cursor name: lowercase letters, digits, dots, hyphens and underscores."`
+	Position string  `arg:"" name:"position" help:"Position token, as printed by gesta append -o json or gesta cursors get."`
 }
 
 type cursorsDeleteCmd struct {
 	remote `embed:""`
-	Name   string `arg:"" help:"Cursor name."`
+	Name   string `arg:"" name:"name" help:"Cursor name."`
 }
 
 func (c *cursorsListCmd) Run(a *app) error {

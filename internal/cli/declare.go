@@ -18,10 +18,10 @@ import (
 type applyCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	DryRun bool     `help:"Preview the changes without applying them, and test expressions against the latest events."`
-	Expect *uint64  `placeholder:"N" help:"Apply only if the latest resource version, across all resources, is N (optimistic concurrency control)."`
-	Force  bool     `help:"Apply even if a preflight check fails, for example because a secret is missing or an external system is unreachable."`
-	Now    bool     `help:"Enforce the retention policies in these files immediately, skipping the one-hour grace period and any delay caused by a clock jump."`
+	DryRun bool     `name:"dry-run" help:"Preview the changes without applying them, and test expressions against the latest events."`
+	Expect *uint64  `name:"expect" placeholder:"N" help:"Apply only if the latest resource version, across all resources, is N (optimistic concurrency control)."`
+	Force  bool     `name:"force" help:"Apply even if a preflight check fails, for example because a secret is missing or an external system is unreachable."`
+	Now    bool     `name:"now" help:"Enforce the retention policies in these files immediately, skipping the one-hour grace period and any delay caused by a clock jump."`
 	Files  []string `arg:"" name:"file" help:"Resource files, directories of .yaml, .yml and .json files, or - for standard input."`
 }
 
@@ -42,38 +42,38 @@ Examples:
 type getCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Kind   string `arg:"" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it to list all resources."`
-	Name   string `arg:"" optional:"" help:"Name of a resource to print as YAML, in the format that gesta apply accepts."`
+	Kind   string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it to list all resources."`
+	Name   string `arg:"" name:"name" optional:"" help:"Name of a resource to print as YAML, in the format that gesta apply accepts."`
 }
 
 type historyCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Kind   string `arg:"" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
-	Name   string `arg:"" help:"Resource name."`
+	Kind   string `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
+	Name   string `arg:"" name:"name" help:"Resource name."`
 }
 
 type rollbackCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	DryRun bool    `help:"Preview the changes without applying them."`
-	Expect *uint64 `placeholder:"N" help:"Roll back only if the latest resource version, across all resources, is N."`
-	Kind   string  `arg:"" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
-	Name   string  `arg:"" help:"Resource name."`
-	Change uint64  `arg:"" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
+	DryRun bool    `name:"dry-run" help:"Preview the changes without applying them."`
+	Expect *uint64 `name:"expect" placeholder:"N" help:"Roll back only if the latest resource version, across all resources, is N."`
+	Kind   string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
+	Name   string  `arg:"" name:"name" help:"Resource name."`
+	Change uint64  `arg:"" name:"change" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
 }
 
 type deleteCmd struct {
 	remote `embed:""`
-	Expect *uint64 `placeholder:"N" help:"Delete only if the latest resource version, across all resources, is N."`
-	Force  bool    `help:"Delete a source even if its upstream is unreachable, which leaves its replication slot behind; or delete a schema whose migrations are in use, after which events are read as stored."`
-	Kind   string  `arg:"" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
-	Name   string  `arg:"" help:"Resource name."`
+	Expect *uint64 `name:"expect" placeholder:"N" help:"Delete only if the latest resource version, across all resources, is N."`
+	Force  bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot behind; or delete a schema whose migrations are in use, after which events are read as stored."`
+	Kind   string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
+	Name   string  `arg:"" name:"name" help:"Resource name."`
 }
 
 type schemaCmd struct {
 	remote `embed:""`
-	Kind   string `arg:"" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it for a schema that covers all kinds."`
+	Kind   string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it for a schema that covers all kinds."`
 }
 
 func applyOptions(dry, force bool, expect *uint64) (opts []client.ApplyOption) {

@@ -22,7 +22,7 @@ import (
 )
 
 type demoCmd struct {
-	Exit bool `help:"Exit when the demo finishes. By default, in a terminal, the server keeps running so that you can explore it."`
+	Exit bool `name:"exit" help:"Exit when the demo finishes. By default, in a terminal, the server keeps running so that you can explore it."`
 }
 
 // Help is the long form of gesta demo --help.

@@ -19,12 +19,12 @@ import (
 )
 
 type devCmd struct {
-	Nodes int    `default:"3" placeholder:"N" help:"Number of nodes (default 3)."`
-	Data  string `default:"gesta-dev" placeholder:"DIR" help:"Directory for the nodes' data and logs. Reuse it to restart the same cluster (default gesta-dev)."`
+	Nodes int    `name:"nodes" default:"3" placeholder:"N" help:"Number of nodes (default 3)."`
+	Data  string `name:"data" default:"gesta-dev" placeholder:"DIR" help:"Directory for the nodes' data and logs. Reuse it to restart the same cluster (default gesta-dev)."`
 	GRPC  string `name:"grpc" env:"GESTA_DEV_GRPC" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"gRPC address of the first node; the other nodes use consecutive ports. Applies only to a new directory (default 127.0.0.1:7070)."`
 	HTTP  string `name:"http" env:"GESTA_DEV_HTTP" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"HTTP address of the first node, assigned like --grpc (default 127.0.0.1:7080)."`
-	Peer  string `env:"GESTA_DEV_PEER" default:"127.0.0.1:7090" placeholder:"HOST:PORT" help:"Peer address of the first node, assigned like --grpc (default 127.0.0.1:7090)."`
-	Logs  bool   `help:"Also print the nodes' logs to the terminal."`
+	Peer  string `name:"peer" env:"GESTA_DEV_PEER" default:"127.0.0.1:7090" placeholder:"HOST:PORT" help:"Peer address of the first node, assigned like --grpc (default 127.0.0.1:7090)."`
+	Logs  bool   `name:"logs" help:"Also print the nodes' logs to the terminal."`
 }
 
 // Help is the long form of gesta dev --help.

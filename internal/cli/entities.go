@@ -8,7 +8,7 @@ import (
 )
 
 type entitiesCmd struct {
-	Verify entitiesVerifyCmd `cmd:"" help:"Compare each entity's latest snapshot with the state replayed from its events."`
+	Verify entitiesVerifyCmd `cmd:"" name:"verify" help:"Compare each entity's latest snapshot with the state replayed from its events."`
 }
 
 type entitiesVerifyCmd struct {
@@ -16,8 +16,8 @@ type entitiesVerifyCmd struct {
 	output `embed:""`
 
 	Entity string `arg:"" name:"kind[/key]" help:"Entity kind or a single entity, for example account or account/ann."`
-	Prefix string `placeholder:"PREFIX" help:"Verify only entities whose key starts with this prefix."`
-	Limit  amount `placeholder:"N" help:"Maximum number of entities to verify."`
+	Prefix string `name:"prefix" placeholder:"PREFIX" help:"Verify only entities whose key starts with this prefix."`
+	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of entities to verify."`
 }
 
 // Help is the long form of gesta entities verify --help.

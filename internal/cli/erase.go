@@ -13,11 +13,11 @@ import (
 type eraseCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	File   string   `short:"f" placeholder:"FILE" help:"File that lists the streams to erase, one per line; - reads standard input."`
-	Event  []string `sep:"none" placeholder:"ID" help:"Erase only the event with this ID. Repeatable. The latest event of a stream cannot be erased this way."`
-	Now    bool     `help:"Rewrite the log files immediately. A late retry of an erased append would then be written again, so make sure that no producer is still retrying."`
-	Yes    bool     `help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
-	Stream []string `arg:"" optional:"" help:"Stream as TOPIC/KEY, for example customers/ann."`
+	File   string   `name:"file" short:"f" placeholder:"FILE" help:"File that lists the streams to erase, one per line; - reads standard input."`
+	Event  []string `name:"event" sep:"none" placeholder:"ID" help:"Erase only the event with this ID. Repeatable. The latest event of a stream cannot be erased this way."`
+	Now    bool     `name:"now" help:"Rewrite the log files immediately. A late retry of an erased append would then be written again, so make sure that no producer is still retrying."`
+	Yes    bool     `name:"yes" help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
+	Stream []string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, for example customers/ann."`
 }
 
 // Help is the long form of gesta erase --help.
@@ -39,15 +39,15 @@ Examples:
 type erasuresCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Wait   bool     `help:"Wait until the events have been removed from the files of every cluster member."`
-	Stream []string `arg:"" help:"Stream as TOPIC/KEY, or TOPIC for all erasures in a topic."`
+	Wait   bool     `name:"wait" help:"Wait until the events have been removed from the files of every cluster member."`
+	Stream []string `arg:"" name:"stream" help:"Stream as TOPIC/KEY, or TOPIC for all erasures in a topic."`
 }
 
 type streamsDeleteCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Yes    bool   `help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
-	Stream string `arg:"" help:"Stream as TOPIC/KEY, for example customers/ann."`
+	Yes    bool   `name:"yes" help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
+	Stream string `arg:"" name:"stream" help:"Stream as TOPIC/KEY, for example customers/ann."`
 }
 
 // Help is the long form of gesta streams delete --help.

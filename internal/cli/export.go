@@ -12,9 +12,9 @@ import (
 type exportCmd struct {
 	remote `embed:""`
 
-	Output      string `short:"o" enum:"json" default:"json" placeholder:"json" help:"Output format. Only json, one CloudEvent per line, is supported."`
-	Topic       string `required:"" placeholder:"TOPIC" help:"Topic to export."`
-	From        string `placeholder:"POINT" help:"Start position: start, pos:TOKEN, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h."`
+	Output      string `name:"output" short:"o" enum:"json" default:"json" placeholder:"json" help:"Output format. Only json, one CloudEvent per line, is supported."`
+	Topic       string `name:"topic" required:"" placeholder:"TOPIC" help:"Topic to export."`
+	From        string `name:"from" placeholder:"POINT" help:"Start position: start, pos:TOKEN, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h."`
 	filterFlags `embed:""`
 }
 

@@ -13,8 +13,8 @@ import (
 type benchFailoverCmd struct {
 	output `embed:""`
 
-	Kills int    `placeholder:"N" help:"Number of times to kill the leader (default 20)."`
-	Dir   string `placeholder:"DIR" help:"Directory for the servers' data, kept after the run (default: a temporary directory that is removed)."`
+	Kills int    `name:"kills" placeholder:"N" help:"Number of times to kill the leader (default 20)."`
+	Dir   string `name:"dir" placeholder:"DIR" help:"Directory for the servers' data, kept after the run (default: a temporary directory that is removed)."`
 }
 
 // benchNodes lets a run kill and start the servers of a fleet.

@@ -12,11 +12,11 @@ import (
 
 // filterFlags choose events.
 type filterFlags struct {
-	Type      []string `sep:"none" placeholder:"TYPE" help:"Select events of this type. Repeatable; also accepts a comma-separated list."`
-	Tag       []string `sep:"none" placeholder:"TAG" help:"Select events with this tag. If repeated, events must have all of the tags."`
-	KeyPrefix string   `placeholder:"PREFIX" help:"Select events whose key starts with this prefix."`
-	Where     string   `placeholder:"CEL" help:"Select events that match this CEL expression, for example data.total > 100. Available fields: id, type, topic, key, revision, offset, source, time, recorded, content_type, schema_version, tags, metadata and data."`
-	Schema    string   `enum:"stored,latest" default:"stored" placeholder:"stored|latest" help:"Return events as stored, or upcast to the latest schema version by applying migrations. Also affects --where (default stored)."`
+	Type      []string `name:"type" sep:"none" placeholder:"TYPE" help:"Select events of this type. Repeatable; also accepts a comma-separated list."`
+	Tag       []string `name:"tag" sep:"none" placeholder:"TAG" help:"Select events with this tag. If repeated, events must have all of the tags."`
+	KeyPrefix string   `name:"key-prefix" placeholder:"PREFIX" help:"Select events whose key starts with this prefix."`
+	Where     string   `name:"where" placeholder:"CEL" help:"Select events that match this CEL expression, for example data.total > 100. Available fields: id, type, topic, key, revision, offset, source, time, recorded, content_type, schema_version, tags, metadata and data."`
+	Schema    string   `name:"schema" enum:"stored,latest" default:"stored" placeholder:"stored|latest" help:"Return events as stored, or upcast to the latest schema version by applying migrations. Also affects --where (default stored)."`
 }
 
 // narrow adds the filter to what is read.

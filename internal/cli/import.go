@@ -12,12 +12,12 @@ type importCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	File     string `arg:"" help:"File with one JSON CloudEvent per line, optionally gzipped; - reads standard input."`
-	Topic    string `required:"" placeholder:"TOPIC" help:"Topic to import into. It is created if it does not exist."`
-	KeyFrom  string `default:"subject" placeholder:"NAME" help:"Field to use as the stream key: subject, none, source, type, id, an extension attribute, or data.FIELD (default subject)."`
-	Type     string `placeholder:"TYPE" help:"Treat each line as plain JSON data instead of a CloudEvent, and import it with this event type. Use --key-from data.FIELD to set the key."`
-	OnError  string `enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop or skip (default stop)."`
-	NoCreate bool   `help:"Fail if the topic does not exist, instead of creating it."`
+	File     string `arg:"" name:"file" help:"File with one JSON CloudEvent per line, optionally gzipped; - reads standard input."`
+	Topic    string `name:"topic" required:"" placeholder:"TOPIC" help:"Topic to import into. It is created if it does not exist."`
+	KeyFrom  string `name:"key-from" default:"subject" placeholder:"NAME" help:"Field to use as the stream key: subject, none, source, type, id, an extension attribute, or data.FIELD (default subject)."`
+	Type     string `name:"type" placeholder:"TYPE" help:"Treat each line as plain JSON data instead of a CloudEvent, and import it with this event type. Use --key-from data.FIELD to set the key."`
+	OnError  string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop or skip (default stop)."`
+	NoCreate bool   `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
 }
 
 // Help is the long form of gesta import --help.

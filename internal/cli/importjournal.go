@@ -27,10 +27,10 @@ type importJournalCmd struct {
 	DBName    string   `name:"db-name" placeholder:"NAME" help:"Database name (COS_DB_NAME; default postgres)."`
 	DBSchema  string   `name:"db-schema" placeholder:"NAME" help:"Database schema that contains the journal tables (COS_DB_SCHEMA; default public)."`
 	DBUser    string   `name:"db-user" placeholder:"NAME" help:"Database user (COS_DB_USER; default postgres). Set the password in COS_DB_PASSWORD."`
-	NumShards string   `placeholder:"N" help:"Value of COS_NUM_SHARDS to use after the migration (default 9)."`
-	LeaveOut  []string `placeholder:"ENTITY" sep:"none" help:"Entity to exclude from the import. Repeatable."`
-	IsStopped bool     `help:"Confirm that Chief of State is stopped, even though the database has sessions that appear to belong to it."`
-	DryRun    bool     `help:"Read the journal and report what would be imported, without writing anything."`
+	NumShards string   `name:"num-shards" placeholder:"N" help:"Value of COS_NUM_SHARDS to use after the migration (default 9)."`
+	LeaveOut  []string `name:"leave-out" placeholder:"ENTITY" sep:"none" help:"Entity to exclude from the import. Repeatable."`
+	IsStopped bool     `name:"is-stopped" help:"Confirm that Chief of State is stopped, even though the database has sessions that appear to belong to it."`
+	DryRun    bool     `name:"dry-run" help:"Read the journal and report what would be imported, without writing anything."`
 }
 
 // Help is the long form of gesta import-journal --help.

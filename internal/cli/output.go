@@ -7,7 +7,7 @@ import (
 
 // output is the choice between people and programs.
 type output struct {
-	Output string `short:"o" enum:"auto,table,json" default:"auto" placeholder:"table|json" help:"Output format: table, or json for one object per line. The default is a table, which in a terminal is truncated to the window width and 100 rows."`
+	Output string `name:"output" short:"o" enum:"auto,table,json" default:"auto" placeholder:"table|json" help:"Output format: table, or json for one object per line. The default is a table, which in a terminal is truncated to the window width and 100 rows."`
 }
 
 func (o output) json() bool { return o.Output == "json" }

@@ -7,7 +7,7 @@ import (
 )
 
 type recoverCmd struct {
-	Dir    string `arg:"" help:"Data directory of a stopped node, or a restored backup."`
+	Dir    string `arg:"" name:"dir" help:"Data directory of a stopped node, or a restored backup."`
 	Accept bool   `name:"accept-loss-of-acknowledged-events" help:"Confirm that acknowledged events that are missing from this directory will be lost."`
 	Beside bool   `name:"although-other-nodes-answer" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
 	Keep   bool   `name:"keep-tokens" xor:"tokens" help:"Keep the tokens in the directory valid, including any that were revoked after it was copied."`

@@ -14,11 +14,11 @@ const defaultAddr = "127.0.0.1:7070"
 
 // remote says which server a command talks to.
 type remote struct {
-	Addr      []string      `env:"GESTA_ADDR" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"Comma-separated gRPC addresses of the servers (default 127.0.0.1:7070)."`
+	Addr      []string      `name:"addr" env:"GESTA_ADDR" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"Comma-separated gRPC addresses of the servers (default 127.0.0.1:7070)."`
 	TLS       bool          `name:"tls" help:"Connect with TLS and verify the server's certificate."`
 	TLSCA     string        `name:"tls-ca" env:"GESTA_TLS_CA" placeholder:"FILE" help:"PEM file of CA certificates to trust. Implies --tls."`
 	TokenFile string        `name:"token-file" placeholder:"FILE" help:"File that contains the authentication token; an alternative to GESTA_TOKEN. By default, the token saved by gesta login is used or, for a local server, the admin.token file in GESTA_DATA, ./gesta-data, ./gesta-dev or /var/lib/gesta."`
-	Timeout   time.Duration `default:"10s" placeholder:"DURATION" help:"Time limit for a request, including retries (default 10s). Imports and --follow retry indefinitely unless this flag is set."`
+	Timeout   time.Duration `name:"timeout" default:"10s" placeholder:"DURATION" help:"Time limit for a request, including retries (default 10s). Imports and --follow retry indefinitely unless this flag is set."`
 }
 
 // connect prepares a client; it connects when it is first used.

@@ -7,10 +7,10 @@ import (
 )
 
 type schemasCmd struct {
-	List     schemasListCmd     `cmd:"" help:"List schemas and their violation counts."`
-	Describe schemasDescribeCmd `cmd:"" help:"Show a schema's violations by field."`
-	Check    schemasCheckCmd    `cmd:"" help:"Validate stored events against their schema."`
-	Draft    schemasDraftCmd    `cmd:"" help:"Generate schemas from the events in a topic."`
+	List     schemasListCmd     `cmd:"" name:"list" help:"List schemas and their violation counts."`
+	Describe schemasDescribeCmd `cmd:"" name:"describe" help:"Show a schema's violations by field."`
+	Check    schemasCheckCmd    `cmd:"" name:"check" help:"Validate stored events against their schema."`
+	Draft    schemasDraftCmd    `cmd:"" name:"draft" help:"Generate schemas from the events in a topic."`
 }
 
 type schemasListCmd struct {
@@ -21,7 +21,7 @@ type schemasListCmd struct {
 type schemasDescribeCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Name   string `arg:"" help:"Schema name."`
+	Name   string `arg:"" name:"name" help:"Schema name."`
 }
 
 // Help is shown by --help.

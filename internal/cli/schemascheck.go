@@ -12,7 +12,7 @@ import (
 type schemasCheckCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Name   string `arg:"" help:"Schema name."`
+	Name   string `arg:"" name:"name" help:"Schema name."`
 }
 
 // Help is shown by --help.

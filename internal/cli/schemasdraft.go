@@ -21,7 +21,7 @@ import (
 
 type schemasDraftCmd struct {
 	remote `embed:""`
-	Topic  string `arg:"" help:"Topic to generate schemas for."`
+	Topic  string `arg:"" name:"topic" help:"Topic to generate schemas for."`
 }
 
 // Help is shown by --help.

@@ -15,14 +15,14 @@ type sendCmd struct {
 	output `embed:""`
 
 	Entity  string  `arg:"" name:"kind/key" help:"Entity as KIND/KEY, for example account/ann."`
-	Command string  `arg:"" help:"Command name, for example Withdraw."`
-	Data    *string `arg:"" optional:"" help:"Command data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
+	Command string  `arg:"" name:"command" help:"Command name, for example Withdraw."`
+	Data    *string `arg:"" name:"data" optional:"" help:"Command data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
 
 	ID          string   `name:"id" placeholder:"ID" help:"Command ID, for idempotency: a retry with the same ID is not executed twice (default: a random ID)."`
-	Expect      string   `default:"any" placeholder:"N|none|any" help:"Expected revision, for optimistic concurrency control: execute only if the entity is at revision N or has no events (none) (default any)."`
-	State       bool     `help:"Also print the entity's resulting state."`
-	Meta        []string `sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the events. Repeatable."`
-	ContentType string   `placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
+	Expect      string   `name:"expect" default:"any" placeholder:"N|none|any" help:"Expected revision, for optimistic concurrency control: execute only if the entity is at revision N or has no events (none) (default any)."`
+	State       bool     `name:"state" help:"Also print the entity's resulting state."`
+	Meta        []string `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the events. Repeatable."`
+	ContentType string   `name:"content-type" placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
 }
 
 // Help is the long form of gesta send --help.
@@ -200,7 +200,7 @@ type stateCmd struct {
 	output `embed:""`
 
 	Entity string `arg:"" name:"kind/key" help:"Entity as KIND/KEY, for example account/ann."`
-	At     string `placeholder:"POINT" help:"Show the state as of this point: a revision, pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h (default: now)."`
+	At     string `name:"at" placeholder:"POINT" help:"Show the state as of this point: a revision, pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h (default: now)."`
 }
 
 // Help is the long form of gesta state --help.

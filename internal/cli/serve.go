@@ -20,7 +20,7 @@ import (
 )
 
 type serveCmd struct {
-	Config string `env:"GESTA_CONFIG" placeholder:"FILE" help:"YAML configuration file. Environment variables and flags take precedence over it."`
+	Config string `name:"config" env:"GESTA_CONFIG" placeholder:"FILE" help:"YAML configuration file. Environment variables and flags take precedence over it."`
 
 	kong.Plugins // a flag for each setting of the node
 }

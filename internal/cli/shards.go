@@ -9,20 +9,20 @@ import (
 )
 
 type shardsCmd struct {
-	List shardsListCmd `cmd:"" help:"List shards and their replica placement."`
-	Add  shardsAddCmd  `cmd:"" help:"Add a shard."`
-	Move shardsMoveCmd `cmd:"" help:"Move a shard replica to another node."`
+	List shardsListCmd `cmd:"" name:"list" help:"List shards and their replica placement."`
+	Add  shardsAddCmd  `cmd:"" name:"add" help:"Add a shard."`
+	Move shardsMoveCmd `cmd:"" name:"move" help:"Move a shard replica to another node."`
 
-	Replicate shardsReplicateCmd `cmd:"" help:"Change the replication factor of a shard."`
+	Replicate shardsReplicateCmd `cmd:"" name:"replicate" help:"Change the replication factor of a shard."`
 }
 
 type shardsMoveCmd struct {
 	remote  `embed:""`
 	output  `embed:""`
 	waiting `embed:""`
-	Shard   uint32 `arg:"" help:"Shard number."`
-	From    string `arg:"" help:"ID of the node that has the replica."`
-	To      string `arg:"" help:"ID of the destination node."`
+	Shard   uint32 `arg:"" name:"shard" help:"Shard number."`
+	From    string `arg:"" name:"from" help:"ID of the node that has the replica."`
+	To      string `arg:"" name:"to" help:"ID of the destination node."`
 }
 
 // Help is the long form of gesta shards move --help.
@@ -57,7 +57,7 @@ type shardsListCmd struct {
 type shardsAddCmd struct {
 	remote   `embed:""`
 	output   `embed:""`
-	Replicas uint32 `placeholder:"N" help:"Replication factor: 1, 3 or 5 (default: the server's replication setting)."`
+	Replicas uint32 `name:"replicas" placeholder:"N" help:"Replication factor: 1, 3 or 5 (default: the server's replication setting)."`
 }
 
 func (c *shardsListCmd) Run(a *app) error {

@@ -10,8 +10,8 @@ type shardsReplicateCmd struct {
 	remote   `embed:""`
 	output   `embed:""`
 	waiting  `embed:""`
-	Shard    uint32 `arg:"" help:"Shard number."`
-	Replicas uint32 `arg:"" help:"Replication factor: 1, 3 or 5."`
+	Shard    uint32 `arg:"" name:"shard" help:"Shard number."`
+	Replicas uint32 `arg:"" name:"replicas" help:"Replication factor: 1, 3 or 5."`
 }
 
 // Help is the long form of gesta shards replicate --help.

@@ -8,11 +8,11 @@ import (
 )
 
 type sourcesCmd struct {
-	List     sourcesListCmd     `cmd:"" help:"List sources with their state and replication lag."`
-	Describe sourcesDescribeCmd `cmd:"" help:"Show a source's upstream position, its errors, and why it is stalled."`
-	Pause    sourcesPauseCmd    `cmd:"" help:"Pause ingestion from a source."`
-	Resume   sourcesResumeCmd   `cmd:"" help:"Resume a paused source, or retry a failing one immediately."`
-	Resync   sourcesResyncCmd   `cmd:"" help:"Resync a source by taking a new initial snapshot of the upstream data."`
+	List     sourcesListCmd     `cmd:"" name:"list" help:"List sources with their state and replication lag."`
+	Describe sourcesDescribeCmd `cmd:"" name:"describe" help:"Show a source's upstream position, its errors, and why it is stalled."`
+	Pause    sourcesPauseCmd    `cmd:"" name:"pause" help:"Pause ingestion from a source."`
+	Resume   sourcesResumeCmd   `cmd:"" name:"resume" help:"Resume a paused source, or retry a failing one immediately."`
+	Resync   sourcesResyncCmd   `cmd:"" name:"resync" help:"Resync a source by taking a new initial snapshot of the upstream data."`
 }
 
 type sourcesListCmd struct {
@@ -22,7 +22,7 @@ type sourcesListCmd struct {
 
 type namedSource struct {
 	remote `embed:""`
-	Name   string `arg:"" help:"Source name."`
+	Name   string `arg:"" name:"name" help:"Source name."`
 }
 
 type sourcesDescribeCmd struct {
@@ -31,7 +31,7 @@ type sourcesDescribeCmd struct {
 }
 
 type sourcesPauseCmd struct {
-	Drain       bool `help:"Ingest all changes committed upstream so far before pausing, for example ahead of a database upgrade."`
+	Drain       bool `name:"drain" help:"Ingest all changes committed upstream so far before pausing, for example ahead of a database upgrade."`
 	namedSource `embed:""`
 }
 
@@ -41,7 +41,7 @@ func (sourcesPauseCmd) Help() string {
 }
 
 type sourcesResumeCmd struct {
-	AcceptHistory bool `help:"Confirm that no changes were lost although the upstream has a new history (timeline) or replication slot, for example after an upgrade."`
+	AcceptHistory bool `name:"accept-history" help:"Confirm that no changes were lost although the upstream has a new history (timeline) or replication slot, for example after an upgrade."`
 	namedSource   `embed:""`
 }
 

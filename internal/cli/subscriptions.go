@@ -11,20 +11,20 @@ import (
 )
 
 type subscriptionsCmd struct {
-	List     subscriptionsListCmd     `cmd:"" help:"List subscriptions with their state and lag."`
-	Describe subscriptionsDescribeCmd `cmd:"" help:"Show a subscription's checkpoint, errors and parked events (dead letters)."`
-	Pause    subscriptionsPauseCmd    `cmd:"" help:"Pause delivery."`
-	Resume   subscriptionsResumeCmd   `cmd:"" help:"Resume a paused subscription, or one that stopped on an error."`
-	Restart  subscriptionsRestartCmd  `cmd:"" help:"Reset the checkpoint and redeliver events from another position."`
-	Rebuild  subscriptionsRebuildCmd  `cmd:"" help:"Rebuild a projection (read model) while its table stays in use."`
-	Skip     subscriptionsSkipCmd     `cmd:"" help:"Skip an event that cannot be delivered."`
-	Replay   subscriptionsReplayCmd   `cmd:"" help:"Redeliver parked events from the dead-letter queue."`
-	Wait     subscriptionsWaitCmd     `cmd:"" help:"Wait until a subscription has processed a position (read-your-writes)."`
+	List     subscriptionsListCmd     `cmd:"" name:"list" help:"List subscriptions with their state and lag."`
+	Describe subscriptionsDescribeCmd `cmd:"" name:"describe" help:"Show a subscription's checkpoint, errors and parked events (dead letters)."`
+	Pause    subscriptionsPauseCmd    `cmd:"" name:"pause" help:"Pause delivery."`
+	Resume   subscriptionsResumeCmd   `cmd:"" name:"resume" help:"Resume a paused subscription, or one that stopped on an error."`
+	Restart  subscriptionsRestartCmd  `cmd:"" name:"restart" help:"Reset the checkpoint and redeliver events from another position."`
+	Rebuild  subscriptionsRebuildCmd  `cmd:"" name:"rebuild" help:"Rebuild a projection (read model) while its table stays in use."`
+	Skip     subscriptionsSkipCmd     `cmd:"" name:"skip" help:"Skip an event that cannot be delivered."`
+	Replay   subscriptionsReplayCmd   `cmd:"" name:"replay" help:"Redeliver parked events from the dead-letter queue."`
+	Wait     subscriptionsWaitCmd     `cmd:"" name:"wait" help:"Wait until a subscription has processed a position (read-your-writes)."`
 }
 
 // oneLane is a part of a subscription.
 type oneLane struct {
-	Lane *uint32 `placeholder:"N" help:"Select only this lane (a unit of parallel delivery)."`
+	Lane *uint32 `name:"lane" placeholder:"N" help:"Select only this lane (a unit of parallel delivery)."`
 }
 
 // has reports whether a lane is meant.
@@ -38,7 +38,7 @@ type subscriptionsListCmd struct {
 
 type namedSubscription struct {
 	remote `embed:""`
-	Name   string `arg:"" help:"Subscription name."`
+	Name   string `arg:"" name:"name" help:"Subscription name."`
 }
 
 type subscriptionsDescribeCmd struct {
@@ -54,22 +54,22 @@ type subscriptionsPauseCmd struct {
 
 type subscriptionsResumeCmd struct {
 	oneLane           `embed:""`
-	WithPolicy        bool `help:"Activate the subscription's on_error policy if it is suspended."`
+	WithPolicy        bool `name:"with-policy" help:"Activate the subscription's on_error policy if it is suspended."`
 	namedSubscription `embed:""`
 }
 
 type subscriptionsRestartCmd struct {
-	From              string  `default:"start" placeholder:"POINT" help:"Position to restart from, in any format that gesta read --from accepts (default start)."`
-	Shard             *uint32 `placeholder:"N" help:"Restart only this shard."`
+	From              string  `name:"from" default:"start" placeholder:"POINT" help:"Position to restart from, in any format that gesta read --from accepts (default start)."`
+	Shard             *uint32 `name:"shard" placeholder:"N" help:"Restart only this shard."`
 	oneLane           `embed:""`
-	Emptied           bool `help:"Confirm that the subscription is paused and that the tables written by its custom SQL statements have since been emptied. Otherwise events would be applied twice."`
-	Yes               bool `help:"Confirm the restart. Without this flag, the command only reports how many events would be redelivered."`
+	Emptied           bool `name:"emptied" help:"Confirm that the subscription is paused and that the tables written by its custom SQL statements have since been emptied. Otherwise events would be applied twice."`
+	Yes               bool `name:"yes" help:"Confirm the restart. Without this flag, the command only reports how many events would be redelivered."`
 	namedSubscription `embed:""`
 }
 
 type subscriptionsRebuildCmd struct {
-	DryRun            bool `xor:"how" help:"Check whether a rebuild is possible and report what it requires, without starting it."`
-	Cancel            bool `xor:"how" help:"Cancel the rebuild in progress."`
+	DryRun            bool `name:"dry-run" xor:"how" help:"Check whether a rebuild is possible and report what it requires, without starting it."`
+	Cancel            bool `name:"cancel" xor:"how" help:"Cancel the rebuild in progress."`
 	namedSubscription `embed:""`
 }
 
@@ -80,20 +80,20 @@ func (subscriptionsRebuildCmd) Help() string {
 }
 
 type subscriptionsSkipCmd struct {
-	Lane              *uint32 `placeholder:"N" help:"Skip whichever event is failing in this lane, instead of naming an event."`
+	Lane              *uint32 `name:"lane" placeholder:"N" help:"Skip whichever event is failing in this lane, instead of naming an event."`
 	namedSubscription `embed:""`
-	Stream            string `arg:"" optional:"" help:"Stream as TOPIC/KEY, as shown by gesta subscriptions describe."`
-	Revision          uint64 `arg:"" optional:"" help:"Revision of the failing event. No other event is skipped."`
+	Stream            string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, as shown by gesta subscriptions describe."`
+	Revision          uint64 `arg:"" name:"revision" optional:"" help:"Revision of the failing event. No other event is skipped."`
 }
 
 type subscriptionsReplayCmd struct {
 	namedSubscription `embed:""`
-	Stream            string `arg:"" optional:"" help:"Stream as TOPIC/KEY. Omit it to replay all parked events."`
+	Stream            string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY. Omit it to replay all parked events."`
 }
 
 type subscriptionsWaitCmd struct {
 	namedSubscription `embed:""`
-	Position          string `placeholder:"TOKEN" help:"Position token returned by an append or a read (default: the end of the log)."`
+	Position          string `name:"position" placeholder:"TOKEN" help:"Position token returned by an append or a read (default: the end of the log)."`
 }
 
 // with connects for one call, and says what was done.

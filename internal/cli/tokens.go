@@ -10,15 +10,15 @@ import (
 )
 
 type tokensCmd struct {
-	Create tokensCreateCmd `cmd:"" help:"Create a token and print it. The token cannot be retrieved later."`
-	List   tokensListCmd   `cmd:"" help:"List tokens and the access rules that reference them."`
-	Revoke tokensRevokeCmd `cmd:"" help:"Revoke a token and terminate its active requests."`
+	Create tokensCreateCmd `cmd:"" name:"create" help:"Create a token and print it. The token cannot be retrieved later."`
+	List   tokensListCmd   `cmd:"" name:"list" help:"List tokens and the access rules that reference them."`
+	Revoke tokensRevokeCmd `cmd:"" name:"revoke" help:"Revoke a token and terminate its active requests."`
 }
 
 type tokensCreateCmd struct {
 	remote  `embed:""`
-	Expires string `placeholder:"DURATION" help:"Token lifetime, for example 90d or 12h (default: valid until revoked)."`
-	Name    string `arg:"" help:"Token name. Access rules refer to it as token:NAME."`
+	Expires string `name:"expires" placeholder:"DURATION" help:"Token lifetime, for example 90d or 12h (default: valid until revoked)."`
+	Name    string `arg:"" name:"name" help:"Token name. Access rules refer to it as token:NAME."`
 }
 
 // Help is the long form of gesta tokens create --help.
@@ -38,7 +38,7 @@ type tokensListCmd struct {
 
 type tokensRevokeCmd struct {
 	remote `embed:""`
-	Name   string `arg:"" help:"Token name."`
+	Name   string `arg:"" name:"name" help:"Token name."`
 }
 
 func (c *tokensCreateCmd) Run(a *app) error {

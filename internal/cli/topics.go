@@ -10,11 +10,11 @@ import (
 )
 
 type topicsCmd struct {
-	List     topicsListCmd     `cmd:"" help:"List topics."`
-	Describe topicsDescribeCmd `cmd:"" help:"Show a topic's shards, event count, and retention and compaction status."`
-	Counts   topicsCountsCmd   `cmd:"" help:"Show a histogram of a topic's events over time."`
-	Create   topicsCreateCmd   `cmd:"" help:"Create a topic. Topics are also created automatically on the first append."`
-	Delete   topicsDeleteCmd   `cmd:"" help:"Delete a topic and, optionally, its events."`
+	List     topicsListCmd     `cmd:"" name:"list" help:"List topics."`
+	Describe topicsDescribeCmd `cmd:"" name:"describe" help:"Show a topic's shards, event count, and retention and compaction status."`
+	Counts   topicsCountsCmd   `cmd:"" name:"counts" help:"Show a histogram of a topic's events over time."`
+	Create   topicsCreateCmd   `cmd:"" name:"create" help:"Create a topic. Topics are also created automatically on the first append."`
+	Delete   topicsDeleteCmd   `cmd:"" name:"delete" help:"Delete a topic and, optionally, its events."`
 }
 
 // Help is the long form of gesta topics list --help.
@@ -25,23 +25,23 @@ func (topicsListCmd) Help() string {
 type topicsListCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Prefix string `placeholder:"PREFIX" help:"List only topics whose name starts with this prefix."`
-	Limit  amount `placeholder:"N" help:"Maximum number of topics to list."`
+	Prefix string `name:"prefix" placeholder:"PREFIX" help:"List only topics whose name starts with this prefix."`
+	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of topics to list."`
 }
 
 type topicsDescribeCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Topic  string `arg:"" help:"Topic name."`
+	Topic  string `arg:"" name:"topic" help:"Topic name."`
 }
 
 type topicsCreateCmd struct {
 	remote     `embed:""`
 	output     `embed:""`
-	Shard      []uint32 `xor:"where" placeholder:"N" help:"Shard to place the topic on, or a list such as 2,3,5 to partition it by key (default 1)."`
-	Partitions uint32   `xor:"where" placeholder:"N" help:"Partition the topic across N shards, choosing the shards with the fewest topics."`
-	Colocate   string   `xor:"where" placeholder:"TOPIC" help:"Place the topic on the same shards as TOPIC, so that streams with the same key share a shard."`
-	Topic      string   `arg:"" help:"Topic name: lowercase letters, digits, dots, hyphens and underscores."`
+	Shard      []uint32 `name:"shard" xor:"where" placeholder:"N" help:"Shard to place the topic on, or a list such as 2,3,5 to partition it by key (default 1)."`
+	Partitions uint32   `name:"partitions" xor:"where" placeholder:"N" help:"Partition the topic across N shards, choosing the shards with the fewest topics."`
+	Colocate   string   `name:"colocate" xor:"where" placeholder:"TOPIC" help:"Place the topic on the same shards as TOPIC, so that streams with the same key share a shard."`
+	Topic      string   `arg:"" name:"topic" help:"Topic name: lowercase letters, digits, dots, hyphens and underscores."`
 }
 
 // Help is the long form of gesta topics create --help.
@@ -73,9 +73,9 @@ func (c *topicsCreateCmd) where() (where []client.TopicOption) {
 type topicsDeleteCmd struct {
 	remote     `embed:""`
 	output     `embed:""`
-	WithEvents bool   `help:"Delete a non-empty topic together with its events."`
-	Yes        bool   `help:"Confirm the deletion. Without this flag, --with-events only reports what would be deleted."`
-	Topic      string `arg:"" help:"Topic name."`
+	WithEvents bool   `name:"with-events" help:"Delete a non-empty topic together with its events."`
+	Yes        bool   `name:"yes" help:"Confirm the deletion. Without this flag, --with-events only reports what would be deleted."`
+	Topic      string `arg:"" name:"topic" help:"Topic name."`
 }
 
 // Help is the long form of gesta topics delete --help.
@@ -231,16 +231,16 @@ func (a *app) topicHint(server *client.Client, topic string, err error) error {
 }
 
 type streamsCmd struct {
-	List   streamsListCmd   `cmd:"" help:"List the streams in a topic, sorted by key."`
-	Delete streamsDeleteCmd `cmd:"" help:"Delete all events in a stream."`
+	List   streamsListCmd   `cmd:"" name:"list" help:"List the streams in a topic, sorted by key."`
+	Delete streamsDeleteCmd `cmd:"" name:"delete" help:"Delete all events in a stream."`
 }
 
 type streamsListCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Topic  string `arg:"" help:"Topic name."`
-	Prefix string `placeholder:"PREFIX" help:"List only streams whose key starts with this prefix."`
-	Limit  amount `placeholder:"N" help:"Maximum number of streams to list."`
+	Topic  string `arg:"" name:"topic" help:"Topic name."`
+	Prefix string `name:"prefix" placeholder:"PREFIX" help:"List only streams whose key starts with this prefix."`
+	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of streams to list."`
 }
 
 // streamOf is what -o json prints.
