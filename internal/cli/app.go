@@ -117,13 +117,18 @@ func Run(ctx context.Context, args []string, w World) (code int) {
 	return 0
 }
 
-func (a *app) run(args []string) error {
+// newParser returns the parser for the whole command line, bound to a.
+func (a *app) newParser() (*kong.Kong, error) {
 	var grammar commands
 	grammar.Serve.Plugins, grammar.As.ChiefOfState.Plugins, grammar.As.Goethe.Plugins, grammar.As.BKES.Plugins = serveFlags(), serveFlags(), serveFlags(), serveFlags()
-	parser, err := kong.New(&grammar,
+	return kong.New(&grammar,
 		kong.Name("gesta"), kong.Description(description), groups, kong.Bind(a), kong.Writers(a.Out, a.Err),
-		kong.Exit(func(code int) { panic(exited(code)) }),
+		kong.Exit(func(code int) { panic(exited(code)) }), kong.PostBuild(addFlagAliases),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))
+}
+
+func (a *app) run(args []string) error {
+	parser, err := a.newParser()
 	if err != nil {
 		return err
 	}
@@ -139,6 +144,9 @@ func (a *app) run(args []string) error {
 		return usageError(err)
 	}
 	if err := a.checkGiven(parsed); err != nil {
+		return err
+	}
+	if err := resolveFlagAliases(parsed); err != nil {
 		return err
 	}
 	return parsed.Run(a)

@@ -98,7 +98,9 @@ func fishCompletion(root *kong.Node) string {
 			when = "__fish_seen_subcommand_from " + path[len(path)-1]
 		}
 		for _, child := range n.Children {
-			fmt.Fprintf(&b, "complete -c gesta -n %s -f -a %s -d %s\n", fishWord(when), child.Name, fishWord(child.Help))
+			if !child.Hidden {
+				fmt.Fprintf(&b, "complete -c gesta -n %s -f -a %s -d %s\n", fishWord(when), child.Name, fishWord(child.Help))
+			}
 		}
 		for _, f := range n.Flags {
 			if !f.Hidden {

@@ -60,7 +60,7 @@ type rollbackCmd struct {
 	Expect *uint64 `name:"expect" placeholder:"N" help:"Roll back only if the latest resource version, across all resources, is N."`
 	Kind   string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
 	Name   string  `arg:"" name:"name" help:"Resource name."`
-	Change uint64  `arg:"" name:"change" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
+	Change uint64  `arg:"" name:"version" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
 }
 
 type deleteCmd struct {
@@ -303,7 +303,7 @@ func (c *historyCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	l := newListing(a, c.output, 0, "versions", column{title: "version", right: true}, column{title: "applied"}, column{title: "by"}, column{title: "action"})
+	l := newListing(a, c.output, 0, "versions", column{title: "version", right: true}, column{title: "applied"}, column{title: "by"}, column{title: "changes"})
 	for _, v := range versions {
 		var what []string
 		for _, d := range v.Differences {

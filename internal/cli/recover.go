@@ -9,10 +9,10 @@ import (
 type recoverCmd struct {
 	Dir    string `arg:"" name:"dir" help:"Data directory of a stopped node, or a restored backup."`
 	Accept bool   `name:"accept-loss-of-acknowledged-events" help:"Confirm that acknowledged events that are missing from this directory will be lost."`
-	Beside bool   `name:"although-other-nodes-answer" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
+	Beside bool   `name:"allow-reachable-nodes" former:"although-other-nodes-answer" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
 	Keep   bool   `name:"keep-tokens" xor:"tokens" help:"Keep the tokens in the directory valid, including any that were revoked after it was copied."`
 	Drop   bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all tokens in the directory."`
-	Lacks  bool   `name:"although-shards-are-missing" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. Those shards restart from the stale data, or empty."`
+	Lacks  bool   `name:"allow-missing-shards" former:"although-shards-are-missing" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. Those shards restart from the stale data, or empty."`
 }
 
 // Help is the long form of gesta recover --help.

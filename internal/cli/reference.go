@@ -164,7 +164,7 @@ func ownForm(f *kong.Flag) bool {
 func runsServer(n *kong.Node) bool { return n.Name == "serve" || n.Name == "chief-of-state" }
 
 func isSetting(f *kong.Flag) bool {
-	return slices.ContainsFunc(node.Fields(), func(s node.Field) bool { return s.Flag() == f.Name })
+	return slices.ContainsFunc(node.AcceptedFields(), func(s node.Field) bool { return s.Flag() == f.Name })
 }
 
 func sharedOf(n *kong.Node) []string {

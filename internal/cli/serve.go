@@ -34,7 +34,7 @@ immediately.`
 
 // serveFlags makes a struct with one field for each setting of the node, which knows their names, defaults and help.
 func serveFlags() kong.Plugins {
-	settings := node.Fields()
+	settings := node.AcceptedFields()
 	fields := make([]reflect.StructField, len(settings))
 	for i, s := range settings {
 		fields[i] = flagField(i, s)
@@ -51,6 +51,9 @@ func flagField(i int, s node.Field) reflect.StructField {
 	tag := `name:"` + s.Flag() + `" help:"` + tagText(sentence(s.Help+defaultText(s))) + `" placeholder:"` + tagText(strings.ToUpper(string(s.Kind))) + `"`
 	if strings.HasPrefix(s.Name, "limits.") {
 		tag += ` group:"limits"`
+	}
+	if s.IsAlias() {
+		tag += ` hidden:""`
 	}
 	return reflect.StructField{Name: "F" + number(uint64(i)), Type: kind, Tag: reflect.StructTag(tag)}
 }
@@ -78,7 +81,7 @@ func tagText(s string) string {
 func (c *serveCmd) given() map[string]string {
 	flags := map[string]string{}
 	v := reflect.ValueOf(c.Plugins[0]).Elem()
-	for i, s := range node.Fields() {
+	for i, s := range node.AcceptedFields() {
 		switch p := v.Field(i).Interface().(type) {
 		case *string:
 			if p != nil {

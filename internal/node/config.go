@@ -54,6 +54,7 @@ func DefaultConfig() Config {
 // Field describes one setting.
 type Field struct {
 	Name    string // in the file, with a dot where the file nests: "limits.event_bytes"
+	Former  string // the name before a rename, still accepted as an alias; may be empty
 	Kind    Kind
 	Default string
 	Help    string // a sentence without a full stop

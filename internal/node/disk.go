@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// lookEvery is how often the disk and the node's readiness are looked at: see the reason of disk_floor.
+// lookEvery is how often the disk and the node's readiness are looked at: see the reason of min_free_disk.
 const lookEvery = 500 * time.Millisecond
 
 // openingSpace is what opening the log writes at most: the manifest and log of the index, term and vote, what is renewed.

@@ -20,7 +20,7 @@ func (c *Config) checkDoorCaller() error {
 		return nil
 	}
 	if wrong := resource.CheckSubject(c.DoorCaller); wrong != "" {
-		return refuse("door_caller", "is %.80q, %s", c.DoorCaller, wrong)
+		return refuse("compat_subject", "is %.80q, %s", c.DoorCaller, wrong)
 	}
 	return nil
 }

@@ -13,9 +13,9 @@ func Fields() []Field {
 	return append(serverFields(), limitFields()...)
 }
 
-// FieldOf finds a setting by its name in the file.
+// FieldOf returns the setting with the given name, or former name, in the configuration file.
 func FieldOf(name string) (Field, bool) {
-	for _, f := range Fields() {
+	for _, f := range AcceptedFields() {
 		if f.Name == name {
 			return f, true
 		}
@@ -53,7 +53,7 @@ func serverFields() []Field {
 		duration(Field{Name: "drain_timeout", Default: "15s", Range: "0s to 1h", Help: "maximum time that a graceful shutdown waits for in-flight requests before canceling them",
 			Reason: "longer than the 10 s request timeout, and shorter than the 30 s after which most supervisors kill a process"},
 			func(c *Config) *time.Duration { return &c.DrainTimeout }),
-		size(Field{Name: "disk_floor", Default: "256MiB", Range: "at least 64MiB", Help: "minimum free disk space on the data volume. Below it, appends fail with no_space",
+		size(Field{Name: "min_free_disk", Former: "disk_floor", Default: "256MiB", Range: "at least 64MiB", Help: "minimum free disk space on the data volume. Below it, appends fail with no_space",
 			Reason: "free space is checked twice per second; at 200 MiB/s, this covers the writes between checks, the next segment and a clean shutdown. A percentage would waste gigabytes on a large disk"},
 			func(c *Config) *int64 { return &c.DiskFloor }),
 		size(Field{Name: "memory_limit", Default: "0", Range: "0, or at least 64MiB", Help: "soft memory limit for the Go runtime. 0 means the total cache size plus 256MiB. The GOMEMLIMIT environment variable takes precedence",
@@ -76,7 +76,7 @@ func serverFields() []Field {
 			func(c *Config) *string { return &c.InitialAccess }),
 		text(Field{Name: "admin_token_file", Kind: Path, Help: "file that contains a permanent admin token for this node, for automation. The file is reread on each use. The generated token in admin.token changes at every start"},
 			func(c *Config) *string { return &c.AdminTokenFile }),
-		text(Field{Name: "door_caller", Kind: Text, Range: "an access control subject, such as token:shop", Help: "subject assigned to unauthenticated clients of the compatibility listeners (gesta as) when access control is enabled, since these clients may be unable to send credentials. Anyone who can reach such a listener gets this subject's permissions"},
+		text(Field{Name: "compat_subject", Former: "door_caller", Kind: Text, Range: "an access control subject, such as token:shop", Help: "subject assigned to unauthenticated clients of the compatibility listeners (gesta as) when access control is enabled, since these clients may be unable to send credentials. Anyone who can reach such a listener gets this subject's permissions"},
 			func(c *Config) *string { return &c.DoorCaller }),
 		text(Field{Name: "secrets", Kind: Path, Help: "directory of the secrets that resources reference, with one file per secret, named after it. A secret that is not found there is read from the GESTA_SECRET_NAME environment variable"},
 			func(c *Config) *string { return &c.Secrets }),

@@ -48,8 +48,8 @@ func LoadConfig(s Sources) (Config, error) {
 }
 
 func (c *Config) readEnv(environ []string) error {
-	byEnv := map[string]Field{}
-	for _, f := range Fields() {
+	byEnv, values := map[string]Field{}, map[string]string{}
+	for _, f := range AcceptedFields() {
 		byEnv[f.Env()] = f
 	}
 	for _, pair := range environ {
@@ -66,13 +66,14 @@ func (c *Config) readEnv(environ []string) error {
 		}
 		if strings.Contains(value, " # ") && !isThere(value) {
 			return errs.New(errs.Invalid, "environment variable %s: %q contains an inline comment, which would become part of the value; "+
-				"move the comment to its own line", name, value).With("field", f.Name)
+				"move the comment to its own line", name, value).With("field", f.stableName())
 		}
-		if err := f.give(c, f.plain(value)); err != nil {
-			return errs.New(errs.Invalid, "environment variable %s: %w", name, err).With("field", f.Name)
+		values[name] = f.plain(value)
+		if err := f.give(c, values[name]); err != nil {
+			return errs.New(errs.Invalid, "environment variable %s: %w", name, err).With("field", f.stableName())
 		}
 	}
-	return nil
+	return checkAliases(values, "", Field.Env)
 }
 
 // serviceLink matches what Kubernetes puts into each container for every service, and Docker for a linked container:
@@ -82,15 +83,16 @@ var serviceLink = regexp.MustCompile(
 	`^\w+_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)=|^\w+_PORT=\w+://`)
 
 func (c *Config) readFlags(flags map[string]string) error {
+	fields := AcceptedFields()
 	for name, value := range flags {
-		i := slices.IndexFunc(Fields(), func(f Field) bool { return f.Flag() == name })
+		i := slices.IndexFunc(fields, func(f Field) bool { return f.Flag() == name })
 		if i < 0 {
 			return errs.New(errs.Invalid, "unknown flag --%s%s", name, didYouMean(name, flagNames())).With("field", name)
 		}
-		f := Fields()[i]
+		f := fields[i]
 		if err := f.give(c, value); err != nil {
-			return errs.New(errs.Invalid, "--%s: %w", name, err).With("field", f.Name)
+			return errs.New(errs.Invalid, "--%s: %w", name, err).With("field", f.stableName())
 		}
 	}
-	return nil
+	return checkAliases(flags, "--", Field.Flag)
 }

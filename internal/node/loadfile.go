@@ -47,7 +47,7 @@ func (c *Config) readFile(path string) error {
 
 // readYAML reads the one document with settings; others may be empty.
 func (c *Config) readYAML(path string, text []byte) error {
-	r := fileReader{config: c, path: path, seen: map[string]int{}}
+	r := fileReader{config: c, path: path, seen: map[string]int{}, values: map[string]string{}}
 	documents := yaml.NewDecoder(bytes.NewReader(text))
 	for first := 0; ; {
 		var doc yaml.Node
@@ -75,7 +75,8 @@ func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!
 type fileReader struct {
 	config *Config
 	path   string
-	seen   map[string]int // setting → line
+	seen   map[string]int    // setting → line
+	values map[string]string // setting → value
 }
 
 func (r *fileReader) refuse(line int, format string, args ...any) error {
@@ -121,6 +122,10 @@ func (r *fileReader) entry(name string, key, value *yaml.Node) error {
 	}
 	if err := f.give(r.config, text); err != nil {
 		return r.refuse(value.Line, "%s: %w", name, err)
+	}
+	r.values[name] = text
+	if err := CheckAliases(r.values); err != nil {
+		return r.refuse(key.Line, "%w", err)
 	}
 	return nil
 }

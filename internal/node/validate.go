@@ -30,11 +30,11 @@ func (c *Config) Validate() error {
 
 // refuse is the one form of a bad setting: names in file and flag, so that it is found wherever it was written.
 func refuse(name, format string, args ...any) error {
-	where := name
+	where, field := name, name
 	if f, ok := FieldOf(name); ok { // what a program gives has none
-		where += " (--" + f.Flag() + ")"
+		where, field = name+" (--"+f.Flag()+")", f.stableName()
 	}
-	return errs.New(errs.Invalid, where+" "+format, args...).With("field", name)
+	return errs.New(errs.Invalid, where+" "+format, args...).With("field", field)
 }
 
 func (c *Config) checkPaths() error {
@@ -77,7 +77,7 @@ func checkAddress(name, addr string) error {
 func (c *Config) checkSizes() error {
 	switch {
 	case c.DiskFloor < leastDiskFloor:
-		return refuse("disk_floor", "is %s; it must be at least %s to leave room for a clean shutdown", sizeText(c.DiskFloor), sizeText(leastDiskFloor))
+		return refuse("min_free_disk", "is %s; it must be at least %s to leave room for a clean shutdown", sizeText(c.DiskFloor), sizeText(leastDiskFloor))
 	case c.MemoryLimit != 0 && c.MemoryLimit < leastMemoryLimit:
 		return refuse("memory_limit", "is %s; it must be 0 or at least %s", sizeText(c.MemoryLimit), sizeText(leastMemoryLimit))
 	case c.DrainTimeout < 0 || c.DrainTimeout > mostDrainTimeout:

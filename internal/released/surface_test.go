@@ -13,7 +13,12 @@ import (
 
 // The commands, their arguments and flags are there.
 func TestCommands(t *testing.T) {
-	holds(t, "commands.json", func(release, map[string]any) any { return commands(t, string(newProgram(t, todayName, today(t)))) })
+	holds(t, "commands.json", func(_ release, was map[string]any) any {
+		program := string(newProgram(t, todayName, today(t)))
+		all := commands(t, program).(map[string]any)
+		learnAliases(t, program, was, all)
+		return all
+	})
 }
 
 // The metrics are there, with their labels.
