@@ -65,7 +65,7 @@ func TestWhereProfilesMayBeServed(t *testing.T) {
 		"a free port":     {"localhost:0", false, ""},
 		"public":          {":7090", false, "pass --insecure"},
 		"public insecure": {":7090", true, ""},
-		"no port":         {"localhost", false, "write HOST:PORT"},
+		"no port":         {"localhost", false, "expected HOST:PORT"},
 		"taken":           {"127.0.0.1:7070", false, "its own port"},
 	} {
 		t.Run(name, func(t *testing.T) {

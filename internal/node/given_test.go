@@ -67,10 +67,10 @@ func TestFilesThatCannotBeMeant(t *testing.T) {
 		"data: \"C:\\new\"\n":                        "a line break or another control character",
 		"data: '\"d\"'\n":                            "starts with a literal quote",
 		"data: $HOME/d\n":                            "contains the unexpanded variable $HOME",
-		"data: /var/${NODE}\n":                       "has ${NODE} in it",
-		"node_id: $(POD_NAME)\n":                     "has $(POD_NAME) in it",
+		"data: /var/${NODE}\n":                       "unexpanded variable ${NODE}",
+		"node_id: $(POD_NAME)\n":                     "unexpanded variable $(POD_NAME)",
 		"data: ~ann/d\n":                             "~user paths are not supported",
-		"data: " + strings.Repeat("x", 1<<20) + "\n": "is larger than 1MiB",
+		"data: " + strings.Repeat("x", 1<<20) + "\n": "exceeds the maximum size of 1MiB",
 	} {
 		_, err := fromFile(t, text)
 		if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), says) {

@@ -50,7 +50,7 @@ func TestWhereSuchADoorMayListen(t *testing.T) {
 	defer taken.Close()
 	c := testConfig(t, t.TempDir())
 	for addr, says := range map[string]string{
-		"nowhere": `other is "nowhere"; write HOST:PORT`, ":7099": "pass --insecure", taken.Addr().String(): "or choose another for other",
+		"nowhere": `other is "nowhere"; expected HOST:PORT`, ":7099": "pass --insecure", taken.Addr().String(): "or choose another address for other",
 	} {
 		n, err := Start(within(t), c, ownDoor(addr))
 		if err == nil {
