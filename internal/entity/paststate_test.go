@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // pastModel is a Core with one stream and one handler. The state is a hash of the revisions folded and of a salt, so
@@ -230,7 +231,7 @@ func (m *pastModel) changeFold(byMigration bool) {
 }
 
 func TestPastStatesMatchPlainFold(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range uint64(testkit.Scale(300)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			intervals := []uint64{0, 1, 3, 10}
