@@ -3,9 +3,11 @@ package errs
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync"
 )
 
 // maxPanicText bounds the text of a panic value, which ends up in status responses.
@@ -15,6 +17,8 @@ const maxPanicText = 1024
 type Panic struct {
 	Value any
 	Stack string // of the goroutine that panicked
+
+	logged sync.Once
 }
 
 // Error returns the panic value as valid UTF-8 of bounded length, without the stack.
@@ -33,14 +37,17 @@ func (p *Panic) Error() string {
 //
 // A panic raised by the storage core is not recovered: the state of the log is unknown, so the node must crash.
 func Recover(err *error) {
-	value := recover()
-	if value == nil {
-		return
+	if value := recover(); value != nil {
+		*err = recovered(value)
 	}
+}
+
+// recovered returns the error for a panic value. It must be called while the panicking frames are still on the stack.
+func recovered(value any) error {
 	if raisedByStorage() {
 		panic(value)
 	}
-	*err = New(Internal, "%w", &Panic{Value: value, Stack: string(debug.Stack())})
+	return New(Internal, "%w", &Panic{Value: value, Stack: string(debug.Stack())})
 }
 
 // Guard calls f and returns its error, or its panic as described for Recover.
@@ -57,6 +64,13 @@ func AsPanic(err error) *Panic {
 	var p *Panic
 	errors.As(err, &p)
 	return p
+}
+
+// LogPanic logs err with its stack if it is a recovered panic that has not been logged yet.
+func LogPanic(log *slog.Logger, err error) {
+	if p := AsPanic(err); p != nil {
+		p.logged.Do(func() { log.Error("recovered from a panic; this is a bug in Gesta", "error", err, "stack", p.Stack) })
+	}
 }
 
 // raisedByStorage reports whether the storage core raised the current panic. The innermost frame of an internal package
