@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/capture"
@@ -39,13 +40,12 @@ type door struct {
 	waiting []*event.Call
 	late    *time.Timer
 	stopped error // why nothing comes in
+
+	supervisor atomic.Pointer[errs.Supervisor] // nil if the topic is not led here
 }
 
 // mayWait is how long an append waits for a worker: a leader has one a moment after it began to serve.
 const mayWait = time.Second
-
-// restAfterFailure keeps a worker that fails at once from filling the log.
-const restAfterFailure = time.Second
 
 // mostWaiting bounds how many do.
 const mostWaiting = 4096
@@ -110,7 +110,10 @@ func (t *Topics) door(topic string) *door {
 }
 
 func (d *door) add(c *event.Call) {
-	if !d.takes(c) {
+	if cause := d.panicked(); cause != nil {
+		c.Err = errStopped(cause)
+		c.Done(c)
+	} else if !d.takes(c) {
 		c.Err = errNotHere
 		c.Done(c)
 	}
@@ -134,6 +137,7 @@ func (d *door) takes(c *event.Call) bool {
 
 // giveBack answers those who have found no worker.
 func (d *door) giveBack() {
+	defer errs.Contain(context.Background())
 	d.mu.Lock()
 	waiting := d.waiting
 	d.waiting, d.late = nil, nil
@@ -164,7 +168,14 @@ func (d *door) close() {
 }
 
 // Stopped implements capture.Witness.
+// A panic in the topic's source stops the writer too: the appends in flight would never be read back.
 func (d *door) Stopped(why error) {
+	if s := d.supervisor.Load(); s != nil {
+		s.Stop(why)
+	}
+	if errs.AsPanic(why) != nil {
+		why = errStopped(why)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.stopped = why; d.worker != nil {
@@ -172,8 +183,26 @@ func (d *door) Stopped(why error) {
 	}
 }
 
+// Resume implements capture.Witness.
+func (d *door) Resume() {
+	if s := d.supervisor.Load(); s != nil {
+		s.Resume()
+	}
+}
+
+// panicked returns the panic that stopped the topic's writer, or nil.
+func (d *door) panicked() error {
+	if s := d.supervisor.Load(); s != nil {
+		return s.Err()
+	}
+	return nil
+}
+
 // Trouble implements capture.Witness.
 func (d *door) Trouble() error {
+	if cause := d.panicked(); cause != nil {
+		return cause
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.worker == nil {
@@ -267,38 +296,32 @@ func (r *running) end() {
 func (t *Topics) start(ctx context.Context, d *resource.Resource, log Log) *running {
 	r := &running{change: d.Version().Change, paused: d.Paused, done: make(chan struct{})}
 	ctx, r.cancel = context.WithCancel(ctx)
+	say := t.o.Logger.With("topic", d.Name)
+	at, supervisor := t.door(d.Name), errs.NewSupervisor(say)
+	at.supervisor.Store(supervisor)
 	go func() {
 		defer close(r.done)
-		t.run(ctx, d, log)
+		defer at.supervisor.CompareAndSwap(supervisor, nil)
+		supervisor.Run(ctx, func(ctx context.Context) { t.run(ctx, d, log, say) })
 	}()
 	return r
 }
 
-// run keeps a topic's worker going.
-func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log) {
-	say := t.o.Logger.With("topic", d.Name)
-	for ctx.Err() == nil {
-		truth, err := t.open(d)
-		if err != nil {
-			say.Error("a topic cannot be written to", "error", err)
-		}
-		w := newWorker(truth, log, t.o.Limits.UncommittedBytes, say)
-		if d.Paused {
-			w.core.Stop(errPaused(d.Name))
-		}
-		at := t.door(d.Name)
-		at.open(w)
-		err = w.run(ctx)
-		at.close()
-		w.end()
-		if err != nil {
-			say.Error("appends to a topic failed; it begins anew", "error", err)
-			select {
-			case <-time.After(restAfterFailure):
-			case <-ctx.Done():
-			}
-		}
+// run runs a topic's worker until ctx is done or a panic stops it.
+func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, say *slog.Logger) {
+	truth, err := t.open(d)
+	if err != nil {
+		say.Error("a topic cannot be written to", "error", err)
 	}
+	w := newWorker(truth, log, t.o.Limits.UncommittedBytes, say)
+	if d.Paused {
+		w.core.Stop(errPaused(d.Name))
+	}
+	at := t.door(d.Name)
+	at.open(w)
+	w.run(ctx)
+	at.close()
+	w.end(ctx, at.panicked())
 }
 
 // open makes what a topic is declared to have. What is not there says so to everybody who appends.

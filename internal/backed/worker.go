@@ -3,9 +3,7 @@ package backed
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"log/slog"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -83,15 +81,13 @@ func (w *worker) wrote(l landed) {
 	w.mail.put(func() { w.mail.landed = append(w.mail.landed, l) })
 }
 
-// run works until ctx ends. Then all who wait are answered. An error is a panic of the core.
-func (w *worker) run(ctx context.Context) (err error) {
+// run works until ctx ends. A panic in any of the worker's goroutines cancels ctx.
+func (w *worker) run(ctx context.Context) {
 	defer func() {
-		if why := recover(); why != nil {
-			err = fmt.Errorf("panic: %v\n%s", why, debug.Stack())
-		}
 		w.group.Wait() // a transaction is never left in the midst
-		w.letGo()
+		w.letGo(ctx)
 	}()
+	defer errs.Contain(ctx)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
@@ -107,14 +103,22 @@ func (w *worker) run(ctx context.Context) (err error) {
 		case <-ctx.Done():
 		}
 	}
-	return nil
+}
+
+// spawn runs f in a goroutine that run waits for. A panic in f stops the topic.
+func (w *worker) spawn(ctx context.Context, f func()) {
+	w.group.Go(func() {
+		defer errs.Contain(ctx)
+		f()
+	})
 }
 
 // letGo closes the writer.
-func (w *worker) letGo() {
-	if w.writer != nil {
-		w.writer.Close()
+func (w *worker) letGo(ctx context.Context) {
+	defer errs.Contain(ctx)
+	if writer := w.writer; writer != nil {
 		w.writer = nil
+		writer.Close()
 	}
 }
 
@@ -180,7 +184,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 	if do.Take > 0 {
 		old := w.writer
 		w.writer = nil
-		w.group.Go(func() { w.take(ctx, do.Take, old) })
+		w.spawn(ctx, func() { w.take(ctx, do.Take, old) })
 	}
 	if len(do.Judge) > 0 {
 		w.judge(do.Judge, do.Ticket)
@@ -190,7 +194,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 	}
 	if len(do.Write) > 0 {
 		writer := w.writer
-		w.group.Go(func() { w.write(writer, do.Write) })
+		w.spawn(ctx, func() { w.write(ctx, writer, do.Write) })
 	}
 	for _, c := range do.Done {
 		w.overtaken.keep(c)
@@ -208,12 +212,10 @@ func (w *worker) take(ctx context.Context, ticket uint64, old Writer) {
 	if old != nil {
 		old.Close()
 	}
-	var writer Writer
-	var marks []capture.Mark
-	err := guard(func() (err error) {
-		writer, marks, err = w.truth.Take(ctx)
-		return err
-	})
+	writer, marks, err := w.truth.Take(ctx)
+	if errs.Escalate(ctx, err) {
+		return
+	}
 	w.post(func() {
 		w.warn(err)
 		w.writer = writer
@@ -266,12 +268,15 @@ func (w *worker) noted(c *event.Call) {
 	w.mail.put(func() { w.mail.noted = append(w.mail.noted, c) })
 }
 
-func (w *worker) write(writer Writer, all []*Append) {
+func (w *worker) write(ctx context.Context, writer Writer, all []*Append) {
 	commits := make([]*event.Commit, len(all))
 	for i, a := range all {
 		commits[i] = a.Commit
 	}
-	err := guard(func() error { return writer.Write(commits) })
+	err := writer.Write(commits)
+	if errs.Escalate(ctx, err) {
+		return // the outcome is unknown, which end reports to the callers
+	}
 	over := writer.Over()
 	if over {
 		w.say.Info("the right to write to Kafka is taken anew", "error", err)
@@ -279,23 +284,29 @@ func (w *worker) write(writer Writer, all []*Append) {
 	w.post(func() { w.core.Wrote(time.Now(), err, over) })
 }
 
-// guard makes an error of a panic. What was written then is not known.
-func guard(f func() error) (err error) {
-	defer func() {
-		if why := recover(); why != nil {
-			err = fmt.Errorf("%w: panic: %v\n%s", ErrUnknown, why, debug.Stack())
-		}
-	}()
-	return f()
-}
-
 // end answers those who wait when the worker has ended.
-func (w *worker) end() {
-	w.takeMail(context.Background())
-	w.letGo() // one that was taken while the worker ended
+// If a panic ended it, cause is that panic.
+func (w *worker) end(ctx context.Context, cause error) {
+	w.takeMail(context.WithoutCancel(ctx))
+	w.letGo(ctx) // one that was taken while the worker ended
 	for _, c := range w.core.End() {
+		switch code := errs.CodeOf(c.Err); {
+		case cause == nil:
+		case code == errs.NoLeader:
+			c.Err = errStopped(cause)
+		case code == errs.UnknownOutcome:
+			c.Err = errs.New(code, "the topic was stopped by an internal error (%s); the append may have been written: "+
+				"resume the topic with `gesta sources resume`, then retry with the same id", cause)
+		}
 		c.Done(c)
 	}
+}
+
+// errStopped rejects an append to a topic that a panic has stopped. It does not wrap the panic, so the appending
+// resource is not stopped too.
+func errStopped(cause error) error {
+	return errs.New(errs.Unavailable, "the topic was stopped by an internal error (%s); nothing was written: "+
+		"resume it with `gesta sources resume`", cause)
 }
 
 var errNotHere = errs.New(errs.NoLeader, "the topic's shard is not led here; nothing was written: try again")

@@ -114,10 +114,11 @@ func (s *shard) lead() *leader {
 	l.Go(func(dead context.Context) {
 		l.leads, l.end = context.WithCancel(dead)
 		l.Go(func(context.Context) { l.read(l.leads) })
-		if err := l.worker.run(l.leads); err != nil {
-			panic(err)
+		supervisor := errs.NewSupervisor(slog.Default())
+		if supervisor.Run(l.leads, l.worker.run); supervisor.Err() != nil {
+			panic(supervisor.Err())
 		}
-		l.worker.end()
+		l.worker.end(l.leads, nil)
 	})
 	synctest.Wait()
 	return l

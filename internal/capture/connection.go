@@ -2,9 +2,9 @@ package capture
 
 import (
 	"context"
-	"fmt"
-	"runtime/debug"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // connection is a feed and the goroutine that reads it.
@@ -16,11 +16,10 @@ type connection struct {
 
 // connect opens a feed, and reads it from then on.
 func (w *worker) connect(ctx context.Context, at Cursor) {
-	var feed Feed
-	err := guard(func() (err error) {
-		feed, err = w.origin.Open(ctx, at)
-		return err
-	})
+	feed, err := w.origin.Open(ctx, at)
+	if errs.Escalate(ctx, err) {
+		return
+	}
 	w.post(func() {
 		if w.core.Opened(time.Now(), err); err != nil {
 			return
@@ -31,6 +30,7 @@ func (w *worker) connect(ctx context.Context, at Cursor) {
 		w.show(feed)
 		go func() {
 			defer close(c.ended)
+			defer errs.Contain(ctx)
 			w.read(ctx, feed)
 		}()
 	})
@@ -39,17 +39,14 @@ func (w *worker) connect(ctx context.Context, at Cursor) {
 // read takes batches as long as there is room for them.
 func (w *worker) read(ctx context.Context, feed Feed) {
 	defer context.AfterFunc(ctx, func() {
+		defer errs.Contain(ctx)
 		w.mail.mu.Lock() // so that nobody begins to wait meanwhile
 		defer w.mail.mu.Unlock()
 		w.mail.reading.Broadcast()
 	})()
 	for w.mail.room(ctx) {
-		var b Batch
-		err := guard(func() (err error) {
-			b, err = feed.Next(ctx)
-			return err
-		})
-		if ctx.Err() != nil {
+		b, err := feed.Next(ctx)
+		if errs.Escalate(ctx, err) || ctx.Err() != nil {
 			return
 		}
 		if err != nil {
@@ -93,7 +90,8 @@ func (c *connection) close(w *worker) {
 	c.cancel()
 	<-c.ended
 	w.show(nil)
-	_ = guard(func() error { c.Close(); return nil })
+	defer errs.Contain(w.supervised)
+	c.Close()
 }
 
 // disconnect closes the feed that there is, at the worker's end.
@@ -114,14 +112,4 @@ func (w *worker) show(f Feed) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.open = f
-}
-
-// guard makes an error of a panic: what fails in one source is that source's alone.
-func guard(f func() error) (err error) {
-	defer func() {
-		if why := recover(); why != nil {
-			err = fmt.Errorf("panic: %v\n%s", why, debug.Stack())
-		}
-	}()
-	return f()
 }

@@ -77,7 +77,13 @@ func (w *worker) drain(ctx context.Context, name string) error {
 	if !is {
 		return errs.New(errs.Invalid, "source %s reads no other system: there is nothing to drain; pause it without that", name)
 	}
-	number, err := can.Drain(ctx)
+	draining, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(w.supervised, func() { // a feed that panicked never finishes draining
+		defer errs.Contain(w.supervised)
+		cancel()
+	})()
+	number, err := can.Drain(draining)
 	if err != nil {
 		return errs.New(errs.Unavailable, "source %s has lost its connection before everything was here: %w", name, err)
 	}
@@ -101,6 +107,9 @@ func (m *Sources) Resume(ctx context.Context, name, how string) (parts int, err 
 		}
 		if err != nil {
 			return parts, err
+		}
+		if r.supervisor.Resume(); r.of.truth != nil {
+			m.o.Witness(r.of.name).Resume()
 		}
 		parts++
 	}
@@ -144,7 +153,7 @@ func (m *Sources) Drain(ctx context.Context, name string) (parts int, err error)
 		} else if w == nil {
 			return parts, errs.New(errs.Unavailable, "source %s does not work: %w", name, cmpErr(why))
 		}
-		if err = w.drain(ctx, name); err != nil {
+		if err = r.supervisor.Guard(func() error { return w.drain(ctx, name) }); err != nil {
 			return parts, err
 		}
 		parts++
@@ -191,10 +200,13 @@ func (m *Sources) Remove(ctx context.Context, name string) (parts int, err error
 		if err != nil {
 			return parts, err
 		}
-		origin, err := m.open(&r.of, r.shard, r.log)
-		if err == nil {
-			err = guard(func() error { return origin.Remove(ctx, s.at.origins()) })
-		}
+		err = r.supervisor.Guard(func() error {
+			origin, err := m.open(&r.of, r.shard, r.log)
+			if err != nil {
+				return err
+			}
+			return origin.Remove(ctx, s.at.origins())
+		})
 		if err != nil {
 			return parts, errs.New(errs.Unavailable, "%w", err)
 		}

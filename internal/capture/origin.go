@@ -121,6 +121,8 @@ type Witness interface {
 	Stopped(why error)
 	// Trouble is why appends to the topic wait; nil: they do not.
 	Trouble() error
+	// Resume restarts the topic's writer if a panic has stopped it. It may be called from any goroutine.
+	Resume()
 	// Join adds to the events of a commit, behind its first stream, what was left beside them in this term.
 	Join(c *event.Commit)
 	// Wrote says that the log has a commit, with the events behind its first stream. Without an outcome, it is not known here which revisions

@@ -91,6 +91,8 @@ type running struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 
+	supervisor *errs.Supervisor
+
 	mu     sync.Mutex
 	worker *worker // nil while there is none
 	why    error   // there is none
@@ -212,7 +214,8 @@ func (m *Sources) tell() {
 }
 
 func (m *Sources) start(ctx context.Context, s source, shard uint32, log Log) *running {
-	r := &running{of: s, shard: shard, log: log, done: make(chan struct{})}
+	say := m.o.Logger.With("source", s.name, "shard", shard)
+	r := &running{of: s, shard: shard, log: log, done: make(chan struct{}), supervisor: errs.NewSupervisor(say)}
 	ctx, r.cancel = context.WithCancel(ctx)
 	m.mu.Lock()
 	m.all[place{s.id, shard}] = r
@@ -224,17 +227,23 @@ func (m *Sources) start(ctx context.Context, s source, shard uint32, log Log) *r
 	}
 	go func() {
 		defer close(r.done)
-		m.run(ctx, r, shard, log)
+		r.supervisor.Run(ctx, func(ctx context.Context) { m.run(ctx, r, say) })
 	}()
 	return r
 }
 
-// run keeps a source going. What fails stays in it: it is begun again, later each time.
-func (m *Sources) run(ctx context.Context, r *running, shard uint32, log Log) {
-	say := m.o.Logger.With("source", r.of.name, "shard", shard)
+// run runs a source until ctx is done or a panic stops it. If the source fails to start, run retries with backoff.
+func (m *Sources) run(ctx context.Context, r *running, say *slog.Logger) {
+	defer func() {
+		r.set(nil, nil)
+		if cause := r.supervisor.Err(); cause != nil && r.of.truth != nil {
+			m.o.Witness(r.of.name).Stopped(cause)
+		}
+	}()
+	defer errs.Contain(ctx)
 	for wait := firstWait; ; wait = min(2*wait, maxWait) {
-		err := m.once(ctx, r, shard, log, say)
-		if ctx.Err() != nil {
+		err := m.once(ctx, r, r.shard, r.log, say)
+		if errs.Escalate(ctx, err) || ctx.Err() != nil {
 			return
 		}
 		say.Error("a source does not work; it is tried again", "error", err, "in", wait.String())
@@ -266,7 +275,8 @@ func (m *Sources) once(ctx context.Context, r *running, shard uint32, log Log, s
 		w.witness.Stopped(nil) // what an earlier worker has said
 	}
 	r.set(w, nil)
-	return w.run(ctx)
+	w.run(ctx)
+	return nil
 }
 
 func (m *Sources) cluster() string {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // The states of a source.
@@ -96,6 +97,10 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 	}
 	if w.witness != nil {
 		if why := w.witness.Trouble(); why != nil {
+			if errs.AsPanic(why) != nil {
+				s.State, s.Reason, s.LastError = Stopped, panicReason(name, why), why.Error()
+				return s
+			}
 			s.Warnings = append(s.Warnings, "appends wait: "+why.Error())
 		}
 	}
@@ -127,16 +132,25 @@ func (m *Sources) Status(name string) []*gestav1.SourceStatus {
 func (r *running) status() *gestav1.SourceStatus {
 	w, why := r.work()
 	s := &gestav1.SourceStatus{State: Starting}
+	if w != nil {
+		why = r.supervisor.Guard(func() error { s = w.status(r.of.name); return nil })
+	}
 	switch {
 	case r.of.paused:
 		s.State, s.Reason = Paused, "`gesta sources resume "+r.of.name+"` lets it go on; until then "+r.of.waits()
-	case w != nil:
-		s = w.status(r.of.name)
+	case errs.AsPanic(why) != nil:
+		s.State, s.Reason, s.LastError = Stopped, panicReason(r.of.name, why), why.Error()
 	case why != nil:
 		s.State, s.Reason, s.LastError = Retrying, why.Error(), why.Error()
 	}
 	s.Source, s.Shard = r.of.name, r.shard
 	return s
+}
+
+// panicReason describes the panic that stopped a source, and the remedy.
+func panicReason(name string, cause error) string {
+	return fmt.Sprintf("stopped by an internal error (%s); the checkpoint was kept, and the stack is in the node's log. "+
+		"Report the bug, then retry with `gesta sources resume %s`", cause, name)
 }
 
 // waits says what becomes of facts while the source is paused.
@@ -147,7 +161,11 @@ func (s *source) waits() string {
 	return "the other system keeps its changes"
 }
 
+// work returns the source's worker, or the reason why it has none.
 func (r *running) work() (*worker, error) {
+	if cause := r.supervisor.Err(); cause != nil {
+		return nil, cause
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.worker, r.why

@@ -2,9 +2,7 @@ package capture
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"runtime/debug"
 	"sync"
 	"time"
 
@@ -24,6 +22,8 @@ type worker struct {
 	witness  Witness // nil: nobody listens
 	noted    *bool   // whether decisions of earlier terms have left something; nil: that was not looked up yet
 	say      *slog.Logger
+
+	supervised context.Context // set by run; identifies the source to errs.Contain and errs.Escalate
 
 	mail  mail
 	group sync.WaitGroup
@@ -84,20 +84,19 @@ func (m *mail) put(what func()) {
 
 func (w *worker) post(f func()) { w.mail.put(func() { w.mail.calls = append(w.mail.calls, f) }) }
 
-// run works until ctx ends, which is before the leadership does where that was planned. Then it waits a little for what is under way. An
-// error is a panic of the core.
-func (w *worker) run(ctx context.Context) (err error) {
+// run works until ctx ends, which is before the leadership does where that was planned. Then it waits a little for what is under way.
+// A panic in any of the worker's goroutines cancels ctx.
+func (w *worker) run(ctx context.Context) {
+	w.supervised = ctx
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer close(w.ended)
 	defer func() {
-		if why := recover(); why != nil {
-			err = fmt.Errorf("panic: %v\n%s", why, debug.Stack())
-		}
 		w.disconnect()
 		end()
 		w.group.Wait()
 		w.lateFeed()
 	}()
+	defer errs.Contain(ctx)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
@@ -114,7 +113,14 @@ func (w *worker) run(ctx context.Context) (err error) {
 		}
 	}
 	w.finish(life)
-	return nil
+}
+
+// spawn runs f in a goroutine that run waits for. A panic in f stops the source.
+func (w *worker) spawn(f func()) {
+	w.group.Go(func() {
+		defer errs.Contain(w.supervised)
+		f()
+	})
 }
 
 // takeMail brings the core what happened.
@@ -131,6 +137,7 @@ func (w *worker) takeMail() {
 			done.Outcome = c.Outcome
 			w.tally(done)
 		}
+		errs.Escalate(w.supervised, c.Err) // schema validation runs in the shard
 		w.core.Wrote(now, done, c.Err)
 	}
 	for i := range got {
@@ -150,15 +157,15 @@ func (w *worker) takeMail() {
 func (w *worker) step(ctx context.Context) time.Time {
 	do := w.core.Next(time.Now())
 	if do.Load {
-		w.group.Go(func() { w.load(ctx) })
+		w.spawn(func() { w.load(ctx) })
 	}
 	if do.Open != nil {
-		w.group.Go(func() { w.connect(ctx, do.Open) })
+		w.spawn(func() { w.connect(ctx, do.Open) })
 	}
 	if do.Close {
 		feed := w.feed
 		w.feed = nil
-		w.group.Go(func() {
+		w.spawn(func() {
 			feed.close(w)
 			w.post(w.core.Closed)
 		})
@@ -201,6 +208,7 @@ func (w *worker) write(ctx context.Context, all []*Write) {
 	calls := make([]*event.Call, 0, len(all))
 	for i, one := range all {
 		if err := w.make(ctx, one); err != nil {
+			errs.Escalate(ctx, err)
 			w.core.Wrote(time.Now(), one, err)
 			for _, behind := range all[i+1:] {
 				w.core.Wrote(time.Now(), behind, errBehind)

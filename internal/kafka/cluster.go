@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -74,21 +75,27 @@ func (c *Cluster) Client(options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(all, options...)...)
 }
 
+// credential resolves a secret. The library calls it on its own goroutines.
+func (c *Cluster) credential(t resource.Text) (_ string, err error) {
+	defer errs.Recover(&err)
+	return c.text(t)
+}
+
 func (c *Cluster) mechanism(s *resource.KafkaSASL) sasl.Mechanism {
 	switch s.Mechanism {
 	case "PLAIN":
 		return plain.Plain(func(context.Context) (plain.Auth, error) {
-			password, err := c.text(s.Password)
+			password, err := c.credential(s.Password)
 			return plain.Auth{User: s.User, Pass: password}, err
 		})
 	case "OAUTHBEARER":
 		return oauth.Oauth(func(context.Context) (oauth.Auth, error) {
-			token, err := c.text(s.Token)
+			token, err := c.credential(s.Token)
 			return oauth.Auth{Token: token}, err
 		})
 	}
 	login := func(context.Context) (scram.Auth, error) {
-		password, err := c.text(s.Password)
+		password, err := c.credential(s.Password)
 		return scram.Auth{User: s.User, Pass: password}, err
 	}
 	if s.Mechanism == "SCRAM-SHA-256" {

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 const (
@@ -331,7 +333,10 @@ func (p *Producer) Close() { p.client.Close() }
 // may take, and could so end the transaction after it.
 func (p *Producer) unanswered() {
 	if !p.lost.Swap(true) {
-		go p.client.Close()
+		go func() {
+			defer errs.Contain(context.Background()) // the caller learns of the failure through p.lost
+			p.client.Close()
+		}()
 	}
 }
 

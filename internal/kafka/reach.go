@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // Reach reports whether every broker answers where the cluster says that it is: the first connection may go elsewhere
@@ -27,16 +30,14 @@ func (c *Cluster) Reach(ctx context.Context) error {
 		return fmt.Errorf("no broker answers at %s: %w", strings.Join(c.of.Brokers, ", "), err)
 	}
 	found := make([]error, len(all.Brokers))
-	done := make(chan struct{})
+	var group sync.WaitGroup
 	for i, b := range all.Brokers {
-		go func() {
+		group.Go(func() {
+			defer errs.Recover(&found[i])
 			found[i] = reach(ctx, client, b)
-			done <- struct{}{}
-		}()
+		})
 	}
-	for range all.Brokers {
-		<-done
-	}
+	group.Wait()
 	return errors.Join(found...)
 }
 

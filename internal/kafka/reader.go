@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // Place is where a partition is read on. Epoch is that of the leader who wrote the record before; −1: unknown.
@@ -97,6 +99,7 @@ func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 	}
 	var missing *Missing
 	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
+		errs.Escalate(ctx, f.Err)
 		if gone := r.follow(&f); gone != nil {
 			missing = gone
 		} else if f.Err != nil && !errors.Is(f.Err, ctx.Err()) && !errors.Is(f.Err, errNoRoom) {

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 const (
@@ -52,7 +54,8 @@ func newUnpacker() (*unpacker, error) {
 }
 
 // Decompress implements kgo.Decompressor.
-func (u *unpacker) Decompress(packed []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+func (u *unpacker) Decompress(packed []byte, codec kgo.CompressionCodecType) (_ []byte, err error) {
+	defer errs.Recover(&err) // the library calls this on its own goroutines
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.held >= mostUnpacked {

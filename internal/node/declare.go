@@ -23,7 +23,9 @@ func (n *Node) serveResources(receivers map[string]delivery.Factory, origins map
 	server := declaration.New(declaration.Options{
 		Store: n.engine.host.Meta(), Log: declaredLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.mayReach, Judge: n.admission.Declare,
 		Self: n.ID(), Nodes: workplaces{otherNodes{n.engine}, n},
-		Try: func(ctx context.Context, r *resource.Resource, by event.Reading) ([]string, error) {
+		Try: func(ctx context.Context, r *resource.Resource, by event.Reading) (_ []string, err error) {
+			defer func() { errs.LogPanic(n.log.With(r.Kind, r.Name), err) }()
+			defer errs.Recover(&err)
 			if r.Kind == resource.KindSource {
 				s, err := r.Source()
 				if err != nil {

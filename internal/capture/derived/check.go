@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -38,7 +39,11 @@ func (o *origin) Check(ctx context.Context) ([]string, error) {
 	defer cancel()
 	t := &trial{mapping: o.mapping}
 	for _, shard := range o.shards(o.spec.Patterns()) {
-		if err := t.shard(ctx, o, shard); err != nil && ctx.Err() == nil {
+		err := t.shard(ctx, o, shard)
+		if errs.AsPanic(err) != nil {
+			return nil, err
+		}
+		if err != nil && ctx.Err() == nil {
 			t.unread = append(t.unread, fmt.Sprintf("the events of shard %d could not be tried: %s", shard, err))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 const (
@@ -63,8 +64,8 @@ func (f *feed) Next(ctx context.Context) (capture.Batch, error) {
 	for {
 		select {
 		case p := <-f.got:
-			if p.gap != nil {
-				return capture.Batch{}, p.gap
+			if p.err != nil {
+				return capture.Batch{}, p.err
 			}
 			return f.batch(p), nil
 		case <-look.C:
@@ -92,7 +93,11 @@ func (f *feed) follow() {
 		s := &state{}
 		f.followers[p] = s
 		r := &follower{mapping: f.mapping, part: p, has: f.has, run: f.cursor.Run, at: f.begin(p), got: f.got}
-		f.done.Go(func() { f.run(r, s) })
+		f.done.Go(func() {
+			if err := errs.Guard(func() error { return f.run(r, s) }); err != nil {
+				_ = r.give(f.ctx, &piece{err: err})
+			}
+		})
 	}
 }
 
@@ -106,16 +111,18 @@ func (f *feed) begin(p part) place {
 	return place{Position: from}
 }
 
-// run reads a shard until the feed is closed, or the shard has lost what follows.
-func (f *feed) run(r *follower, s *state) {
+// run reads a shard until the feed is closed. It returns the errors that a retry cannot fix: a gap or a panic.
+func (f *feed) run(r *follower, s *state) error {
 	for f.ctx.Err() == nil {
 		err := f.read(r)
 		if errors.Is(err, errAnew) {
 			continue
 		}
+		if errs.AsPanic(err) != nil {
+			return err
+		}
 		if gone(err) {
-			_ = r.give(f.ctx, &piece{gap: f.missing(r.at.Position, err)})
-			return
+			return f.missing(r.at.Position, err)
 		}
 		f.mu.Lock()
 		s.err = err
@@ -125,6 +132,7 @@ func (f *feed) run(r *follower, s *state) {
 		case <-time.After(retryAfter):
 		}
 	}
+	return nil
 }
 
 // errAnew ends a reader after a while: the next one says how far the shard is, though nothing came that is wanted.

@@ -41,7 +41,7 @@ type piece struct {
 	// recorded is when the newest event was written that was looked at. live: there were no more.
 	recorded time.Time
 	live     bool
-	gap      error // instead of all that: the shard has lost what follows
+	err      error // if set, the follower has ended with this error and the other fields are unused
 }
 
 // read hands on pieces until an error, or the end of ctx.

@@ -49,6 +49,8 @@ type making struct {
 	results
 	of    eventwire.Recorded
 	scope filter.Scope
+
+	panicked error // set if an expression, a migration or a schema check panicked
 }
 
 // derive makes the results of an event that is wanted. Their ids begin with id.
@@ -73,7 +75,7 @@ func (m *mapping) derive(recorded []byte, v *eventwire.View, id string) (results
 	default:
 		w.one(id, nil)
 	}
-	return w.results, nil
+	return w.results, w.panicked
 }
 
 // items makes an event of each item of a list.
@@ -232,7 +234,7 @@ func (w *making) check(e *capture.Event) error {
 
 // refuseEvent says that nothing can be made, in the stream with the key of the event.
 func (w *making) refuseEvent(id string, err error) {
-	if w.place.Has(w.topic, w.of.Key) {
+	if errs.AsPanic(err) != nil || w.place.Has(w.topic, w.of.Key) {
 		w.refuse(id, w.of.Key, err)
 	}
 }
@@ -242,6 +244,10 @@ const mostReason = 400
 
 // refuse says that an event cannot be made, in the stream in which it would be.
 func (w *making) refuse(id, key string, err error) {
+	if errs.AsPanic(err) != nil { // a bug is not the event's fault, and must not be recorded as a refusal
+		w.panicked = err
+		return
+	}
 	why := err.Error()
 	w.refused.add(fault{1, why})
 	data, _ := json.Marshal(struct {

@@ -126,6 +126,7 @@ type watched struct {
 
 // watch looks for transactions of others that hold back what is behind them. One that is there twice is no usual one.
 func (w *watched) watch(ctx context.Context) {
+	defer errs.Contain(ctx)
 	before := map[kafka.Open]bool{}
 	for ticks := time.NewTicker(lookEvery); ; {
 		select {

@@ -106,6 +106,7 @@ type writer struct {
 
 // watch looks for more partitions, and for settings by which records would go.
 func (w *writer) watch(ctx context.Context) {
+	defer errs.Contain(ctx)
 	for ticks := time.NewTicker(lookEvery); ; {
 		select {
 		case <-ctx.Done():
