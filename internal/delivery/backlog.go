@@ -179,6 +179,7 @@ func (m *Subscriptions) placeHere(ctx context.Context, at laneOf) (c Cursor, kno
 	w, _ := r.state()
 	if w == nil {
 		c, known, err := m.kept(ctx, r)
+		r.supervisor.Stop(err)
 		return c, known && err == nil
 	}
 	got := make(chan []byte, 1)

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // Condition is a compiled expression. An error says that it has no answer for an event, as when a field is missing.
@@ -47,8 +48,10 @@ type Unanswered struct {
 
 const mostTypes = 10
 
-// Match reports whether an event is wanted.
-func (c *condition) Match(recorded []byte, v *eventwire.View) (bool, error) {
+// Match reports whether an event is wanted. It fails only after a panic, which must not unwind through the shard's
+// reader that calls it.
+func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error) {
+	defer errs.Recover(&err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -65,13 +68,15 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (bool, error) {
 	}
 	if c.latest != nil {
 		newest := *v // the reader goes on with its own
-		var err error
 		if recorded, err = c.latest.form(recorded, &newest); err != nil {
 			return true, nil // it goes out, and fails there
 		}
 		v = &newest
 	}
 	ok, err := c.where.Answer(recorded, v)
+	if errs.AsPanic(err) != nil {
+		return false, err
+	}
 	if err != nil && !removes(v) { // that one has no data by nature
 		c.note(v, err)
 	}

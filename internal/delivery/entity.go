@@ -25,7 +25,7 @@ func EntityFailure(err error) *Failure {
 			f.Fault = FaultReceiver
 		}
 	}
-	return f
+	return f.causedBy(err)
 }
 
 // AppendName appends what names an event of a subscription to receivers that know repeats by it: its parts with their

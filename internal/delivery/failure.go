@@ -3,6 +3,8 @@ package delivery
 import (
 	"errors"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // What Ledger.Commit may say beside a *Failure.
@@ -12,6 +14,29 @@ var (
 	// ErrBehind is Rebuilder.Replace's, when it has held up the live table for nothing.
 	ErrBehind = errors.New("the last events did not arrive in the rebuilt table in time")
 )
+
+// EventFailure returns the failure of an event that cannot be converted for its sink because of err.
+func EventFailure(err error) *Failure {
+	return (&Failure{Fault: FaultEvent, Words: err.Error()}).causedBy(err)
+}
+
+// Classified reports whether a sink must return err unchanged, because the worker already knows how to handle it.
+func Classified(err error) bool {
+	var f *Failure
+	return err == nil || errors.As(err, &f) || errors.Is(err, ErrMoved) || errors.Is(err, ErrUnknown) ||
+		errs.AsPanic(err) != nil
+}
+
+// causedBy keeps err in f's chain if it is a recovered panic, so that it stops the lane regardless of f.Fault.
+func (f *Failure) causedBy(err error) *Failure {
+	if errs.AsPanic(err) != nil {
+		f.panicked = err
+	}
+	return f
+}
+
+// Unwrap returns the recovered panic that caused the failure, or nil.
+func (f *Failure) Unwrap() error { return f.panicked }
 
 // Error is the failure with the receiver's own words.
 func (f *Failure) Error() string {

@@ -117,7 +117,7 @@ func TestPanicOfOne(t *testing.T) {
 		log.append("orders", "a", "Paid", 10)
 		<-time.After(time.Minute)
 		lanes, err := m.Lanes(t.Context(), "")
-		if err != nil || len(lanes) != 2 || lanes[0].State != Retrying || !strings.Contains(lanes[0].Reason, "no such driver") {
+		if err != nil || len(lanes) != 2 || lanes[0].State != Stopped || !strings.Contains(lanes[0].Reason, "no such driver") {
 			t.Errorf("%+v %v", lanes, err)
 		}
 		if well.total() != 10 {

@@ -39,7 +39,11 @@ func (f *follower) run(ctx context.Context) {
 		f.end.Store(&cancel)
 		err := f.read(reading)
 		again := reading.Err() != nil || errors.Is(err, errRest)
-		if cancel(); again {
+		cancel()
+		if errs.Escalate(ctx, err) {
+			return
+		}
+		if again {
 			continue
 		}
 		if code := errs.CodeOf(err); code == errs.Invalid || code == errs.Trimmed {

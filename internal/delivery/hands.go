@@ -3,6 +3,8 @@ package delivery
 import (
 	"context"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // hands carry deliveries to the receiver beside the worker's loop. The last one that came back waits for the next errand: where events go out one
@@ -47,6 +49,9 @@ func (h *hands) rest() {
 func (w *worker) carry(next chan errand) {
 	for e := range next {
 		err := w.deliver(e.life, e.of)
+		if errs.Escalate(e.life, err) {
+			return // the delivery stays in flight, so it is not counted as a failure and the cursor cannot pass it
+		}
 		if !w.post(func() {
 			w.hands.back(next)
 			w.core.Delivered(time.Now(), e.of.ID, err)

@@ -39,7 +39,7 @@ func (s *Source) take(recorded [][]byte, keep func(*eventwire.View) bool) (event
 func readable(events []Event) error {
 	for i := range events {
 		if why := events[i].unread; why != nil {
-			return &Failure{Fault: FaultEvent, Reason: why.Error()} // it has no value of the event
+			return (&Failure{Fault: FaultEvent, Reason: why.Error()}).causedBy(why) // it has no value of the event
 		}
 	}
 	return nil

@@ -131,7 +131,7 @@ func (l *memLog) Read(_ context.Context, spec event.ReadSpec) (event.Reader, err
 	r := &memReader{l: l, spec: spec}
 	if spec.Backwards { // for its first event alone
 		for i := range l.events {
-			if r.wants(&l.events[i]) {
+			if wanted, _ := r.wants(&l.events[i]); wanted {
 				r.next = i
 			}
 		}
@@ -165,7 +165,10 @@ func (r *memReader) Next(ctx context.Context) (b event.Batch, err error) {
 	for {
 		r.l.mu.Lock()
 		for ; r.next < len(r.l.events) && len(b.Events) < 100; r.next++ {
-			if r.wants(&r.l.events[r.next]) {
+			if wanted, err := r.wants(&r.l.events[r.next]); err != nil {
+				r.l.mu.Unlock()
+				return b, err
+			} else if wanted {
 				b.Events = append(b.Events, r.l.events[r.next].Recorded)
 			}
 		}
@@ -190,15 +193,14 @@ func (r *memReader) Next(ctx context.Context) (b event.Batch, err error) {
 	}
 }
 
-func (r *memReader) wants(e *Event) bool {
+func (r *memReader) wants(e *Event) (bool, error) {
 	if r.l.removed[e.View.Offset] || e.View.Offset < r.l.first {
-		return false
+		return false, nil
 	}
 	if r.spec.Where != nil && r.inScope(&e.View) {
-		ok, err := r.spec.Where.Match(e.Recorded, &e.View)
-		return ok && err == nil
+		return r.spec.Where.Match(e.Recorded, &e.View)
 	}
-	return r.inScope(&e.View)
+	return r.inScope(&e.View), nil
 }
 
 func (r *memReader) inScope(v *eventwire.View) bool {

@@ -45,6 +45,9 @@ func (m *Subscriptions) resume(ctx context.Context, name string, lane *uint32) e
 	}
 	for _, r := range inLane(m.led(name, nil), lane) { // those that began meanwhile too: they may have read the row before
 		w, _ := r.state()
+		if failed == nil || !r.of.exact() {
+			r.supervisor.Resume()
+		}
 		if w == nil || failed != nil && r.of.exact() {
 			continue
 		}
@@ -74,7 +77,8 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 		if !r.of.exact() {
 			continue
 		}
-		if err := m.setRowPaused(ctx, r, paused); err != nil && failed == nil {
+		err := m.withLedger(r, func(ledger Ledger) error { return ledger.Pause(ctx, r.lane, paused) })
+		if err != nil && failed == nil {
 			what := "resumed"
 			if paused {
 				what = "paused"
@@ -86,13 +90,16 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 	return failed
 }
 
-func (m *Subscriptions) setRowPaused(ctx context.Context, r *running, paused bool) error {
-	w, leave, err := m.idle(r)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	return w.src.Ledger.Pause(ctx, r.lane, paused)
+// withLedger opens the lane's Ledger outside of its worker and calls f with it. A panic stops the lane.
+func (m *Subscriptions) withLedger(r *running, f func(Ledger) error) error {
+	return r.supervisor.Guard(func() error {
+		w, leave, err := m.idle(r)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		return f(w.src.Ledger)
+	})
 }
 
 // idle makes a worker that does not run, to look at a lane's cursor or to change it.

@@ -86,21 +86,22 @@ func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events ui
 		if i > 0 {
 			continue
 		}
-		w, leave, err := m.idle(r)
-		if err != nil {
-			return 0, nil, err
-		}
-		defer leave()
-		of, can := w.src.Ledger.(Rebuilder)
-		if !can {
-			return 0, nil, errs.New(errs.Invalid, "subscription %s fills no table: `gesta subscriptions restart` delivers again", name)
-		}
-		if notes, err = of.Rebuildable(ctx); err != nil {
+		err = m.withLedger(r, func(ledger Ledger) (err error) {
+			of, can := ledger.(Rebuilder)
+			if !can {
+				return errs.New(errs.Invalid, "subscription %s fills no table: `gesta subscriptions restart` delivers again", name)
+			}
+			if notes, err = of.Rebuildable(ctx); err == nil {
+				return nil
+			}
 			code := errs.Unavailable
 			if errs.CodeOf(err) == errs.Invalid {
 				code = errs.Invalid
 			}
-			return 0, nil, errs.New(code, "the table of subscription %s cannot be rebuilt: %w", name, err)
+			return errs.New(code, "the table of subscription %s cannot be rebuilt: %w", name, err)
+		})
+		if err != nil {
+			return 0, nil, err
 		}
 	}
 	return events, notes, m.none(name, nil)
@@ -112,12 +113,7 @@ func (m *Subscriptions) abandonRebuild(ctx context.Context, name string) error {
 	if len(all) == 0 {
 		return m.none(name, nil)
 	}
-	w, leave, err := m.idle(all[0])
-	if err != nil {
-		return err
-	}
-	defer leave()
-	return w.src.Ledger.(Rebuilder).Abandon(ctx, all[0].of.id)
+	return m.withLedger(all[0], func(ledger Ledger) error { return ledger.(Rebuilder).Abandon(ctx, all[0].of.id) })
 }
 
 // mayRebuild refuses what no database has to be asked about.
@@ -188,7 +184,10 @@ const (
 func (m *Subscriptions) startReplacing(ctx context.Context, r *running, w *worker) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
-	done.Go(func() { m.replace(ctx, r, w) })
+	done.Go(func() {
+		defer errs.Contain(ctx)
+		m.replace(ctx, r, w)
+	})
 	return func() {
 		cancel()
 		done.Wait()
@@ -198,7 +197,10 @@ func (m *Subscriptions) startReplacing(ctx context.Context, r *running, w *worke
 // replace has a rebuilt table take the place of the live one, as soon as that can be.
 func (m *Subscriptions) replace(ctx context.Context, r *running, w *worker) {
 	for pause := rebuildInterval; sleep(ctx, pause); {
-		_, err := guard(func() (none struct{}, err error) { return none, m.tryReplace(ctx, r, w) })
+		err := m.tryReplace(ctx, r, w)
+		if errs.Escalate(ctx, err) {
+			return
+		}
 		if err != nil && ctx.Err() == nil {
 			pause = min(2*pause, rebuildMaxInterval)
 			r.set(w, "the rebuilt table cannot take its place yet: "+err.Error())

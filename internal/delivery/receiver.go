@@ -119,4 +119,6 @@ type Failure struct {
 	Reason string
 	// RetryAfter is how long the receiver wants to be left alone, or with FaultEvent, the event; 0: it did not say.
 	RetryAfter time.Duration
+
+	panicked error // the recovered panic that caused the failure, if any
 }

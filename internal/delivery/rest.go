@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -70,6 +71,7 @@ func (m *Subscriptions) atRest(ctx context.Context, r *running, s *Status) error
 
 // kept reads a lane's cursor where that changes nothing; a lane that has none is at its start.
 func (m *Subscriptions) kept(ctx context.Context, r *running) (at Cursor, found bool, err error) {
+	defer errs.Recover(&err)
 	at = Cursor{Position: r.of.start(r.lane)}
 	if !r.far {
 		k := logCursor{log: r.log, key: cursorKey(r.lane)}

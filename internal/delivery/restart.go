@@ -25,9 +25,16 @@ type Restarting struct {
 // on. One that a person has paused goes there too, and stays paused.
 func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32, to Restarting) (events uint64, err error) {
 	for _, r := range inLane(m.led(name, shard), to.Lane) {
-		n, err := m.restart(ctx, r, to)
+		var n uint64
+		err := r.supervisor.Guard(func() (err error) {
+			n, err = m.restart(ctx, r, to)
+			return err
+		})
 		if err != nil {
 			return 0, err
+		}
+		if !to.Dry {
+			r.supervisor.Resume()
 		}
 		events += n
 	}
@@ -37,7 +44,7 @@ func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32,
 func (m *Subscriptions) restart(ctx context.Context, r *running, to Restarting) (events uint64, err error) {
 	w, why := r.state()
 	order := func(do func(*Core) error) error { return w.order(ctx, do) }
-	if w == nil && r.of.paused {
+	if w == nil && (r.of.paused || r.supervisor.Err() != nil) {
 		idle, leave, err := m.idle(r)
 		if err != nil {
 			return 0, err

@@ -62,7 +62,10 @@ func (w *worker) addStates(ctx context.Context, events []Event) error {
 		failures := make([]error, len(chunk))
 		var group sync.WaitGroup
 		for i := range chunk {
-			group.Go(func() { chunk[i].State, failures[i] = w.stateAfter(ctx, &chunk[i].View) })
+			group.Go(func() {
+				defer errs.Recover(&failures[i])
+				chunk[i].State, failures[i] = w.stateAfter(ctx, &chunk[i].View)
+			})
 		}
 		group.Wait()
 		if err := errors.Join(failures...); err != nil {

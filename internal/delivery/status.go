@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -171,8 +172,9 @@ func (m *Subscriptions) statuses(ctx context.Context, lanes []*running) []Status
 	for i, r := range lanes {
 		room <- struct{}{}
 		asked.Go(func() {
+			defer func() { <-room }()
+			defer errs.Contain(ctx)
 			all[i] = m.status(ctx, r)
-			<-room
 		})
 	}
 	asked.Wait()
@@ -200,7 +202,12 @@ func (r *running) name() string {
 	return r.of.name
 }
 
+// state returns the lane's worker, or the reason why it has none.
 func (r *running) state() (w *worker, why string) {
+	if cause := r.supervisor.Err(); cause != nil && !r.of.paused {
+		return nil, fmt.Sprintf("stopped by an internal error (%s); no event was parked or skipped, and the stack is in the "+
+			"node's log. Report the bug, then retry with `gesta subscriptions resume %s`", cause, r.name())
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.worker, r.why
@@ -224,7 +231,12 @@ func (m *Subscriptions) status(ctx context.Context, r *running) Status {
 		r.rest.set(*s.last, true)
 	}
 	if !s.loaded {
-		lost = errors.Join(lost, m.atRest(ctx, r, &s))
+		lost = errors.Join(lost, r.supervisor.Guard(func() error { return m.atRest(ctx, r, &s) }))
+	}
+	cause := r.supervisor.Err()
+	if cause != nil {
+		_, why = r.state()
+		s.LastError = cause.Error()
 	}
 	s.Subscription, s.Shard, s.Lane, s.Head = r.name(), r.lane.Shard, r.lane.Number, r.head.Load()
 	s.PolicyHeld = r.of.patient
@@ -233,6 +245,8 @@ func (m *Subscriptions) status(ctx context.Context, r *running) Status {
 		s.State, s.Reason = Paused, errDisabled(s.Subscription).Error()
 	case why == Paused:
 		s.State, s.Reason = Paused, "a person has paused it: `gesta subscriptions resume` lets it go on"
+	case cause != nil:
+		s.State, s.Reason = Stopped, why
 	case why != "":
 		s.State, s.Reason = Retrying, why
 	case lost != nil && s.Reason == "":

@@ -104,6 +104,8 @@ type running struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 
+	supervisor *errs.Supervisor
+
 	mu     sync.Mutex
 	worker *worker // nil while there is none
 	why    string  // there is none
@@ -217,7 +219,9 @@ func (m *Subscriptions) reconcile(ctx context.Context, here map[laneOf]*running,
 	for at, r := range here {
 		s, ok := want[at]
 		if ok && (s.change != r.of.change || s.mark != r.of.mark || s.paused && !r.of.paused && !r.of.exact()) {
-			noting.Go(func() { r.notePlace(ctx) })
+			noting.Go(func() {
+				_ = r.supervisor.Guard(func() error { r.notePlace(ctx); return nil })
+			})
 		}
 		if !ok || !s.same(&r.of) {
 			ended[at] = r
@@ -295,6 +299,8 @@ func (m *Subscriptions) forget(at laneOf, r *running) {
 
 func (m *Subscriptions) start(ctx context.Context, at laneOf, s subscription, log Log) *running {
 	r := &running{of: s, lane: Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}, log: log, far: s.spec.To.SQLite != nil, done: make(chan struct{})}
+	say := m.o.Logger.With("subscription", s.name, "shard", at.shard, "lane", at.lane)
+	r.supervisor = errs.NewSupervisor(say)
 	ctx, r.cancel = context.WithCancel(ctx)
 	if s.paused {
 		r.why = Paused
@@ -309,17 +315,23 @@ func (m *Subscriptions) start(ctx context.Context, at laneOf, s subscription, lo
 	go func() {
 		defer close(r.done)
 		defer m.memory.lanes.Add(-1)
-		m.run(ctx, r)
+		r.supervisor.Run(ctx, func(ctx context.Context) { m.run(ctx, r, say) })
 	}()
 	return r
 }
 
-// run keeps a lane going. What fails stays in the lane: it is begun again, later each time.
-func (m *Subscriptions) run(ctx context.Context, r *running) {
-	say := m.o.Logger.With("subscription", r.name(), "shard", r.lane.Shard, "lane", r.lane.Number)
+// run runs a lane until ctx is done or a panic stops it. If the lane fails to start, run retries with backoff.
+func (m *Subscriptions) run(ctx context.Context, r *running, say *slog.Logger) {
+	defer func() {
+		if r.supervisor.Err() != nil { // the status now comes from the stored cursor
+			r.set(nil, "")
+			r.rest.set(Cursor{}, false)
+		}
+	}()
+	defer errs.Contain(ctx)
 	for wait := firstWait; ; wait = min(2*wait, maxWait) {
 		err := m.once(ctx, r, say)
-		if ctx.Err() != nil {
+		if errs.Escalate(ctx, err) || ctx.Err() != nil {
 			return
 		}
 		say.Error("a subscription does not work; it is tried again", "error", err, "in", wait.String())
@@ -342,7 +354,8 @@ func (m *Subscriptions) once(ctx context.Context, r *running, say *slog.Logger) 
 	if _, is := rebuilds(of.name); is {
 		defer m.startReplacing(ctx, r, w)()
 	}
-	return w.run(ctx)
+	w.run(ctx)
+	return nil
 }
 
 func (r *running) set(w *worker, why string) {

@@ -3,10 +3,8 @@ package delivery
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -51,6 +49,8 @@ type worker struct {
 	kept  logCursor
 	turns Turns
 	say   *slog.Logger
+
+	supervised context.Context // set by run; identifies the lane to errs.Contain
 
 	in     chan func()
 	done   chan struct{}
@@ -109,14 +109,12 @@ func newWorker(src Source, set Settings, log Log, turns Turns, say *slog.Logger)
 }
 
 // run works until ctx ends, which is before the leadership does where that was planned. Then it waits a little for
-// what is out, and writes the cursor. An error is a panic of the core.
-func (w *worker) run(ctx context.Context) (err error) {
+// what is out, and writes the cursor. A panic in any of the worker's goroutines cancels ctx.
+func (w *worker) run(ctx context.Context) {
+	w.supervised = ctx
 	hard, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	w.held.begin(w.src.memory, w.core.set.WindowBytes)
 	defer func() {
-		if why := recover(); why != nil {
-			err = fmt.Errorf("panic: %v\n%s", why, debug.Stack())
-		}
 		cancel()
 		w.count()
 		close(w.done)
@@ -125,6 +123,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 		w.group.Wait()
 		w.held.end()
 	}()
+	defer errs.Contain(ctx)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
@@ -141,7 +140,6 @@ func (w *worker) run(ctx context.Context) (err error) {
 		}
 	}
 	w.finish(hard)
-	return nil
 }
 
 // step does what the core says, and gives the time at which it wants to be asked again.
@@ -183,8 +181,13 @@ func (w *worker) lifeOf(ctx context.Context) context.Context {
 	return ctx
 }
 
-// spawn does something beside the loop. A receiver's panic is its failure, not the node's.
-func (w *worker) spawn(f func()) { w.group.Go(f) }
+// spawn runs f in a goroutine that run waits for. A panic in f stops the lane.
+func (w *worker) spawn(f func()) {
+	w.group.Go(func() {
+		defer errs.Contain(w.supervised)
+		f()
+	})
+}
 
 // post has the loop do something; after the worker's end nothing is done, which it reports.
 func (w *worker) post(f func()) bool {
@@ -198,6 +201,9 @@ func (w *worker) post(f func()) bool {
 
 func (w *worker) load(ctx context.Context) {
 	at, row, err := w.loadCursor(ctx)
+	if errs.Escalate(ctx, err) {
+		return
+	}
 	_, end, headErr := w.log.Head(ctx, []byte(event.Cursors), []byte(w.kept.key))
 	if headErr != nil || err != nil && !row.Lost {
 		err = errors.Join(err, headErr)
@@ -225,7 +231,7 @@ func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error)
 		}
 		return at, row, err
 	}
-	row, err = guard(func() (Row, error) { return w.src.Ledger.Load(ctx, w.src.Lane) })
+	row, err = w.src.Ledger.Load(ctx, w.src.Lane)
 	if len(row.Cursor) > 0 {
 		if broken := at.Fold(row.Cursor); broken != nil {
 			return at, row, broken
@@ -238,46 +244,33 @@ func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error)
 	return at, row, err
 }
 
-// deliver hands events over, and gives what became of them.
+// deliver passes events to the sink and returns the result.
 func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	defer d.end()
-	_, err := guard(func() (none struct{}, err error) {
-		if err := w.turns.Take(ctx, w.src.Lane.Shard); err != nil {
-			return none, err
-		}
-		events, err := left(ctx, w.log, d.Events, w.src.Ledger != nil)
-		if err != nil {
-			return none, err
-		}
-		if err := readable(events); err != nil {
-			return none, err
-		}
-		if err := w.addStates(ctx, events); err != nil {
-			return none, err
-		}
-		for i := range events {
-			events[i].Subscription, events[i].Cluster = w.src.Lane.Subscription, w.src.Cluster
-			events[i].View.JSON = w.src.json
-		}
-		switch {
-		case w.src.Ledger != nil:
-			err = w.src.Ledger.Commit(ctx, w.src.Lane, d.Known, d.Next, events)
-		case len(events) > 0:
-			err = w.src.Sink.Deliver(ctx, events)
-		}
-		return none, err
-	})
-	return err
-}
-
-// guard makes a failure of a receiver's panic.
-func guard[T any](f func() (T, error)) (v T, err error) {
-	defer func() {
-		if why := recover(); why != nil {
-			err = &Failure{Code: "panic", Words: fmt.Sprintf("%v\n%s", why, debug.Stack())}
-		}
-	}()
-	return f()
+	if err := w.turns.Take(ctx, w.src.Lane.Shard); err != nil {
+		return err
+	}
+	events, err := left(ctx, w.log, d.Events, w.src.Ledger != nil)
+	if err != nil {
+		return err
+	}
+	if err := readable(events); err != nil {
+		return err
+	}
+	if err := w.addStates(ctx, events); err != nil {
+		return err
+	}
+	for i := range events {
+		events[i].Subscription, events[i].Cluster = w.src.Lane.Subscription, w.src.Cluster
+		events[i].View.JSON = w.src.json
+	}
+	switch {
+	case w.src.Ledger != nil:
+		return w.src.Ledger.Commit(ctx, w.src.Lane, d.Known, d.Next, events)
+	case len(events) > 0:
+		return w.src.Sink.Deliver(ctx, events)
+	}
+	return nil
 }
 
 func (w *worker) write(ctx context.Context, k *Write) {
@@ -353,6 +346,9 @@ func (w *worker) answerStatus() {
 // replay reads what a held stream has up to an offset.
 func (w *worker) replay(ctx context.Context, ask StreamRead) {
 	events, more, err := w.readStream(ctx, ask)
+	if errs.Escalate(ctx, err) {
+		return
+	}
 	w.post(func() {
 		if err != nil {
 			w.core.ReplayFailed(time.Now(), ask)

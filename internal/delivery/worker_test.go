@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -107,7 +108,11 @@ func startBy(t *testing.T, src Source, set Settings, log Log) (*worker, func()) 
 	w := newWorker(src, set, log, noTurns{}, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
-	go func() { done <- w.run(ctx) }()
+	go func() {
+		s := errs.NewSupervisor(w.say)
+		s.Run(ctx, w.run)
+		done <- s.Err()
+	}()
 	return w, func() {
 		if cancel(); <-done != nil {
 			t.Error("the worker failed")

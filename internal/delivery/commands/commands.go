@@ -70,7 +70,9 @@ func (o *Sink) Deliver(ctx context.Context, events []delivery.Event) error {
 			if field := errs.As(err).Details["field"]; field != "" {
 				reason += ": " + field
 			}
-			return &delivery.Failure{Fault: delivery.FaultEvent, Reason: reason, Words: err.Error()}
+			f := delivery.EventFailure(err)
+			f.Reason = reason
+			return f
 		}
 		if err := o.execute(ctx, c); err != nil && !known(err) {
 			return delivery.EntityFailure(err)

@@ -75,7 +75,7 @@ func refused(err error) error {
 	if errors.As(err, &f) {
 		return f
 	}
-	return &delivery.Failure{Fault: delivery.FaultEvent, Words: err.Error()}
+	return delivery.EventFailure(err)
 }
 
 func (o *Sink) contentType() string {

@@ -152,7 +152,7 @@ func (o *Sink) sayable(events []delivery.Event) []delivery.Event {
 			return false
 		}
 		_, err := o.custom(nil, &e)
-		return err != nil
+		return err != nil && errs.AsPanic(err) == nil // a panic must fail the delivery, not drop the event
 	}
 	if !slices.ContainsFunc(events, mute) {
 		return events

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/kafka"
 )
@@ -58,7 +59,7 @@ func first(questions []func() error) error {
 	answers := make([]error, len(questions))
 	var asked sync.WaitGroup
 	for i, ask := range questions {
-		asked.Go(func() { answers[i] = ask() })
+		asked.Go(func() { answers[i] = errs.Guard(ask) })
 	}
 	asked.Wait()
 	return cmp.Or(answers...)

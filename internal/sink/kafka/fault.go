@@ -43,8 +43,7 @@ var meanings = map[int16]meaning{
 
 // failure says whose fault an error is: Kafka's codes decide, never words.
 func (c *common) failure(err error) error {
-	var known *delivery.Failure
-	if err == nil || errors.As(err, &known) || errors.Is(err, delivery.ErrMoved) || errors.Is(err, delivery.ErrUnknown) {
+	if delivery.Classified(err) {
 		return err
 	}
 	f := &delivery.Failure{Fault: delivery.FaultReceiver, Words: err.Error()}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/kafka"
 )
 
@@ -162,7 +163,10 @@ func topicsOf(records []*kgo.Record) (names []string) {
 
 // write is Commit that ends soon when ctx does. What became of the transaction is not known then.
 func write(ctx context.Context, p Producer, records []*kgo.Record) error {
-	defer context.AfterFunc(ctx, p.Close)()
+	defer context.AfterFunc(ctx, func() {
+		defer errs.Contain(ctx)
+		p.Close()
+	})()
 	return p.Commit(records)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/kafka"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -93,10 +94,11 @@ func (m *maker) records(events []delivery.Event, more int, now time.Time) ([]*kg
 			all = append(all, &room[i])
 			continue
 		}
-		if !events[i].Removes() { // such an event has no data to make a record of
+		// A removal has no data to make a record of, so it is dropped if that fails.
+		if !events[i].Removes() || errs.AsPanic(err) != nil {
 			var f *delivery.Failure
 			if !errors.As(err, &f) {
-				f = &delivery.Failure{Fault: delivery.FaultEvent, Words: err.Error()}
+				f = delivery.EventFailure(err)
 			}
 			return nil, f
 		}

@@ -48,8 +48,7 @@ var faultOf = func() map[uint16]delivery.Fault {
 
 // failure says what an error means.
 func (l *Ledger) failure(err error) error {
-	var known *delivery.Failure
-	if err == nil || errors.As(err, &known) || errors.Is(err, delivery.ErrMoved) || errors.Is(err, delivery.ErrUnknown) {
+	if delivery.Classified(err) {
 		return err
 	}
 	oneLine := strings.ReplaceAll(err.Error(), "\n", "; ")

@@ -122,6 +122,7 @@ func (l *Ledger) commit(ctx context.Context, s session, lane delivery.Lane, know
 		l.known.Store(nil)
 	}
 	locking := l.lockAside(ctx, s, lane)
+	defer func() { _, _ = locking() }() // after a panic, the session must be idle before it is released
 	e, err := l.effects(lane, events)
 	r, failed := locking()
 	if err = cmp.Or(err, failed, r.moved(known, len(events) > 0)); err != nil {
@@ -157,6 +158,7 @@ func (l *Ledger) lockAside(ctx context.Context, s session, lane delivery.Lane) (
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		defer errs.Recover(&err)
 		r, err = l.lock(ctx, s, lane, false)
 	}()
 	return func() (*locked, error) {

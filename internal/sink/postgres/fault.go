@@ -38,8 +38,7 @@ func faultOf(e *pgconn.PgError) delivery.Fault {
 
 // failure says what an error means. After one of a server that only reads, all connections are made anew.
 func (l *Ledger) failure(err error) error {
-	var known *delivery.Failure
-	if err == nil || errors.As(err, &known) || errors.Is(err, delivery.ErrMoved) || errors.Is(err, delivery.ErrUnknown) {
+	if delivery.Classified(err) {
 		return err
 	}
 	f := &delivery.Failure{Fault: delivery.FaultReceiver, Words: l.pool.words.Cut(reason(err))}

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/sink/rows"
 )
@@ -108,6 +109,7 @@ func (l *Ledger) commit(ctx context.Context, s session, lane delivery.Lane, know
 		l.known.Store(nil)
 	}
 	locking := l.lockAside(ctx, s, lane)
+	defer func() { _, _ = locking() }() // after a panic, the session must be idle before it is released
 	e, err := l.effects(lane, events)
 	r, failed := locking()
 	if err = cmp.Or(err, failed, r.moved(known, len(events) > 0)); err != nil {
@@ -137,6 +139,7 @@ func (l *Ledger) lockAside(ctx context.Context, s session, lane delivery.Lane) (
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		defer errs.Recover(&err)
 		r, err = l.lock(ctx, s, lane, false)
 	}()
 	return func() (*locked, error) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -73,7 +74,7 @@ func (p *Plan) Touches(lane delivery.Lane, events []delivery.Event) (*Batch, err
 		half = len(events) / 2
 	}
 	first := make(chan error, 1)
-	go func() { first <- p.touchAll(lane, b, events, 0, half) }()
+	go func() { first <- errs.Guard(func() error { return p.touchAll(lane, b, events, 0, half) }) }()
 	err := p.touchAll(lane, b, events, half, len(events))
 	if err = cmp.Or(<-first, err); err == nil {
 		err = p.clear(b, events)
@@ -94,7 +95,9 @@ func (p *Plan) touchAll(lane delivery.Lane, b *Batch, events []delivery.Event, f
 		m.see(&events[i])
 		if events[i].Removes() && !p.everyEvent() {
 			if len(p.stream) == len(p.Keys) {
-				b.Touches[i] = m.forget()
+				if b.Touches[i], err = m.forget(); err != nil {
+					return err
+				}
 				b.Touches[i].Event = i
 			}
 			continue // else clear has its rows deleted, as far as they are known
@@ -115,15 +118,18 @@ func (m *mapping) see(e *delivery.Event) {
 func (p *Plan) everyEvent() bool { return len(p.Keys) > 0 && p.Keys[0].value == shard{} }
 
 // forget deletes the row of a stream that was deleted, where a stream has one row. Without a value for the key there is none.
-func (m *mapping) forget() Touch {
+func (m *mapping) forget() (Touch, error) {
 	t := Touch{Key: make([]filter.Result, len(m.Keys)), Delete: true, Forget: true}
 	for i, c := range m.Keys {
 		var err error
-		if t.Key[i], err = c.value.of(m); err != nil || t.Key[i].Kind <= filter.Null {
-			return Touch{}
+		if t.Key[i], err = c.value.of(m); errs.AsPanic(err) != nil {
+			return Touch{}, Refuse(c.Name, err)
+		}
+		if err != nil || t.Key[i].Kind <= filter.Null {
+			return Touch{}, nil
 		}
 	}
-	return t
+	return t, nil
 }
 
 // clear deletes the rows of streams that were deleted, where a stream has several: those of the batch here, and those of the table by Gone.
@@ -284,5 +290,7 @@ func (c *Column) last() string {
 
 // Refuse is the failure of an event that cannot be mapped.
 func Refuse(column string, why error) *delivery.Failure {
-	return &delivery.Failure{Fault: delivery.FaultEvent, Column: column, Words: why.Error()}
+	f := delivery.EventFailure(why)
+	f.Column = column
+	return f
 }

@@ -22,8 +22,7 @@ var inWords = regexp.MustCompile(`([^\s.,]+)\.([^\s.,]+?)(?:, .*)?(?: \(\d+\))?$
 
 // failure says what an error means. running is for one of a statement that was understood: then it may be about a value.
 func failure(err error, running bool) error {
-	var known *delivery.Failure
-	if err == nil || errors.As(err, &known) || errors.Is(err, delivery.ErrMoved) || errors.Is(err, delivery.ErrUnknown) {
+	if delivery.Classified(err) {
 		return err
 	}
 	f := &delivery.Failure{Fault: delivery.FaultReceiver, Words: err.Error()}

@@ -104,7 +104,10 @@ func address(path string, options url.Values) string {
 }
 
 // rest copies the log into the file and empties it. Where somebody reads or writes, the next time will do.
-func (f *file) rest() { _, _ = f.Exec("pragma wal_checkpoint(truncate)") }
+func (f *file) rest() {
+	defer errs.Contain(context.Background()) // the file belongs to no single subscription
+	_, _ = f.Exec("pragma wal_checkpoint(truncate)")
+}
 
 // look ends the connection when somebody has removed or replaced the file that the path names: it would go on writing into the old one, which
 // nobody sees any more.
