@@ -23,6 +23,18 @@ type AccessStatus struct {
 	Obstacles []string `json:"obstacles"`
 	// SilentNodes are those that did not answer.
 	SilentNodes []string `json:"silent_nodes,omitempty"`
+	// Warnings lists the stored rules that grant more than their topics or subscriptions suggest.
+	Warnings []AccessWarning `json:"warnings,omitempty"`
+}
+
+// AccessWarning describes a rule that combines topics or subscriptions with actions that apply to the whole cluster.
+type AccessWarning struct {
+	Rule     string   `json:"rule"`
+	Subjects []string `json:"subjects"`
+	// Actions are the actions that the rule grants on the whole cluster.
+	Actions []string `json:"actions"`
+	Message string   `json:"message"`
+	Remedy  string   `json:"remedy"`
 }
 
 // Refusal is what somebody was refused, or would have been if the cluster were closed.
@@ -61,6 +73,11 @@ func (c *Client) Access(ctx context.Context, since time.Duration) (AccessStatus,
 			Subject: r.GetSubject(), Address: r.GetAddress(), Program: r.GetProgram(), Action: r.GetAction(), Topic: r.GetTopic(), Reason: r.GetReason(),
 			Last: timeOf(r.GetLast()), Count: r.GetCount(),
 		}
+	}
+	for _, w := range m.GetWarnings() {
+		s.Warnings = append(s.Warnings, AccessWarning{
+			Rule: w.GetRule(), Subjects: w.GetSubjects(), Actions: w.GetActions(), Message: w.GetMessage(), Remedy: w.GetRemedy(),
+		})
 	}
 	for i, b := range m.GetBlocks() {
 		s.Blocks[i] = Block{Subject: b.GetSubject(), Time: timeOf(b.GetTime()), Actor: b.GetActor()}

@@ -10,10 +10,16 @@ import (
 )
 
 // Declare looks at the rules as they will be. It gives notes on those that are declared, by their names, and refuses what would shut out who
-// declares them, without force.
+// declares them, without force. It rejects a new or changed rule that appears to limit admin to some topics or
+// subscriptions, even with force. Rules that are already stored are reported instead, see overgrants.
 func (s *Server) Declare(who admin.Caller, rules, declared []access.Rule, force bool) (map[string][]string, error) {
 	if err := s.MayChange(who); err != nil {
 		return nil, err
+	}
+	for i := range declared {
+		if o := declared[i].Overgrant(); o != nil && o.Rejected {
+			return nil, errs.New(errs.Invalid, "%s; %s", o.Message, o.Remedy).With("field", "actions").With("rule", o.Rule)
+		}
 	}
 	now := s.Judge.Policy()
 	next := now.Facts

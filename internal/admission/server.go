@@ -129,6 +129,7 @@ func (s *Server) Update() (changed <-chan struct{}) {
 	if p.Unknown = !s.Known(); p.Same(was) {
 		return changed
 	}
+	s.logOvergrants(was.Rules, p.Rules)
 	s.Judge.Tick(s.Clock.Now())
 	if s.Judge.Set(p); p.Closed != was.Closed {
 		s.Logger.Info("who may do what", "closed", p.Closed)

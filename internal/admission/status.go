@@ -127,6 +127,7 @@ func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*g
 	state := s.Store.Access()
 	all, silent := s.everywhere(ctx, q.GetSince().AsDuration())
 	r := &gestav1.GetAccessResponse{Closed: state.Closed, Changed: stamp(state.Changed), MoreRefusals: all.Others, SilentNodes: silent}
+	r.Warnings = overgrants(s.Judge.Policy().Rules)
 	for _, one := range all.Refusals {
 		r.Refusals = append(r.Refusals, &gestav1.AccessRefusal{
 			Subject: one.Subject, Address: one.Addr, Program: one.Program, Action: one.Action, Topic: one.Topic, Reason: one.Reason,

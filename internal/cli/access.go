@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -98,6 +99,11 @@ func (c *accessStatusCmd) Run(a *app) error {
 	}
 	if err := a.facts(c.output, "access", accessText(&s), "blocked", blockedText(s.Blocks)); err != nil {
 		return err
+	}
+	for _, w := range s.Warnings {
+		if _, err := fmt.Fprintf(a.Out, "warning: %s\n  remedy: %s\n", w.Message, w.Remedy); err != nil {
+			return err
+		}
 	}
 	before := "cannot be closed yet: "
 	if s.Closed {

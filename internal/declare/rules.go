@@ -18,7 +18,13 @@ func (s *Server) judge(ctx context.Context, effects []resource.Effect, answer []
 	var changed []resource.Resource
 	for i := range effects {
 		e := &effects[i]
-		if e.Now.Kind != resource.KindAccess || e.Action == resource.Unchanged {
+		if e.Now.Kind != resource.KindAccess {
+			continue
+		}
+		for _, o := range access.Overgrants(resource.Rules([]resource.Resource{e.Now})) {
+			answer[i].Notes = append(answer[i].Notes, "warning: "+o.Message+"; "+o.Remedy)
+		}
+		if e.Action == resource.Unchanged {
 			continue
 		}
 		all = slices.DeleteFunc(all, func(r resource.Resource) bool { return r.Name == e.Now.Name || e.Was != nil && r.Name == e.Was.Name })

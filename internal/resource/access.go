@@ -11,7 +11,7 @@ import (
 type Access struct {
 	// Subjects are who may: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME, or anyone, with and without credentials.
 	Subjects []string `json:"subjects"`
-	// Actions are what they may do. The action admin has all the others in it.
+	// Actions are what the subjects may do. The actions operate, observe and admin always apply to the whole cluster, and admin includes all others.
 	Actions []string `json:"actions" enum:"read,append,execute,serve,consume,operate,observe,admin"`
 	// Topics are where they may read, append, execute and serve: names of topics and kinds of entities, in which * stands for any text.
 	Topics []string `json:"topics,omitempty"`
@@ -35,17 +35,18 @@ func (a *Access) check(refuse refuseFunc) {
 	}
 	r := a.Rule("")
 	topical := slices.ContainsFunc(r.Actions, access.Action.Topical)
+	const clusterWide = "; operate, observe and admin always apply to the whole cluster"
 	switch {
 	case topical && len(a.Topics) == 0:
 		refuse("topics", `is missing: name the topics, or give ["*"] for all; left out, it never means all`)
 	case !topical && len(a.Topics) > 0:
-		refuse("topics", "is given, and none of the actions is about topics: leave it out, or add read, append, execute or serve")
+		refuse("topics", "is given, but none of the actions is about topics: it limits only read, append, execute and serve"+clusterWide)
 	}
 	switch consumes := slices.Contains(r.Actions, access.Consume); {
 	case consumes && len(a.Subscriptions) == 0:
 		refuse("subscriptions", `is missing: name those whose events may be consumed, or give ["*"] for all`)
 	case !consumes && len(a.Subscriptions) > 0:
-		refuse("subscriptions", "is given, and consume is not among the actions: add it, or leave subscriptions out")
+		refuse("subscriptions", "is given, but consume is not among the actions: it limits only consume"+clusterWide)
 	}
 	for field, patterns := range map[string][]string{"topics": a.Topics, "subscriptions": a.Subscriptions} {
 		for _, p := range patterns {

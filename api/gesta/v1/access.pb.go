@@ -224,7 +224,9 @@ type GetAccessResponse struct {
 	// Why the cluster cannot be closed yet, one reason each; when it is closed, what of its nodes is wrong.
 	Obstacles []string `protobuf:"bytes,6,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
 	// The nodes that did not answer.
-	SilentNodes   []string `protobuf:"bytes,7,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
+	SilentNodes []string `protobuf:"bytes,7,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
+	// The stored rules that grant more than their topics or subscriptions suggest.
+	Warnings      []*AccessWarning `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -308,6 +310,92 @@ func (x *GetAccessResponse) GetSilentNodes() []string {
 	return nil
 }
 
+func (x *GetAccessResponse) GetWarnings() []*AccessWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+// AccessWarning describes a rule that combines topics or subscriptions with actions that apply to the whole cluster.
+type AccessWarning struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the rule.
+	Rule     string   `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`
+	Subjects []string `protobuf:"bytes,2,rep,name=subjects,proto3" json:"subjects,omitempty"`
+	// The actions that the rule grants on the whole cluster.
+	Actions       []string `protobuf:"bytes,3,rep,name=actions,proto3" json:"actions,omitempty"`
+	Message       string   `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
+	Remedy        string   `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccessWarning) Reset() {
+	*x = AccessWarning{}
+	mi := &file_gesta_v1_access_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccessWarning) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccessWarning) ProtoMessage() {}
+
+func (x *AccessWarning) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_access_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccessWarning.ProtoReflect.Descriptor instead.
+func (*AccessWarning) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *AccessWarning) GetRule() string {
+	if x != nil {
+		return x.Rule
+	}
+	return ""
+}
+
+func (x *AccessWarning) GetSubjects() []string {
+	if x != nil {
+		return x.Subjects
+	}
+	return nil
+}
+
+func (x *AccessWarning) GetActions() []string {
+	if x != nil {
+		return x.Actions
+	}
+	return nil
+}
+
+func (x *AccessWarning) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *AccessWarning) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
 // AccessRefusal is what a caller was refused, or would have been.
 type AccessRefusal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -328,7 +416,7 @@ type AccessRefusal struct {
 
 func (x *AccessRefusal) Reset() {
 	*x = AccessRefusal{}
-	mi := &file_gesta_v1_access_proto_msgTypes[4]
+	mi := &file_gesta_v1_access_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -340,7 +428,7 @@ func (x *AccessRefusal) String() string {
 func (*AccessRefusal) ProtoMessage() {}
 
 func (x *AccessRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[4]
+	mi := &file_gesta_v1_access_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -353,7 +441,7 @@ func (x *AccessRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRefusal.ProtoReflect.Descriptor instead.
 func (*AccessRefusal) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{4}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *AccessRefusal) GetSubject() string {
@@ -424,7 +512,7 @@ type SubjectBlock struct {
 
 func (x *SubjectBlock) Reset() {
 	*x = SubjectBlock{}
-	mi := &file_gesta_v1_access_proto_msgTypes[5]
+	mi := &file_gesta_v1_access_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -436,7 +524,7 @@ func (x *SubjectBlock) String() string {
 func (*SubjectBlock) ProtoMessage() {}
 
 func (x *SubjectBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[5]
+	mi := &file_gesta_v1_access_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -449,7 +537,7 @@ func (x *SubjectBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectBlock.ProtoReflect.Descriptor instead.
 func (*SubjectBlock) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SubjectBlock) GetSubject() string {
@@ -485,7 +573,7 @@ type CloseAccessRequest struct {
 
 func (x *CloseAccessRequest) Reset() {
 	*x = CloseAccessRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[6]
+	mi := &file_gesta_v1_access_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +585,7 @@ func (x *CloseAccessRequest) String() string {
 func (*CloseAccessRequest) ProtoMessage() {}
 
 func (x *CloseAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[6]
+	mi := &file_gesta_v1_access_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +598,7 @@ func (x *CloseAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseAccessRequest.ProtoReflect.Descriptor instead.
 func (*CloseAccessRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CloseAccessRequest) GetForce() bool {
@@ -537,7 +625,7 @@ type CloseAccessResponse struct {
 
 func (x *CloseAccessResponse) Reset() {
 	*x = CloseAccessResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[7]
+	mi := &file_gesta_v1_access_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -549,7 +637,7 @@ func (x *CloseAccessResponse) String() string {
 func (*CloseAccessResponse) ProtoMessage() {}
 
 func (x *CloseAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[7]
+	mi := &file_gesta_v1_access_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -562,7 +650,7 @@ func (x *CloseAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseAccessResponse.ProtoReflect.Descriptor instead.
 func (*CloseAccessResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CloseAccessResponse) GetSilentNodes() []string {
@@ -580,7 +668,7 @@ type OpenAccessRequest struct {
 
 func (x *OpenAccessRequest) Reset() {
 	*x = OpenAccessRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[8]
+	mi := &file_gesta_v1_access_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -592,7 +680,7 @@ func (x *OpenAccessRequest) String() string {
 func (*OpenAccessRequest) ProtoMessage() {}
 
 func (x *OpenAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[8]
+	mi := &file_gesta_v1_access_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -605,7 +693,7 @@ func (x *OpenAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenAccessRequest.ProtoReflect.Descriptor instead.
 func (*OpenAccessRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{9}
 }
 
 type OpenAccessResponse struct {
@@ -618,7 +706,7 @@ type OpenAccessResponse struct {
 
 func (x *OpenAccessResponse) Reset() {
 	*x = OpenAccessResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[9]
+	mi := &file_gesta_v1_access_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -630,7 +718,7 @@ func (x *OpenAccessResponse) String() string {
 func (*OpenAccessResponse) ProtoMessage() {}
 
 func (x *OpenAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[9]
+	mi := &file_gesta_v1_access_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -643,7 +731,7 @@ func (x *OpenAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenAccessResponse.ProtoReflect.Descriptor instead.
 func (*OpenAccessResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *OpenAccessResponse) GetSilentNodes() []string {
@@ -669,7 +757,7 @@ type CheckAccessRequest struct {
 
 func (x *CheckAccessRequest) Reset() {
 	*x = CheckAccessRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[10]
+	mi := &file_gesta_v1_access_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -681,7 +769,7 @@ func (x *CheckAccessRequest) String() string {
 func (*CheckAccessRequest) ProtoMessage() {}
 
 func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[10]
+	mi := &file_gesta_v1_access_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -694,7 +782,7 @@ func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessRequest.ProtoReflect.Descriptor instead.
 func (*CheckAccessRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CheckAccessRequest) GetSubject() string {
@@ -738,7 +826,7 @@ type CheckAccessResponse struct {
 
 func (x *CheckAccessResponse) Reset() {
 	*x = CheckAccessResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[11]
+	mi := &file_gesta_v1_access_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +838,7 @@ func (x *CheckAccessResponse) String() string {
 func (*CheckAccessResponse) ProtoMessage() {}
 
 func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[11]
+	mi := &file_gesta_v1_access_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +851,7 @@ func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessResponse.ProtoReflect.Descriptor instead.
 func (*CheckAccessResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CheckAccessResponse) GetAllowed() bool {
@@ -796,7 +884,7 @@ type BlockSubjectRequest struct {
 
 func (x *BlockSubjectRequest) Reset() {
 	*x = BlockSubjectRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[12]
+	mi := &file_gesta_v1_access_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -808,7 +896,7 @@ func (x *BlockSubjectRequest) String() string {
 func (*BlockSubjectRequest) ProtoMessage() {}
 
 func (x *BlockSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[12]
+	mi := &file_gesta_v1_access_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -821,7 +909,7 @@ func (x *BlockSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSubjectRequest.ProtoReflect.Descriptor instead.
 func (*BlockSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BlockSubjectRequest) GetSubject() string {
@@ -841,7 +929,7 @@ type BlockSubjectResponse struct {
 
 func (x *BlockSubjectResponse) Reset() {
 	*x = BlockSubjectResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[13]
+	mi := &file_gesta_v1_access_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -853,7 +941,7 @@ func (x *BlockSubjectResponse) String() string {
 func (*BlockSubjectResponse) ProtoMessage() {}
 
 func (x *BlockSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[13]
+	mi := &file_gesta_v1_access_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -866,7 +954,7 @@ func (x *BlockSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSubjectResponse.ProtoReflect.Descriptor instead.
 func (*BlockSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BlockSubjectResponse) GetSilentNodes() []string {
@@ -885,7 +973,7 @@ type UnblockSubjectRequest struct {
 
 func (x *UnblockSubjectRequest) Reset() {
 	*x = UnblockSubjectRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[14]
+	mi := &file_gesta_v1_access_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +985,7 @@ func (x *UnblockSubjectRequest) String() string {
 func (*UnblockSubjectRequest) ProtoMessage() {}
 
 func (x *UnblockSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[14]
+	mi := &file_gesta_v1_access_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +998,7 @@ func (x *UnblockSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockSubjectRequest.ProtoReflect.Descriptor instead.
 func (*UnblockSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *UnblockSubjectRequest) GetSubject() string {
@@ -928,7 +1016,7 @@ type UnblockSubjectResponse struct {
 
 func (x *UnblockSubjectResponse) Reset() {
 	*x = UnblockSubjectResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[15]
+	mi := &file_gesta_v1_access_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -940,7 +1028,7 @@ func (x *UnblockSubjectResponse) String() string {
 func (*UnblockSubjectResponse) ProtoMessage() {}
 
 func (x *UnblockSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[15]
+	mi := &file_gesta_v1_access_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -953,7 +1041,7 @@ func (x *UnblockSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockSubjectResponse.ProtoReflect.Descriptor instead.
 func (*UnblockSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{16}
 }
 
 type ListTokensRequest struct {
@@ -964,7 +1052,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[16]
+	mi := &file_gesta_v1_access_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1064,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[16]
+	mi := &file_gesta_v1_access_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1077,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{16}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{17}
 }
 
 type ListTokensResponse struct {
@@ -1001,7 +1089,7 @@ type ListTokensResponse struct {
 
 func (x *ListTokensResponse) Reset() {
 	*x = ListTokensResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[17]
+	mi := &file_gesta_v1_access_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1013,7 +1101,7 @@ func (x *ListTokensResponse) String() string {
 func (*ListTokensResponse) ProtoMessage() {}
 
 func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[17]
+	mi := &file_gesta_v1_access_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1026,7 +1114,7 @@ func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{17}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListTokensResponse) GetTokens() []*AccessToken {
@@ -1054,7 +1142,7 @@ type AccessToken struct {
 
 func (x *AccessToken) Reset() {
 	*x = AccessToken{}
-	mi := &file_gesta_v1_access_proto_msgTypes[18]
+	mi := &file_gesta_v1_access_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1066,7 +1154,7 @@ func (x *AccessToken) String() string {
 func (*AccessToken) ProtoMessage() {}
 
 func (x *AccessToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[18]
+	mi := &file_gesta_v1_access_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1079,7 +1167,7 @@ func (x *AccessToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessToken.ProtoReflect.Descriptor instead.
 func (*AccessToken) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{18}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AccessToken) GetName() string {
@@ -1136,7 +1224,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[19]
+	mi := &file_gesta_v1_access_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1148,7 +1236,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[19]
+	mi := &file_gesta_v1_access_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1161,7 +1249,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{19}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -1191,7 +1279,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[20]
+	mi := &file_gesta_v1_access_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1203,7 +1291,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[20]
+	mi := &file_gesta_v1_access_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1216,7 +1304,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{20}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CreateTokenResponse) GetSecret() string {
@@ -1249,7 +1337,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[21]
+	mi := &file_gesta_v1_access_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1261,7 +1349,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[21]
+	mi := &file_gesta_v1_access_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1274,7 +1362,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{21}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RevokeTokenRequest) GetName() string {
@@ -1296,7 +1384,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[22]
+	mi := &file_gesta_v1_access_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1308,7 +1396,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[22]
+	mi := &file_gesta_v1_access_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1321,7 +1409,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{22}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RevokeTokenResponse) GetSilentNodes() []string {
@@ -1354,7 +1442,7 @@ const file_gesta_v1_access_proto_rawDesc = "" +
 	"\x06closed\x18\a \x01(\bR\x06closed\x12\x18\n" +
 	"\aproblem\x18\b \x01(\tR\aproblem\"C\n" +
 	"\x10GetAccessRequest\x12/\n" +
-	"\x05since\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05since\"\xac\x02\n" +
+	"\x05since\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05since\"\xe1\x02\n" +
 	"\x11GetAccessResponse\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\bR\x06closed\x124\n" +
 	"\achanged\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\achanged\x123\n" +
@@ -1362,7 +1450,14 @@ const file_gesta_v1_access_proto_rawDesc = "" +
 	"\rmore_refusals\x18\x04 \x01(\x04R\fmoreRefusals\x12.\n" +
 	"\x06blocks\x18\x05 \x03(\v2\x16.gesta.v1.SubjectBlockR\x06blocks\x12\x1c\n" +
 	"\tobstacles\x18\x06 \x03(\tR\tobstacles\x12!\n" +
-	"\fsilent_nodes\x18\a \x03(\tR\vsilentNodes\"\xe9\x01\n" +
+	"\fsilent_nodes\x18\a \x03(\tR\vsilentNodes\x123\n" +
+	"\bwarnings\x18\b \x03(\v2\x17.gesta.v1.AccessWarningR\bwarnings\"\x8b\x01\n" +
+	"\rAccessWarning\x12\x12\n" +
+	"\x04rule\x18\x01 \x01(\tR\x04rule\x12\x1a\n" +
+	"\bsubjects\x18\x02 \x03(\tR\bsubjects\x12\x18\n" +
+	"\aactions\x18\x03 \x03(\tR\aactions\x12\x18\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xe9\x01\n" +
 	"\rAccessRefusal\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x18\n" +
@@ -1449,73 +1544,75 @@ func file_gesta_v1_access_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_access_proto_rawDescData
 }
 
-var file_gesta_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_gesta_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_gesta_v1_access_proto_goTypes = []any{
 	(*WhoAmIRequest)(nil),          // 0: gesta.v1.WhoAmIRequest
 	(*WhoAmIResponse)(nil),         // 1: gesta.v1.WhoAmIResponse
 	(*GetAccessRequest)(nil),       // 2: gesta.v1.GetAccessRequest
 	(*GetAccessResponse)(nil),      // 3: gesta.v1.GetAccessResponse
-	(*AccessRefusal)(nil),          // 4: gesta.v1.AccessRefusal
-	(*SubjectBlock)(nil),           // 5: gesta.v1.SubjectBlock
-	(*CloseAccessRequest)(nil),     // 6: gesta.v1.CloseAccessRequest
-	(*CloseAccessResponse)(nil),    // 7: gesta.v1.CloseAccessResponse
-	(*OpenAccessRequest)(nil),      // 8: gesta.v1.OpenAccessRequest
-	(*OpenAccessResponse)(nil),     // 9: gesta.v1.OpenAccessResponse
-	(*CheckAccessRequest)(nil),     // 10: gesta.v1.CheckAccessRequest
-	(*CheckAccessResponse)(nil),    // 11: gesta.v1.CheckAccessResponse
-	(*BlockSubjectRequest)(nil),    // 12: gesta.v1.BlockSubjectRequest
-	(*BlockSubjectResponse)(nil),   // 13: gesta.v1.BlockSubjectResponse
-	(*UnblockSubjectRequest)(nil),  // 14: gesta.v1.UnblockSubjectRequest
-	(*UnblockSubjectResponse)(nil), // 15: gesta.v1.UnblockSubjectResponse
-	(*ListTokensRequest)(nil),      // 16: gesta.v1.ListTokensRequest
-	(*ListTokensResponse)(nil),     // 17: gesta.v1.ListTokensResponse
-	(*AccessToken)(nil),            // 18: gesta.v1.AccessToken
-	(*CreateTokenRequest)(nil),     // 19: gesta.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),    // 20: gesta.v1.CreateTokenResponse
-	(*RevokeTokenRequest)(nil),     // 21: gesta.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),    // 22: gesta.v1.RevokeTokenResponse
-	(*timestamppb.Timestamp)(nil),  // 23: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),    // 24: google.protobuf.Duration
+	(*AccessWarning)(nil),          // 4: gesta.v1.AccessWarning
+	(*AccessRefusal)(nil),          // 5: gesta.v1.AccessRefusal
+	(*SubjectBlock)(nil),           // 6: gesta.v1.SubjectBlock
+	(*CloseAccessRequest)(nil),     // 7: gesta.v1.CloseAccessRequest
+	(*CloseAccessResponse)(nil),    // 8: gesta.v1.CloseAccessResponse
+	(*OpenAccessRequest)(nil),      // 9: gesta.v1.OpenAccessRequest
+	(*OpenAccessResponse)(nil),     // 10: gesta.v1.OpenAccessResponse
+	(*CheckAccessRequest)(nil),     // 11: gesta.v1.CheckAccessRequest
+	(*CheckAccessResponse)(nil),    // 12: gesta.v1.CheckAccessResponse
+	(*BlockSubjectRequest)(nil),    // 13: gesta.v1.BlockSubjectRequest
+	(*BlockSubjectResponse)(nil),   // 14: gesta.v1.BlockSubjectResponse
+	(*UnblockSubjectRequest)(nil),  // 15: gesta.v1.UnblockSubjectRequest
+	(*UnblockSubjectResponse)(nil), // 16: gesta.v1.UnblockSubjectResponse
+	(*ListTokensRequest)(nil),      // 17: gesta.v1.ListTokensRequest
+	(*ListTokensResponse)(nil),     // 18: gesta.v1.ListTokensResponse
+	(*AccessToken)(nil),            // 19: gesta.v1.AccessToken
+	(*CreateTokenRequest)(nil),     // 20: gesta.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),    // 21: gesta.v1.CreateTokenResponse
+	(*RevokeTokenRequest)(nil),     // 22: gesta.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),    // 23: gesta.v1.RevokeTokenResponse
+	(*timestamppb.Timestamp)(nil),  // 24: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),    // 25: google.protobuf.Duration
 }
 var file_gesta_v1_access_proto_depIdxs = []int32{
-	23, // 0: gesta.v1.WhoAmIResponse.until:type_name -> google.protobuf.Timestamp
-	24, // 1: gesta.v1.GetAccessRequest.since:type_name -> google.protobuf.Duration
-	23, // 2: gesta.v1.GetAccessResponse.changed:type_name -> google.protobuf.Timestamp
-	4,  // 3: gesta.v1.GetAccessResponse.refusals:type_name -> gesta.v1.AccessRefusal
-	5,  // 4: gesta.v1.GetAccessResponse.blocks:type_name -> gesta.v1.SubjectBlock
-	23, // 5: gesta.v1.AccessRefusal.last:type_name -> google.protobuf.Timestamp
-	23, // 6: gesta.v1.SubjectBlock.time:type_name -> google.protobuf.Timestamp
-	24, // 7: gesta.v1.CloseAccessRequest.since:type_name -> google.protobuf.Duration
-	18, // 8: gesta.v1.ListTokensResponse.tokens:type_name -> gesta.v1.AccessToken
-	23, // 9: gesta.v1.AccessToken.created:type_name -> google.protobuf.Timestamp
-	23, // 10: gesta.v1.AccessToken.expires:type_name -> google.protobuf.Timestamp
-	24, // 11: gesta.v1.CreateTokenRequest.lifetime:type_name -> google.protobuf.Duration
-	18, // 12: gesta.v1.CreateTokenResponse.token:type_name -> gesta.v1.AccessToken
-	0,  // 13: gesta.v1.Access.WhoAmI:input_type -> gesta.v1.WhoAmIRequest
-	2,  // 14: gesta.v1.Access.GetAccess:input_type -> gesta.v1.GetAccessRequest
-	6,  // 15: gesta.v1.Access.CloseAccess:input_type -> gesta.v1.CloseAccessRequest
-	8,  // 16: gesta.v1.Access.OpenAccess:input_type -> gesta.v1.OpenAccessRequest
-	10, // 17: gesta.v1.Access.CheckAccess:input_type -> gesta.v1.CheckAccessRequest
-	12, // 18: gesta.v1.Access.BlockSubject:input_type -> gesta.v1.BlockSubjectRequest
-	14, // 19: gesta.v1.Access.UnblockSubject:input_type -> gesta.v1.UnblockSubjectRequest
-	16, // 20: gesta.v1.Access.ListTokens:input_type -> gesta.v1.ListTokensRequest
-	19, // 21: gesta.v1.Access.CreateToken:input_type -> gesta.v1.CreateTokenRequest
-	21, // 22: gesta.v1.Access.RevokeToken:input_type -> gesta.v1.RevokeTokenRequest
-	1,  // 23: gesta.v1.Access.WhoAmI:output_type -> gesta.v1.WhoAmIResponse
-	3,  // 24: gesta.v1.Access.GetAccess:output_type -> gesta.v1.GetAccessResponse
-	7,  // 25: gesta.v1.Access.CloseAccess:output_type -> gesta.v1.CloseAccessResponse
-	9,  // 26: gesta.v1.Access.OpenAccess:output_type -> gesta.v1.OpenAccessResponse
-	11, // 27: gesta.v1.Access.CheckAccess:output_type -> gesta.v1.CheckAccessResponse
-	13, // 28: gesta.v1.Access.BlockSubject:output_type -> gesta.v1.BlockSubjectResponse
-	15, // 29: gesta.v1.Access.UnblockSubject:output_type -> gesta.v1.UnblockSubjectResponse
-	17, // 30: gesta.v1.Access.ListTokens:output_type -> gesta.v1.ListTokensResponse
-	20, // 31: gesta.v1.Access.CreateToken:output_type -> gesta.v1.CreateTokenResponse
-	22, // 32: gesta.v1.Access.RevokeToken:output_type -> gesta.v1.RevokeTokenResponse
-	23, // [23:33] is the sub-list for method output_type
-	13, // [13:23] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	24, // 0: gesta.v1.WhoAmIResponse.until:type_name -> google.protobuf.Timestamp
+	25, // 1: gesta.v1.GetAccessRequest.since:type_name -> google.protobuf.Duration
+	24, // 2: gesta.v1.GetAccessResponse.changed:type_name -> google.protobuf.Timestamp
+	5,  // 3: gesta.v1.GetAccessResponse.refusals:type_name -> gesta.v1.AccessRefusal
+	6,  // 4: gesta.v1.GetAccessResponse.blocks:type_name -> gesta.v1.SubjectBlock
+	4,  // 5: gesta.v1.GetAccessResponse.warnings:type_name -> gesta.v1.AccessWarning
+	24, // 6: gesta.v1.AccessRefusal.last:type_name -> google.protobuf.Timestamp
+	24, // 7: gesta.v1.SubjectBlock.time:type_name -> google.protobuf.Timestamp
+	25, // 8: gesta.v1.CloseAccessRequest.since:type_name -> google.protobuf.Duration
+	19, // 9: gesta.v1.ListTokensResponse.tokens:type_name -> gesta.v1.AccessToken
+	24, // 10: gesta.v1.AccessToken.created:type_name -> google.protobuf.Timestamp
+	24, // 11: gesta.v1.AccessToken.expires:type_name -> google.protobuf.Timestamp
+	25, // 12: gesta.v1.CreateTokenRequest.lifetime:type_name -> google.protobuf.Duration
+	19, // 13: gesta.v1.CreateTokenResponse.token:type_name -> gesta.v1.AccessToken
+	0,  // 14: gesta.v1.Access.WhoAmI:input_type -> gesta.v1.WhoAmIRequest
+	2,  // 15: gesta.v1.Access.GetAccess:input_type -> gesta.v1.GetAccessRequest
+	7,  // 16: gesta.v1.Access.CloseAccess:input_type -> gesta.v1.CloseAccessRequest
+	9,  // 17: gesta.v1.Access.OpenAccess:input_type -> gesta.v1.OpenAccessRequest
+	11, // 18: gesta.v1.Access.CheckAccess:input_type -> gesta.v1.CheckAccessRequest
+	13, // 19: gesta.v1.Access.BlockSubject:input_type -> gesta.v1.BlockSubjectRequest
+	15, // 20: gesta.v1.Access.UnblockSubject:input_type -> gesta.v1.UnblockSubjectRequest
+	17, // 21: gesta.v1.Access.ListTokens:input_type -> gesta.v1.ListTokensRequest
+	20, // 22: gesta.v1.Access.CreateToken:input_type -> gesta.v1.CreateTokenRequest
+	22, // 23: gesta.v1.Access.RevokeToken:input_type -> gesta.v1.RevokeTokenRequest
+	1,  // 24: gesta.v1.Access.WhoAmI:output_type -> gesta.v1.WhoAmIResponse
+	3,  // 25: gesta.v1.Access.GetAccess:output_type -> gesta.v1.GetAccessResponse
+	8,  // 26: gesta.v1.Access.CloseAccess:output_type -> gesta.v1.CloseAccessResponse
+	10, // 27: gesta.v1.Access.OpenAccess:output_type -> gesta.v1.OpenAccessResponse
+	12, // 28: gesta.v1.Access.CheckAccess:output_type -> gesta.v1.CheckAccessResponse
+	14, // 29: gesta.v1.Access.BlockSubject:output_type -> gesta.v1.BlockSubjectResponse
+	16, // 30: gesta.v1.Access.UnblockSubject:output_type -> gesta.v1.UnblockSubjectResponse
+	18, // 31: gesta.v1.Access.ListTokens:output_type -> gesta.v1.ListTokensResponse
+	21, // 32: gesta.v1.Access.CreateToken:output_type -> gesta.v1.CreateTokenResponse
+	23, // 33: gesta.v1.Access.RevokeToken:output_type -> gesta.v1.RevokeTokenResponse
+	24, // [24:34] is the sub-list for method output_type
+	14, // [14:24] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_access_proto_init() }
@@ -1529,7 +1626,7 @@ func file_gesta_v1_access_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_access_proto_rawDesc), len(file_gesta_v1_access_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

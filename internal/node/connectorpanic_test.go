@@ -1,0 +1,47 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// Connectors that panic when opened fail the apply. If they are forced in, the node still serves, also after a restart.
+func TestNodeSurvivesPanickingConnectors(t *testing.T) {
+	const text = "kind: subscription\nname: hook\ntopic: orders\nto: {http: {url: 'http://mail.example'}}\n---\n" +
+		"kind: source\nname: shop\ntopic: items\npostgres: {url: 'postgres://db.example/shop', tables: [items]}\n"
+	config, options := testConfig(t, t.TempDir()), []Option{
+		WithReceivers(map[string]delivery.Factory{
+			"http": func(*resource.Subscription) (delivery.Receiver, error) { panic("sink bug") },
+		}),
+		WithOrigins(map[string]capture.Factory{
+			"postgres": func(capture.Place, *resource.Source) (capture.Origin, error) { panic("source bug") },
+		}),
+	}
+	n := start(t, config, options...)
+	c := clientOf(t, n)
+	put(t, dial(t, n), "orders", "a")
+	_, err := applyYAML(within(t), c, text)
+	if err == nil || !strings.Contains(err.Error(), "sink bug") || !strings.Contains(err.Error(), "source bug") {
+		t.Fatalf("apply returned %v", err)
+	}
+	if _, err := applyYAML(within(t), c, text, client.Force()); err != nil {
+		t.Fatal(err)
+	}
+	for restart := range 2 {
+		if restart > 0 {
+			closeNode(t, n)
+			n = start(t, config, options...)
+		}
+		eventually(t, "both resources are stopped", func() bool {
+			lanes, _ := n.subscriptions.Lanes(t.Context(), "hook")
+			sources := n.sources.Status("shop")
+			return len(lanes) == 1 && lanes[0].State == delivery.Stopped && len(sources) == 1 && sources[0].GetState() == capture.Stopped
+		})
+		put(t, dial(t, n), "orders", "a")
+	}
+}
