@@ -12,6 +12,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/gesta-db/gesta/internal/errs"
 	address "github.com/gesta-db/gesta/internal/mysql"
 )
 
@@ -66,7 +67,10 @@ func startDump(ctx context.Context, a *address.Address, number uint32, known gti
 	if err != nil {
 		return dump{}, err
 	}
-	defer context.AfterFunc(ctx, func() { hangUp(c) })()
+	defer context.AfterFunc(ctx, func() {
+		defer errs.Contain(ctx)
+		hangUp(c)
+	})()
 	// The checksums that the server has written are held against what comes. An append can take long, and nobody reads meanwhile.
 	settings := []string{
 		"set @source_binlog_checksum = @@global.binlog_checksum, @master_binlog_checksum = @@global.binlog_checksum",

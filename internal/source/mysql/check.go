@@ -116,7 +116,10 @@ func (f *feed) dumps(ctx context.Context) error {
 		return err
 	}
 	defer hangUp(d.Conn)
-	defer context.AfterFunc(ctx, func() { hangUp(d.Conn) })()
+	defer context.AfterFunc(ctx, func() {
+		defer errs.Contain(ctx)
+		hangUp(d.Conn)
+	})()
 	if _, err = d.next(); number(err) == 0 && err != nil {
 		return stop("this address does not give a binlog, as a proxy would not: give the server's own (%v)", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/source/tables"
 )
 
@@ -46,8 +47,8 @@ type feed struct {
 func moves(p patch) capture.Batch { return capture.Batch{Due: true, Moved: p.Bytes()} }
 
 // begin starts the feed's work. It goes on until Close, or until one of its parts cannot.
-func (f *feed) begin() {
-	ctx, cancel := context.WithCancelCause(context.Background())
+func (f *feed) begin(ctx context.Context) {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	f.cancel = cancel
 	if len(f.noted) > 0 {
 		_, _ = f.queue.Put(ctx, moves(f.noted), 0) // an empty queue has room
@@ -56,10 +57,17 @@ func (f *feed) begin() {
 	rows, _ := reader.translator.(*tables.Events) // those of an outbox have no streams of their own
 	reader.streams = tables.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}
 	if !f.origin.outbox {
-		f.ended.Go(func() { cancel(reader.run(ctx)) })
+		f.ended.Go(func() {
+			defer errs.Contain(ctx)
+			cancel(reader.run(ctx))
+		})
 	}
-	f.ended.Go(func() { cancel(f.watch(ctx)) })
 	f.ended.Go(func() {
+		defer errs.Contain(ctx)
+		cancel(f.watch(ctx))
+	})
+	f.ended.Go(func() {
+		defer errs.Contain(ctx)
 		err := f.run(ctx)
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause

@@ -18,6 +18,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/source/tables"
 )
 
@@ -107,7 +108,10 @@ func (l *listener) follow(ctx context.Context, known gtids) error {
 		return err
 	}
 	defer hangUp(d.Conn)
-	defer context.AfterFunc(ctx, func() { hangUp(d.Conn) })()
+	defer context.AfterFunc(ctx, func() {
+		defer errs.Contain(ctx)
+		hangUp(d.Conn)
+	})()
 	for {
 		event, err := d.next()
 		if err != nil {

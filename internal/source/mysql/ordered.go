@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/source/tables"
 )
 
@@ -21,7 +22,10 @@ func (f *feed) readOutbox(ctx context.Context, to tables.Translator) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	newer := &newRows{keys: map[string]bool{}, beside: newBeside(f.position)}
 	var looking sync.WaitGroup
-	looking.Go(func() { cancel(newListener(ctx, f, newer.transactions(f.position)).follow(ctx, f.known(false))) })
+	looking.Go(func() {
+		defer errs.Contain(ctx)
+		cancel(newListener(ctx, f, newer.transactions(f.position)).follow(ctx, f.known(false)))
+	})
 	err := f.readInOrder(ctx, to, newer)
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause

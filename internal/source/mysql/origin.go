@@ -97,7 +97,7 @@ func (o *Origin) Open(ctx context.Context, at capture.Cursor) (capture.Feed, err
 	if err == nil {
 		f.at = p
 		if err = f.open(ctx); err == nil {
-			f.begin()
+			f.begin(ctx)
 			return f, nil
 		}
 	}

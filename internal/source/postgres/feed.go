@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/source/tables"
 )
 
@@ -41,11 +42,15 @@ type feed struct {
 }
 
 // begin starts the feed's work. It goes on until Close, or until one of its two halves cannot.
-func (f *feed) begin() {
-	ctx, cancel := context.WithCancelCause(context.Background())
+func (f *feed) begin(ctx context.Context) {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	f.cancel = cancel
-	f.ended.Go(func() { cancel(f.watch(ctx)) })
 	f.ended.Go(func() {
+		defer errs.Contain(ctx)
+		cancel(f.watch(ctx))
+	})
+	f.ended.Go(func() {
+		defer errs.Contain(ctx)
 		err := f.run(ctx)
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
@@ -107,10 +112,12 @@ func (f *feed) follow(ctx context.Context) error {
 	defer cancel(nil)
 	var reporting sync.WaitGroup
 	reporting.Go(func() {
+		defer errs.Contain(ctx)
 		cancel(st.report(ctx))
 		st.close() // ends run
 	})
 	reporting.Go(func() {
+		defer errs.Contain(ctx)
 		if err := beside.run(ctx); err != nil {
 			cancel(err)
 			st.close()

@@ -121,7 +121,7 @@ func (o *Origin) Open(ctx context.Context, at capture.Cursor) (capture.Feed, err
 		}
 		return nil, adding(more, o.failure(err))
 	}
-	f.begin()
+	f.begin(ctx)
 	return f, nil
 }
 
