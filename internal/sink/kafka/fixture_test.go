@@ -120,6 +120,13 @@ func (k *kafkaFor) records(topic string) (all []*kgo.Record) {
 	k.t.Helper()
 	ctx, cancel := context.WithTimeout(k.t.Context(), time.Minute)
 	defer cancel()
+	// Kafka acknowledges a commit before it writes the markers, and the last stable offset moves only after that.
+	for {
+		ending, err := k.admin.ListTransactions(ctx, nil, []string{"PrepareCommit", "PrepareAbort"})
+		if err != nil || len(ending) == 0 { // not every broker supports the request
+			break
+		}
+	}
 	ends, err := k.admin.ListCommittedOffsets(ctx, topic)
 	if err != nil || ends.Error() != nil {
 		k.t.Fatal(err, ends.Error())
