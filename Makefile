@@ -134,6 +134,10 @@ else
 	go test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) ./...
 endif
 
+bench-compare: ## compare the main paths with the last release; fails if one is over 10 % slower (ARGS='-base REV -only REGEXP')
+	go build -trimpath -o bin/bench/ ./bench/compare
+	@bin/bench/compare $(ARGS)
+
 fuzz: ## run every fuzz target for FUZZTIME (30s)
 	@set -e; for pkg in $$(go list -f '{{.Dir}}' ./...); do grep -qs '^func Fuzz' $$pkg/*_test.go || continue; \
 	  for f in $$(go test -list '^Fuzz' $$pkg | grep '^Fuzz'); do echo "$$pkg $$f"; \
