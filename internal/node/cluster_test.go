@@ -252,7 +252,8 @@ func (n *Node) shard(number uint32) *router.Shard {
 }
 
 func TestThreeNodes(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	t.Parallel()
+	c := unstartedCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.puts(name, "a", 3)

@@ -5,10 +5,10 @@ import "testing"
 // TestCopies plays groups in which an older copy of one node's disk is put back now and then.
 func TestCopies(t *testing.T) {
 	var total CopiesStats
-	count := max(1, *seeds/3)
+	count := max(1, seeds()/3)
 	playAll(t, count, council3, RunCopies, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if *seeds >= 250 && (total.Acked == 0 || total.PutBack == 0 || total.Lacked == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.PutBack == 0 || total.Lacked == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
 	}
 }
@@ -23,10 +23,10 @@ func (s *CopiesStats) add(o CopiesStats) {
 // TestHistories plays groups that an older copy may split while the node is away that has everything.
 func TestHistories(t *testing.T) {
 	var total HistoriesStats
-	count := max(1, *seeds/10)
+	count := max(1, seeds()/10)
 	playAll(t, count, council3, RunHistories, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if *seeds >= 250 && (total.Acked == 0 || total.Recognised == 0 || total.Split == 0 || total.After == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Recognised == 0 || total.Split == 0 || total.After == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
 	}
 }

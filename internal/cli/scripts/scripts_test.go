@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -21,6 +20,8 @@ import (
 	"github.com/gesta-db/gesta/examples/bank/account"
 	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/ports"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
@@ -143,16 +144,16 @@ func scriptHandler(ts *testscript.TestScript, _ bool, _ []string) {
 // scriptFreePort is "freeport NAME…": each variable names an address where nothing listens.
 func scriptFreePort(ts *testscript.TestScript, _ bool, names []string) {
 	for _, name := range names {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		port, release, err := ports.Reserve("127.0.0.1", 1)
 		ts.Check(err)
-		ts.Setenv(name, l.Addr().String())
-		ts.Check(l.Close())
+		ts.Defer(release)
+		ts.Setenv(name, "127.0.0.1:"+strconv.Itoa(port))
 	}
 }
 
 // scriptReady is "ready ADDR": waits until the server behind the HTTP address takes appends.
 func scriptReady(ts *testscript.TestScript, _ bool, args []string) {
-	patience, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	patience, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	again := time.NewTicker(5 * time.Millisecond) // another process: nothing here could tell
 	defer again.Stop()

@@ -29,6 +29,7 @@ type member struct {
 // cluster runs some nodes with the same application.
 func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.Settings)) (members []member) {
 	t.Helper()
+	testkit.Slow(t, "starts a cluster")
 	host, port := serve(t, a)
 	var initial []string
 	configs := make([]node.Config, nodes)
