@@ -100,7 +100,8 @@ func appendAs(to []byte, f form, text []byte) []byte {
 // 10000, and no seconds in an offset.
 func appendTime(to, text []byte) []byte {
 	const day, second = len("2026-01-31"), len("2026-01-31 12:00:00")
-	if len(text) < second || text[day] != ' ' || len(bytes.Trim(text[day+1:], "0123456789:.+-")) > 0 {
+	numeric := func(part []byte) bool { return len(bytes.Trim(part, "0123456789:.+-")) == 0 }
+	if len(text) < second || text[day] != ' ' || !numeric(text[:day]) || !numeric(text[day+1:]) {
 		return tables.AppendString(to, text)
 	}
 	zone := []byte(nil)
