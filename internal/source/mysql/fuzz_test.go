@@ -114,9 +114,7 @@ func FuzzRowValue(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, typ byte, meta uint16, value []byte) {
 		events, err := decodeEvents(t, false, tableMap(typ, meta), insertOf(value))
-		if typ < mysql.MYSQL_TYPE_ENUM && typ != mysql.MYSQL_TYPE_NEWDATE || err == nil { // others fail in the table map
-			checkDecoded(t, events, err)
-		}
+		checkDecoded(t, events, err)
 	})
 }
 
@@ -178,8 +176,8 @@ func FuzzTableMap(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, mariadb bool, columns []byte) {
 		described := binlogEvent(replication.TABLE_MAP_EVENT, []byte(tableMapPrefix), columns)
-		events, _ := decodeEvents(t, mariadb, described, insertOf([]byte("\x01abc")))
-		checkDecoded(t, events, nil)
+		events, err := decodeEvents(t, mariadb, described, insertOf([]byte("\x01abc")))
+		checkDecoded(t, events, err)
 	})
 }
 

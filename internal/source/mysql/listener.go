@@ -162,7 +162,7 @@ func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) 
 		err = validateCompressedQuery(body)
 	}
 	if err != nil {
-		return malformed(err)
+		return malformedEvent(l.kind, body, err)
 	}
 	var e *replication.BinlogEvent
 	var parseErr error
@@ -173,9 +173,9 @@ func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) 
 	var invalid *replication.EventError
 	switch {
 	case err != nil:
-		return malformed(fmt.Errorf("%s: %w", l.kind, err))
+		return malformedEvent(l.kind, body, err)
 	case errors.As(parseErr, &invalid): // its text quotes the whole event, excluded columns included
-		return malformed(errors.New(invalid.Err))
+		return malformedEvent(l.kind, body, errors.New(invalid.Err))
 	case parseErr != nil: // a checksum or size mismatch, which a new connection may not repeat
 		return parseErr
 	}

@@ -68,14 +68,29 @@ func (s *scanner) packed() uint64 {
 	}
 }
 
+// tableName reads the start of a table map event.
+func (s *scanner) tableName() (schema, table []byte) {
+	s.take(8) // table ID and flags
+	schema = s.take(s.fixed(1))
+	s.take(1)
+	table = s.take(s.fixed(1))
+	s.take(1)
+	return schema, table
+}
+
+// malformedEvent is like malformed, and names the table if the event is a table map.
+func malformedEvent(kind replication.EventType, body []byte, err error) error {
+	if kind == replication.TABLE_MAP_EVENT {
+		schema, table := (&scanner{rest: body}).tableName()
+		return malformed(fmt.Errorf("table map of %s.%s: %w", schema, table, err))
+	}
+	return malformed(fmt.Errorf("%s: %w", kind, err))
+}
+
 // validateTableMap checks the body of a table map event.
 func validateTableMap(body []byte) error {
 	s := &scanner{rest: body}
-	s.take(8) // table ID and flags
-	schema := s.take(s.fixed(1))
-	s.take(1)
-	table := s.take(s.fixed(1))
-	s.take(1)
+	s.tableName()
 	count := s.packed()
 	if count > maxColumns {
 		s.fail(fmt.Errorf("%d columns exceed the limit of %d", count, maxColumns))
@@ -100,10 +115,7 @@ func validateTableMap(body []byte) error {
 			s.fail(field.err)
 		}
 	}
-	if s.err != nil {
-		return fmt.Errorf("table map of %s.%s: %w", schema, table, s.err)
-	}
-	return nil
+	return s.err
 }
 
 // inflate decompresses the payload of one of MariaDB's compressed events, and checks the size that it declares.
