@@ -27,7 +27,7 @@ func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, e
 		edited := !slices.Equal(l.Entries, entries)
 		if edited || f.accepted || f.skipped && l.EditedAt != "" {
 			if l.edit(entries, executed.String()) && !f.origin.fromEnd {
-				f.snapshotAgain(name)
+				f.scheduleSnapshot(name)
 			}
 			if f.accepted || edited && tables.ContainsAll(columns, entries) {
 				l.Approved = columns
@@ -64,8 +64,8 @@ func newLineage(m *mark, entries, columns []string) *lineage {
 	return l
 }
 
-// snapshotAgain schedules a new snapshot of a table while the feed opens.
-func (f *feed) snapshotAgain(name string) {
+// scheduleSnapshot requests a new snapshot of a table while the feed opens.
+func (f *feed) scheduleSnapshot(name string) {
 	m := f.at.Tables[name]
 	m.Unread, m.After = true, nil
 	changes, _ := f.noted["tables"].(patch)

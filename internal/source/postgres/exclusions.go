@@ -129,7 +129,7 @@ func (e *exclusions) openTable(ctx context.Context, t *table, accepted bool) err
 	}
 	// Accepting the history suppresses the snapshot of a replaced table, but here it only confirms exclude_columns.
 	if l.release(entries, f.at.At) && !f.origin.fromEnd || suspicion != "" && previous != e.lineages[t.oid] {
-		f.snapshotAgain(t.String())
+		f.scheduleSnapshot(t.String())
 	}
 	if previous != nil {
 		previous.Retired = now
@@ -141,8 +141,8 @@ func (e *exclusions) openTable(ctx context.Context, t *table, accepted bool) err
 	return nil
 }
 
-// snapshotAgain schedules a new snapshot of a table while the feed opens.
-func (f *feed) snapshotAgain(name string) {
+// scheduleSnapshot requests a new snapshot of a table while the feed opens.
+func (f *feed) scheduleSnapshot(name string) {
 	m := f.at.Tables[name]
 	if m == nil {
 		return

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,7 @@ type privacyRig struct {
 	exec      func(statements ...string)
 	newOrigin func() *Origin
 	excluded  []string
+	others    []string // further selected tables
 	lastID    int
 }
 
@@ -39,7 +41,7 @@ func newPrivacyRig(t *testing.T, publication string, setup ...string) *privacyRi
 	}
 	id := r.origin.name
 	r.newOrigin = func() *Origin {
-		p := &resource.PostgresSource{Tables: []string{"users"}, Publication: publication}
+		p := &resource.PostgresSource{Tables: append([]string{"users"}, r.others...), Publication: publication}
 		for _, column := range r.excluded {
 			p.ExcludeColumns = append(p.ExcludeColumns, "users."+column)
 		}
@@ -109,7 +111,7 @@ func (r *privacyRig) catchUp() *capture.Stop {
 			if strings.Contains(string(e.Data), "secret") {
 				r.t.Fatalf("excluded data was captured: %s", lineOf(e))
 			}
-			arrived = arrived || e.Key == strconv.Itoa(1000+r.lastID)
+			arrived = arrived || path.Base(e.Key) == strconv.Itoa(1000+r.lastID)
 		}
 	}
 	return nil
@@ -245,6 +247,19 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.configure()
 		r.mustCatchUp()
 		r.expectCaptured(`"hash":"harmless"`)
+	},
+	// The table takes the name of another selected table, for which nothing is excluded.
+	"swap_selected_tables": func(r *privacyRig) {
+		r.exec("create table people(id int primary key, name text, password text, note text)")
+		r.others = []string{"people"}
+		r.configure("password")
+		r.mustCatchUp()
+		r.close()
+		r.exec("alter table people rename to tmp", "alter table users rename to people", "alter table tmp rename to users",
+			"update people set note = 'changed'")
+		if r.catchUp() == nil {
+			r.t.Fatal("the source did not stop")
+		}
 	},
 	"old_checkpoint": func(r *privacyRig) {
 		r.close()
