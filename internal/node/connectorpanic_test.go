@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // Connectors that panic when opened fail the apply. If they are forced in, the node still serves, also after a restart.
@@ -37,7 +38,7 @@ func TestNodeSurvivesPanickingConnectors(t *testing.T) {
 			closeNode(t, n)
 			n = start(t, config, options...)
 		}
-		eventually(t, "both resources are stopped", func() bool {
+		testkit.Eventually(t, "both resources are stopped", func() bool {
 			lanes, _ := n.subscriptions.Lanes(t.Context(), "hook")
 			sources := n.sources.Status("shop")
 			return len(lanes) == 1 && lanes[0].State == delivery.Stopped && len(sources) == 1 && sources[0].GetState() == capture.Stopped
