@@ -30,6 +30,7 @@ var foundation = map[string]place{
 	"internal/errs":    {floor: ground},
 	"internal/clock":   {floor: ground},
 	"internal/limits":  {floor: ground, may: []string{"internal/errs"}},
+	"internal/cost":    {floor: ground, may: []string{"internal/errs", "internal/limits"}},
 	"internal/vfs":     {floor: ground, may: []string{"internal/errs"}},
 	"internal/ports":   {floor: ground},
 	"internal/secured": {floor: ground}, // connections by TLS and in plain text at one address
