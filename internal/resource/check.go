@@ -2,22 +2,17 @@ package resource
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// mostNodes bounds what a declaration amounts to when its aliases are written out.
-const mostNodes = 50_000
-
 // checker holds a document against the shape of its kind.
 type checker struct {
 	file     string
 	problems *Problems
 	lines    lines
-	nodes    int
 }
 
 func (c *checker) refuse(line int, path, format string, args ...any) {
@@ -31,12 +26,6 @@ func (c *checker) value(path string, n *yaml.Node, s *shape) any {
 	}
 	if s.scalar == document {
 		return c.document(path, n)
-	}
-	if c.nodes++; c.nodes >= mostNodes {
-		if c.nodes == mostNodes {
-			c.refuse(n.Line, path, "is too large: what its aliases stand for has over %d values", mostNodes)
-		}
-		return nil
 	}
 	if n.Style&yaml.TaggedStyle != 0 {
 		c.refuse(n.Line, path, "has a value that begins with !, which YAML takes for a tag: put the whole value in quotes, '%s…'", n.Tag)
@@ -158,10 +147,16 @@ func (c *checker) list(path string, n *yaml.Node, s *shape) any {
 func (c *checker) object(path string, n *yaml.Node, fields []field) any {
 	found := map[string]any{}
 	given := c.members(path, n)
+	var empty []member // known fields without a value
+	for _, m := range given {
+		if m.value.Tag == "!!null" && slices.ContainsFunc(fields, func(f field) bool { return f.name == m.name }) {
+			empty = append(empty, m)
+		}
+	}
 	for _, m := range given {
 		i := slices.IndexFunc(fields, func(f field) bool { return f.name == m.name })
 		if i < 0 {
-			c.refuse(m.line, join(path, m.name), "is not a field here%s", c.suggest(m.name, fields, given))
+			c.refuse(m.line, join(path, m.name), "is not a field here%s", c.suggest(m.name, fields, empty))
 			continue
 		}
 		v := c.value(join(path, m.name), m.value, fields[i].shape)
@@ -178,14 +173,14 @@ func (c *checker) object(path string, n *yaml.Node, fields []field) any {
 }
 
 // suggest says what a field was probably meant to be, or which there are.
-func (c *checker) suggest(name string, fields []field, given []member) string {
+func (c *checker) suggest(name string, fields []field, empty []member) string {
 	if name == "deny" {
 		return ": rules only allow; name the topics that are allowed, and what no rule names is refused"
 	}
 	if before, _, glued := strings.Cut(name, ":"); glued {
 		return "; write a space after the colon of " + before
 	}
-	if above := openAbove(name, fields, given); above != "" {
+	if above := openAbove(name, fields, empty); above != "" {
 		return "; indent it further than " + above + ", which it belongs to"
 	}
 	if near := Nearest(name, names(fields)); near != "" {
@@ -200,10 +195,10 @@ func (c *checker) suggest(name string, fields []field, given []member) string {
 }
 
 // openAbove finds a field that was left empty, and has one by that name in it.
-func openAbove(name string, fields []field, given []member) string {
-	for _, m := range given {
+func openAbove(name string, fields []field, empty []member) string {
+	for _, m := range empty {
 		i := slices.IndexFunc(fields, func(f field) bool { return f.name == m.name })
-		if i >= 0 && m.value.Tag == "!!null" && slices.Contains(names(fields[i].shape.object), name) {
+		if slices.Contains(names(fields[i].shape.object), name) {
 			return m.name
 		}
 	}
@@ -273,14 +268,10 @@ func (c *checker) merge(path string, from *yaml.Node) (all []member) {
 	if from.Kind == yaml.AliasNode {
 		from = from.Alias
 	}
-	if c.nodes++; c.nodes >= mostNodes {
-		return nil
-	}
 	switch from.Kind {
 	case yaml.MappingNode:
-		inner := checker{file: c.file, problems: c.problems, lines: maps.Clone(c.lines), nodes: c.nodes}
+		inner := checker{file: c.file, problems: c.problems, lines: lines{}}
 		all = inner.members(path, from)
-		c.nodes = inner.nodes
 	case yaml.SequenceNode:
 		for _, one := range from.Content {
 			all = append(all, c.merge(path, one)...)

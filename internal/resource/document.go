@@ -36,12 +36,6 @@ func (c *checker) document(path string, n *yaml.Node) any {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
-	if c.nodes++; c.nodes >= mostNodes {
-		if c.nodes == mostNodes {
-			c.refuse(n.Line, path, "is too large: what its aliases stand for has over %d values", mostNodes)
-		}
-		return nil
-	}
 	c.lines[path] = n.Line
 	switch n.Kind {
 	case yaml.MappingNode:

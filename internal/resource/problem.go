@@ -68,12 +68,22 @@ func (all Problems) Err() error {
 	return e
 }
 
+// maxSuggestedLength is the longest word for which Nearest looks for a match, which takes quadratic time.
+const maxSuggestedLength = 256
+
 // Nearest asks whether the known word nearest to word was meant, if it is near enough to be a slip; otherwise it is empty.
 func Nearest(word string, known []string) string {
 	best, least := "", max(2, len(word)/3)+1
+	if len(word) > maxSuggestedLength {
+		return ""
+	}
+	lower, joined := strings.ToLower(word), strings.ReplaceAll(word, "-", "")
 	for _, k := range known {
-		d := distance(strings.ToLower(word), strings.ToLower(k))
-		if plain := strings.ReplaceAll(k, "_", ""); strings.EqualFold(strings.ReplaceAll(word, "-", ""), plain) {
+		d := least
+		if max(len(k)-len(word), len(word)-len(k)) < least { // the distance is at least the difference in length
+			d = distance(lower, strings.ToLower(k))
+		}
+		if strings.EqualFold(joined, strings.ReplaceAll(k, "_", "")) {
 			d = 0 // keyPrefix, key-prefix
 		}
 		if d < least {

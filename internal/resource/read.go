@@ -53,7 +53,7 @@ func Read(files ...File) ([]*Declaration, error) {
 	if err := checkText(files); err != nil {
 		return nil, err
 	}
-	r := reader{first: map[string]*Declaration{}}
+	r := reader{first: map[string]*Declaration{}, remaining: maxApplyExpansion}
 	for _, f := range files {
 		r.file(f)
 	}
@@ -64,6 +64,8 @@ type reader struct {
 	problems Problems
 	found    []*Declaration
 	first    map[string]*Declaration // by kind and name
+	// remaining is how many more values the documents can expand to. Reading stops when it is negative.
+	remaining int
 }
 
 func (r *reader) file(f File) {
@@ -86,7 +88,7 @@ func (r *reader) file(f File) {
 	}
 	text = plain(text)
 	documents := yaml.NewDecoder(bytes.NewReader(text))
-	for {
+	for r.remaining >= 0 {
 		var doc yaml.Node
 		err := documents.Decode(&doc)
 		if errors.Is(err, io.EOF) {
@@ -160,6 +162,10 @@ func (r *reader) document(file string, n *yaml.Node) {
 	}
 	k, ok := c.kind(n)
 	if !ok {
+		return
+	}
+	if key, err := r.checkExpansion(n); err != nil {
+		c.refuse(key.Line, key.Value, "%s", err)
 		return
 	}
 	before := len(r.problems)

@@ -38,13 +38,18 @@ func (a *Application) CheckSize() error {
 
 // checkText refuses files that nobody wrote by hand, before they are read.
 func checkText(files []File) error {
-	total := 0
+	total, indicators := 0, 0
 	for _, f := range files {
 		total += len(f.Text)
+		indicators += countIndicators(f.Text)
 	}
 	if total > mostText {
 		return errs.New(errs.TooLarge, "the files have %d bytes, and may have %d together, which is a fixed limit: apply them in parts", total, mostText).
 			With("limit", "apply_text_bytes")
+	}
+	if indicators > maxIndicators {
+		return errs.New(errs.TooLarge, "the files have about %d YAML values; at most %d can be applied at once, "+
+			"which is a fixed limit; apply them in parts", indicators, maxIndicators).With("limit", "apply_values")
 	}
 	return nil
 }
