@@ -34,6 +34,8 @@ type Codec struct {
 	tag     uint32 // number and wire type of the field at hand; 0: the message at hand has no more
 	at, end int    // where the field's value begins, and where the message ends
 	err     error
+	// elements counts the nested messages and list elements read so far.
+	elements int
 
 	depth int
 	marks [deepest]mark // of the messages around
@@ -53,6 +55,8 @@ type Options struct {
 	Names Names
 	// MostPairs is how many entries of metadata may come; 0: any number.
 	MostPairs int
+	// MaxElements is how many nested messages and list elements the message can have in total; 0 means no limit.
+	MaxElements int
 	// Unknown says what is wrong with a field that the message does not have in this wire type; nil: nothing is.
 	Unknown func(message string, number, wireType int) error
 }
@@ -197,12 +201,23 @@ func (c *Codec) begin(number uint32) bool {
 	return true
 }
 
+// ErrElements is returned for a message with more than Options.MaxElements elements.
+const ErrElements = TooMany("the message has too many elements")
+
+// count accounts for one more element and reports whether reading can continue.
+func (c *Codec) count() bool {
+	if c.elements++; c.elements > c.options.MaxElements && c.options.MaxElements > 0 {
+		c.Fail(ErrElements)
+	}
+	return c.err == nil
+}
+
 func (c *Codec) enter() bool {
 	n := c.number()
 	if n > uint64(c.end-c.at) {
 		c.Fail(ErrMalformed)
 	}
-	if c.err != nil {
+	if !c.count() {
 		return false
 	}
 	c.marks[c.depth].at = c.end
@@ -326,7 +341,7 @@ func (c *Codec) Texts(number uint32, v *[]string) {
 		}
 		return
 	}
-	for c.tag == number<<3|2 {
+	for c.tag == number<<3|2 && c.count() {
 		*v = append(*v, c.text(c.part()))
 		c.next()
 	}
@@ -408,7 +423,7 @@ func (c *Codec) List(number uint32, v *[][]byte) {
 		c.b = dst
 		return
 	}
-	for c.tag == number<<3|2 {
+	for c.tag == number<<3|2 && c.count() {
 		*v = append(*v, c.data(c.part()))
 		c.next()
 	}

@@ -12,6 +12,9 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/mem"
+
+	"github.com/gesta-db/gesta/internal/door/rpc"
 )
 
 const (
@@ -35,7 +38,7 @@ func (h Handler) Dial(k Keepalive) (*grpc.ClientConn, error) {
 	}
 	how := []grpc.DialOption{
 		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(), grpc.WithTransportCredentials(safety),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(largestAnswer)),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(largestAnswer), grpc.ForceCodecV2(newHandlerCodec())),
 		grpc.WithIdleTimeout(0), // so that a handler that is away is known to be before the next call
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: reconnectWithin / 10, Multiplier: 1.6, Jitter: 0.2, MaxDelay: reconnectWithin},
@@ -62,3 +65,11 @@ func (h Handler) Client(kept int) (c *http.Client, base string) {
 	}
 	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}, base
 }
+
+// handlerCodec bounds the decoded size of a handler's responses.
+type handlerCodec struct{ rpc.Codec }
+
+func newHandlerCodec() handlerCodec { return handlerCodec{rpc.NewCodec(mem.DefaultBufferPool())} }
+
+// Name is empty so that the content type remains application/grpc, without a subtype.
+func (handlerCodec) Name() string { return "" }

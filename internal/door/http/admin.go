@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/cost"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -100,6 +101,9 @@ func (d *Door) readObject(w http.ResponseWriter, c *call, v any) error {
 	body, err := checkJSON(memory.in)
 	if err != nil {
 		return err
+	}
+	if err := cost.CheckJSON(body, cost.MaxMessage, ""); err != nil {
+		return errs.As(err).With("field", "body")
 	}
 	strict := json.NewDecoder(bytes.NewReader(body))
 	strict.DisallowUnknownFields()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/cost"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -207,14 +208,16 @@ func (q *appendRequest) read(body []byte) error {
 	if err != nil {
 		return err
 	}
-	switch q.form {
-	case formStructured:
-		return q.structured(body)
-	case formBatch:
-		return q.batch(body)
-	default:
-		return q.ownRequest(body)
+	if q.form == formOwn {
+		return q.ownRequest(body) // transcoded in place, without a struct per element
 	}
+	if err := cost.CheckJSON(body, cost.MaxMessage, "data"); err != nil {
+		return errs.As(err).With("field", "body")
+	}
+	if q.form == formStructured {
+		return q.structured(body)
+	}
+	return q.batch(body)
 }
 
 // usualStream is about how long a stream's part of a request is.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -42,6 +44,7 @@ func arrived(ctx context.Context) {
 type oneRequest struct {
 	grpc.ServerStream
 	crowd *crowd
+	codec Codec
 }
 
 // RecvMsg takes the request when it is one of few that come in.
@@ -56,7 +59,20 @@ func (s *oneRequest) RecvMsg(m any) error {
 	}
 	defer arrived(ctx)
 	defer s.crowd.leave(s.crowd.enter(ctx))
-	return s.ServerStream.RecvMsg(m)
+	if _, raw := m.(*Received); raw {
+		return s.ServerStream.RecvMsg(m)
+	}
+	// gRPC reports every error of a codec as Internal, so decode here to preserve the code too_large.
+	var in Received
+	if err := s.ServerStream.RecvMsg(&in); err != nil {
+		return err
+	}
+	defer in.Free()
+	err := s.codec.decode(in.buffer, m)
+	if err != nil && errs.CodeOf(err) != errs.TooLarge {
+		return status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
+	}
+	return err
 }
 
 // feed counts in a stream on which the client goes on sending, or refuses it. What comes on it, and when, is the

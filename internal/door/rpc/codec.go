@@ -4,6 +4,9 @@ import (
 	"google.golang.org/grpc/encoding"
 	protocodec "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/gesta-db/gesta/internal/cost"
 )
 
 // Codec passes the bytes of hot messages through, and leaves all others to the protobuf codec.
@@ -61,7 +64,19 @@ func (c Codec) Unmarshal(data mem.BufferSlice, v any) error {
 		r.buffer = data.MaterializeToBuffer(c.pool)
 		return nil
 	}
-	return c.proto.Unmarshal(data, v)
+	buffer := data.MaterializeToBuffer(c.pool)
+	defer buffer.Free()
+	return c.decode(buffer, v)
+}
+
+// decode unmarshals a message, unless it has so many elements that decoding it would exhaust memory.
+func (c Codec) decode(buffer mem.Buffer, v any) error {
+	if m, ok := v.(proto.Message); ok {
+		if err := cost.CheckProto(buffer.ReadOnlyData(), m.ProtoReflect().Descriptor(), cost.MaxMessage, nil); err != nil {
+			return err
+		}
+	}
+	return c.proto.Unmarshal(mem.BufferSlice{buffer}, v)
 }
 
 // Name is that of the protobuf codec, whose bytes these are.

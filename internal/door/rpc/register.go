@@ -71,7 +71,7 @@ func (d *Door) streamed(
 		}
 		defer leave()
 	} else {
-		stream = &oneRequest{stream, d.crowd}
+		stream = &oneRequest{stream, d.crowd, d.codec}
 	}
 	if aside {
 		return d.aside(impl, stream, handle)

@@ -13,10 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
+// maxFrameElements bounds the results, decisions, events and states of one frame together. Each takes two bytes on the
+// wire and up to 200 in memory.
+const maxFrameElements = 1 << 19
+
 // decodeFrame takes a frame apart. What it gives, but for hello, does not point into b. An error ends the attachment.
 func decodeFrame(b []byte) (*wire.HandlerFrame, error) {
 	f := &wire.HandlerFrame{}
-	if err := f.Read(b, wire.Options{Unknown: unknown}); err != nil {
+	if err := f.Read(b, wire.Options{Unknown: unknown, MaxElements: maxFrameElements}); err != nil {
 		return nil, refused(err)
 	}
 	f.Credit = min(f.Credit, math.MaxInt32)
@@ -69,6 +73,9 @@ func unknown(message string, number, kind int) error {
 func refused(err error) error {
 	var many wire.TooMany
 	switch {
+	case errors.Is(err, wire.ErrElements):
+		return errs.New(errs.TooLarge, "a frame has more than %d results, decisions, events and states in total, "+
+			"which is a fixed limit; send several frames", maxFrameElements).With("limit", "frame_elements")
 	case errors.As(err, &many):
 		return errs.New(errs.TooLarge, "%w", many)
 	case errors.Is(err, wire.ErrOutcomes):

@@ -17,6 +17,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/cost"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/limits"
@@ -101,6 +102,9 @@ func readHello(b []byte) (*gestav1.Hello, error) {
 		return nil, errs.New(errs.Invalid, "the first frame has no hello: say who you are before anything else").With("field", "hello")
 	}
 	m := &gestav1.Hello{}
+	if err := cost.CheckProto(f.Hello, m.ProtoReflect().Descriptor(), cost.MaxMessage, nil); err != nil {
+		return nil, errs.As(err).With("field", "hello")
+	}
 	if err := proto.Unmarshal(f.Hello, m); err != nil {
 		return nil, malformed()
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/cost"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/limits"
@@ -275,13 +276,15 @@ func understand(t *entity.Task, response *http.Response, text []byte) *entity.Re
 	says := fmt.Sprintf("the webhook answers %d %s", response.StatusCode, http.StatusText(response.StatusCode))
 	switch response.StatusCode {
 	case http.StatusOK:
-		if err := json.Unmarshal(text, &a); err != nil {
-			return failed(t.ID, fmt.Errorf("the webhook's answer cannot be read: %w", err))
+		if err := decode(text, &a); err != nil {
+			return unreadable(t.ID, err)
 		}
 		return a.result(t.ID)
 	case http.StatusUnprocessableEntity:
 		no := &rejection{}
-		if err := json.Unmarshal(text, no); err != nil || no.Code == "" {
+		if err := decode(text, no); errs.CodeOf(err) == errs.TooLarge {
+			return unreadable(t.ID, err)
+		} else if err != nil || no.Code == "" {
 			return failed(t.ID, errors.New("the webhook answers 422 without a code in JSON"))
 		}
 		return same(t, decision{Reject: no})
@@ -294,6 +297,18 @@ func understand(t *entity.Task, response *http.Response, text []byte) *entity.Re
 		return away(t.ID, says)
 	}
 	return failed(t.ID, errors.New(says))
+}
+
+// decode unmarshals a response, unless it has so many elements that decoding it would exhaust memory.
+func decode(text []byte, into any) error {
+	if err := cost.CheckJSON(text, cost.MaxMessage, "data"); err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
+}
+
+func unreadable(id uint64, err error) *entity.Result {
+	return failed(id, fmt.Errorf("the webhook's answer cannot be read: %w", err))
 }
 
 // same decides all commands of a task in one way. A question for a state has none, and fails.

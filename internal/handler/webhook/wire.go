@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -163,6 +164,7 @@ func requestOf(t *entity.Task, last *entity.Task, events [][]byte) (*request, er
 // result makes the result of an answer.
 func (a *answer) result(id uint64) *entity.Result {
 	r := &entity.Result{TaskID: id, State: a.State.of()}
+	r.Decisions = slices.Grow(r.Decisions, len(a.Decisions))
 	for i := range a.Decisions {
 		r.Decisions = append(r.Decisions, a.Decisions[i].of())
 	}
@@ -191,6 +193,7 @@ func (d *decision) of() entity.Decision {
 		contentType, data := d.Reply.bytes()
 		out.Reply = &event.Payload{Type: d.Reply.Type, ContentType: contentType, Data: data}
 	}
+	out.EarlierStates = slices.Grow(out.EarlierStates, len(d.EarlierStates))
 	for i := range d.EarlierStates {
 		out.EarlierStates = append(out.EarlierStates, *d.EarlierStates[i].of())
 	}

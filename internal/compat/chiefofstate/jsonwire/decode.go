@@ -8,10 +8,15 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/gesta-db/gesta/internal/cost"
 )
 
 // Unmarshal reads a message; members that it does not have are passed over.
 func Unmarshal(data []byte, m proto.Message) error {
+	if err := cost.CheckJSON(data, cost.MaxMessage, ""); err != nil {
+		return err
+	}
 	proto.Reset(m)
 	return readMessage(data, m.ProtoReflect())
 }
