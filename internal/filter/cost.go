@@ -1,18 +1,64 @@
 package filter
 
 import (
+	"slices"
+
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/overloads"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
+	"cel.dev/cel-go/interpreter"
 )
 
 func planned() []cel.ProgramOption {
 	return []cel.ProgramOption{
 		cel.EvalOptions(cel.OptOptimize), cel.OptimizeRegex(regexFirst), cel.CostTracking(steps{}), cel.CostLimit(mostSteps), cel.InterruptCheckFrequency(64),
+		cel.CustomDecoratorV2(guardComparison),
 	}
+}
+
+// abort ends the current evaluation as if it had exceeded the step limit. Unlike an error value, this cannot be absorbed
+// by || or &&.
+func abort(reason string) {
+	panic(interpreter.EvalCancelledError{Cause: interpreter.CostLimitExceeded, Message: reason})
+}
+
+// guardComparison makes ==, != and in check their cost before they run. The library charges for a call afterwards, but
+// a list that is cheap to build can refer to the payload thousands of times. A constant operand bounds the cost anyway.
+func guardComparison(i interpreter.InterpretableV2) (interpreter.InterpretableV2, error) {
+	call, ok := i.(interpreter.InterpretableCall)
+	if !ok {
+		return i, nil
+	}
+	function := call.Function()
+	compare := comparisons[function]
+	if compare == nil || slices.ContainsFunc(call.Args(), isConstant) {
+		return i, nil
+	}
+	return interpreter.NewCall(call.ID(), function, call.OverloadID(), call.Args(), func(args ...ref.Val) ref.Val {
+		if callSteps(function, args) > mostSteps {
+			abort("the operands of a comparison are too large")
+		}
+		return compare(args[0], args[1])
+	}), nil
+}
+
+var comparisons = map[string]func(a, b ref.Val) ref.Val{
+	operators.Equals:    types.Equal,
+	operators.NotEquals: func(a, b ref.Val) ref.Val { return types.Bool(types.Equal(a, b) != types.True) },
+	operators.In: func(element, in ref.Val) ref.Val {
+		if container, ok := in.(traits.Container); ok {
+			return container.Contains(element)
+		}
+		return types.NoSuchOverloadErr()
+	},
+}
+
+func isConstant(i interpreter.InterpretableV2) bool {
+	_, is := i.(interpreter.InterpretableConst)
+	return is
 }
 
 const (
@@ -45,7 +91,7 @@ func (steps) CallCost(function, _ string, args []ref.Val, _ ref.Val) *uint64 {
 func callSteps(function string, args []ref.Val) uint64 {
 	switch function {
 	case operators.Equals, operators.NotEquals:
-		return 1 + min(weight(args[0]), weight(args[1]))
+		return 1 + minWeight(args[0], args[1])
 	case operators.In, operators.OldIn:
 		return 1 + inSteps(args[0], args[1])
 	case operators.Add:
@@ -106,18 +152,27 @@ func inSteps(v, in ref.Val) uint64 {
 			return length(list) * (1 + length(v))
 		}
 		if _, compound := v.(traits.Sizer); compound {
-			return weight(in)
+			return weight(in, mostSteps)
 		}
 		return length(list)
 	}
 	return 0
 }
 
-// weight is what it takes to go through a value with all that is in it. It stops counting at what is too much anyway.
-func weight(v ref.Val) uint64 {
-	left := uint64(mostSteps)
+// minWeight returns the smaller weight of two values, in time proportional to that weight.
+func minWeight(a, b ref.Val) uint64 {
+	for limit := uint64(16); ; limit = min(4*limit, mostSteps) {
+		if w := weight(b, weight(a, limit)); w < limit || limit == mostSteps {
+			return w
+		}
+	}
+}
+
+// weight returns the steps that it takes to traverse a value, or limit if that is less.
+func weight(v ref.Val, limit uint64) uint64 {
+	left := limit
 	weigh(v, &left)
-	return mostSteps - left
+	return limit - left
 }
 
 func weigh(v ref.Val, left *uint64) {

@@ -51,5 +51,6 @@
 // The library counts steps as it goes, but takes several things for one step that are not: the length of a text is found by going
 // through it, and two payloads are compared member by member. So the steps of every function are counted here (cost.go): a step
 // stands for less than a microsecond of work. An operation is paid for when it is done, and none is much dearer than what was paid for its
-// operands, but for regular expressions, which are paid for before.
+// operands, but for regular expressions and comparisons, which are checked before they run. The cost of type-checking is
+// estimated from the syntax tree (typecost.go), and all values computed from one event share a limit on steps and output.
 package filter

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common"
 	"cel.dev/cel-go/common/ast"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -25,7 +26,13 @@ const (
 	mostRegex = 500
 	// mostSteps bounds the evaluation for one event: some 50 ms at worst, enough to go through 20,000 elements of a list.
 	mostSteps = 100_000
-	// mostTime stops what the count of steps fails to see, checked within loops.
+	// maxScopeSteps and maxScopeBytes bound the work and the output of all values that are computed from one event.
+	maxScopeSteps = 20 * mostSteps
+	maxScopeBytes = 128 << 20
+	// maxRegexParseSteps bounds the work of parsing the regular expressions of one expression.
+	maxRegexParseSteps = 200_000
+	// mostTime is a backstop for the filter of a read. It does not apply to results that are stored or delivered,
+	// which must not depend on the speed of the machine.
 	mostTime = time.Second
 )
 
@@ -61,7 +68,8 @@ func languageOf(all []variable, member, example string) *Language {
 	options := []cel.EnvOption{
 		cel.ParserExpressionSizeLimit(MostBytes), cel.ParserRecursionLimit(mostNesting), cel.ParserErrorRecoveryLimit(4),
 		cel.ExpressionNodeLimit(mostNodes), cel.CrossTypeNumericComparisons(true), cel.DefaultUTCTimeZone(true),
-		cel.ASTValidators(cel.ValidateComprehensionNestingLimit(mostLoops), cel.ValidateTimestampLiterals(), cel.ValidateDurationLiterals(), literalRegex{}),
+		cel.EnableMacroCallTracking(), // so that a loop inside a list or an object can be compiled on its own
+		cel.ASTValidators(cel.ValidateTimestampLiterals(), cel.ValidateDurationLiterals(), literalRegex{}),
 	}
 	var names []string
 	for _, v := range all {
@@ -76,16 +84,17 @@ func languageOf(all []variable, member, example string) *Language {
 
 // Compile makes an expression ready to be matched with events. The error is invalid, or too_large for one over a limit; its detail
 // "field" is "where".
-func (l *Language) Compile(text string) (*Expression, error) {
+func (l *Language) Compile(text string) (_ *Expression, err error) {
+	defer errs.Recover(&err)
 	switch {
 	case strings.TrimSpace(text) == "":
 		return nil, refuse("the expression is empty: leave it out for all events")
 	case len(text) > MostBytes:
 		return nil, tooLong(text)
 	}
-	checked, issues := l.check(text)
-	if issues.Err() != nil {
-		return nil, l.explain(issues)
+	checked, err := l.check(text)
+	if err != nil {
+		return nil, err
 	}
 	if out := checked.OutputType(); !out.IsExactType(cel.BoolType) && !out.IsExactType(cel.DynType) {
 		return nil, refuse(fmt.Sprintf("the expression gives a value of type %s; it must be true or false, for instance %s", out, `data.total > 100`))
@@ -105,15 +114,23 @@ func tooLong(text string) error {
 		With("field", "where").With("limit", "where_bytes")
 }
 
-// check parses the text and finds what its parts are. Should the library fail on a text that its author did not foresee, then only
-// this text is refused, not the node ended.
-func (l *Language) check(text string) (checked *cel.Ast, issues *cel.Issues) {
-	defer func() {
-		if failure := recover(); failure != nil {
-			issues = cel.ErrorAsIssues(fmt.Errorf("the expression cannot be understood (%v)", failure))
-		}
-	}()
-	return l.env.Compile(text)
+// check parses and type-checks an expression.
+func (l *Language) check(text string) (*cel.Ast, error) {
+	parsed, issues := l.env.Parse(text)
+	if issues.Err() != nil {
+		return nil, l.explain(issues)
+	}
+	tree := parsed.NativeRep()
+	if at, err := checkTypeCost(tree.Expr()); err != nil {
+		issues = cel.NewIssuesWithSourceInfo(common.NewErrors(parsed.Source()), tree.SourceInfo())
+		issues.ReportErrorAtID(at.ID(), "%s", err)
+		return nil, l.explain(issues)
+	}
+	checked, issues := l.env.Check(parsed)
+	if issues.Err() != nil {
+		return nil, l.explain(issues)
+	}
+	return checked, nil
 }
 
 func refuse(why string) *errs.Error {

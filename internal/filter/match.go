@@ -29,25 +29,21 @@ func (x *Expression) String() string { return x.text }
 // Match reports whether the expression is true of an event: its encoding as the log keeps it, and its parts. It keeps neither. The
 // error is too_large when the expression was stopped, and corrupt for an encoding that is none.
 func (x *Expression) Match(_ []byte, v *eventwire.View) (bool, error) {
-	ok, err := x.answer(v, 1)
+	ok, err := x.answer(v, x.loops)
 	if failed(err) {
 		return false, nil
 	}
 	return ok, err
 }
 
-// patience is how often an expression is evaluated that runs out of time, where its value counts for good: that must not depend on a
-// machine which was suspended, or has too much to do.
-const patience = 10
-
 // Answer is Match for callers that report the events on which an expression fails, as on a missing field: that is an error, too. They go
 // by the answer for good.
-func (x *Expression) Answer(_ []byte, v *eventwire.View) (bool, error) { return x.answer(v, patience) }
+func (x *Expression) Answer(_ []byte, v *eventwire.View) (bool, error) { return x.answer(v, false) }
 
-func (x *Expression) answer(v *eventwire.View, tries int) (bool, error) {
+func (x *Expression) answer(v *eventwire.View, timed bool) (bool, error) {
 	x.vars = vars{view: v}
 	defer x.vars.forget()
-	result, err := evaluate(x.program, x.loops, &x.vars, tries)
+	result, _, err := evaluate(x.program, &x.vars, timed)
 	switch {
 	case x.vars.err != nil:
 		return false, errs.New(errs.Corrupt, "the event at offset %d cannot be decoded: %w", v.Offset, x.vars.err)
@@ -65,25 +61,19 @@ func (x *Expression) answer(v *eventwire.View, tries int) (bool, error) {
 	return false, errs.New(errs.Internal, "the expression could not be evaluated for the event at offset %d: %w", v.Offset, err)
 }
 
-// evaluate runs a program, some times if it runs out of time. Only loops can take long.
-func evaluate(program cel.Program, loops bool, vars any, tries int) (result ref.Val, err error) {
-	if !loops {
-		result, _, err = program.Eval(vars)
-		return result, err
+// evaluate runs a program, within mostTime if timed is set. If the evaluation panics, the error wraps an *errs.Panic.
+func evaluate(program cel.Program, vars any, timed bool) (result ref.Val, details *cel.EvalDetails, err error) {
+	if timed {
+		ctx, cancel := context.WithTimeout(context.Background(), mostTime)
+		defer cancel()
+		result, details, err = program.ContextEval(ctx, vars)
+	} else {
+		result, details, err = program.Eval(vars)
 	}
-	for {
-		result, err = evaluateInTime(program, vars)
-		if tries--; tries <= 0 || !errors.Is(err, interpreter.InterruptError{}) {
-			return result, err
-		}
+	if err != nil && !failed(err) && !stopped(err) {
+		err = errs.New(errs.Internal, "%w", &errs.Panic{Value: err}) // the library has recovered it
 	}
-}
-
-func evaluateInTime(program cel.Program, vars any) (result ref.Val, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), mostTime)
-	defer cancel()
-	result, _, err = program.ContextEval(ctx, vars)
-	return result, err
+	return result, details, err
 }
 
 // stopped tells whether an evaluation went beyond its limits.
@@ -179,9 +169,6 @@ func (a *vars) payload(e *eventwire.Event) any {
 			a.data = parse(&eventwire.Event{Data: doc})
 		} else {
 			a.data = parse(e)
-		}
-		if a.data == nil {
-			a.data = types.NullValue
 		}
 	}
 	return a.data

@@ -91,7 +91,7 @@ func (p path) of(s *Scope) (Result, error) {
 		return Result{}, nil
 	}
 	v, _ := s.ResolveName(p.variable)
-	return resultOf(v.(ref.Val)) // all but data, state and item are
+	return resultOf(v.(ref.Val), maxScopeBytes) // all but data, state and item are
 }
 
 func optional(text string, there bool) Result {

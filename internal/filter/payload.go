@@ -7,22 +7,29 @@ import (
 	"math"
 	"math/big"
 
+	"cel.dev/cel-go/common/types"
+
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/cost"
 )
 
-// parse gives an event's payload as maps, lists, texts, float64, int64, bool and nil; nil when it is not JSON.
+// parse returns an event's payload as maps, lists, strings, float64, int64 and bool, or CEL's null if it is not JSON.
+// It must be called during an evaluation, which it aborts if the payload is too large to decode.
 func parse(e *eventwire.Event) any {
 	data := unframed(e.ContentType, e.Data)
 	if len(data) == 0 {
-		return nil
+		return types.NullValue
+	}
+	if cost.CheckJSON(data, cost.MaxPayload, "") != nil {
+		abort("the payload has too many elements to decode")
 	}
 	v, err := decode(data)
 	if err != nil {
 		v, err = decode(jsondata.Value(data)) // without its byte-order mark
 	}
-	if err != nil {
-		return nil
+	if err != nil || v == nil {
+		return types.NullValue
 	}
 	return v
 }

@@ -11,6 +11,8 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/interpreter"
+
+	"github.com/gesta-db/gesta/internal/cost"
 )
 
 // literalRegex refuses regular expressions that come from an event: they would be compiled anew for each, and be anything.
@@ -21,7 +23,7 @@ func (literalRegex) Name() string { return "gesta.where.regex" }
 
 // Validate looks at every call of matches.
 func (literalRegex) Validate(_ *cel.Env, _ cel.ValidatorConfig, a *ast.AST, issues *cel.Issues) {
-	root := ast.NavigateAST(a)
+	root, parseSteps := ast.NavigateAST(a), 0
 	for _, call := range ast.MatchDescendants(root, ast.FunctionMatcher(overloads.Matches)) {
 		args := call.AsCall().Args()
 		if len(args) == 0 {
@@ -30,6 +32,10 @@ func (literalRegex) Validate(_ *cel.Env, _ cel.ValidatorConfig, a *ast.AST, issu
 		if pattern := args[len(args)-1]; pattern.Kind() != ast.LiteralKind {
 			issues.ReportErrorAtID(pattern.ID(), "a regular expression must be written out in quotes, not computed")
 		} else if text, ok := pattern.AsLiteral().Value().(string); ok {
+			if parseSteps += cost.RegexpParseSteps(text); parseSteps > maxRegexParseSteps {
+				issues.ReportErrorAtID(pattern.ID(), "the regular expressions exceed the limit on Unicode classes and ranges")
+				return
+			}
 			if err := checkRegex(text); err != nil {
 				issues.ReportErrorAtID(pattern.ID(), "%s", err.Error())
 			}
@@ -38,10 +44,14 @@ func (literalRegex) Validate(_ *cel.Env, _ cel.ValidatorConfig, a *ast.AST, issu
 }
 
 func checkRegex(pattern string) error {
-	if _, err := regexp.Compile(pattern); err != nil {
+	n, err := cost.RegexpSize(pattern)
+	if err != nil {
 		return err
 	}
-	if n := instructions(pattern); n > mostRegex {
+	if n <= 10*mostRegex { // small enough to compile for an exact count
+		n = instructions(pattern)
+	}
+	if n > mostRegex {
 		return fmt.Errorf("the regular expression exceeds the limit: its program has %d instructions, it may have %d", n, mostRegex)
 	}
 	return nil
@@ -62,7 +72,7 @@ var regexFirst = &interpreter.RegexOptimization{
 				return types.NoSuchOverloadErr()
 			}
 			if regexSteps(len(text), size) > mostSteps {
-				panic(interpreter.EvalCancelledError{Cause: interpreter.CostLimitExceeded, Message: "a text is too long for its regular expression"})
+				abort("a string is too long for its regular expression")
 			}
 			return types.Bool(compiled.MatchString(string(text)))
 		}), nil

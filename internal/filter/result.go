@@ -119,7 +119,9 @@ func (o object) of(s *Scope) (Result, error) {
 		if len(doc) > 1 {
 			doc = append(doc, ',')
 		}
-		doc = r.AppendJSON(append(appendText(doc, o.names[i]), ':'))
+		if doc, err = appendPart(append(appendText(doc, o.names[i]), ':'), r, s); err != nil {
+			return Result{}, err
+		}
 	}
 	return Result{JSON, string(append(doc, '}'))}, nil
 }
@@ -137,9 +139,18 @@ func (l list) of(s *Scope) (Result, error) {
 		if i > 0 {
 			doc = append(doc, ',')
 		}
-		doc = r.AppendJSON(doc)
+		if doc, err = appendPart(doc, r, s); err != nil {
+			return Result{}, err
+		}
 	}
 	return Result{JSON, string(append(doc, ']'))}, nil
+}
+
+// appendPart appends a member or an element to doc, and accounts for its size.
+func appendPart(doc []byte, r Result, s *Scope) ([]byte, error) {
+	before := len(doc)
+	doc = r.AppendJSON(doc)
+	return doc, s.produce(2 * (len(doc) - before)) // doc is copied once more into the result
 }
 
 // choice is condition ? one : other.
@@ -189,14 +200,21 @@ func (c same) of(s *Scope) (Result, error) {
 // computed is what CEL evaluates.
 type computed struct {
 	program cel.Program
-	loops   bool
 }
 
 func (c *computed) of(s *Scope) (Result, error) {
-	v, err := evaluate(c.program, c.loops, s, patience)
+	v, details, err := evaluate(c.program, s, false)
+	if steps := details.ActualCost(); steps != nil {
+		s.steps += *steps
+	}
 	switch {
+	case errs.AsPanic(err) != nil:
+		return Result{}, err
+	case s.steps > maxScopeSteps:
+		return Result{}, errs.New(errs.TooLarge, "the expressions together take more than %d steps for the event at "+
+			"offset %d, which is a fixed limit; simplify them", maxScopeSteps, s.view.Offset).With("limit", "where_steps")
 	case err == nil:
-		return resultOf(v)
+		return resultOf(v, (maxScopeBytes-s.produced)/2)
 	case stopped(err):
 		return Result{}, errs.New(errs.TooLarge, "the expression takes more than %d steps, a fixed limit, for the event at offset %d and was stopped there: make it simpler", mostSteps, s.view.Offset).
 			With("limit", "where_steps")
@@ -224,7 +242,8 @@ func missing(err error) bool {
 	return false
 }
 
-func resultOf(v ref.Val) (Result, error) {
+// resultOf converts a CEL value. A list or a map is encoded as JSON of at most about limit bytes.
+func resultOf(v ref.Val, limit int) (Result, error) {
 	switch v := v.(type) {
 	case types.Null:
 		return Result{Kind: Null}, nil
@@ -244,10 +263,9 @@ func resultOf(v ref.Val) (Result, error) {
 		return Result{Time, v.UTC().Format(time.RFC3339Nano)}, nil
 	case types.Duration:
 		return Result{Text, v.Duration.String()}, nil
-	case traits.Mapper:
-		return mapOf(v)
-	case traits.Lister:
-		return listOf(v)
+	case traits.Mapper, traits.Lister:
+		doc, err := appendValue(nil, v, limit)
+		return Result{JSON, string(doc)}, err
 	}
 	return Result{}, errs.New(errs.Invalid, "the expression gives a %s, which is no value", v.Type().TypeName())
 }
@@ -260,49 +278,58 @@ func double(f float64) (Result, error) {
 	return Result{Number, string(digits)}, err
 }
 
-// mapOf writes the members in the order of their names, so that the same event always gives the same bytes.
-func mapOf(m traits.Mapper) (Result, error) {
-	members := map[string]Result{}
+// appendValue appends a CEL value as JSON. It fails as soon as doc exceeds limit: a list can refer to the same large
+// value many times, so its encoded size is not bounded by the steps that built it.
+func appendValue(doc []byte, v ref.Val, limit int) ([]byte, error) {
+	if len(doc) > limit {
+		return nil, errOutputTooLarge
+	}
+	switch v := v.(type) {
+	case traits.Mapper:
+		return appendMap(doc, v, limit)
+	case traits.Lister:
+		return appendList(doc, v, limit)
+	}
+	r, err := resultOf(v, limit)
+	return r.AppendJSON(doc), err
+}
+
+// appendMap sorts the members by name, so that the same event always produces the same bytes.
+func appendMap(doc []byte, m traits.Mapper, limit int) (_ []byte, err error) {
+	var names []types.String
 	for it := m.Iterator(); it.HasNext() == types.True; {
 		key := it.Next()
 		name, ok := key.(types.String)
 		if !ok {
-			return Result{}, errs.New(errs.Invalid, "the expression gives an object with a %s for a name; names are texts", key.Type().TypeName())
+			return nil, errs.New(errs.Invalid, "the expression returns a map with a key of type %s; keys must be strings",
+				key.Type().TypeName())
 		}
-		value, err := resultOf(m.Get(key))
-		if err != nil {
-			return value, err
-		}
-		members[string(name)] = value
-	}
-	names := make([]string, 0, len(members))
-	for name := range members {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	doc := []byte{'{'}
+	doc = append(doc, '{')
 	for i, name := range names {
 		if i > 0 {
 			doc = append(doc, ',')
 		}
-		doc = members[name].AppendJSON(append(appendText(doc, name), ':'))
+		if doc, err = appendValue(append(appendText(doc, string(name)), ':'), m.Get(name), limit); err != nil {
+			return nil, err
+		}
 	}
-	return Result{JSON, string(append(doc, '}'))}, nil
+	return append(doc, '}'), nil
 }
 
-func listOf(l traits.Lister) (Result, error) {
-	doc := []byte{'['}
-	for it := l.Iterator(); it.HasNext() == types.True; {
-		value, err := resultOf(it.Next())
-		if err != nil {
-			return value, err
-		}
-		if len(doc) > 1 {
+func appendList(doc []byte, l traits.Lister, limit int) (_ []byte, err error) {
+	doc = append(doc, '[')
+	for it, first := l.Iterator(), true; it.HasNext() == types.True; first = false {
+		if !first {
 			doc = append(doc, ',')
 		}
-		doc = value.AppendJSON(doc)
+		if doc, err = appendValue(doc, it.Next(), limit); err != nil {
+			return nil, err
+		}
 	}
-	return Result{JSON, string(append(doc, ']'))}, nil
+	return append(doc, ']'), nil
 }
 
 // Whole is a whole number.

@@ -19,7 +19,21 @@ type Scope struct {
 	opaque  bool // there is a state that is no JSON
 	raw     []byte
 	rawRead bool
+	// steps and produced are the work and the output of the expressions evaluated so far.
+	steps    uint64
+	produced int
 }
+
+// produce accounts for n bytes of output, and fails if the total for the event exceeds maxScopeBytes.
+func (s *Scope) produce(n int) error {
+	if s.produced += n; s.produced > maxScopeBytes {
+		return errOutputTooLarge
+	}
+	return nil
+}
+
+var errOutputTooLarge = errs.New(errs.TooLarge, "the expressions produce more than %d MiB for one event, "+
+	"which is a fixed limit; copy less of the event", maxScopeBytes>>20).With("limit", "expression_bytes")
 
 // tree is a JSON document beside the event, which is parsed when something must be computed of it.
 type tree struct {
@@ -29,9 +43,7 @@ type tree struct {
 
 func (t *tree) value() any {
 	if t.parsed == nil {
-		if t.parsed = parse(&eventwire.Event{Data: t.doc}); t.parsed == nil {
-			t.parsed = types.NullValue
-		}
+		t.parsed = parse(&eventwire.Event{Data: t.doc})
 	}
 	return t.parsed
 }
@@ -44,11 +56,12 @@ func (s *Scope) Set(v *eventwire.View, state []byte) {
 }
 
 // SetItem makes it that of another item of the same event: a JSON document, which may not change until the next one.
-func (s *Scope) SetItem(doc []byte) { s.item = tree{doc: doc} }
+func (s *Scope) SetItem(doc []byte) { s.item, s.steps = tree{doc: doc}, 0 }
 
 // SetData gives the same event other data: a JSON document, which may not change until the next Set, SetData or Forget.
 func (s *Scope) SetData(doc []byte) {
 	s.rawRead, s.parsed, s.data, s.instead = false, false, nil, doc
+	s.steps, s.produced = 0, 0
 }
 
 // errOpaque keeps a state that cannot be read from being taken for none, which would be a deletion.

@@ -41,7 +41,8 @@ func NewItemValues() *Language { return newLanguage(`item.price`, variable{"item
 
 // Value compiles an expression that gives a value. The error is invalid, or too_large for one over a limit; it names the field, and its
 // detail "field" is the field.
-func (l *Language) Value(text, field string) (*Value, error) {
+func (l *Language) Value(text, field string) (_ *Value, err error) {
+	defer errs.Recover(&err)
 	checked, err := l.checked(text, field)
 	if err != nil {
 		return nil, err
@@ -89,7 +90,8 @@ func kindOf(t *cel.Type) (kind Kind, whole bool) {
 }
 
 // Condition compiles an expression that is true or false.
-func (l *Language) Condition(text, field string) (*Value, error) {
+func (l *Language) Condition(text, field string) (_ *Value, err error) {
+	defer errs.Recover(&err)
 	checked, err := l.checked(text, field)
 	if err != nil {
 		return nil, err
@@ -108,9 +110,9 @@ func (l *Language) checked(text, field string) (*cel.Ast, error) {
 	if err := tooLong(text); err != nil {
 		return nil, inField(err, field)
 	}
-	checked, issues := l.check(text)
-	if issues.Err() != nil {
-		return nil, inField(l.explain(issues), field)
+	checked, err := l.check(text)
+	if err != nil {
+		return nil, inField(err, field)
 	}
 	return checked, nil
 }
@@ -152,9 +154,10 @@ func (x *Value) OfStream() (same, named bool) {
 // Reads reports whether a variable is in the expression.
 func (x *Value) Reads(variable string) bool { return x.reads[variable] }
 
-// Of evaluates the expression. The error is invalid where the expression fails, too_large where it was stopped, and names the field.
+// Of evaluates the expression. The error names the field. It is invalid if the expression fails, too_large if it exceeds
+// a limit, and internal if the evaluation panics.
 func (x *Value) Of(s *Scope) (Result, error) {
-	result, err := x.root.of(s)
+	result, err := x.evaluate(s)
 	if err == nil && s.vars.err != nil {
 		err = errs.New(errs.Corrupt, "the event at offset %d cannot be decoded: %w", s.vars.view.Offset, s.vars.err)
 	}
@@ -162,6 +165,14 @@ func (x *Value) Of(s *Scope) (Result, error) {
 		return Result{}, inField(err, x.field)
 	}
 	return result, nil
+}
+
+func (x *Value) evaluate(s *Scope) (result Result, err error) {
+	defer errs.Recover(&err)
+	if result, err = x.root.of(s); err == nil {
+		err = s.produce(len(result.Text))
+	}
+	return result, err
 }
 
 // Holds evaluates a condition. One that reads a missing field is not true.
@@ -239,15 +250,13 @@ func (l *Language) computed(whole *cel.Ast, e ast.Expr, top bool) (node, error) 
 		if err != nil {
 			return nil, refuse(err.Error())
 		}
-		part, issues := l.check(text)
-		if issues.Err() != nil {
-			return nil, l.explain(issues)
+		if whole, err = l.check(text); err != nil {
+			return nil, err
 		}
-		whole = part
 	}
 	program, err := l.env.Program(whole, planned()...)
 	if err != nil {
 		return nil, refuse(err.Error())
 	}
-	return &computed{program, loops(whole.NativeRep())}, nil
+	return &computed{program}, nil
 }
