@@ -16,7 +16,8 @@ import (
 )
 
 // ApplyResources declares what stands in the files.
-func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRequest) (*gestav1.ApplyResourcesResponse, error) {
+func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRequest) (_ *gestav1.ApplyResourcesResponse, err error) {
+	defer errs.Recover(&err)
 	files := make([]resource.File, len(q.GetFiles()))
 	for i, f := range q.GetFiles() {
 		files[i] = resource.File{Name: f.GetName(), Text: f.GetText()}
@@ -28,11 +29,14 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 	if len(all) == 0 {
 		return nil, errs.New(errs.Invalid, "there is no declaration: one begins with kind and name")
 	}
+	if err := checkSize(all); err != nil {
+		return nil, err
+	}
 	written := versionsOf(all)
 	if all, err = complete(ctx, all, q.GetAttachments()); err != nil {
 		return nil, err
 	}
-	if err := checkExpressions(all); err != nil {
+	if err := checkExpressions(ctx, all); err != nil {
 		return nil, err
 	}
 	effects, change, err := s.apply(ctx, all, applying{dry: q.GetDryRun(), force: q.GetForce(), now: q.GetNow(), expect: q.Expect, written: written})

@@ -1,6 +1,8 @@
 package declare
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"strings"
 
@@ -10,7 +12,7 @@ import (
 
 // checkExpressions compiles every expression of the declarations, as what delivers does, and reports all that cannot
 // mean anything.
-func checkExpressions(all []*resource.Declaration) error {
+func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 	var problems resource.Problems
 	c := expressions{}
 	for _, d := range all {
@@ -22,12 +24,15 @@ func checkExpressions(all []*resource.Declaration) error {
 			check = c.claims
 		}
 		d.Expressions(func(field string, x resource.Expression) {
+			if ctx.Err() != nil {
+				return
+			}
 			if err := check(field, string(x)); err != nil {
 				problems.Add(d.Problem(field, "is no expression: %s%s", strings.TrimPrefix(err.Error(), field+": "), quotesOf(x)))
 			}
 		})
 	}
-	return problems.Err()
+	return cmp.Or(ctx.Err(), problems.Err())
 }
 
 // quotesOf says of an expression that fails whether it has the quotes of a word processor.

@@ -36,7 +36,7 @@ func TestWhereIsOneLanguage(t *testing.T) {
 	} {
 		for _, withState := range []bool{false, true} {
 			s := &resource.Subscription{Topic: "orders", Where: resource.Expression(text), WithState: withState}
-			refused := checkExpressions([]*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
+			refused := checkExpressions(t.Context(), []*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
 			x, err := worker.Compile(text)
 			if (refused == nil) != (err == nil) {
 				t.Errorf("%.60s: an apply says %v, a worker %v", text, refused, err)
@@ -73,7 +73,7 @@ func paid(t *testing.T) (encoded []byte, v eventwire.View) {
 
 func TestStateInWhere(t *testing.T) {
 	s := &resource.Subscription{Topic: "a", Where: "state.balance > 5", WithState: true}
-	err := checkExpressions([]*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
+	err := checkExpressions(t.Context(), []*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
 	if err == nil || !strings.Contains(err.Error(), "where is no expression: it names state") {
 		t.Error(err)
 	}

@@ -47,7 +47,11 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 }
 
 func (s *Server) tryHere(ctx context.Context, r *resource.Resource, by event.Reading) (o outcome) {
-	notes, err := s.Try(ctx, r, by)
+	var notes []string
+	err := errs.Guard(func() (err error) {
+		notes, err = s.Try(ctx, r, by)
+		return err
+	})
 	if o.Notes = strings.Join(notes, "\n"); err != nil {
 		o.Code, o.Message = errs.CodeOf(err), strings.Join(strings.Fields(err.Error()), " ") // drivers write several lines
 	}

@@ -14,16 +14,35 @@ import (
 	"github.com/gesta-db/gesta/internal/schemas"
 )
 
+// maxAttachmentBytes bounds the schema files of one apply.
+const maxAttachmentBytes = 16 << 20
+
+// checkSize refuses declarations that exceed the limits of one apply, before they are compiled.
+func checkSize(all []*resource.Declaration) error {
+	var a resource.Application
+	for _, d := range all {
+		a.Items = append(a.Items, resource.Item{Spec: d.Spec})
+	}
+	return a.CheckSize()
+}
+
 // complete puts the files that came with schemas into them, and reports all that cannot be used.
 func complete(ctx context.Context, all []*resource.Declaration, sent []*gestav1.ResourceFile) ([]*resource.Declaration,
 	error) {
-	files := map[string][]byte{}
+	files, size := map[string][]byte{}, 0
 	for _, f := range sent {
+		if size += len(f.GetName()) + len(f.GetText()); size > maxAttachmentBytes {
+			return nil, errs.New(errs.TooLarge, "the files that the schemas name have more than %d bytes, which is a "+
+				"fixed limit; apply them in parts", maxAttachmentBytes).With("limit", "apply_text_bytes")
+		}
 		files[path.Clean(strings.ReplaceAll(f.GetName(), `\`, "/"))] = f.GetText()
 	}
 	var problems resource.Problems
 	whole := make([]*resource.Declaration, len(all))
 	for i, d := range all {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		var wrong resource.Problems
 		whole[i], wrong = schemas.Complete(ctx, d, files)
 		problems = append(problems, wrong...)

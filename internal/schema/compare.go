@@ -28,7 +28,20 @@ type comparison struct {
 	changes  []Change
 	seen     map[string]bool // pairs that are being compared: schemas may refer to themselves
 	plain    bool            // renamed fields are no changes
+	meter
+	// identical reports whether the documents of both schemas are equal.
+	identical bool
 }
+
+// maxCompareSteps bounds the comparison of two schemas. Recursive schemas can have millions of pairs of subschemas, each
+// with a path as long as the chain of pairs that leads to it.
+const maxCompareSteps = 20_000_000
+
+// tooComplexToCompare is reported in place of the differences if a comparison exceeds maxCompareSteps.
+var tooComplexToCompare = Change{Field: root, Was: "a schema", Now: "too complex to compare with it, so it may be incompatible"}
+
+// pairSteps is the cost of comparing a pair of subschemas. Its path stays in memory meanwhile, so each byte counts.
+func pairSteps(place string) int { return 50 + len(place) }
 
 // documents are a schema and those that it refers to.
 type documents struct {
@@ -51,15 +64,21 @@ func (s *JSON) Fields() []string {
 
 func compareJSON(was, now *JSON, plain bool) []Change {
 	c := comparison{was: was.documents, now: now.documents, seen: map[string]bool{}, plain: plain}
+	c.remaining, c.identical = maxCompareSteps, reflect.DeepEqual(c.was, c.now)
 	if draftOf(was.doc) != draftOf(now.doc) && !reflect.DeepEqual(was.doc, now.doc) {
 		c.add(root, "draft "+fmt.Sprint(draftOf(was.doc)), "draft "+fmt.Sprint(draftOf(now.doc)))
 	}
 	c.schemas(root, was.doc, now.doc)
+	if c.exhausted() {
+		return []Change{tooComplexToCompare}
+	}
 	return c.changes
 }
 
 func (c *comparison) add(place, was, now string) {
-	c.changes = append(c.changes, Change{Field: place, Was: was, Now: now})
+	if c.spend(len(place) + len(was) + len(now)) {
+		c.changes = append(c.changes, Change{Field: place, Was: was, Now: now})
+	}
 }
 
 // follow gives what a reference stands for, where that can be found.
@@ -93,6 +112,9 @@ func (d documents) follow(v any) any {
 const mostFollowed = 32
 
 func (c *comparison) schemas(place string, was, now any) {
+	if !c.spend(pairSteps(place)) {
+		return
+	}
 	pair := fmt.Sprintf("%p %p", was, now)
 	was, now = c.was.follow(was), c.now.follow(now)
 	if a, is := was.(map[string]any); is {
@@ -110,9 +132,23 @@ func (c *comparison) schemas(place string, was, now any) {
 		c.add(place, takes(a), "not allowed")
 		return
 	}
+	if !c.spend(breadth(a) + breadth(b)) {
+		return
+	}
 	c.values(place, a, b)
 	c.fields(place, a, b)
 	c.rest(place, a, b)
+}
+
+// breadth counts the keywords of a subschema and their immediate elements.
+func breadth(s map[string]any) int {
+	n := len(s)
+	for _, v := range s {
+		list, _ := v.([]any)
+		object, _ := v.(map[string]any)
+		n += 4 * (len(list) + len(object))
+	}
+	return n
 }
 
 // values compares what is asked of a value itself.
@@ -194,7 +230,11 @@ func covers(now, was []string) bool {
 	if now == nil || was == nil {
 		return now == nil
 	}
-	return !slices.ContainsFunc(was, func(one string) bool { return !slices.Contains(now, one) })
+	allowed := make(map[string]bool, len(now))
+	for _, one := range now {
+		allowed[one] = true
+	}
+	return !slices.ContainsFunc(was, func(one string) bool { return !allowed[one] })
 }
 
 func textOf(all []string) string {
@@ -242,6 +282,9 @@ func (c *comparison) fields(place string, a, b map[string]any) {
 			c.schemas(below(place, name), was[name], next)
 			continue
 		}
+		if !c.spend(len(place) + 10*(len(was)+len(now))) { // looking for a new name goes through all properties
+			return
+		}
 		text := describeField(c.was.follow(was[name]), requires(a, name))
 		if as := c.renamed(name, a, b); as != "" && !c.plain {
 			change := Change{Field: below(place, name), Was: text, Now: "gone; " + below(place, as) +
@@ -257,7 +300,10 @@ func (c *comparison) fields(place string, a, b map[string]any) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(now)) {
-		if requires(b, name) && !requires(a, name) && !c.named(below(place, name)) {
+		if c.exhausted() {
+			return
+		}
+		if requires(b, name) && !requires(a, name) && c.spend(len(c.changes)) && !c.named(below(place, name)) {
 			c.add(below(place, name), "optional", "required")
 		}
 		if _, known := was[name]; !known && a["additionalProperties"] != nil {
@@ -380,7 +426,7 @@ func (c *comparison) hasForms(now []any, was any) bool {
 
 // same reports whether two values are equal, and refer to nothing that could differ.
 func (c *comparison) same(was, now any) bool {
-	return reflect.DeepEqual(was, now) && (!refers(was) || reflect.DeepEqual(c.was, c.now))
+	return c.spend(2) && reflect.DeepEqual(was, now) && (c.identical || !refers(was))
 }
 
 func refers(v any) bool {

@@ -2,24 +2,27 @@ package schema
 
 import (
 	"fmt"
+	"iter"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // Breaks lists what another message, in the place of this one, would read otherwise. Names are not in the bytes, so a
 // field or a message may get another one.
-func (m *Message) Breaks(next *Message) []Change {
-	c := messageComparison{seen: map[[2]protoreflect.FullName]bool{}}
-	c.messages(root, m.kind, next.kind)
+func (m *Message) Breaks(next *Message) []Change { return compareMessages(m.kind, next.kind, false) }
+
+// Surprises lists what messages of the next form may have, and who knows this one alone does not expect.
+func (m *Message) Surprises(next *Message) []Change { return compareMessages(next.kind, m.kind, true) }
+
+func compareMessages(was, now protoreflect.MessageDescriptor, values bool) []Change {
+	c := messageComparison{seen: map[messagePair]bool{}, values: values, meter: meter{maxCompareSteps}}
+	if c.messages(root, was, now); c.exhausted() {
+		return []Change{tooComplexToCompare}
+	}
 	return c.changes
 }
 
-// Surprises lists what messages of the next form may have, and who knows this one alone does not expect.
-func (m *Message) Surprises(next *Message) []Change {
-	c := messageComparison{seen: map[[2]protoreflect.FullName]bool{}, values: true}
-	c.messages(root, next.kind, m.kind)
-	return c.changes
-}
+type messagePair = [2]protoreflect.FullName
 
 // Fields lists the fields of the message by their names in JSON.
 func (m *Message) Fields() (names []string) {
@@ -31,43 +34,87 @@ func (m *Message) Fields() (names []string) {
 
 // Renamed lists the fields that another message, in the place of this one, has by another name in JSON, by their places with
 // the old names. Those within lists are left out.
+// If there are too many paths to list, it returns the root, which stands for all fields.
 func (m *Message) Renamed(next *Message) []string {
-	return renamedIn(root, m.kind, next.kind, map[protoreflect.FullName]bool{})
+	r := renames{meter: meter{maxCompareSteps}, above: map[protoreflect.FullName]bool{}}
+	if r.collect(root, m.kind, next.kind); r.exhausted() {
+		return []string{root}
+	}
+	return r.places
 }
 
-func renamedIn(place string, was, now protoreflect.MessageDescriptor, above map[protoreflect.FullName]bool) (all []string) {
-	if above[was.FullName()] {
-		return nil // it contains itself
+// renames collects the paths of renamed fields. The number of paths can be exponential in the number of messages.
+type renames struct {
+	meter
+	above  map[protoreflect.FullName]bool // the messages on the current path
+	places []string
+}
+
+func (r *renames) collect(place string, was, now protoreflect.MessageDescriptor) {
+	if r.above[was.FullName()] || !r.reachable(was, now, map[messagePair]bool{}) {
+		return
 	}
-	above[was.FullName()] = true
-	defer delete(above, was.FullName())
-	for i := range was.Fields().Len() {
-		f := was.Fields().Get(i)
-		next, at := now.Fields().ByNumber(f.Number()), below(place, f.JSONName())
-		switch {
-		case next == nil:
+	r.above[was.FullName()] = true
+	defer delete(r.above, was.FullName())
+	for f, next := range commonFields(was, now) {
+		switch at := below(place, f.JSONName()); {
+		case !r.spend(pairSteps(at)):
+			return
 		case next.JSONName() != f.JSONName():
-			all = append(all, at)
-		case f.Message() != nil && next.Message() != nil && f.Cardinality() != protoreflect.Repeated:
-			all = append(all, renamedIn(at, f.Message(), next.Message(), above)...)
+			r.places = append(r.places, at)
+		case singularMessages(f, next):
+			r.collect(at, f.Message(), next.Message())
 		}
 	}
-	return all
+}
+
+// reachable reports whether a message, or one nested in it, has a renamed field.
+func (r *renames) reachable(was, now protoreflect.MessageDescriptor, seen map[messagePair]bool) bool {
+	pair := messagePair{was.FullName(), now.FullName()}
+	if seen[pair] || !r.spend(pairSteps("")+was.Fields().Len()) {
+		return false
+	}
+	seen[pair] = true
+	for f, next := range commonFields(was, now) {
+		if next.JSONName() != f.JSONName() || singularMessages(f, next) && r.reachable(f.Message(), next.Message(), seen) {
+			return true
+		}
+	}
+	return false
+}
+
+// commonFields yields the fields that have the same number in both messages.
+func commonFields(was, now protoreflect.MessageDescriptor) iter.Seq2[protoreflect.FieldDescriptor, protoreflect.FieldDescriptor] {
+	return func(yield func(f, next protoreflect.FieldDescriptor) bool) {
+		for i := range was.Fields().Len() {
+			f := was.Fields().Get(i)
+			if next := now.Fields().ByNumber(f.Number()); next != nil && !yield(f, next) {
+				return
+			}
+		}
+	}
+}
+
+func singularMessages(f, next protoreflect.FieldDescriptor) bool {
+	return f.Message() != nil && next.Message() != nil && f.Cardinality() != protoreflect.Repeated
 }
 
 type messageComparison struct {
 	changes []Change
-	seen    map[[2]protoreflect.FullName]bool
-	values  bool // only values of enums that one side lacks
+	meter
+	seen   map[messagePair]bool
+	values bool // only values of enums that one side lacks
 }
 
 func (c *messageComparison) add(place, was, now string) {
-	c.changes = append(c.changes, Change{Field: place, Was: was, Now: now})
+	if c.spend(pairSteps(place)) {
+		c.changes = append(c.changes, Change{Field: place, Was: was, Now: now})
+	}
 }
 
 func (c *messageComparison) messages(place string, was, now protoreflect.MessageDescriptor) {
-	pair := [2]protoreflect.FullName{was.FullName(), now.FullName()}
-	if c.seen[pair] {
+	pair := messagePair{was.FullName(), now.FullName()}
+	if c.seen[pair] || !c.spend(pairSteps(place)*(1+was.Fields().Len()+now.Fields().Len())) {
 		return
 	}
 	c.seen[pair] = true

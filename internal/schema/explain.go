@@ -48,12 +48,11 @@ func ofItsType(e *jsonschema.ValidationError, all []*jsonschema.ValidationError)
 	return all
 }
 
-// explain makes the first of the library's faults, in the order of their places, a misfit of our own: the library's
-// show values.
-func explain(place string, v any, e *jsonschema.ValidationError) *Misfit {
+// explain converts the first error, by location, that the library found in a schema document.
+func explain(e *jsonschema.ValidationError) *Misfit {
 	var first *Misfit
 	for _, leaf := range leaves(e) {
-		m := misfit(locate(place, v, leaf.InstanceLocation), leaf.ErrorKind)
+		m := misfit(locate(leaf.InstanceLocation), leaf.ErrorKind)
 		if first == nil || m.Error() < first.Error() {
 			first = m
 		}
@@ -61,19 +60,13 @@ func explain(place string, v any, e *jsonschema.ValidationError) *Misfit {
 	return first
 }
 
-// locate writes a place as people do. Where the value is not known, numbers are taken for places in lists.
-func locate(place string, v any, tokens []string) string {
+// locate formats a location in a schema document. Numbers are taken for array indexes.
+func locate(tokens []string) (place string) {
 	for _, token := range tokens {
-		i, err := strconv.Atoi(token)
-		items, isList := v.([]any)
-		object, isObject := v.(map[string]any)
-		if err == nil && !isObject {
+		if i, err := strconv.Atoi(token); err == nil {
 			place = item(place, i)
 		} else {
 			place = below(place, token)
-		}
-		if v = object[token]; isList && err == nil && i < len(items) {
-			v = items[i]
 		}
 	}
 	return place

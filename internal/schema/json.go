@@ -10,14 +10,15 @@ import (
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
-	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
 	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/cost"
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // JSON is a JSON Schema, ready to be held against data. It does not change, and is safe for concurrent use.
 type JSON struct {
-	schema *jsonschema.Schema
+	graph *graph
 	documents
 	table *quick
 }
@@ -40,7 +41,14 @@ var formats = []string{
 // ParseJSON reads a JSON Schema, and documents that it refers to, by the names that it gives them. It reads nothing
 // else, from whatever address. Whatever stands in it and would check nothing is among what is wrong, in the order in
 // which it stands there.
-func ParseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
+func ParseJSON(text []byte, refs map[string][]byte) (s *JSON, wrong []Misfit) {
+	if err := errs.Guard(func() error { s, wrong = parseJSON(text, refs); return nil }); err != nil {
+		return nil, []Misfit{{Rule: "cannot be compiled: " + err.Error(), Panic: err}}
+	}
+	return s, wrong
+}
+
+func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 	c := jsonschema.NewCompiler()
 	c.AssertFormat()
 	c.UseLoader(nowhere{})
@@ -69,10 +77,11 @@ func ParseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 	if len(all.wrong) > 0 {
 		return nil, all.wrong
 	}
-	var err error
-	if s.schema, err = compile(c); err != nil {
+	compiled, err := c.Compile(addressOf(itself))
+	if err != nil {
 		return nil, []Misfit{all.explain(err)}
 	}
+	s.graph = newGraph(compiled)
 	if m := s.endless(); m != nil {
 		return nil, []Misfit{*m}
 	}
@@ -105,28 +114,11 @@ func document(place string, text []byte) (any, *Misfit) {
 	return doc, nil
 }
 
-// compile keeps a panic of the library for what made it.
-func compile(c *jsonschema.Compiler) (s *jsonschema.Schema, err error) {
-	defer func() {
-		if why := recover(); why != nil {
-			err = fmt.Errorf("cannot be used: %v", why)
-		}
-	}()
-	return c.Compile(addressOf(itself))
-}
-
 // endless finds a schema that refers to itself without a step into the data.
 func (s *JSON) endless() *Misfit {
 	for _, v := range []any{nil, true, "", []any{}, map[string]any{}} {
-		var e *jsonschema.ValidationError
-		if !errors.As(s.schema.Validate(v), &e) {
-			continue
-		}
-		for _, leaf := range leaves(e) {
-			if k, is := leaf.ErrorKind.(*kind.RefCycle); is {
-				return &Misfit{Field: placeAt(k.KeywordLocation1),
-					Rule: "refers to itself without a step into the data"}
-			}
+		if o, ok := s.graph.validate(v, 0, true); ok && o.cyclic {
+			return &Misfit{Rule: "refers to itself without a step into the data"}
 		}
 	}
 	return nil
@@ -142,7 +134,7 @@ func (r *reading) explain(err error) Misfit {
 	)
 	switch {
 	case errors.As(err, &shape) && errors.As(shape.Err, &e):
-		m := explain("", nil, e)
+		m := explain(e)
 		m.Field = strings.TrimPrefix(placeAt(shape.URL)+"."+m.Field, ".")
 		if strings.HasSuffix(m.Rule, " regex") {
 			m.Rule = "cannot be used as a pattern" + ofGo
@@ -193,14 +185,19 @@ func placeAt(address string) (place string) {
 
 // Check says why data do not fit; nil: they do. They may begin with a byte-order mark, or be in UTF-16.
 func (s *JSON) Check(data []byte) *Misfit {
-	if s.table.sure(data) {
-		return nil
-	}
-	return s.ask(jsondata.Value(data))
+	return Guard(func() *Misfit {
+		if s.table.sure(data) {
+			return nil
+		}
+		return s.ask(jsondata.Value(data))
+	})
 }
 
-// ask asks the library.
-func (s *JSON) ask(data []byte) (m *Misfit) {
+// ask decodes the data and runs the full validator.
+func (s *JSON) ask(data []byte) *Misfit {
+	if err := cost.CheckJSON(data, cost.MaxPayload, ""); err != nil {
+		return overLimit(err)
+	}
 	if i := longNumber(data); i >= 0 {
 		return &Misfit{Field: placeBehind(data[:i]),
 			Rule: fmt.Sprintf("is a number of over %d digits, or with such an exponent, which fits no schema",
@@ -210,15 +207,5 @@ func (s *JSON) ask(data []byte) (m *Misfit) {
 	if err != nil {
 		return &Misfit{Field: root, Rule: "is no JSON"}
 	}
-	defer func() {
-		if recover() != nil { // the library fails on what its author did not foresee
-			m = &Misfit{Field: root, Rule: "cannot be checked"}
-		}
-	}()
-	var e *jsonschema.ValidationError
-	if !errors.As(s.schema.Validate(v), &e) {
-		return nil
-	}
-	m = explain(root, v, e)
-	return m
+	return s.graph.check(v, len(data))
 }

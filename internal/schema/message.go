@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -10,6 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/gesta-db/gesta/internal/cost"
 )
 
 // Message is a Protobuf message that data can be held against. It does not change, and is safe for concurrent use.
@@ -20,6 +23,8 @@ type Message struct {
 	*layout
 	// requires: some message in it has required fields, which only the whole shows.
 	requires bool
+	// safeSize is the size up to which no encoding can exceed maxDecodedMessage when it is decoded.
+	safeSize int
 }
 
 // layout is what the bytes of a message may be. A message that contains itself has itself in it.
@@ -51,7 +56,7 @@ func (s *Set) Message(name string) (*Message, bool) {
 		return nil, false
 	}
 	known := map[protoreflect.FullName]*layout{}
-	made := &Message{set: s, name: name, kind: m.Descriptor()}
+	made := &Message{set: s, name: name, kind: m.Descriptor(), safeSize: math.MaxInt}
 	made.layout = made.lay(made.kind, known)
 	return made, true
 }
@@ -62,6 +67,7 @@ func (m *Message) lay(d protoreflect.MessageDescriptor, known map[protoreflect.F
 	}
 	l := &layout{fields: map[protowire.Number]*slot{}}
 	known[d.FullName()] = l
+	m.safeSize = min(m.safeSize, maxDecodedMessage/cost.MaxProtoExpansion(d))
 	for i := range d.Fields().Len() {
 		f := d.Fields().Get(i)
 		m.requires = m.requires || f.Cardinality() == protoreflect.Required
@@ -106,9 +112,18 @@ const deepestMessage = 1000
 // Check says why bytes are no such message; nil: they are one. Fields that the message does not know may be there: a
 // later version has them.
 func (m *Message) Check(data []byte) *Misfit {
+	return Guard(func() *Misfit { return m.validate(data) })
+}
+
+func (m *Message) validate(data []byte) *Misfit {
 	if wrong := m.check(data, deepestMessage); wrong != nil {
 		wrong.Field = strings.TrimSuffix(root+"."+wrong.Field, ".")
 		return wrong
+	}
+	if len(data) > m.safeSize {
+		if err := m.set.checkSize(data, m.kind); err != nil {
+			return overLimit(err)
+		}
 	}
 	if !m.requires {
 		return nil

@@ -13,7 +13,7 @@ import (
 // JSON writes such a message as JSON without blanks, fields of default values included; ok is false for data that are
 // no such message. ProtoJSON has integers of 64 bits as texts; with numbers they are what they are.
 func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
-	text, ok = m.set.Decode(m.name, data)
+	text, ok = m.set.decode(m.name, data) // a panic must reach the expression that reads the data
 	if !ok || !numbers {
 		return text, ok
 	}
@@ -95,6 +95,12 @@ func (m *Message) FromJSON(text []byte) (data []byte, wrong *Misfit) {
 		return data, nil
 	}
 	e := errs.As(err)
+	switch e.Code {
+	case errs.TooLarge:
+		return nil, overLimit(err)
+	case errs.Internal:
+		return nil, &Misfit{Field: root, Rule: "cannot be converted: " + e.Message, Panic: err}
+	}
 	wrong = &Misfit{Field: e.Details["field"], Rule: "has a value that " + m.name + " cannot have there"}
 	if strings.Contains(e.Message, "unknown field") { // the library's words also quote values, and are not shown
 		wrong.Rule = "is no field of " + m.name

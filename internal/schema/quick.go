@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// The library parses every document anew, and takes some hundred allocations for it. So a schema is compiled into a
-// table for one walk over the bytes, which can only say that they are JSON and fit. Whatever it is not sure of goes to
-// the library, whose verdict counts.
+// The full validator decodes every document, which takes many allocations. A schema is therefore also compiled into a
+// table for a single pass over the bytes, which can only confirm that they are valid. Everything else goes to the full
+// validator, whose verdict counts.
 
-// quick is what one place of a document may be. Where unsure, only the library knows.
+// quick describes the values allowed at one location. If unsure is set, only the full validator can decide.
 type quick struct {
 	unsure   bool
 	slow     string // the keyword that makes it so
@@ -148,8 +148,8 @@ func (d documents) keyword(q *quick, name string, v any, known map[string]*quick
 	return strings.HasPrefix(name, "x-") || q.limit(name, v)
 }
 
-// Slow lists the places at which only the library can say whether data fit, which takes some twenty times as long, each behind
-// its keyword.
+// Slow lists the places at which only the full validator can decide, which is much slower. Each is preceded by the
+// keyword that causes it.
 func (s *JSON) Slow() []string { return s.table.slowAt(root, map[*quick]bool{}) }
 
 func (q *quick) slowAt(place string, seen map[*quick]bool) (all []string) {

@@ -9,6 +9,7 @@ package schema
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"regexp"
 	"strings"
 
@@ -29,6 +30,7 @@ import (
 	_ "google.golang.org/protobuf/types/known/timestamppb"
 	_ "google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/gesta-db/gesta/internal/cost"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
@@ -38,18 +40,25 @@ type Set struct {
 	types *dynamicpb.Types
 }
 
-// Parse reads a google.protobuf.FileDescriptorSet; nothing gives the nil Set. The error is invalid.
-func Parse(description []byte) (*Set, error) {
+// Parse reads a google.protobuf.FileDescriptorSet; nothing gives the nil Set. The error is invalid or too_large.
+func Parse(description []byte) (_ *Set, err error) {
+	defer errs.Recover(&err)
 	if len(description) == 0 {
 		return nil, nil
 	}
 	set := &descriptorpb.FileDescriptorSet{}
+	if err := cost.CheckProto(description, set.ProtoReflect().Descriptor(), cost.MaxPayload, nil); err != nil {
+		return nil, fmt.Errorf("cannot be decoded: %w", err)
+	}
 	if err := proto.Unmarshal(description, set); err != nil {
 		return nil, errs.New(errs.Invalid, "is not a google.protobuf.FileDescriptorSet: %w", err)
 	}
 	s := &Set{files: &protoregistry.Files{}}
 	todo := map[string]*descriptorpb.FileDescriptorProto{}
 	for _, f := range set.File {
+		if longestScope(f) > maxNameBytes {
+			return nil, tooComplex(maxNameBytes, "bytes in a qualified name", "use shorter names")
+		}
 		todo[f.GetName()] = f
 	}
 	for _, f := range set.File {
@@ -59,6 +68,22 @@ func Parse(description []byte) (*Set, error) {
 	}
 	s.types = dynamicpb.NewTypes(s.files)
 	return s, nil
+}
+
+// longestScope returns the length of the longest qualified name in a file that is a prefix of other names.
+func longestScope(f *descriptorpb.FileDescriptorProto) int {
+	longest := longestMessageName(f.MessageType)
+	for _, service := range f.Service {
+		longest = max(longest, len(service.GetName()))
+	}
+	return len(f.GetPackage()) + longest
+}
+
+func longestMessageName(messages []*descriptorpb.DescriptorProto) (longest int) {
+	for _, m := range messages {
+		longest = max(longest, 1+len(m.GetName())+longestMessageName(m.NestedType))
+	}
+	return longest
 }
 
 // deepest bounds how many files may import each other in a row, so that a ring ends.
@@ -134,12 +159,17 @@ func (s *Set) Has(name string) bool {
 // Encode makes a message of JSON; no JSON at all is the empty message. The error is invalid and names the field; ok is false for a type
 // that is not in the set.
 func (s *Set) Encode(name string, text []byte) (data []byte, ok bool, err error) {
+	defer errs.Recover(&err)
 	m, ok := s.message(name)
 	if !ok {
 		return nil, false, nil
 	}
+	if err := cost.CheckJSON(text, cost.MaxPayload, ""); err != nil {
+		return nil, true, errs.As(err).With("field", "data")
+	}
 	if len(bytes.TrimSpace(text)) > 0 {
-		if err := (protojson.UnmarshalOptions{Resolver: s.types}).Unmarshal(text, m); err != nil {
+		options := protojson.UnmarshalOptions{Resolver: s.types, RecursionLimit: cost.MaxProtoDepth}
+		if err := options.Unmarshal(text, m); err != nil {
 			return nil, true, notParsed(name, err)
 		}
 	}
@@ -150,10 +180,16 @@ func (s *Set) Encode(name string, text []byte) (data []byte, ok bool, err error)
 }
 
 // Decode writes a message as JSON without blanks, fields of default values included; ok is false for a type that is not in the set, and
-// for data that is no such message.
+// for data that is no such message or is too large to convert.
+// It is also false if the conversion panics, in which case callers pass the message on unconverted.
 func (s *Set) Decode(name string, data []byte) (text []byte, ok bool) {
+	err := errs.Guard(func() error { text, ok = s.decode(name, data); return nil })
+	return text, ok && err == nil
+}
+
+func (s *Set) decode(name string, data []byte) (text []byte, ok bool) {
 	m, ok := s.message(name)
-	if !ok || proto.Unmarshal(data, m) != nil {
+	if !ok || s.checkSize(data, m.Descriptor()) != nil || proto.Unmarshal(data, m) != nil {
 		return nil, false
 	}
 	text, err := protojson.MarshalOptions{Resolver: s.types, EmitDefaultValues: true}.Marshal(m)
@@ -165,6 +201,13 @@ func (s *Set) Decode(name string, data []byte) (text []byte, ok bool) {
 		return nil, false
 	}
 	return compact.Bytes(), true
+}
+
+// maxDecodedMessage bounds the estimated size of a decoded message. Its JSON is copied a few times.
+const maxDecodedMessage = cost.MaxPayload / 2
+
+func (s *Set) checkSize(data []byte, d protoreflect.MessageDescriptor) error {
+	return cost.CheckProto(data, d, maxDecodedMessage, s.types)
 }
 
 var named = regexp.MustCompile(`field "?([\w.]+)"?`)

@@ -2,7 +2,11 @@ package schema
 
 import (
 	"context"
+	"fmt"
+	"io"
+	"os"
 	"strings"
+	"sync"
 
 	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/proto"
@@ -15,10 +19,27 @@ import (
 
 // Compile makes a google.protobuf.FileDescriptorSet of a .proto file. Others that it imports are among files, by the
 // names that imports give them; those of google/protobuf need not be. The error is invalid, and has the file's line.
-func Compile(ctx context.Context, name string, files map[string]string) ([]byte, error) {
+func Compile(ctx context.Context, name string, files map[string]string) (_ []byte, err error) {
+	defer errs.Recover(&err) // the compiler recovers on its own goroutines
+	var (
+		mu         sync.Mutex
+		complexity sourceComplexity
+	)
+	open := func(path string) (io.ReadCloser, error) {
+		text, ok := files[path]
+		if !ok {
+			return nil, os.ErrNotExist
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if err := complexity.add(text); err != nil {
+			return nil, fmt.Errorf("%s %w", path, err)
+		}
+		return io.NopCloser(strings.NewReader(text)), nil
+	}
 	c := protocompile.Compiler{
 		MaxParallelism: 1,
-		Resolver:       protocompile.WithStandardImports(&protocompile.SourceResolver{Accessor: protocompile.SourceAccessorFromMap(files)}),
+		Resolver:       protocompile.WithStandardImports(&protocompile.SourceResolver{Accessor: open}),
 	}
 	found, err := c.Compile(ctx, name)
 	if err != nil {

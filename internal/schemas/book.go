@@ -67,6 +67,8 @@ type Contract struct {
 	versions map[uint32]Form
 	// steps are the migrations, by the versions that they begin with.
 	steps map[uint32]step
+	// panicked is set if compiling a stored schema panicked. Every validation and migration then fails with it.
+	panicked *schema.Misfit
 }
 
 // Form is what the events of one version look like.
@@ -150,7 +152,9 @@ func of(r *resource.Resource) (*Contract, error) {
 		return nil, err
 	}
 	c, problems := Compile(r.Name, spec)
-	if len(problems) > 0 {
+	if i := slices.IndexFunc(problems, func(m schema.Misfit) bool { return m.Panic != nil }); i >= 0 {
+		c.panicked = &schema.Misfit{Field: "data", Rule: "cannot be validated: " + problems[i].Error(), Panic: problems[i].Panic}
+	} else if len(problems) > 0 {
 		return nil, &problems[0]
 	}
 	c.id, c.change = r.ID, r.Version().Change
@@ -196,7 +200,7 @@ func formOf(v *resource.SchemaVersion) (Form, []schema.Misfit) {
 		return asJSON{s}, wrong
 	}
 	wrong := func(field string, err error) []schema.Misfit {
-		return []schema.Misfit{{Field: field, Rule: errs.As(err).Message}}
+		return []schema.Misfit{{Field: field, Rule: errs.As(err).Message, Panic: panicIn(err)}}
 	}
 	text, err := base64.StdEncoding.DecodeString(v.Descriptors)
 	if err != nil {
@@ -212,6 +216,14 @@ func formOf(v *resource.SchemaVersion) (Form, []schema.Misfit) {
 		return nil, wrong("message", err)
 	}
 	return asMessage{m}, nil
+}
+
+// panicIn returns err if it is a recovered panic, and nil otherwise.
+func panicIn(err error) error {
+	if errs.AsPanic(err) == nil {
+		return nil
+	}
+	return err
 }
 
 // names are all that the type has.

@@ -91,7 +91,9 @@ func (t *topic) fault(name string, p *event.Prepared) *Fault {
 	}
 	f := &Fault{Schema: c.Name, Topic: name, Type: c.Spec.Type, Version: version,
 		Enforced: c.Spec.Mode == resource.Enforce, Misfit: *m}
-	f.advice = c.other(version, string(contentType), data)
+	if m.Code() == errs.Invalid {
+		f.advice = c.other(version, string(contentType), data)
+	}
 	return f
 }
 
@@ -99,6 +101,9 @@ func (t *topic) fault(name string, p *event.Prepared) *Fault {
 const ownTypes = "gesta."
 
 func (c *Contract) misfit(version uint32, contentType string, data []byte) *schema.Misfit {
+	if c.panicked != nil {
+		return c.panicked
+	}
 	form := c.versions[version]
 	if form == nil {
 		return &schema.Misfit{Field: "schema_version", Rule: fmt.Sprintf("is %d, and the schema has %s", version,
@@ -111,7 +116,9 @@ func numbers(all []uint32) string { return strings.Trim(fmt.Sprint(all), "[]") }
 
 // other names a version that the data fit.
 func (c *Contract) other(than uint32, contentType string, data []byte) string {
-	for _, number := range slices.Backward(c.Versions()) {
+	const maxTried = 8 // each costs a full validation
+	versions := c.Versions()
+	for _, number := range slices.Backward(versions[max(len(versions)-maxTried, 0):]) {
 		if number != than && misfit(c.versions[number], contentType, data) == nil {
 			return fmt.Sprintf("; it fits version %d: send schema_version %[1]d", number)
 		}
@@ -122,9 +129,17 @@ func (c *Contract) other(than uint32, contentType string, data []byte) string {
 // refusal is what the one who appends is answered about an event, by its place in the commit.
 func (f *Fault) refusal(stream, n int) error {
 	field := fmt.Sprintf("streams[%d].events[%d].%s", stream, n, f.Field)
-	e := errs.New(errs.Invalid, "%s %s%s%s%s", field, f.Rule, resource.Nearest(f.last(), f.Known), f.by(),
+	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, resource.Nearest(f.last(), f.Known), f.by(),
 		f.advice).With("field", field)
-	return e.With("schema", f.Schema)
+	return f.withCause(e.With("schema", f.Schema))
+}
+
+// withCause adds the limit or the panic that prevented a verdict.
+func (f *Fault) withCause(e *errs.Error) error {
+	if e.Err = f.Panic; f.Limit != "" {
+		return e.With("limit", f.Limit)
+	}
+	return e
 }
 
 // last is the name of the field alone, or the type that no schema describes.
@@ -153,5 +168,5 @@ func (b *Book) Fits(topic, typ string, version uint32, contentType string, data 
 	if f == nil || !f.Enforced {
 		return nil
 	}
-	return errs.New(errs.Invalid, "%s %s%s", f.Field, f.Rule, f.by())
+	return f.withCause(errs.New(f.Code(), "%s %s%s", f.Field, f.Rule, f.by()))
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/cost"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
@@ -27,8 +28,19 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 	c := completion{ctx: ctx, of: d, dir: path.Dir(strings.ReplaceAll(d.File(), `\`, "/")), sent: sent}
 	full := *spec
 	full.Versions = maps.Clone(spec.Versions)
+	size := 0
 	for _, name := range slices.Sorted(maps.Keys(full.Versions)) {
-		full.Versions[name] = c.version("versions."+name, full.Versions[name])
+		v := c.version("versions."+name, full.Versions[name])
+		full.Versions[name] = v
+		if size += sizeOf(v); size > resource.MostBytes {
+			c.refuse("", "has more than %d bytes with the files that it names, which is a fixed limit; "+
+				"remove descriptions or old versions", resource.MostBytes)
+			break
+		}
+		if err := ctx.Err(); err != nil {
+			c.refuse("", "was not compiled: %s", err)
+			break
+		}
 	}
 	if len(c.problems) > 0 {
 		return nil, c.problems
@@ -37,12 +49,38 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 	if err != nil {
 		return nil, resource.Problems{d.Problem("", "%s", err)}
 	}
+	if c.checkComplexity(&full); len(c.problems) > 0 {
+		return nil, c.problems
+	}
 	_, wrong := Compile(d.Name, whole.Body.(*resource.EventSchema))
 	for _, m := range wrong {
 		last := m.Field[strings.LastIndexByte(m.Field, '.')+1:]
 		c.problems.Add(d.Problem(m.Field, "%s%s", m.Rule, resource.Nearest(last, m.Known)))
 	}
 	return whole, c.problems
+}
+
+// sizeOf returns a lower bound on the bytes that a version takes in its declaration.
+func sizeOf(v resource.SchemaVersion) int {
+	size := len(v.JSON) + len(v.Descriptors)
+	for _, doc := range v.Refs {
+		size += len(doc)
+	}
+	return size
+}
+
+// checkComplexity refuses JSON Schemas that would take too long to compile.
+func (c *completion) checkComplexity(spec *resource.EventSchema) {
+	var complexity schema.Complexity
+	for _, name := range slices.Sorted(maps.Keys(spec.Versions)) {
+		v := spec.Versions[name]
+		for _, doc := range append(slices.Collect(maps.Values(v.Refs)), v.JSON) {
+			if err := complexity.Add(doc); err != nil {
+				c.refuse("versions."+name+".json", "%s", err)
+				return
+			}
+		}
+	}
 }
 
 type completion struct {
@@ -88,7 +126,7 @@ func (c *completion) json(field, name string, v *resource.SchemaVersion) {
 	}
 	var err error
 	if v.JSON, err = canonical(text); err != nil {
-		c.refuse(field, "names %s, which is no JSON: %s", name, err)
+		c.refuse(field, "names %s, which cannot be read as JSON: %s", name, err)
 		return
 	}
 	v.Refs = maps.Clone(v.Refs)
@@ -101,12 +139,12 @@ func (c *completion) refs(at, as string, doc resource.Document, v *resource.Sche
 	for _, to := range schema.References(doc) {
 		file, name := path.Join(path.Dir(at), to), path.Join(path.Dir(as), to)[1:]
 		text, sent := c.sent[file]
-		if _, known := v.Refs[name]; known || !sent {
+		if _, known := v.Refs[name]; known || !sent || len(c.problems) > 0 || sizeOf(*v) > resource.MostBytes {
 			continue
 		}
 		other, err := canonical(text)
 		if err != nil {
-			c.refuse("", "refers to %s, which is no JSON: %s", file, err)
+			c.refuse("", "refers to %s, which cannot be read as JSON: %s", file, err)
 			continue
 		}
 		if v.Refs == nil {
@@ -121,6 +159,9 @@ func (c *completion) refs(at, as string, doc resource.Document, v *resource.Sche
 func canonical(text []byte) (resource.Document, error) {
 	plain, err := jsondata.Parse(text)
 	if err != nil {
+		return nil, err
+	}
+	if err := cost.CheckJSON(plain, cost.MaxMessage, ""); err != nil {
 		return nil, err
 	}
 	d := json.NewDecoder(bytes.NewReader(plain))

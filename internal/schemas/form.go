@@ -16,6 +16,10 @@ type (
 
 // misfit holds data of a content type against a form.
 func misfit(f Form, contentType string, data []byte) *schema.Misfit {
+	return schema.Guard(func() *schema.Misfit { return validate(f, contentType, data) })
+}
+
+func validate(f Form, contentType string, data []byte) *schema.Misfit {
 	switch _, text := f.(asJSON); {
 	case contentType == "":
 	case text && !jsondata.IsType(contentType):

@@ -27,7 +27,7 @@ func migrationOf(spec *resource.Migration) (*migration, []schema.Misfit) {
 	var problems []schema.Misfit
 	refuse := func(field string, err error) {
 		e := errs.As(err)
-		problems = append(problems, schema.Misfit{Field: field, Rule: strings.TrimPrefix(e.Message, field+": ")})
+		problems = append(problems, schema.Misfit{Field: field, Rule: strings.TrimPrefix(e.Message, field+": "), Panic: panicIn(err)})
 	}
 	value := func(field string, x resource.Expression) *filter.Value {
 		v, err := expressions().Value(string(x), field)

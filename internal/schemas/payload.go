@@ -5,6 +5,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/schema"
 )
@@ -52,7 +53,11 @@ func (b *Book) AsJSON(recorded []byte) []byte {
 	if !b.current().messages || eventwire.ViewRecorded(recorded, &v) != nil {
 		return recorded
 	}
-	text := b.current().text(&v, false)
+	var text []byte
+	if err := errs.Guard(func() error { text = b.current().text(&v, false); return nil }); err != nil {
+		b.logger.Error("failed to convert an event to JSON; returning it as Protobuf",
+			"topic", string(v.Topic), "offset", v.Offset, "error", err)
+	}
 	if text == nil {
 		return recorded
 	}

@@ -22,7 +22,8 @@ func (b *Book) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
 
 // Latest gives a recorded event, of which v is the view, in the form to which its migrations lead: its type, data and
 // schema_version are the newest, and all else is as it was. Then v is the view of what is returned. An event without a
-// migration is returned as it is, and so is one that cannot be migrated, with the error: invalid, or too_large.
+// migration is returned as it is, and so is one that cannot be migrated, with the error: invalid, too_large, or
+// internal after a panic.
 func (r Reading) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
 	return r.For(recorded, v, nil)
 }
@@ -48,7 +49,7 @@ func (r Reading) For(
 	var e eventwire.Event
 	err := eventwire.AliasEvent(v.Event, &e)
 	if err == nil {
-		err = c.migrate(&e, v, to)
+		err = errs.Guard(func() error { return c.migrate(&e, v, to) })
 	}
 	if err != nil {
 		return recorded, c.failure(v, to, err)
@@ -85,6 +86,9 @@ func (c *Contract) target(typ []byte, version uint32, reads func([]byte, uint32)
 
 // migrate gives an event the type, and the data of a version.
 func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) error {
+	if c.panicked != nil {
+		return errs.New(errs.Internal, "%w", c.panicked.Panic)
+	}
 	from := e.SchemaVersion
 	e.Type, e.SchemaVersion = c.Spec.Type, to
 	var unknown []byte // what a later version has written
@@ -105,7 +109,9 @@ func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) err
 			continue
 		}
 		doc, err := by.apply(&s)
-		if err != nil {
+		if errs.AsPanic(err) != nil {
+			return err
+		} else if err != nil {
 			return errs.New(errs.CodeOf(err), "%s.migrate: %s", placeOf(c.steps[at].to), withoutValues(err))
 		}
 		s.SetData(doc)
@@ -123,7 +129,7 @@ func (c *Contract) encode(e *eventwire.Event, doc, unknown []byte) error {
 	if f, is := c.versions[e.SchemaVersion].(asMessage); is {
 		data, wrong := f.FromJSON(doc)
 		if wrong != nil {
-			return errs.New(errs.Invalid, "what its migrations make is no such Protobuf message as version %d has: %w",
+			return errs.New(wrong.Code(), "what its migrations make is no such Protobuf message as version %d has: %w",
 				e.SchemaVersion, wrong)
 		}
 		e.Data, e.ContentType = append(unknown, data...), typeProtobuf

@@ -1,0 +1,195 @@
+package schema
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/gesta-db/gesta/internal/cost"
+)
+
+// graph is a compiled JSON Schema, prepared for the validator. The library parses schemas and resolves references, but
+// its own validator takes exponential time on some recursive schemas and can be neither metered nor stopped.
+type graph struct {
+	root  *jsonschema.Schema
+	nodes map[*jsonschema.Schema]*node
+	// dynamic is set if the target of a reference depends on the path that leads to it.
+	dynamic bool
+	// annotates is set if the schema uses unevaluatedProperties or unevaluatedItems.
+	annotates bool
+}
+
+// node is a subschema with lookup tables for its keywords.
+type node struct {
+	*jsonschema.Schema
+	// referenced is set for the target of a reference. Only such a node can be applied twice to the same value.
+	referenced     bool
+	types          kinds
+	constant, enum valueSet
+	pattern        pattern
+	patterns       []patternProperty
+	dependencies   []dependency
+	// discriminators are the properties with const or enum, which usually tell the alternatives of a union apart.
+	discriminators []string
+}
+
+// pattern is a regular expression and its cost.
+type pattern struct {
+	jsonschema.Regexp
+	// weight is the number of steps that 64 bytes of input cost.
+	weight int
+}
+
+type patternProperty struct {
+	pattern
+	schema *jsonschema.Schema
+}
+
+// dependency applies to objects that have the named property.
+type dependency struct {
+	name     string
+	required []string
+	schema   *jsonschema.Schema
+}
+
+func newGraph(root *jsonschema.Schema) *graph {
+	g := &graph{root: root, nodes: map[*jsonschema.Schema]*node{}}
+	g.add(root)
+	if g.dynamic {
+		g.addDynamicTargets()
+	}
+	return g
+}
+
+func (g *graph) add(s *jsonschema.Schema) {
+	if s == nil || g.nodes[s] != nil {
+		return
+	}
+	n := newNode(s)
+	g.nodes[s] = n
+	g.dynamic = g.dynamic || s.DynamicRef != nil || s.RecursiveRef != nil
+	g.annotates = g.annotates || s.UnevaluatedProperties != nil || s.UnevaluatedItems != nil
+	for _, child := range n.subschemas() {
+		g.add(child)
+	}
+	if s.Ref != nil {
+		g.nodes[s.Ref].referenced = true
+	}
+}
+
+// addDynamicTargets adds the subschemas that are reachable only through dynamic anchors.
+func (g *graph) addDynamicTargets() {
+	for size := 0; size != len(g.nodes); {
+		size = len(g.nodes)
+		resources := map[*jsonschema.Schema]bool{}
+		for s := range g.nodes {
+			resources[resourceOf(s)] = true
+		}
+		for resource := range resources {
+			for anchors := dynamicAnchors(resource).MapRange(); anchors.Next(); {
+				g.add(schemaAt(anchors.Value()))
+			}
+		}
+	}
+}
+
+// resourceOf returns the root of the schema resource that contains s. The library exports neither this nor the dynamic
+// anchors; TestValidatorAgreesWithLibrary fails if their representation changes.
+func resourceOf(s *jsonschema.Schema) *jsonschema.Schema {
+	return schemaAt(reflect.ValueOf(s).Elem().Field(resourceField))
+}
+
+// dynamicAnchors returns the map from names to subschemas of a schema resource.
+func dynamicAnchors(resource *jsonschema.Schema) reflect.Value {
+	return reflect.ValueOf(resource).Elem().Field(anchorsField)
+}
+
+var resourceField, anchorsField = fieldIndex("resource"), fieldIndex("dynamicAnchors")
+
+// fieldIndex returns the index of a field of jsonschema.Schema, or -1.
+func fieldIndex(name string) int {
+	if f, ok := reflect.TypeFor[jsonschema.Schema]().FieldByName(name); ok {
+		return f.Index[0]
+	}
+	return -1
+}
+
+func schemaAt(pointer reflect.Value) *jsonschema.Schema {
+	return (*jsonschema.Schema)(pointer.UnsafePointer())
+}
+
+func newNode(s *jsonschema.Schema) *node {
+	n := &node{Schema: s, types: isAny}
+	if s.Types != nil && !s.Types.IsEmpty() {
+		n.types = 0
+		for _, name := range s.Types.ToStrings() {
+			n.types |= kindNamed[name]
+		}
+	}
+	if s.Const != nil {
+		n.constant = newValueSet(*s.Const)
+	}
+	if s.Enum != nil {
+		n.enum = newValueSet(s.Enum.Values...)
+	}
+	if s.Pattern != nil {
+		n.pattern = newPattern(s.Pattern)
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
+		if sub := s.Properties[name]; sub.Const != nil || sub.Enum != nil {
+			n.discriminators = append(n.discriminators, name)
+		}
+	}
+	for re, sub := range s.PatternProperties {
+		n.patterns = append(n.patterns, patternProperty{newPattern(re), sub})
+	}
+	slices.SortFunc(n.patterns, func(a, b patternProperty) int { return cmp.Compare(a.String(), b.String()) })
+	for _, name := range slices.Sorted(maps.Keys(s.Dependencies)) {
+		required, _ := s.Dependencies[name].([]string)
+		n.dependencies = append(n.dependencies, dependency{name, required, asSchema(s.Dependencies[name])})
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.DependentRequired)) {
+		n.dependencies = append(n.dependencies, dependency{name: name, required: s.DependentRequired[name]})
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.DependentSchemas)) {
+		n.dependencies = append(n.dependencies, dependency{name: name, schema: s.DependentSchemas[name]})
+	}
+	return n
+}
+
+// newPattern weighs a regular expression by the size of its program. An unanchored one is tried at every position.
+func newPattern(re jsonschema.Regexp) pattern {
+	size, _ := cost.RegexpSize(re.String()) // it has been compiled already
+	if !strings.HasPrefix(re.String(), "^") {
+		size *= 4
+	}
+	return pattern{re, size}
+}
+
+func asSchema(v any) *jsonschema.Schema {
+	s, _ := v.(*jsonschema.Schema)
+	return s
+}
+
+// subschemas lists the schemas that n applies. Some entries are nil.
+func (n *node) subschemas() []*jsonschema.Schema {
+	tuple, _ := n.Items.([]*jsonschema.Schema)
+	all := slices.Concat(n.AllOf, n.AnyOf, n.OneOf, n.PrefixItems, tuple, slices.Collect(maps.Values(n.Properties)))
+	all = append(all, n.Ref, n.RecursiveRef, n.Not, n.If, n.Then, n.Else, n.PropertyNames, n.Contains, n.Items2020,
+		n.UnevaluatedProperties, n.UnevaluatedItems,
+		asSchema(n.AdditionalProperties), asSchema(n.Items), asSchema(n.AdditionalItems))
+	if n.DynamicRef != nil {
+		all = append(all, n.DynamicRef.Ref)
+	}
+	for _, p := range n.patterns {
+		all = append(all, p.schema)
+	}
+	for _, d := range n.dependencies {
+		all = append(all, d.schema)
+	}
+	return all
+}
