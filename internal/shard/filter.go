@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 )
@@ -47,7 +48,10 @@ func (r *reader) wants(payload []byte, v *eventwire.View) ([]byte, error) {
 		}
 	}
 	if r.spec.Latest != nil {
-		payload = r.migrated(payload, v)
+		var err error
+		if payload, err = r.migrated(payload, v); err != nil {
+			return nil, err
+		}
 	}
 	if r.spec.Where == nil {
 		return payload, nil
@@ -59,13 +63,17 @@ func (r *reader) wants(payload []byte, v *eventwire.View) ([]byte, error) {
 	return payload, nil
 }
 
-// migrated gives an event its latest form. One that has none stays as it is, and is counted.
-func (r *reader) migrated(payload []byte, v *eventwire.View) []byte {
+// migrated returns the latest form of an event. One that cannot be migrated stays as it is and is counted, unless the
+// migration panicked, which fails the read.
+func (r *reader) migrated(payload []byte, v *eventwire.View) ([]byte, error) {
 	made, err := r.spec.Latest.Latest(payload, v)
+	if errs.AsPanic(err) != nil {
+		return nil, err
+	}
 	if err != nil {
 		r.batch.Unmigrated.Add(event.Unmigrated{Events: 1, First: err.Error()})
 	}
-	return made
+	return made, nil
 }
 
 func (r *reader) inScope(v *eventwire.View) bool {

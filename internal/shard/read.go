@@ -112,11 +112,19 @@ type reader struct {
 	batch      event.Batch
 	bytes      int
 	arena      []byte
+	// cancelled is the Done channel of the current call of Next, if the read evaluates expressions.
+	cancelled <-chan struct{}
 }
 
 // Next gives the next batch.
 func (r *reader) Next(ctx context.Context) (event.Batch, error) {
+	if r.spec.Where != nil || r.spec.Latest != nil {
+		r.cancelled = ctx.Done()
+	}
 	for !r.over && r.failed == nil {
+		if r.abandoned() {
+			return event.Batch{}, ctx.Err()
+		}
 		r.batch = event.Batch{Events: r.batch.Events[:0]}
 		r.arena, r.bytes = r.arena[:0], 0
 		caughtUp, err := r.fillOpen()
@@ -264,7 +272,17 @@ func (r *reader) take(payload []byte, copied bool) {
 func (r *reader) limited() bool { return r.spec.Limit > 0 && r.left == 0 }
 
 func (r *reader) full() bool {
-	return r.limited() || r.bytes >= batchBytes || len(r.batch.Events) >= batchEvents || r.far()
+	return r.limited() || r.bytes >= batchBytes || len(r.batch.Events) >= batchEvents || r.far() || r.abandoned()
+}
+
+// abandoned reports whether the caller has stopped waiting for a read that evaluates expressions, which can be slow.
+func (r *reader) abandoned() bool {
+	select {
+	case <-r.cancelled:
+		return true
+	default:
+		return false
+	}
 }
 
 // far tells that the caller should hear how far the read came, whether or not there was something for it.
