@@ -11,6 +11,8 @@ import (
 // Limits on what a schema can cost to compile. The compilers cannot be interrupted, so their input is measured first.
 const (
 	maxDocumentDepth = 200
+	// maxSubschemas bounds the objects and booleans. The compiler takes time quadratic in the number of subschemas.
+	maxSubschemas = 6000
 	// maxLocationBytes bounds the total length of the JSON pointers of all values. The compiler builds each of them.
 	maxLocationBytes = 4 << 20
 	// maxPatternCost bounds the instructions plus the parse steps of all regular expressions.
@@ -33,7 +35,7 @@ func tooComplex(limit int, what, remedy string) error {
 
 // Complexity accumulates the cost of compiling the JSON Schemas of one resource. It is checked when the resource is
 // applied, and not when a stored one is loaded.
-type Complexity struct{ locationBytes, patternCost int }
+type Complexity struct{ subschemas, locationBytes, patternCost int }
 
 // Add accounts for a document, and returns a too_large error if it exceeds a limit. ParseJSON reports invalid JSON.
 func (c *Complexity) Add(text []byte) error {
@@ -43,7 +45,12 @@ func (c *Complexity) Add(text []byte) error {
 }
 
 func (c *Complexity) add(v any, depth, location int) error {
+	if kindOfValue(v)&(isObject|isBool) != 0 {
+		c.subschemas++
+	}
 	switch c.locationBytes += location; {
+	case c.subschemas > maxSubschemas:
+		return tooComplex(maxSubschemas, "objects and booleans", "share repeated subschemas with $ref")
 	case depth > maxDocumentDepth:
 		return tooComplex(maxDocumentDepth, "levels of nesting", "move subschemas to $defs")
 	case c.locationBytes > maxLocationBytes:

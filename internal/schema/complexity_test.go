@@ -27,6 +27,7 @@ func TestSchemasThatAreExpensiveToCompile(t *testing.T) {
 	for name, text := range map[string]string{
 		"deep":        strings.Repeat(`{"not":`, 5000) + "{}" + strings.Repeat("}", 5000),
 		"long name":   `{"$defs": {"` + strings.Repeat("x", 30_000) + `": {"allOf": [` + strings.Repeat("{},", 9000) + `{}]}}}`,
+		"wide":        `{"allOf": [` + strings.Repeat("{},", 20_000) + `{}]}`,
 		"repetitions": `{"pattern": "` + strings.Repeat("x{1000}", 3000) + `"}`,
 		"folding":     `{"patternProperties": {"(?i)` + strings.Repeat(`[B-\\x{1e942}]`, 3000) + `": {}}}`,
 	} {

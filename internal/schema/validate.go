@@ -62,7 +62,7 @@ func (g *graph) check(doc any, size int) *Misfit {
 	if best, ok := g.validate(doc, size, true); ok && !best.valid() {
 		o = best
 	}
-	return o.first.misfit()
+	return o.first.describe()
 }
 
 // done reports whether there is no need to evaluate more keywords.

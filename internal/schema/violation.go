@@ -28,8 +28,8 @@ func (a *violation) before(b *violation) bool {
 	return a == nil && b != nil
 }
 
-// misfit describes the violation without revealing any value of the data.
-func (a *violation) misfit() *Misfit {
+// describe reports the violation without revealing any value of the data.
+func (a *violation) describe() *Misfit {
 	const maxPlace = 1024
 	place := root
 	for ; a.inner != nil; a = a.inner {
