@@ -365,7 +365,7 @@ func TestServiceMonitor(t *testing.T) {
 func TestNotes(t *testing.T) {
 	_, files := renderObjects(t, valuesOf(t, "insecure"))
 	notes := files["gesta/templates/NOTES.txt"]
-	for _, says := range []string{"statefulset/" + name, name + ".prod.svc:7070", "WARNING: there is no encryption"} {
+	for _, says := range []string{"statefulset/" + name, name + ".prod.svc:7070", "WARNING: TLS is disabled"} {
 		if !strings.Contains(notes, says) {
 			t.Errorf("the notes do not say %q:\n%s", says, notes)
 		}

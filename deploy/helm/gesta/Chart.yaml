@@ -1,6 +1,6 @@
 apiVersion: v2
 name: gesta
-description: An event-sourcing database in one binary; three nodes of it, replicated
+description: A replicated cluster of Gesta, an event-sourcing database
 type: application
 version: 0.1.0
 appVersion: "0.1.0"

@@ -1,4 +1,4 @@
-{{/* 50 bytes: what is added must fit into the 63 of a DNS label. */}}
+{{/* Limited to 50 bytes, to leave room for suffixes in a 63-byte DNS label. */}}
 {{- define "gesta.fullname" -}}
 {{- if contains "gesta" .Release.Name -}}
 {{- .Release.Name | trunc 50 | trimSuffix "-" -}}
@@ -11,7 +11,7 @@
 {{ include "gesta.fullname" . }}-peers
 {{- end }}
 
-{{/* The headless service's name, whole: each pod's name stands before it. */}}
+{{/* Fully qualified name of the headless service. Pod names are prefixed to it. */}}
 {{- define "gesta.domain" -}}
 {{ include "gesta.peers" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
@@ -24,7 +24,7 @@
 {{- end -}}
 {{- end }}
 
-{{/* A tag of digits alone is a number, and a large one would be written 2.026e+07. */}}
+{{/* An all-digit tag is parsed as a number and could otherwise render as 2.026e+07. */}}
 {{- define "gesta.image" -}}
 {{- $tag := .Values.image.tag | default .Chart.AppVersion -}}
 {{ .Values.image.repository }}:{{ kindIs "float64" $tag | ternary (int64 $tag) $tag }}
@@ -43,7 +43,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end }}
 
-{{/* The same for every pod: gesta-0=gesta-0.gesta-peers.…:7090,… */}}
+{{/* The member list, identical for all pods: gesta-0=gesta-0.gesta-peers.…:7090,… */}}
 {{- define "gesta.initialMembers" -}}
 {{- $members := list -}}
 {{- range $i := until (max (int .Values.initialMembers) (int .Values.replicas) | int) -}}

@@ -1,4 +1,4 @@
-{{/* The environment wins over the file of settings. */}}
+{{/* Environment variables take precedence over the configuration file. */}}
 {{- define "gesta.env" -}}
 - name: GESTA_NODE_ID
   valueFrom:

@@ -1,5 +1,5 @@
 {{- if not (or .Values.tls.secretName .Values.insecure) }}
-{{- fail "set tls.secretName to a Secret with tls.crt, tls.key and ca.crt, or insecure=true to accept that whoever reaches the ports reads and writes everything" }}
+{{- fail "set tls.secretName to a Secret with tls.crt, tls.key and ca.crt, or insecure=true to allow unencrypted access for anyone who can reach the ports" }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
