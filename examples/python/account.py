@@ -1,8 +1,8 @@
-"""A bank account: two pure functions. Nothing here knows of a server."""
+"""The bank account entity: two pure functions with no dependency on the server."""
 
 
 class Rejected(Exception):
-    """The account's "no"."""
+    """A command rejected by a business rule."""
 
     def __init__(self, code, message, **details):
         super().__init__(message)
@@ -11,13 +11,13 @@ class Rejected(Exception):
 
 EMPTY = {"owner": "", "limit": 0, "balance": 0, "holds": {}}
 
-# The commands, and the events with the versions that are read. The newest is emitted.
+# The commands, and the events with their readable versions. The newest version is emitted.
 COMMANDS = ["Open", "Deposit", "Withdraw", "Hold", "Capture", "Release", "Close"]
 EVENTS = {
     "Opened": [1, 2], "Deposited": [0], "Withdrawn": [0],
     "Held": [0], "Captured": [0], "Released": [0], "Closed": [0],
 }  # fmt: skip
-# Events that may stand in an account's stream and mean nothing to it, for instance such as were appended by mistake.
+# Event types that the account ignores, for example events that were appended by mistake.
 IGNORED = []
 
 
@@ -30,7 +30,7 @@ def available(state):
 
 
 def decide(state, command, data):
-    """What a command causes: a list of events (type, data), and whether the account ends. Raises Rejected."""
+    """Return the events as (type, data) pairs and whether to delete the account, or raise Rejected."""
     if command == "Open":
         if state["owner"]:
             raise Rejected("already_open", f"the account is {state['owner']}'s already")
@@ -74,7 +74,7 @@ def is_amount(n):
 
 
 def fold(state, event, version, data):
-    """The state after an event. The old state stays as it is."""
+    """Return the state after an event, without modifying the previous state."""
     if version not in EVENTS.get(event, []):
         raise ValueError(f"the event {event} of version {version} is not known")
     holds = state["holds"]

@@ -1,7 +1,7 @@
-"""Serves accounts, with nothing but the stubs that are generated from gesta/v1/*.proto.
+"""An account handler that uses only the stubs generated from gesta/v1/*.proto.
 
-It attaches to the server that GESTA_ADDR names, and again whenever the connection ends. In a closed cluster, GESTA_TOKEN_FILE names a file
-with a token. What is in account.py is all that is about accounts; the rest here would be the same for any kind whose data are JSON.
+It attaches to the server at GESTA_ADDR and reconnects when the connection ends. If access control is enforced, set
+GESTA_TOKEN_FILE to a token file. The domain logic is in account.py; this file works for any entity kind that uses JSON.
 """
 
 import json
@@ -23,7 +23,7 @@ log = logging.getLogger("bank")
 
 
 class Copy:
-    """What this process knows of one entity: a session."""
+    """The cached state of one entity, called a session in the protocol."""
 
     def __init__(self, session, revision=0, state=account.EMPTY):
         self.session, self.revision, self.state = session, revision, state
@@ -41,18 +41,18 @@ class Copy:
 
 
 class Handler:
-    """Does tasks. It lives as long as one attachment, as sessions do."""
+    """Processes tasks and holds the sessions for one attachment."""
 
     def __init__(self):
         self.copies = {}  # key → Copy
-        self.begun = {}  # task id → (the task's first part, its Copy or None, what went wrong)
+        self.begun = {}  # task ID → (first part, Copy or None, error)
 
     def evict(self, evict):
         copy = self.copies.get(evict.key)
         if copy and copy.session == evict.session:
             del self.copies[evict.key]
         for id, (task, _, _) in list(self.begun.items()):
-            if task.session == evict.session:  # its other parts do not come
+            if task.session == evict.session:  # the remaining parts will not arrive
                 del self.begun[id]
 
     def forget(self, task):
@@ -60,7 +60,7 @@ class Handler:
             self.copies.pop(task.key, None)
 
     def do(self, part):
-        """Does a task, or a part of one; returns the Result when it was the last part."""
+        """Process a task or one part of it. Return the Result after the last part."""
         task, copy, wrong = self.begun.pop(part.id, None) or self.begin(part)
         if copy and not wrong:
             try:
@@ -78,14 +78,14 @@ class Handler:
         return self.finish(task, part, copy)
 
     def begin(self, task):
-        """What the task builds on."""
+        """Return the state that the task starts from."""
         if task.kind != KIND:
             return task, None, ValueError(f"the kind {task.kind!r} is not served here")
         if task.base == pb.TASK_BASE_COLD:
             copy = Copy(task.session)
             if task.HasField("carried"):
                 copy.revision, copy.state = task.carried.revision, load(task.carried.data)
-            if task.session:  # else it is for this task alone
+            if task.session:  # without a session, the state is not cached
                 self.copies[task.key] = copy
             return task, copy, None
         copy = self.copies.get(task.key)
@@ -94,12 +94,12 @@ class Handler:
         return task, copy, None
 
     def finish(self, task, last, copy):
-        """Decides the commands, each on what the one before it led to."""
+        """Decide the commands in order, each on the state left by the previous one."""
         result = pb.Result(task_id=task.id)
         state_at, gone = task.state_at or last.state_at, False
         every = task.every_state or last.every_state
         for command in last.commands:
-            if gone:  # the server knows what is next for an entity that was deleted
+            if gone:  # the server handles further commands to a deleted entity
                 result.decisions.add().retry.after.FromMilliseconds(1)
                 continue
             decision, gone = self.decide(copy, command, every)
@@ -165,7 +165,7 @@ def hello():
 
 
 def credentials():
-    """What the server knows this process by. The file is read for each attachment: somebody may renew it."""
+    """Return the credentials. The token file is reread on each attachment so that it can be rotated."""
     file = os.environ.get("GESTA_TOKEN_FILE")
     if not file:
         return []
@@ -174,10 +174,10 @@ def credentials():
 
 
 def attach(channel, stopping):
-    """Serves until the server ends the stream, or wants to."""
+    """Serve until the server closes the stream or requests a drain."""
     handler, frames = Handler(), queue.SimpleQueue()
     frames.put(pb.HandlerFrame(hello=hello()))
-    stopping.append(frames)  # a signal puts a Drain into it
+    stopping.append(frames)  # the signal handler enqueues a Drain here
     for frame in runtime_pb2_grpc.RuntimeStub(channel).Attach(iter(frames.get, None), metadata=credentials()):
         if frame.HasField("welcome"):
             log.info("attached to %s as %s", frame.welcome.node_id, frame.welcome.process)
@@ -192,7 +192,7 @@ def attach(channel, stopping):
             frames.put(answer)
         for fault in frame.faults:
             log.error("the server refused a result: %s", fault)
-        if frame.HasField("drain"):  # no more tasks come, and those before are done
+        if frame.HasField("drain"):  # all earlier tasks are done, and no more will arrive
             frames.put(pb.HandlerFrame(goodbye=pb.Goodbye(reason="finished")))
             frames.put(None)
     stopping.remove(frames)
@@ -211,7 +211,7 @@ def main():
 
     signal.signal(signal.SIGINT, interrupted)
     signal.signal(signal.SIGTERM, interrupted)
-    # a server that comes back is found within a second
+    # reconnect within a second of a server restart
     options = [("grpc.initial_reconnect_backoff_ms", 100), ("grpc.max_reconnect_backoff_ms", 1000)]
     with grpc.insecure_channel(os.environ.get("GESTA_ADDR", "127.0.0.1:7070"), options) as channel:
         while not stop:

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs what the handler needs into a folder (./build by default): a virtual environment, and the stubs made of the .proto files.
-# It does nothing when that was done before for the same files.
+# Creates a virtual environment and generates the gRPC stubs in a directory (./build by default).
+# Does nothing if the inputs are unchanged.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 api=$(cd "$here/../../api" && pwd)

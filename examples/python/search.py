@@ -1,8 +1,8 @@
-"""Finds accounts by their owners: "serve" keeps a table of them in accounts.db, "find" looks into it.
+"""A read model of accounts by owner: "serve" maintains accounts.db, and "find" queries it.
 
-It is a read side. The subscription account-search brings each event with the state after it, at least once and in
-order, so the table is right whatever crashes. It needs Python alone: events come by HTTP from the server that GESTA_URL
-names. In a closed cluster, GESTA_TOKEN_FILE names a file with a token.
+The subscription account-search delivers each event with its resulting state, in order and at least once, so the table
+stays correct after a crash. The program needs only the standard library and consumes over HTTP from GESTA_URL.
+If access control is enforced, set GESTA_TOKEN_FILE to a token file.
 """
 
 import json
@@ -18,8 +18,8 @@ URL = os.environ.get("GESTA_URL", "http://127.0.0.1:7080") + "/v1/subscriptions/
 TABLE = """create table if not exists accounts
     (key text primary key, restart integer, revision integer, owner text, balance integer)"""
 FIND = "select key, owner, balance from accounts where instr(lower(owner), lower(?)) order by key"
-# This changes nothing when the event came before: it may come again, even after later ones. So a closed account keeps
-# its row, without owner.
+# The upsert is idempotent, because an event can be redelivered even after later ones. For the same reason, a closed
+# account keeps its row, without an owner.
 WRITE = """insert into accounts values (?, ?, ?, ?, ?) on conflict do update
     set restart = excluded.restart, revision = excluded.revision, owner = excluded.owner, balance = excluded.balance
     where (excluded.restart, excluded.revision) > (restart, revision)"""
@@ -28,7 +28,7 @@ WRITE = """insert into accounts values (?, ?, ?, ?, ?) on conflict do update
 def call(what, body):
     headers = {"Content-Type": "application/json"}
     if file := os.environ.get("GESTA_TOKEN_FILE"):
-        with open(file) as f:  # each time: somebody may renew it
+        with open(file) as f:  # reread on each request so that the token can be rotated
             headers["Authorization"] = "Bearer " + f.read().strip()
     request = urllib.request.Request(URL + what, json.dumps(body).encode(), headers)
     with urllib.request.urlopen(request, timeout=60) as answer:
@@ -47,11 +47,11 @@ def serve(db):
     while True:
         try:
             deliveries = call("pull", {"max": 100, "wait_seconds": 30})["deliveries"]
-            with db:  # a transaction: the events are done only when their rows are written
+            with db:  # commit the rows before acknowledging the events
                 db.executemany(WRITE, map(row, deliveries))
             if deliveries:
                 call("settle", {"verdicts": [{"attempt": d["attempt"]} for d in deliveries]})
-        except OSError as e:  # what was not settled comes again
+        except OSError as e:  # unacknowledged events are redelivered
             why = e.read().decode() if isinstance(e, urllib.error.HTTPError) else ""
             print("trying again:", e, why, file=sys.stderr)
             time.sleep(1)

@@ -1,4 +1,4 @@
-"""The account's own tests need no server: python3 -m unittest"""
+"""Unit tests for the account. They need no server: python3 -m unittest"""
 
 import unittest
 

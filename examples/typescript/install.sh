@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs what the handler needs into a folder (./build by default) and compiles it there: packages, stubs made of the .proto
-# files, JavaScript. It does nothing when that was done before for the same files.
+# Installs the packages, generates the gRPC types and compiles the handler in a directory (./build by default).
+# Does nothing if the inputs are unchanged.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 api=$(cd "$here/../../api" && pwd)

@@ -1,4 +1,4 @@
-// The account's own tests need no server: node --test
+// Unit tests for the account. They need no server: node --test
 import assert from "node:assert";
 import { test } from "node:test";
 

@@ -1,10 +1,10 @@
-// A bank account: two pure functions. Nothing here knows of a server.
+// The bank account entity: two pure functions with no dependency on the server.
 
 export interface Account {
   readonly owner: string;
-  readonly limit: number; // how far the balance may be below zero
+  readonly limit: number; // overdraft limit
   readonly balance: number;
-  readonly holds: Readonly<Record<string, number>>; // reserved, and not yet taken
+  readonly holds: Readonly<Record<string, number>>; // amounts reserved but not yet captured
 }
 
 export const empty: Account = { owner: "", limit: 0, balance: 0, holds: {} };
@@ -14,7 +14,7 @@ export interface Event {
   data: Record<string, unknown>;
 }
 
-/** The account's "no". */
+/** A command rejected by a business rule. */
 export class Rejected extends Error {
   constructor(
     readonly code: string,
@@ -25,13 +25,13 @@ export class Rejected extends Error {
   }
 }
 
-// The commands, and the events with the versions that are read. The newest is emitted.
+// The commands, and the events with their readable versions. The newest version is emitted.
 export const commands = ["Open", "Deposit", "Withdraw", "Hold", "Capture", "Release", "Close"];
 export const events: Record<string, number[]> = {
   Opened: [1, 2], Deposited: [0], Withdrawn: [0], Held: [0], Captured: [0], Released: [0], Closed: [0],
 };
 
-// Events that may stand in an account's stream and mean nothing to it, for instance such as were appended by mistake.
+// Event types that the account ignores, for example events that were appended by mistake.
 export const ignored: string[] = [];
 
 export function ignores(event: string, version: number): boolean {
@@ -42,7 +42,7 @@ export function available(a: Account): number {
   return Object.values(a.holds).reduce((n, amount) => n - amount, a.balance + a.limit);
 }
 
-/** What a command causes, and whether the account ends. Throws Rejected. */
+/** Returns the events and whether to delete the account, or throws Rejected. */
 export function decide(a: Account, command: string, data: any): { events: Event[]; ends?: boolean } {
   if (command === "Open") {
     const { owner, limit = 0 } = data;
@@ -96,7 +96,7 @@ function held(a: Account, { id }: any): string {
   return id;
 }
 
-/** The state after an event. */
+/** Returns the state after an event. */
 export function fold(a: Account, type: string, version: number, data: any): Account {
   if (!events[type]?.includes(version)) throw new Error(`the event ${type} of version ${version} is not known`);
   switch (type) {

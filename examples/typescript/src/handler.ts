@@ -1,7 +1,7 @@
-// Serves accounts, with nothing but gRPC and what proto-loader makes of gesta/v1/*.proto.
+// An account handler that uses only gRPC and the types that proto-loader generates from gesta/v1/*.proto.
 //
-// It attaches to the server that GESTA_ADDR names, and again whenever the connection ends. In a closed cluster, GESTA_TOKEN_FILE names a file
-// with a token. What is in account.ts is all that is about accounts; the rest here would be the same for any kind whose data are JSON.
+// It attaches to the server at GESTA_ADDR and reconnects when the connection ends. If access control is enforced, set
+// GESTA_TOKEN_FILE to a token file. The domain logic is in account.ts; this file works for any kind that uses JSON.
 
 import { readFileSync } from "node:fs";
 
@@ -25,31 +25,31 @@ const kind = "account";
 const stateVersion = 1;
 const json = "application/json";
 
-// 64-bit numbers are texts in what proto-loader gives: JavaScript's own would not hold them all.
+// proto-loader represents 64-bit integers as strings, because they can exceed the precision of a JavaScript number.
 const options: loader.Options = { keepCase: true, longs: String, enums: String, defaults: true, oneofs: true, includeDirs: [process.env.GESTA_PROTO ?? "proto"] };
 
-/** What this process knows of one entity: a session. */
+/** The cached state of one entity, called a session in the protocol. */
 interface Copy {
   session: string;
   revision: bigint;
   state: account.Account;
 }
 
-/** A task that has begun: its first part, what it builds on, and what went wrong. */
+/** A partially received task: its first part, its starting state and any error. */
 interface Begun {
   task: Task__Output;
   copy?: Copy;
   wrong?: unknown;
 }
 
-/** Does tasks. It lives as long as one attachment, as sessions do. */
+/** Processes tasks and holds the sessions for one attachment. */
 class Handler {
   private copies = new Map<string, Copy>();
   private begun = new Map<string, Begun>();
 
   evict(e: Evict__Output) {
     if (this.copies.get(e.key)?.session === e.session) this.copies.delete(e.key);
-    // The other parts of a task that has begun do not come.
+    // The remaining parts of a partial task will not arrive.
     for (const [id, b] of this.begun) if (b.task.session === e.session) this.begun.delete(id);
   }
 
@@ -57,7 +57,7 @@ class Handler {
     if (task.session !== "0") this.copies.delete(task.key);
   }
 
-  /** Does a task, or a part of one; gives the result, and the credit to grant, when it was the last part. */
+  /** Processes a task or one part of it. After the last part, returns the result and the credit to grant. */
   do(part: Task__Output): { result: Result; credit: number } | undefined {
     const b = this.begun.get(part.id) ?? this.begin(part);
     this.begun.delete(part.id);
@@ -89,7 +89,7 @@ class Handler {
         copy.revision = BigInt(task.carried.revision);
         copy.state = load(task.carried.data);
       }
-      if (task.session !== "0") this.copies.set(task.key, copy); // else it is for this task alone
+      if (task.session !== "0") this.copies.set(task.key, copy); // without a session, the state is not cached
       return { task, copy };
     }
     const copy = this.copies.get(task.key);
@@ -97,13 +97,13 @@ class Handler {
     return { task, copy: fits ? copy : undefined };
   }
 
-  /** Decides the commands, each on what the one before it led to. */
+  /** Decides the commands in order, each on the state left by the previous one. */
   private finish(task: Task__Output, last: Task__Output, copy: Copy): Result {
     let stateAt = BigInt(task.state_at) || BigInt(last.state_at);
     const every = task.every_state || last.every_state;
     let gone = false;
     const decisions = last.commands.map((command): Decision => {
-      // The server knows what is next for an entity that was deleted.
+      // The server handles further commands to a deleted entity.
       if (gone) return { retry: { after: { nanos: 1e6 } } };
       const decision = decide(copy, command, every);
       const reached = stateAt > 0n && copy.revision >= stateAt;
@@ -189,7 +189,7 @@ const hello: Hello = {
 
 const refusals = [grpc.status.ALREADY_EXISTS, grpc.status.INVALID_ARGUMENT, grpc.status.UNIMPLEMENTED];
 
-/** What the server knows this process by. The file is read for each attachment: somebody may renew it. */
+/** Returns the credentials. The token file is reread on each attachment so that it can be rotated. */
 function credentials(): grpc.Metadata {
   const metadata = new grpc.Metadata();
   const file = process.env.GESTA_TOKEN_FILE;
@@ -197,7 +197,7 @@ function credentials(): grpc.Metadata {
   return metadata;
 }
 
-/** Serves until the server ends the stream, or wants to. */
+/** Serves until the server closes the stream or requests a drain. */
 function attach(client: InstanceType<ProtoGrpcType["gesta"]["v1"]["Runtime"]>, stop: AbortSignal): Promise<void> {
   return new Promise((over) => {
     const handler = new Handler();
@@ -212,7 +212,7 @@ function attach(client: InstanceType<ProtoGrpcType["gesta"]["v1"]["Runtime"]>, s
       if (done.length > 0) stream.write(answer);
       frame.faults.forEach((f) => console.error(`the server refused a result: ${f.code}: ${f.message}`));
       if (frame.drain) {
-        // No more tasks come, and those before are done.
+        // All earlier tasks are done, and no more will arrive.
         stream.write({ goodbye: { reason: "finished" } });
         stream.end();
       }

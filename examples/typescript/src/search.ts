@@ -1,25 +1,25 @@
-// Finds accounts by their owners: "serve" keeps them in accounts.jsonl, "find" looks into it.
+// A read model of accounts by owner: "serve" maintains accounts.jsonl, and "find" queries it.
 //
-// It is a read side. The subscription account-search brings each event with the state after it, at least once and in
-// order, so the file is right whatever crashes. It needs Node alone: events come by HTTP from the server that GESTA_URL
-// names. In a closed cluster, GESTA_TOKEN_FILE names a file with a token.
+// The subscription account-search delivers each event with its resulting state, in order and at least once, so the file
+// stays correct after a crash. The program needs only Node.js and consumes over HTTP from GESTA_URL.
+// If access control is enforced, set GESTA_TOKEN_FILE to a token file.
 
 import { appendFileSync, readFileSync } from "node:fs";
 
 const url = `${process.env.GESTA_URL ?? "http://127.0.0.1:7080"}/v1/subscriptions/account-search/`;
-const file = "accounts.jsonl"; // a line for each event; the newest of a key counts
+const file = "accounts.jsonl"; // one line per event; the newest line for a key wins
 
 interface Row {
   key: string;
   restart: number;
   revision: number;
-  owner?: string; // none: the account is closed
+  owner?: string; // absent if the account is closed
   balance?: number;
 }
 
 async function call(what: string, body: unknown): Promise<any> {
   const headers: Record<string, string> = { "Content-Type": "application/json" };
-  const token = process.env.GESTA_TOKEN_FILE; // read each time: somebody may renew it
+  const token = process.env.GESTA_TOKEN_FILE; // reread on each request so that the token can be rotated
   if (token) headers.Authorization = `Bearer ${readFileSync(token, "utf8").trim()}`;
   const answer = await fetch(url + what, { method: "POST", headers, body: JSON.stringify(body) });
   if (!answer.ok) throw new Error(await answer.text());
@@ -37,12 +37,12 @@ async function serve() {
     try {
       const { deliveries } = await call("pull", { max: 100, wait_seconds: 30 });
       if (deliveries.length === 0) continue;
-      // Events are done only when they are on the disk. Each begins a new line: a crash may have cut off the last one.
+      // Sync before acknowledging. Each record starts a new line, in case a crash truncated the previous one.
       const lines = deliveries.map((d: any) => "\n" + JSON.stringify(row(d)));
       appendFileSync(file, lines.join(""), { flush: true });
       await call("settle", { verdicts: deliveries.map((d: any) => ({ attempt: d.attempt })) });
     } catch (e) {
-      console.error("trying again:", e); // what was not settled comes again
+      console.error("trying again:", e); // unacknowledged events are redelivered
       await new Promise((later) => setTimeout(later, 1000));
     }
   }
@@ -54,9 +54,9 @@ function find(owner: string) {
     try {
       const next: Row = JSON.parse(line);
       const last = rows.get(next.key);
-      // An event may come again, even after later ones.
+      // An event can be redelivered, even after later ones.
       if (!last || (next.restart - last.restart || next.revision - last.revision) > 0) rows.set(next.key, next);
-    } catch {} // empty, or cut off: then its event has come again
+    } catch {} // skip empty and truncated lines; their events were redelivered
   }
   const found = [...rows.values()].filter((r) => r.owner?.toLowerCase().includes(owner.toLowerCase()));
   found.sort((a, b) => (a.key < b.key ? -1 : 1));
