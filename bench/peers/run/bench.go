@@ -70,6 +70,7 @@ func execute(ctx context.Context, c config) error {
 		}
 		b.failed = errors.Join(b.failed, err)
 	}
+	fmt.Print(b.figures.Targets())
 	return b.failed
 }
 

@@ -21,19 +21,19 @@ func (f *Figures) Bars() []Bar {
 	return []Bar{
 		f.ratio("single appends, 256 callers", Append256, 16, "the disk's fdatasync/s", syncs),
 		f.latency("single appends, 256 callers: p99", Append256, 12),
-		f.ratio("single appends, 1,024 callers", Append1024, 1.3, "the figure at 256", f.rates(Gesta, Append256)),
+		f.ratio("single appends, 1,024 callers", Append1024, 1.3, "the rate with 256 callers", f.rates(Gesta, Append256)),
 		f.ratio("single appends, 64 callers", Append64, 9, "the disk's fdatasync/s", syncs),
 		f.ratio("single appends, 1 caller", Append1, 0.4, "the disk's fdatasync/s", syncs),
-		f.ratio("expecting the exact revision, 256 callers", AppendExpect, 0.9, "the figure without", f.rates(Gesta, Append256)),
+		f.ratio("appends with an expected revision, 256 callers", AppendExpect, 0.9, "unconditional appends", f.rates(Gesta, Append256)),
 		f.batches(),
 		f.least("one reader, whole shard", ReadShard, 1_000_000),
-		f.latency(fmt.Sprintf("load a stream of 10 among %s events: p99", grouped(float64(f.Settings.Streams*10))), LoadStreams, 1),
+		f.latency(fmt.Sprintf("load a 10-event stream among %s events: p99", grouped(float64(f.Settings.Streams*10))), LoadStreams, 1),
 		f.memory(),
 		f.binary(),
-		f.ratio("single appends, 64 callers", Append64, 4, "etcd's", f.rates("etcd", Append64)),
-		f.ratio("single appends, 256 callers", Append256, 6, "etcd's", f.rates("etcd", Append256)),
-		f.ratio("single appends, 256 callers", Append256, 0.8, "JetStream's default, which does not sync", f.rates("jetstream", Append256)),
-		f.least("appends by HTTP/JSON, keep-alive, 64 callers", AppendHTTP, 15_000),
+		f.ratio("single appends, 64 callers", Append64, 4, "etcd", f.rates("etcd", Append64)),
+		f.ratio("single appends, 256 callers", Append256, 6, "etcd", f.rates("etcd", Append256)),
+		f.ratio("single appends, 256 callers", Append256, 0.8, "JetStream's default (no sync)", f.rates("jetstream", Append256)),
+		f.least("appends over HTTP/JSON, keep-alive, 64 callers", AppendHTTP, 15_000),
 	}
 }
 
@@ -88,7 +88,9 @@ func (f *Figures) memory() Bar {
 	return Bar{Work: "idle server, resident memory", Unit: "MiB", Wants: "≤ 64 MiB", Figure: s, Known: s.Median > 0, Met: s.Median > 0 && s.Median <= 64}
 }
 
+const binarySize = "binary size"
+
 func (f *Figures) binary() Bar {
 	s := stat([]float64{float64(f.BinaryBytes) / mib})
-	return Bar{Work: "binary", Unit: "MiB", Wants: "≤ 60 MiB", Figure: s, Known: true, Met: s.Median <= 60}
+	return Bar{Work: binarySize, Unit: "MiB", Wants: "≤ 60 MiB", Figure: s, Known: true, Met: s.Median <= 60}
 }

@@ -42,7 +42,7 @@ func (f *Figures) threeNodes(c *chart) {
 		return
 	}
 	for _, callers := range []string{"64", "256"} {
-		c.text(0, c.y, "group", callers+" callers, three nodes on the one machine")
+		c.text(0, c.y, "group", callers+" callers, three nodes on one machine")
 		c.y += 12
 		for _, of := range clusters {
 			c.bar(of, s.stat(of.Name+" "+callers))
@@ -101,16 +101,16 @@ func (c *chart) length(v float64) float64 {
 }
 
 func (c *chart) document() string {
-	const head = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" role="img" aria-label="Acknowledged appends a second, side by side">
+	const head = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" role="img" aria-label="Acknowledged appends per second, by system">
   <style>
     text { font: 13px system-ui, sans-serif; fill: #333 }
     .title { font-weight: 600; font-size: 15px } .group { font-weight: 600 } .label { text-anchor: end } .note { font-size: 11px; fill: #666 }
     .gesta { fill: #0f766e } .peer { fill: #94a3b8 } .unsynced { fill: none; stroke: #94a3b8; stroke-dasharray: 4 3 } .range { stroke: #111; stroke-width: 1.5 }
   </style>
   <rect width="100%%" height="100%%" fill="#fff"/>
-  <text x="0" y="18" class="title">Acknowledged appends a second, 256-byte events</text>
+  <text x="0" y="18" class="title">Acknowledged appends per second, 256-byte events</text>
 `
 	height := c.y + 6
-	c.text(0, height-14, "note", "Bar: median; line: minimum to maximum. Dashed: acknowledged before it is on the disk.")
+	c.text(0, height-14, "note", "Bar: median; line: minimum to maximum. Dashed: acknowledged without fsync.")
 	return fmt.Sprintf(head, chartWidth, height, chartWidth, height) + c.body.String() + "</svg>\n"
 }

@@ -43,33 +43,66 @@ func (f *Figures) single(b *strings.Builder) {
 
 func (f *Figures) conditions(b *strings.Builder) {
 	m, s := f.Machine, f.Settings
-	fmt.Fprintf(b, "## Figures of %s\n\n", f.Began.UTC().Format("2 January 2006"))
+	b.WriteString("## Single node\n\n")
 	fmt.Fprintf(b, "| | |\n|---|---|\n")
-	fmt.Fprintf(b, "| machine | %s; %d cores, shared by client and server; %.0f GiB; %s; Linux %s |\n", m.CPU, m.Cores, float64(m.Memory)/(1<<30), m.FileSystem, m.Kernel)
+	fmt.Fprintf(b, "| Hardware | %s; %d cores, shared by client and server; %.0f GiB; %s; Linux %s |\n", m.CPU, m.Cores, float64(m.Memory)/(1<<30), m.FileSystem, m.Kernel)
 	var versions []string
 	for _, v := range f.Versions {
 		versions = append(versions, v.Name+" "+v.Version)
 	}
-	fmt.Fprintf(b, "| versions | %s |\n", strings.Join(versions, "; "))
-	fmt.Fprintf(b, "| runs | rounds: %d, in each of which everything is measured once, %v s after %v s of warm-up; %.1f minutes in all |\n", s.Rounds, s.Measure, s.Warmup, f.Seconds/60)
-	fmt.Fprintf(b, "| again | `%s` |\n\n", s.Command)
+	fmt.Fprintf(b, "| Versions | %s |\n", strings.Join(versions, "; "))
+	fmt.Fprintf(b, "| Runs | %d rounds of %v s, each after %v s of warm-up |\n", s.Rounds, s.Measure, s.Warmup)
+	fmt.Fprintf(b, "| Command | `%s` |\n\n", s.Command)
 	if s.Quick {
-		b.WriteString("**A smoke run: it shows that everything works; its figures mean nothing.**\n\n")
+		b.WriteString("**This was a smoke test. Its results are not meaningful.**\n\n")
 	}
 	if m.LoadBefore > 1 {
-		fmt.Fprintf(b, "**The machine was not quiet: its load average was %.1f at the start.**\n\n", m.LoadBefore)
+		fmt.Fprintf(b, "The machine was not idle: the load average was %.1f at the start.\n\n", m.LoadBefore)
 	}
 }
 
 func (f *Figures) barTable(b *strings.Builder) {
-	b.WriteString("### Bars\n\nMedian of the rounds, with minimum and maximum. A ratio is formed within each round; its median decides.\n\n")
-	b.WriteString("| work | figure | min … max | bar | ratio | |\n|---|--:|--:|---|--:|---|\n")
+	b.WriteString("### Throughput and latency\n\n" + resultsHeader)
 	for _, bar := range f.Bars() {
-		fmt.Fprintf(b, "| %s | %s | %s | %s | %s | %s |\n", bar.Work, bar.figure(), span(bar.Figure), bar.Wants, bar.ratio(), bar.verdict())
+		if bar.Work != binarySize { // a property of the build; it would go stale between runs
+			bar.write(b)
+		}
 	}
 	b.WriteString("\n")
 	f.afterWork(b)
 	f.verified(b)
+}
+
+const resultsHeader = "| Workload | Median | Min … max | Relative to baseline |\n|---|--:|--:|---|\n"
+
+// write adds the result to a table that starts with resultsHeader.
+func (b Bar) write(to *strings.Builder) {
+	fmt.Fprintf(to, "| %s | %s | %s | %s |\n", b.Work, b.figure(), span(b.Figure), b.ratio())
+}
+
+// Targets returns a table that compares the results with the project's performance targets. It is meant for the
+// developer who runs the benchmarks and is not part of the page.
+func (f *Figures) Targets() string {
+	var b strings.Builder
+	b.WriteString("| Section | Workload | Median | Min … max | Target | Ratio | Verdict |\n|---|---|--:|--:|---|---|---|\n")
+	write := func(section string, bar Bar) {
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %s |\n",
+			section, bar.Work, bar.figure(), span(bar.Figure), bar.Wants, bar.ratio(), bar.verdict())
+	}
+	if len(f.Systems) > 0 {
+		for _, bar := range f.Bars() {
+			write("single", bar)
+		}
+	}
+	for _, c := range chapters {
+		s := f.Section(c.name)
+		for _, r := range c.rows {
+			if s != nil && !r.bar.none() {
+				write(c.name, r.result(s))
+			}
+		}
+	}
+	return b.String()
 }
 
 func (b Bar) figure() string {
@@ -83,7 +116,7 @@ func (b Bar) ratio() string {
 	if b.Than == "" || b.Ratio.N == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%.2f (%.2f … %.2f)", b.Ratio.Median, b.Ratio.Min, b.Ratio.Max)
+	return fmt.Sprintf("%.2f (%.2f … %.2f) × %s", b.Ratio.Median, b.Ratio.Min, b.Ratio.Max, b.Than)
 }
 
 func (b Bar) verdict() string {
@@ -102,7 +135,7 @@ func (f *Figures) afterWork(b *strings.Builder) {
 		after = append(after, float64(m.After)/mib)
 	}
 	if s := stat(after); s.Median > 0 {
-		fmt.Fprintf(b, "After appending with 1 and 64 callers the server holds %s MiB resident.\n", number(s.Median))
+		fmt.Fprintf(b, "Resident memory is %s MiB after the runs with 1 and 64 callers.\n", number(s.Median))
 	}
 }
 
@@ -115,19 +148,19 @@ func (f *Figures) verified(b *strings.Builder) {
 		}
 		if !s.Verified {
 			bad++
-			fmt.Fprintf(b, "**%s, %s, round %d: acknowledged %d, kept %d.**\n", s.System, s.Work, s.Round, s.Acknowledged, s.Kept)
+			fmt.Fprintf(b, "**%s, %s, round %d: acknowledged %d, stored %d.**\n", s.System, s.Work, s.Round, s.Acknowledged, s.Kept)
 		}
 	}
 	if bad == 0 {
-		fmt.Fprintf(b, "Every acknowledged event, %s of Gesta's and all of the others', was counted again in the log afterwards; none was missing.\n", grouped(float64(acknowledged)))
+		fmt.Fprintf(b, "All acknowledged events (%s for Gesta) were counted after the runs, and none was missing.\n", grouped(float64(acknowledged)))
 	}
 	b.WriteString("\n")
 }
 
 func (f *Figures) sideBySide(b *strings.Builder) {
-	b.WriteString("### Side by side\n\nAcknowledged appends a second of one event of 256 bytes, each caller waiting for its acknowledgement.\n\n")
-	b.WriteString("![appends a second, side by side](benchmarks.svg)\n\n")
-	b.WriteString("| system | before the ack | 64 callers | min … max | p99 | 256 callers | min … max | p99 |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
+	b.WriteString("### Comparison with etcd, JetStream and PostgreSQL\n\nAcknowledged single-event appends per second.\n\n")
+	b.WriteString("![Appends per second, by system](benchmarks.svg)\n\n")
+	b.WriteString("| System | Durability | 64 callers | Min … max | p99 | 256 callers | Min … max | p99 |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, s := range f.Systems {
 		fmt.Fprintf(b, "| %s | %s |", s.Title, s.Durability)
 		for _, work := range []string{Append64, Append256} {
@@ -144,8 +177,8 @@ func (f *Figures) sideBySide(b *strings.Builder) {
 }
 
 func (f *Figures) use(b *strings.Builder) {
-	b.WriteString("### What it takes\n\nProcessor time and writes of the log in the measured time, medians. A log write is one batch: written and synced before anything in it is acknowledged.\n\n")
-	b.WriteString("| system | work | per second | server, cores | client, cores | server CPU per event | log writes/s | events per write | mean write |\n|---|---|--:|--:|--:|--:|--:|--:|--:|\n")
+	b.WriteString("### Resource usage\n\nMedian CPU usage and log writes. A log write is one synced batch.\n\n")
+	b.WriteString("| System | Workload | Per second | Server cores | Client cores | Server CPU per event | Log writes/s | Events per write | Mean write time |\n|---|---|--:|--:|--:|--:|--:|--:|--:|\n")
 	for _, row := range f.works() {
 		of := func(figure func(Sample) float64) float64 { return statOf(f.per(row.System, row.Work, figure)).Median }
 		r, server := of(rate), of(func(s Sample) float64 { return s.Use.ServerCores })
@@ -190,8 +223,8 @@ func (f *Figures) works() []Sample {
 }
 
 func (f *Figures) disks(b *strings.Builder) {
-	b.WriteString("### The disk\n\nProbed between the measurements by `gesta bench disk`: fdatasync after overwriting 4 KiB in a zero-filled file; zero-fill plus write of files of 64 MiB.\n\n")
-	b.WriteString("| | median | min … max | probes |\n|---|--:|--:|--:|\n")
+	b.WriteString("### Disk baseline\n\n`gesta bench disk` runs between measurements. It times fdatasync after a 4 KiB overwrite in a\nzero-filled file, and zero-filling plus writing 64 MiB files.\n\n")
+	b.WriteString("| | Median | Min … max | Probes |\n|---|--:|--:|--:|\n")
 	var syncs, fills []float64
 	for _, d := range f.Disk {
 		syncs, fills = append(syncs, d.Syncs), append(fills, d.Fill)
@@ -209,7 +242,7 @@ func (f *Figures) skipped(b *strings.Builder) {
 	if len(f.Skipped) == 0 {
 		return
 	}
-	b.WriteString("### Not measured, or failed\n\n")
+	b.WriteString("### Skipped or failed\n\n")
 	for _, s := range f.Skipped {
 		fmt.Fprintf(b, "- %s\n", s)
 	}

@@ -51,10 +51,10 @@ func TestRatiosAreOfTheSameRound(t *testing.T) {
 
 func TestMissedAndUnknownBars(t *testing.T) {
 	f := figures()
-	if b := bar(t, f, "single appends, 1,024 callers: ≥ 1.3 × the figure at 256"); b.Met || b.verdict() != "**missed**" {
+	if b := bar(t, f, "single appends, 1,024 callers: ≥ 1.3 × the rate with 256 callers"); b.Met || b.verdict() != "**missed**" {
 		t.Errorf("20,000 is not 1.3 × 17,000: %+v", b)
 	}
-	if b := bar(t, f, "single appends, 256 callers: ≥ 6 × etcd's"); b.Known || b.verdict() != "not measured" {
+	if b := bar(t, f, "single appends, 256 callers: ≥ 6 × etcd"); b.Known || b.verdict() != "not measured" {
 		t.Errorf("etcd was not measured with 256 callers: %+v", b)
 	}
 	if b := bar(t, f, "single appends, 256 callers: p99: ≤ 12 ms"); !b.Met || b.Figure.Max != 20 {
@@ -91,7 +91,7 @@ func TestPageKeepsWhatIsWrittenByHand(t *testing.T) {
 func TestPageTellsLoss(t *testing.T) {
 	f := figures()
 	f.Samples[0].Kept, f.Samples[0].Verified = 4, false
-	if page := f.Page(""); !strings.Contains(page, "acknowledged 5, kept 4") || strings.Contains(page, "none was missing") {
+	if page := f.Page(""); !strings.Contains(page, "acknowledged 5, stored 4") || strings.Contains(page, "none was missing") {
 		t.Errorf("a lost event is not told:\n%s", page)
 	}
 }

@@ -158,25 +158,28 @@ func (f *Figures) sections(b *strings.Builder) {
 
 func (c chapter) write(b *strings.Builder, s *Section) {
 	fmt.Fprintf(b, "## %s\n\n%s\n\n", c.title, c.intro)
-	fmt.Fprintf(b, "%s; Gesta %s; load average before: %.1f; %.1f minutes; %s. Again: `%s`.\n\n",
-		s.Began.UTC().Format("2 January 2006, 15:04 UTC"), s.Version, s.LoadBefore, s.Seconds/60, s.Settings, s.Command)
+	fmt.Fprintf(b, "Command: `%s`. Parameters: %s. Gesta %s; initial load average %.1f.\n\n",
+		s.Command, s.Settings, s.Version, s.LoadBefore)
 	if s.Quick {
-		b.WriteString("**A smoke run: it shows that everything works; its figures mean nothing.**\n\n")
+		b.WriteString("**This was a smoke test. Its results are not meaningful.**\n\n")
 	}
-	b.WriteString("| work | figure | min … max | bar | ratio | |\n|---|--:|--:|---|--:|---|\n")
+	b.WriteString(resultsHeader)
 	for _, r := range c.rows {
-		r.write(b, s)
+		if bar := r.result(s); bar.Figure.N > 0 || !r.bar.none() {
+			bar.write(b)
+		}
 	}
 	b.WriteString("\n")
 	for _, why := range s.Skipped {
-		fmt.Fprintf(b, "- not measured, or failed: %s\n", strings.ReplaceAll(why, "\n", " "))
+		fmt.Fprintf(b, "- Skipped or failed: %s\n", strings.ReplaceAll(why, "\n", " "))
 	}
 	if len(s.Skipped) > 0 {
 		b.WriteString("\n")
 	}
 }
 
-func (r row) write(b *strings.Builder, s *Section) {
+// result computes the row's values in s and compares them with its target.
+func (r row) result(s *Section) Bar {
 	bar := Bar{Work: r.work, Unit: r.unit, Figure: s.stat(r.what), Than: r.than, Known: true, Wants: r.bar.words(r.than, r.unit)}
 	if r.less != "" {
 		bar.Figure = statOf(beyond(s.of(r.what), s.of(r.less)))
@@ -186,16 +189,9 @@ func (r row) write(b *strings.Builder, s *Section) {
 		bar.Ratio = statOf(over(s.of(r.what), s.of(r.over)))
 		judged = bar.Ratio
 	}
-	if bar.Figure.N == 0 && r.bar.none() {
-		return
-	}
 	bar.Known = judged.N > 0
 	bar.Met = bar.Known && r.bar.met(judged)
-	verdict := bar.verdict()
-	if r.bar.none() {
-		verdict = ""
-	}
-	fmt.Fprintf(b, "| %s | %s | %s | %s | %s | %s |\n", r.work, strings.TrimSpace(bar.figure()), span(bar.Figure), bar.Wants, bar.ratio(), verdict)
+	return bar
 }
 
 // encode writes a section with one value a line.

@@ -16,11 +16,14 @@ func growth(last float64) *Section {
 }
 
 func TestSectionsAreJudged(t *testing.T) {
-	for last, verdict := range map[float64]string{85_000: "0.85 (0.85 … 0.85) | met", 84_000: "0.84 (0.84 … 0.84) | **missed**"} {
+	for last, verdict := range map[float64]string{85_000: "0.85 (0.85 … 0.85) × the rate at 100,000 | met", 84_000: "0.84 (0.84 … 0.84) × the rate at 100,000 | **missed**"} {
 		f := figures()
 		f.Put(growth(last))
-		page := f.Page("")
-		for _, want := range []string{verdict, "## Growth", "≥ 0.85 × the rate at 100 thousand", "| 0.70 s | 0.50 … 2.00 | ≤ 1 s |  | met |", "not measured"} {
+		if page := f.Page(""); !strings.Contains(page, "## Log growth") || strings.Contains(page, "**missed**") {
+			t.Errorf("the page must have the section and no verdicts:\n%s", page)
+		}
+		page := f.Targets()
+		for _, want := range []string{verdict, "≥ 0.85 × the rate at 100,000", "| 0.70 s | 0.50 … 2.00 | ≤ 1 s |  | met |", "not measured"} {
 			if !strings.Contains(page, want) {
 				t.Errorf("with %v at the end the page lacks %q:\n%s", last, want, page)
 			}
@@ -38,7 +41,7 @@ func TestWhatIdleShardsAddIsJudged(t *testing.T) {
 		}
 		f := figures()
 		f.Put(s)
-		if page := f.Page(""); !strings.Contains(page, verdict) {
+		if page := f.Targets(); !strings.Contains(page, verdict) {
 			t.Errorf("with %v the page lacks %q:\n%s", eight, verdict, page)
 		}
 	}
