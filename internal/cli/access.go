@@ -11,17 +11,21 @@ import (
 )
 
 type accessCmd struct {
-	Status  accessStatusCmd  `cmd:"" help:"Show whether the cluster is closed, and whom the rules refuse, or would."`
-	Close   accessCloseCmd   `cmd:"" help:"Have the rules hold: what none allows is refused from then on."`
-	Open    accessOpenCmd    `cmd:"" help:"Let everybody do everything."`
-	Check   accessCheckCmd   `cmd:"" help:"Ask whether somebody may do something, and which rule decides it."`
-	Block   accessBlockCmd   `cmd:"" help:"Shut somebody out at once, whatever the rules say."`
-	Unblock accessUnblockCmd `cmd:"" help:"End a block."`
+	Status  accessStatusCmd  `cmd:"" name:"status" help:"Show the access control mode, and the requests that are or would be denied."`
+	Enable  accessEnableCmd  `cmd:"" name:"enable" help:"Enforce access control: deny every request that no rule allows."`
+	Disable accessDisableCmd `cmd:"" name:"disable" help:"Switch to permissive mode: allow every request."`
+	Check   accessCheckCmd   `cmd:"" name:"check" help:"Check whether a subject has a permission, and show the rule that grants it."`
+	Block   accessBlockCmd   `cmd:"" name:"block" help:"Block a subject immediately, overriding all rules."`
+	Unblock accessUnblockCmd `cmd:"" name:"unblock" help:"Unblock a subject."`
+
+	// The former names of enable and disable. Kong would show its own command aliases in the help.
+	Close accessEnableCmd  `cmd:"" name:"close" hidden:"" help:"Former name of gesta access enable."`
+	Open  accessDisableCmd `cmd:"" name:"open" hidden:"" help:"Former name of gesta access disable."`
 }
 
 // since is how far back refusals count.
 type since struct {
-	Since string `placeholder:"TIME" help:"How far back refusals count, such as 10m (default 1d)."`
+	Since string `name:"since" placeholder:"DURATION" help:"How far back to look for denied requests, for example 10m (default 1d)."`
 }
 
 func (s since) length() (time.Duration, error) {
@@ -30,7 +34,7 @@ func (s since) length() (time.Duration, error) {
 	}
 	d, err := resource.ParseDuration(s.Since)
 	if err != nil || d == 0 {
-		return 0, refuseFlag("since", "is %.40q: write a duration, such as 10m or 1d", s.Since)
+		return 0, refuseFlag("since", "is %.40q; it must be a duration such as 10m or 1d", s.Since)
 	}
 	return time.Duration(d), nil
 }
@@ -45,39 +49,40 @@ type accessStatusCmd struct {
 	since  `embed:""`
 }
 
-type accessCloseCmd struct {
+type accessEnableCmd struct {
 	remote `embed:""`
 	since  `embed:""`
-	Force  bool `help:"Close although somebody would be refused, or something else speaks against it."`
+	Force  bool `name:"force" help:"Enable enforcement even if current clients would be denied or another safety check fails."`
 }
 
-// Help is the long form of gesta access close --help.
-func (accessCloseCmd) Help() string {
-	return `It is refused, with the reasons, while callers use the cluster whom no rule allows that, while nobody but who can read a node's data folder
-is admin, and while a node does not answer or cannot prove itself to the others. gesta access open undoes it.`
+// Help is the long form of gesta access enable --help.
+func (accessEnableCmd) Help() string {
+	return `Switches the cluster to enforced mode. As a safety check, the command fails and lists the reasons if recent clients would be denied, if
+the only admins are users who can read a node's data directory, or if a node is unreachable or cannot authenticate to its peers.
+Run "gesta access disable" to return to permissive mode.`
 }
 
-type accessOpenCmd struct {
+type accessDisableCmd struct {
 	remote `embed:""`
 }
 
 type accessCheckCmd struct {
 	remote  `embed:""`
 	output  `embed:""`
-	Group   []string `placeholder:"GROUP" help:"A group that the subject is in: group:ISSUER/NAME."`
-	Subject string   `arg:"" name:"who" help:"token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone."`
-	Action  string   `arg:"" help:"read, append, execute, serve, consume, operate, observe or admin."`
-	Topic   string   `arg:"" optional:"" help:"A topic, a kind of entities or a subscription; without it, all of them."`
+	Group   []string `name:"group" placeholder:"GROUP" help:"Group that the subject belongs to, as group:ISSUER/NAME. Repeatable."`
+	Subject string   `arg:"" name:"subject" help:"Subject to check: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone."`
+	Action  string   `arg:"" name:"action" help:"Permission to check: read, append, execute, serve, consume, operate, observe or admin."`
+	Topic   string   `arg:"" name:"topic" optional:"" help:"Topic, entity kind or subscription. Omit it to check access to all of them."`
 }
 
 type accessBlockCmd struct {
 	remote  `embed:""`
-	Subject string `arg:"" help:"token:NAME, cert:NAME, user:ISSUER/NAME or group:ISSUER/NAME."`
+	Subject string `arg:"" name:"subject" help:"Subject to block: token:NAME, cert:NAME, user:ISSUER/NAME or group:ISSUER/NAME."`
 }
 
 type accessUnblockCmd struct {
 	remote  `embed:""`
-	Subject string `arg:"" help:"Who is blocked, as gesta access status shows it."`
+	Subject string `arg:"" name:"subject" help:"Blocked subject, as shown by gesta access status."`
 }
 
 func (c *accessStatusCmd) Run(a *app) error {
@@ -105,21 +110,21 @@ func (c *accessStatusCmd) Run(a *app) error {
 			return err
 		}
 	}
-	before := "cannot be closed yet: "
+	before := "cannot be enabled yet: "
 	if s.Closed {
-		before = "something is wrong: "
+		before = "problem: "
 	}
 	for _, o := range s.Obstacles {
 		a.note("%s%s", before, o)
 	}
-	a.noteSilent(s.SilentNodes, "may know more refusals")
+	a.noteSilent(s.SilentNodes, "may have recorded more denied requests")
 	return a.listRefusals(c.output, &s)
 }
 
 func accessText(s *client.AccessStatus) string {
-	text := "open: everybody may do everything"
+	text := "permissive: all requests are allowed"
 	if s.Closed {
-		text = "closed: what no rule allows is refused"
+		text = "enforced: requests that no rule allows are denied"
 	}
 	if !s.Changed.IsZero() {
 		text += " (since " + timeText(s.Changed) + ")"
@@ -133,38 +138,38 @@ func blockedText(all []client.Block) string {
 		names = append(names, b.Subject)
 	}
 	if len(names) == 0 {
-		return "nobody"
+		return "none"
 	}
 	return strings.Join(names, ", ")
 }
 
 func (a *app) listRefusals(o output, s *client.AccessStatus) error {
 	if len(s.Refusals) == 0 {
-		a.note("no refusals: the rules allow all that was asked for")
+		a.note("no denied requests: the rules allow all recent requests")
 		return nil
 	}
-	title := "would be refused"
+	title := "would be denied"
 	if s.Closed {
-		title = "refused"
+		title = "denied"
 	}
-	l := newListing(a, o, 0, "callers", column{title: title, min: 12}, column{title: "address"}, column{title: "program"}, column{title: "action"},
-		column{title: "topic"}, column{title: "times", right: true}, column{title: "last"}, column{title: "reason"})
+	l := newListing(a, o, 0, "callers", column{title: title, min: 12}, column{title: "address"}, column{title: "client"}, column{title: "action"},
+		column{title: "topic"}, column{title: "count", right: true}, column{title: "last"}, column{title: "reason"})
 	for _, r := range s.Refusals {
 		who := r.Subject
 		if who == "" {
-			who = "(nobody known)"
+			who = "(anonymous)"
 		}
 		if more, err := l.add(r, who, r.Address, r.Program, r.Action, r.Topic, thousands(r.Count), timeText(r.Last), r.Reason); !more || err != nil {
 			return err
 		}
 	}
 	if s.MoreRefusals > 0 {
-		a.note("and %s more, which nodes have no room to remember", thousands(s.MoreRefusals))
+		a.note("%s more denied requests are not listed because the nodes' buffers are full", thousands(s.MoreRefusals))
 	}
 	return l.end("", "")
 }
 
-func (c *accessCloseCmd) Run(a *app) error {
+func (c *accessEnableCmd) Run(a *app) error {
 	length, err := c.length()
 	if err != nil {
 		return err
@@ -178,12 +183,12 @@ func (c *accessCloseCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	a.note("the cluster is closed: what no rule allows is refused; gesta access open undoes it")
-	a.noteSilent(silent, "stay open until they hear of that")
+	a.note("access control is enabled: requests that no rule allows are denied; run gesta access disable to undo this")
+	a.noteSilent(silent, "remain in permissive mode until they receive the update")
 	return nil
 }
 
-func (c *accessOpenCmd) Run(a *app) error {
+func (c *accessDisableCmd) Run(a *app) error {
 	server, err := a.connect(c.remote)
 	if err != nil {
 		return err
@@ -193,8 +198,8 @@ func (c *accessOpenCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	a.note("the cluster is open: everybody may do everything")
-	a.noteSilent(silent, "stay closed until they hear of that")
+	a.note("access control is disabled: all requests are allowed")
+	a.noteSilent(silent, "remain in enforced mode until they receive the update")
 	return nil
 }
 
@@ -216,7 +221,7 @@ func (c *accessCheckCmd) Run(a *app) error {
 		answer = "yes"
 	}
 	if !p.Closed {
-		a.note("the cluster is open, where everybody may do everything; this is what holds once it is closed")
+		a.note("the cluster is in permissive mode and allows all requests; this result applies once access control is enabled")
 	}
 	return a.facts(c.output, answer, p.By)
 }
@@ -232,7 +237,7 @@ func (c *accessBlockCmd) Run(a *app) error {
 		return err
 	}
 	a.note("blocked %s", c.Subject)
-	a.noteSilent(silent, "may let it in until they hear of that")
+	a.noteSilent(silent, "may accept the subject until they receive the update")
 	return nil
 }
 
@@ -245,6 +250,6 @@ func (c *accessUnblockCmd) Run(a *app) error {
 	if err := server.UnblockSubject(a.ctx, c.Subject); err != nil {
 		return err
 	}
-	a.note("%s is not blocked any more", c.Subject)
+	a.note("unblocked %s", c.Subject)
 	return nil
 }
