@@ -62,7 +62,7 @@ func (w *worker) copyCursor(ctx context.Context) time.Time {
 
 // lastCopy writes it at the worker's end: the place of a subscription that is paused afterwards is known by it.
 func (w *worker) lastCopy(ctx context.Context) {
-	if !w.copyDue() {
+	if !w.copyDue() && !w.copies.writing { // a write that is still in flight is about to be cancelled
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastWait)

@@ -423,7 +423,7 @@ func (w *worker) finish(ctx context.Context) {
 func (w *worker) awaitAnswers() {
 	timer := time.NewTimer(lastWait)
 	defer timer.Stop()
-	for w.core.Busy() {
+	for w.core.Busy() || w.copies.writing {
 		select {
 		case f := <-w.in:
 			f()
