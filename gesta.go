@@ -68,7 +68,7 @@ func (o *Options) config() (node.Config, error) {
 	for name, value := range o.Settings {
 		f, ok := node.FieldOf(name)
 		if !ok {
-			return c, errs.New(errs.Invalid, "there is no setting %q: docs/reference/configuration.md lists them", name).With("field", name)
+			return c, errs.New(errs.Invalid, "unknown setting %q; see docs/reference/configuration.md", name).With("field", name)
 		}
 		if err := f.Set(&c, value); err != nil {
 			return c, errs.New(errs.Invalid, "%s: %w", name, err).With("field", name)
@@ -192,7 +192,7 @@ func (n *Node) Handle(ctx context.Context, s client.Service) error {
 	life, stop := context.WithCancel(n.life)
 	ended := make(chan error, 1)
 	if !n.begin(func() {
-		err := error(&client.Error{Code: client.CodeInternal, Message: "the OnAttach of service " + s.Name + " has ended its goroutine"})
+		err := error(&client.Error{Code: client.CodeInternal, Message: "OnAttach of service " + s.Name + " called runtime.Goexit"})
 		defer func() { stop(); ended <- err }() // also then
 		err = n.serve(life, s, attached)
 	}) {
@@ -209,13 +209,13 @@ func (n *Node) Handle(ctx context.Context, s client.Service) error {
 		return err
 	case <-ctx.Done():
 		stop()
-		e := &client.Error{Code: client.CodeUnavailable, Message: "the node did not take service " + s.Name + " in time (" + ctx.Err().Error() + "): its log tells what it waits for, try again with more time"}
+		e := &client.Error{Code: client.CodeUnavailable, Message: "timed out attaching service " + s.Name + " (" + ctx.Err().Error() + "); check the node's log, or retry with a longer timeout"}
 		return e.Because(ctx.Err())
 	}
 }
 
 func errClosed() error {
-	return (&client.Error{Code: client.CodeUnavailable, Message: "the node was closed"}).Because(net.ErrClosed)
+	return (&client.Error{Code: client.CodeUnavailable, Message: "node is closed"}).Because(net.ErrClosed)
 }
 
 // begin starts what Close waits for; false: it was closed.
@@ -233,7 +233,7 @@ func (n *Node) serve(life context.Context, s client.Service, attached <-chan str
 	select {
 	case <-attached:
 		if err != nil {
-			n.log.Error("a service ended", "service", s.Name, "error", err)
+			n.log.Error("service stopped", "service", s.Name, "error", err)
 			n.fail(err)
 		}
 	default:
@@ -290,7 +290,7 @@ func (n *Node) Close(ctx context.Context) error {
 	case <-n.gone:
 		return n.err
 	case <-late.C:
-		e := &client.Error{Code: client.CodeUnavailable, Message: "the node is still closing (" + ctx.Err().Error() + "): a handler hangs, or waits for Close itself, or the disk is slow"}
+		e := &client.Error{Code: client.CodeUnavailable, Message: "the node is still closing (" + ctx.Err().Error() + "); a handler may be blocked or waiting for Close, or the disk may be slow"}
 		return e.Because(ctx.Err())
 	}
 }

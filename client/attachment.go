@@ -79,7 +79,7 @@ func (a *attachment) run(ctx, life context.Context, open reach) error {
 		return err
 	}
 	a.line, a.welcomed = l, true
-	a.service.Logger.Info("the handler is attached", "node", w.GetNodeId(), "addr", from, "process", w.GetProcess())
+	a.service.Logger.Info("handler attached", "node", w.GetNodeId(), "addr", from, "process", w.GetProcess())
 	if !stopDialling() {
 		return ctx.Err()
 	}
@@ -133,7 +133,7 @@ func (a *attachment) next(f *frame) bool {
 	a.worker.accept(f)
 	for i := range f.Faults {
 		t := &f.Faults[i]
-		a.service.Logger.Error("the server refused a result", "kind", t.Kind, "key", t.Key, "reason", t.Err)
+		a.service.Logger.Error("server rejected a handler result", "kind", t.Kind, "key", t.Key, "reason", t.Err)
 	}
 	if f.Drain != "" {
 		a.drain(false)
@@ -183,13 +183,13 @@ func (a *attachment) drain(own bool) {
 	}
 	a.mu.Unlock()
 	if own {
-		a.say(false, "the process ends")
+		a.say(false, "process is shutting down")
 	}
 }
 
 // hangUp ends an attachment that did not come to its end by itself.
 func (a *attachment) hangUp() {
-	a.say(true, "time is up")
+	a.say(true, "drain timed out")
 	a.cancel()
 }
 

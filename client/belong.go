@@ -66,7 +66,7 @@ func (b *belonging) judge(ctx context.Context, method string, err error) error {
 		return err // a handler may serve any cluster: it attaches again
 	}
 	e.final = true
-	e.Message += "; no node of that cluster has answered for a while, so this client works with this one from now on"
+	e.Message += "; the previous cluster has been unreachable for too long, so the client has switched to this one"
 	return e
 }
 

@@ -62,7 +62,7 @@ type panicked struct {
 }
 
 func (p panicked) Error() string {
-	return fmt.Sprintf("the handler panicked in %s: %v", p.where, p.value)
+	return fmt.Sprintf("handler panicked in %s: %v", p.where, p.value)
 }
 
 // guard makes an error of a panic.
@@ -91,7 +91,7 @@ func (b *bound[S, C, E]) begin(w *desk, t *handling.Task) (any, error) {
 
 // restore sets the state that a cold task begins with.
 func (b *bound[S, C, E]) restore(w *desk, h *held[S], t *handling.Task) (err error) {
-	defer b.guard(w, h, "reading a state", &err)
+	defer b.guard(w, h, "state decoding", &err)
 	s := t.Carried
 	if s == nil {
 		h.state = b.fresh()
@@ -146,7 +146,7 @@ func (b *bound[S, C, E]) finish(w *desk, copy any, t *handling.Task, a *answer) 
 	h := copy.(*held[S])
 	if h.revision != t.Revision {
 		b.put(h, false)
-		return a.failed(fmt.Errorf("the task is for revision %d, what came with it leads to %d", t.Revision, h.revision))
+		return a.failed(fmt.Errorf("task is for revision %d, but its snapshot and events end at revision %d", t.Revision, h.revision))
 	}
 	if t.WantState {
 		var err error
@@ -188,7 +188,7 @@ func (b *bound[S, C, E]) decideAll(w *desk, h *held[S], t *handling.Task, a *ans
 		a.Decisions = append(a.Decisions, handling.Decision{})
 		d := &a.Decisions[len(a.Decisions)-1]
 		if !sound {
-			*d = later(leastRetry, "the command before it ended the entity, or left no state behind")
+			*d = later(leastRetry, "the previous command deleted the entity or invalidated its state")
 			continue
 		}
 		sound = b.decide(w, h, c, &want, a, d)
@@ -291,7 +291,7 @@ func (b *bound[S, C, E]) accept(w *desk, h *held[S], d *Decision[E], a *answer, 
 		return err
 	}
 	if w.data, err = f.append(w.data[:0], d.Reply); err != nil {
-		return fmt.Errorf("the reply cannot be written: %w", err)
+		return fmt.Errorf("cannot encode reply: %w", err)
 	}
 	into.Reply = a.payload(handling.Payload{ContentType: f.content, Type: f.name(), Data: a.copied(w.data)})
 	return nil
@@ -331,9 +331,9 @@ func (b *bound[S, C, E]) writeState(w *desk, h *held[S], a *answer) (*handling.S
 
 // stateData writes the state's data to the desk's.
 func (b *bound[S, C, E]) stateData(w *desk, h *held[S]) (err error) {
-	defer b.guard(w, h, "writing a state", &err)
+	defer b.guard(w, h, "state encoding", &err)
 	if w.data, err = b.state.append(w.data[:0], h.state); err != nil {
-		return fmt.Errorf("the state cannot be written: %w", err)
+		return fmt.Errorf("cannot encode state: %w", err)
 	}
 	h.known, h.since = int64(len(w.data)), 0
 	return nil
@@ -348,7 +348,7 @@ func replyForm(t reflect.Type) (*form, error) {
 	}
 	f, err := formOf(t)
 	if err != nil {
-		return nil, fmt.Errorf("a reply of type %v: %w", t, err)
+		return nil, fmt.Errorf("invalid reply type %v: %w", t, err)
 	}
 	replyForms.Store(t, &f)
 	return &f, nil

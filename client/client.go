@@ -104,7 +104,7 @@ func New(o Options) (*Client, error) {
 			for _, c := range conns[:i] {
 				c.Close() // only tells that it was closed before
 			}
-			return nil, &Error{Code: CodeInvalid, Message: "the address " + addr + " cannot be used: " + err.Error(), cause: err}
+			return nil, &Error{Code: CodeInvalid, Message: "invalid address " + addr + ": " + err.Error(), cause: err}
 		}
 		conns[i] = conn
 	}
@@ -177,15 +177,15 @@ func (c *Client) met() {
 
 func checkOptions(o Options) error {
 	if o.Token != "" && o.TokenSource != nil {
-		return &Error{Code: CodeInvalid, Message: "Token and TokenSource are both given: a client sends one token"}
+		return &Error{Code: CodeInvalid, Message: "Token and TokenSource are mutually exclusive"}
 	}
 	for _, addr := range o.Addrs {
 		host, _, err := net.SplitHostPort(addr)
 		if err != nil {
-			return &Error{Code: CodeInvalid, Message: "the address " + addr + " is not HOST:PORT: " + err.Error(), cause: err}
+			return &Error{Code: CodeInvalid, Message: "invalid address " + addr + " (expected HOST:PORT): " + err.Error(), cause: err}
 		}
 		if _, may := proofOf(o).sentTo(host, o.TLS != nil); !may {
-			return &Error{Code: CodeInvalid, Message: "a token is not sent in plain text to " + addr + ": use TLS"}
+			return &Error{Code: CodeInvalid, Message: "refusing to send a token in plain text to " + addr + "; use TLS"}
 		}
 	}
 	return nil

@@ -28,7 +28,7 @@ func (rawCodec) Name() string { return "proto" }
 func (rawCodec) Marshal(v any) (mem.BufferSlice, error) {
 	f, ok := v.(*outFrame)
 	if !ok {
-		return nil, fmt.Errorf("a raw frame is wanted, not %T", v)
+		return nil, fmt.Errorf("expected a raw frame, got %T", v)
 	}
 	return mem.BufferSlice{mem.NewBuffer(f.data, framePool)}, nil
 }
@@ -36,7 +36,7 @@ func (rawCodec) Marshal(v any) (mem.BufferSlice, error) {
 func (rawCodec) Unmarshal(in mem.BufferSlice, v any) error {
 	f, ok := v.(*inFrame)
 	if !ok {
-		return fmt.Errorf("a raw frame is wanted, not %T", v)
+		return fmt.Errorf("expected a raw frame, got %T", v)
 	}
 	n := in.Len()
 	if f.keep || cap(f.data) < n {

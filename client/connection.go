@@ -152,7 +152,7 @@ func (w *connection) explain(err error) error {
 	}
 	//lint:ignore SA1019 its code alone is also that of a caller who has left
 	if err == grpc.ErrClientConnClosing { // it was replaced, or the client was closed; nobody's context has ended
-		return status.Error(codes.Unavailable, "the connection was closed")
+		return status.Error(codes.Unavailable, "connection closed")
 	}
 	cause := w.cause.Load()
 	if cause == nil || status.Code(err) != codes.Unavailable {

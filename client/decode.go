@@ -14,7 +14,7 @@ func outcome(r *wire.Reply, way *road, k *call) (Result, *Error) {
 	res, err := way.read(k, r.Response)
 	if err != nil {
 		// The commit is written; but where, this client cannot tell.
-		const text = "the answer to a write is malformed"
+		const text = "malformed response to a write"
 		return Result{}, &Error{Code: CodeUnknownOutcome, Message: text, cause: err, final: true}
 	}
 	return res, nil

@@ -52,7 +52,7 @@ type proxyError struct {
 	cause error
 }
 
-func (e *proxyError) Error() string { return "the proxy " + e.proxy + ": " + e.cause.Error() }
+func (e *proxyError) Error() string { return "proxy " + e.proxy + ": " + e.cause.Error() }
 
 func (e *proxyError) Unwrap() error { return e.cause }
 
@@ -84,7 +84,7 @@ func tunnel(ctx context.Context, conn net.Conn, proxy *url.URL, addr string) (ne
 		return nil, err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("it answers %s", answer.Status)
+		return nil, fmt.Errorf("CONNECT failed with status %s", answer.Status)
 	}
 	if read.Buffered() > 0 { // the server spoke first
 		return &buffered{conn, read}, nil

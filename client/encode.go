@@ -100,7 +100,7 @@ func NewID() string { return string(appendID(make([]byte, 0, idBytes))) }
 func tooLarge(n int) *Error {
 	return &Error{
 		Code:    CodeTooLarge,
-		Message: fmt.Sprintf("the commit has %d bytes, the client sends at most %d: split it", n, maxRequest),
+		Message: fmt.Sprintf("commit of %d bytes exceeds the client's limit of %d; split it", n, maxRequest),
 		Details: map[string]string{"limit": fmt.Sprint(maxRequest)},
 	}
 }

@@ -166,7 +166,7 @@ func writeErrorOf(addr string, err error) *Error {
 		return e
 	}
 	e.Code = CodeUnknownOutcome
-	e.Message = "the connection ended before the answer, what was sent may have been written: " + e.Message
+	e.Message = "connection closed before the response arrived; the write may have been committed: " + e.Message
 	return e
 }
 

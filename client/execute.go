@@ -78,12 +78,12 @@ func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) 
 
 func (k *call) encodeCommand(ctx context.Context, c *Command) error {
 	if c.Expect.rule == ruleExists {
-		return &Error{Code: CodeInvalid, Message: "a command expects a revision, none or any: exists cannot be asked for", Details: map[string]string{"field": "expected_revision"}}
+		return &Error{Code: CodeInvalid, Message: "expectation exists is not supported for commands; use a revision, none or any", Details: map[string]string{"field": "expected_revision"}}
 	}
 	k.request = appendExecute(k.request[:0], c, traceparentOf(ctx))
 	if len(k.request) > maxRequest {
 		return &Error{
-			Code: CodeTooLarge, Message: fmt.Sprintf("the command has %d bytes, the client sends at most %d", len(k.request), maxRequest),
+			Code: CodeTooLarge, Message: fmt.Sprintf("command of %d bytes exceeds the client's limit of %d", len(k.request), maxRequest),
 			Details: map[string]string{"limit": fmt.Sprint(maxRequest)},
 		}
 	}

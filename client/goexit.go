@@ -10,7 +10,7 @@ import (
 // The user's code may end its goroutine, as t.FailNow does, or a mock that was not expected. That is a failure like a
 // panic; but the runner ends with it, and another takes its place.
 
-var errExited = errors.New("the handler ended its goroutine (runtime.Goexit), as t.FailNow does")
+var errExited = errors.New("handler called runtime.Goexit (for example through t.FailNow)")
 
 // do does a job's task. When the user's code ends the goroutine, it does not return.
 func (r *runner) do(j *job, task int) (result *handling.Result, credit int) {
@@ -81,7 +81,7 @@ func (a *answer) exited(commands int) *handling.Result {
 	}
 	a.Decisions[n-1] = failedDecision(errExited)
 	for range commands - n {
-		a.Decisions = append(a.Decisions, later(leastRetry, "the command before it left no state behind"))
+		a.Decisions = append(a.Decisions, later(leastRetry, "the previous command invalidated the entity's state"))
 	}
 	a.Kept, a.State = false, nil
 	return &a.Result

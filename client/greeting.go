@@ -68,8 +68,8 @@ func (c *greeted) Write(b []byte) (int, error) {
 }
 
 var (
-	errHTTP1 = errors.New("an HTTP/1.1 server answers")
-	errTLS   = errors.New("the server wants TLS")
+	errHTTP1 = errors.New("server responded with HTTP/1.1")
+	errTLS   = errors.New("server requires TLS")
 )
 
 // wantsTLS finds out whether a server that ends plain connections without a word takes those with TLS.

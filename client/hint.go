@@ -10,31 +10,31 @@ import (
 )
 
 const (
-	httpPort       = " looks like an HTTP port; gRPC is another one, 7070 by default"
-	notTrusted     = " has a certificate of an authority that is not trusted here: name the authority's file with --tls-ca (in Go: Options.TLS)"
-	ownCertificate = " wants a certificate of the client that it trusts (in Go: Options.TLS)"
+	httpPort       = " looks like an HTTP port; use the gRPC port (7070 by default)"
+	notTrusted     = " has a certificate signed by an untrusted authority; pass the CA file with --tls-ca (in Go: Options.TLS)"
+	ownCertificate = " requires a trusted client certificate (in Go: Options.TLS)"
 )
 
 // hints turn what a transport reports when it meets the wrong thing into what to do about it. The first match counts.
 var hints = []struct{ sign, says string }{
 	{"looked like an HTTP/1.1 header", httpPort},
-	{httpStatus + "401", " is answered for by a proxy that wants other credentials: is the token right, and still valid?"},
-	{httpStatus + "403", " is answered for by a proxy that forbids the call"},
-	{httpStatus + "408", " is answered for by a proxy that gave up on the call"},
-	{httpStatus + "5", " is answered for by a proxy that does not reach a server"},
+	{httpStatus + "401", " is behind a proxy that rejected the credentials; check that the token is correct and has not expired"},
+	{httpStatus + "403", " is behind a proxy that denied the request"},
+	{httpStatus + "408", " is behind a proxy that timed out the request"},
+	{httpStatus + "5", " is behind a proxy that cannot reach the server"},
 	{"unexpected HTTP status code", httpPort},
 	{"unexpected content-type", httpPort},
-	{"connection refused", " refuses connections: does a server run there? start one with: gesta serve"},
+	{"connection refused", " refused the connection; check that a server is running there, or start one with: gesta serve"},
 	{"certificate signed by unknown authority", notTrusted}, // also where the system says it, without a type of its own
 	{"certificate is not trusted", notTrusted},
 	{"tls: certificate required", ownCertificate},
 	{"tls: bad certificate", ownCertificate},
 	{"tls: unknown certificate authority", ownCertificate},
-	{"first record does not look like a TLS handshake", " does not speak TLS: connect without it, or give the server a certificate"},
-	{"error reading server preface", " does not answer as a gRPC server: is it another service, or does it want TLS?"},
-	{"no such host", " is unknown: check the host's name"},
-	{"unknown service gesta.", " is a gRPC server that does not know this call: if its `gesta version` is older, upgrade that node; if not, it may be the port for other nodes (clients use 7070 by default)"},
-	{"unknown method", " runs an older version of Gesta that lacks this call: upgrade that node"},
+	{"first record does not look like a TLS handshake", " does not use TLS; connect without TLS, or configure a certificate on the server"},
+	{"error reading server preface", " did not respond as a gRPC server; it may be another service, or require TLS"},
+	{"no such host", " cannot be resolved; check the host name"},
+	{"unknown service gesta.", " is a gRPC server that does not implement this call; upgrade the node if its `gesta version` is older, or check that this is not the peer port (clients use 7070 by default)"},
+	{"unknown method", " runs an older version of Gesta that does not support this call; upgrade that node"},
 }
 
 // hint is the message for a status without a reason of its own.
@@ -62,15 +62,15 @@ func hintOf(err error) string {
 	var record tls.RecordHeaderError
 	switch {
 	case errors.As(err, &proxy):
-		return " is not reached through the proxy " + proxy.proxy + ", which HTTPS_PROXY names: " + proxy.cause.Error() + "; list the address in NO_PROXY to do without"
+		return " is unreachable through proxy " + proxy.proxy + " (set in HTTPS_PROXY): " + proxy.cause.Error() + "; add the address to NO_PROXY to connect directly"
 	case errors.Is(err, errHTTP1), errors.As(err, &record) && string(record.RecordHeader[:]) == "HTTP/":
 		return httpPort
 	case errors.Is(err, errTLS):
-		return " wants TLS: connect with --tls or --tls-ca (in Go: Options.TLS)"
+		return " requires TLS; connect with --tls or --tls-ca (in Go: Options.TLS)"
 	case errors.As(err, &name):
-		return " has a certificate for other names: use one of them as the address, or give the server a certificate for this one"
+		return " has a certificate that is not valid for this host name; connect with a name in the certificate, or reissue it"
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return " has a certificate whose time is over, or not yet begun: renew it, and compare the clocks"
+		return " has a certificate that has expired or is not yet valid; renew it and check the clocks"
 	}
 	return ""
 }

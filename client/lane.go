@@ -274,12 +274,12 @@ func (l *lane) close() {
 	}
 }
 
-var errClosed = fmt.Errorf("the client was closed: %w", net.ErrClosed)
+var errClosed = fmt.Errorf("client is closed: %w", net.ErrClosed)
 
 // closedError is what a call gets of a client that was closed; done says what the call has not done.
 func closedError(done string) *Error {
-	return &Error{Code: CodeUnavailable, Message: "the client was closed" + done, cause: errClosed, final: true}
+	return &Error{Code: CodeUnavailable, Message: "client is closed" + done, cause: errClosed, final: true}
 }
 
 // unwritten is what a write has not done for sure.
-const unwritten = ": nothing was written"
+const unwritten = "; nothing was written"

@@ -24,7 +24,7 @@ func ServeLocal(ctx context.Context, attach Attach, s Service) error {
 		if err != nil {
 			return nil, nil, "", err
 		}
-		context.AfterFunc(ctx, func() { link.Detach("the attachment ends") })
+		context.AfterFunc(ctx, func() { link.Detach("handler detached") })
 		return localLine{link}, w, "this process", nil
 	})
 }

@@ -50,14 +50,14 @@ func (d *Entity[S, C, E]) modelOf() (*model[S, C, E], error) {
 func newModel[S, C, E any](d *Entity[S, C, E]) (*model[S, C, E], error) {
 	m := &model[S, C, E]{Entity: d, commands: map[string]*form{}, names: map[reflect.Type]string{}, events: map[string]map[uint32]*form{}, emitted: map[reflect.Type]emitted{}, fresh: d.New}
 	if d.Decide == nil || d.Fold == nil {
-		return nil, m.wrong("needs Decide and Fold")
+		return nil, m.wrong("Decide and Fold are required")
 	}
 	if m.fresh == nil {
 		m.fresh = newState[S]
 	}
 	var err error
 	if m.state, err = formOf(reflect.TypeOf(m.fresh())); err != nil {
-		return nil, m.wrong("has a state that cannot be written: %w", err)
+		return nil, m.wrong("unsupported state type: %w", err)
 	}
 	if err := m.addCommands(); err != nil {
 		return nil, err
@@ -75,14 +75,14 @@ func newState[S any]() (s S) {
 
 func (m *model[S, C, E]) wrong(format string, values ...any) error {
 	err := fmt.Errorf(format, values...)
-	return &Error{Code: CodeInvalid, Message: fmt.Sprintf("the entity %q %v", m.Kind, err), Details: map[string]string{"field": "kind"}, cause: errors.Unwrap(err)}
+	return &Error{Code: CodeInvalid, Message: fmt.Sprintf("invalid entity %q: %v", m.Kind, err), Details: map[string]string{"field": "kind"}, cause: errors.Unwrap(err)}
 }
 
 func (m *model[S, C, E]) addCommands() error {
 	for _, name := range slices.Sorted(maps.Keys(m.Commands)) {
 		f, err := formOf(reflect.TypeOf(m.Commands[name]))
 		if err != nil {
-			return m.wrong("has the command %s: %w", name, err)
+			return m.wrong("command %s: %w", name, err)
 		}
 		m.commands[name] = &f
 		if _, twice := m.names[f.typ]; twice {
@@ -97,17 +97,17 @@ func (m *model[S, C, E]) addCommands() error {
 func (m *model[S, C, E]) addEvents() error {
 	for _, name := range slices.Sorted(maps.Keys(m.Events)) {
 		if strings.HasPrefix(name, "gesta.") {
-			return m.wrong("has the event %s: names that begin with gesta. are the server's", name)
+			return m.wrong("event %s: the prefix gesta. is reserved", name)
 		}
 		m.events[name] = map[uint32]*form{}
 		for _, version := range slices.Sorted(maps.Keys(m.Events[name])) {
 			f, err := formOf(reflect.TypeOf(m.Events[name][version]))
 			if err != nil {
-				return m.wrong("has the event %s: %w", name, err)
+				return m.wrong("event %s: %w", name, err)
 			}
 			m.events[name][version] = &f
 			if other, taken := m.emitted[f.typ]; taken && other.name != name {
-				return m.wrong("has the type %v for the events %s and %s: give each its own", f.typ, other.name, name)
+				return m.wrong("type %v is registered for both events %s and %s; use a separate type for each", f.typ, other.name, name)
 			}
 			m.emitted[f.typ] = emitted{name, version, &f}
 		}
@@ -129,11 +129,11 @@ func (m *model[S, C, E]) stateType() string {
 func (m *model[S, C, E]) readEvent(r *Recorded) (e E, err error) {
 	f := m.events[r.Type][r.SchemaVersion]
 	if f == nil {
-		return e, fmt.Errorf("the event %s of schema version %d at revision %d is not among those that %s reads", r.Type, r.SchemaVersion, r.Revision, m.Kind)
+		return e, fmt.Errorf("event %s (schema version %d) at revision %d is not registered for entity kind %s", r.Type, r.SchemaVersion, r.Revision, m.Kind)
 	}
 	v, err := f.read(r.ContentType, r.Data)
 	if err != nil {
-		return e, fmt.Errorf("the event %s at revision %d cannot be read: %w", r.Type, r.Revision, err)
+		return e, fmt.Errorf("cannot decode event %s at revision %d: %w", r.Type, r.Revision, err)
 	}
 	return v.(E), nil
 }
@@ -149,11 +149,11 @@ func (m *model[S, C, E]) writeEvent(e E, into *Event, data []byte) ([]byte, erro
 	t := reflect.TypeOf(e)
 	x, ok := m.emitted[t]
 	if !ok {
-		return data, fmt.Errorf("%v is not the type of an event of %s", t, m.Kind)
+		return data, fmt.Errorf("%v is not a registered event type of %s", t, m.Kind)
 	}
 	data, err := x.form.append(data, e)
 	if err != nil {
-		return data, fmt.Errorf("the event %s cannot be written: %w", x.name, err)
+		return data, fmt.Errorf("cannot encode event %s: %w", x.name, err)
 	}
 	into.Type, into.SchemaVersion, into.ContentType, into.Data = x.name, x.version, x.form.content, data
 	return data, nil
@@ -171,25 +171,25 @@ func (m *model[S, C, E]) readCommand(c *handling.Command) (name string, v C, err
 	}
 	read, err := f.read(p.ContentType, p.Data)
 	if err != nil {
-		return "", v, Reject(string(CodeInvalid), "the data of %s cannot be read: %v", c.Name, err).With("field", misfit(err))
+		return "", v, Reject(string(CodeInvalid), "cannot decode data of command %s: %v", c.Name, err).With("field", misfit(err))
 	}
 	return c.Name, read.(C), nil
 }
 
 func (m *model[S, C, E]) readState(typ string, version uint32, contentType string, data []byte) (s S, err error) {
 	if typ != m.stateType() {
-		return s, fmt.Errorf("a state of type %.80q cannot be read as %q", typ, m.stateType())
+		return s, fmt.Errorf("cannot decode state of type %.80q as %q", typ, m.stateType())
 	}
 	if version == m.StateVersion {
 		v, err := m.state.read(contentType, data)
 		if err != nil {
-			return s, fmt.Errorf("the state cannot be read: %w", err)
+			return s, fmt.Errorf("cannot decode state: %w", err)
 		}
 		return v.(S), nil
 	}
 	read := m.OldStates[version]
 	if read == nil {
-		return s, fmt.Errorf("a state of version %d cannot be read: the handler writes version %d", version, m.StateVersion)
+		return s, fmt.Errorf("cannot decode state version %d: the handler uses version %d and has no matching entry in OldStates", version, m.StateVersion)
 	}
 	return read(bytes.Clone(data)) // the user's code may keep it
 }

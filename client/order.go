@@ -242,7 +242,7 @@ func (p *Pending) refusal(err *Error) *Error {
 	e := p.tried.verdict(err)
 	if p.overtaken && err.retryable() {
 		e = e.with("overtaken", "true")
-		e.Message += "; a later append to the same stream was accepted first, or may have been, so this one was not sent again behind it"
+		e.Message += "; not retried, because a later append to the same stream may already have been committed"
 	}
 	return e
 }

@@ -44,7 +44,7 @@ var (
 // formOf tells how values of a type are written; an interface type has no form.
 func formOf(t reflect.Type) (form, error) {
 	if t == nil || t.Kind() == reflect.Interface {
-		return form{}, fmt.Errorf("it is nil or an interface: give a value of the type to read")
+		return form{}, fmt.Errorf("type is nil or an interface; pass a value of a concrete type")
 	}
 	f := form{typ: t, elem: t, content: typeJSON}
 	if t.Kind() == reflect.Pointer {
@@ -59,7 +59,7 @@ func formOf(t reflect.Type) (form, error) {
 	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		f.how, f.content = asBytes, typeBytes
 	case reflect.PointerTo(t).Implements(messageType):
-		return f, fmt.Errorf("%v is a Protobuf message: give a pointer to it", t)
+		return f, fmt.Errorf("%v is a Protobuf message; pass a pointer to it", t)
 	}
 	return f, nil
 }
@@ -110,7 +110,7 @@ func (f *form) fill(contentType string, data []byte, into any) error {
 		return proto.Unmarshal(data, into.(proto.Message))
 	}
 	if !isJSON {
-		return fmt.Errorf("the content type is %s, where JSON is read", contentType)
+		return fmt.Errorf("expected JSON, got content type %s", contentType)
 	}
 	if len(data) == 0 {
 		return nil

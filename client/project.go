@@ -62,19 +62,19 @@ func (c *Client) Project(ctx context.Context, scope Scope, p Projection, o ReadO
 const idleMove = 10 * time.Second
 
 // errOvertaken: another process has moved the position.
-var errOvertaken = errors.New("another process has applied these events")
+var errOvertaken = errors.New("another process already applied these events")
 
 func (p *Projection) check(o ReadOptions) error {
 	for _, f := range []struct {
 		name, message string
 		wrong         bool
 	}{
-		{"DB", "the projection has no DB: give the database of its read model", p.DB == nil},
-		{"Position", "the projection has no Position: give a query that returns its position", p.Position == ""},
-		{"Advance", "the projection has no Advance: give a statement that replaces its position", p.Advance == ""},
-		{"Apply", "the projection has no Apply: give a function that applies events", p.Apply == nil},
-		{"Backwards", "a read model is built forwards: leave Backwards out", o.Backwards},
-		{"Limit", "a projection applies all events: leave Limit out, and cancel its context to stop it", o.Limit > 0},
+		{"DB", "Projection.DB is required: the read model's database", p.DB == nil},
+		{"Position", "Projection.Position is required: a query that returns the stored position", p.Position == ""},
+		{"Advance", "Projection.Advance is required: a statement that updates the stored position", p.Advance == ""},
+		{"Apply", "Projection.Apply is required: a function that applies events", p.Apply == nil},
+		{"Backwards", "Backwards is not supported for projections", o.Backwards},
+		{"Limit", "Limit is not supported for projections; cancel the context to stop one", o.Limit > 0},
 	} {
 		if f.wrong {
 			return misused(f.name, f.message)
@@ -117,8 +117,8 @@ func refusedPosition(at string, err error) error {
 		return err
 	}
 	refused := *e
-	refused.Message = "the log refuses the position of the read model, and nothing more is applied: " + e.Message +
-		". To rebuild the model, empty its tables and set its position to an empty text"
+	refused.Message = "projection stopped because the server rejected its stored position: " + e.Message +
+		". To rebuild the read model, empty its tables and set its position to an empty string"
 	return &refused
 }
 
@@ -126,10 +126,10 @@ func (p *Projection) position(ctx context.Context) (string, error) {
 	var at sql.NullString
 	err := p.DB.QueryRowContext(ctx, p.Position).Scan(&at)
 	if errors.Is(err, sql.ErrNoRows) || err == nil && !at.Valid {
-		return "", misused("Position", "the read model has no position: store an empty text where Position looks")
+		return "", misused("Position", "the Position query returned no row or NULL; initialize the position to an empty string")
 	}
 	if err != nil {
-		return "", databaseError("the position of the read model cannot be read", err)
+		return "", databaseError("cannot load the read model's position", err)
 	}
 	return at.String, nil
 }
@@ -138,7 +138,7 @@ func (p *Projection) position(ctx context.Context) (string, error) {
 func (p *Projection) commit(ctx context.Context, at string, b batch) error {
 	tx, err := p.DB.BeginTx(ctx, nil)
 	if err != nil {
-		return databaseError("the read model's database begins no transaction", err)
+		return databaseError("cannot begin a transaction on the read model's database", err)
 	}
 	defer func() { _ = tx.Rollback() }() // nothing is left to roll back after a commit
 	moved, err := p.advance(ctx, tx, at, b.position)
@@ -155,7 +155,7 @@ func (p *Projection) commit(ctx context.Context, at string, b batch) error {
 		}
 	}
 	if err := tx.Commit(); err != nil {
-		const text = "the read model's database may have committed or not: call Project again, its position says so: "
+		const text = "outcome of the read model's transaction is unknown; call Project again to resume from the stored position: "
 		return &Error{Code: CodeUnknownOutcome, Message: text + err.Error(), cause: err, final: true}
 	}
 	return nil
@@ -169,10 +169,10 @@ func (p *Projection) advance(ctx context.Context, tx *sql.Tx, from, to string) (
 		rows, err = result.RowsAffected()
 	}
 	if err != nil {
-		return false, databaseError("the position of the read model cannot be replaced", err)
+		return false, databaseError("cannot update the read model's position", err)
 	}
 	if rows > 1 {
-		const text = "the statement Advance changes %d rows, and was rolled back: let it change what Position reads"
+		const text = "the Advance statement changed %d rows and was rolled back; it must update only the row that Position reads"
 		return false, misused("Advance", fmt.Sprintf(text, rows))
 	}
 	return rows == 1, nil
@@ -182,8 +182,7 @@ func (p *Projection) advance(ctx context.Context, tx *sql.Tx, from, to string) (
 func (p *Projection) overtaken(ctx context.Context, at string) error {
 	now, err := p.position(ctx)
 	if err == nil && now == at {
-		return misused("Advance", "the statement Advance changes no row: let it replace what Position reads by its "+
-			"first parameter, where that equals its second")
+		return misused("Advance", "the Advance statement changed no rows; it must set the position to its first parameter where the position equals its second")
 	}
 	if err != nil {
 		return err

@@ -220,4 +220,4 @@ func (r *Reader) Close() error {
 	return nil
 }
 
-var errReaderClosed = &Error{Code: CodeUnavailable, Message: "the reader was closed", cause: net.ErrClosed, final: true}
+var errReaderClosed = &Error{Code: CodeUnavailable, Message: "reader is closed", cause: net.ErrClosed, final: true}

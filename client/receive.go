@@ -41,7 +41,7 @@ func (r *Reader) decode() *Recorded {
 	}
 	e := &r.chunk[0]
 	if err := eventwire.AliasRecorded(r.events[0], e); err != nil {
-		r.fail(&Error{Code: CodeInternal, Message: "the server's event is malformed: " + err.Error(), cause: err})
+		r.fail(&Error{Code: CodeInternal, Message: "malformed event from server: " + err.Error(), cause: err})
 		return nil
 	}
 	r.chunk, r.events = r.chunk[1:], r.events[1:]
@@ -89,7 +89,7 @@ func (r *Reader) fill() error {
 func (r *Reader) accept(frame []byte) error {
 	f := &r.frame
 	if err := f.Read(frame); err != nil {
-		return &Error{Code: CodeInternal, Message: "the server's frame is malformed", cause: err}
+		return &Error{Code: CodeInternal, Message: "malformed frame from server", cause: err}
 	}
 	r.events, r.unread = f.Events, true
 	if f.ResolvedOffset != 0 {
@@ -198,13 +198,13 @@ func (r *Reader) again(e *Error) error {
 	case r.closed.Load():
 		return errReaderClosed
 	case r.ctx.Err() != nil:
-		return &Error{Code: CodeUnavailable, Message: "the read was ended: " + r.ctx.Err().Error(), cause: r.ctx.Err(), final: true}
+		return &Error{Code: CodeUnavailable, Message: "read canceled: " + r.ctx.Err().Error(), cause: r.ctx.Err(), final: true}
 	case r.client.ctx.Err() != nil:
 		return closedError("")
 	case late:
 		return r.tried.verdict(&Error{
 			Code: CodeUnavailable, cause: context.DeadlineExceeded, final: true,
-			Message: fmt.Sprintf("%s gave no answer within %v, perhaps because it knows no leader: try again, or read what it has (stale)", r.node.addr, r.client.opts.Timeout),
+			Message: fmt.Sprintf("%s did not respond within %v, possibly because it has no leader; retry, or use a stale read", r.node.addr, r.client.opts.Timeout),
 		})
 	case r.opts.JSON && e.Code == CodeUnsupported && !r.accepted:
 		r.opts.JSON = false // an older server
@@ -236,7 +236,7 @@ func (r *Reader) again(e *Error) error {
 // pause is what comes after all nodes have failed n times. That it ended early, with the context, by the context is seen by the next attempt.
 func (r *Reader) pause(e *Error, n int) {
 	if r.opts.Follow {
-		_ = r.outage.wait(r.ctx, r.client.opts.Logger, "a reader has lost its server and waits for it", e)
+		_ = r.outage.wait(r.ctx, r.client.opts.Logger, "reader lost its connection; reconnecting", e)
 		return
 	}
 	_ = sleep(r.ctx, pause(n))
@@ -260,7 +260,7 @@ func (r *Reader) awaitTopic(e *Error) error {
 			r.opts.OnLive()
 		}
 	}
-	_ = r.outage.wait(r.ctx, r.client.opts.Logger, "a reader waits for its topic to be made", e)
+	_ = r.outage.wait(r.ctx, r.client.opts.Logger, "reader is waiting for its topic to be created", e)
 	return nil
 }
 

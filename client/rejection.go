@@ -75,4 +75,4 @@ func RetryAfter(d time.Duration, format string, values ...any) *Retry {
 }
 
 // Error returns the message.
-func (r *Retry) Error() string { return fmt.Sprintf("try again in %v: %s", r.After, r.Message) }
+func (r *Retry) Error() string { return fmt.Sprintf("retry in %v: %s", r.After, r.Message) }

@@ -81,7 +81,7 @@ func (a *attempts) verdict(e *Error) *Error {
 	out.cause = e.cause
 	out.final = true
 	if a.n > 1 {
-		out.Message = fmt.Sprintf("%s (given up after %d attempts)", why.Message, a.n)
+		out.Message = fmt.Sprintf("%s (gave up after %d attempts)", why.Message, a.n)
 	}
 	return &out
 }
@@ -99,10 +99,10 @@ func givenUp(sent bool, cause error) *Error {
 	if sent {
 		return &Error{
 			Code: CodeUnknownOutcome, cause: cause, final: true,
-			Message: "no answer in time, what was sent may have been written: send it again with the same ids to learn",
+			Message: "timed out waiting for a response; the write may have been committed, so retry with the same IDs",
 		}
 	}
-	return &Error{Code: CodeUnavailable, cause: cause, final: true, Message: "nothing was sent in time: nothing was written"}
+	return &Error{Code: CodeUnavailable, cause: cause, final: true, Message: "timed out before the request was sent; nothing was written"}
 }
 
 // timeout bounds ctx by d, unless it has a deadline.

@@ -62,7 +62,7 @@ func (a *attachment) startRunner(j *job) {
 }
 
 func (a *attachment) report(p panicked) {
-	a.service.Logger.Error("the handler panicked", "kind", p.kind, "key", p.key, "in", p.where, "panic", p.value, "stack", string(p.stack))
+	a.service.Logger.Error("handler panicked", "kind", p.kind, "key", p.key, "in", p.where, "panic", p.value, "stack", string(p.stack))
 }
 
 func (r *runner) run(j *job) {

@@ -145,7 +145,7 @@ func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welco
 		if err != nil && !a.again(err) {
 			return err
 		}
-		if away.wait(ctx, s.Logger, "the handler attaches again", err) != nil {
+		if away.wait(ctx, s.Logger, "handler detached; reconnecting", err) != nil {
 			return nil
 		}
 	}
@@ -153,7 +153,7 @@ func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welco
 
 func reasonOf(err error) string {
 	if err == nil {
-		return "the server asked for it"
+		return "requested by the server"
 	}
 	return err.Error()
 }

@@ -94,7 +94,7 @@ func (l *lane) connect() (*session, *Error) {
 		}
 	}
 	if e.final = e.Code == CodeUnavailable && !l.client.contact.Load(); !e.final {
-		l.away.failed(l.client.opts.Logger, "the server is away, and calls wait for it", e)
+		l.away.failed(l.client.opts.Logger, "server is unavailable; calls are waiting to reconnect", e)
 	}
 	return nil, e
 }
@@ -251,13 +251,13 @@ func (s *session) refused() bool {
 // failure is what the end of the session means for a call that had been sent.
 func (s *session) failure(k *call) *Error {
 	if s.silent {
-		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " has answered nothing for a while, what was sent may have been written"}
+		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " stopped responding; the write may have been committed"}
 	}
 	if s.leave || errors.Is(s.err, io.EOF) {
-		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " ended the connection before the answer, what was sent may have been written"}
+		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " closed the connection before responding; the write may have been committed"}
 	}
 	if errors.Is(s.err, wire.ErrMalformed) {
-		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " answers in frames this client cannot read", cause: s.err, final: true}
+		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " sent a frame that this client cannot decode", cause: s.err, final: true}
 	}
 	e := writeErrorOf(s.addr, s.err)
 	if s.renewed { // the server has answered all that it took before it ended the stream

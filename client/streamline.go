@@ -39,7 +39,7 @@ func attachTo(ctx context.Context, n *node, hello []byte) (carrier, *gestav1.Wel
 	}
 	var w gestav1.Welcome
 	if f.Welcome == nil || proto.Unmarshal(f.Welcome, &w) != nil {
-		return nil, nil, "", &Error{Code: CodeUnsupported, Message: n.addr + " does not begin with a welcome that can be read: it speaks another version of the protocol"}
+		return nil, nil, "", &Error{Code: CodeUnsupported, Message: n.addr + " did not send a valid Welcome message; it may use another protocol version"}
 	}
 	return l, &w, n.addr, nil
 }
@@ -62,7 +62,7 @@ func (l *streamLine) failure(err error) error {
 		return err
 	}
 	if errors.Is(err, wire.ErrMalformed) {
-		return &Error{Code: CodeUnsupported, Message: l.addr + " sends frames that this handler cannot read", cause: err}
+		return &Error{Code: CodeUnsupported, Message: l.addr + " sent a frame that this handler cannot decode", cause: err}
 	}
 	e, _ := errorOf(l.addr, err)
 	return e

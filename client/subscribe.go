@@ -61,7 +61,7 @@ func (c *Client) Subscribe(ctx context.Context, name string, handle func(context
 			return err
 		}
 		c.nodes.leave(n)
-		if away.wait(ctx, c.opts.Logger, "a subscriber has lost its server and goes on at another", err) != nil {
+		if away.wait(ctx, c.opts.Logger, "subscriber lost its connection; reconnecting to another node", err) != nil {
 			return nil
 		}
 	}

@@ -174,7 +174,7 @@ func (s *subscriber) accept(ctx context.Context, frame []byte) error {
 	return nil
 }
 
-var errDelivery = &Error{Code: CodeInternal, Message: "the server's delivery is malformed"}
+var errDelivery = &Error{Code: CodeInternal, Message: "malformed delivery from server"}
 
 func readDelivery(b []byte) (attempt string, d *Delivery, err error) {
 	d = &Delivery{Recorded: &Recorded{}}
@@ -221,7 +221,7 @@ func (s *subscriber) begin(ctx context.Context, attempt string, d *Delivery) {
 	ctx, end := context.WithCancel(ctx)
 	s.tasks[attempt] = end
 	s.working.Go(func() {
-		v := &gestav1.Verdict{Attempt: attempt, Retry: true, Reason: "the handler ended its goroutine"}
+		v := &gestav1.Verdict{Attempt: attempt, Retry: true, Reason: "handler called runtime.Goexit"}
 		defer func() {
 			s.finish(v, ctx.Err() != nil)
 			end()
@@ -235,7 +235,7 @@ func (s *subscriber) guarded(ctx context.Context, d *Delivery) (err error) {
 	defer func() {
 		if why := recover(); why != nil {
 			err = fmt.Errorf("panic: %v", why)
-			s.client.opts.Logger.Error("a subscription's handler panicked; the event comes again", "topic", d.Topic, "key", d.Key,
+			s.client.opts.Logger.Error("subscription handler panicked; the event will be redelivered", "topic", d.Topic, "key", d.Key,
 				"revision", d.Revision, "panic", why, "stack", string(debug.Stack()))
 		}
 	}()

@@ -29,7 +29,7 @@ func TokenFile(name string) TokenSource {
 		}
 		token := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
 		if token == "" {
-			return "", fmt.Errorf("%s is empty: it must hold a token", name)
+			return "", fmt.Errorf("token file %s is empty", name)
 		}
 		return token, nil
 	}
@@ -132,7 +132,7 @@ func (p *proof) keep(ctx context.Context) {
 			continue // nobody has called yet
 		}
 		if err := p.ask(ctx); err != nil && ctx.Err() == nil {
-			p.log.Warn("the token could not be renewed; the last one stays", "reason", err)
+			p.log.Warn("failed to refresh token; using the previous one", "reason", err)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func (p *proof) newer(ctx context.Context, refused *secret) bool {
 		return false
 	}
 	if err := p.ask(ctx); err != nil && ctx.Err() == nil {
-		p.log.Warn("the token was refused, and could not be renewed", "reason", err)
+		p.log.Warn("token was rejected and could not be refreshed", "reason", err)
 	}
 	return p.now() != refused
 }
@@ -168,7 +168,7 @@ func (p *proof) ask(ctx context.Context) error {
 		return err
 	}
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return errors.New("what should be a token has spaces or other characters that no token has")
+		return errors.New("token contains whitespace or other invalid characters")
 	}
 	if was := p.now(); was == nil || was.text != text {
 		p.token.Store(&secret{text})
@@ -186,7 +186,7 @@ type bearer struct {
 func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
 	if b.proof.now() == nil {
 		if err := b.proof.ask(ctx); err != nil {
-			return nil, status.Error(codes.Unauthenticated, "there is no token to send: "+err.Error())
+			return nil, status.Error(codes.Unauthenticated, "cannot get a token: "+err.Error())
 		}
 	}
 	token := b.proof.now()
@@ -225,7 +225,7 @@ func (n *refusals) goOn(ctx context.Context, c *Client, e *Error, used *secret, 
 		return false
 	}
 	d := min(firstRefusal<<min(*n-1, 6), longestRefusal)
-	p.log.Warn("the token is refused; the call waits for a newer one", "reason", e, "pause", d)
+	p.log.Warn("token was rejected; waiting for a new one", "reason", e, "pause", d)
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	select {

@@ -65,7 +65,7 @@ func unary[M any](ctx context.Context, c *Client, kind effect, call func(context
 			return none, e
 		}
 		if err := sleep(ctx, pause(tried.n/c.nodes.count())); err != nil {
-			return none, tried.verdict(&Error{Code: CodeUnavailable, Message: "no answer in time", cause: err, final: true})
+			return none, tried.verdict(&Error{Code: CodeUnavailable, Message: "timed out waiting for a response", cause: err, final: true})
 		}
 	}
 }

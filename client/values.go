@@ -35,7 +35,7 @@ func PayloadOf(v any) (Payload, error) {
 }
 
 func unwritable(err error) *Error {
-	return &Error{Code: CodeInvalid, Message: "the value cannot be written: " + err.Error(), cause: err}
+	return &Error{Code: CodeInvalid, Message: "cannot encode value: " + err.Error(), cause: err}
 }
 
 // Into reads the payload into what v points to: a Protobuf message, or anything that JSON can be read into. The error has
@@ -51,7 +51,7 @@ func readInto(contentType string, data []byte, v any) error {
 		err = f.fill(contentType, data, v)
 	}
 	if err != nil {
-		return &Error{Code: CodeInvalid, Message: "the data cannot be read: " + err.Error(), cause: err}
+		return &Error{Code: CodeInvalid, Message: "cannot decode data: " + err.Error(), cause: err}
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func (d *Entity[S, C, E]) Command(key string, command C) (Command, error) {
 	t := reflect.TypeOf(command)
 	name := m.names[t]
 	if name == "" {
-		return Command{}, &Error{Code: CodeInvalid, Message: fmt.Sprintf("%v is not the type of one command of %s", t, m.Kind)}
+		return Command{}, &Error{Code: CodeInvalid, Message: fmt.Sprintf("%v is not registered as exactly one command of %s", t, m.Kind)}
 	}
 	p, err := PayloadOf(command)
 	return Command{Kind: m.Kind, Key: key, Name: name, Payload: p}, err

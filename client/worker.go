@@ -51,7 +51,7 @@ func newWorker(kinds []Kind, budget int64) (*worker, error) {
 			return nil, err
 		}
 		if w.kinds[k.kindName()] != nil {
-			return nil, &Error{Code: CodeInvalid, Message: fmt.Sprintf("the kind %q is given twice", k.kindName())}
+			return nil, &Error{Code: CodeInvalid, Message: fmt.Sprintf("duplicate entity kind %q", k.kindName())}
 		}
 		w.kinds[k.kindName()] = bound
 	}
@@ -150,5 +150,5 @@ func (w *worker) whole(d *desk, t *handling.Task) (r *handling.Result) {
 }
 
 func errNotServed(t *handling.Task) error {
-	return fmt.Errorf("this handler does not serve the kind %.80q", t.Kind)
+	return fmt.Errorf("this handler does not serve entity kind %.80q", t.Kind)
 }

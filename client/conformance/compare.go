@@ -24,7 +24,7 @@ func compare(want map[string]any, got *gestav1.Result) error {
 	fromBytes(is)
 	if err := like("result", want, is); err != nil {
 		shown, _ := json.Marshal(is) // it was JSON
-		return fmt.Errorf("%w; the result is %s", err, shown)
+		return fmt.Errorf("%w; full result: %s", err, shown)
 	}
 	return nil
 }
@@ -41,7 +41,7 @@ func like(where string, want, is any) error {
 	case map[string]any:
 		given, ok := is.(map[string]any)
 		if !ok && is != nil {
-			return fmt.Errorf("%s is %v, not an object", where, is)
+			return fmt.Errorf("%s is %v, want an object", where, is)
 		}
 		if !ok {
 			return fmt.Errorf("%s is missing", where)
@@ -55,7 +55,7 @@ func like(where string, want, is any) error {
 	case []any:
 		given, _ := is.([]any)
 		if len(given) != len(want) {
-			return fmt.Errorf("%s has %d elements, not %d", where, len(given), len(want))
+			return fmt.Errorf("%s has %d elements, want %d", where, len(given), len(want))
 		}
 		for i := range want {
 			if err := like(fmt.Sprintf("%s[%d]", where, i), want[i], given[i]); err != nil {
@@ -65,7 +65,7 @@ func like(where string, want, is any) error {
 		return nil
 	}
 	if plain(want) != plain(is) {
-		return fmt.Errorf("%s is %s, not %s", where, plain(is), plain(want))
+		return fmt.Errorf("%s is %s, want %s", where, plain(is), plain(want))
 	}
 	return nil
 }

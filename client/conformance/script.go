@@ -95,7 +95,7 @@ func parseStep(line string) (st step, err error) {
 		if err = json.Unmarshal([]byte(rest), &st.want); err == nil {
 			id, ok := st.want["task_id"].(float64)
 			if st.task = uint64(id); !ok {
-				err = fmt.Errorf("a result needs its task_id")
+				err = fmt.Errorf("result requires task_id")
 			}
 		}
 	case "credit":
@@ -106,7 +106,7 @@ func parseStep(line string) (st step, err error) {
 	case "end":
 		st.kind = stepEnd
 	default:
-		err = fmt.Errorf("%.20q begins no line of a script", word)
+		err = fmt.Errorf("unknown script keyword %.20q", word)
 	}
 	return st, err
 }

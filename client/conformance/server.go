@@ -112,11 +112,11 @@ func (a *attachment) receive() {
 
 func (a *attachment) take(f *gestav1.HandlerFrame) {
 	if f.GetHello() != nil {
-		a.wrong = errors.New("hello came twice: it is in the first frame alone")
+		a.wrong = errors.New("duplicate hello; it belongs only in the first frame")
 	}
 	for _, r := range f.GetResults() {
 		if a.results[r.GetTaskId()] != nil {
-			a.wrong = fmt.Errorf("task %d was answered twice", r.GetTaskId())
+			a.wrong = fmt.Errorf("duplicate result for task %d", r.GetTaskId())
 		}
 		a.results[r.GetTaskId()] = r
 	}
@@ -138,12 +138,12 @@ func (a *attachment) until(ctx context.Context, ready func() (bool, error)) erro
 		case ok || err != nil:
 			return err
 		case ended:
-			return errors.New("the handler ended the stream")
+			return errors.New("handler closed the stream")
 		}
 		select {
 		case <-grown:
 		case <-ctx.Done():
-			return errors.New("the handler does not answer in time")
+			return errors.New("timed out waiting for the handler")
 		}
 	}
 }
@@ -176,7 +176,7 @@ func (s *Server) wait(ctx context.Context) (*attachment, error) {
 		}
 		return a, a.stream.Send(&gestav1.ServerFrame{Welcome: &gestav1.Welcome{Protocol: 1, NodeId: "conformance", Process: "the-handler"}})
 	case <-ctx.Done():
-		return nil, errors.New("no handler attaches")
+		return nil, errors.New("timed out waiting for a handler to attach")
 	}
 }
 
@@ -187,7 +187,7 @@ func checkHello(h *gestav1.Hello) error {
 	case h.GetService() == "":
 		return errors.New("hello.service is empty")
 	case h.GetProtocol() != 1:
-		return fmt.Errorf("hello.protocol is %d, not 1", h.GetProtocol())
+		return fmt.Errorf("hello.protocol is %d, want 1", h.GetProtocol())
 	case len(h.GetKinds()) == 0:
 		return errors.New("hello.kinds is empty")
 	}
@@ -211,12 +211,12 @@ func (s *Server) do(ctx context.Context, a *attachment, st step) error {
 	case stepCredit:
 		return a.until(ctx, func() (bool, error) {
 			if a.credit > st.credit {
-				return false, fmt.Errorf("the handler has granted %d credits, not %d", a.credit, st.credit)
+				return false, fmt.Errorf("handler granted %d credits, want %d", a.credit, st.credit)
 			}
 			return a.credit == st.credit, nil
 		})
 	case stepDrain:
-		if err := a.stream.Send(&gestav1.ServerFrame{Drain: &gestav1.Drain{Reason: "the script is at its end"}}); err != nil {
+		if err := a.stream.Send(&gestav1.ServerFrame{Drain: &gestav1.Drain{Reason: "script finished"}}); err != nil {
 			return err
 		}
 		return a.until(ctx, func() (bool, error) { return a.goodbye || a.ended, nil })

@@ -65,21 +65,21 @@ func (c Case[S, C, E]) State() S {
 func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 	c.t.Helper()
 	if c.before > 0 && !c.entity.NewLife {
-		c.t.Fatalf("the entity has ended: the server answers gone, unless the kind has NewLife")
+		c.t.Fatalf("entity is deleted; the server returns gone unless the kind sets NewLife")
 	}
 	c.tell(command)
 	state, untouched := c.fold(c.events), c.fold(c.events)
 	if !same(state, untouched) {
-		c.t.Fatalf("Fold is not deterministic: the same events give\n%s\nand\n%s", c.show(state), c.show(untouched))
+		c.t.Fatalf("Fold is not deterministic: the same events produced\n%s\nand\n%s", c.show(state), c.show(untouched))
 	}
 	d, err := c.decide(state, command)
 	if !same(state, untouched) {
-		c.t.Fatalf("Decide changes the state: it was\n%s\nand is\n%s", c.show(untouched), c.show(state))
+		c.t.Fatalf("Decide modified the state; before:\n%s\nafter:\n%s", c.show(untouched), c.show(state))
 	}
 	a := &Answer[S, C, E]{Case: c, decision: d, err: err}
-	c.again(a, "asked twice on the same state, so Decide is not deterministic,", state, command)
-	c.again(a, "on a state folded from events that were read from the log", c.fold(c.throughLog(c.events)), command)
-	c.again(a, "on a state that was read from a snapshot", c.throughSnapshot(untouched), command)
+	c.again(a, "on a second call with the same state (Decide is not deterministic)", state, command)
+	c.again(a, "on a state folded from encoded and decoded events", c.fold(c.throughLog(c.events)), command)
+	c.again(a, "on a state restored from a snapshot", c.throughSnapshot(untouched), command)
 	a.apply()
 	return a
 }
@@ -92,7 +92,7 @@ func (c *Case[S, C, E]) tell(command C) {
 	if c.told.Command == "" {
 		named, err := c.entity.Command(c.told.Key, command)
 		if err != nil {
-			c.t.Fatalf("the server would refuse it, or Asked must say which command it is: %v", err)
+			c.t.Fatalf("the server would reject this command; register its type, or name it with Asked: %v", err)
 		}
 		c.told.Command = named.Name
 	}
@@ -103,7 +103,7 @@ func (c Case[S, C, E]) again(a *Answer[S, C, E], how string, s S, command C) {
 	c.t.Helper()
 	d, err := c.decide(s, command)
 	if first, now := c.describe(a.decision, a.err), c.describe(d, err); first != now {
-		c.t.Fatalf("%s the decision is another: first\n%s\nthen\n%s", how, first, now)
+		c.t.Fatalf("decision differs %s; first:\n%s\nthen:\n%s", how, first, now)
 	}
 }
 
@@ -185,7 +185,7 @@ func (c Case[S, C, E]) written(events []E) []client.Event {
 			c.t.Fatal(err)
 		}
 		if id := all[i].ID; id != "" && slices.ContainsFunc(all[:i], func(o client.Event) bool { return o.ID == id }) {
-			c.t.Fatalf("two events of the decision have the id %q: the server refuses that", id)
+			c.t.Fatalf("decision has duplicate event ID %q, which the server rejects", id)
 		}
 	}
 	return all
@@ -199,7 +199,7 @@ func (c Case[S, C, E]) describe(d client.Decision[E], err error) string {
 	}
 	var b strings.Builder
 	for _, e := range c.written(d.Events) {
-		fmt.Fprintf(&b, "event %s of version %d: %s\n", e.Type, e.SchemaVersion, e.Data)
+		fmt.Fprintf(&b, "event %s (version %d): %s\n", e.Type, e.SchemaVersion, e.Data)
 		if c.entity.Envelope != nil {
 			fmt.Fprintf(&b, "  with id %q, time %v, source %q, tags %q, metadata %q\n", e.ID, e.Time, e.Source, e.Tags, e.Metadata)
 		}
@@ -210,7 +210,7 @@ func (c Case[S, C, E]) describe(d client.Decision[E], err error) string {
 	}
 	fmt.Fprintf(&b, "reply %s %s\n", reply.ContentType, reply.Data)
 	if d.Delete {
-		b.WriteString("and the entity ends\n")
+		b.WriteString("entity is deleted\n")
 	}
 	return b.String()
 }
@@ -220,7 +220,7 @@ func (c Case[S, C, E]) show(s S) string {
 	if err != nil {
 		return err.Error()
 	}
-	return fmt.Sprintf("%+v, written as %s", s, written.Data)
+	return fmt.Sprintf("%+v, encoded as %s", s, written.Data)
 }
 
 // same compares Protobuf messages by what they say, anything else by all that is in it.
@@ -256,7 +256,7 @@ func (a *Answer[S, C, E]) Then(events ...E) *Answer[S, C, E] {
 	a.Case.t.Helper()
 	want := client.Decision[E]{Events: events, Reply: a.decision.Reply, Delete: a.decision.Delete}
 	if want, got := a.Case.describe(want, nil), a.Case.describe(a.decision, a.err); want != got {
-		a.Case.t.Fatalf("decided was\n%s\nnot\n%s", got, want)
+		a.Case.t.Fatalf("got decision:\n%s\nwant:\n%s", got, want)
 	}
 	return a
 }
@@ -266,7 +266,7 @@ func (a *Answer[S, C, E]) Replies(reply any) *Answer[S, C, E] {
 	a.Case.t.Helper()
 	want := client.Decision[E]{Events: a.decision.Events, Reply: reply, Delete: a.decision.Delete}
 	if want, got := a.Case.describe(want, nil), a.Case.describe(a.decision, a.err); want != got {
-		a.Case.t.Fatalf("decided was\n%s\nnot\n%s", got, want)
+		a.Case.t.Fatalf("got decision:\n%s\nwant:\n%s", got, want)
 	}
 	return a
 }
@@ -275,7 +275,7 @@ func (a *Answer[S, C, E]) Replies(reply any) *Answer[S, C, E] {
 func (a *Answer[S, C, E]) Rejects(code string) *Answer[S, C, E] {
 	a.Case.t.Helper()
 	if r := client.RejectionOf(a.err); r == nil || r.Code != code {
-		a.Case.t.Fatalf("decided was\n%s\nnot a rejection %s", a.Case.describe(a.decision, a.err), code)
+		a.Case.t.Fatalf("got decision:\n%s\nwant rejection %s", a.Case.describe(a.decision, a.err), code)
 	}
 	return a
 }
@@ -285,7 +285,7 @@ func (a *Answer[S, C, E]) Retries() *Answer[S, C, E] {
 	a.Case.t.Helper()
 	var r *client.Retry
 	if !errors.As(a.err, &r) {
-		a.Case.t.Fatalf("decided was\n%s\nnot a retry", a.Case.describe(a.decision, a.err))
+		a.Case.t.Fatalf("got decision:\n%s\nwant a retry", a.Case.describe(a.decision, a.err))
 	}
 	return a
 }
@@ -294,7 +294,7 @@ func (a *Answer[S, C, E]) Retries() *Answer[S, C, E] {
 func (a *Answer[S, C, E]) Deletes() *Answer[S, C, E] {
 	a.Case.t.Helper()
 	if a.err != nil || !a.decision.Delete {
-		a.Case.t.Fatalf("decided was\n%s\nnot the entity's end", a.Case.describe(a.decision, a.err))
+		a.Case.t.Fatalf("got decision:\n%s\nwant a deletion", a.Case.describe(a.decision, a.err))
 	}
 	return a
 }
@@ -310,7 +310,7 @@ func (a *Answer[S, C, E]) Written() []client.Event {
 func (a *Answer[S, C, E]) State(want S) *Answer[S, C, E] {
 	a.Case.t.Helper()
 	if got := a.Case.State(); !same(want, got) {
-		a.Case.t.Fatalf("the state is\n%s\nnot\n%s", a.Case.show(got), a.Case.show(want))
+		a.Case.t.Fatalf("got state:\n%s\nwant:\n%s", a.Case.show(got), a.Case.show(want))
 	}
 	return a
 }

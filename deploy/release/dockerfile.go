@@ -101,14 +101,14 @@ func (s *stage) take(c instructions.Command) error {
 	case *instructions.CmdCommand:
 		s.config.Cmd = c.CmdLine
 	default:
-		return errors.New("nobody knows what it does to an image that Docker does not build")
+		return errors.New("instruction is not supported by the release image builder")
 	}
 	return nil
 }
 
 func (s *stage) copy(c *instructions.CopyCommand) error {
 	if len(c.SourcePaths) != 1 || c.From == "" {
-		return errors.New("one file from the stage that builds is expected")
+		return errors.New("expected exactly one file from the build stage")
 	}
 	one := copied{from: c.SourcePaths[0], to: c.DestPath, mode: 0o644}
 	var err error

@@ -69,7 +69,7 @@ func (r *release) layer(p platform, c copied) (v1.Layer, error) {
 	case "/etc/ssl/certs/ca-certificates.crt":
 		text = authorities()
 	default:
-		err = fmt.Errorf("the Dockerfile copies %s, and nobody knows what that is", c.from)
+		err = fmt.Errorf("Dockerfile copies unknown file %s", c.from)
 	}
 	if err != nil {
 		return nil, err

@@ -36,11 +36,11 @@ type platform struct{ os, arch string }
 func main() {
 	r := &release{}
 	var images string
-	flag.StringVar(&r.root, "root", "../..", "the folder with Gesta's source")
-	flag.StringVar(&r.to, "to", "dist", "the folder for the files")
-	flag.StringVar(&r.version, "version", "unknown", "the version")
-	flag.StringVar(&r.ldflags, "ldflags", "", "flags for the linker")
-	flag.StringVar(&images, "push", "", "a registry's repository to push the image to, for all of Linux's platforms under one tag")
+	flag.StringVar(&r.root, "root", "../..", "Gesta source directory")
+	flag.StringVar(&r.to, "to", "dist", "output directory")
+	flag.StringVar(&r.version, "version", "unknown", "release version")
+	flag.StringVar(&r.ldflags, "ldflags", "", "linker flags")
+	flag.StringVar(&images, "push", "", "image repository to push to, as one multi-platform tag for all Linux platforms")
 	flag.Parse()
 	if err := r.make(flag.Args(), images); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
@@ -63,7 +63,7 @@ func (r *release) make(names []string, repository string) (err error) {
 	for _, name := range names {
 		system, machine, ok := strings.Cut(name, "/")
 		if !ok {
-			return fmt.Errorf("%q is no platform: linux/amd64 is one", name)
+			return fmt.Errorf("invalid platform %q; use OS/ARCH, for example linux/amd64", name)
 		}
 		all = append(all, platform{system, machine})
 	}

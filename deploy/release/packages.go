@@ -34,7 +34,7 @@ func (r *release) pack(p platform, kind string) error {
 		Name: "gesta", Arch: p.arch, Platform: "linux", Version: packageVersion(r.version), VersionSchema: "none", Release: "1", MTime: r.at,
 		Section: "database", Priority: "optional", License: "Apache-2.0", Homepage: "https://github.com/gesta-db/gesta",
 		Maintainer: "Gesta <https://github.com/gesta-db/gesta>", Vendor: "Gesta",
-		Description:     "Event-sourcing database in one binary\nGesta stores events in a durable, replicated, append-only log, and runs the entities that\ndecide which events happen.",
+		Description:     "Event-sourcing database in one binary\nGesta stores events in a durable, replicated, append-only log and runs\ncommand handlers against it.",
 		DisableGlobbing: true,
 		Overridables: nfpm.Overridables{
 			Contents: contents,

@@ -108,7 +108,7 @@ func (p *part) readLicence() error {
 		}
 	}
 	if len(p.ids) == 0 {
-		return fmt.Errorf("%s has no licence that is known: it cannot be passed on", p.Path)
+		return fmt.Errorf("cannot redistribute %s: no recognized license", p.Path)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func (p *part) readLicence() error {
 // licences writes what the authors of the parts want to go with them.
 func (r *release) licences(parts []part) error {
 	var b bytes.Buffer
-	b.WriteString("Gesta is licensed under the Apache License 2.0. It contains these works of others, under their own licences:\n\n")
+	b.WriteString("Gesta is licensed under the Apache License 2.0. It includes the following third-party software, each under its own license:\n\n")
 	for _, p := range parts {
 		fmt.Fprintf(&b, "%[1]s\n%[2]s %[3]s\n%[1]s\n\n%[4]s", strings.Repeat("=", 100), p.name(), p.Version, p.licence)
 	}

@@ -89,7 +89,7 @@ func parse(name string, words []string) (command account.Command, id string, err
 	}
 	amount := func(i int) (n int64) {
 		if n, err = strconv.ParseInt(word(i), 10, 64); err != nil {
-			err = fmt.Errorf("%q is no amount", word(i))
+			err = fmt.Errorf("invalid amount %q", word(i))
 		}
 		return n
 	}
@@ -120,14 +120,14 @@ func parse(name string, words []string) (command account.Command, id string, err
 func send(ctx context.Context, c *client.Client, key string, command account.Command, id string, out io.Writer) error {
 	outcome, err := account.Entity.Send(ctx, c, key, command, id)
 	if no := client.RejectionOf(err); no != nil {
-		return fmt.Errorf("refused, %s: %s", no.Code, no.Message)
+		return fmt.Errorf("rejected (%s): %s", no.Code, no.Message)
 	}
 	if err != nil {
 		return err
 	}
 	again := ""
 	if outcome.Repeated {
-		again = " (it was done before)"
+		again = " (duplicate command)"
 	}
 	if outcome.Reply.ContentType == "" {
 		fmt.Fprintf(out, "done at revision %d%s\n", outcome.Revision, again)
@@ -178,7 +178,7 @@ func totals(ctx context.Context, c *client.Client, follow bool, out io.Writer) e
 		key := strings.Clone(r.Key)
 		accounts[key] = account.Entity.Fold(accounts[key], e)
 		if follow {
-			fmt.Fprintf(out, "%s %s, the bank holds %d\n", r.Key, r.Type, sum(accounts))
+			fmt.Fprintf(out, "%s %s, total balance %d\n", r.Key, r.Type, sum(accounts))
 		}
 	}
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)

@@ -26,7 +26,7 @@ var poll = &client.Entity[Count, Vote, Voted]{
 	Kind: "poll",
 	Decide: func(c Count, v Vote, _ *client.About) (client.Decision[Voted], error) {
 		if v.By == "" {
-			return client.Decision[Voted]{}, client.Reject("nobody", "say who votes")
+			return client.Decision[Voted]{}, client.Reject("nobody", "a voter name is required")
 		}
 		return client.Decision[Voted]{Events: []Voted{{v.By}}, Reply: c.Votes + 1}, nil
 	},

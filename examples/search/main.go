@@ -66,7 +66,7 @@ func serve(ctx context.Context, db *sql.DB) error {
 		return err
 	}
 	defer c.Close()
-	fmt.Println("accounts.db follows the accounts")
+	fmt.Println("projecting accounts into accounts.db")
 	return c.Subscribe(ctx, "account-search", func(ctx context.Context, d *client.Delivery) error {
 		var account struct {
 			Owner   *string

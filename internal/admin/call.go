@@ -140,7 +140,7 @@ func (c *Call) SetPath(request proto.Message, values []string) error {
 		}
 		n, err := strconv.ParseUint(values[i], 10, 32)
 		if err != nil {
-			return refuse(name, "%.80q is no %s's number", values[i], name)
+			return refuse(name, "%.80q is not a valid %s number", values[i], name)
 		}
 		request.ProtoReflect().Set(f, protoreflect.ValueOfUint32(uint32(n)))
 	}

@@ -16,7 +16,7 @@ type Conn func(ctx context.Context, c *Call, request proto.Message) (proto.Messa
 func (do Conn) Invoke(ctx context.Context, rpc string, request, response any, _ ...grpc.CallOption) error {
 	c := CallOf(rpc)
 	if c == nil {
-		return errs.New(errs.Unsupported, "%s is no call of the admin API", rpc)
+		return errs.New(errs.Unsupported, "%s is not an admin API method", rpc)
 	}
 	answer, err := do(ctx, c, request.(proto.Message))
 	if err == nil {
@@ -27,5 +27,5 @@ func (do Conn) Invoke(ctx context.Context, rpc string, request, response any, _ 
 
 // NewStream refuses: no call of the admin API is a stream.
 func (do Conn) NewStream(_ context.Context, _ *grpc.StreamDesc, rpc string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
-	return nil, errs.New(errs.Unsupported, "%s is no call of the admin API", rpc)
+	return nil, errs.New(errs.Unsupported, "%s is not an admin API method", rpc)
 }

@@ -45,7 +45,7 @@ func readMembers(m protoreflect.Message, members reflect.Value, fields []protore
 
 func readField(m protoreflect.Message, from reflect.Value, f protoreflect.FieldDescriptor) error {
 	if one := f.ContainingOneof(); one != nil && m.WhichOneof(one) != nil {
-		return refuse(Name(f), "give either %s or %s", Name(m.WhichOneof(one)), Name(f))
+		return refuse(Name(f), "%s and %s are mutually exclusive", Name(m.WhichOneof(one)), Name(f))
 	}
 	switch {
 	case f.IsMap():
@@ -109,7 +109,7 @@ func readMessage(fresh func() protoreflect.Value, from reflect.Value, f protoref
 
 func secondsOf(f protoreflect.FieldDescriptor, v float64) (proto.Message, error) {
 	if math.Abs(v) >= math.MaxInt64/float64(time.Second) || math.IsNaN(v) {
-		return nil, refuse(Name(f), "%s is %v, too many seconds", Name(f), v)
+		return nil, refuse(Name(f), "%s is out of range: %v seconds", Name(f), v)
 	}
 	return durationpb.New(time.Duration(v * float64(time.Second))), nil
 }
@@ -135,13 +135,13 @@ func parseText(f protoreflect.FieldDescriptor, text string) (protoreflect.Value,
 		if n, err := strconv.ParseUint(text, 16, 64); err == nil {
 			return protoreflect.ValueOfUint64(n), nil
 		}
-		return protoreflect.Value{}, refuse(Name(f), "%s is %.40q; it is a number in hexadecimal", Name(f), text)
+		return protoreflect.Value{}, refuse(Name(f), "%s must be a hexadecimal number, got %.40q", Name(f), text)
 	case protoreflect.EnumKind:
 		return parseEnum(f, text)
 	case protoreflect.MessageKind:
 		return parseMoment(f, text)
 	}
-	return protoreflect.Value{}, refuse(Name(f), "%s is given in a body, and not here", Name(f))
+	return protoreflect.Value{}, refuse(Name(f), "%s must be set in the request body", Name(f))
 }
 
 func parseBool(f protoreflect.FieldDescriptor, text string) (protoreflect.Value, error) {
@@ -151,7 +151,7 @@ func parseBool(f protoreflect.FieldDescriptor, text string) (protoreflect.Value,
 	case "false":
 		return protoreflect.ValueOfBool(false), nil
 	}
-	return protoreflect.Value{}, refuse(Name(f), "%s is %.40q; it is true or false", Name(f), text)
+	return protoreflect.Value{}, refuse(Name(f), "%s must be true or false, got %.40q", Name(f), text)
 }
 
 // parseNumber takes 0 only where that is not the same as nothing.
@@ -166,10 +166,10 @@ func parseNumber(f protoreflect.FieldDescriptor, text string) (protoreflect.Valu
 	n, err := strconv.ParseUint(text, 10, bits)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
-		return protoreflect.Value{}, errs.New(errs.TooLarge, "%s is %.40s; it must be a number from %d%s", Name(f), text, least, upTo(f)).
+		return protoreflect.Value{}, errs.New(errs.TooLarge, "%s is out of range (%.40s): must be an integer from %d%s", Name(f), text, least, upTo(f)).
 			With("field", Name(f))
 	case err != nil || n < least:
-		return protoreflect.Value{}, refuse(Name(f), "%s is %.40q; it must be a number from %d%s", Name(f), text, least, upTo(f))
+		return protoreflect.Value{}, refuse(Name(f), "invalid %s %.40q: must be an integer from %d%s", Name(f), text, least, upTo(f))
 	case bits == 32:
 		return protoreflect.ValueOfUint32(uint32(n)), nil
 	}
@@ -196,14 +196,14 @@ func parseEnum(f protoreflect.FieldDescriptor, text string) (protoreflect.Value,
 			names = append(names, name)
 		}
 	}
-	return protoreflect.Value{}, refuse(Name(f), "%s is %.40q; it is one of: %s", Name(f), text, strings.Join(names, ", "))
+	return protoreflect.Value{}, refuse(Name(f), "invalid %s %.40q: must be one of %s", Name(f), text, strings.Join(names, ", "))
 }
 
 func parseMoment(f protoreflect.FieldDescriptor, text string) (protoreflect.Value, error) {
 	if isDuration(f) {
 		seconds, err := strconv.ParseFloat(text, 64)
 		if err != nil {
-			return protoreflect.Value{}, refuse(Name(f), "%s is %.40q; it must be a number of seconds", Name(f), text)
+			return protoreflect.Value{}, refuse(Name(f), "%s must be a number of seconds, got %.40q", Name(f), text)
 		}
 		m, err := secondsOf(f, seconds)
 		if err != nil {
@@ -213,7 +213,7 @@ func parseMoment(f protoreflect.FieldDescriptor, text string) (protoreflect.Valu
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || f.Message().FullName() != timestamp {
-		return protoreflect.Value{}, refuse(Name(f), "%s is %.40q; write a time like 2006-01-02T15:04:05Z", Name(f), text)
+		return protoreflect.Value{}, refuse(Name(f), "%s must be a time such as 2006-01-02T15:04:05Z, got %.40q", Name(f), text)
 	}
 	return protoreflect.ValueOfMessage(timestamppb.New(t).ProtoReflect()), nil
 }

@@ -170,7 +170,7 @@ func operation(c *Call, id string) object {
 
 func responses(c *Call) object {
 	problem, status := reference("responses/Problem"), "200"
-	done := object{"description": "It is done."}
+	done := object{"description": "Success."}
 	switch answer := c.answer.schema(true); {
 	case answer == nil:
 		status = "204"
@@ -181,7 +181,7 @@ func responses(c *Call) object {
 		done["content"] = jsonContent(answer)
 	}
 	if slices.ContainsFunc(c.answer.fields, isMore) {
-		done["headers"] = object{"Link": object{"schema": object{"type": "string"}, "description": "The next page."}}
+		done["headers"] = object{"Link": object{"schema": object{"type": "string"}, "description": "Link to the next page."}}
 	}
 	return object{status: done, "400": problem, "default": problem}
 }

@@ -65,7 +65,7 @@ var kinds = map[protoreflect.Kind]string{
 func valueOf(f protoreflect.FieldDescriptor, answer bool) object {
 	switch {
 	case isMore(f):
-		return object{"type": "string", "description": "The address of the next page."}
+		return object{"type": "string", "description": "URL of the next page."}
 	case isJSON(f):
 		return object{}
 	case isDuration(f):
@@ -75,8 +75,7 @@ func valueOf(f protoreflect.FieldDescriptor, answer bool) object {
 	case f.Message() != nil && f.Message().FullName() == recorded:
 		return object{"type": "object", "description": "The event, as a CloudEvent."}
 	case f.Message() != nil && f.Message().FullName() == state:
-		return object{"type": "object", "description": "A state: type, version, content_type, revision, and data, " +
-			"or data_base64 where that is no JSON."}
+		return object{"type": "object", "description": "An entity state: type, version, content_type, revision, and data (or data_base64 if it is not JSON)."}
 	case f.Message() != nil:
 		return objectOf(fieldsOf(f.Message()), answer)
 	case f.Kind() == protoreflect.EnumKind:

@@ -38,7 +38,7 @@ func (s *Servers) Has(c *Call) bool { return s.methods[c.RPC] != nil }
 func (s *Servers) Serve(ctx context.Context, c *Call, request proto.Message) (proto.Message, error) {
 	serve := s.methods[c.RPC]
 	if serve == nil {
-		return nil, errs.New(errs.Unsupported, "this server does not serve %s", c.RPC[1:])
+		return nil, errs.New(errs.Unsupported, "method %s is not available on this server", c.RPC[1:])
 	}
 	answer, err := serve(ctx, request)
 	if err != nil {

@@ -76,7 +76,7 @@ func (h *Host) askWithin(ctx context.Context, limit time.Duration, to uint64, me
 
 func decode[T any](body []byte) (v T, err error) {
 	if err := json.Unmarshal(body, &v); err != nil {
-		return v, errs.New(errs.Invalid, "a question of a peer does not parse: %w", err)
+		return v, errs.New(errs.Invalid, "cannot decode peer request: %w", err)
 	}
 	return v, nil
 }
@@ -116,7 +116,7 @@ func (h *Host) answerJoin(ctx context.Context, body []byte) (any, error) {
 		return nil, err
 	}
 	if h.recovering.Load() {
-		return nil, errs.New(errs.Unavailable, "node %s is being recovered, and takes in others when that is done: try again", h.o.Self.Node)
+		return nil, errs.New(errs.Unavailable, "node %s is completing a forced recovery and cannot accept new members yet; retry", h.o.Self.Node)
 	}
 	p := h.presence()
 	if j.Cluster != "" && j.Cluster != p.Cluster {
@@ -138,7 +138,7 @@ func (h *Host) answerJoin(ctx context.Context, body []byte) (any, error) {
 }
 
 func foreign(node, theirs, ours string) *errs.Error {
-	return errs.New(errs.Invalid, "node %s belongs to cluster %s, this is %s: a node belongs to one cluster for good; start it with an empty data folder", node, theirs, ours)
+	return errs.New(errs.Invalid, "node %s belongs to cluster %s, not %s; to move a node to another cluster, start it with an empty data directory", node, theirs, ours)
 }
 
 // mayJoin holds a new node against what was said of it when it was added. One that is a member, or was one, is judged by the meta group.
@@ -152,11 +152,11 @@ func (h *Host) mayJoin(m *meta.Meta, j *joining) error {
 	e, expected := m.IsExpected(o.Node)
 	switch who := m.At(o.Peer); {
 	case expected && e.Peer != o.Peer:
-		return errs.New(errs.Invalid, "node %s was added with the address %s and says that it is at %s: start it with --peer-advertise %s, or add it again with the right one", o.Node, e.Peer, o.Peer, e.Peer).With("field", "peer_advertise")
+		return errs.New(errs.Invalid, "node %s was added with address %s but advertises %s; start it with --peer-advertise %s, or add it again with the correct address", o.Node, e.Peer, o.Peer, e.Peer).With("field", "peer_advertise")
 	case who != "" && who != o.Node:
-		return errs.New(errs.Exists, "the address %s is that of node %s: start node %s with another --peer-advertise, or remove the other first (gesta cluster remove %s)", o.Peer, who, o.Node, who).With("node", who)
+		return errs.New(errs.Exists, "address %s is already used by node %s; start node %s with a different --peer-advertise, or remove the existing node first (gesta cluster remove %s)", o.Peer, who, o.Node, who).With("node", who)
 	case j.Wait && !expected:
-		return errs.New(errs.Unavailable, "node %s waits to be added: gesta cluster add %s=%s", o.Node, o.Node, o.Peer).With("node", o.Node)
+		return errs.New(errs.Unavailable, "node %s is waiting to be added; run: gesta cluster add %s=%s", o.Node, o.Node, o.Peer).With("node", o.Node)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (h *Host) Absent() (absent []Founder) {
 // foundersKnown holds back who joins until the founders have described themselves: their names are theirs.
 func (h *Host) foundersKnown() error {
 	for _, f := range h.Absent() {
-		return errs.New(errs.Unavailable, "node %s (%s) founded the cluster and has not come up since: start it, or take it out when its data folder is lost (gesta cluster remove %s)", f.Node, f.Peer, f.Node).With("node", f.Node)
+		return errs.New(errs.Unavailable, "initial member %s (%s) has not started since the cluster was bootstrapped; start it, or remove it if its data directory is lost (gesta cluster remove %s)", f.Node, f.Peer, f.Node).With("node", f.Node)
 	}
 	return nil
 }
@@ -206,13 +206,13 @@ func (h *Host) proposeAt(ctx context.Context, leader uint64, payload []byte) (ui
 func (h *Host) metaLeader() (uint64, error) {
 	leader, why := h.meta.Status().Leader, h.meta.Stopped()
 	if why != nil && h.Alone() {
-		return 0, errs.New(errs.Unavailable, "the meta group stopped; nothing was changed: restart the node (%w)", why)
+		return 0, errs.New(errs.Unavailable, "meta group has stopped; nothing was changed, restart the node (%w)", why)
 	}
 	if why != nil {
 		leader = h.leaderElsewhere(metaGroup)
 	}
 	if leader == 0 {
-		return 0, errs.New(errs.NoLeader, "the cluster has no leader at the moment: try again; if that does not help, start the nodes that do not run, and if they are lost for good, see gesta recover")
+		return 0, errs.New(errs.NoLeader, "cluster has no leader; retry. If this persists, start the stopped nodes, or see gesta recover if they are permanently lost")
 	}
 	return leader, nil
 }
@@ -274,7 +274,7 @@ func (h *Host) atLeader(ctx context.Context, method string, question any) error 
 
 // errUnsure is about a change of which an earlier try was not answered, and the last one was not taken.
 func errUnsure(err error) error {
-	return errs.New(errs.UnknownOutcome, "it may have been done: look at the cluster, then ask again (%w)", err)
+	return errs.New(errs.UnknownOutcome, "the change may have been applied; check the cluster status before retrying (%w)", err)
 }
 
 func (h *Host) askLeader(ctx context.Context, method string, question any) error {
@@ -287,7 +287,7 @@ func (h *Host) askLeader(ctx context.Context, method string, question any) error
 	}
 	err = h.ask(ctx, leader, method, question, nil)
 	if leader != h.id.Replica && errs.CodeOf(err) == errs.Unavailable { // it is gone, or going: there will be another
-		err = errs.New(errs.NoLeader, "the leader of the cluster cannot be reached at the moment: try again (%w)", err)
+		err = errs.New(errs.NoLeader, "cluster leader is unreachable; retry (%w)", err)
 	}
 	return err
 }
@@ -301,7 +301,7 @@ func (h *Host) Submit(number uint32, calls []*event.Call) {
 		}
 	}
 	for _, c := range calls {
-		c.Err = errs.New(errs.NoLeader, "node %s does not lead shard %d; nothing was written: try again", h.o.Self.Node, number)
+		c.Err = errs.New(errs.NoLeader, "node %s is not the leader of shard %d; nothing was written, retry", h.o.Self.Node, number)
 		c.Done(c)
 	}
 }
@@ -310,7 +310,7 @@ func (h *Host) Submit(number uint32, calls []*event.Call) {
 func (h *Host) Read(ctx context.Context, number uint32, spec event.ReadSpec) (event.Reader, error) {
 	s := h.Local(number)
 	if s == nil {
-		return nil, errs.New(errs.NoLeader, "node %s has no replica of shard %d: try again", h.o.Self.Node, number)
+		return nil, errs.New(errs.NoLeader, "node %s has no replica of shard %d; retry", h.o.Self.Node, number)
 	}
 	return s.Read(ctx, spec)
 }
@@ -332,10 +332,10 @@ func (h *Host) Admit(node string, replica uint64) error {
 		return nil // nothing is known yet
 	}
 	if name, gone := m.Gone(replica); gone {
-		return errs.New(errs.Unavailable, "node %s was removed from the cluster: ask another one; with an empty data folder it can join again as a new one", name).With("node", name)
+		return errs.New(errs.Unavailable, "node %s was removed from the cluster; use another node. It can rejoin as a new node with an empty data directory", name).With("node", name)
 	}
 	if was, ok := h.member(node); ok && was.Replica != replica {
-		return errs.New(errs.Unavailable, "the cluster has a node %s already, with another data folder: remove that one first (gesta cluster remove %s), or give this one another --node-id", node, node).With("node", node)
+		return errs.New(errs.Unavailable, "node %s already exists with a different data directory; remove it first (gesta cluster remove %s), or use a different --node-id", node, node).With("node", node)
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (h *Host) offered(number uint32, m shard.Manifest) {
 	h.running.Go(func() {
 		err := h.catchUp(number, m)
 		if err != nil {
-			h.o.Logger.Warn("catching up by segments failed; it is tried again", "shard", number, "error", err)
+			h.o.Logger.Warn("failed to catch up from segments; retrying", "shard", number, "error", err)
 		}
 		h.unclaim(number)
 		h.tellInstalled(m.Sender, installed{number, h.id.Replica, err == nil})
@@ -93,7 +93,7 @@ func (h *Host) isClaimed(number uint32) bool {
 // catchUp fetches what the manifest lists while the replica goes on, and then opens it again with it.
 func (h *Host) catchUp(number uint32, m shard.Manifest) error {
 	o := h.shardOptions(number)
-	h.o.Logger.Info("the replica is far behind; fetching segments", "shard", number, "segments", len(m.Segments), "from", h.name(m.Sender))
+	h.o.Logger.Info("replica is far behind; fetching segments", "shard", number, "segments", len(m.Segments), "from", h.name(m.Sender))
 	sources := []shard.Source{source{h.o.Transport, m.Sender, number}}
 	for _, id := range h.OthersOf(number) {
 		if id != m.Sender {
@@ -112,7 +112,7 @@ func (h *Host) catchUp(number uint32, m shard.Manifest) error {
 		return e
 	}
 	if err == nil {
-		h.o.Logger.Info("caught up by segments", "shard", number, "index", m.Index)
+		h.o.Logger.Info("replica caught up from segments", "shard", number, "index", m.Index)
 	}
 	return err
 }
@@ -125,7 +125,7 @@ func (h *Host) OthersOf(number uint32) []uint64 {
 
 func (h *Host) tellInstalled(leader uint64, in installed) {
 	if err := h.askWithin(h.context, askTimeout, leader, methodInstalled, in, nil); err != nil {
-		h.o.Logger.Debug("the leader was not told of the segments; it offers them again", "error", err)
+		h.o.Logger.Debug("failed to report installed segments to the leader; it will offer them again", "error", err)
 	}
 }
 

@@ -40,14 +40,14 @@ func (h *Host) TransferShard(ctx context.Context, number uint32, node string) er
 	}
 	to, ok := h.member(node)
 	if !ok {
-		return errs.New(errs.NotFound, "there is no node %s in the cluster", node).With("node", node)
+		return errs.New(errs.NotFound, "node %s not found in the cluster", node).With("node", node)
 	}
 	if number == metaGroup {
 		return h.atLeader(ctx, methodTransfer, transfer{number, node})
 	}
 	s, ok := m.Shard(number)
 	if !ok {
-		return errs.New(errs.NotFound, "there is no shard %d", number).With("field", "shard")
+		return errs.New(errs.NotFound, "shard %d not found", number).With("field", "shard")
 	}
 	if !slices.Contains(s.Replicas, to.Replica) {
 		return errs.New(errs.Invalid, "node %s has no replica of shard %d", node, number).With("field", "node")
@@ -70,7 +70,7 @@ func (h *Host) answerTransfer(ctx context.Context, body []byte) (any, error) {
 	}
 	to, ok := h.member(t.Node)
 	if !ok {
-		return nil, errs.New(errs.NotFound, "there is no node %s in the cluster", t.Node).With("node", t.Node)
+		return nil, errs.New(errs.NotFound, "node %s not found in the cluster", t.Node).With("node", t.Node)
 	}
 	if err := h.mayLead(ctx, metaGroup, to); err != nil {
 		return nil, err
@@ -81,13 +81,13 @@ func (h *Host) answerTransfer(ctx context.Context, body []byte) (any, error) {
 // mayLead refuses a node that would not come to lead a group: it would be waited for in vain.
 func (h *Host) mayLead(ctx context.Context, number uint32, to meta.Member) error {
 	if to.Draining {
-		return errs.New(errs.Conflict, "node %s is draining, so it leads nothing: end that first (gesta cluster undrain %s)", to.Node, to.Node).With("node", to.Node)
+		return errs.New(errs.Conflict, "node %s is draining and cannot become a leader; undrain it first (gesta cluster undrain %s)", to.Node, to.Node).With("node", to.Node)
 	}
 	err := patiently(ctx, func() error {
 		if h.hears(to.Replica) {
 			return nil
 		}
-		return errs.New(errs.Conflict, "node %s does not answer, so it cannot lead %s: start it first", to.Node, groupName(number)).With("node", to.Node)
+		return errs.New(errs.Conflict, "node %s is unreachable and cannot lead %s; start it first", to.Node, groupName(number)).With("node", to.Node)
 	})
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (h *Host) checkVote(number uint32, to meta.Member) error {
 			voters = append(voters, r.Node)
 		}
 	}
-	return errs.New(errs.Conflict, "node %s does not vote in %s, so it cannot lead it: its replica is catching up, or would make the number of voters even; choose a node that votes (%s), or try again later", to.Node, groupName(number), strings.Join(voters, ", ")).
+	return errs.New(errs.Conflict, "node %s is not a voter in %s and cannot lead it: its replica is catching up, or would make the number of voters even; choose a voter (%s), or retry later", to.Node, groupName(number), strings.Join(voters, ", ")).
 		With("node", to.Node)
 }
 
@@ -136,13 +136,13 @@ func (h *Host) foundShard(s meta.Shard, members []meta.Member) (meta.Shard, erro
 	s, missing := found(s, members, h.meta.Shards(), h.reached)
 	switch {
 	case len(s.Replicas) == 0:
-		return s, errs.New(errs.Unavailable, "no node can take a shard now: none has said yet that it is there, or all are draining; try again")
+		return s, errs.New(errs.Unavailable, "no node is available for a new shard: all are draining or have not registered yet; retry")
 	case len(missing) > 0:
 		names := make([]string, len(missing))
 		for i, id := range missing {
 			names[i] = h.name(id)
 		}
-		return s, errs.New(errs.Unavailable, "most replicas of the new shard would be on nodes that do not answer (%s): start them first, or ask for fewer replicas", strings.Join(names, ", "))
+		return s, errs.New(errs.Unavailable, "a majority of the new shard's replicas would be on unreachable nodes (%s); start them first, or use fewer replicas", strings.Join(names, ", "))
 	}
 	return s, nil
 }

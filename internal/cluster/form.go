@@ -64,14 +64,14 @@ func (h *Host) self() Founder { return Founder{h.id.Replica, h.o.Self.Node, h.o.
 func (h *Host) adopt(cluster string, founders []Founder) error {
 	closed := h.o.Closed && slices.ContainsFunc(founders, func(f Founder) bool { return f.Replica == h.id.Replica })
 	if err := h.o.Keep(cluster, founders, closed); err != nil {
-		return fmt.Errorf("keep the cluster's id: %w", err)
+		return fmt.Errorf("save cluster ID: %w", err)
 	}
 	h.mu.Lock()
 	h.id.Cluster, h.id.Founders, h.id.Closed = cluster, founders, closed
 	h.waits.why = ""
 	h.mu.Unlock()
 	h.o.Transport.SetCluster(cluster)
-	h.o.Logger.Info("the data folder belongs to a cluster now", "cluster", cluster, "founders", len(founders))
+	h.o.Logger.Info("data directory assigned to cluster", "cluster", cluster, "founders", len(founders))
 	return nil
 }
 
@@ -96,7 +96,7 @@ func (h *Host) await(why string, with ...any) {
 	w, now := &h.waits, h.o.Clock.Now()
 	if w.why = why; why != w.told && now.Sub(w.at) >= tellEvery {
 		w.told, w.at = why, now
-		h.o.Logger.Info("this node belongs to no cluster yet", append([]any{"reason", why}, with...)...)
+		h.o.Logger.Info("waiting to join or bootstrap a cluster", append([]any{"reason", why}, with...)...)
 	}
 }
 
@@ -109,7 +109,7 @@ func (h *Host) found(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "the initial members %v did not answer: start them, or check their addresses in --initial-members (%w)", missing, ctx.Err())
+			return errs.New(errs.Unavailable, "initial members %v are unreachable; start them, or check their addresses in --initial-members (%w)", missing, ctx.Err())
 		case <-time.After(askAgain):
 		}
 	}
@@ -137,7 +137,7 @@ func (h *Host) foundRound(ctx context.Context) (missing []string, err error) {
 		all = append(all, Founder{p.Replica, s.Node, s.Addr})
 	}
 	if len(missing) > 0 {
-		h.await(fmt.Sprintf("this node waits for %s to answer: all initial members must have started before the cluster begins", strings.Join(missing, ", ")), "error", last)
+		h.await(fmt.Sprintf("waiting for %s; all initial members must be running to bootstrap the cluster", strings.Join(missing, ", ")), "error", last)
 		return missing, nil
 	}
 	slices.SortFunc(all, func(a, b Founder) int { return cmp.Compare(a.Replica, b.Replica) })
@@ -148,11 +148,11 @@ func (h *Host) foundRound(ctx context.Context) (missing []string, err error) {
 func (h *Host) checkPresence(s Seed, p *presence) error {
 	switch {
 	case p.Node != s.Node:
-		return errs.New(errs.Invalid, "--initial-members says that node %s is at %s, and node %s answers there: give every node the same list, with each one's own --node-id", s.Node, s.Addr, p.Node).With("field", "initial_members")
+		return errs.New(errs.Invalid, "--initial-members lists node %s at %s, but node %s is running there; give every node the same list and its own --node-id", s.Node, s.Addr, p.Node).With("field", "initial_members")
 	case p.Replica == h.id.Replica:
-		return errs.New(errs.Invalid, "node %s at %s has the same data folder's identity as this node: start each with an empty folder of its own", s.Node, s.Addr).With("field", "data")
+		return errs.New(errs.Invalid, "node %s at %s has the same data directory ID as this node; start each node with its own empty directory", s.Node, s.Addr).With("field", "data")
 	case p.Cluster == "" && !slices.Equal(p.Initial, h.initial()):
-		return errs.New(errs.Invalid, "node %s was started with --initial-members %v, this one with %v: give every node the same list", s.Node, p.Initial, h.initial()).With("field", "initial_members")
+		return errs.New(errs.Invalid, "node %s was started with --initial-members %v, but this node with %v; give every node the same list", s.Node, p.Initial, h.initial()).With("field", "initial_members")
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (h *Host) meet(ctx context.Context, s Seed, p *presence) error {
 	if slices.Contains(founders(p.Founders), h.id.Replica) {
 		return h.adopt(p.Cluster, p.Founders)
 	}
-	h.o.Logger.Info("the initial members have founded their cluster without this data folder; asking to be taken in", "at", s.Addr, "cluster", p.Cluster)
+	h.o.Logger.Info("cluster was bootstrapped without this data directory; requesting to join", "at", s.Addr, "cluster", p.Cluster)
 	return h.join(ctx, func(context.Context) ([]string, error) { return []string{s.Addr}, nil })
 }
 
@@ -228,7 +228,7 @@ func (h *Host) seek() {
 	h.mu.RUnlock()
 	if join := h.o.Forming.Join; join != nil {
 		found, err := join(h.context)
-		h.complain("find nodes of the cluster", err)
+		h.complain("discover cluster nodes", err)
 		addrs = append(addrs, found...)
 	}
 	for asked := map[string]bool{"": true, h.o.Self.Peer: true}; len(addrs) > 0; addrs = addrs[1:] {
@@ -239,7 +239,7 @@ func (h *Host) seek() {
 		asked[addr] = true
 		p, err := h.probe(h.context, addr)
 		if err != nil {
-			h.o.Logger.Debug("a node does not tell where the others are; it is asked again", "at", addr, "error", err)
+			h.o.Logger.Debug("failed to get peer addresses from a node; retrying", "at", addr, "error", err)
 			continue
 		}
 		addrs = slices.AppendSeq(addrs, maps.Values(p.Members))
@@ -269,10 +269,10 @@ func (h *Host) join(ctx context.Context, seeds func(context.Context) ([]string, 
 		if done || permanent(why) {
 			return why
 		}
-		h.await(fmt.Sprintf("this node waits for a cluster to take it in: %v", why))
+		h.await(fmt.Sprintf("waiting to join a cluster: %v", why))
 		select {
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "no node of the cluster took this one in: check --join, and that the cluster has a leader (%w)", cmp.Or(why, ctx.Err()))
+			return errs.New(errs.Unavailable, "cannot join the cluster; check --join, and that the cluster has a leader (%w)", cmp.Or(why, ctx.Err()))
 		case <-time.After(askAgain):
 		}
 	}
@@ -292,7 +292,7 @@ func (h *Host) joinRound(ctx context.Context, seeds func(context.Context) ([]str
 	if err != nil {
 		return false, err
 	}
-	why = errs.New(errs.Unavailable, "no address of a node to join is known")
+	why = errs.New(errs.Unavailable, "no addresses to join were found")
 	for _, addr := range addrs {
 		if addr == h.o.Self.Peer {
 			continue

@@ -32,7 +32,7 @@ func (h *Host) gather(ctx context.Context) error {
 func (h *Host) gatherRound(ctx context.Context) (why string, err error) {
 	addrs, err := h.o.Forming.Join(ctx)
 	if err != nil {
-		return fmt.Sprintf("this node looks for others: %v", err), nil
+		return fmt.Sprintf("discovering other nodes: %v", err), nil
 	}
 	present, silent, err := h.askAll(ctx, addrs)
 	if err != nil || h.identity().Cluster != "" {
@@ -41,7 +41,7 @@ func (h *Host) gatherRound(ctx context.Context) (why string, err error) {
 	enough := h.o.Forming.Count
 	if len(present) < enough || len(present) == 1 && len(silent) > 0 {
 		h.choose(nil)
-		return fmt.Sprintf("%d of the %d nodes that found the cluster are here; this one waits for %s", len(present), enough, cmp.Or(strings.Join(silent, ", "), "others")), nil
+		return fmt.Sprintf("found %d of the %d nodes required to bootstrap the cluster; waiting for %s", len(present), enough, cmp.Or(strings.Join(silent, ", "), "others")), nil
 	}
 	founding := make([]Founder, enough)
 	for i := range founding {
@@ -50,7 +50,7 @@ func (h *Host) gatherRound(ctx context.Context) (why string, err error) {
 	chosen := founders(founding)
 	h.choose(chosen)
 	if slices.ContainsFunc(present, func(p answered) bool { return p.Replica != h.id.Replica && !slices.Equal(p.chosen, chosen) }) || !slices.Contains(chosen, h.id.Replica) {
-		return "this node waits until all nodes have found the same others", nil
+		return "waiting for all nodes to agree on the initial members", nil
 	}
 	return "", h.adopt(foundedBy(founding), founding)
 }
@@ -76,7 +76,7 @@ func (h *Host) askAll(ctx context.Context, addrs []string) (present []answered, 
 			return nil, nil, h.belong(ctx, &p)
 		case slices.ContainsFunc(present, func(a answered) bool { return a.Replica == p.Replica }): // or this node, at another address
 		case slices.ContainsFunc(present, func(a answered) bool { return a.Node == p.Node }):
-			return nil, nil, errs.New(errs.Invalid, "two nodes are called %s: give each its own --node-id", p.Node).With("field", "node_id")
+			return nil, nil, errs.New(errs.Invalid, "duplicate node ID %s; give each node its own --node-id", p.Node).With("field", "node_id")
 		default:
 			present = append(present, answered{Founder{p.Replica, p.Node, addr}, p.Chosen})
 		}

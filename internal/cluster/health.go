@@ -103,9 +103,9 @@ func (n *Node) Troubles() []string {
 	case !n.Silent:
 		return n.Health.Reasons
 	case n.Link.Reason != "":
-		return []string{fmt.Sprintf("it cannot be reached at %s: %s", n.Link.Addr, n.Link.Reason)}
+		return []string{fmt.Sprintf("unreachable at %s: %s", n.Link.Addr, n.Link.Reason)}
 	case n.Link.Connected:
-		return []string{fmt.Sprintf("it answers at %s and says nothing: it cannot reach this node, or refuses it; its own log and /ready say why", n.Link.Addr)}
+		return []string{fmt.Sprintf("accepts connections at %s but sends no heartbeats: it cannot reach this node, or rejects it; check its log and /ready", n.Link.Addr)}
 	}
 	return nil
 }

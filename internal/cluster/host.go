@@ -110,7 +110,7 @@ func (h *Host) Open(ctx context.Context) error {
 		return err
 	}
 	if level, own := h.meta.Feature(), h.o.Self.Feature; level > own {
-		err := errs.New(errs.Unsupported, "the cluster uses feature level %d, and this version of gesta knows %d: run the version that was here before, or a newer one", level, own)
+		err := errs.New(errs.Unsupported, "cluster uses feature level %d, but this version of gesta supports only %d; run the previously installed version or a newer one", level, own)
 		return errors.Join(err, h.meta.Close())
 	}
 	h.recovering.Store(h.o.Recovered != nil)
@@ -123,7 +123,7 @@ func (h *Host) Open(ctx context.Context) error {
 	}
 	if h.o.Recovered != nil {
 		if err := h.recover(ctx); err != nil {
-			return fmt.Errorf("end the forced recovery: %w", err)
+			return fmt.Errorf("complete forced recovery: %w", err)
 		}
 		h.recovering.Store(false)
 	}
@@ -152,7 +152,7 @@ func (h *Host) ready() (*meta.Meta, error) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	if !h.opened {
-		return nil, errs.New(errs.Unavailable, "node %s does not belong to a cluster yet: try again later", h.o.Self.Node)
+		return nil, errs.New(errs.Unavailable, "node %s has not joined a cluster yet; retry later", h.o.Self.Node)
 	}
 	return h.meta, nil
 }
@@ -217,7 +217,7 @@ func (h *Host) Serving(ctx context.Context, number uint32) error {
 		}
 		select {
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "shard %d was not opened: %w", number, ctx.Err())
+			return errs.New(errs.Unavailable, "shard %d is not open: %w", number, ctx.Err())
 		case <-tick.C:
 		}
 	}
@@ -256,7 +256,7 @@ func (h *Host) Drain(ctx context.Context) error {
 		return nil
 	}
 	// The others must know first: the leader that is wanted would get the leadership back.
-	h.complain("tell the cluster of the stop", h.registerWithin(ctx))
+	h.complain("announce shutdown to the cluster", h.registerWithin(ctx))
 	tick := time.NewTicker(lookEvery / 10)
 	defer tick.Stop()
 	for {

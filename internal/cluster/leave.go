@@ -25,9 +25,9 @@ func (h *Host) closeShards() {
 		if !known || h.isClaimed(number) || slices.Contains(sh.Replicas, h.id.Replica) || !h.dismissed(number) {
 			continue
 		}
-		h.o.Logger.Info("the shard's replica has moved to another node", "shard", number)
+		h.o.Logger.Info("shard replica moved to another node", "shard", number)
 		if err := h.takeOut(number); err != nil {
-			h.o.Logger.Error("shard not closed well", "shard", number, "error", err)
+			h.o.Logger.Error("failed to close shard", "shard", number, "error", err)
 		}
 	}
 }
@@ -100,8 +100,8 @@ func (h *Host) giveUp(number uint32) {
 	defer h.unclaim(number)
 	gone, err := shard.Leave(h.shardOptions(number))
 	if err != nil {
-		h.o.Logger.Warn("the folder of a shard that has moved to another node keeps its space until the next start", "shard", number, "error", err)
+		h.o.Logger.Warn("failed to delete the directory of a moved shard; retrying at the next start", "shard", number, "error", err)
 	} else if gone {
-		h.o.Logger.Info("the space of a shard that has moved to another node is free again", "shard", number)
+		h.o.Logger.Info("deleted the directory of a moved shard", "shard", number)
 	}
 }

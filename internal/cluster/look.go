@@ -57,7 +57,7 @@ func (h *Host) run() {
 			if err == nil {
 				h.ledAt.Store(&now)
 			}
-			h.complain("learn what the meta group has decided", err)
+			h.complain("refresh cluster metadata", err)
 		case led:
 			h.ledAt.Store(&now)
 		case lost:
@@ -76,18 +76,18 @@ func (h *Host) look() {
 	h.tickApart()
 	h.noteSaid()
 	h.complain("register this node", h.register())
-	h.complain("go on with what is left of a shard", h.survive())
+	h.complain("recover a shard from its surviving replica", h.survive())
 	h.openShards()
 	h.closeShards()
 	h.forsake()
 	if h.meta.Status().Role == replica.Leader {
-		h.complain("place the shards", h.govern())
+		h.complain("place shards", h.govern())
 	}
 	for _, g := range h.groups() {
 		h.count(&g)
 		if g.leads() {
 			h.noteActive(&g)
-			h.complain("change the members of a group", h.tend(&g))
+			h.complain("change Raft group membership", h.tend(&g))
 			h.handOver(&g)
 		}
 		h.refuseAppends(&g, h.heir(&g))
@@ -148,7 +148,7 @@ func (h *Host) complain(what string, err error) {
 	switch errs.CodeOf(err) {
 	case "", errs.NoLeader, errs.Busy, errs.UnknownOutcome, errs.Conflict:
 	default:
-		h.o.Logger.Warn("could not "+what+"; trying again", "error", err)
+		h.o.Logger.Warn("failed to "+what+"; retrying", "error", err)
 	}
 }
 
@@ -185,7 +185,7 @@ func (h *Host) registerWithin(ctx context.Context) error {
 
 func (h *Host) removed(node string) {
 	if h.o.Removed != nil {
-		h.o.Removed(errs.New(errs.Unavailable, "node %s was removed from the cluster, so it stops; with an empty data folder it can join again as a new one", node))
+		h.o.Removed(errs.New(errs.Unavailable, "node %s was removed from the cluster and is shutting down; it can rejoin as a new node with an empty data directory", node))
 	}
 }
 
@@ -256,7 +256,7 @@ func (h *Host) raise(ctx context.Context) error {
 	if err := h.meta.Raise(ctx, level); err != nil {
 		return err
 	}
-	h.o.Logger.Info("every node knows a higher feature level; the cluster follows it from now on, and older versions are refused", "level", level)
+	h.o.Logger.Info("raised the cluster feature level; older versions can no longer join", "level", level)
 	return nil
 }
 
@@ -291,7 +291,7 @@ func (h *Host) tellChanges(g *group, changes []replica.ConfChange) {
 		change replica.Change
 		what   string
 	}{
-		{replica.AddLearner, "adding a replica"}, {replica.AddVoter, "replicas have caught up and vote from now on"}, {replica.Remove, "removing a replica"},
+		{replica.AddLearner, "adding a replica"}, {replica.AddVoter, "promoting caught-up replicas to voters"}, {replica.Remove, "removing a replica"},
 	} {
 		if names := names[does.change]; len(names) > 0 {
 			h.o.Logger.Info(does.what, "group", g.number, "replicas", names)
@@ -354,7 +354,7 @@ func (h *Host) handOver(g *group) {
 		return
 	}
 	if next != shall {
-		h.o.Logger.Warn("handing over the leadership", "group", g.number, "to", h.name(next), "reason", reluctant)
+		h.o.Logger.Warn("transferring leadership", "group", g.number, "to", h.name(next), "reason", reluctant)
 	}
 	_ = g.control.Transfer(next)
 }

@@ -18,7 +18,7 @@ func (h *Host) MoveShard(ctx context.Context, number uint32, from, to string) er
 	}
 	s, ok := m.Shard(number)
 	if !ok {
-		return errs.New(errs.NotFound, "there is no shard %d", number).With("field", "shard")
+		return errs.New(errs.NotFound, "shard %d not found", number).With("field", "shard")
 	}
 	next, err := h.moved(s, from, to)
 	if err != nil {
@@ -55,7 +55,7 @@ func (h *Host) moved(s meta.Shard, from, to string) (meta.Shard, error) {
 	for i, name := range []string{from, to} {
 		m, ok := h.member(name)
 		if !ok {
-			return s, errs.New(errs.NotFound, "there is no node %s in the cluster", name).With("node", name)
+			return s, errs.New(errs.NotFound, "node %s not found in the cluster", name).With("node", name)
 		}
 		ends[i] = m
 	}
@@ -64,9 +64,9 @@ func (h *Host) moved(s meta.Shard, from, to string) (meta.Shard, error) {
 	case !slices.Contains(s.Replicas, was.Replica):
 		return s, errs.New(errs.Invalid, "node %s has no replica of shard %d", from, s.Number).With("field", "from_node_id")
 	case slices.Contains(s.Replicas, now.Replica):
-		return s, errs.New(errs.Invalid, "node %s has a replica of shard %d already", to, s.Number).With("field", "to_node_id")
+		return s, errs.New(errs.Invalid, "node %s already has a replica of shard %d", to, s.Number).With("field", "to_node_id")
 	case !now.Leads():
-		return s, errs.New(errs.Conflict, "node %s drains or stops, and gets no replica: end that first (gesta cluster undrain %s)", to, to).With("node", to)
+		return s, errs.New(errs.Conflict, "node %s is draining or stopping and cannot receive a replica; undrain it first (gesta cluster undrain %s)", to, to).With("node", to)
 	}
 	s.Replicas = append(slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == was.Replica }), now.Replica)
 	slices.Sort(s.Replicas)
@@ -82,7 +82,7 @@ func (h *Host) mayMove(s meta.Shard, from, to string) error {
 	nodes := h.Nodes()
 	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Member.Node == to })
 	if i < 0 || nodes[i].Silent {
-		return errs.New(errs.Conflict, "nothing is heard of node %s: start it first", to).With("node", to)
+		return errs.New(errs.Conflict, "node %s is unreachable; start it first", to).With("node", to)
 	}
 	v := h.viewShard(s, nodes)
 	if err := v.changeable(); err != nil {
@@ -90,7 +90,7 @@ func (h *Host) mayMove(s meta.Shard, from, to string) error {
 	}
 	if v.Tolerates == 0 && len(v.Voters) > 1 && slices.Contains(v.Voters, from) && !slices.Contains(v.Lost, from) {
 		// From a node that is lost it moves: that mends it.
-		return errs.New(errs.Conflict, "shard %d bears no loss of a node now, and node %s is one that it decides by: bring the others back first", s.Number, from).With("node", from)
+		return errs.New(errs.Conflict, "shard %d cannot tolerate another failure, and its quorum depends on node %s; restore the other replicas first", s.Number, from).With("node", from)
 	}
 	return nil
 }

@@ -127,7 +127,7 @@ const Feature = meta.Feature
 type Alone struct{}
 
 func errAlone() error {
-	return errs.New(errs.Unavailable, "this node listens to no peers: start it with --peer-listen")
+	return errs.New(errs.Unavailable, "this node has no peer listener; start it with --peer-listen")
 }
 
 // Send loses everything.

@@ -96,7 +96,7 @@ func (h *Host) Ready() (bool, []string) {
 	default:
 		why = append(h.awaited(), h.lame()...)
 		if o, known := m.Member(h.id.Replica); known && o.Peer != h.o.Self.Peer { // the next node that restarts would look for it where it was
-			why = append(why, "the node has moved to "+h.o.Self.Peer+" and has yet to register that with a leader")
+			why = append(why, "new peer address "+h.o.Self.Peer+" is not registered with the leader yet")
 		}
 	}
 	return len(why) == 0, why
@@ -106,7 +106,7 @@ func (h *Host) Ready() (bool, []string) {
 func (h *Host) continued() (why []string) {
 	for _, id := range h.others() {
 		if node := h.name(id); h.o.Transport.Seceded(id) {
-			why = append(why, fmt.Sprintf("another cluster continues this node's data: gesta recover made it of node %s. Stop this node, and let it join that cluster with an empty data folder; to keep this cluster instead, stop node %s and remove it here (gesta cluster remove %s)", node, node, node))
+			why = append(why, fmt.Sprintf("node %s was split into a new cluster by gesta recover. Stop this node and join it to that cluster with an empty data directory; to keep this cluster instead, stop node %s and remove it here (gesta cluster remove %s)", node, node, node))
 		}
 	}
 	return why
@@ -115,7 +115,7 @@ func (h *Host) continued() (why []string) {
 // troubles tells what is wrong with the groups here.
 func (h *Host) troubles() (why []string) {
 	if err := h.meta.Stopped(); err != nil {
-		why = append(why, fmt.Sprintf("the meta group stopped: %v", err))
+		why = append(why, fmt.Sprintf("meta group stopped: %v", err))
 	}
 	for _, s := range h.locals() {
 		_, reasons := s.Ready()
@@ -153,7 +153,7 @@ func (h *Host) awaited() (why []string) {
 	unserved := !since.IsZero() && h.o.Clock.Now().Sub(since) > unservedAfter
 	for _, number := range behind {
 		if leader, open := h.leaderOf(number); leader != 0 || !open || !unserved {
-			why = append(why, "the node has started and has yet to catch up with "+groupName(number))
+			why = append(why, "node is still catching up with "+groupName(number))
 		}
 	}
 	return why
@@ -185,9 +185,9 @@ func (h *Host) whyCutOff(size int) string {
 		}
 	}
 	if answers {
-		return fmt.Sprintf("the other nodes answer, and none reaches this one, which they look for at %s: correct its --peer-advertise or its certificate, or mend the network; their own status says why", h.o.Self.Peer)
+		return fmt.Sprintf("other nodes are reachable but cannot connect to this node at %s; check its --peer-advertise, its certificate and the network, and see their status for details", h.o.Self.Peer)
 	}
-	why := fmt.Sprintf("too few of the %d nodes of the cluster can be reached from here, and no leader: start them, or mend the network", size)
+	why := fmt.Sprintf("no leader, and too few of the cluster's %d nodes are reachable; start them, or check the network", size)
 	if len(causes) > 0 {
 		why += " (" + strings.Join(causes, "; ") + ")"
 	}

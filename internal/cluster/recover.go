@@ -32,7 +32,7 @@ func (h *Host) recover(ctx context.Context) error {
 		if err := h.meta.RemoveMember(ctx, m.Node, m.Replica, nil); err != nil {
 			return err
 		}
-		h.o.Logger.Warn("a node was removed by the forced recovery; with an empty data folder it can join again", "node", m.Node)
+		h.o.Logger.Warn("forced recovery removed a node; it can rejoin with an empty data directory", "node", m.Node)
 	}
 	for _, f := range h.Absent() {
 		if f.Replica == h.id.Replica {
@@ -61,7 +61,7 @@ func (h *Host) fork(ctx context.Context, s meta.Shard) error {
 		return err
 	}
 	if local == nil {
-		h.o.Logger.Error("this node has no replica of a shard: its events are lost unless another node's folder is recovered instead; it begins anew, empty", "shard", s.Number)
+		h.o.Logger.Error("no local replica of shard; recreating it empty. Its events are lost unless another node's data directory is recovered instead", "shard", s.Number)
 		return h.meta.RescueShard(ctx, s.Number, true, 0)
 	}
 	if err := local.Barrier(ctx); err != nil {
@@ -75,7 +75,7 @@ func (h *Host) fork(ctx context.Context, s meta.Shard) error {
 		return err
 	}
 	h.noteLineage(next)
-	h.o.Logger.Warn("the shard goes on with a new history; positions beyond this offset are refused", "shard", s.Number, "offset", st.LastOffset)
+	h.o.Logger.Warn("shard started a new history; older positions beyond this offset are rejected", "shard", s.Number, "offset", st.LastOffset)
 	return nil
 }
 

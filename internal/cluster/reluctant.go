@@ -27,11 +27,11 @@ func (h *Host) reluctant() string {
 	case self.Stopping || h.stopping.Load():
 		return "the node is stopping"
 	case h.meta.Stopped() != nil: // the first event of a topic waits for it
-		return "the meta group has stopped on the node"
+		return "the meta group has stopped on this node"
 	case h.low.Load() != nil:
 		return "the disk is nearly full"
 	case slices.ContainsFunc(nodes, func(n Node) bool { return n.Self && clockWrong(&n, nodes) }):
-		return "the clock is more than a second from that of most nodes"
+		return "the clock differs from most nodes by more than one second"
 	case slow(h.diskPace()):
 		return diskSlow
 	}
@@ -42,7 +42,7 @@ func (h *Host) reluctant() string {
 // with a slow one holds up everybody; a follower with one holds up nobody.
 const slowDisk = 250 * time.Millisecond
 
-const diskSlow = "the disk is slow, and another's is not"
+const diskSlow = "the disk is slower than another node's"
 
 // quicker is how many times quicker another disk must be to be worth a change of the leader.
 const quicker = 4

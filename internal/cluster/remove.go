@@ -37,7 +37,7 @@ func (h *Host) answerRemove(ctx context.Context, body []byte) (any, error) {
 	case h.removing <- struct{}{}:
 		defer func() { <-h.removing }()
 	case <-ctx.Done():
-		return nil, errs.New(errs.Busy, "another node is being removed: try again later")
+		return nil, errs.New(errs.Busy, "another node removal is in progress; retry later")
 	}
 	member, ok := h.member(n.Node)
 	if _, expected := m.IsExpected(n.Node); expected && !ok {
@@ -47,7 +47,7 @@ func (h *Host) answerRemove(ctx context.Context, body []byte) (any, error) {
 	if absent && !ok {
 		member = meta.Member{Node: n.Node, Replica: founder.Replica}
 	} else if !ok {
-		return nil, errs.New(errs.NotFound, "there is no node %s in the cluster", n.Node).With("node", n.Node)
+		return nil, errs.New(errs.NotFound, "node %s not found in the cluster", n.Node).With("node", n.Node)
 	}
 	check := h.checkRemoval
 	if n.AcceptLoss {
@@ -91,12 +91,12 @@ func (h *Host) strike(ctx context.Context, f Founder, places map[uint32][]uint64
 // enough to change the group that it still counts in. It gives the groups that can do without it.
 func (h *Host) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
 	if len(h.meta.Members()) == 1 {
-		return nil, errs.New(errs.Conflict, "node %s is the only one of the cluster: stop it instead", member.Node).With("node", member.Node)
+		return nil, errs.New(errs.Conflict, "cannot remove node %s: it is the only node in the cluster; stop it instead", member.Node).With("node", member.Node)
 	}
 	began, groups := h.o.Clock.Now(), h.groupsWith(member)
 	err := atOnce(ctx, groups, func(ctx context.Context, number uint32) error { return h.checkGroup(ctx, number, member) })
 	if err == nil && h.o.Clock.Now().Sub(began) > spareFor/2 {
-		err = errs.New(errs.Busy, "the groups of node %s took long to answer, and may have changed since: try again", member.Node).With("node", member.Node)
+		err = errs.New(errs.Busy, "checking the Raft groups of node %s took too long, and their membership may have changed; retry", member.Node).With("node", member.Node)
 	}
 	if err == nil {
 		return groups, nil
@@ -112,7 +112,7 @@ func (h *Host) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, 
 // while the node answers, for then nothing need be lost.
 func (h *Host) acceptLoss(ctx context.Context, member meta.Member) ([]uint32, error) {
 	if h.reached(member.Replica) {
-		return nil, errs.New(errs.Conflict, "node %s answers: no event need be lost. Let it hand over what it has (gesta cluster remove without --accept-data-loss), or stop it first when its disk is what was lost", member.Node).With("node", member.Node)
+		return nil, errs.New(errs.Conflict, "node %s is reachable, so data loss is avoidable; run gesta cluster remove without --accept-data-loss, or stop the node first if its disk was lost", member.Node).With("node", member.Node)
 	}
 	if err := h.checkGroup(ctx, metaGroup, member); err != nil {
 		return nil, err
@@ -123,7 +123,7 @@ func (h *Host) acceptLoss(ctx context.Context, member meta.Member) ([]uint32, er
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Conflict {
 			return err
 		}
-		h.o.Logger.Warn("events may be lost: a shard goes on with what is left of it, because a node is removed for good without which it has no majority", "shard", number, "node", member.Node)
+		h.o.Logger.Warn("removing a node that the shard needs for quorum; continuing from the surviving replicas, which may lose events", "shard", number, "node", member.Node)
 		return h.meta.RescueShard(ctx, number, true, 0)
 	})
 }
@@ -151,18 +151,17 @@ func (h *Host) checkGroup(ctx context.Context, number uint32, member meta.Member
 	ms, err := h.awaitSpare(ctx, number, member.Replica)
 	switch {
 	case errs.CodeOf(err) == errs.NoLeader:
-		return errs.New(errs.Conflict, "nobody is heard of who leads %s, in which node %s has a replica: it must have a leader before it can go on without that node. %s", groupName(number), member.Node, lastResort(number)).
+		return errs.New(errs.Conflict, "%s has no leader, which is required to remove its replica on node %s. %s", groupName(number), member.Node, lastResort(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
 	case err != nil:
 		return err
 	case !slices.ContainsFunc(ms, func(m replica.Member) bool { return m.ID == member.Replica }):
 		return nil
 	case sole(ms, member.Replica):
-		return errs.New(errs.Conflict, "node %s has the only copy of %s: let another node hold it first (gesta shards move). %s", member.Node, groupName(number), lastResort(number)).
+		return errs.New(errs.Conflict, "node %s has the only replica of %s; move it to another node first (gesta shards move). %s", member.Node, groupName(number), lastResort(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
 	case !h.quorumWithout(ctx, number, ms, member.Replica):
-		return errs.New(errs.Conflict, "without node %s, %s would have no quorum: too few of its other voters answer and "+
-			"have caught up, or there is only one; bring them back first, or let another node join. %s", member.Node, groupName(number), lastResort(number)).
+		return errs.New(errs.Conflict, "without node %s, %s would lose quorum: too few other voters are reachable and caught up; restore them or add a node first. %s", member.Node, groupName(number), lastResort(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
 	}
 	return nil
@@ -238,9 +237,9 @@ func (h *Host) hears(id uint64) bool {
 // lastResort says what helps a group whose majority does not come back.
 func lastResort(number uint32) string {
 	if number == metaGroup {
-		return "When too many nodes are lost for good, see gesta recover"
+		return "If a majority of nodes is permanently lost, see gesta recover"
 	}
-	return "When too many of its nodes are lost for good, remove them with --accept-data-loss"
+	return "If a majority of its nodes is permanently lost, remove them with --accept-data-loss"
 }
 
 func groupName(number uint32) string {

@@ -106,11 +106,11 @@ func (h *Host) scrubbing(o *shard.Options) shard.Scrubbing {
 	s := shard.Scrubbing{
 		FS: o.FS, Dir: o.Dir, Number: o.Number, Pace: h.scrubs, CatchUp: h.pace, Every: scrubEvery, Logger: o.Logger,
 		Repaired: func(first uint64) {
-			o.Logger.Info("a damaged segment was replaced by another replica's", "segment", first)
+			o.Logger.Info("repaired a corrupt segment from another replica", "segment", first)
 			h.o.Listener.repaired(o.Number)
 		},
 		Damaged: func(err error) {
-			o.Logger.Error("a damaged segment cannot be replaced", "error", err)
+			o.Logger.Error("cannot repair a corrupt segment", "error", err)
 			h.o.Listener.damaged(o.Number)
 		},
 	}
@@ -132,12 +132,12 @@ func (h *Host) mend(o shard.Options, cause error) (*shard.Shard, error) {
 	}
 	n, err := shard.Mend(h.context, o.Config, h.scrubbing(&o), cause)
 	if err != nil {
-		return nil, fmt.Errorf("%w; other replicas could not help: %w", cause, err)
+		return nil, fmt.Errorf("%w; repair from other replicas failed: %w", cause, err)
 	}
 	if n == 0 {
 		return nil, cause
 	}
-	o.Logger.Warn("segments were missing or damaged and are replaced by other replicas'", "segments", n)
+	o.Logger.Warn("restored missing or corrupt segments from other replicas", "segments", n)
 	s, err := shard.Open(o)
 	if err != nil {
 		return h.mend(o, err) // each open finds one damaged segment

@@ -20,7 +20,7 @@ func (h *Host) ReplicateShard(ctx context.Context, number uint32, factor int) (m
 	}
 	s, ok := m.Shard(number)
 	if !ok {
-		return s, errs.New(errs.NotFound, "there is no shard %d", number).With("field", "shard")
+		return s, errs.New(errs.NotFound, "shard %d not found", number).With("field", "shard")
 	}
 	if s.Factor == factor {
 		return s, nil
@@ -66,7 +66,7 @@ func (h *Host) replicated(s meta.Shard, factor int) (meta.Shard, error) {
 		s.Leader, s.Pinned = 0, false
 	}
 	if lost := slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return !silent(id) }); 2*len(lost) >= len(s.Replicas) {
-		return s, errs.New(errs.Conflict, "shard %d would be left to nodes that do not answer (%s): start them first, or end the draining of others", s.Number, h.Name(lost[0])).
+		return s, errs.New(errs.Conflict, "shard %d would have no reachable quorum (node %s is unreachable); start the unreachable nodes first, or undrain others", s.Number, h.Name(lost[0])).
 			With("node", h.Name(lost[0]))
 	}
 	return s, nil

@@ -41,7 +41,7 @@ func (h *Host) answerRemnant(ctx context.Context, body []byte) (any, error) {
 	}
 	s := h.Local(q.Shard)
 	if s == nil && h.isClaimed(q.Shard) {
-		return nil, errs.New(errs.Unavailable, "shard %d is being mended or brought up to date on node %s: ask again later", q.Shard, h.o.Self.Node)
+		return nil, errs.New(errs.Unavailable, "shard %d is being repaired or is catching up on node %s; retry later", q.Shard, h.o.Self.Node)
 	}
 	if s == nil {
 		return remnant{}, h.Stopped(q.Shard) // one that does not open may hold more than all others
@@ -93,7 +93,7 @@ func (h *Host) rescueShard(ctx context.Context, number uint32) error {
 	case err != nil:
 		if now := h.o.Clock.Now(); now.Sub(h.waited) > tellEvery {
 			h.waited = now
-			h.o.Logger.Warn("a shard that lost too many replicas waits until every node has said what it holds: start the one that does not answer, or remove it as well", "shard", number, "error", err)
+			h.o.Logger.Warn("cannot recover shard until every node reports its replica; start the unreachable node, or remove it too", "shard", number, "error", err)
 		}
 		return nil
 	case best.Led:
@@ -136,7 +136,7 @@ func (h *Host) survive() error {
 
 func (h *Host) goOnAlone(s meta.Shard) error {
 	if err := h.takeOut(s.Number); err != nil {
-		h.o.Logger.Warn("shard not closed well", "shard", s.Number, "error", err)
+		h.o.Logger.Warn("failed to close shard", "shard", s.Number, "error", err)
 	}
 	o := h.o.Shard(s.Number)
 	if err := shard.Recover(o.Config, o.FS, o.Dir); err != nil {
@@ -156,5 +156,5 @@ func (h *Host) goOnAlone(s meta.Shard) error {
 
 // unforked is why a shard takes no appends between the moment when its last copy goes on and the one when it has a new history.
 func unforked(s meta.Shard) *errs.Error {
-	return errs.New(errs.NoLeader, "shard %d goes on with what is left of it, in a moment; nothing was written: try again", s.Number)
+	return errs.New(errs.NoLeader, "shard %d is recovering from its surviving replica; nothing was written, retry", s.Number)
 }

@@ -53,12 +53,12 @@ func (h *Host) spare(ctx context.Context, number uint32, id uint64) (ms []replic
 		leader = h.Leader(number)
 	}
 	if leader == 0 {
-		return nil, errs.New(errs.NoLeader, "the leader of %s is not known here", groupName(number))
+		return nil, errs.New(errs.NoLeader, "%s has no known leader", groupName(number))
 	}
 	s, _ := h.meta.Shard(number)
 	err = h.askWithin(ctx, askTimeout, leader, methodSpare, sparing{number, id, s.Replicas}, &ms)
 	if code := errs.CodeOf(err); leader != h.id.Replica && (code == errs.Unavailable || code == errs.UnknownOutcome) { // it was a question: nothing became of it
-		err = errs.New(errs.NoLeader, "the leader of %s does not answer: %w", groupName(number), err)
+		err = errs.New(errs.NoLeader, "the leader of %s is unreachable: %w", groupName(number), err)
 	}
 	return ms, err
 }
@@ -81,7 +81,7 @@ func (h *Host) answerSpare(_ context.Context, body []byte) (any, error) {
 		if g.number == q.Group && g.leads() {
 			ms, err := g.control.Settled()
 			if err == nil && g.leansOn(q.Replica, q.Wanted) {
-				err = errs.New(errs.Busy, "%s is about to have fewer replicas, one of them on the node; try again when it has", groupName(g.number))
+				err = errs.New(errs.Busy, "%s is being reduced to fewer replicas, including one on this node; retry when the change completes", groupName(g.number))
 			}
 			if err == nil {
 				h.spared[q.Group] = spared{q.Replica, h.o.Clock.Now()}
@@ -89,7 +89,7 @@ func (h *Host) answerSpare(_ context.Context, body []byte) (any, error) {
 			return ms, err
 		}
 	}
-	return nil, errs.New(errs.NoLeader, "node %s does not lead %s", h.o.Self.Node, groupName(q.Group))
+	return nil, errs.New(errs.NoLeader, "node %s is not the leader of %s", h.o.Self.Node, groupName(q.Group))
 }
 
 // leansOn tells that a group is about to be left to fewer voters, of which this one is heard of. It may be the only one, and whoever leads next
@@ -123,8 +123,7 @@ func (h *Host) runs(ctx context.Context, id uint64, group uint32) bool {
 func (h *Host) answerRuns(_ context.Context, body []byte) (any, error) {
 	q, err := decode[asked](body)
 	if err == nil && !h.holds(q.Shard) {
-		err = errs.New(errs.Unavailable, "the replica of %s on node %s does not run, or has lost the end of its log and "+
-			"not caught up yet", groupName(q.Shard), h.o.Self.Node)
+		err = errs.New(errs.Unavailable, "the replica of %s on node %s is stopped, or has lost the end of its log and is still catching up", groupName(q.Shard), h.o.Self.Node)
 	}
 	return struct{}{}, err
 }

@@ -76,7 +76,7 @@ func (h *Host) noteStopped(number uint32, why error) {
 	}
 	h.mu.Unlock()
 	if why != nil && (was == nil || was.Error() != why.Error()) {
-		h.o.Logger.Error("the shard's replica does not open, and stays stopped; the rest of the node goes on", "shard", number, "error", why)
+		h.o.Logger.Error("failed to open shard replica; it stays stopped while the rest of the node continues", "shard", number, "error", why)
 	}
 }
 

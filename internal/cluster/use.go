@@ -19,7 +19,7 @@ const (
 // nothing was written: no_leader when the meta group does not answer.
 func (h *Host) useTopics(names []string) error {
 	if failed := h.unmarked.Load(); failed != 0 && h.o.Clock.Now().UnixNano()-failed < int64(useAgain) {
-		return errNotMarked(errs.New(errs.Unavailable, "it did not a moment ago"))
+		return errNotMarked(errs.New(errs.Unavailable, "a recent attempt failed"))
 	}
 	slices.Sort(names)
 	ctx, cancel := context.WithTimeout(h.context, useTimeout)
@@ -33,5 +33,5 @@ func (h *Host) useTopics(names []string) error {
 }
 
 func errNotMarked(why error) error {
-	return errs.New(errs.NoLeader, "the cluster did not answer whether the topic is still there, which the first event of a topic waits for; nothing was written: try again (%w)", why)
+	return errs.New(errs.NoLeader, "cannot confirm with the meta group that the topic exists, which its first event requires; nothing was written, retry (%w)", why)
 }

@@ -55,12 +55,12 @@ func (v *GroupView) changeable() error {
 	if err := v.decides(); err != nil || v.Settled {
 		return err
 	}
-	return errs.New(errs.Conflict, "the replicas of shard %d are changing: try again when they have settled", v.Number)
+	return errs.New(errs.Conflict, "a membership change of shard %d is in progress; retry when it completes", v.Number)
 }
 
 func (v *GroupView) decides() error {
 	if v.Tolerates < 0 {
-		return errs.New(errs.Conflict, "a majority of the replicas of shard %d does not answer, or does not store what the leader has: bring their nodes back first, or free space on their disks", v.Number)
+		return errs.New(errs.Conflict, "a majority of the replicas of shard %d is unreachable or not storing new entries; restore their nodes, or free disk space on them", v.Number)
 	}
 	return nil
 }

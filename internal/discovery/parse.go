@@ -16,13 +16,13 @@ type Finder interface {
 	Seeds(ctx context.Context) ([]string, error)
 }
 
-const forms = "write static:HOST:PORT,…, dns:NAME:PORT, srv:NAME, or kubernetes:LABEL=VALUE[,namespace=NAMESPACE][,port=NAME]"
+const forms = "use static:HOST:PORT,…, dns:NAME:PORT, srv:NAME, or kubernetes:LABEL=VALUE[,namespace=NAMESPACE][,port=NAME]"
 
 // Parse reads the setting, in one of the forms that the package names. The error is invalid. Nothing is asked of anybody yet.
 func Parse(setting string) (Finder, error) {
 	kind, rest, found := strings.Cut(setting, ":")
 	if !found || rest == "" {
-		return nil, errs.New(errs.Invalid, "%q says no way to find peers: %s", setting, forms)
+		return nil, errs.New(errs.Invalid, "invalid peer discovery setting %q; %s", setting, forms)
 	}
 	switch kind {
 	case "static":
@@ -34,7 +34,7 @@ func Parse(setting string) (Finder, error) {
 	case "kubernetes":
 		return parsed(kubernetes.Parse(rest))
 	}
-	return nil, errs.New(errs.Invalid, "%q is no way to find peers: %s", kind, forms)
+	return nil, errs.New(errs.Invalid, "unknown peer discovery method %q; %s", kind, forms)
 }
 
 // parsed keeps a nil pointer from becoming a Finder that is not nil.

@@ -22,7 +22,7 @@ func (p *parts) check(lim *limits.Limits, s *seen) (name string, bad *problem) {
 		return "type", bad
 	}
 	if p.schemaVersion > math.MaxUint32 {
-		return "schema_version", invalid("is %d; it must be at most %d", p.schemaVersion, uint32(math.MaxUint32))
+		return "schema_version", invalid("must be at most %[2]d, got %[1]d", p.schemaVersion, uint32(math.MaxUint32))
 	}
 	if len(p.data) > lim.EventBytes {
 		return "data", over("event_bytes", len(p.data), lim.EventBytes, "bytes")
@@ -55,10 +55,10 @@ const (
 
 func (p *parts) timeProblem() *problem {
 	if p.seconds < firstSecond || p.seconds > lastSecond {
-		return invalid("is outside of the years 1 to 9999")
+		return invalid("must be between the years 1 and 9999")
 	}
 	if p.nanos < 0 || p.nanos > 999_999_999 {
-		return invalid("has %d nanoseconds; it must be 0 to 999,999,999", p.nanos)
+		return invalid("has %d nanoseconds; the valid range is 0 to 999,999,999", p.nanos)
 	}
 	return nil
 }
@@ -75,11 +75,11 @@ func (p *parts) metadataProblem(lim *limits.Limits) *problem {
 		size += len(m.name) + len(m.value)
 		switch {
 		case len(m.name) == 0:
-			return invalid("has an entry without a name")
+			return invalid("has an entry with an empty name")
 		case !utf8.Valid(m.name) || !utf8.Valid(m.value):
 			return invalid("entry %.80q is not valid UTF-8", m.name)
 		case i > 0 && bytes.Equal(m.name, p.metadata[i-1].name):
-			return invalid("has the name %.80q twice", m.name)
+			return invalid("has duplicate name %.80q", m.name)
 		}
 	}
 	if size > lim.MetadataBytes {
@@ -99,7 +99,7 @@ func (p *parts) checkTags(lim *limits.Limits, s *seen) (name string, bad *proble
 	}
 	for i, tag := range p.tags {
 		if len(tag) == 0 {
-			return "tags[" + strconv.Itoa(i) + "]", invalid("is empty")
+			return "tags[" + strconv.Itoa(i) + "]", invalid("must not be empty")
 		}
 		if bad := textProblem(tag, "tag_bytes", lim.TagBytes); bad != nil {
 			return "tags[" + strconv.Itoa(i) + "]", bad
@@ -108,7 +108,7 @@ func (p *parts) checkTags(lim *limits.Limits, s *seen) (name string, bad *proble
 	hash := func(seed maphash.Seed, i int) uint64 { return maphash.Bytes(seed, p.tags[i]) }
 	equal := func(i, j int) bool { return bytes.Equal(p.tags[i], p.tags[j]) }
 	if _, second, found := s.twins(len(p.tags), hash, equal); found {
-		return "tags[" + strconv.Itoa(second) + "]", invalid("%.80q comes twice", p.tags[second])
+		return "tags[" + strconv.Itoa(second) + "]", invalid("%.80q is a duplicate", p.tags[second])
 	}
 	return "", nil
 }

@@ -32,7 +32,7 @@ func CheckMetadata(pairs []Pair, lim *limits.Limits) error {
 // field.
 func CheckCommand(key, command, id string, p *Payload, lim *limits.Limits) error {
 	if key == "" {
-		return invalid("is empty: name the entity").in("key")
+		return invalid("is required").in("key")
 	}
 	if bad := textProblem([]byte(key), "key_bytes", lim.KeyBytes); bad != nil {
 		return bad.in("key")
@@ -116,7 +116,7 @@ func (s *Stamper) Prepare(st *Stamp, raw [][]byte, end bool, list []Prepared, li
 		events, slab, err = s.tombstone(st, len(raw), events, slab, lim)
 	}
 	if len(slab) > lim.CommitBytes {
-		return nil, 0, over("commit_bytes", len(slab), lim.CommitBytes, "bytes in all").in("events")
+		return nil, 0, over("commit_bytes", len(slab), lim.CommitBytes, "bytes in total").in("events")
 	}
 	return events, len(slab), s.sameIDs(events, err)
 }
@@ -135,10 +135,10 @@ func (s *Stamper) prepare(st *Stamp, i int, b []byte, events []Prepared, slab []
 	name, bad := p.scan(b)
 	s.scratch = s.scratch[:0]
 	if bad == nil && string(p.typ) == Tombstone {
-		name, bad = "type", invalid("is %s, which is the server's own: set delete in the decision", Tombstone)
+		name, bad = "type", invalid("%s is reserved; set delete in the decision instead", Tombstone)
 	}
 	if bad == nil && st.Declared != nil && !st.Declared(p.typ, uint32(p.schemaVersion)) {
-		name, bad = "type", invalid("is %.80q in version %d, which the handler has not declared: name it in hello", p.typ, p.schemaVersion)
+		name, bad = "type", invalid("%.80q (version %d) was not declared by the handler; list it in the Hello message", p.typ, p.schemaVersion)
 	}
 	if bad == nil {
 		s.complete(st, i, &p)
@@ -214,7 +214,7 @@ func (s *Stamper) sameIDs(events []Prepared, err error) error {
 		return err
 	}
 	if first, second, found := s.seen.sameEvents(events); found {
-		return errs.New(errs.Invalid, "events[%d].id is also that of events[%d]: ids must differ", second, first).With("field", "events")
+		return errs.New(errs.Invalid, "events[%d].id duplicates events[%d]; IDs must be unique", second, first).With("field", "events")
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func decode(b []byte, lim *limits.Limits, newID func() string, traceparent []byt
 func FromProto(m *gestav1.AppendRequest, lim *limits.Limits, newID func() string) (*Commit, error) {
 	b, err := proto.Marshal(m)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "the request cannot be encoded: %w", err)
+		return nil, errs.New(errs.Invalid, "cannot encode request: %w", err)
 	}
 	return DecodeAppendRequest(b, lim, newID)
 }
@@ -174,7 +174,7 @@ func (e *Expect) scan(b []byte) *problem {
 }
 
 func unknownState(state uint64) *problem {
-	return invalid("has the unknown state %d: use any, none, exists or a revision", state)
+	return invalid("has unknown state %d; use any, none, exists or a revision", state)
 }
 
 var states = map[uint64]ExpectKind{
@@ -223,6 +223,6 @@ func (m *maker) decodeStreamEvents(b []byte, list []Prepared) (n int, err error)
 }
 
 func unknownField(f *wire.Field) *problem {
-	const text = "has the field %d (wire type %d), which this version does not know: upgrade the server, or do not use it"
+	const text = "has unknown field %d (wire type %d); upgrade the server, or omit the field"
 	return &problem{code: errs.Unsupported, text: fmt.Sprintf(text, f.Number, f.Type)}
 }

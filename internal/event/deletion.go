@@ -13,7 +13,7 @@ func (m *maker) checkDeletions(events []Prepared) error {
 	for i := range events {
 		if string(events[i].Type) == Tombstone && i < len(events)-1 {
 			m.event = i
-			return m.refuse("type", invalid("is %s, which ends the stream: it must be the last event of its stream in a commit", Tombstone))
+			return m.refuse("type", invalid("%s deletes the stream and must be its last event in the commit", Tombstone))
 		}
 	}
 	return nil
@@ -23,9 +23,9 @@ func (m *maker) checkDeletions(events []Prepared) error {
 func (m *maker) deletionProblem(p *parts) (name string, bad *problem) {
 	switch {
 	case len(p.data) > 0:
-		return "data", invalid("has %d bytes, and an event of type %s has none: it ends the stream; use another type for what is to be said", len(p.data), Tombstone)
+		return "data", invalid("has %d bytes, but must be empty for a %s event; put the data in an event of another type", len(p.data), Tombstone)
 	case len(m.commit.Streams[m.stream].Key) == 0:
-		return "type", invalid("is %s, which ends an entity, and the stream has no key: name the entity", Tombstone)
+		return "type", invalid("%s deletes an entity and requires a stream key", Tombstone)
 	}
 	return "", nil
 }

@@ -88,7 +88,7 @@ func NewErasure(id string, e *Erasure) *Commit {
 // ParseErasure reads the data of an event of NewErasure, which is of the stream with the name.
 func ParseErasure(name string, data []byte) (e Erasure, err error) {
 	if err := json.Unmarshal(data, &e); err != nil {
-		return e, errs.New(errs.Corrupt, "the erasure %s does not parse: %w", name, err)
+		return e, errs.New(errs.Corrupt, "cannot decode erasure %s: %w", name, err)
 	}
 	return e, nil
 }

@@ -19,10 +19,10 @@ func (m *maker) beginAt(s *Append, first uint64) error {
 	case first == 0:
 		return nil
 	case first > MostFirstRevision:
-		const text = "is %d: a stream begins at revision %d at most"
+		const text = "%d exceeds the maximum of %d"
 		return m.refuse("first_revision", invalid(text, first, uint64(MostFirstRevision)))
 	case !s.Expect.Met(0):
-		const text = "is of a stream with events, and first_revision begins one: leave out one of them"
+		const text = "requires existing events, but first_revision starts a new stream; omit one of them"
 		return m.refuse("expectation", invalid(text))
 	}
 	if s.Expect = (Expect{Kind: None}); first > 1 {
@@ -59,7 +59,7 @@ func (m *maker) decodeStreamStates(b []byte, states []State) ([]State, error) {
 		}
 		switch {
 		case m.stream > 0:
-			const text = "are given, and a commit carries those of its first stream alone: append to the others by themselves"
+			const text = "are supported only on the first stream of a commit; append to the other streams separately"
 			return nil, m.refuse("states", invalid(text))
 		case len(states) == len(m.commit.Streams[0].Events):
 			return nil, m.refuseStates()
@@ -119,13 +119,13 @@ func (m *maker) carry(states []State) error {
 		c.Bytes += c.EarlierBytes()
 	}
 	if c.Bytes > m.lim.CommitBytes {
-		return m.refuse("states", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in all, with the events"))
+		return m.refuse("states", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total, including events"))
 	}
 	return nil
 }
 
 func (m *maker) refuseStates() error {
-	const text = "are not as many as the events: give one for each, or that after the last event alone"
+	const text = "must contain one state per event, or only the state after the last event"
 	return m.refuse("states", invalid(text))
 }
 
@@ -133,11 +133,11 @@ func (m *maker) refuseStates() error {
 func (m *maker) checkState(s *State, i int, deleted bool) error {
 	switch empty := s.Type == "" && s.Version == 0 && s.ContentType == "" && len(s.Data) == 0; {
 	case deleted && !empty:
-		return m.refuse(stateField(i), invalid("follows a deletion, which leads to none: leave it empty"))
+		return m.refuse(stateField(i), invalid("must be empty after a deletion"))
 	case !deleted && empty:
-		return m.refuse(stateField(i), invalid("is empty: name its type, or leave out the states"))
+		return m.refuse(stateField(i), invalid("is empty; set its type, or omit states"))
 	case s.Type == Tombstone:
-		const text = "has the type %s, which is the server's own: use another one"
+		const text = "has the reserved type %s; use another type"
 		return m.refuse(stateField(i), invalid(text, Tombstone))
 	}
 	return CheckPayload("streams[0]."+stateField(i), &s.Payload, "state_bytes", m.lim.StateBytes)

@@ -59,11 +59,11 @@ type one struct {
 func (m *maker) begin(streams, events, size int) (list []Prepared, err error) {
 	switch {
 	case streams == 0:
-		return nil, m.refuse("streams", invalid("is empty: name at least one stream"))
+		return nil, m.refuse("streams", invalid("must contain at least one stream"))
 	case streams > m.lim.CommitStreams:
 		return nil, m.refuse("streams", over("commit_streams", streams, m.lim.CommitStreams, "streams"))
 	case events > m.lim.CommitEvents:
-		return nil, m.refuse("events", over("commit_events", events, m.lim.CommitEvents, "events in all"))
+		return nil, m.refuse("events", over("commit_events", events, m.lim.CommitEvents, "events in total"))
 	}
 	if m.traceparent != nil {
 		size += events * traceparentRoom
@@ -148,7 +148,7 @@ func (m *maker) endStream(list []Prepared, n int) (rest []Prepared, err error) {
 	}
 	m.event = -1
 	if n == 0 {
-		return nil, m.refuse("events", invalid("is empty: append at least one event"))
+		return nil, m.refuse("events", invalid("must contain at least one event"))
 	}
 	m.commit.Streams[m.stream].Events = list[:n:n]
 	return list[n:], nil
@@ -159,7 +159,7 @@ func (m *maker) checkWhole() error {
 	m.stream = -1
 	c := m.commit
 	if c.Bytes > m.lim.CommitBytes {
-		return m.refuse("events", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in all"))
+		return m.refuse("events", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total"))
 	}
 	for i := range c.Streams {
 		if err := m.checkIDs(i); err != nil {
@@ -174,7 +174,7 @@ func (m *maker) checkWhole() error {
 	}
 	if first, second, found := m.seen.twins(len(c.Streams), hash, equal); found {
 		m.stream = second
-		return m.refuse("", invalid("is the same stream as streams[%d]: put its events there", first))
+		return m.refuse("", invalid("is the same stream as streams[%d]; merge their events", first))
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func (m *maker) checkIDs(stream int) error {
 	events := m.commit.Streams[stream].Events
 	if first, second, found := m.seen.sameEvents(events); found {
 		m.stream, m.event = stream, second
-		return m.refuse("id", invalid("%.80q is also that of events[%d] of the same stream and source: ids must differ",
+		return m.refuse("id", invalid("%.80q duplicates events[%d] of the same stream and source; IDs must be unique",
 			events[second].ID, first))
 	}
 	return nil

@@ -26,13 +26,13 @@ func invalid(format string, args ...any) *problem {
 }
 
 func over(limit string, got, most int, unit string) *problem {
-	return &problem{code: errs.TooLarge, text: fmt.Sprintf("has %d %s; the limit %s is %d", got, unit, limit, most), limit: limit, max: most}
+	return &problem{code: errs.TooLarge, text: fmt.Sprintf("has %d %s, exceeding the %s limit of %d", got, unit, limit, most), limit: limit, max: most}
 }
 
 // overFixed is over for a maximum that is no setting.
 func overFixed(limit string, got, most int) *problem {
 	p := over(limit, got, most, "bytes")
-	p.text = fmt.Sprintf("has %d bytes; there can be at most %d, which is fixed", got, most)
+	p.text = fmt.Sprintf("has %d bytes, exceeding the fixed limit of %d", got, most)
 	return p
 }
 
@@ -75,14 +75,14 @@ func CheckID(id string, lim *limits.Limits) error {
 func topicProblem(name []byte, most int) *problem {
 	switch most = min(most, maxTopicBytes); {
 	case len(name) == 0:
-		return invalid("is empty: name one, of a-z, 0-9, '.', '_' and '-'")
+		return invalid("must not be empty; use a-z, 0-9, '.', '_' and '-'")
 	case len(name) > most:
 		return over("topic_bytes", len(name), most, "bytes")
 	case string(name) == "." || string(name) == "..":
-		return invalid("%q cannot be used in URLs: choose another name", string(name))
+		return invalid("%q cannot be used in URLs; choose another name", string(name))
 	}
 	if i := notInTopic(name); i >= 0 {
-		return invalid("%q has %q at byte %d: use only a-z, 0-9, '.', '_' and '-' ('/' is kept for namespaces)", string(name), firstRune(name[i:]), i)
+		return invalid("%q has invalid character %q at byte %d; use only a-z, 0-9, '.', '_' and '-' ('/' is reserved for namespaces)", string(name), firstRune(name[i:]), i)
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func idProblem(id []byte, lim *limits.Limits) *problem {
 
 func typeProblem(typ []byte, lim *limits.Limits) *problem {
 	if len(typ) == 0 {
-		return invalid("is empty: name what happened, for instance OrderPlaced")
+		return invalid("is required, for example OrderPlaced")
 	}
 	return textProblem(typ, "type_bytes", lim.TypeBytes)
 }
@@ -137,7 +137,7 @@ func contentTypeProblem(v []byte) *problem {
 	}
 	slash := bytes.IndexByte(v, '/')
 	if slash <= 0 || slash == len(v)-1 || !printable(v, ' ') {
-		return invalid("%.80q is not a media type, like application/json", string(v))
+		return invalid("%.80q is not a media type such as application/json", string(v))
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func sourceProblem(v []byte) *problem {
 		return overFixed("source_bytes", len(v), maxSourceBytes)
 	}
 	if !utf8.Valid(v) || hasSpace(v) {
-		return invalid("%.80q is not a URI reference: it has spaces or control characters", v)
+		return invalid("%.80q is not a URI reference: it contains whitespace or control characters", v)
 	}
 	return nil
 }

@@ -170,13 +170,13 @@ func (m *maker) takeDecision(spec *CommitSpec) error {
 	c := m.commit
 	if c.Request, c.Reply, c.State = spec.Request, spec.Reply, spec.State; spec.RestsOn != "" {
 		if c.Streams[0].Expect.Kind != Exact {
-			return m.refuse("rests_on", invalid("is the event at a revision: let the first stream expect it"))
+			return m.refuse("rests_on", invalid("requires an exact expected revision on the first stream"))
 		}
 		c.RestsOn = []byte(spec.RestsOn)
 	}
 	if c.Reply != nil {
 		if spec.CommandID == "" {
-			return m.refuse("reply", invalid("is kept for repeats of a command: give its command_id"))
+			return m.refuse("reply", invalid("requires command_id, because it is stored to answer duplicate commands"))
 		}
 		if err := CheckPayload("reply", c.Reply, "reply_bytes", m.lim.ReplyBytes); err != nil {
 			return err

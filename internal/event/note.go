@@ -62,7 +62,7 @@ func ReadNote(recorded []byte, e *Prepared) (b *Beside, belongs bool, err error)
 		return nil, false, err
 	}
 	if err := json.Unmarshal(r.Data, &n); err != nil {
-		return nil, false, errs.New(errs.Corrupt, "the note of a decision in stream %s does not parse: %w", r.Key, err)
+		return nil, false, errs.New(errs.Corrupt, "cannot decode decision note in stream %s: %w", r.Key, err)
 	}
 	b = &Beside{CommandID: n.Command, Reply: n.Reply, State: n.State, Revision: n.Revision}
 	copy(b.Digest[:], n.Digest)

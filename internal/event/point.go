@@ -80,7 +80,7 @@ func ParsePoint(s string, backwards bool) (Point, error) {
 }
 
 func refusePoint(s, why string) error {
-	return errs.New(errs.Invalid, "%.100q is no starting point: %s", s, why).With("field", "from")
+	return errs.New(errs.Invalid, "invalid starting point %.100q: %s", s, why).With("field", "from")
 }
 
 func parsePosition(token string) (Point, error) {
@@ -114,7 +114,7 @@ func (p *Point) Place() position.List {
 
 func parseID(id string) (Point, error) {
 	if id == "" || !utf8.ValidString(id) {
-		return Point{}, refusePoint("id:"+id, "the id is empty or not valid UTF-8")
+		return Point{}, refusePoint("id:"+id, "the ID is empty or not valid UTF-8")
 	}
 	return Point{Kind: AtID, ID: []byte(id)}, nil
 }
@@ -125,7 +125,7 @@ func parseTime(s string) (Point, error) {
 			return Point{Kind: AtTime, Time: withinNanos(t.UTC())}, nil
 		}
 	}
-	return Point{}, refusePoint("time:"+s, "give the time as 2006-01-02T15:04:05Z (or with an offset, +02:00) or as 2006-01-02 (UTC)")
+	return Point{}, refusePoint("time:"+s, "use 2006-01-02T15:04:05Z (or an offset such as +02:00) or 2006-01-02 (UTC)")
 }
 
 // withinNanos moves a time that nanoseconds since 1970 cannot hold to the nearest one they can: no event is beyond.

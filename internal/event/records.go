@@ -267,22 +267,22 @@ type payload struct {
 
 func (r *payload) fail(format string, args ...any) {
 	if r.err == nil {
-		r.err = errs.New(errs.Corrupt, "a %s record "+format, append([]any{r.kind}, args...)...)
+		r.err = errs.New(errs.Corrupt, "%s record "+format, append([]any{r.kind}, args...)...)
 	}
 	r.b = nil
 }
 
 func (r *payload) format() {
 	if b := r.take(1); len(b) == 1 && b[0] > recordFormat {
-		r.b, r.err = nil, errs.New(errs.Unsupported, "a %s record has format %d and this version reads %d: run the version that wrote it, or a newer one", r.kind, b[0], recordFormat)
+		r.b, r.err = nil, errs.New(errs.Unsupported, "%s record has format %d, but this version supports %d; run the version that wrote it or a newer one", r.kind, b[0], recordFormat)
 	} else if len(b) == 1 && b[0] == 0 {
-		r.fail("has format 0")
+		r.fail("has invalid format 0")
 	}
 }
 
 func (r *payload) take(n int) []byte {
 	if r.err != nil || n > len(r.b) {
-		r.fail("is cut off")
+		r.fail("is truncated")
 		return nil
 	}
 	b := r.b[:n:n]
@@ -307,7 +307,7 @@ func (r *payload) u64() uint64 {
 func (r *payload) uvarint(most uint64) uint64 {
 	v, n := binary.Uvarint(r.b)
 	if r.err != nil || n <= 0 || v > most {
-		r.fail("has a number that is cut off or out of range")
+		r.fail("has a truncated or out-of-range number")
 		return 0
 	}
 	r.b = r.b[n:]
@@ -321,7 +321,7 @@ func (r *payload) bytes() []byte {
 // end gives what went wrong, also when something is left over.
 func (r *payload) end() error {
 	if r.err == nil && len(r.b) > 0 {
-		r.fail("has %d bytes too many", len(r.b))
+		r.fail("has %d trailing bytes", len(r.b))
 	}
 	return r.err
 }

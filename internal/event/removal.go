@@ -266,7 +266,7 @@ func (r *payload) offsets() (o Offsets) {
 		return o
 	}
 	if way[0] != offsetsAsRuns {
-		r.err = errs.New(errs.Unsupported, "a removal lists offsets in a way that this version does not know: run the version that wrote it, or a newer one")
+		r.err = errs.New(errs.Unsupported, "removal record uses an unknown offset encoding; run the version that wrote it or a newer one")
 		return o
 	}
 	type run struct{ first, n uint64 }
@@ -276,7 +276,7 @@ func (r *payload) offsets() (o Offsets) {
 		first := next + r.uvarint(math.MaxInt64)
 		all = append(all, run{first, r.uvarint(mostOffsets)})
 		if next = first + all[len(all)-1].n; next-all[0].first > mostOffsets || next < first {
-			r.fail("lists offsets that lie too far apart")
+			r.fail("has an offset range that is too large")
 		}
 	}
 	if len(all) == 0 || r.err != nil || next == all[0].first {

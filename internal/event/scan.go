@@ -98,4 +98,4 @@ func (p *parts) takePair(b []byte) *problem {
 	return nil
 }
 
-func malformedField() *problem { return invalid("is not valid protobuf") }
+func malformedField() *problem { return invalid("is not valid Protobuf") }

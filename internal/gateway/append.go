@@ -125,7 +125,7 @@ func (g *Gateway) append(ctx context.Context, who Caller, commit *event.Commit) 
 	select {
 	case <-done:
 	case <-ctx.Done():
-		return outcome, nil, errs.New(errs.UnknownOutcome, "the call ended before its outcome was known; repeat it with the same ids: %w", ctx.Err())
+		return outcome, nil, errs.New(errs.UnknownOutcome, "outcome of the append is unknown; retry with the same IDs: %w", ctx.Err())
 	}
 	if c.Err != nil {
 		return outcome, c.Created, c.Err
@@ -170,7 +170,7 @@ func (g *Gateway) check(who Caller, commit *event.Commit) error {
 			return err
 		}
 		if g.reserved != nil && g.reserved(topic) {
-			return errs.New(errs.Forbidden, "topic %s is declared with writers: handler, so only the handler of its entities writes events: send a command instead (gesta send)", topic).
+			return errs.New(errs.Forbidden, "cannot append to topic %s: it has writers: handler, so only its entity handler can write events; send a command instead (gesta send)", topic).
 				With("topic", string(topic))
 		}
 	}

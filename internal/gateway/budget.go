@@ -75,10 +75,9 @@ func (b *Budget) busy() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.setting == "memory_limit" {
-		return errs.New(errs.Busy, "the requests of all clients together take %d MiB, the most that this node's memory_limit leaves for them:"+
-			" try again in a moment", b.used>>20).With("limit", b.setting)
+		return errs.New(errs.Busy, "in-flight requests use %d MiB, the maximum that this node's memory_limit allows; retry shortly", b.used>>20).With("limit", b.setting)
 	}
-	return errs.New(errs.Busy, "this connection has %d bytes in flight, and in_flight_bytes is %d: wait for answers before sending more", b.used, b.limit).
+	return errs.New(errs.Busy, "connection has %d bytes in flight (in_flight_bytes is %d); wait for responses before sending more", b.used, b.limit).
 		With("limit", b.setting)
 }
 

@@ -29,7 +29,7 @@ func checkRequest(request proto.Message) error {
 	switch q := request.(type) {
 	case *gestav1.ClusterAddRequest:
 		if q.GetNodeId() != "" && q.GetPeerAddress() == "" {
-			return errs.New(errs.Invalid, "name the address at which the other nodes are to reach node %s", q.GetNodeId()).With("field", "peer_address")
+			return errs.New(errs.Invalid, "a peer address is required for node %s", q.GetNodeId()).With("field", "peer_address")
 		}
 		return checkNode(q)
 	case *gestav1.ClusterRemoveRequest:
@@ -55,7 +55,7 @@ func checkRequest(request proto.Message) error {
 
 func checkNode(q interface{ GetNodeId() string }) error {
 	if q.GetNodeId() == "" {
-		return errs.New(errs.Invalid, "name the node").With("field", "node_id")
+		return errs.New(errs.Invalid, "a node ID is required").With("field", "node_id")
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func checkNode(q interface{ GetNodeId() string }) error {
 func checkMove(q *gestav1.MoveShardRequest) error {
 	for _, end := range []struct{ field, node string }{{"from_node_id", q.GetFromNodeId()}, {"to_node_id", q.GetToNodeId()}} {
 		if end.node == "" {
-			return errs.New(errs.Invalid, "name both nodes").With("field", end.field)
+			return errs.New(errs.Invalid, "both the source and the destination node are required").With("field", end.field)
 		}
 	}
 	return checkShard(q.GetShard())
@@ -71,7 +71,7 @@ func checkMove(q *gestav1.MoveShardRequest) error {
 
 func checkShard(shard uint32) error {
 	if shard == 0 {
-		return errs.New(errs.Invalid, "the meta group is on every node: name a shard").With("field", "shard")
+		return errs.New(errs.Invalid, "a shard number is required; shard 0 is the meta group, which runs on every node").With("field", "shard")
 	}
 	return nil
 }
@@ -81,6 +81,6 @@ func checkFactor(factor uint32) error {
 	case 1, 3, 5:
 		return nil
 	}
-	return errs.New(errs.Invalid, "factor is %d; it must be 1, 3 or 5: an even number tolerates no more failures than the odd one below it", factor).
+	return errs.New(errs.Invalid, "invalid replication factor %d: must be 1, 3 or 5, because an even factor adds no fault tolerance", factor).
 		With("field", "factor")
 }

@@ -53,7 +53,7 @@ type span struct {
 func (g *Gateway) span(q *gestav1.CountsRequest, topic Topic) (s span, err error) {
 	buckets := uint64(cmp.Or(q.GetBuckets(), DefaultBuckets))
 	if buckets > LargestBuckets {
-		return s, errs.New(errs.TooLarge, "%d buckets were asked for; there may be at most %d", buckets, LargestBuckets).With("field", "buckets")
+		return s, errs.New(errs.TooLarge, "%d buckets exceed the maximum of %d", buckets, LargestBuckets).With("field", "buckets")
 	}
 	now := g.clock.Now().UTC()
 	if s.to, err = moment("to", q.GetTo(), now, topic, now.Truncate(time.Hour).Add(time.Hour)); err != nil {
@@ -63,7 +63,7 @@ func (g *Gateway) span(q *gestav1.CountsRequest, topic Topic) (s span, err error
 		return s, err
 	}
 	if !s.from.Before(s.to) {
-		return s, errs.New(errs.Invalid, "from is %s, which is not before to, %s", s.from.Format(time.RFC3339), s.to.Format(time.RFC3339)).With("field", "from")
+		return s, errs.New(errs.Invalid, "from (%s) must be before to (%s)", s.from.Format(time.RFC3339), s.to.Format(time.RFC3339)).With("field", "from")
 	}
 	if err := countable(s.from, s.to, buckets); err != nil {
 		return s, err
@@ -79,9 +79,9 @@ func countable(from, to time.Time, buckets uint64) error {
 	const first, last = 1678, 2261
 	switch {
 	case from.Year() < first || to.Sub(from) >= math.MaxInt64-time.Duration(buckets):
-		return errs.New(errs.Invalid, "from is %s, too long ago to count from: use start, for when the topic was created", from.Format(time.RFC3339)).With("field", "from")
+		return errs.New(errs.Invalid, "from (%s) is too far in the past; use start to count from the topic's creation", from.Format(time.RFC3339)).With("field", "from")
 	case to.Year() > last:
-		return errs.New(errs.Invalid, "to is %s, too far ahead to count up to: use end, for now", to.Format(time.RFC3339)).With("field", "to")
+		return errs.New(errs.Invalid, "to (%s) is too far in the future; use end to count up to now", to.Format(time.RFC3339)).With("field", "to")
 	}
 	return nil
 }
@@ -112,5 +112,5 @@ func moment(field, s string, now time.Time, topic Topic, otherwise time.Time) (t
 }
 
 func notATime(field, s string) error {
-	return errs.New(errs.Invalid, "%s is %.100q, which is no time: use 2006-01-02T15:04:05Z, 2006-01-02 (UTC), -2h, start (when the topic was created) or end (now)", field, s).With("field", field)
+	return errs.New(errs.Invalid, "%s has invalid time %.100q; use 2006-01-02T15:04:05Z, 2006-01-02 (UTC), -2h, start (topic creation) or end (now)", field, s).With("field", field)
 }

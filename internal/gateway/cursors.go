@@ -53,7 +53,7 @@ func (c cursorsServer) GetCursor(ctx context.Context, q *gestav1.GetCursorReques
 	}
 	found, ok := c.gate.cursors.Cursor(q.GetName())
 	if !ok {
-		return nil, errs.New(errs.NotFound, "there is no cursor %s; it is made when it is first set", q.GetName()).With("cursor", q.GetName())
+		return nil, errs.New(errs.NotFound, "cursor %s not found; setting a cursor creates it", q.GetName()).With("cursor", q.GetName())
 	}
 	return &gestav1.GetCursorResponse{Cursor: cursorMessage(found)}, nil
 }
@@ -104,7 +104,7 @@ func (c cursorsServer) change(ctx context.Context, name string) error {
 // checkCursor checks a name: it is of the same kind as those of topics.
 func checkCursor(name string) error {
 	if err := event.CheckTopic(name); err != nil {
-		return errs.New(errs.CodeOf(err), "a cursor's name follows the rules of a topic's: %w", err).With("field", "name")
+		return errs.New(errs.CodeOf(err), "invalid cursor name (the rules for topic names apply): %w", err).With("field", "name")
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func cursorMessage(c Cursor) *gestav1.Cursor {
 func (g *Gateway) ownPosition(ctx context.Context, token string) error {
 	place, err := position.ParseList(token)
 	if err != nil {
-		return errs.New(errs.Invalid, "the position does not parse (%w); take one that an append or a read has given", err).With("field", "position")
+		return errs.New(errs.Invalid, "invalid position (%w); use one returned by an append or a read", err).With("field", "position")
 	}
 	for _, p := range place {
 		if err := g.ownPlace(ctx, p); err != nil {
@@ -144,11 +144,11 @@ func (g *Gateway) ownPlace(ctx context.Context, p position.Position) error {
 	case p.History != last.History:
 		return errForeign()
 	case p.Offset > last.Offset:
-		return errs.New(errs.Invalid, "the position is beyond the end of the shard (offset %d); take one that this cluster has given", last.Offset).With("field", "position")
+		return errs.New(errs.Invalid, "position is beyond the end of the shard (offset %d); use one returned by this cluster", last.Offset).With("field", "position")
 	}
 	return nil
 }
 
 func errForeign() error {
-	return errs.New(errs.Invalid, "the position belongs to another cluster or history; take one that this cluster has given").With("field", "position")
+	return errs.New(errs.Invalid, "position belongs to another cluster or history; use one returned by this cluster").With("field", "position")
 }

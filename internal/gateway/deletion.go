@@ -57,7 +57,7 @@ func (g *Gateway) deleteSoon(ctx context.Context, d *Deletion) (o event.Outcome,
 			return o, err
 		}
 	}
-	return o, errs.New(errs.Busy, "others write to %s/%s all the time; nothing was written: try again later", d.Kind, d.Key)
+	return o, errs.New(errs.Busy, "cannot delete %s/%s because of concurrent writes; nothing was written, retry later", d.Kind, d.Key)
 }
 
 // deleted finds what a deletion with an id came to before.
@@ -70,7 +70,7 @@ func (g *Gateway) deleted(ctx context.Context, d *Deletion) (o event.Outcome, ok
 		return o, false, err
 	}
 	if look.Known[0].Digest != event.RequestDigest(event.Tombstone, &event.Payload{}) {
-		return o, false, errs.New(errs.Invalid, "the id %q was used before for something else: use a new one", d.ID).With("field", "id")
+		return o, false, errs.New(errs.Invalid, "ID %q was already used for a different request; use a new ID", d.ID).With("field", "id")
 	}
 	return look.Known[0].Outcome, true, nil
 }
@@ -83,7 +83,7 @@ func (g *Gateway) deleteOnce(ctx context.Context, d *Deletion) (o event.Outcome,
 	case h.Revision == 0:
 		return o, errs.New(errs.NotFound, "entity %s/%s has no events", d.Kind, d.Key)
 	case d.Expects && d.Expected != h.Revision:
-		return o, errs.New(errs.Conflict, "entity %s/%s is at revision %d, expected revision %d: look at it again and decide anew", d.Kind, d.Key, h.Revision, d.Expected).
+		return o, errs.New(errs.Conflict, "entity %s/%s is at revision %d, expected revision %d; reload it and retry", d.Kind, d.Key, h.Revision, d.Expected).
 			With("topic", d.Kind).With("key", d.Key).With("actual_revision", strconv.FormatUint(h.Revision, 10))
 	}
 	l, err := g.log.Load(ctx, event.LoadSpec{Topic: []byte(d.Kind), Key: []byte(d.Key), AtMost: h.Revision, After: h.Revision - 1, Bytes: 1})

@@ -161,7 +161,7 @@ func (g *Gateway) executeAt(node uint64, c *entity.Call) {
 		body, err = proto.MarshalOptions{}.MarshalAppend(body, &peerv1.CommandLosses{Losses: uint32(c.Losses), Aside: c.Aside})
 	}
 	if err != nil {
-		c.Err = errs.New(errs.Invalid, "the command cannot be sent to the node that runs %s/%s: %w", c.Kind, c.Key, err)
+		c.Err = errs.New(errs.Invalid, "cannot forward command to the node that owns %s/%s: %w", c.Kind, c.Key, err)
 		c.Done(c)
 		return
 	}
@@ -173,7 +173,7 @@ func (g *Gateway) executeAt(node uint64, c *entity.Call) {
 func (g *Gateway) executedThere(c *entity.Call, answer []byte, err error) {
 	r := &gestav1.ExecuteReply{}
 	if err == nil && proto.Unmarshal(answer, r) != nil {
-		err = errs.New(errs.UnknownOutcome, "what the node that runs %s/%s says of the command cannot be read; repeat it with the same id", c.Kind, c.Key)
+		err = errs.New(errs.UnknownOutcome, "malformed response from the node that owns %s/%s; retry the command with the same ID", c.Kind, c.Key)
 	}
 	if n, _ := strconv.Atoi(r.GetError().GetDetails()[entity.Losses]); n > 0 {
 		c.Losses = n
@@ -209,7 +209,7 @@ func (g *Gateway) exchange(ctx context.Context, node uint64, method string, q, r
 		return err
 	}
 	if err := proto.Unmarshal(got, r); err != nil {
-		return errs.New(errs.Internal, "a node's answer about entities does not parse: %w", err)
+		return errs.New(errs.Internal, "cannot decode entity response from peer: %w", err)
 	}
 	return nil
 }
@@ -238,12 +238,12 @@ func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(answ
 	}
 	q := &gestav1.ExecuteRequest{}
 	if err := proto.Unmarshal(body, q); err != nil {
-		done(nil, errs.New(errs.Invalid, "a node's command does not parse: %w", err))
+		done(nil, errs.New(errs.Invalid, "cannot decode forwarded command: %w", err))
 		return
 	}
 	var lost peerv1.CommandLosses
 	if err := proto.Unmarshal(body, &lost); err != nil {
-		done(nil, errs.New(errs.Invalid, "a node's command does not parse: %w", err))
+		done(nil, errs.New(errs.Invalid, "cannot decode forwarded command: %w", err))
 		return
 	}
 	c := callOf(q)
@@ -252,7 +252,7 @@ func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(answ
 	c.Done = func(c *entity.Call) {
 		answer, err := proto.Marshal(replyOf(c))
 		if err != nil {
-			err = errs.New(errs.UnknownOutcome, "what came of the command cannot be told to the node that sent it: %w", err)
+			err = errs.New(errs.UnknownOutcome, "cannot encode result of forwarded command: %w", err)
 		}
 		done(answer, err)
 	}
@@ -266,7 +266,7 @@ func (g *Gateway) stateAt(ctx context.Context, node uint64, ask *Question) (enti
 	}
 	if err := g.exchange(ctx, node, methodState, q, r); err != nil {
 		if errs.CodeOf(err) == errs.UnknownOutcome { // nothing is written by a question
-			err = errs.New(errs.Unavailable, "the node that runs %s/%s did not answer: try again", ask.Kind, ask.Key)
+			err = errs.New(errs.Unavailable, "the node that owns %s/%s did not respond; retry", ask.Kind, ask.Key)
 		}
 		return entity.Outcome{}, err
 	}
@@ -277,7 +277,7 @@ func (g *Gateway) stateAt(ctx context.Context, node uint64, ask *Question) (enti
 func (g *Gateway) answerState(ctx context.Context, body []byte) (*gestav1.StateResponse, error) {
 	q := &gestav1.StateRequest{}
 	if err := proto.Unmarshal(body, q); err != nil {
-		return nil, errs.New(errs.Invalid, "a node's question for a state does not parse: %w", err)
+		return nil, errs.New(errs.Invalid, "cannot decode forwarded state request: %w", err)
 	}
 	o, err := g.foldHere(ctx, &Question{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()})
 	if err != nil {
@@ -354,7 +354,7 @@ func placed(o *entity.Outcome, token string) (err error) {
 		return nil
 	}
 	if o.Position, err = position.Parse(token); err != nil {
-		return errs.New(errs.Internal, "a node's answer has no position: %w", err)
+		return errs.New(errs.Internal, "invalid position in peer response: %w", err)
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func (i *ids) next() string { return i.prefix + "d-" + strconv.FormatUint(i.n.Ad
 // DrainEntities asks handlers to go once no command is under way; CloseEntities ends what is left.
 func (g *Gateway) DrainEntities() {
 	if g.entities != nil {
-		g.entities.Drain("the node stops")
+		g.entities.Drain("node is shutting down")
 	}
 }
 
@@ -92,7 +92,7 @@ func (g *Gateway) EntityStats() entity.Stats {
 }
 
 func errNoEntities() error {
-	return errs.New(errs.Unsupported, "this node runs no entities")
+	return errs.New(errs.Unsupported, "entities are not available on this node")
 }
 
 // Execute takes the commands of one caller in their order. Each call's Done is called once, with what came of it; it is not called
@@ -149,7 +149,7 @@ func (g *Gateway) checkCall(who Caller, c *entity.Call) error {
 		return err
 	}
 	if len(c.Aside) > g.limits.MetadataBytes {
-		return errs.New(errs.TooLarge, "what comes beside the command has %d bytes; the limit metadata_bytes is %d", len(c.Aside), g.limits.MetadataBytes).With("limit", "metadata_bytes")
+		return errs.New(errs.TooLarge, "command attachment has %d bytes, exceeding the metadata_bytes limit of %d", len(c.Aside), g.limits.MetadataBytes).With("limit", "metadata_bytes")
 	}
 	if len(c.Metadata) == 0 {
 		return nil
@@ -173,7 +173,7 @@ func (g *Gateway) ExecuteOne(ctx context.Context, who Caller, c *entity.Call) (e
 	case <-done:
 	case <-ctx.Done():
 		c.Leave()
-		return entity.Outcome{}, errs.New(errs.UnknownOutcome, "the call ended before its outcome was known; repeat it with the same id: %w", ctx.Err())
+		return entity.Outcome{}, errs.New(errs.UnknownOutcome, "outcome of the command is unknown; retry with the same ID: %w", ctx.Err())
 	}
 	if c.Err != nil || !c.ReturnState || c.Outcome.State != nil {
 		return c.Outcome, c.Err
@@ -195,7 +195,7 @@ func (g *Gateway) CompleteState(ctx context.Context, c *entity.Call) error {
 		return nil
 	}
 	if err != nil {
-		return errs.New(errs.UnknownOutcome, "the command was executed, but its state could not be made: repeat it with the same id: %w", err)
+		return errs.New(errs.UnknownOutcome, "command was executed, but loading the resulting state failed; retry with the same ID: %w", err)
 	}
 	c.Outcome.State = s.State
 	return nil
@@ -261,7 +261,7 @@ func (g *Gateway) State(ctx context.Context, who Caller, q *Question) (o entity.
 		}
 	case q.Revision > 0, q.At.Kind == event.End:
 	case q.At.Kind == event.Start, q.At.Kind == event.Number && q.At.Number == 0:
-		return o, errs.New(errs.NotFound, "entity %s/%s has no state before its first event: ask for revision 1 or later", q.Kind, q.Key)
+		return o, errs.New(errs.NotFound, "entity %s/%s has no state before its first event; request revision 1 or later", q.Kind, q.Key)
 	case q.At.Kind == event.Number:
 		at.Revision = q.At.Number
 	default:
@@ -277,7 +277,7 @@ func (g *Gateway) checkNames(kind, key string) error {
 		return errs.New(errs.Invalid, "kind: %w", err).With("field", "kind")
 	}
 	if key == "" {
-		return errs.New(errs.Invalid, "key is empty: name the entity").With("field", "key")
+		return errs.New(errs.Invalid, "key is required").With("field", "key")
 	}
 	return event.CheckKey(key, g.limits)
 }
@@ -317,7 +317,7 @@ func (g *Gateway) foldHere(ctx context.Context, q *Question) (entity.Outcome, er
 	case <-done:
 	case <-ctx.Done():
 		if errors.Is(ctx.Err(), context.Canceled) {
-			return entity.Outcome{}, errs.New(errs.Unavailable, "the caller stopped waiting: %w", ctx.Err())
+			return entity.Outcome{}, errs.New(errs.Unavailable, "request canceled: %w", ctx.Err())
 		}
 		<-done // soon after the deadline, with what was waited for
 	}
@@ -325,7 +325,7 @@ func (g *Gateway) foldHere(ctx context.Context, q *Question) (entity.Outcome, er
 		g.entities.InJSON(c)
 	}
 	if errs.CodeOf(c.Err) == errs.UnknownOutcome { // nothing is written by a question
-		c.Err = errs.New(errs.Unavailable, "the handler did not make the state in time: try again")
+		c.Err = errs.New(errs.Unavailable, "timed out waiting for the handler to compute the state; retry")
 	}
 	return c.Outcome, c.Err
 }
@@ -375,7 +375,7 @@ func (g *Gateway) beforeFirst(ctx context.Context, kind, key string) (uint64, er
 		err = eventwire.ViewRecorded(b.Events[0], &v)
 	}
 	if err != nil || v.Revision <= 1 {
-		return 0, errs.New(errs.NotFound, "entity %s/%s had no events then", kind, key)
+		return 0, errs.New(errs.NotFound, "entity %s/%s had no events at that point", kind, key)
 	}
 	return v.Revision - 1, nil
 }

@@ -115,7 +115,7 @@ func (l *entityLog) Versions(ctx context.Context, topic, after string, found fun
 			after = "" // what was to come next is gone
 		}
 		if err != nil {
-			return after, errs.New(errs.Unavailable, "the events of kind %s are still being looked through for versions: attach again: %w", topic, err).With("reason", "versions")
+			return after, errs.New(errs.Unavailable, "still scanning the events of entity kind %s for schema versions; attach again: %w", topic, err).With("reason", "versions")
 		}
 		for _, e := range b.Events {
 			var v eventwire.View

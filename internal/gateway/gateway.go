@@ -136,7 +136,7 @@ func (g *Gateway) Drain() { g.draining.Store(true) }
 
 // ErrDraining is what a call gets that comes while the node is stopping.
 func ErrDraining() *errs.Error {
-	return errs.New(errs.Unavailable, "the node is draining before it stops; try again, or another node").With("reason", "draining")
+	return errs.New(errs.Unavailable, "node is shutting down; retry, or use another node").With("reason", "draining")
 }
 
 // admit says whether the node takes on new work.

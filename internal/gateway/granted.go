@@ -75,7 +75,7 @@ func (g *Gateway) serveWhile(ctx context.Context, who Caller, kinds []*access.Gr
 	}
 	if until := who.Identity.Until; !until.IsZero() {
 		rest := until.Sub(g.clock.Now())
-		soon := func() { a.Drain("its credential ends soon: it can attach again with a newer one") }
+		soon := func() { a.Drain("handler credentials expire soon; attach again with new ones") }
 		defer time.AfterFunc(rest-min(rest/10, earlyDrain), soon).Stop()
 	}
 	<-while.Done()
@@ -83,7 +83,7 @@ func (g *Gateway) serveWhile(ctx context.Context, who Caller, kinds []*access.Gr
 		return
 	}
 	why := context.Cause(while)
-	a.Drain("it may not serve any more: " + why.Error())
+	a.Drain("handler is no longer authorized: " + why.Error())
 	late := time.NewTimer(lastTasks)
 	defer late.Stop()
 	select {

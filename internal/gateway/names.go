@@ -34,7 +34,7 @@ func (n *nameLocks) lock(ctx context.Context, name string) error {
 		select {
 		case <-freed:
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "topic %s is being made or deleted by another call; nothing was done: %w", name, ctx.Err()).With("topic", name)
+			return errs.New(errs.Unavailable, "topic %s is being created or deleted by another request; nothing was changed: %w", name, ctx.Err()).With("topic", name)
 		}
 	}
 }

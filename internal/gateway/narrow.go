@@ -50,11 +50,11 @@ func (g *Gateway) Narrow(spec *event.ReadSpec, f Filter) (err error) {
 
 func texts(field string, given []string, most int) (list [][]byte, err error) {
 	if len(given) > most {
-		return nil, errs.New(errs.TooLarge, "there are %d %s; there may be at most %d", len(given), field, most).With("field", field).With("max", strconv.Itoa(most))
+		return nil, errs.New(errs.TooLarge, "%d %s exceed the maximum of %d", len(given), field, most).With("field", field).With("max", strconv.Itoa(most))
 	}
 	for _, s := range given {
 		if s == "" {
-			return nil, errs.New(errs.Invalid, "one of the %s is empty; leave it out", field).With("field", field)
+			return nil, errs.New(errs.Invalid, "%s must not contain an empty value", field).With("field", field)
 		}
 		list = append(list, []byte(s))
 	}

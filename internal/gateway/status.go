@@ -73,7 +73,7 @@ func (g *Gateway) diskCheck() Check {
 
 func (g *Gateway) drainCheck() Check {
 	if g.draining.Load() {
-		return Check{Name: "draining", Reason: "the node is draining before it stops"}
+		return Check{Name: "draining", Reason: "node is shutting down"}
 	}
 	return Check{Name: "draining", OK: true}
 }

@@ -27,7 +27,7 @@ type topicsServer struct {
 }
 
 func errUnknownTopic(name string) *errs.Error {
-	return errs.New(errs.NotFound, "there is no topic %s", name).With("topic", name)
+	return errs.New(errs.NotFound, "topic %s not found", name).With("topic", name)
 }
 
 // CreateTopic makes a topic where the request says; one that is there already is exists.
@@ -45,7 +45,7 @@ func (t topicsServer) CreateTopic(ctx context.Context, q *gestav1.CreateTopicReq
 	case err != nil:
 		return nil, err
 	case !created:
-		return nil, errs.New(errs.Exists, "there is a topic %s already", name).With("topic", name)
+		return nil, errs.New(errs.Exists, "topic %s already exists", name).With("topic", name)
 	}
 	made, ok := g.topics.Topic([]byte(name))
 	if !ok {
@@ -72,9 +72,9 @@ func (g *Gateway) checkLayout(l Layout) error {
 	}
 	switch {
 	case parts > 1:
-		return errs.New(errs.Invalid, "say once where the topic shall lie: by shards, by partitions or by colocate").With("field", "partitions")
+		return errs.New(errs.Invalid, "shards, partitions and colocate are mutually exclusive").With("field", "partitions")
 	case l.Partitions < 0 || l.Partitions > g.limits.Shards || len(l.Shards) > g.limits.Shards:
-		return errs.New(errs.Invalid, "a topic has 1 to %d partitions", g.limits.Shards).With("field", "partitions")
+		return errs.New(errs.Invalid, "partitions must be between 1 and %d", g.limits.Shards).With("field", "partitions")
 	case l.Colocate != "":
 		return event.CheckTopic(l.Colocate)
 	}
@@ -95,7 +95,7 @@ func (g *Gateway) ensureTopic(ctx context.Context, name string, l Layout, noCrea
 		if ok || err != nil {
 			return false, err
 		}
-		return false, errs.New(errs.NotFound, "there is no topic %s; create it with: gesta topics create %s", name, name).With("topic", name)
+		return false, errs.New(errs.NotFound, "topic %s not found; create it with: gesta topics create %s", name, name).With("topic", name)
 	}
 	created, err = g.topics.EnsureTopic(ctx, name, l)
 	if created && g.listener.TopicCreated != nil {
@@ -152,7 +152,7 @@ func page(limit uint32) (int, error) {
 	case limit == 0:
 		return DefaultPage, nil
 	case limit > LargestPage:
-		return 0, errs.New(errs.TooLarge, "limit is %d; a page has at most %d", limit, LargestPage).With("field", "limit")
+		return 0, errs.New(errs.TooLarge, "limit %d exceeds the maximum page size of %d", limit, LargestPage).With("field", "limit")
 	}
 	return int(limit), nil
 }
@@ -217,7 +217,7 @@ func (g *Gateway) deleteTopic(ctx context.Context, name string) error {
 func (g *Gateway) settle(ctx context.Context, t *Topic) error {
 	before := g.newStretch()
 	if err := before.land(ctx); err != nil {
-		return errs.New(errs.Unavailable, "appends are still under way; topic %s was not deleted: %w", t.Name, err)
+		return errs.New(errs.Unavailable, "cannot delete topic %s: appends are still in flight: %w", t.Name, err)
 	}
 	g.forgetStretch(before)
 	return g.log.Settle(ctx, t)
@@ -246,5 +246,5 @@ func (g *Gateway) checkEmpty(t *Topic) error {
 	if err != nil || events == 0 {
 		return err
 	}
-	return errs.New(errs.Conflict, "topic %s has events: delete it with them, or leave it", t.Name).With("topic", t.Name).With("events", fmt.Sprint(events))
+	return errs.New(errs.Conflict, "topic %s is not empty; confirm that its events should be deleted too", t.Name).With("topic", t.Name).With("events", fmt.Sprint(events))
 }

@@ -30,7 +30,7 @@ func (ix *Index) Build(segment uint64, file string) (Built, error) {
 	began := time.Now()
 	t := ix.view.Load().table(segment)
 	if t == nil {
-		return Built{}, errs.New(errs.Internal, "segment %d has no table in memory to build from", segment)
+		return Built{}, errs.New(errs.Internal, "segment %d has no in-memory table to build from", segment)
 	}
 	t.freeze()
 	return ix.buildFrom(t, file, began)
@@ -40,7 +40,7 @@ func (ix *Index) buildFrom(t *table, file string, began time.Time) (Built, error
 	b := &builder{t: t, ix: ix}
 	size, err := ix.writeTable(file, b)
 	if err != nil {
-		return Built{}, coded(fmt.Errorf("write the index table %s: %w", file, err))
+		return Built{}, coded(fmt.Errorf("write index table %s: %w", file, err))
 	}
 	built := Built{SegmentMark: b.layout.SegmentMark, Bytes: size}
 	if l := ix.o.Listener; l != nil && l.Built != nil {

@@ -8,7 +8,7 @@ import (
 
 // errShort is a value that ends early or holds an impossible number. Values are under Pebble's checksums, so this is a bug or
 // damage that no checksum saw; either way the index is to be built again.
-var errShort = errors.New("a value of the index does not parse")
+var errShort = errors.New("malformed index value")
 
 // input reads the parts of a value; after the first failure all reads give zero.
 type input struct {

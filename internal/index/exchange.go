@@ -78,7 +78,7 @@ func (ix *Index) Exchange(r *Replacement) error {
 	ix.taking.Lock()
 	defer ix.taking.Unlock()
 	if err := ix.take(r.of, r.file); err != nil {
-		return coded(fmt.Errorf("ingest the index table %s: %w", r.file, err))
+		return coded(fmt.Errorf("ingest index table %s: %w", r.file, err))
 	}
 	ix.version.Add(1)
 	ix.change(func(v *view) *view { return v.exchanged(r.of) })

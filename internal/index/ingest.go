@@ -39,7 +39,7 @@ func (ix *Index) Ingest(segment uint64, file string) error {
 	ix.taking.Lock()
 	defer ix.taking.Unlock()
 	if err := ix.take(s, file); err != nil {
-		return coded(fmt.Errorf("ingest the index table %s: %w", file, err))
+		return coded(fmt.Errorf("ingest index table %s: %w", file, err))
 	}
 	if err := ix.publish(s); err != nil {
 		return err
@@ -53,7 +53,7 @@ func (ix *Index) Ingest(segment uint64, file string) error {
 // coded gives an error of writing its code.
 func coded(err error) error {
 	if errors.Is(err, syscall.ENOSPC) {
-		return errs.New(errs.NoSpace, "%w: free space and try again", err)
+		return errs.New(errs.NoSpace, "%w; free disk space and retry", err)
 	}
 	return err
 }
@@ -83,14 +83,14 @@ func (ix *Index) Newest() uint64 {
 func (ix *Index) verify(number uint64, file string) (*segment, error) {
 	f, err := ix.fs.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errs.New(errs.NotFound, "the index table %s is missing: it has to be built again", file)
+		return nil, errs.New(errs.NotFound, "index table %s is missing and must be rebuilt", file)
 	}
 	if err != nil {
 		return nil, err
 	}
 	s, err := readMark(number, f)
 	if err != nil {
-		return nil, errs.New(errs.Corrupt, "the index table %s is damaged or of another version: it has to be built again: %w", file, err).With("file", file)
+		return nil, errs.New(errs.Corrupt, "index table %s is corrupt or has an unsupported version, and must be rebuilt: %w", file, err).With("file", file)
 	}
 	return s, nil
 }
@@ -115,7 +115,7 @@ func readMark(number uint64, f vfs.File) (*segment, error) {
 	defer it.Close()
 	kv := it.First()
 	if kv == nil || string(kv.K.UserKey) != string(appendKey(nil, number, kindMark)) {
-		return nil, fmt.Errorf("it is not segment %d's", number)
+		return nil, fmt.Errorf("table does not belong to segment %d", number)
 	}
 	v, _, err := kv.Value(nil)
 	if err != nil {
@@ -128,10 +128,10 @@ func readMark(number uint64, f vfs.File) (*segment, error) {
 // take hands the table to Pebble under a second name.
 func (ix *Index) take(s *segment, file string) error {
 	if ix.damaged.Load() {
-		return errs.New(errs.Unavailable, "the index in %s is damaged: restart the server, which builds it again from the log", ix.o.Dir)
+		return errs.New(errs.Unavailable, "index in %s is corrupt; restart the server to rebuild it from the log", ix.o.Dir)
 	}
 	if du, err := ix.fs.GetDiskUsage(ix.o.Dir); err == nil && du.AvailBytes < spareBytes {
-		return errs.New(errs.NoSpace, "%d bytes are free on the disk of %s, %d are needed: free space and try again", du.AvailBytes, ix.o.Dir, spareBytes)
+		return errs.New(errs.NoSpace, "only %d bytes are free on the disk of %s, but %d are required; free space and retry", du.AvailBytes, ix.o.Dir, spareBytes)
 	}
 	tmp := ix.fs.PathJoin(ix.o.Dir, incoming)
 	if err := ix.fs.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -93,7 +93,7 @@ func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 	}
 	m, err := openMerged(ix.fs, path)
 	if err != nil {
-		return false, fmt.Errorf("open the merged index table %s: %w", path, err)
+		return false, fmt.Errorf("open merged index table %s: %w", path, err)
 	}
 	if !ix.install(m, job) {
 		return true, errors.Join(m.file.Close(), ix.fs.Remove(path))
@@ -135,8 +135,7 @@ func (ix *Index) checkSpace(job mergeJob) error {
 	}
 	du, err := ix.fs.GetDiskUsage(ix.o.Dir)
 	if err == nil && du.AvailBytes < need {
-		return errs.New(errs.NoSpace, "%d bytes are free on the disk of %s, %d are needed to merge index tables: "+
-			"free space; it is tried again", du.AvailBytes, ix.o.Dir, need)
+		return errs.New(errs.NoSpace, "only %d bytes are free on the disk of %s, but merging index tables requires %d; free space so that the merge can be retried", du.AvailBytes, ix.o.Dir, need)
 	}
 	return nil
 }

@@ -185,7 +185,7 @@ func unreadable(err *error) {
 	switch r := recover().(type) {
 	case nil:
 	case interface{ Addr() uintptr }:
-		*err = fmt.Errorf("a page of a merged table cannot be read: %v", r)
+		*err = fmt.Errorf("cannot read a page of a merged table: %v", r)
 	default:
 		panic(r)
 	}

@@ -73,7 +73,7 @@ func (m *mergedMark) decode(b []byte, magic string) error {
 	return in.err()
 }
 
-var errNotMerged = errors.New("it is not a whole merged table of this version")
+var errNotMerged = errors.New("merged table is incomplete or has an unsupported version")
 
 // openMerged opens a merged table and reads its mark; the rest is verified as it is read.
 func openMerged(fs vfs.FS, path string) (*merged, error) {

@@ -21,7 +21,7 @@ const (
 	mergedStreamBytes = 32
 )
 
-var errStopped = errors.New("merging was stopped")
+var errStopped = errors.New("merge canceled")
 
 func (w *mergeWriter) stopped() error {
 	select {
@@ -192,7 +192,7 @@ func (w *mergeWriter) lines() error {
 			return err
 		}
 		if len(bucket) >= 1<<(64-bucketAt) || at >= 1<<bucketAt {
-			return errors.New("the table would be too large")
+			return errors.New("merged table would be too large")
 		}
 		binary.LittleEndian.PutUint64(line[:], uint64(at)|uint64(len(bucket))<<bucketAt)
 		binary.LittleEndian.PutUint32(line[8:], crc32.Checksum(bucket, castagnoli))

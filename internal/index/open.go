@@ -172,8 +172,8 @@ func (ix *Index) startOver(reason error) error {
 }
 
 var (
-	errDiscard = errors.New("damage was found in it before")
-	errInUse   = errors.New("it cannot be locked")
+	errDiscard = errors.New("index was marked as corrupt")
+	errInUse   = errors.New("cannot acquire lock")
 )
 
 // discardable tells damage from what emptying the folder would not mend.
@@ -197,11 +197,11 @@ func Remove(fs vfs.FS, dir string) error {
 func openFailed(dir string, err error) error {
 	switch {
 	case errors.Is(err, errInUse):
-		return errs.New(errs.Unavailable, "the index folder %s is in use: stop the other process: %w", dir, err)
+		return errs.New(errs.Unavailable, "index directory %s is in use; stop the other process: %w", dir, err)
 	case errors.Is(err, syscall.ENOSPC):
-		return errs.New(errs.NoSpace, "the index folder %s cannot be opened: free space on its disk: %w", dir, err)
+		return errs.New(errs.NoSpace, "cannot open index directory %s; free space on its disk: %w", dir, err)
 	}
-	return errs.New(errs.Internal, "the index folder %s cannot be opened: %w", dir, err)
+	return errs.New(errs.Internal, "cannot open index directory %s: %w", dir, err)
 }
 
 // failed gives an error of reading its code. Damage makes the next start begin anew.
@@ -210,10 +210,10 @@ func (ix *Index) failed(err error) error {
 		return nil
 	}
 	if !errors.Is(err, errShort) && !pebble.IsCorruptionError(err) {
-		return fmt.Errorf("read the index: %w", err)
+		return fmt.Errorf("read index: %w", err)
 	}
 	ix.damage(err)
-	return errs.New(errs.Corrupt, "the index in %s is damaged: restart the server, which builds it again from the log: %w", ix.o.Dir, err).With("file", ix.o.Dir)
+	return errs.New(errs.Corrupt, "index in %s is corrupt; restart the server to rebuild it from the log: %w", ix.o.Dir, err).With("file", ix.o.Dir)
 }
 
 // damage remembers, also on disk, that the folder is not to be trusted any more.

@@ -185,7 +185,7 @@ func (ix *Index) place(offset uint64) (place, error) {
 }
 
 func absent(offset uint64) error {
-	return errs.New(errs.NotFound, "there is no event at offset %d", offset)
+	return errs.New(errs.NotFound, "no event at offset %d", offset)
 }
 
 // AtTime gives the offset of the first event recorded at or after a time (in nanoseconds since 1970 UTC); one past the last

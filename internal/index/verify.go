@@ -29,7 +29,7 @@ func VerifyTable(fs vfs.FS, file string) error {
 		damage = verifyBlocks(f)
 	}
 	if err := damage; err != nil {
-		return errs.New(errs.Corrupt, "the index table %s is damaged (%v): delete the index folder and this file; the next start builds them anew", file, err).
+		return errs.New(errs.Corrupt, "index table %s is corrupt (%v); delete this file and the index directory, and the next start rebuilds them", file, err).
 			With("file", file).With("offset", "0")
 	}
 	return nil

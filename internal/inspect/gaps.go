@@ -45,7 +45,7 @@ func findGaps(o seglog.Options) (g *gaps, why string, err error) {
 			return nil, "", err
 		}
 		if r == nil || r.Entry < begins {
-			return g, "the log begins here, and no removal says what was before", nil
+			return g, "the log starts here, but no removal record accounts for the earlier entries", nil
 		}
 		g.first = r.Offset
 		return g, "", nil

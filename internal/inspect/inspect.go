@@ -82,7 +82,7 @@ type Options struct {
 // orDenied says what to do about a folder that belongs to somebody else.
 func orDenied(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return errs.New(errs.Invalid, "you may not open %s: run this as the user that the node runs as (%w)", dir, err)
+		return errs.New(errs.Invalid, "permission denied for %s; run this command as the node's user (%w)", dir, err)
 	}
 	return err
 }
@@ -92,7 +92,7 @@ func Check(o Options) (Report, error) {
 	r := Report{Dir: o.Dir, Findings: []Finding{}}
 	names, err := o.FS.List(filepath.Join(o.Dir, ShardsDir))
 	if errors.Is(err, fs.ErrNotExist) {
-		return r, errs.New(errs.NotFound, "%s is not a data folder: it has no folder %q; give the folder that gesta serve --data names", o.Dir, ShardsDir)
+		return r, errs.New(errs.NotFound, "%s is not a data directory: it has no %q subdirectory; pass the directory given to gesta serve --data", o.Dir, ShardsDir)
 	}
 	if err != nil {
 		return r, orDenied(o.Dir, err)
@@ -102,7 +102,7 @@ func Check(o Options) (Report, error) {
 		return r, orDenied(o.Dir, err)
 	}
 	if err != nil {
-		return r, errs.New(errs.Unavailable, "%s is in use: stop the node first, or check a copy (%w)", o.Dir, err)
+		return r, errs.New(errs.Unavailable, "%s is in use; stop the node first, or check a copy (%w)", o.Dir, err)
 	}
 	defer lock.Close()
 	shards := 0
@@ -119,7 +119,7 @@ func Check(o Options) (Report, error) {
 	}
 	// One node of several may hold none.
 	if dir := filepath.Join(o.Dir, ShardsDir); shards == 0 && !replica.HasPeers(o.FS, filepath.Join(o.Dir, MetaDir)) {
-		r.Findings = append(r.Findings, Finding{File: dir, Message: "there is no shard in this folder; " + replica.Remedy})
+		r.Findings = append(r.Findings, Finding{File: dir, Message: "directory contains no shards; " + replica.Remedy})
 	}
 	return r, r.meta(o)
 }
@@ -131,9 +131,9 @@ func (r *Report) meta(o Options) error {
 	r.Topics = n
 	r.damages(damages)
 	r.add(err, dir)
-	advice := "; this is the meta group's: nobody else has it, so restore that folder from the newest sound copy"
+	advice := "; this file belongs to the meta group and has no other replica, so restore its directory from the latest intact backup"
 	if replica.HasPeers(o.FS, dir) {
-		advice = "; this is the meta group's: start the node, and it takes what is damaged from the other members"
+		advice = "; this file belongs to the meta group, so start the node to repair it from the other members"
 	}
 	for i := range r.Findings[before:] {
 		if f := &r.Findings[before+i]; !f.Doubtful && f.File != dir {

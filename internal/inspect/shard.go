@@ -44,7 +44,7 @@ func newChecker(o Options, all *Report, number uint32) *checker {
 
 func (c *checker) check() error {
 	if note, ok := shard.Installing(c.o.FS, c.dir); ok {
-		c.find(Finding{File: note, Doubtful: true, Message: "the node was stopped while it installed segments from another: the next start ends that; check again after it"})
+		c.find(Finding{File: note, Doubtful: true, Message: "the node stopped while installing segments from a peer; start it to finish the installation, then check again"})
 		c.all.Shards = append(c.all.Shards, c.shard)
 		return nil
 	}
@@ -64,7 +64,7 @@ func (c *checker) check() error {
 	}
 	c.all.damages(report.Damages)
 	if len(report.Segments) == 0 && len(report.Damages) == 0 {
-		c.find(Finding{File: c.dir, Message: "the folder holds no segment of the log; " + replica.Remedy})
+		c.find(Finding{File: c.dir, Message: "directory contains no log segments; " + replica.Remedy})
 	}
 	c.all.add(replica.VerifyState(c.o.FS, c.dir), c.dir)
 	c.all.add(replica.VerifyOpenings(c.o.FS, c.dir), c.dir)
@@ -100,7 +100,7 @@ func (c *checker) openIndex() error {
 	}
 	ix, err := index.Open(index.Options{Dir: dir, BlockCacheBytes: 64 << 20, HeadsCacheBytes: 16 << 20, ReadOnly: true})
 	if err != nil {
-		c.find(Finding{File: dir, Message: fmt.Sprintf("the index does not open (%v); delete the folder: the next start builds it anew", err)})
+		c.find(Finding{File: dir, Message: fmt.Sprintf("cannot open the index (%v); delete the directory, and the next start rebuilds it", err)})
 		return nil
 	}
 	c.index = ix
@@ -171,7 +171,7 @@ func (c *checker) event(e *index.Event, segment string, pos int64) {
 	}
 	removed := c.missing > before.offset && e.Revision > before.revision
 	if due := before.revision + 1; e.Revision != due && !removed {
-		c.find(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("stream %s/%s has revision %d where %d was due", e.Topic, e.Key, e.Revision, due)})
+		c.find(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("stream %s/%s has revision %d, expected %d", e.Topic, e.Key, e.Revision, due)})
 	}
 	c.heads[stream] = head{e.Revision, e.Offset}
 	if c.index == nil || e.Offset > c.indexed {
@@ -179,7 +179,7 @@ func (c *checker) event(e *index.Event, segment string, pos int64) {
 	}
 	c.shard.Indexed++
 	if loc, err := c.index.Locate(e.Offset); err != nil || loc != e.Loc {
-		c.find(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: "the index is wrong about offset " + strconv.FormatUint(e.Offset, 10) + "; delete the folder: the next start builds it anew"})
+		c.find(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: "index has a wrong entry for offset " + strconv.FormatUint(e.Offset, 10) + "; delete the directory, and the next start rebuilds it"})
 		c.indexed = 0 // it is to be built anew: what else is wrong with it does not matter
 	}
 }
@@ -192,7 +192,7 @@ func (c *checker) follows(offset uint64, segment string, pos int64) {
 	}
 	c.missing = offset - 1
 	if at := due + c.gaps.explained(due, offset); at < offset {
-		c.find(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("events are missing before offset %d, from offset %d on, and no removal names them", offset, at)})
+		c.find(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("events before offset %d are missing, starting at offset %d, and no removal record accounts for them", offset, at)})
 	}
 }
 
@@ -205,7 +205,7 @@ func (c *checker) compareHeads() {
 		topic, key, _ := strings.Cut(stream, "\x00")
 		h, _, err := c.index.Head([]byte(topic), []byte(key))
 		if err != nil || h.Revision != want.revision {
-			c.find(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: fmt.Sprintf("the index ends stream %s/%s at revision %d, the log at %d; delete the folder: the next start builds it anew", topic, key, h.Revision, want.revision)})
+			c.find(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: fmt.Sprintf("stream %s/%s ends at revision %d in the index but at %d in the log; delete the directory, and the next start rebuilds it", topic, key, h.Revision, want.revision)})
 			return
 		}
 	}

@@ -16,16 +16,16 @@ func (s *state) mayBack(t *Topic, truth string) error {
 	case t.Kafka == truth:
 		return nil
 	case len(t.shards()) > 1:
-		return errs.New(errs.Conflict, "topic %s lies on shards %s, and one that has its truth in Kafka lies on one: declare a new topic", t.Name, numbers(t.shards())).With("topic", t.Name)
+		return errs.New(errs.Conflict, "topic %s spans shards %s, but a Kafka-backed topic must be on one shard; create a new topic", t.Name, numbers(t.shards())).With("topic", t.Name)
 	case taken:
-		return errs.New(errs.Exists, "there is a source %s, and the one that brings a topic in from Kafka has the topic's name: name one of them otherwise", t.Name).With("topic", t.Name)
+		return errs.New(errs.Exists, "source %s already exists, and a Kafka-backed topic needs its own name for its source; rename the source or the topic", t.Name).With("topic", t.Name)
 	case t.Used && t.Kafka != "":
-		return errs.New(errs.Conflict, "topic %s has its truth in topic %s of Kafka, which was fixed by its first event: declare a new topic", t.Name, t.Kafka).With("topic", t.Name).With("field", "kafka")
+		return errs.New(errs.Conflict, "topic %s is backed by Kafka topic %s, which cannot be changed after the first event; create a new topic", t.Name, t.Kafka).With("topic", t.Name).With("field", "kafka")
 	case t.Used:
-		return errs.New(errs.Conflict, "topic %s has events of its own, so its truth cannot be in Kafka: declare a new topic, or a subscription that writes to Kafka", t.Name).With("topic", t.Name).With("field", "kafka")
+		return errs.New(errs.Conflict, "topic %s already has events and cannot become Kafka-backed; create a new topic, or a subscription that writes to Kafka", t.Name).With("topic", t.Name).With("field", "kafka")
 	}
 	if source := s.writerOf(t.Name); source != "" && truth != "" {
-		return errs.New(errs.Conflict, "source %s writes to topic %s, whose truth would be in Kafka: let it write to another one", source, t.Name).With("topic", t.Name)
+		return errs.New(errs.Conflict, "source %s writes to topic %s, so the topic cannot be Kafka-backed; point the source at another topic", source, t.Name).With("topic", t.Name)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (m *Meta) elsewhere(err error) (leader uint64, can bool) {
 // Lend gives the state to a node whose own replica has stopped, with everything that was changed anywhere before the call.
 func (m *Meta) Lend(ctx context.Context) ([]byte, error) {
 	if err := m.Stopped(); err != nil {
-		return nil, errs.New(errs.Unavailable, "the meta group is stopped here too: %w", err)
+		return nil, errs.New(errs.Unavailable, "meta group is also stopped on this node: %w", err)
 	}
 	if err := m.Refresh(ctx); err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (m *Meta) Lend(ctx context.Context) ([]byte, error) {
 func (m *Meta) borrow(ctx context.Context) error {
 	why := m.Stopped()
 	if why == nil || m.o.Borrow == nil {
-		return errs.New(errs.Unavailable, "the meta group is stopped")
+		return errs.New(errs.Unavailable, "meta group is stopped")
 	}
 	body, err := m.o.Borrow(ctx)
 	next := newState()
@@ -58,7 +58,7 @@ func (m *Meta) borrow(ctx context.Context) error {
 		err = json.Unmarshal(body, next)
 	}
 	if err != nil {
-		return errs.New(errs.Unavailable, "the meta group has stopped on this node (%w), and what it holds cannot be had from others: %w; try again, or another node", why, err)
+		return errs.New(errs.Unavailable, "meta group has stopped on this node (%w), and its state cannot be fetched from other nodes: %w; retry, or use another node", why, err)
 	}
 	m.borrowing.Lock()
 	newer := next.Index > m.state.Load().Index

@@ -142,13 +142,13 @@ func (m *Meta) Propose(ctx context.Context, payload []byte) (uint64, error) {
 			if !ch.settled.Swap(true) {
 				return 0, errLeaderless()
 			}
-			return 0, errs.New(errs.UnknownOutcome, "the caller stopped waiting (%w); the change may have been made, or be made later: look before you ask again", ctx.Err())
+			return 0, errs.New(errs.UnknownOutcome, "stopped waiting for the change (%w); it may still be applied, so check before retrying", ctx.Err())
 		}
 	}
 }
 
 func errLeaderless() error {
-	return errs.New(errs.NoLeader, "the meta group has no leader: too few of its nodes answer, or it is choosing one; nothing was changed: try again when most nodes run")
+	return errs.New(errs.NoLeader, "meta group has no leader: quorum is lost or an election is in progress; nothing was changed, retry when a majority of nodes is running")
 }
 
 // waiter waits until an entry is applied here.
@@ -245,6 +245,6 @@ func (m *Meta) do(f func(*replica.Replica) error) error {
 	case err := <-done:
 		return err
 	case <-m.ended:
-		return errs.New(errs.Unavailable, "the meta group is stopped")
+		return errs.New(errs.Unavailable, "meta group is stopped")
 	}
 }

@@ -26,10 +26,10 @@ type topicOnShard struct {
 func (s *state) dropTopic(name string) error {
 	t, ok := s.Topics[name]
 	if !ok {
-		return errs.New(errs.NotFound, "there is no topic %s", name).With("topic", name)
+		return errs.New(errs.NotFound, "topic %s not found", name).With("topic", name)
 	}
 	if source := s.writerOf(name); source != "" {
-		return errs.New(errs.Conflict, "source %s writes to topic %s: delete the source first (gesta delete source %[1]s)", source, name).With("topic", name)
+		return errs.New(errs.Conflict, "source %s writes to topic %s; delete the source first (gesta delete source %[1]s)", source, name).With("topic", name)
 	}
 	s.Topics, s.Dropped, s.Placed = maps.Clone(s.Topics), maps.Clone(s.Dropped), s.Index
 	if s.Dropped == nil {
@@ -69,7 +69,7 @@ func (s *state) takeAgain(name string) error {
 		return nil
 	}
 	if len(left) > 0 {
-		return errs.New(errs.Conflict, "topic %s is being deleted, and shard %d still has events of it: try again in a moment", name, left[0]).With("topic", name)
+		return errs.New(errs.Conflict, "topic %s is still being deleted from shard %d; retry shortly", name, left[0]).With("topic", name)
 	}
 	s.Dropped = maps.Clone(s.Dropped)
 	delete(s.Dropped, name)

@@ -40,8 +40,7 @@ func (s *state) checkEchoes(a *resource.Application) error {
 		}
 		for _, name := range names {
 			if of := truths[name]; sub.Reads(name) && sub.WritesTo(&of.KafkaCluster, of.Topic) {
-				return errs.New(errs.Invalid, "subscription %s would go round in a circle: it reads topic %s, whose events are the records of the topic %s in "+
-					"Kafka, and writes there; let it write to another one", r.Name, name, of.Topic).With("subscription", r.Name).With("field", "to.kafka.topic")
+				return errs.New(errs.Invalid, "subscription %s would create a loop: it reads topic %s and writes to Kafka topic %s, which backs it; write to another Kafka topic", r.Name, name, of.Topic).With("subscription", r.Name).With("field", "to.kafka.topic")
 			}
 		}
 	}

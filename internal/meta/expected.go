@@ -27,13 +27,13 @@ func (m *Meta) Expect(ctx context.Context, node, peer string) error {
 
 func (s *state) expect(e *Expected) error {
 	if _, known := s.Members[e.Node]; known {
-		return errs.New(errs.Exists, "node %s is a member of the cluster already", e.Node).With("node", e.Node)
+		return errs.New(errs.Exists, "node %s is already a member of the cluster", e.Node).With("node", e.Node)
 	}
 	if who := s.at(e.Peer); who != "" && who != e.Node {
-		return errs.New(errs.Exists, "the address %s is that of node %s: name the new node's own, or remove that one first", e.Peer, who).With("node", who)
+		return errs.New(errs.Exists, "address %s is already used by node %s; use the new node's address, or remove the existing node first", e.Peer, who).With("node", who)
 	}
 	if _, again := s.Expected[e.Node]; !again && len(s.Expected) >= maxExpected {
-		return errs.New(errs.TooLarge, "%d nodes are expected already, which is a fixed limit: start them, or remove those that do not come", len(s.Expected)).With("limit", "expected_nodes")
+		return errs.New(errs.TooLarge, "%d added nodes are waiting to join, which is the fixed limit; start or remove them", len(s.Expected)).With("limit", "expected_nodes")
 	}
 	if s.Expected = maps.Clone(s.Expected); s.Expected == nil {
 		s.Expected = map[string]Expected{}

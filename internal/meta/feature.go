@@ -36,27 +36,27 @@ const (
 func (c *command) needs() (level uint32, what string) {
 	switch {
 	case c.Declare != nil && c.Declare.Removes():
-		return FeatureRemovals, "a topic that does not keep everything"
+		return FeatureRemovals, "a retention policy"
 	case c.DropTopic != nil, c.CloseTopic != nil:
-		return FeatureRemovals, "to delete a topic with its events"
+		return FeatureRemovals, "deleting a topic with its events"
 	case c.Declare != nil && c.Declare.Truths():
-		return FeatureTruths, "a topic that has its truth in Kafka"
+		return FeatureTruths, "a Kafka-backed topic"
 	case c.Declare != nil, c.Withdraw != nil, c.Pause != nil:
-		return FeatureResources, "to declare resources"
+		return FeatureResources, "applying resources"
 	case c.Access != nil:
-		return FeatureResources, "to say who may do what"
+		return FeatureResources, "access control"
 	case c.UseTopics != nil:
-		return FeatureLayouts, "a topic's mark that it is used"
+		return FeatureLayouts, "marking a topic as used"
 	case c.Layout != nil:
-		return FeatureLayouts, "a topic that is not on the first shard alone"
+		return FeatureLayouts, "a custom topic layout"
 	case c.Rescue != nil:
-		return FeatureLayouts, "to go on with what is left of a shard"
+		return FeatureLayouts, "recovering a shard from its surviving replica"
 	case c.Expect != nil:
-		return FeatureLayouts, "to expect a node"
+		return FeatureLayouts, "adding a node before it starts"
 	case c.ReplicateShard != nil:
-		return FeatureLayouts, "another number of replicas"
+		return FeatureLayouts, "changing the replication factor"
 	case c.PutShard != nil && c.PutShard.Pinned:
-		return FeatureLayouts, "a leader that was chosen by hand"
+		return FeatureLayouts, "pinning a shard leader"
 	default:
 		return FeatureCluster, ""
 	}
@@ -74,7 +74,7 @@ func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 	for level > FeatureCluster && m.Feature() < level {
 		for _, o := range m.Members() {
 			if o.Feature < level {
-				return errs.New(errs.Unsupported, "%s needs feature level %d of the cluster, and node %s (version %s) knows level %d only: upgrade that node, or remove it from the cluster", what, level, o.Node, o.Version, o.Feature).
+				return errs.New(errs.Unsupported, "%s requires cluster feature level %d, but node %s (version %s) supports only level %d; upgrade or remove that node", what, level, o.Node, o.Version, o.Feature).
 					With("node", o.Node)
 			}
 		}
@@ -86,9 +86,9 @@ func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 		}
 		select {
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "%s needs feature level %d of the cluster, which follows level %d and rises when every founder has come up and there is a leader: try again later", what, level, m.Feature())
+			return errs.New(errs.Unavailable, "%s requires cluster feature level %d, but the cluster is at level %d; the level rises once every initial member has started and a leader is elected, so retry later", what, level, m.Feature())
 		case <-m.stop:
-			return errs.New(errs.Unavailable, "the node is closing")
+			return errs.New(errs.Unavailable, "node is shutting down")
 		case <-time.After(retryEvery):
 		}
 	}

@@ -34,11 +34,11 @@ func (m *Meta) offer() (replica.Snapshot, error) {
 	in := installation{State: &s}
 	var err error
 	if in.Term, err = m.disk.Log.Term(s.Index); err != nil || s.Index == 0 {
-		return replica.Snapshot{}, errs.New(errs.Unavailable, "nothing is applied yet: %w", err)
+		return replica.Snapshot{}, errs.New(errs.Unavailable, "no entries applied yet: %w", err)
 	}
 	var ok bool
 	if in.Conf, in.ConfIndex, ok = m.disk.ConfAt(s.Index); !ok {
-		return replica.Snapshot{}, errs.New(errs.Unavailable, "who was in the group at entry %d is not known any more", s.Index)
+		return replica.Snapshot{}, errs.New(errs.Unavailable, "group membership at entry %d is no longer known", s.Index)
 	}
 	body, err := json.Marshal(in)
 	return replica.Snapshot{Index: s.Index, Term: in.Term, Data: encodeSnapshot(body)}, err
@@ -51,7 +51,7 @@ func decodeInstallation(name string, b []byte) (*installation, error) {
 	}
 	in := &installation{State: newState()}
 	if err := json.Unmarshal(body, in); err != nil || in.State == nil || in.State.Topics == nil {
-		return nil, errs.New(errs.Corrupt, "%s does not hold the state of a meta group", name).With("file", name).With("offset", "0")
+		return nil, errs.New(errs.Corrupt, "%s does not contain a valid meta group state", name).With("file", name).With("offset", "0")
 	}
 	return in, nil
 }
@@ -59,18 +59,18 @@ func decodeInstallation(name string, b []byte) (*installation, error) {
 // install takes what a leader offers in place of this replica's state and log, unless the log is not behind any more, and goes on with a
 // replica opened anew. What waits for entries of its own is not decided here any more.
 func (m *Meta) install(offer replica.Snapshot) error {
-	in, err := decodeInstallation("the leader's offer", offer.Data)
+	in, err := decodeInstallation("the leader's snapshot", offer.Data)
 	if err == nil && (in.State.Index == 0 || in.State.Index != offer.Index || in.Term != offer.Term) {
-		err = errs.New(errs.Invalid, "it ends with entry %d of term %d", in.State.Index, in.Term)
+		err = errs.New(errs.Invalid, "snapshot ends at entry %d of term %d", in.State.Index, in.Term)
 	}
 	if err != nil {
-		m.o.Logger.Error("a leader's offer of the meta group's state is refused", "replica", offer.From, "error", err)
+		m.o.Logger.Error("rejected a meta group snapshot from the leader", "replica", offer.From, "error", err)
 		return nil
 	}
 	if m.disk.Holds(offer.Index, offer.Term) {
 		return nil
 	}
-	m.o.Logger.Info("this replica of the meta group was far behind; its leader's state is installed", "index", offer.Index)
+	m.o.Logger.Info("meta group replica is far behind; installing the leader's snapshot", "index", offer.Index)
 	m.rest()
 	// The newest writes may have been stored meanwhile.
 	held := m.disk.Holds(offer.Index, offer.Term)
@@ -106,7 +106,7 @@ func (m *Meta) rest() {
 	m.inbox.wrote = nil
 	m.mu.Unlock()
 	for index, c := range m.flights {
-		c.end(0, errs.New(errs.UnknownOutcome, "this replica fell behind while the change was being replicated; it may have been made: try again"))
+		c.end(0, errs.New(errs.UnknownOutcome, "this replica fell behind while the change was replicating; the change may have been applied, retry"))
 		delete(m.flights, index)
 	}
 	m.role, m.leader = replica.Follower, 0

@@ -43,7 +43,7 @@ func (s *state) laid(l *Layout) ([]uint32, error) {
 	case l.Colocate != "":
 		other, ok := s.Topics[l.Colocate]
 		if !ok {
-			return nil, errs.New(errs.NotFound, "--colocate: there is no topic %s", l.Colocate).With("topic", l.Colocate).With("field", "colocate")
+			return nil, errs.New(errs.NotFound, "--colocate: topic %s not found", l.Colocate).With("topic", l.Colocate).With("field", "colocate")
 		}
 		return other.shards(), nil
 	case l.Partitions > 0:
@@ -53,10 +53,10 @@ func (s *state) laid(l *Layout) ([]uint32, error) {
 	}
 	for i, n := range l.Shards {
 		if _, ok := s.Shards[n]; !ok {
-			return nil, errs.New(errs.NotFound, "there is no shard %d, only %s: gesta shards add makes the next one", n, numbers(slices.Sorted(maps.Keys(s.Shards)))).With("field", "shards")
+			return nil, errs.New(errs.NotFound, "shard %d not found (existing shards: %s); create the next one with gesta shards add", n, numbers(slices.Sorted(maps.Keys(s.Shards)))).With("field", "shards")
 		}
 		if slices.Contains(l.Shards[:i], n) {
-			return nil, errs.New(errs.Invalid, "shard %d is named twice", n).With("field", "shards")
+			return nil, errs.New(errs.Invalid, "shard %d is listed more than once", n).With("field", "shards")
 		}
 	}
 	return l.Shards, nil
@@ -65,7 +65,7 @@ func (s *state) laid(l *Layout) ([]uint32, error) {
 // spread chooses the shards that the fewest topics lie on, the lowest numbers first.
 func (s *state) spread(n int) ([]uint32, error) {
 	if n > len(s.Shards) {
-		return nil, errs.New(errs.Invalid, "%d partitions need as many shards, and there are %d: add shards first, with gesta shards add", n, len(s.Shards)).With("field", "partitions")
+		return nil, errs.New(errs.Invalid, "%d partitions require as many shards, but the cluster has %d; add shards with gesta shards add", n, len(s.Shards)).With("field", "partitions")
 	}
 	load := map[uint32]int{}
 	for _, t := range s.Topics {

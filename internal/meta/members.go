@@ -92,17 +92,17 @@ type drain struct {
 func (s *state) putMember(m *Member) error {
 	was, known := s.Members[m.Node]
 	if _, gone := s.Gone[m.Replica]; gone {
-		return errs.New(errs.Exists, "node %s was removed from the cluster; with an empty data folder it can join again as a new one", m.Node).With("node", m.Node).With("removed", "true")
+		return errs.New(errs.Exists, "node %s was removed from the cluster; it can rejoin as a new node with an empty data directory", m.Node).With("node", m.Node).With("removed", "true")
 	}
 	if known && was.Replica != m.Replica {
-		return errs.New(errs.Exists, "the cluster has a node %s already, with another data folder: remove that one first (gesta cluster remove %s), or give this one another --node-id", m.Node, m.Node).With("node", m.Node)
+		return errs.New(errs.Exists, "node %s already exists with a different data directory; remove it first (gesta cluster remove %s), or use a different --node-id", m.Node, m.Node).With("node", m.Node)
 	}
 	if m.Feature < s.Feature {
-		return errs.New(errs.Unsupported, "the cluster uses feature level %d, and this version of node %s knows %d: run a newer version", s.Feature, m.Node, m.Feature).With("node", m.Node)
+		return errs.New(errs.Unsupported, "cluster uses feature level %d, but node %s supports only %d; upgrade it", s.Feature, m.Node, m.Feature).With("node", m.Node)
 	}
 	for _, o := range s.Members {
 		if o.Node != m.Node && o.Replica == m.Replica {
-			return errs.New(errs.Exists, "nodes %s and %s have the same data folder's identity: a copied folder cannot be a second node; start it with an empty one", o.Node, m.Node).With("node", m.Node)
+			return errs.New(errs.Exists, "nodes %s and %s have the same data directory ID; start the new node with an empty directory, not a copy", o.Node, m.Node).With("node", m.Node)
 		}
 	}
 	next := *m
@@ -125,14 +125,14 @@ func (s *state) removeMember(r *removal) error {
 		return nil
 	}
 	if !known || r.Replica != 0 && r.Replica != was.Replica {
-		return errs.New(errs.NotFound, "there is no node %s in the cluster", r.Node).With("node", r.Node)
+		return errs.New(errs.NotFound, "node %s not found in the cluster", r.Node).With("node", r.Node)
 	}
 	for number, sh := range s.Shards {
 		changed := !slices.Contains(r.Checked, number) || slices.ContainsFunc(r.Places[number], func(id uint64) bool {
 			return s.Gone[id] == "" && !slices.Contains(sh.Replicas, id)
 		})
 		if s.Feature >= FeatureLayouts && len(r.Checked) > 0 && slices.Contains(sh.Replicas, was.Replica) && changed {
-			return errs.New(errs.Busy, "the places of shards on node %s have changed meanwhile: try again", r.Node).With("node", r.Node)
+			return errs.New(errs.Busy, "shard placement on node %s changed concurrently; retry", r.Node).With("node", r.Node)
 		}
 	}
 	s.Members = maps.Clone(s.Members)
@@ -148,7 +148,7 @@ func (s *state) removeMember(r *removal) error {
 func (s *state) drainMember(d *drain) error {
 	was, known := s.Members[d.Node]
 	if !known {
-		return errs.New(errs.NotFound, "there is no node %s in the cluster", d.Node).With("node", d.Node)
+		return errs.New(errs.NotFound, "node %s not found in the cluster", d.Node).With("node", d.Node)
 	}
 	was.Draining = d.On
 	s.Members = maps.Clone(s.Members)
@@ -163,13 +163,13 @@ func (s *state) putShard(sh *Shard, limit int, judged []uint64) error {
 	was, known := s.Shards[sh.Number]
 	switch {
 	case known && len(judged) > 0 && s.Feature >= FeatureLayouts && (!slices.Equal(was.Replicas, judged) || was.Factor != sh.Factor):
-		return errs.New(errs.Conflict, "the places of shard %d have changed meanwhile: try again", sh.Number)
+		return errs.New(errs.Conflict, "placement of shard %d changed concurrently; retry", sh.Number)
 	case s.Feature >= FeatureLayouts && slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Gone[id] != "" && !slices.Contains(was.Replicas, id) }):
-		return errs.New(errs.Conflict, "a node that shard %d was to be placed on was removed meanwhile: try again", sh.Number)
+		return errs.New(errs.Conflict, "a node chosen for shard %d was removed concurrently; retry", sh.Number)
 	case known && limit > 0:
-		return errs.New(errs.Conflict, "there is a shard %d already: try again", sh.Number)
+		return errs.New(errs.Conflict, "shard %d already exists; retry", sh.Number)
 	case !known && limit > 0 && len(s.Shards) >= limit:
-		return errs.New(errs.TooLarge, "there are %d shards, the limit", len(s.Shards)).With("limit", "shards")
+		return errs.New(errs.TooLarge, "cluster has reached the limit of %d shards", len(s.Shards)).With("limit", "shards")
 	case known:
 		if next.History == 0 {
 			next.History, next.Forks = was.History, was.Forks
@@ -191,10 +191,10 @@ func (s *state) putShard(sh *Shard, limit int, judged []uint64) error {
 func (s *state) replicateShard(sh *Shard, judged []uint64) error {
 	was, known := s.Shards[sh.Number]
 	if !known {
-		return errs.New(errs.NotFound, "there is no shard %d", sh.Number).With("field", "shard")
+		return errs.New(errs.NotFound, "shard %d not found", sh.Number).With("field", "shard")
 	}
 	if slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Gone[id] != "" }) { // it may be the only one that was to stay
-		return errs.New(errs.Conflict, "a node that shard %d was to be placed on was removed meanwhile: try again", sh.Number)
+		return errs.New(errs.Conflict, "a node chosen for shard %d was removed concurrently; retry", sh.Number)
 	}
 	placed := *sh
 	placed.Factor = was.Factor
@@ -210,7 +210,7 @@ func (s *state) replicateShard(sh *Shard, judged []uint64) error {
 func (s *state) rescueShard(r *rescue) error {
 	sh, known := s.Shards[r.Shard]
 	if !known {
-		return errs.New(errs.NotFound, "there is no shard %d", r.Shard).With("field", "shard")
+		return errs.New(errs.NotFound, "shard %d not found", r.Shard).With("field", "shard")
 	}
 	sh.Lost, sh.Survivor = r.Lost, r.Survivor
 	s.Shards = maps.Clone(s.Shards)
@@ -222,7 +222,7 @@ func (s *state) rescueShard(r *rescue) error {
 func (s *state) raise(level uint32) error {
 	for _, m := range s.Members {
 		if m.Feature < level {
-			return errs.New(errs.Unsupported, "node %s (version %s) knows feature level %d only: upgrade it first", m.Node, m.Version, m.Feature).With("node", m.Node)
+			return errs.New(errs.Unsupported, "node %s (version %s) supports only feature level %d; upgrade it first", m.Node, m.Version, m.Feature).With("node", m.Node)
 		}
 	}
 	s.Feature = max(s.Feature, level)

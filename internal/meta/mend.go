@@ -32,12 +32,12 @@ func (m *Meta) mend(log seglog.Options, cause error) error {
 	if !damaged(cause) {
 		return cause
 	}
-	const unknown = "what this node had promised is not known: " + replica.Remedy
+	const unknown = "this node's Raft term and vote are lost; " + replica.Remedy
 	if !replica.HasPeers(m.o.FS, m.o.Dir) {
 		if replica.VerifyState(m.o.FS, m.o.Dir) != nil {
 			return hopeless(unknown, cause)
 		}
-		return hopeless("nobody else has it: restore the folder "+m.o.Dir+" from the newest sound copy; the events are in the shards, and are not affected", cause)
+		return hopeless("no other replica exists; restore the directory "+m.o.Dir+" from the latest intact backup. Events are stored in the shards and are not affected", cause)
 	}
 	kept, err := replica.Forget(log)
 	if errs.CodeOf(err) == errs.Corrupt {
@@ -46,14 +46,14 @@ func (m *Meta) mend(log seglog.Options, cause error) error {
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	m.o.Logger.Error("the meta group's log is damaged; it is set aside, and what the group has decided is taken from the other members",
+	m.o.Logger.Error("meta group log is corrupt; moving it aside and fetching the state from other members",
 		"aside", filepath.Join(m.o.Dir, asideDir), "error", cause)
 	return errors.Join(writeNote(m.o.FS, m.o.Dir, &installation{State: newState(), Conf: kept.Conf, ConfIndex: kept.ConfIndex, Doubt: kept.Doubt}), finishInstall(log))
 }
 
 // hopeless says what to do about damage that this node cannot mend; the file and the offset stay those of the cause.
 func hopeless(what string, cause error) error {
-	e := errs.New(errs.Corrupt, "the meta group is damaged (%w), and %s", cause, what)
+	e := errs.New(errs.Corrupt, "meta group is corrupt (%w), and %s", cause, what)
 	for name, value := range errs.As(cause).Details {
 		e = e.With(name, value)
 	}

@@ -169,7 +169,7 @@ func (m *Meta) loop() {
 		m.handOn()
 		select {
 		case <-m.stop:
-			m.halt(errs.New(errs.Unavailable, "the node is closing"))
+			m.halt(errs.New(errs.Unavailable, "node is shutting down"))
 			return
 		case <-m.wake:
 		case <-tick.C:
@@ -207,7 +207,7 @@ func (m *Meta) again(cause error) error {
 	}
 	m.rest()
 	if err := m.disk.Close(); err != nil {
-		m.o.Logger.Warn("the damaged log of the meta group did not close well", "error", err)
+		m.o.Logger.Warn("failed to close the corrupt meta group log", "error", err)
 	}
 	if err := m.begin(); err != nil {
 		return err
@@ -251,7 +251,7 @@ func (m *Meta) queue(changes []*change) {
 	m.waiting = slices.DeleteFunc(m.waiting, func(c *change) bool { return c.settled.Load() })
 	for len(m.waiting) > mostWaiting {
 		last := len(m.waiting) - 1
-		m.waiting[last].end(0, errs.New(errs.Busy, "%d changes wait for a leader of the meta group already; nothing was changed: try again later", mostWaiting))
+		m.waiting[last].end(0, errs.New(errs.Busy, "%d changes are already waiting for a meta group leader; nothing was changed, retry later", mostWaiting))
 		m.waiting = m.waiting[:last]
 	}
 }
@@ -267,7 +267,7 @@ func (m *Meta) advance() {
 		m.waiting = nil
 	case m.leader != 0:
 		for _, c := range m.waiting {
-			c.end(0, errs.New(errs.NoLeader, "another node leads the meta group; nothing was changed: try there"))
+			c.end(0, errs.New(errs.NoLeader, "this node is not the meta group leader; nothing was changed, retry on the leader"))
 		}
 		m.waiting = nil
 	}
@@ -282,7 +282,7 @@ func (m *Meta) start(c *change) {
 	data := seglog.AppendRecord(nil, group, m.rep.Next(), kindCommand, c.payload)
 	index, term, err := m.rep.Propose(data)
 	if err != nil {
-		c.end(0, errs.New(errs.NoLeader, "the change could not be proposed; nothing was changed: %w", err))
+		c.end(0, errs.New(errs.NoLeader, "cannot propose the change; nothing was changed: %w", err))
 		return
 	}
 	c.term = term
@@ -343,7 +343,7 @@ func (m *Meta) decide(e replica.Entry, refusal error) {
 		case index == e.Index && c.term == e.Term:
 			c.end(e.Index, refusal)
 		case index <= e.Index || c.term < e.Term:
-			c.end(0, errs.New(errs.NoLeader, "leadership moved before the change was replicated; nothing was changed: try again"))
+			c.end(0, errs.New(errs.NoLeader, "leadership changed before the change was replicated; nothing was changed, retry"))
 		default:
 			continue
 		}
@@ -356,12 +356,12 @@ func (m *Meta) trim(index uint64) {
 	s := *m.state.Load()
 	s.Index = index
 	if err := saveSnapshot(m.o.FS, m.o.Dir, &s); err != nil {
-		m.o.Logger.Error("meta snapshot not written; it is tried again", "error", err)
+		m.o.Logger.Error("failed to write meta snapshot; retrying", "error", err)
 		return
 	}
 	m.snapshot = index
 	if err := m.disk.Log.Trim(index); err != nil {
-		m.o.Logger.Error("meta log not trimmed; it is tried again", "error", err)
+		m.o.Logger.Error("failed to trim meta log; retrying", "error", err)
 	}
 }
 
@@ -376,11 +376,11 @@ func (m *Meta) Ready() (bool, string) {
 	defer m.mu.Unlock()
 	switch {
 	case m.stopped != nil:
-		return false, fmt.Sprintf("the meta group stopped: %v", m.stopped)
+		return false, fmt.Sprintf("meta group stopped: %v", m.stopped)
 	case m.status.Load().Doubt.Older:
-		return false, "the meta group's folder on this node is an older copy, and counts again when it has caught up with the other members"
+		return false, "the meta group directory on this node is a stale copy; it rejoins the quorum after catching up"
 	case m.mending.Load():
-		return false, "the meta group's log was damaged on this node, and is being taken from the other members"
+		return false, "the meta group log on this node was corrupt and is being restored from other members"
 	}
 	return true, ""
 }
@@ -394,7 +394,7 @@ func (m *Meta) halt(why error) {
 		c.end(0, why)
 	}
 	for _, c := range m.flights {
-		c.end(0, errs.New(errs.UnknownOutcome, "meta stopped; the change may have been made: %w", why))
+		c.end(0, errs.New(errs.UnknownOutcome, "meta group stopped; the change may have been applied: %w", why))
 	}
 	m.inbox, m.waiters = inbox{}, nil
 	last := *m.status.Load()
@@ -404,7 +404,7 @@ func (m *Meta) halt(why error) {
 	select {
 	case <-m.stop: // it was asked to
 	default:
-		m.o.Logger.Error("the meta group stopped on this node: see the error, then restart the node", "error", why)
+		m.o.Logger.Error("meta group stopped on this node; fix the cause and restart the node", "error", why)
 	}
 }
 

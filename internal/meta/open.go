@@ -31,7 +31,7 @@ func Open(o Options) (*Meta, error) {
 func (m *Meta) begin() error {
 	log := seglog.Options{FS: m.o.FS, Dir: m.o.Dir, Shard: group, SegmentBytes: cmp.Or(m.o.segment, segmentBytes), MaxBatchEntries: 1024, Salt: m.o.Salt, Listener: &seglog.Listener{Poisoned: m.o.Poisoned}}
 	if err := finishInstall(log); err != nil {
-		return fmt.Errorf("install the meta group's state: %w", err)
+		return fmt.Errorf("install meta group snapshot: %w", err)
 	}
 	err := m.open(log)
 	if err != nil {
@@ -50,7 +50,7 @@ func (m *Meta) open(log seglog.Options) error {
 	if m.o.Hold != nil {
 		if err := m.o.Hold(); err != nil {
 			_ = disk.Close()
-			return fmt.Errorf("note the replica of the meta group: %w", err)
+			return fmt.Errorf("record meta group replica: %w", err)
 		}
 	}
 	m.disk, m.o.Voters = disk, nil // it may be opened again, and is not new then
@@ -98,7 +98,7 @@ func (m *Meta) catchUp() error {
 func (m *Meta) load() error {
 	s, err := loadSnapshot(m.o.FS, m.o.Dir)
 	if damaged(err) && m.disk.Log.First() == 1 {
-		m.o.Logger.Error("the meta group's snapshot is damaged; the log still has everything, and the next snapshot takes its place", "error", err)
+		m.o.Logger.Error("meta group snapshot is corrupt; replaying the full log, and the next snapshot will replace it", "error", err)
 		s, err = newState(), nil
 	}
 	if err != nil {
@@ -123,7 +123,7 @@ func (m *Meta) load() error {
 
 func missing(dir string, first, snapshot uint64) error {
 	name := filepath.Join(dir, snapshotName)
-	return errs.New(errs.Corrupt, "the meta log begins at entry %d and its snapshot ends at %d: entries are missing", first, snapshot).
+	return errs.New(errs.Corrupt, "meta log is missing entries: it starts at entry %d, but its snapshot ends at %d", first, snapshot).
 		With("file", name).With("offset", "0")
 }
 

@@ -22,11 +22,11 @@ func (m *Meta) Refresh(ctx context.Context) error {
 		select {
 		case i := <-index:
 			if !m.waitApplied(ctx, i) && m.borrow(ctx) != nil {
-				return errs.New(errs.Unavailable, "this node has not yet heard of everything that was changed through others; try again, or another node")
+				return errs.New(errs.Unavailable, "this node's cluster metadata is not up to date; retry, or use another node")
 			}
 			return nil
 		case <-ctx.Done():
-			return errs.New(errs.NoLeader, "the meta group has no leader that answers; it may be behind here: %w", ctx.Err())
+			return errs.New(errs.NoLeader, "meta group leader is unreachable, so this node's metadata may be stale: %w", ctx.Err())
 		case <-m.ended:
 			return m.borrow(ctx)
 		case <-time.After(askEvery):

@@ -35,7 +35,7 @@ func (r ref) MarshalText() ([]byte, error) { return []byte(r.Kind + "/" + r.Name
 func (r *ref) UnmarshalText(b []byte) error {
 	kind, name, ok := strings.Cut(string(b), "/")
 	if *r = (ref{kind, name}); !ok {
-		return fmt.Errorf("%q names no resource", b)
+		return fmt.Errorf("invalid resource reference %q", b)
 	}
 	return nil
 }
@@ -43,7 +43,7 @@ func (r *ref) UnmarshalText(b []byte) error {
 // declare applies a change of resources. Nothing of it holds when a part of it is refused.
 func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
 	if a.Expect != nil && *a.Expect != s.Change {
-		return nil, errs.New(errs.Conflict, "the newest change is %d, expected %d: somebody declared something meanwhile; look at the difference and decide anew", s.Change, *a.Expect).
+		return nil, errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review the diff and apply again", s.Change, *a.Expect).
 			With("actual", fmt.Sprint(s.Change))
 	}
 	next := *s
@@ -77,7 +77,7 @@ func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
 		return nil, err
 	}
 	if len(next.Resources) > mostResources {
-		return nil, errs.New(errs.TooLarge, "there would be %d resources, and there may be %d, which is a fixed limit: delete what nobody uses", len(next.Resources), mostResources).With("limit", "resources")
+		return nil, errs.New(errs.TooLarge, "%d resources would exceed the fixed limit of %d; delete unused resources", len(next.Resources), mostResources).With("limit", "resources")
 	}
 	if err := next.trimVersions(); err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 		}
 	}
 	if s.Topics[d.Name].Kafka != "" && d.Kind == resource.KindSource {
-		return resource.Effect{}, errs.New(errs.Exists, "topic %s has its truth in Kafka, and the source that brings it in has its name: name this source otherwise", d.Name).With("field", "name")
+		return resource.Effect{}, errs.New(errs.Exists, "the name %s is used by the source of a Kafka-backed topic; choose another name for this source", d.Name).With("field", "name")
 	}
 	shard, err := s.putSource(d, was.Shard, a)
 	if err != nil {
@@ -152,13 +152,13 @@ func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err
 	old, there := s.Resources[ref{d.Kind, d.Was}]
 	switch {
 	case known && there:
-		return was, known, errs.New(errs.Exists, "%s %s was to be renamed to %s, and there are both: delete one of them, or leave out was", d.Kind, d.Was, d.Name).With("field", "was")
+		return was, known, errs.New(errs.Exists, "cannot rename %s %s to %s: both exist; delete one, or remove the was field", d.Kind, d.Was, d.Name).With("field", "was")
 	case known: // it was renamed before
 		return was, known, nil
 	case !there:
-		return was, known, errs.New(errs.NotFound, "there is no %s %s that could be renamed to %s: correct was, or leave it out to begin anew", d.Kind, d.Was, d.Name).With("field", "was")
+		return was, known, errs.New(errs.NotFound, "cannot rename %s %s to %s: not found; correct the was field, or remove it to create a new resource", d.Kind, d.Was, d.Name).With("field", "was")
 	case d.Kind == resource.KindTopic:
-		return was, known, errs.New(errs.Invalid, "topic %s cannot be renamed: its events name it", d.Was).With("field", "was")
+		return was, known, errs.New(errs.Invalid, "cannot rename topic %s: its name is stored in its events", d.Was).With("field", "was")
 	}
 	delete(s.Resources, ref{d.Kind, d.Was})
 	return old, true, nil
@@ -193,7 +193,7 @@ func (s *state) identifies(id string) bool {
 func (s *state) putTopic(d *resource.Item, a *resource.Application) error {
 	var wanted resource.Topic
 	if err := json.Unmarshal(d.Spec, &wanted); err != nil {
-		return errs.New(errs.Invalid, "topic %s cannot be read: %w", d.Name, err)
+		return errs.New(errs.Invalid, "cannot decode topic %s: %w", d.Name, err)
 	}
 	l := Layout{Shards: wanted.Shards, Partitions: wanted.Partitions, Colocate: wanted.Colocate}
 	t, there := s.Topics[d.Name]
@@ -224,7 +224,7 @@ func (s *state) sameLayout(t *Topic, l *Layout) error {
 	case l.Partitions > 0 && l.Partitions != len(t.shards()),
 		len(l.Shards) > 0 && !slices.Equal(l.Shards, t.shards()),
 		l.Colocate != "" && !(together && slices.Equal(other.shards(), t.shards())):
-		return errs.New(errs.Conflict, "topic %s lies on shard %s, which was fixed when it was made: leave out where it lies, or copy it to a new topic", t.Name, numbers(t.shards())).
+		return errs.New(errs.Conflict, "cannot change the layout of topic %s (shard %s) after creation; omit the layout, or copy the events to a new topic", t.Name, numbers(t.shards())).
 			With("topic", t.Name)
 	}
 	return nil
@@ -260,7 +260,7 @@ func (s *state) trimVersions() error {
 	if total <= mostDeclaredBytes {
 		return nil
 	}
-	return errs.New(errs.TooLarge, "everything that is declared has %d bytes, and may have %d, which is a fixed limit: delete what nobody uses", total, mostDeclaredBytes).With("limit", "declared_bytes")
+	return errs.New(errs.TooLarge, "resources total %d bytes, exceeding the fixed limit of %d; delete unused resources", total, mostDeclaredBytes).With("limit", "declared_bytes")
 }
 
 // oldVersion is one that is not in force any more.
@@ -284,7 +284,7 @@ type withdrawal struct {
 }
 
 func errUndeclared(r ref) error {
-	return errs.New(errs.NotFound, "there is no %s %s that was declared", r.Kind, r.Name).With(r.Kind, r.Name)
+	return errs.New(errs.NotFound, "%s %s not found among the applied resources", r.Kind, r.Name).With(r.Kind, r.Name)
 }
 
 func (s *state) withdraw(w *withdrawal) error {
@@ -292,7 +292,7 @@ func (s *state) withdraw(w *withdrawal) error {
 		return errUndeclared(w.Of)
 	}
 	if w.Expect != nil && *w.Expect != s.Change {
-		return errs.New(errs.Conflict, "the newest change is %d, expected %d: look again and decide anew", s.Change, *w.Expect).With("actual", fmt.Sprint(s.Change))
+		return errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry", s.Change, *w.Expect).With("actual", fmt.Sprint(s.Change))
 	}
 	s.Resources = maps.Clone(s.Resources)
 	delete(s.Resources, w.Of)

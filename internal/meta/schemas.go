@@ -28,7 +28,7 @@ func (s *state) checkSchemas(a *resource.Application) error {
 			of := described{body.Topic, name}
 			if other, twice := first[of]; twice {
 				return errs.New(errs.Exists,
-					"schemas %s and %s both describe type %s of topic %s: all versions of a type stand in one schema", other, r.Name, of.kind, of.topic).
+					"schemas %s and %s both describe type %s of topic %s; put all versions of a type in one schema", other, r.Name, of.kind, of.topic).
 					With("field", "type")
 			}
 			first[of] = r.Name

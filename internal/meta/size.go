@@ -55,7 +55,7 @@ func (s *state) room() error {
 		return nil
 	}
 	if size := s.bytes(); size > mostStateBytes {
-		return errs.New(errs.TooLarge, "topics, cursors and what is declared would have %d bytes together, and may have %d, which is a fixed limit: every node holds them; delete topics, cursors or resources that nobody uses",
+		return errs.New(errs.TooLarge, "topics, cursors and resources would total %d bytes, exceeding the fixed limit of %d for cluster metadata; delete unused topics, cursors or resources",
 			size, mostStateBytes).With("limit", "meta_bytes")
 	}
 	return nil

@@ -86,7 +86,7 @@ func decodeSnapshot(name string, b []byte) (*state, error) {
 }
 
 func damagedSnapshot(name string) error {
-	return errs.New(errs.Corrupt, "%s is damaged", name).With("file", name).With("offset", "0")
+	return errs.New(errs.Corrupt, "%s is corrupt", name).With("file", name).With("offset", "0")
 }
 
 // snapshotBody is what a file's header and checksum stand for.
@@ -99,7 +99,7 @@ func snapshotBody(name string, b []byte) ([]byte, error) {
 		return nil, damagedSnapshot(name)
 	}
 	if v := binary.LittleEndian.Uint32(b[4:]); v != snapshotFormat {
-		return nil, errs.New(errs.Unsupported, "%s has format %d, this version knows %d: run the version that wrote it, or a newer one", name, v, snapshotFormat)
+		return nil, errs.New(errs.Unsupported, "%s has format %d, but this version supports %d; run the version that wrote it or a newer one", name, v, snapshotFormat)
 	}
 	return body, nil
 }

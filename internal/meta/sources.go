@@ -19,9 +19,9 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Applicatio
 		switch {
 		case !there:
 		case t.Kafka != "":
-			return 0, errs.New(errs.Conflict, "topic %s has its truth in Kafka, which source %s does not write: let it write to another topic", name, d.Name).With("topic", name)
+			return 0, errs.New(errs.Conflict, "topic %s is Kafka-backed, so source %s cannot write to it; use another topic", name, d.Name).With("topic", name)
 		case t.Reserved:
-			return 0, errs.New(errs.Conflict, "only the handler of its entities appends to topic %s: let source %s write to another one", name, d.Name).With("topic", name)
+			return 0, errs.New(errs.Conflict, "topic %s accepts events only from its entity handler; point source %s at another topic", name, d.Name).With("topic", name)
 		case d.Together && (len(t.shards()) > 1 || shard != 0 && t.shards()[0] != shard):
 			return 0, errApart(d.Name, &t, shard)
 		case d.Together:
@@ -71,11 +71,11 @@ func (s *state) checkCircles(a *resource.Application) error {
 }
 
 func errApart(source string, t *Topic, shard uint32) error {
-	where := ", and a source writes to one shard"
+	where := ", but a source writes to a single shard"
 	if shard != 0 {
-		where = ", and the source writes to shard " + numbers([]uint32{shard})
+		where = ", but the source writes to shard " + numbers([]uint32{shard})
 	}
-	return errs.New(errs.Conflict, "source %s cannot write to topic %s, which lies on shard %s%s: let it write to a new topic, and derive %s from that", source, t.Name, numbers(t.shards()), where, t.Name).
+	return errs.New(errs.Conflict, "source %s cannot write to topic %s: the topic is on shard %s%s; write to a new topic and derive %s from it", source, t.Name, numbers(t.shards()), where, t.Name).
 		With("topic", t.Name).With("field", "topic")
 }
 

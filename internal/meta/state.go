@@ -104,7 +104,7 @@ func newState() *state { return &state{Topics: map[string]Topic{}, Cursors: map[
 func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err error) {
 	var c command
 	if err := json.Unmarshal(payload, &c); err != nil {
-		return nil, nil, errs.New(errs.Corrupt, "meta entry %d does not parse: %w", index, err)
+		return nil, nil, errs.New(errs.Corrupt, "cannot decode meta entry %d: %w", index, err)
 	}
 	copied := *s
 	next = &copied
@@ -126,7 +126,7 @@ func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err e
 		}
 	case c.DeleteCursor != nil:
 		if _, ok := s.Cursors[*c.DeleteCursor]; !ok {
-			refusal = errs.New(errs.NotFound, "there is no cursor %s", *c.DeleteCursor).With("cursor", *c.DeleteCursor)
+			refusal = errs.New(errs.NotFound, "cursor %s not found", *c.DeleteCursor).With("cursor", *c.DeleteCursor)
 		}
 		next.Cursors = maps.Clone(s.Cursors)
 		delete(next.Cursors, *c.DeleteCursor)
@@ -155,7 +155,7 @@ func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err e
 	case c.Access != nil:
 		refusal = next.changeAccess(c.Access)
 	default:
-		return nil, nil, errs.New(errs.Unsupported, "meta entry %d is of a kind that this version does not know: run the version that wrote it, or a newer one", index)
+		return nil, nil, errs.New(errs.Unsupported, "meta entry %d has an unknown kind; run the version that wrote it or a newer one", index)
 	}
 	return next, refusal, nil
 }
@@ -163,7 +163,7 @@ func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err e
 // createTopic makes a topic unless it exists, in a state that has room for it.
 func (s *state) createTopic(t *Topic, l *Layout, limit int, again bool) error {
 	if _, dropped := s.Dropped[t.Name]; dropped && !again {
-		return errs.New(errs.NotFound, "topic %s was deleted with its events, and no append makes it again: create it with gesta topics create %[1]s", t.Name).With("topic", t.Name)
+		return errs.New(errs.NotFound, "topic %s was deleted with its events and is not recreated automatically; create it with gesta topics create %[1]s", t.Name).With("topic", t.Name)
 	}
 	next := *s
 	next.Topics = maps.Clone(s.Topics)
@@ -186,7 +186,7 @@ func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 		return err
 	}
 	if limit > 0 && len(s.Topics) >= limit {
-		return errs.New(errs.TooLarge, "there are %d topics, the limit; delete empty ones, or use keys of one topic", len(s.Topics)).With("limit", "topics")
+		return errs.New(errs.TooLarge, "cluster has reached the limit of %d topics; delete empty topics, or use keys within one topic", len(s.Topics)).With("limit", "topics")
 	}
 	laid := *t
 	if l != nil {
@@ -204,7 +204,7 @@ func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 func (s *state) useTopics(names []string) error {
 	for _, name := range names {
 		if _, ok := s.Topics[name]; !ok {
-			return errs.New(errs.Unavailable, "topic %s was deleted meanwhile; nothing was written: try again, and it is made anew", name).With("topic", name)
+			return errs.New(errs.Unavailable, "topic %s was deleted concurrently; nothing was written, retry to recreate it", name).With("topic", name)
 		}
 	}
 	s.Topics = maps.Clone(s.Topics)
@@ -218,10 +218,10 @@ func (s *state) useTopics(names []string) error {
 
 func (s *state) deleteTopic(name string) error {
 	if s.Topics[name].Used {
-		return errs.New(errs.Conflict, "an event of topic %s was written, or was about to be; only a topic without events can be deleted", name).With("topic", name)
+		return errs.New(errs.Conflict, "topic %s has events or an append in flight; this operation deletes only empty topics", name).With("topic", name)
 	}
 	if source := s.writerOf(name); source != "" {
-		return errs.New(errs.Conflict, "source %s writes to topic %s: delete the source first (gesta delete source %[1]s)", source, name).
+		return errs.New(errs.Conflict, "source %s writes to topic %s; delete the source first (gesta delete source %[1]s)", source, name).
 			With("topic", name)
 	}
 	s.Topics, s.Placed = maps.Clone(s.Topics), s.Index
@@ -238,11 +238,11 @@ const maxCursors = 10_000
 func (s *state) setCursor(c *setCursor) error {
 	was, ok := s.Cursors[c.Name]
 	if c.Expect != nil && was.Position != *c.Expect {
-		return errs.New(errs.Conflict, "cursor %s is at %q, expected %q: another reader moved it; read it again and decide anew", c.Name, was.Position, *c.Expect).
+		return errs.New(errs.Conflict, "cursor %s is at %q, expected %q: another reader moved it; reload it and retry", c.Name, was.Position, *c.Expect).
 			With("cursor", c.Name).With("actual_position", was.Position)
 	}
 	if !ok && len(s.Cursors) >= maxCursors {
-		return errs.New(errs.TooLarge, "there are %d cursors, which is a fixed limit; delete those that nobody uses", maxCursors).With("limit", "cursors")
+		return errs.New(errs.TooLarge, "cluster has reached the fixed limit of %d cursors; delete unused cursors", maxCursors).With("limit", "cursors")
 	}
 	if s.Cursors = maps.Clone(s.Cursors); s.Cursors == nil {
 		s.Cursors = map[string]Cursor{}

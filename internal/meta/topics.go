@@ -35,7 +35,7 @@ func (m *Meta) EnsureTopic(ctx context.Context, name string, l Layout) (created 
 	}
 	made, ok := m.Topic(name)
 	if err := m.Stopped(); err != nil && !ok {
-		return false, errs.New(errs.UnknownOutcome, "topic %s was made, but is not seen here, because the meta group has stopped on this node: ask another one (%w)", name, err)
+		return false, errs.New(errs.UnknownOutcome, "topic %s was created but is not visible on this node, whose meta group has stopped; use another node (%w)", name, err)
 	}
 	return !ok || made.Created.Equal(t.Created), nil // another node may have made it in between
 }
@@ -61,7 +61,7 @@ func (m *Meta) UseTopics(ctx context.Context, names []string) error {
 // DeleteTopic removes a topic's declaration; one that is marked as used is a conflict.
 func (m *Meta) DeleteTopic(ctx context.Context, name string) error {
 	if _, ok := m.Topic(name); !ok {
-		return errs.New(errs.NotFound, "there is no topic %s", name)
+		return errs.New(errs.NotFound, "topic %s not found", name)
 	}
 	return m.propose(ctx, command{DeleteTopic: &name})
 }

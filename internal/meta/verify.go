@@ -29,7 +29,7 @@ func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Damage, err e
 	if broken != nil {
 		err = broken
 	} else if err == nil && len(report.Segments) == 0 && len(report.Damages) == 0 {
-		err = errs.New(errs.Corrupt, "%s holds no segment of the meta log; %s", dir, replica.Remedy).With("file", dir).With("offset", "0")
+		err = errs.New(errs.Corrupt, "%s contains no meta log segments; %s", dir, replica.Remedy).With("file", dir).With("offset", "0")
 	} else if err == nil && report.First > s.Index+1 {
 		err = missing(dir, report.First, s.Index)
 	}

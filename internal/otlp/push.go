@@ -45,14 +45,14 @@ func Start(ctx context.Context, o Options) *Pusher {
 	about := describe(ctx, o)
 	if o.Settings.Traces {
 		if exporter, err := otlptracegrpc.New(ctx); err != nil {
-			o.Logger.Warn("traces are not pushed", "error", err)
+			o.Logger.Warn("failed to start the trace exporter", "error", err)
 		} else {
 			p.traces = trace.NewTracerProvider(trace.WithResource(about), trace.WithBatcher(exporter))
 		}
 	}
 	if o.Settings.Metrics {
 		if exporter, err := otlpmetricgrpc.New(ctx); err != nil {
-			o.Logger.Warn("metrics are not pushed", "error", err)
+			o.Logger.Warn("failed to start the metrics exporter", "error", err)
 		} else {
 			from := bridge.NewMetricProducer(bridge.WithGatherer(o.Metrics))
 			p.metrics = metric.NewMeterProvider(metric.WithResource(about), metric.WithReader(metric.NewPeriodicReader(exporter, metric.WithProducer(from))))
@@ -72,7 +72,7 @@ func describe(ctx context.Context, o Options) *resource.Resource {
 	if err == nil {
 		return r
 	}
-	o.Logger.Warn("the environment variable OTEL_RESOURCE_ATTRIBUTES is not heeded: it must be written name=value,…", "error", err)
+	o.Logger.Warn("ignoring invalid OTEL_RESOURCE_ATTRIBUTES; expected name=value,…", "error", err)
 	r, err = resource.New(ctx, own...)
 	if err != nil {
 		return resource.Empty()
@@ -119,6 +119,6 @@ const silence = 60 // seconds
 func (c *complaints) Handle(err error) {
 	now, until := time.Now().Unix(), c.until.Load()
 	if now >= until && c.until.CompareAndSwap(until, now+silence) {
-		c.log.Warn("traces or metrics could not be pushed; the next minute's failures are not logged", "error", err)
+		c.log.Warn("failed to export traces or metrics; suppressing further errors for one minute", "error", err)
 	}
 }

@@ -24,7 +24,7 @@ func FromEnv() (s Settings, warnings []string) {
 		return s, nil
 	}
 	warn := func(name, format string, args ...any) {
-		warnings = append(warnings, "the environment variable "+name+" "+fmt.Sprintf(format, args...))
+		warnings = append(warnings, "environment variable "+name+" "+fmt.Sprintf(format, args...))
 	}
 	return Settings{Traces: wanted("TRACES", warn), Metrics: wanted("METRICS", warn)}, warnings
 }
@@ -38,7 +38,7 @@ func wanted(signal string, warn warning) bool {
 		return false
 	}
 	if u, err := url.Parse(endpoint); err != nil || u.Scheme == "" {
-		warn(name, "is %q, so nothing is pushed there; write a URL such as http://127.0.0.1:4317, with https for TLS", endpoint)
+		warn(name, "has invalid value %q, so export is disabled; use a URL such as http://127.0.0.1:4317, or https for TLS", endpoint)
 		return false
 	}
 	return possible(signal, warn)
@@ -55,7 +55,7 @@ func chosen(signal string, warn warning) (own bool) {
 			return false
 		case "prometheus": // scrapes /metrics, which is always there
 		default:
-			warn(name, "names %q, which is not known here: it can be otlp or none (metrics can also be scraped at /metrics)", exporter)
+			warn(name, "names unknown exporter %q; use otlp or none (metrics can also be scraped at /metrics)", exporter)
 		}
 	}
 	return own
@@ -64,11 +64,11 @@ func chosen(signal string, warn warning) (own bool) {
 // possible tells whether a signal can be pushed as it is asked for.
 func possible(signal string, warn warning) bool {
 	if name, protocol := lookup(signal, "PROTOCOL"); protocol != "" && !strings.EqualFold(protocol, "grpc") {
-		warn(name, "is %q, so nothing is pushed: only grpc is spoken here; leave it out or set it to grpc, and use the collector's gRPC port (mostly 4317)", protocol)
+		warn(name, "has unsupported value %q, so export is disabled; unset it or set it to grpc, and use the collector's gRPC port (usually 4317)", protocol)
 		return false
 	}
 	if name, compression := lookup(signal, "COMPRESSION"); compression != "" && compression != "none" && compression != "gzip" {
-		warn(name, "is %q and not heeded; it can be none or gzip", compression)
+		warn(name, "has unsupported value %q and is ignored; use none or gzip", compression)
 	}
 	for _, what := range []string{"CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"} {
 		name, file := lookup(signal, what)
@@ -76,7 +76,7 @@ func possible(signal string, warn warning) bool {
 			continue
 		}
 		if _, err := os.ReadFile(file); err != nil {
-			warn(name, "cannot be read, so nothing is pushed: %v", err)
+			warn(name, "names an unreadable file, so export is disabled: %v", err)
 			return false
 		}
 	}

@@ -155,8 +155,7 @@ func (r *Replica) conflicts(m *pb.Message, at uint64) (hear bool) {
 func (r *Replica) warnOf(id, at uint64) {
 	a := r.agreement(id)
 	if !a.differs {
-		r.cfg.Logger.Error("another replica's log differs from this one's in what is committed: neither follows the "+
-			"other. Most likely an older copy of a node's data folder was put back", "replica", r.name(id), "index", at)
+		r.cfg.Logger.Error("committed log has diverged from another replica's, so replication between them has stopped; a data directory was probably restored from a stale copy", "replica", r.name(id), "index", at)
 	}
 	a.differs = true
 }
@@ -166,11 +165,10 @@ func (r *Replica) warnOf(id, at uint64) {
 const Differs = "differs_at"
 
 func (r *Replica) differs(leader, at uint64) error {
-	return errs.New(errs.Internal, "this copy of the log differs from that of its leader, %s, at entry %d, and both are "+
-		"committed. Most likely an older copy of a node's data folder was put back, and the group went on without what "+
-		"this node has. This replica takes part in nothing, and its folder stays as it is. To go on without what only "+
-		"this node has, remove the node (gesta cluster remove) and start it again with an empty data folder; copy the "+
-		"old one before, to keep that", r.name(leader), at).With(Differs, strconv.FormatUint(at, 10))
+	return errs.New(errs.Internal, "committed log has diverged from that of the leader %s at entry %d, probably because a data directory was "+
+		"restored from a stale copy and the group continued without this node's entries. This replica is stopped and "+
+		"its directory is left unchanged. To discard the entries that only this node has, back up its data directory, "+
+		"remove the node (gesta cluster remove) and restart it with an empty one", r.name(leader), at).With(Differs, strconv.FormatUint(at, 10))
 }
 
 // name is how people know a replica.

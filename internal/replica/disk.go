@@ -62,8 +62,8 @@ func hasPeers(fsys vfs.FS, dir string) bool {
 
 // Remedy says what to do about a replica that has forgotten what it promised. A copy has forgotten, too, what was acknowledged and voted for
 // since it was made: alone, that loses those events; among others it lets the group lose what it counts as stored here.
-const Remedy = "if the node is alone, restore the newest sound copy of its data folder; if it is one of several, remove it (gesta cluster remove) " +
-	"and start it again with an empty data folder, never with a copy"
+const Remedy = "on a single node, restore the data directory from the latest intact backup; in a cluster, remove the node " +
+	"(gesta cluster remove) and restart it with an empty data directory, never with a copy"
 
 // isThere refuses to begin anew where a replica was: one that is not new, or whose hard state is there, for the log's first segment was
 // durable before that was made.
@@ -76,9 +76,9 @@ func isThere(fsys vfs.FS, dir string, isNew bool) error {
 	if log || !state && isNew {
 		return nil
 	}
-	what := "is gone, or empty, and held a replica"
+	what := "is missing or empty, but previously held a replica"
 	if state {
-		what = "holds a hard state and no segment: the log is gone"
+		what = "has Raft hard state but no log segments"
 	}
 	return errs.New(errs.Corrupt, "%s %s; %s", dir, what, Remedy).With("file", dir).With("offset", "0")
 }
@@ -166,7 +166,7 @@ func (w *Write) Empty() bool { return len(w.entries) == 0 && !w.hard && w.openin
 func (r *Replica) newWrite(m *pb.Message) *Write {
 	w := &Write{entries: m.Entries, responses: m.Responses, commit: r.commit}
 	if !raft.IsEmptySnap(m.Snapshot) {
-		panic("replica: a snapshot was given to Raft, and never is") // see offered
+		panic("replica: unexpected Raft snapshot") // see offered
 	}
 	if m.Term != nil && (m.GetTerm() != r.savedTerm || m.GetVote() != r.savedVote) {
 		w.hard, w.term, w.vote = true, m.GetTerm(), m.GetVote()
@@ -273,7 +273,7 @@ func (r *Replica) applyConf(e *pb.Entry) {
 	conf, sealed := confOf(r.node.ApplyConfChange(cc)), r.cfg.Disk.sealed()
 	if err := r.cfg.Disk.State.Update(func(h *HardState) { h.change(conf, e.GetIndex(), sealed) }); err != nil {
 		// The next open applies the entry again; see Disk.settle. Until then the group here is not the one that the hard state knows.
-		r.store.failed = fmt.Errorf("save the group's configuration: %w", err)
+		r.store.failed = fmt.Errorf("save Raft configuration: %w", err)
 	}
 	r.doubt.voters, r.sole = conf.asked(), conf.sole(r.cfg.ID)
 }

@@ -17,7 +17,7 @@ func (r *Replica) guard(err *error) {
 			panic(p)
 		}
 		r.store.failed = gaveUp(fmt.Sprint(p))
-		r.cfg.Logger.Error("Raft has given up on this replica", "reason", p, "stack", string(debug.Stack()))
+		r.cfg.Logger.Error("Raft panicked; stopping this replica", "reason", p, "stack", string(debug.Stack()))
 	}
 	if r.store.failed != nil && err != nil && *err == nil {
 		*err = r.store.failed
@@ -26,8 +26,8 @@ func (r *Replica) guard(err *error) {
 
 // gaveUp says what to do about a reason that Raft gave.
 func gaveUp(reason string) error {
-	return errs.New(errs.Internal, "the replica's state is impossible (%s); it stores and sends nothing more: restart the node, and report it. If it comes again, remove the node "+
-		"(gesta cluster remove) and start it again with an empty data folder", reason)
+	return errs.New(errs.Internal, "replica stopped because its state is inconsistent (%s); restart the node and report this. If it recurs, "+
+		"remove the node (gesta cluster remove) and restart it with an empty data directory", reason)
 }
 
 // ended tells that Raft has given up.

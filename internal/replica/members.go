@@ -110,7 +110,7 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 		return errNotLeader
 	}
 	if r.changing() {
-		return errs.New(errs.Busy, "a change of the group's members is under way; try again when it is done")
+		return errs.New(errs.Busy, "a membership change is in progress; retry when it completes")
 	}
 	cc := &pb.ConfChangeV2{Context: contextOf(r.Conf())}
 	if slices.ContainsFunc(changes, r.changesVoters) {
@@ -130,9 +130,9 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	}
 	if err := r.node.ProposeConfChange(cc); err != nil {
 		if errors.Is(err, raft.ErrProposalDropped) {
-			return errs.New(errs.Busy, "the change of members was not taken; nothing was changed: try again later")
+			return errs.New(errs.Busy, "membership change was dropped; nothing was changed, retry later")
 		}
-		return fmt.Errorf("replica: propose a change of members: %w", err)
+		return fmt.Errorf("replica: propose membership change: %w", err)
 	}
 	r.last++
 	r.changed = r.last
@@ -148,7 +148,7 @@ func (r *Replica) Settled() ([]Member, error) {
 	case r.role != Leader || r.newest != r.term:
 		return nil, errNotLeader
 	case r.changing():
-		return nil, errs.New(errs.Busy, "the members of the group are changing; try again when they have settled")
+		return nil, errs.New(errs.Busy, "a membership change is in progress; retry when it completes")
 	}
 	return r.Members(), nil
 }

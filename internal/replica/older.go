@@ -88,8 +88,7 @@ func (r *Replica) begin() error {
 	o.seq++
 	err = saveOpenings(d.fs, d.dir, o)
 	if vfs.IsNoSpace(err) && o.since == 0 {
-		r.cfg.Logger.Warn("there is no room to note that the replica is opened; an older copy of its folder may not be "+
-			"recognised", "error", err)
+		r.cfg.Logger.Warn("no disk space to record the replica's startup; a stale copy of its directory may go undetected", "error", err)
 		o.past, err = nil, nil
 	}
 	if err != nil {
@@ -237,9 +236,9 @@ func (r *Replica) answerAbout(number uint64) []byte {
 // forgot takes in an opening that this folder does not know. Who asked is answered when that is durable.
 func (r *Replica) forgot(from, number uint64) {
 	if r.forgotten++; r.forgotten > mostForgotten {
-		r.store.failed = errs.New(errs.Internal, "the folder is an older copy, or another process runs with a copy of it: "+
-			"%s knows of an opening that it lacks. Make sure that one process runs with it; if that does not help, remove "+
-			"the node (gesta cluster remove) and start it again with an empty data folder", r.name(from))
+		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy, or another process is running with a copy of it: "+
+			"%s has seen a startup that it does not record. Make sure that only one process uses it; if the error "+
+			"persists, remove the node (gesta cluster remove) and restart it with an empty data directory", r.name(from))
 		return
 	}
 	r.openings = r.openings.clone()
@@ -254,19 +253,18 @@ func (r *Replica) lacksWhatCounts(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat && m.GetCommit() > r.last && m.GetTerm() >= r.term
 }
 
-const olderCopy = "the folder is an older copy: it lacks what this replica had stored. It takes part again when it has " +
-	"caught up with a leader; until then it votes only when all other voters are there"
+const olderCopy = "replica directory is a stale copy that lacks previously stored entries; until it catches up with a leader, " +
+	"the replica votes only when all other voters are reachable"
 
 // becomeOlder begins the doubt without a bound.
 func (r *Replica) becomeOlder() {
 	if r.sole { // it would go on alone
-		r.store.failed = errs.New(errs.Internal, "the folder is an older copy, of the time when this replica was the only "+
-			"one of its group: remove the node (gesta cluster remove) and start it again with an empty data folder")
+		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy from when this was the group's only replica; "+
+			"remove the node (gesta cluster remove) and restart it with an empty data directory")
 		return
 	}
 	if r.opened() == 0 {
-		r.store.failed = errs.New(errs.NoSpace, "the folder is an older copy, and there was no room to note that: free "+
-			"space on the volume, and start the node again")
+		r.store.failed = errs.New(errs.NoSpace, "replica directory is a stale copy, and there is no disk space to record that; free space and restart the node")
 		return
 	}
 	if r.openings.since == 0 {
@@ -287,7 +285,7 @@ func (r *Replica) catchesUp(e *pb.Entry) {
 	if !o.on || e.GetTerm() != r.term || r.role != Leader && (o.leader == 0 || o.term != e.GetTerm()) {
 		return
 	}
-	r.cfg.Logger.Info("this replica has caught up, and takes part again")
+	r.cfg.Logger.Info("replica caught up and rejoined the quorum")
 	r.doubt.older = older{}
 	r.openings = r.openings.clone()
 	r.openings.since, r.openings.voted, r.unsaved = 0, r.term, true

@@ -183,7 +183,7 @@ func VerifyOpenings(fsys vfs.FS, dir string) error {
 	for at := int64(0); at < 2*slotOpenings; at += slotOpenings {
 		n, _ := f.ReadAt(b, at)
 		if _, ok := decodeOpenings(b[:n]); !ok && (n < slotOpenings || slices.ContainsFunc(b, func(c byte) bool { return c != 0 })) {
-			return errs.New(errs.Corrupt, "%s: one of its two copies is damaged; the next start goes on with the other, or, without one, catches up as an older copy would", name).
+			return errs.New(errs.Corrupt, "%s: one of its two copies is corrupt; the next start uses the other copy, or catches up as a stale replica if neither is valid", name).
 				With("file", name).With("offset", strconv.FormatInt(at, 10))
 		}
 	}

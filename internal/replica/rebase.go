@@ -14,7 +14,7 @@ import (
 func contextOf(c Conf) []byte {
 	b, err := proto.Marshal(c.toPB())
 	if err != nil {
-		panic("replica: a configuration does not encode: " + err.Error())
+		panic("replica: cannot encode configuration: " + err.Error())
 	}
 	return b
 }
@@ -31,7 +31,7 @@ func (r *Replica) rebase(context []byte) {
 	if alike(own.Voters, base.Voters) && alike(own.Learners, base.Learners) && len(own.VotersOutgoing) == 0 {
 		return
 	}
-	r.cfg.Logger.Info("the group was made anew at some time; taking its configuration from there", "voters", len(base.Voters), "counted_before", len(own.Voters))
+	r.cfg.Logger.Info("Raft group was recreated earlier; adopting its new configuration", "voters", len(base.Voters), "counted_before", len(own.Voters))
 	if len(own.VotersOutgoing) > 0 {
 		own = confOf(r.node.ApplyConfChange(&pb.ConfChangeV2{}))
 	}

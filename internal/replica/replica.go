@@ -163,7 +163,7 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 	if d := r.Doubt(); d.Older {
 		cfg.Logger.Error(olderCopy, "waits_for", d.Unheard)
 	} else if d.UpTo > 0 && hs.Conf.Several() {
-		cfg.Logger.Warn("the log has lost its end, maybe what was acknowledged: this replica does not lead, and votes when it has heard of the other voters or has caught up", "up_to_index", d.UpTo, "waits_for", d.Unheard)
+		cfg.Logger.Warn("end of the log was lost, possibly including acknowledged entries; this replica cannot lead, and votes only after reaching the other voters or catching up", "up_to_index", d.UpTo, "waits_for", d.Unheard)
 	}
 	if len(hs.Conf.Voters) == 1 && hs.Conf.Voters[0] == cfg.ID {
 		// Alone there is nobody to wait for.
@@ -269,12 +269,12 @@ const quietTicks = 600
 func (r *Replica) damagedOnTheWay(m *pb.Message, err error) {
 	if r.quiet == 0 {
 		r.quiet = quietTicks
-		r.cfg.Logger.Warn("entries came damaged from another node and are asked for again: look at the network and the memory of both", "from", m.GetFrom(), "error", err)
+		r.cfg.Logger.Warn("received corrupt entries from a peer; requesting them again. Check the network and both nodes' memory", "from", m.GetFrom(), "error", err)
 	}
 }
 
 // errNotLeader tells that a proposal was refused and left nothing behind.
-var errNotLeader = errs.New(errs.NoLeader, "this replica does not lead its group; nothing was written: try again")
+var errNotLeader = errs.New(errs.NoLeader, "this replica is not the leader; nothing was written, retry")
 
 // Propose appends an entry at index Next() in the current term. An error means that nothing was proposed.
 func (r *Replica) Propose(data []byte) (index, term uint64, err error) {
@@ -288,9 +288,9 @@ func (r *Replica) Propose(data []byte) (index, term uint64, err error) {
 	if err := r.node.Propose(data); err != nil {
 		if errors.Is(err, raft.ErrProposalDropped) {
 			if r.node.BasicStatus().LeadTransferee != raft.None {
-				return 0, 0, errs.New(errs.NoLeader, "leadership is moving to another replica; nothing was written: try again")
+				return 0, 0, errs.New(errs.NoLeader, "leadership transfer is in progress; nothing was written, retry")
 			}
-			return 0, 0, errs.New(errs.Busy, "too much is proposed and not committed yet; try again later")
+			return 0, 0, errs.New(errs.Busy, "too many uncommitted proposals; retry later")
 		}
 		return 0, 0, fmt.Errorf("replica: propose: %w", err)
 	}

@@ -45,12 +45,12 @@ func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	}
 	snap, err := s.cfg.Snapshot()
 	if err != nil {
-		s.cfg.Logger.Warn("there is nothing to offer to a replica that is far behind; it is tried again", "error", err)
+		s.cfg.Logger.Warn("no snapshot is available for a lagging replica; retrying", "error", err)
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	conf, _, ok := s.cfg.Disk.ConfAt(snap.Index)
 	if !ok {
-		s.cfg.Logger.Warn("who was in the group at the last sealed segment is not known; a replica that is far behind waits for the next", "index", snap.Index)
+		s.cfg.Logger.Warn("group membership at the last sealed segment is unknown; the lagging replica must wait for the next segment", "index", snap.Index)
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	return &pb.Snapshot{Data: snap.Data, Metadata: &pb.SnapshotMetadata{ConfState: conf.toPB(), Index: new(snap.Index), Term: new(snap.Term)}}, nil

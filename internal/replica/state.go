@@ -241,7 +241,7 @@ func (s *StateFile) read() (damaged []int64, err error) {
 		}
 	}
 	if len(damaged) == 2 {
-		return nil, errs.New(errs.Corrupt, "%s: both copies are damaged, and what this replica voted for is not known; %s", s.name, Remedy).With("file", s.name).With("offset", "0")
+		return nil, errs.New(errs.Corrupt, "%s: both copies are corrupt, so this replica's vote is unknown; %s", s.name, Remedy).With("file", s.name).With("offset", "0")
 	}
 	return damaged, nil
 }
@@ -315,7 +315,7 @@ func slotSum(b []byte, n int) uint32 {
 
 func decodeSlot(b []byte) (uint64, HardState, error) {
 	var h HardState
-	bad := errs.New(errs.Corrupt, "damaged hard state")
+	bad := errs.New(errs.Corrupt, "corrupt hard state")
 	if len(b) != slotBytes || binary.LittleEndian.Uint32(b) != stateMagic {
 		return 0, h, bad
 	}
@@ -325,7 +325,7 @@ func decodeSlot(b []byte) (uint64, HardState, error) {
 	}
 	format := binary.LittleEndian.Uint32(b[4:])
 	if format == 0 || format > stateFormat {
-		return 0, h, errs.New(errs.Unsupported, "hard state has format %d, this version knows up to %d: run the version that wrote it, or a newer one", format, stateFormat)
+		return 0, h, errs.New(errs.Unsupported, "hard state has format %d, but this version supports up to %d; run the version that wrote it or a newer one", format, stateFormat)
 	}
 	h, ok := decodeState(b[slotHeader:slotHeader+n], format)
 	if !ok {
@@ -392,7 +392,7 @@ func confOf(cs *pb.ConfState) Conf {
 // unmarshal decodes what Raft itself has encoded; a failure means that a checksummed entry is not what was proposed.
 func unmarshal(b []byte, m proto.Message) {
 	if err := proto.Unmarshal(b, m); err != nil {
-		panic("replica: committed configuration change does not parse: " + err.Error())
+		panic("replica: cannot decode committed configuration change: " + err.Error())
 	}
 }
 
@@ -414,16 +414,16 @@ func VerifyState(fsys vfs.FS, dir string) error {
 		return err
 	}
 	if len(damaged) > 0 {
-		return errs.New(errs.Corrupt, "%s: one of the two copies is damaged; the next start goes on with the other and writes both anew", name).
+		return errs.New(errs.Corrupt, "%s: one of its two copies is corrupt; the next start uses the other and rewrites both", name).
 			With("file", name).With("offset", strconv.FormatInt(damaged[0], 10))
 	}
 	if size, err := f.Size(); err == nil && size != 2*slotBytes {
-		return errs.New(errs.Corrupt, "%s has %d bytes and should have %d: what is behind the two copies is not the server's", name, size, 2*slotBytes).
+		return errs.New(errs.Corrupt, "%s has %d bytes, expected %d; the trailing data was not written by Gesta", name, size, 2*slotBytes).
 			With("file", name).With("offset", strconv.FormatInt(2*slotBytes, 10))
 	}
 	return err
 }
 
 func missingState(name string) error {
-	return errs.New(errs.Corrupt, "%s is missing beside the log, and what this replica voted for is not known; %s", name, Remedy).With("file", name)
+	return errs.New(errs.Corrupt, "%s is missing although the log exists, so this replica's vote is unknown; %s", name, Remedy).With("file", name)
 }

@@ -45,7 +45,7 @@ func (w *Worker) fulfil(ctx context.Context, q *wish) (e event.Erasure, offset u
 			return e, offset, err
 		}
 	}
-	return e, 0, errs.New(errs.Busy, "others write to %s/%s all the time; nothing was removed: try again later", q.Topic, q.Key)
+	return e, 0, errs.New(errs.Busy, "cannot delete %s/%s because of concurrent writes; nothing was deleted, retry later", q.Topic, q.Key)
 }
 
 // appendTries is how often a stream is looked at anew while others write to it.
@@ -155,7 +155,7 @@ func (w *Worker) eraseEvent(ctx context.Context, q *wish) (e event.Erasure, offs
 		return e, 0, err
 	}
 	if all.To >= newest.Revision {
-		return e, 0, errs.New(errs.Conflict, "event %s is the newest of %s/%s, and where a stream ends is known by that one: append another event first, or erase the stream", q.Event, q.Topic, q.Key)
+		return e, 0, errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s/%s and records the stream's revision; append another event first, or erase the stream", q.Event, q.Topic, q.Key)
 	}
 	if err := w.unneeded(q, all.To, newest); err != nil {
 		return e, 0, err
@@ -186,13 +186,13 @@ func (w *Worker) unneeded(q *wish, revision uint64, last *eventwire.Recorded) er
 		if is, err := w.decided(last); err != nil || !is && carried == nil {
 			return err
 		}
-		return errs.New(errs.Conflict, "%s/%s is an entity, and no handler of %s is attached that says whether it is loaded from event %s: start the handler and erase the event again, or erase the whole stream", q.Topic, q.Key, q.Topic, q.Event)
+		return errs.New(errs.Conflict, "%s/%s is an entity, and no handler for %s is attached to confirm that it can be loaded without event %s; start the handler and retry, or erase the whole stream", q.Topic, q.Key, q.Topic, q.Event)
 	}
-	has := "it carries none"
+	has := "the entity has no snapshot"
 	if carried != nil {
-		has = fmt.Sprintf("the newest that it carries is %s/%d, after revision %d", carried.Type, carried.Version, newest)
+		has = fmt.Sprintf("its latest snapshot is %s/%d at revision %d", carried.Type, carried.Version, newest)
 	}
-	return errs.New(errs.Conflict, "%s/%s is an entity, and no state stands for event %s yet (revision %d) that all handlers of %s read, which is %s: %s; erase the event when there is one, or the whole stream",
+	return errs.New(errs.Conflict, "%s/%s is an entity, and event %s (revision %d) is not yet covered by a snapshot that all handlers of %s can read (readable: %s; %s); retry after the next snapshot, or erase the whole stream",
 		q.Topic, q.Key, q.Event, revision, q.Topic, statesText(&reads), has)
 }
 
@@ -213,7 +213,7 @@ func (w *Worker) decided(r *eventwire.Recorded) (bool, error) {
 // statesText names states as people declare them.
 func statesText(s *event.States) string {
 	if s.Type == "" || len(s.Versions) == 0 {
-		return "none at present"
+		return "none"
 	}
 	names := make([]string, len(s.Versions))
 	for i, v := range s.Versions {
@@ -240,7 +240,7 @@ func (w *Worker) ask(ctx context.Context, q *wish, e event.Erasure, last time.Ti
 		return e, 0, nil
 	}
 	if w.erasing.full() {
-		return e, 0, errs.New(errs.Busy, "%d erasures of shard %d are not done yet; nothing was removed: try again later", mostOpen, w.Number)
+		return e, 0, errs.New(errs.Busy, "%d erasures are pending on shard %d; nothing was deleted, retry later", mostOpen, w.Number)
 	}
 	if commit == nil {
 		commit = event.NewErasure(newID(), &e)
@@ -249,7 +249,7 @@ func (w *Worker) ask(ctx context.Context, q *wish, e event.Erasure, last time.Ti
 	}
 	o, err := w.Log.Append(ctx, commit)
 	if errs.CodeOf(err) == errs.Invalid && errs.As(err).Details["field"] == "id" {
-		err = errs.New(errs.Conflict, "this call has deleted %s/%s before, and another one has since: what was written behind that stays; a new call deletes it", q.Topic, q.Key)
+		err = errs.New(errs.Conflict, "this request already deleted %s/%s, and another request has deleted it since; newer events were kept, so send a new request to delete them", q.Topic, q.Key)
 	}
 	if err != nil {
 		return e, 0, err

@@ -309,7 +309,7 @@ func (e *erasing) findDone(ctx context.Context) error {
 		return err
 	}
 	if at.Offset, err = strconv.ParseUint(string(newest.Data), 10, 64); err != nil {
-		return errs.New(errs.Corrupt, "the place up to which erasures are done does not parse: %w", err)
+		return errs.New(errs.Corrupt, "cannot decode erasure checkpoint: %w", err)
 	}
 	e.done, e.newest = at.Offset, at.Offset
 	e.through = event.Point{Kind: event.AtPosition, Position: at}

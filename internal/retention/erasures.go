@@ -143,16 +143,16 @@ func wishesOf(q *gestav1.EraseRequest) (all []wish, err error) {
 	keys, ids := q.GetKeys(), q.GetEventIds()
 	switch {
 	case len(keys) == 0:
-		return nil, errs.New(errs.Invalid, "no key is given: name the streams to be erased").With("field", "keys")
+		return nil, errs.New(errs.Invalid, "at least one key is required").With("field", "keys")
 	case len(ids) > 0 && len(keys) > 1:
-		return nil, errs.New(errs.Invalid, "single events are erased from one stream at a time, and %d keys are given", len(keys)).With("field", "event_ids")
+		return nil, errs.New(errs.Invalid, "erasing individual events requires exactly one key, got %d", len(keys)).With("field", "event_ids")
 	case max(len(keys), len(ids)) > mostWishes:
-		return nil, errs.New(errs.TooLarge, "%d erasures are asked for; one call takes %d", max(len(keys), len(ids)), mostWishes)
+		return nil, errs.New(errs.TooLarge, "%d erasures exceed the limit of %d per request", max(len(keys), len(ids)), mostWishes)
 	}
 	one := wish{Topic: q.GetTopic(), Erase: true, Now: q.GetNow(), Dry: q.GetDryRun(), ID: q.GetId()}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
 		if id == "" {
-			return nil, errs.New(errs.Invalid, "an id of an event is empty").With("field", "event_ids")
+			return nil, errs.New(errs.Invalid, "event IDs must not be empty").With("field", "event_ids")
 		}
 		one.Key, one.Event = keys[0], id
 		all = append(all, one)
@@ -176,7 +176,7 @@ func (s *Erasures) fulfil(ctx context.Context, wishes []wish) ([]found, error) {
 	}
 	for i := range wishes {
 		if wishes[i].Reads = place.Reads; wishes[i].Key == "" {
-			return nil, errs.New(errs.Invalid, "the key is empty: events without a key are one log, of which no stream can be deleted; delete the topic, or declare how much of it is kept").With("field", "key")
+			return nil, errs.New(errs.Invalid, "key is required: events without a key cannot be deleted as a stream; delete the topic, or set a retention policy").With("field", "key")
 		}
 		if err := cmp.Or(event.CheckKey(wishes[i].Key, s.o.Limits), event.CheckID(wishes[i].ID, s.o.Limits)); err != nil {
 			return nil, err
@@ -216,7 +216,7 @@ func (s *Erasures) fulfil(ctx context.Context, wishes []wish) ([]found, error) {
 		select {
 		case <-time.After(leaderRest):
 		case <-ctx.Done():
-			return nil, errs.New(errs.NoLeader, "shard %d has no leader that takes the removal of %s/%s: try again", place.ShardOf(wishes[open[0]].Key), topic, wishes[open[0]].Key)
+			return nil, errs.New(errs.NoLeader, "shard %d has no leader to delete %s/%s; retry", place.ShardOf(wishes[open[0]].Key), topic, wishes[open[0]].Key)
 		}
 	}
 }
@@ -227,7 +227,7 @@ func (s *Erasures) topic(ctx context.Context, name string) (Place, error) {
 	}
 	place, err := s.o.Topic(ctx, name)
 	if err == nil && place.Kafka != "" {
-		err = errs.New(errs.Unsupported, "topic %s has its truth in Kafka, which brings back what is removed here: remove it there, by a tombstone of the key or by the topic's retention", name).With("topic", name)
+		err = errs.New(errs.Unsupported, "topic %s is Kafka-backed, so deleted events would be ingested again; delete them in Kafka with a tombstone or the topic's retention policy", name).With("topic", name)
 	}
 	return place, err
 }
@@ -327,7 +327,7 @@ func (s *Erasures) AnswerPeer(ctx context.Context, method string, body []byte) (
 func reply[Q any](ctx context.Context, body []byte, serve func(context.Context, Q) ([]found, error)) ([]byte, error) {
 	var q Q
 	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, errs.New(errs.Invalid, "a question of a peer does not parse: %w", err)
+		return nil, errs.New(errs.Invalid, "cannot decode peer request: %w", err)
 	}
 	all, err := serve(ctx, q)
 	if err != nil {

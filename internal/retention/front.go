@@ -300,7 +300,7 @@ func (f *front) trim(ctx context.Context, p *picture, parts int) error {
 			events += s.events
 		}
 	}
-	f.Logger.Info("events that no rule keeps are removed", "events", events, "bytes", p.bytes(0, parts), "first_kept_offset", f.Shard.Cut().Offset)
+	f.Logger.Info("deleting expired events", "events", events, "bytes", p.bytes(0, parts), "first_kept_offset", f.Shard.Cut().Offset)
 	f.Again(hurry)
 	return f.keeper.write(ctx, f.Log)
 }

@@ -42,7 +42,7 @@ func (j *job) round(ctx context.Context, log *slog.Logger) {
 		why = err.Error()
 	}
 	if why != "" && why != j.failed {
-		log.Warn("what is to be removed stays for now; it is tried again", "job", j.name, "error", err)
+		log.Warn("retention job failed; retrying", "job", j.name, "error", err)
 	}
 	j.failed = why
 }

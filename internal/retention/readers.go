@@ -157,7 +157,7 @@ const (
 func (f *front) warnOfLoss(r *reader, said map[string]string) {
 	who := r.Kind + " " + r.Name
 	if f.waited.waited[who+loses] == "" {
-		f.Logger.Warn("events go that a reader has not had, since it was behind, or had them parked, for longer than its hold", "reader", who, "hold", r.Hold.String())
+		f.Logger.Warn("deleting undelivered events: a reader has lagged or kept them parked for longer than its retention hold", "reader", who, "hold", r.Hold.String())
 	}
 	said[who+loses] = loses
 }
@@ -169,7 +169,7 @@ func (f *front) warn(now time.Time, r *reader, said map[string]string) {
 		return
 	}
 	if said[who] = halfOver; f.waited.waited[who] != halfOver {
-		f.Logger.Warn("events wait for a reader that is behind, and go without it when its time is over", "reader", who,
+		f.Logger.Warn("a lagging reader is delaying retention; its unread events will be deleted when its hold expires", "reader", who,
 			"since", r.since.UTC(), "until", r.until.UTC())
 	}
 }

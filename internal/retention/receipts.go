@@ -39,7 +39,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 		return nil, err
 	}
 	if q.GetLimit() > largestPage || len(q.GetKeys()) > mostWishes {
-		return nil, errs.New(errs.TooLarge, "a page has at most %d erasures, and one call takes %d keys", largestPage, mostWishes)
+		return nil, errs.New(errs.TooLarge, "request exceeds the limits of %d erasures per page or %d keys", largestPage, mostWishes)
 	}
 	p := page{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage)}
 	all, err := gather(ctx, s, listMethod, p, s.answerList)
@@ -174,7 +174,7 @@ func (o *outlook) receipt(f *found) (state string, holders []Holder) {
 		state = StateErased
 	}
 	for _, node := range o.removed {
-		holders = append(holders, Holder{HolderRemovedNode, node, "it was removed from the cluster: its disk may hold them until its data folder is deleted"})
+		holders = append(holders, Holder{HolderRemovedNode, node, "removed from the cluster; its disk may contain the events until its data directory is deleted"})
 	}
 	for i := range o.readers {
 		r := &o.readers[i]
@@ -193,11 +193,11 @@ func (f *found) leftWith(r *Reader) string {
 	case r.Shard != f.Shard || !r.Reads(f.Topic) || f.Event != "" && !had:
 		return ""
 	case f.Event != "":
-		return "it was given the event if it wanted it, and does not learn that it is gone: look after what it wrote by hand"
+		return "may have received the event and is not notified of its erasure; clean up its output manually"
 	case r.Holds != nil && r.Holds(f.Topic, f.Key):
-		return fmt.Sprintf("it holds the stream back, since an event failed: \"gesta subscriptions replay %s %s\" lets the deletion go out", r.Name, f.Topic+"/"+f.Key)
+		return fmt.Sprintf("the stream is parked after a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name, f.Topic+"/"+f.Key)
 	case !had:
-		return "it has not come to the deletion: what it has written elsewhere stays until then"
+		return "has not reached the deletion yet; its sink keeps the data until then"
 	}
 	return r.Remains
 }
@@ -208,13 +208,13 @@ func (f *found) heldBy(node string, nodes map[string]files) string {
 	upTo, known := there.UpTo[f.Shard]
 	switch {
 	case !answers:
-		return "it cannot be reached: it removes them when it is back"
+		return "unreachable; it will erase the events when it returns"
 	case f.Removal == 0 && f.Due.IsZero():
-		return "its files are rewritten when that is worth it: gesta erase sets a time"
+		return "files will be rewritten when compaction is worthwhile; use gesta erase to set a deadline"
 	case f.Removal == 0:
-		return "its files are rewritten from " + f.Due.Format("2006-01-02 15:04 MST") + " on"
+		return "files will be rewritten at " + f.Due.Format("2006-01-02 15:04 MST") + " or later"
 	case !known || upTo < f.Removal:
-		return "its files are being rewritten"
+		return "files are being rewritten"
 	}
 	return ""
 }

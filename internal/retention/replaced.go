@@ -221,7 +221,7 @@ func (c *replaced) remove(ctx context.Context, portions []shard.Portion) error {
 	}
 	c.warnOfLoss(&waiting)
 	all, _ := c.found.Bytes()
-	c.Logger.Info("events that others have replaced are removed", "events", c.found.Len(), "bytes", all)
+	c.Logger.Info("deleting superseded events", "events", c.found.Len(), "bytes", all)
 	c.removed()
 	if c.note(); c.recalled {
 		return c.keeper.write(ctx, c.Log)

@@ -43,7 +43,7 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 	case askForecast:
 		var q forecastQuestion
 		if err := json.Unmarshal(body, &q); err != nil || q.Keep == nil {
-			return nil, true, errs.New(errs.Invalid, "a question of a peer does not parse: %w", err)
+			return nil, true, errs.New(errs.Invalid, "cannot decode peer request: %w", err)
 		}
 		var all []Forecast
 		if all, err = s.here.Forecast(ctx, q.Topic, q.Keep, q.Shards); err == nil {

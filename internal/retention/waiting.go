@@ -170,7 +170,7 @@ func (c *replaced) warnOfLoss(r *readersOf) {
 				continue
 			}
 			if now.readers[name] = true; !said.readers[name] || !said.by.like(&now.by) {
-				c.Logger.Warn("events go that newer ones or states have replaced, and that a reader has not had, since it was behind, or had them parked, for longer than its hold",
+				c.Logger.Warn("compacting undelivered events: a reader has lagged or kept them parked for longer than its retention hold",
 					"topic", topic, "reader", name, "hold", reader.Hold.String())
 			}
 		}

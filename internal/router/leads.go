@@ -186,7 +186,7 @@ func (l *leads) await(before *run, t *term) {
 	select {
 	case <-before.done:
 	case <-time.After(stuckAfter):
-		l.log.Warn("a worker of a shard has not ended with its term; the next one waits for it",
+		l.log.Warn("shard worker from the previous term is still running; waiting for it to stop",
 			"shard", t.shard, "ended_term", before.tenure.Term, "term", t.number)
 		<-before.done
 	}
@@ -196,7 +196,7 @@ func (l *leads) await(before *run, t *term) {
 func (l *leads) run(ctx context.Context, w *worker, lead Lead) {
 	defer func() {
 		if why := recover(); why != nil {
-			l.log.Error("a worker of a shard failed; it begins again with the next leader",
+			l.log.Error("shard worker panicked; it will restart after the next leader change",
 				"shard", lead.Shard, "term", lead.Term, "panic", why, "stack", string(debug.Stack()))
 			l.panicked()
 		}

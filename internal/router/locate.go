@@ -32,16 +32,14 @@ func (r *Router) Locate(commit *event.Commit) (shard uint32, known bool, err err
 
 func errNoKey(t *Topic, stream int) error {
 	return errs.New(errs.Invalid,
-		"topic %s has %d partitions, and keys say which: give the event a key, or use a topic of one partition for a plain "+
-			"log", t.Name, len(t.Partitions)).
+		"topic %s has %d partitions, so events require a key; set a key, or use a single-partition topic", t.Name, len(t.Partitions)).
 		With("field", streamField(stream, "key")).With("topic", t.Name)
 }
 
 func errShards(commit *event.Commit, other int, first, second uint32) error {
 	a, b := &commit.Streams[0], &commit.Streams[other]
 	return errs.New(errs.Invalid,
-		"the stream %s/%s is in shard %d and %s/%s in shard %d, and a commit is of one shard: write two commits, or put the "+
-			"streams under one key of topics that lie together (gesta topics create --colocate)",
+		"a commit cannot span shards: stream %s/%s is in shard %d and %s/%s is in shard %d; write two commits, or use the same key in colocated topics (gesta topics create --colocate)",
 		a.Topic, a.Key, first, b.Topic, b.Key, second).
 		With("field", streamField(other, "stream")).With("shards", text(first)+","+text(second))
 }

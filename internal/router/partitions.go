@@ -143,7 +143,7 @@ func (p *part) begin(ctx context.Context) {
 
 func viewed(recorded []byte) (v eventwire.View, err error) {
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
-		return v, errs.New(errs.Corrupt, "a recorded event cannot be read: %w", err)
+		return v, errs.New(errs.Corrupt, "cannot decode stored event: %w", err)
 	}
 	return v, nil
 }

@@ -19,7 +19,7 @@ import (
 func (r *Router) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	if spec.Follow && spec.Order == event.ByRecorded {
 		return nil, errs.New(errs.Invalid,
-			"a read in the order of recorded times cannot follow: what a shard records next may belong before what was read").
+			"follow cannot be combined with ordering by recorded time, because a new event on one shard could sort before events already returned").
 			With("field", "order")
 	}
 	shards, err := r.scope(ctx, &spec)
@@ -48,7 +48,7 @@ func (r *Router) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, e
 // scope finds the shards that are read, and holds the starting point against them.
 func (r *Router) scope(ctx context.Context, spec *event.ReadSpec) (shards []uint32, err error) {
 	if spec.Scope == event.ScopeAll {
-		return []uint32{spec.Shard}, oneShard(spec, spec.Shard, "what is read")
+		return []uint32{spec.Shard}, oneShard(spec, spec.Shard, "the requested log")
 	}
 	t, err := r.Existing(ctx, spec.Topic)
 	switch {
@@ -56,7 +56,7 @@ func (r *Router) scope(ctx context.Context, spec *event.ReadSpec) (shards []uint
 		return nil, err
 	case spec.Scope == event.ScopeStream:
 		shard := t.ShardOf(spec.Key)
-		return []uint32{shard}, oneShard(spec, shard, "the stream "+t.Name+"/"+string(spec.Key))
+		return []uint32{shard}, oneShard(spec, shard, "stream "+t.Name+"/"+string(spec.Key))
 	case len(t.Partitions) == 0:
 		return []uint32{t.Shard}, oneShard(spec, t.Shard, "topic "+t.Name)
 	}
@@ -73,7 +73,7 @@ func oneShard(spec *event.ReadSpec, shard uint32, what string) error {
 	p, ok := place.In(shard)
 	if !ok || spec.Scope != event.ScopeStream {
 		return errs.New(errs.Invalid,
-			"the position is in %s, and %s is in shard %d alone: take one that a read of it has given",
+			"position refers to %s, but %s is only in shard %d; use a position returned by the same kind of read",
 			plural(place), what, shard).With("field", "from")
 	}
 	spec.From.Position, spec.From.Others = p, nil
@@ -96,8 +96,7 @@ func sameShards(spec *event.ReadSpec, t *Topic) error {
 		return nil
 	}
 	return errs.New(errs.Invalid,
-		"the position is in %s, and topic %s lives in shards %s: take one that a read of this topic has given; that of an "+
-			"append is for its stream alone",
+		"position refers to %s, but topic %s is in shards %s; use a position returned by a read of this topic (an append's position is valid only for its stream)",
 		plural(place), t.Name, numbers(t.Partitions)).With("field", "from").With("topic", t.Name)
 }
 

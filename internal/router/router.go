@@ -118,10 +118,10 @@ func (r *Router) Shard(number uint32) (*Shard, error) {
 
 func errNoShard(number uint32, have []uint32) error {
 	if len(have) == 1 {
-		return errs.New(errs.NotFound, "there is no shard %d; there is shard %d", number, have[0]).With("field", "shard")
+		return errs.New(errs.NotFound, "shard %d not found; the only shard is %d", number, have[0]).With("field", "shard")
 	}
 	return errs.New(errs.NotFound,
-		"there is no shard %d; gesta shards list tells those there are", number).With("field", "shard")
+		"shard %d not found; see gesta shards list", number).With("field", "shard")
 }
 
 // Submit brings commits to the leaders of their shards, those for one shard in their order. Their topics must exist.
@@ -161,7 +161,7 @@ func await(ctx context.Context, commit *event.Commit, submit func([]*event.Call)
 		return c.Outcome, c.Err
 	case <-ctx.Done():
 		return event.Outcome{}, errs.New(errs.UnknownOutcome,
-			"the caller stopped waiting (%w); the append may have been written: retry with the same ids", ctx.Err())
+			"stopped waiting for the append (%w); it may have been committed, so retry with the same IDs", ctx.Err())
 	}
 }
 

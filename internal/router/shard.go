@@ -57,7 +57,7 @@ func (s *Shard) log() (event.Log, error) {
 }
 
 func (s *Shard) errNotHere() error {
-	return errs.New(errs.NoLeader, "shard %d has no replica on this node: try again, or another node", s.number)
+	return errs.New(errs.NoLeader, "shard %d has no replica on this node; retry, or use another node", s.number)
 }
 
 // answers is who can be asked about the shard where there is no replica: the leader, or, when that cannot be reached,
@@ -85,7 +85,7 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 	}
 	to, ok := s.answers()
 	if !ok {
-		return nil, errs.New(errs.NoLeader, "the leader of shard %d is not known here: try again", s.number)
+		return nil, errs.New(errs.NoLeader, "shard %d has no known leader; retry", s.number)
 	}
 	return s.r.o.Transport.Read(ctx, to, s.number, spec)
 }

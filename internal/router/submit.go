@@ -97,7 +97,7 @@ func (s *Shard) admit(calls []*event.Call) (taken, refused []*event.Call) {
 }
 
 func (s *Shard) refuse(calls []*event.Call) {
-	const why = "%d MiB of appends wait on this node for the leader of shard %d; nothing was written: try again later"
+	const why = "%d MiB of appends are queued on this node for the leader of shard %d; nothing was written, retry later"
 	for _, c := range calls {
 		c.Err = errs.New(errs.Busy, why, s.r.o.Limits.UncommittedBytes>>20, s.number).With("limit", "uncommitted_bytes")
 		c.Done(c)
@@ -112,13 +112,12 @@ func (s *Shard) send(calls []*event.Call) {
 			l.Submit(calls)
 			return
 		}
-		s.turnAway(calls, "the leader of shard %d is not known here; nothing was written: try again")
+		s.turnAway(calls, "shard %d has no known leader; nothing was written, retry")
 		return
 	}
 	if s.remote == nil {
 		s.turnAway(calls,
-			"shard %d is led by another node, and this one listens to no peers: start it with --peer-listen; nothing was "+
-				"written")
+			"shard %d is led by another node, but this node has no peer listener; nothing was written. Start it with --peer-listen")
 		return
 	}
 	s.asks(leader)
@@ -221,7 +220,7 @@ func (s *Shard) retry() {
 	for _, f := range late {
 		if f.call.Err == nil {
 			f.call.Err = errs.New(errs.NoLeader,
-				"the deadline passed before shard %d had a leader; nothing was written: try again", s.number)
+				"deadline exceeded before shard %d elected a leader; nothing was written, retry", s.number)
 		}
 		f.end()
 	}
@@ -260,8 +259,7 @@ func (f *forwardedCall) end() {
 	}
 	if f.unsure && c.Err != nil && !final(c.Err) {
 		c.Err = errs.New(errs.UnknownOutcome,
-			"an earlier try of the append was not answered by shard %d's leader; it may have been written, or still be: retry "+
-				"with the same ids (%w)", f.shard.number, c.Err)
+			"the leader of shard %d did not respond to an earlier attempt, which may still be committed; retry with the same IDs (%w)", f.shard.number, c.Err)
 	}
 	c.Done, c.User = f.done, f.user
 	c.Done(c)

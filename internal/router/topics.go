@@ -72,7 +72,7 @@ func (r *Router) Existing(ctx context.Context, name []byte) (Topic, error) {
 }
 
 func errNoTopic(name []byte) error {
-	return errs.New(errs.NotFound, "there is no topic %s", name).With("topic", string(name))
+	return errs.New(errs.NotFound, "topic %s not found", name).With("topic", string(name))
 }
 
 // errNoTopicOf names the first topic of a commit that does not exist.

@@ -32,7 +32,7 @@ func (l *Log) Append(entries []Entry, commit uint64) error {
 	for wrote := false; len(entries) > 0; wrote = true {
 		n, err := l.appendBatch(entries, digests, commit)
 		if err != nil && wrote {
-			return l.poison("append the rest", err)
+			return l.poison("append the remaining entries", err)
 		}
 		if err != nil {
 			return err
@@ -54,13 +54,13 @@ func (l *Log) admit(entries []Entry) error {
 		case e.Term < term:
 			return errs.New(errs.Invalid, "seglog: entry %d has term %d after term %d", e.Index, e.Term, term)
 		case e.Type > maxType:
-			return errs.New(errs.Unsupported, "seglog: entry %d has type %d, which this version does not know", e.Index, e.Type)
+			return errs.New(errs.Unsupported, "seglog: entry %d has unknown type %d", e.Index, e.Type)
 		case int64(e.storedBytes()) > l.tail.head.segmentBytes:
-			return errs.New(errs.TooLarge, "seglog: entry %d has %d bytes, a segment %d", e.Index, e.storedBytes(), l.tail.head.segmentBytes)
+			return errs.New(errs.TooLarge, "seglog: entry %d has %d bytes, exceeding the segment size of %d", e.Index, e.storedBytes(), l.tail.head.segmentBytes)
 		}
 		digest, err := e.digest(l.o.Shard)
 		if err != nil {
-			return errs.New(errs.Invalid, "seglog: entry %d is not framed: %w", e.Index, err)
+			return errs.New(errs.Invalid, "seglog: entry %d has invalid framing: %w", e.Index, err)
 		}
 		l.digests = append(l.digests, digest)
 		last, term = e.Index, e.Term
@@ -221,10 +221,10 @@ func (l *Log) name(t *tail, from string, batches []byte) error {
 		return l.poison("sync "+from, err)
 	}
 	if err := l.o.FS.Rename(from, t.file.path); err != nil {
-		return l.poison("name "+t.file.path, err)
+		return l.poison("rename a file to "+t.file.path, err)
 	}
 	if err := l.o.FS.SyncDir(l.o.Dir); err != nil {
-		return l.poison("sync the folder", err)
+		return l.poison("sync the directory", err)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func (l *Log) bring(a Assembly) error {
 		name := segmentName(first)
 		err := l.o.FS.Rename(filepath.Join(a.From, name), filepath.Join(l.o.Dir, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return errs.New(errs.Unavailable, "seglog: bring %s into %s: %w", name, l.o.Dir, err)
+			return errs.New(errs.Unavailable, "seglog: move %s into %s: %w", name, l.o.Dir, err)
 		}
 	}
 	return l.syncDirs(l.o.Dir, a.From)
@@ -75,7 +75,7 @@ func (l *Log) bring(a Assembly) error {
 func (l *Log) syncDirs(dirs ...string) error {
 	for _, dir := range dirs {
 		if err := l.o.FS.SyncDir(dir); err != nil {
-			return errs.New(errs.Unavailable, "seglog: sync the folder %s: %w", dir, err)
+			return errs.New(errs.Unavailable, "seglog: sync directory %s: %w", dir, err)
 		}
 	}
 	return nil
@@ -115,12 +115,12 @@ func (l *Log) after(a Assembly) (header, error) {
 		if i == 0 {
 			h.kept = first
 		} else if first != h.first {
-			return h, errs.New(errs.Invalid, "seglog: entries %d to %d are in none of the segments to assemble", h.first, first-1)
+			return h, errs.New(errs.Invalid, "seglog: entries %d to %d are missing from the segments to assemble", h.first, first-1)
 		}
 		h.first, h.prevFirst, h.prevEnd, h.prevTerm, h.segmentBytes = s.last+1, first, s.end, s.lastTerm(), s.head.segmentBytes
 	}
 	if h.first != a.Index+1 || h.prevTerm != a.Term {
-		return h, errs.New(errs.Invalid, "seglog: the segments to assemble end with entry %d of term %d, not with entry %d of term %d",
+		return h, errs.New(errs.Invalid, "seglog: the segments to assemble end at entry %d of term %d, expected entry %d of term %d",
 			h.first-1, h.prevTerm, a.Index, a.Term)
 	}
 	return h, nil

@@ -30,7 +30,7 @@ func (l *Log) Compact(c Compaction) (Segment, error) {
 		return Segment{}, err
 	}
 	if c.Generation <= old.head.generation {
-		return Segment{}, errs.New(errs.Invalid, "seglog: %s has generation %d already, and is not compacted to %d", old.name, old.head.generation, c.Generation)
+		return Segment{}, errs.New(errs.Invalid, "seglog: %s is already at generation %d and cannot be compacted to %d", old.name, old.head.generation, c.Generation)
 	}
 	sp, err := makeSpare(l.o.FS, filepath.Join(c.To, old.name))
 	if err != nil {
@@ -74,7 +74,7 @@ func (s *segment) leftOut(index uint64) Entry {
 }
 
 func errLeftOut(index uint64) error {
-	return errs.New(errs.Trimmed, "seglog: nothing is left of entry %d", index)
+	return errs.New(errs.Trimmed, "seglog: entry %d was removed by compaction", index)
 }
 
 // NextLeft gives the first entry from one on of which something is left, without a look at each before it; Last()+1 when there is none.

@@ -116,14 +116,14 @@ func (h *entryHeader) open(b []byte, shard uint64) (Entry, error) {
 		return Entry{}, err
 	}
 	if digest != h.digest {
-		return Entry{}, errs.New(errs.Corrupt, "seglog: the records of entry %d are not the ones it was written with", h.index)
+		return Entry{}, errs.New(errs.Corrupt, "seglog: the records of entry %d do not match its digest", h.index)
 	}
 	if h.kind == TypeRecords {
 		return e, nil
 	}
 	w := WalkRecords(b)
 	if !w.Next() || w.next != len(b) {
-		return Entry{}, errs.New(errs.Corrupt, "seglog: entry %d of type %d is not one record", h.index, h.kind)
+		return Entry{}, errs.New(errs.Corrupt, "seglog: entry %d of type %d must contain exactly one record", h.index, h.kind)
 	}
 	e.Data = w.Payload()
 	return e, nil

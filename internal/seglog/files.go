@@ -71,7 +71,7 @@ func (h *file) reopen() error {
 		return nil // it was removed
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return corrupt(h.path, 0, "the file is missing")
+		return corrupt(h.path, 0, "file is missing")
 	}
 	if err != nil {
 		return errs.New(errs.Unavailable, "seglog: open %s: %w", h.path, err)

@@ -94,27 +94,27 @@ func (f *found) decode(o *Options, page []byte) error {
 	path := f.file.path
 	h, ok := decodeHeader(page)
 	if !ok {
-		return corrupt(path, 0, "the segment's header does not match its checksum")
+		return corrupt(path, 0, "segment header checksum mismatch")
 	}
 	if h.version > sparseVersion {
-		return errs.New(errs.Unsupported, "seglog: %s has format version %d, this program reads up to %d: use the newer release that wrote it",
+		return errs.New(errs.Unsupported, "seglog: %s has format version %d, but this version supports up to %d; use the release that wrote it",
 			path, h.version, sparseVersion).With("file", path)
 	}
 	f.head = h
 	if first, _ := parseName(f.name); h.first != first {
-		return corrupt(path, 0, "the file's name says first index %d, its header %d", first, h.first)
+		return corrupt(path, 0, "file name has first index %d, but the header has %d", first, h.first)
 	}
 	if h.shard != o.Shard {
-		return corrupt(path, 0, "the segment belongs to shard %d, not to shard %d", h.shard, o.Shard)
+		return corrupt(path, 0, "segment belongs to shard %d, expected shard %d", h.shard, o.Shard)
 	}
 	if len(page) < pageBytes {
-		return corrupt(path, int64(len(page)), "the file ends in its header page")
+		return corrupt(path, int64(len(page)), "header page is truncated")
 	}
 	if f.seal, f.sealed, ok = decodeSeal(page[sealOffset:sealOffset+sealBytes], &h); !ok {
-		return corrupt(path, sealOffset, "the seal does not match its checksum")
+		return corrupt(path, sealOffset, "seal checksum mismatch")
 	}
 	if rest := page[sealOffset+sealBytes:]; !isZero(rest) {
-		return corrupt(path, sealOffset+sealBytes+int64(lastNonZero(rest)), "the rest of the header page is not zero")
+		return corrupt(path, sealOffset+sealBytes+int64(lastNonZero(rest)), "header page padding is not zero")
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (d *folder) dropBelow(kept uint64) error {
 	for len(d.files) > 1 && d.files[1].head.first <= kept {
 		f := d.files[0]
 		if err := d.o.FS.Remove(f.file.path); err != nil {
-			return errs.New(errs.Unavailable, "seglog: remove the trimmed segment %s: %w", f.file.path, err)
+			return errs.New(errs.Unavailable, "seglog: remove trimmed segment %s: %w", f.file.path, err)
 		}
 		_ = f.file.release()
 		d.files = d.files[1:]
@@ -136,7 +136,7 @@ func (d *folder) dropBelow(kept uint64) error {
 func (d *folder) chained(kept uint64) error {
 	first := d.files[0]
 	if first.head.first != kept {
-		return corrupt(first.file.path, 0, "entries %d to %d are missing: the log is kept from entry %d, but its first segment is %s",
+		return corrupt(first.file.path, 0, "entries %d to %d are missing: the log should start at entry %d, but its first segment is %s",
 			kept, first.head.first-1, kept, first.name).With("missing", segmentName(kept))
 	}
 	for i, f := range d.files[1:] {
@@ -157,11 +157,11 @@ func (f *found) open(next *header, w *window) (*segment, error) {
 	}
 	switch {
 	case s.last != next.first-1:
-		return nil, s.corrupt(s.end, "it ends with entry %d, but %s follows it", s.last, segmentName(next.first))
+		return nil, s.corrupt(s.end, "segment ends at entry %d, but the next segment is %s", s.last, segmentName(next.first))
 	case s.foot == nil && s.end != next.prevEnd: // a sealed one may be another replica's, whose batches are others
-		return nil, s.corrupt(s.end, "its batches end at byte %d, but the segment after it says %d", s.end, next.prevEnd)
+		return nil, s.corrupt(s.end, "batches end at byte %d, but the next segment expects %d", s.end, next.prevEnd)
 	case s.lastTerm() != next.prevTerm:
-		return nil, s.corrupt(s.end, "it ends in term %d, but the segment after it says %d", s.lastTerm(), next.prevTerm)
+		return nil, s.corrupt(s.end, "segment ends in term %d, but the next segment expects %d", s.lastTerm(), next.prevTerm)
 	}
 	return s, nil
 }

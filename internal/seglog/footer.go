@@ -141,13 +141,13 @@ func loadFooter(f *file, h *header, s seal) (*footer, error) {
 		return nil, errs.New(errs.Unavailable, "seglog: size of %s: %w", f.path, err)
 	}
 	if size != s.size || s.size-s.footer < trailerBytes {
-		return nil, corrupt(f.path, min(size, s.size), "the file has %d bytes, but it was sealed with %d", size, s.size)
+		return nil, corrupt(f.path, min(size, s.size), "file has %d bytes, but was sealed with %d", size, s.size)
 	}
 	t, err := f.read(make([]byte, trailerBytes), s.size-trailerBytes)
 	if err != nil {
 		return nil, err
 	}
-	bad := corrupt(f.path, s.size-trailerBytes, "the segment is sealed, but its footer does not match its checksum")
+	bad := corrupt(f.path, s.size-trailerBytes, "footer checksum mismatch in sealed segment")
 	runs, lists := int64(le.Uint32(t[12:])), int64(le.Uint32(t[12:]))*runBytes+int64(le.Uint32(t[92:]))*4
 	if string(t[:8]) != footerMagic || runs > maxFooterRuns || s.size-trailerBytes-lists < s.footer {
 		return nil, bad
@@ -232,7 +232,7 @@ func readBlock(s *segment, block uint64) ([]byte, error) {
 		return nil, err
 	}
 	if uint64(len(b)) < n+4 || le.Uint32(b[n:]) != blockSum(&s.head, int(block), b[:n]) {
-		return nil, s.corrupt(at, "a block of the position table does not match its checksum")
+		return nil, s.corrupt(at, "checksum mismatch in a position table block")
 	}
 	return b[:n], nil
 }

@@ -45,7 +45,7 @@ func gapsBefore(o *Options, names []string, next header, kept uint64) (gaps []Ga
 			i-- // no segment of this log
 		}
 		if i < 0 || names[i] != segmentName(gap.First) {
-			gap.Err = corrupt(filepath.Join(o.Dir, segmentName(gap.First)), 0, "the file is missing")
+			gap.Err = corrupt(filepath.Join(o.Dir, segmentName(gap.First)), 0, "file is missing")
 			return append(gaps, gap), nil
 		}
 		head, err := checkOne(o, names[i], &next)
@@ -87,7 +87,7 @@ func Fill(o Options, g Gap, from string) error {
 		return err
 	}
 	if s.Last != g.Last || s.Term != g.Term {
-		return errs.New(errs.Invalid, "seglog: %s ends with entry %d of term %d, the gap with entry %d of term %d", s.Name, s.Last, s.Term, g.Last, g.Term)
+		return errs.New(errs.Invalid, "seglog: %s ends at entry %d of term %d, but the gap ends at entry %d of term %d", s.Name, s.Last, s.Term, g.Last, g.Term)
 	}
 	path := filepath.Join(o.Dir, s.Name)
 	if err := o.FS.Rename(filepath.Join(from, s.Name), path); err != nil {

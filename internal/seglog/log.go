@@ -46,10 +46,10 @@ const (
 
 func (o *Options) complete() error {
 	if o.SegmentBytes < minSegmentBytes || o.SegmentBytes > maxSegmentBytes {
-		return errs.New(errs.Invalid, "seglog: a segment of %d bytes: it must have 4 KiB to 1 GiB", o.SegmentBytes)
+		return errs.New(errs.Invalid, "seglog: invalid segment size %d: must be between 4 KiB and 1 GiB", o.SegmentBytes)
 	}
 	if o.MaxBatchEntries < 0 || o.MaxBatchEntries > maxBatchLimit {
-		return errs.New(errs.Invalid, "seglog: batches of %d entries: 1 to %d", o.MaxBatchEntries, maxBatchLimit)
+		return errs.New(errs.Invalid, "seglog: invalid batch size %d: must be between 1 and %d entries", o.MaxBatchEntries, maxBatchLimit)
 	}
 	if o.MaxBatchEntries == 0 {
 		o.MaxBatchEntries = defaultBatch
@@ -123,7 +123,7 @@ func (l *Log) poison(doing string, cause error) error {
 	if noSpace(cause) {
 		code, hint = errs.NoSpace, "free space on the volume, then reopen the log"
 	}
-	e := errs.New(code, "seglog: the log in %s takes no more writes, because to %s failed: %w; %s", l.o.Dir, doing, cause, hint)
+	e := errs.New(code, "seglog: the log in %s no longer accepts writes: failed to %s: %w; %s", l.o.Dir, doing, cause, hint)
 	if l.dead.CompareAndSwap(nil, e) && l.o.Listener.Poisoned != nil {
 		l.o.Listener.Poisoned(e)
 	}
@@ -164,10 +164,10 @@ func (l *Log) Term(i uint64) (uint64, error) {
 // holding gives the segment that holds entry i.
 func (s *state) holding(i uint64) (*segment, error) {
 	if i < s.first() {
-		return nil, errs.New(errs.Trimmed, "seglog: entry %d is no longer kept; the first kept is %d", i, s.first())
+		return nil, errs.New(errs.Trimmed, "seglog: entry %d has been trimmed; the first entry is %d", i, s.first())
 	}
 	if i > s.active.last {
-		return nil, errs.New(errs.NotFound, "seglog: entry %d is not there yet; the last is %d", i, s.active.last)
+		return nil, errs.New(errs.NotFound, "seglog: entry %d does not exist yet; the last entry is %d", i, s.active.last)
 	}
 	return s.find(i), nil
 }

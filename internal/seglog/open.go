@@ -57,11 +57,11 @@ func Open(o Options) (*Log, Recovery, error) {
 // folder makes the folder and clears what a crash may have left half done.
 func (l *Log) folder() error {
 	if err := l.o.FS.MkdirAll(l.o.Dir); err != nil {
-		return errs.New(errs.Unavailable, "seglog: make the folder %s: %w", l.o.Dir, err)
+		return errs.New(errs.Unavailable, "seglog: create directory %s: %w", l.o.Dir, err)
 	}
 	for _, name := range []string{spareName, rewriteName} {
 		if err := l.o.FS.Remove(filepath.Join(l.o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return errs.New(errs.Unavailable, "seglog: remove what was left half done: %w", err)
+			return errs.New(errs.Unavailable, "seglog: remove temporary file: %w", err)
 		}
 	}
 	return nil
@@ -94,7 +94,7 @@ func (l *Log) syncAbove() error {
 			return nil // a folder that we may not read is not one that we made a folder in
 		}
 		if err != nil {
-			return errs.New(errs.Unavailable, "seglog: sync the folder %s: %w", above, err)
+			return errs.New(errs.Unavailable, "seglog: sync directory %s: %w", above, err)
 		}
 		at = above
 	}
@@ -121,7 +121,7 @@ func (l *Log) begin(h header, size int64) error {
 func (l *Log) load(fold *folder) (Recovery, error) {
 	last := fold.files[len(fold.files)-1]
 	if last.sealed {
-		return Recovery{}, corrupt(last.file.path, 0, "the segment is sealed, so there was one after it, and that is missing")
+		return Recovery{}, corrupt(last.file.path, 0, "segment is sealed, but the next segment is missing")
 	}
 	sc, err := l.scanLast(last)
 	if err == nil {

@@ -146,5 +146,5 @@ func spareError(path string, err error) error {
 	if noSpace(err) {
 		return errs.New(errs.NoSpace, "seglog: no space for the next segment, %s: %w; free space on the volume", path, err)
 	}
-	return errs.New(errs.Unavailable, "seglog: make %s for the next segment: %w", path, err)
+	return errs.New(errs.Unavailable, "seglog: create %s for the next segment: %w", path, err)
 }

@@ -38,7 +38,7 @@ func (l *Log) hold(i uint64) (*segment, int64, error) {
 // errs.Corrupt.
 func (l *Log) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 	if hi <= lo || hi-1 > l.Last() {
-		return nil, errs.New(errs.NotFound, "seglog: entries %d to %d are not all there; the last is %d", lo, hi, l.Last())
+		return nil, errs.New(errs.NotFound, "seglog: entries %d to %d are out of range; the last entry is %d", lo, hi, l.Last())
 	}
 	var out []Entry
 	var bytes uint64
@@ -151,7 +151,7 @@ func (l *Log) ReadRecord(index uint64, off, size uint32, buf []byte) (kind byte,
 func (s *segment) recordBytes(buf []byte, index uint64, at int64, size uint32) ([]byte, error) {
 	n := RecordHeader + int64(size)
 	if at+n > s.end {
-		return nil, s.corrupt(at, "no record of %d bytes of entry %d can be there", n, index)
+		return nil, s.corrupt(at, "%d-byte record of entry %d extends past the end of the segment", n, index)
 	}
 	if int64(cap(buf)) < n {
 		buf = make([]byte, n)
@@ -171,7 +171,7 @@ func recordLength(b []byte) int64 {
 func (s *segment) record(b []byte, index uint64, at int64) (kind byte, payload []byte, err error) {
 	n := recordLength(b)
 	if n == 0 || n > int64(len(b)) || le.Uint32(b[4:]) != recordSum(recordSeed(s.head.shard, index), b[8:n]) {
-		return 0, nil, s.corrupt(at, "the record of entry %d does not match its checksum", index)
+		return 0, nil, s.corrupt(at, "record checksum mismatch in entry %d", index)
 	}
 	return b[8], b[RecordHeader:n:n], nil
 }

@@ -48,7 +48,7 @@ func (r *Reader) Record(index uint64, off, size uint32) (kind byte, payload []by
 // bytes gives n bytes of a segment from the window, which is read anew when they are not in it.
 func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 	if at+n > s.end {
-		return nil, s.corrupt(at, "no record of %d bytes of entry %d can be there", n, index)
+		return nil, s.corrupt(at, "%d-byte record of entry %d extends past the end of the segment", n, index)
 	}
 	if b, ok := r.w.holds(s.file, at, int(n)); ok {
 		r.lo, r.hi = at, at+n
@@ -61,7 +61,7 @@ func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 	if b, ok := r.w.holds(s.file, at, int(n)); ok {
 		return b, nil
 	}
-	return nil, s.corrupt(at, "the file ends in a record of entry %d", index)
+	return nil, s.corrupt(at, "file is truncated within a record of entry %d", index)
 }
 
 // stretch decides what to read for an access: more each time while accesses are near each other, just the record when they jump.

@@ -116,7 +116,7 @@ func verifyRecords(data []byte, shard, index uint64) (digest uint32, err error) 
 	w := WalkRecords(data)
 	for w.Next() {
 		if !w.intact(seed) {
-			return 0, errs.New(errs.Corrupt, "seglog: the record at byte %d of entry %d does not match its checksum", w.off, index)
+			return 0, errs.New(errs.Corrupt, "seglog: record checksum mismatch at byte %d of entry %d", w.off, index)
 		}
 		digest = crc32.Update(digest, castagnoli, w.header())
 	}

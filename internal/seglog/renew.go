@@ -19,7 +19,7 @@ func (l *Log) renew(fold *folder, sc *scan) error {
 	}
 	t := sc.tail
 	if err := vfs.Rewrite(t.file.f, sc.newest.before.end, t.end); err != nil {
-		return notRenewed("write the newest batch again of", t.file.path, err)
+		return notRenewed("rewrite the last batch of", t.file.path, err)
 	}
 	if sc.newest.kind == batchCut {
 		return l.clear(t, t.size) // what is left of the batch that was cut, too
@@ -37,7 +37,7 @@ func renewSeal(fold *folder) error {
 		}
 		defer f.file.done()
 		if _, err := f.file.f.WriteAt(f.seal.encode(&f.head), sealOffset); err != nil {
-			return notRenewed("seal again", f.file.path, err)
+			return notRenewed("reseal", f.file.path, err)
 		}
 		return syncFile(f.file)
 	}
@@ -47,7 +47,7 @@ func renewSeal(fold *folder) error {
 // clear makes what is behind the batches zero, up to a place in the file, and syncs it.
 func (l *Log) clear(t *tail, to int64) error {
 	if err := fill(t.file.f, t.end, to); err != nil {
-		return notRenewed("clear the damaged batch in", t.file.path, err)
+		return notRenewed("clear the corrupt batch in", t.file.path, err)
 	}
 	return syncFile(t.file)
 }

@@ -80,7 +80,7 @@ func Highest(o Options) (uint64, error) {
 		return 0, err
 	}
 	if len(names) == 0 {
-		return 0, corrupt(o.Dir, 0, "the log is gone")
+		return 0, corrupt(o.Dir, 0, "log is missing")
 	}
 	highest := uint64(0)
 	for _, name := range names {

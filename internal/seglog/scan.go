@@ -122,12 +122,12 @@ func (s *scan) stands() bool {
 // misplaced tells what is impossible in a header that matches its checksum.
 func (t *tail) misplaced(h *batch) string {
 	if h.seq != t.seq+1 || h.first != t.last+1 && !(t.head.generation > 0 && h.first > t.last) || h.synced != t.end || h.commit < t.commit {
-		return fmt.Sprintf("batch %d of entry %d stands where batch %d of entry %d belongs", h.seq, h.first, t.seq+1, t.last+1)
+		return fmt.Sprintf("found batch %d at entry %d, expected batch %d at entry %d", h.seq, h.first, t.seq+1, t.last+1)
 	}
 	bare := h.kind >= batchMark && h.kind <= batchTrim && h.count == 0 && h.length == 0
 	filled := h.kind == batchEntries && h.count > 0 && h.count <= t.head.maxBatch && h.length%8 == 0
 	if !bare && !filled {
-		return fmt.Sprintf("a batch of kind %d with %d entries in %d bytes is not known", h.kind, h.count, h.length)
+		return fmt.Sprintf("invalid batch of kind %d with %d entries in %d bytes", h.kind, h.count, h.length)
 	}
 	return ""
 }
@@ -163,14 +163,14 @@ func (s *scan) entries(h *batch) bool {
 		pos, term = pos+entryBytes(int(e.length)), e.term
 	}
 	if pos != end {
-		return s.stopAt(true, pos, "the batch goes on after its last entry")
+		return s.stopAt(true, pos, "batch has trailing bytes after its last entry")
 	}
 	return true
 }
 
 func (s *scan) stopEntry(d *damage, index uint64, pos int64) bool {
 	if d == nil {
-		return s.stopAt(true, pos, "entry %d has a lower term than the one before", index)
+		return s.stopAt(true, pos, "entry %d has a lower term than the previous entry", index)
 	}
 	s.stop = d
 	return false
@@ -191,7 +191,7 @@ func (w *window) entry(f *file, shard, index uint64, pos, end, ahead, limit int6
 	}
 	h, ok := decodeEntryHeader(b, shard, index)
 	if !ok || pos+entryBytes(int(h.length)) > end {
-		return e, &damage{offset: pos, reason: fmt.Sprintf("the header of entry %d does not match its checksum", index)}, nil
+		return e, &damage{offset: pos, reason: fmt.Sprintf("header checksum mismatch in entry %d", index)}, nil
 	}
 	e.entryHeader = h
 	e.head = [EntryHeader]byte(b)
@@ -199,7 +199,7 @@ func (w *window) entry(f *file, shard, index uint64, pos, end, ahead, limit int6
 		return e, nil, err
 	}
 	if int64(len(b)) < entryBytes(int(h.length)) {
-		return e, &damage{offset: pos + int64(len(b)), reason: fmt.Sprintf("the file ends in entry %d", index)}, nil
+		return e, &damage{offset: pos + int64(len(b)), reason: fmt.Sprintf("file is truncated within entry %d", index)}, nil
 	}
 	data := b[EntryHeader : EntryHeader+int(h.length)]
 	if e.entry, err = h.open(data, shard); err != nil {
@@ -218,15 +218,15 @@ func (s *scan) settle() {
 	switch {
 	case s.failed != nil || s.stop != nil && s.stop.sure:
 	case s.length < s.claim:
-		s.stopAt(true, s.length, "the file has %d bytes, but %d were durable", s.length, s.claim)
+		s.stopAt(true, s.length, "file has %d bytes, but %d were synced", s.length, s.claim)
 	case t.end < t.head.sure:
-		s.stopKeeping(true, "a batch is damaged that was durable before the file got its name")
+		s.stopKeeping(true, "corrupt batch that was synced before the file was renamed")
 	case s.rest > t.end:
 		at := s.later()
 		if at > 0 {
-			s.stopKeeping(true, fmt.Sprintf("a batch is damaged, and a later one stands at byte %d", at))
+			s.stopKeeping(true, fmt.Sprintf("corrupt batch followed by a valid one at byte %d", at))
 		} else {
-			s.stopKeeping(false, "the last batch is damaged")
+			s.stopKeeping(false, "last batch is corrupt")
 		}
 	default:
 		s.stop = nil // a header alone cannot be: it would not be zero
@@ -247,7 +247,7 @@ func (s *scan) findRest() {
 // stopKeeping adds to what is known of the damage.
 func (s *scan) stopKeeping(sure bool, reason string) {
 	if s.stop == nil {
-		s.stop = &damage{offset: s.tail.end, reason: "there is no valid batch header"}
+		s.stop = &damage{offset: s.tail.end, reason: "no valid batch header"}
 	}
 	s.stop.sure = sure
 	s.stop.reason = reason + ": " + s.stop.reason

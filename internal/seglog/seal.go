@@ -19,7 +19,7 @@ func (l *Log) Seal(first uint64) error {
 	i := slices.IndexFunc(s.full, func(seg *segment) bool { return seg.head.first == first })
 	switch {
 	case i < 0:
-		return errs.New(errs.Invalid, "seglog: no segment that is full and followed by another begins with entry %d", first)
+		return errs.New(errs.Invalid, "seglog: no full, inactive segment starts at entry %d", first)
 	case s.full[i].foot != nil:
 		return nil
 	}
@@ -46,7 +46,7 @@ func (l *Log) seal(seg *segment) (*segment, error) {
 		return nil, l.poison("write the footer of "+seg.file.path, err)
 	}
 	if err := f.Truncate(st.size); err != nil {
-		return nil, l.poison("shorten "+seg.file.path, err)
+		return nil, l.poison("truncate "+seg.file.path, err)
 	}
 	if err := f.SyncData(); err != nil {
 		return nil, l.poison("sync "+seg.file.path, err)

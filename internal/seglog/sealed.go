@@ -58,7 +58,7 @@ func VisitSealed(o Options, first uint64, file string, visit func(Entry) error) 
 		return Segment{}, err
 	}
 	if !f.sealed {
-		return Segment{}, corrupt(f.file.path, sealOffset, "the segment is not sealed")
+		return Segment{}, corrupt(f.file.path, sealOffset, "segment is not sealed")
 	}
 	c := &check{o: &o, files: []*found{f}, visit: func(e Entry, _ string, _ int64) error { return visit(e) }}
 	if err := c.segment(0, nil); err != nil {
@@ -115,7 +115,7 @@ func FileSize(o Options, first uint64, page []byte) (int64, error) {
 		return 0, err
 	}
 	if !f.sealed {
-		return 0, corrupt(f.name, sealOffset, "the segment is not sealed")
+		return 0, corrupt(f.name, sealOffset, "segment is not sealed")
 	}
 	return f.seal.size, nil
 }
@@ -144,7 +144,7 @@ func (l *Log) Replace(first uint64, from string) error {
 		return errs.New(errs.Unavailable, "seglog: replace %s: %w", old.file.path, err)
 	}
 	if err := l.o.FS.SyncDir(l.o.Dir); err != nil {
-		return l.poison("sync the folder", err)
+		return l.poison("sync the directory", err)
 	}
 	if err := l.o.FS.SyncDir(from); err != nil {
 		return errs.New(errs.Unavailable, "seglog: sync %s: %w", from, err)
@@ -166,7 +166,7 @@ func (l *Log) sealedAt(first uint64) (*segment, error) {
 	if s := l.state.Load().at(first); s != nil && s.foot != nil {
 		return s, nil
 	}
-	return nil, errs.New(errs.Invalid, "seglog: no sealed segment begins with entry %d", first)
+	return nil, errs.New(errs.Invalid, "seglog: no sealed segment starts at entry %d", first)
 }
 
 // fits tells whether a file holds what the segment it is to replace held.
@@ -179,7 +179,7 @@ func (l *Log) fits(old *segment, from string) error {
 	}
 	defer func() { _ = f.file.release() }()
 	if fresh.last != old.last || fresh.lastTerm() != old.lastTerm() || fresh.head.generation == old.head.generation && fresh.foot.digest != old.foot.digest {
-		return errs.New(errs.Invalid, "seglog: %s does not hold the entries of %s", f.file.path, old.file.path)
+		return errs.New(errs.Invalid, "seglog: %s does not contain the same entries as %s", f.file.path, old.file.path)
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (l *Log) fits(old *segment, from string) error {
 func openSealed(o *Options, name string) (*found, *segment, error) {
 	f, err := readFound(o, name)
 	if err == nil && !f.sealed {
-		err = corrupt(f.file.path, sealOffset, "the segment is not sealed")
+		err = corrupt(f.file.path, sealOffset, "segment is not sealed")
 	}
 	var foot *footer
 	if err == nil {

@@ -134,7 +134,7 @@ func (s *segment) corrupt(at int64, format string, args ...any) error {
 }
 
 func corrupt(path string, at int64, format string, args ...any) *errs.Error {
-	return errs.New(errs.Corrupt, "seglog: %s is damaged at byte %d: %w", path, at, fmt.Errorf(format, args...)).
+	return errs.New(errs.Corrupt, "seglog: %s is corrupt at byte %d: %w", path, at, fmt.Errorf(format, args...)).
 		With("file", path).With("offset", strconv.FormatInt(at, 10))
 }
 

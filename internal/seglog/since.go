@@ -15,7 +15,7 @@ func (o *Options) passOver(names []string) ([]string, error) {
 		names = names[1:]
 	}
 	if o.Since > 0 {
-		return nil, corrupt(filepath.Join(o.Dir, segmentName(o.Since)), 0, "the file is missing")
+		return nil, corrupt(filepath.Join(o.Dir, segmentName(o.Since)), 0, "file is missing")
 	}
 	return names, nil
 }
@@ -38,7 +38,7 @@ func (l *Log) DropPassed() error {
 			break
 		}
 		if err := l.o.FS.Remove(filepath.Join(l.o.Dir, name)); err != nil {
-			return errs.New(errs.Unavailable, "seglog: remove the segment %s, which is no longer kept: %w", name, err)
+			return errs.New(errs.Unavailable, "seglog: remove expired segment %s: %w", name, err)
 		}
 	}
 	if err := l.syncDirs(l.o.Dir); err != nil {

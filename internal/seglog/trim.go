@@ -46,11 +46,11 @@ func (l *Log) removeAll(gone []*segment) error {
 	for _, s := range gone {
 		_ = s.file.release()
 		if err := l.o.FS.Remove(s.file.path); err != nil {
-			return errs.New(errs.Unavailable, "seglog: remove the trimmed segment %s: %w; it is removed at the next open", s.file.path, err)
+			return errs.New(errs.Unavailable, "seglog: remove trimmed segment %s: %w; retrying at the next open", s.file.path, err)
 		}
 	}
 	if err := l.o.FS.SyncDir(l.o.Dir); err != nil {
-		return l.poison("sync the folder", err)
+		return l.poison("sync the directory", err)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func (l *Log) Truncate(from uint64) error {
 	defer l.preparing.Unlock()
 	s := l.state.Load()
 	if from < s.first() || from <= l.tail.commit || s.find(from).foot != nil {
-		return errs.New(errs.Internal, "seglog: entry %d is to be dropped, but it is committed: up to entry %d all are, and so is what is sealed",
+		return errs.New(errs.Internal, "seglog: cannot truncate entry %d: it is committed or sealed (commit index %d)",
 			from, l.tail.commit)
 	}
 	if err := l.truncate(s, from); err != nil {
@@ -82,7 +82,7 @@ func (l *Log) remove(path string) error {
 		return l.poison("remove "+path, err)
 	}
 	if err := l.o.FS.SyncDir(l.o.Dir); err != nil {
-		return l.poison("sync the folder", err)
+		return l.poison("sync the directory", err)
 	}
 	return nil
 }

@@ -126,15 +126,15 @@ func (c *check) last() (*scan, error) {
 func (c *check) chain(kept uint64) {
 	first := c.files[0]
 	if !first.bad && kept > 0 && first.head.first != kept {
-		c.note(first.file.path, 0, "the segments before it are missing, from entry "+strconv.FormatUint(kept, 10)+" on")
+		c.note(first.file.path, 0, "earlier segments are missing (starting at entry "+strconv.FormatUint(kept, 10)+")")
 	}
 	for i, f := range c.files[1:] {
 		if before, _ := parseName(c.files[i].name); !f.bad && f.head.prevFirst != before {
-			c.note(f.file.path, 0, "the segment before it, "+segmentName(f.head.prevFirst)+", is missing")
+			c.note(f.file.path, 0, "previous segment "+segmentName(f.head.prevFirst)+" is missing")
 		}
 	}
 	if end := c.files[len(c.files)-1]; !end.bad && end.sealed {
-		c.note(end.file.path, 0, "it is sealed, so there was a segment after it, and that is missing")
+		c.note(end.file.path, 0, "segment is sealed, but the next segment is missing")
 	}
 }
 
@@ -210,13 +210,13 @@ func (c *check) ends(w *walk, i int) {
 		t.runs, t.used, t.term = v.runs, v.used, v.lastTerm()
 	}
 	if v := w.view; v != nil && (v.last != t.last || v.foot.digest != t.sum.digest() || !slices.Equal(v.runs, t.runs) || v.used != t.used) {
-		c.note(path, v.foot.at, "the footer is of other entries than the segment holds")
+		c.note(path, v.foot.at, "footer does not match the segment's entries")
 	}
 	if i == len(c.files)-1 || c.files[i+1].bad {
 		return
 	}
 	if next := c.files[i+1].head; w.view == nil && t.end != next.prevEnd || t.last != next.first-1 || t.term != next.prevTerm {
-		c.note(path, t.end, "the segment does not end as the header of "+c.files[i+1].name+" says")
+		c.note(path, t.end, "end of segment does not match the header of "+c.files[i+1].name+" (the next segment)")
 	}
 }
 
@@ -296,7 +296,7 @@ func (w *walk) resync() bool {
 	if s.findRest(); s.rest == w.tail.end && !w.f.sealed {
 		return false // what is filled ahead
 	}
-	w.note(w.tail.end, "there is no valid batch header")
+	w.note(w.tail.end, "no valid batch header")
 	at := s.later()
 	if at == 0 {
 		return false
@@ -363,7 +363,7 @@ func (w *walk) position(index uint64, pos int64) error {
 		return w.tableDamage(err)
 	}
 	if at != pos {
-		w.note(w.view.foot.at, "the footer's table has entry "+strconv.FormatUint(index, 10)+" in another place")
+		w.note(w.view.foot.at, "footer table lists entry "+strconv.FormatUint(index, 10)+" at the wrong position")
 	}
 	return nil
 }

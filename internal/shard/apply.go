@@ -83,7 +83,7 @@ func (c *Core) decide(e replica.Entry) {
 			c.gather(f)
 			c.finish(f, nil)
 		case f.index <= e.Index || f.term < e.Term:
-			c.finish(f, errs.New(errs.NoLeader, "leadership moved before the append was replicated; nothing was written: try again"))
+			c.finish(f, errs.New(errs.NoLeader, "leadership changed before the append was replicated; nothing was written, retry"))
 		default:
 			kept = append(kept, f)
 		}

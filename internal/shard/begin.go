@@ -38,7 +38,7 @@ func (r *reader) overtaken() error {
 	}
 	if l.behind(&r.spec, r.next) {
 		first := event.Point{Kind: event.AtPosition, Position: r.s.position(l.Offset - 1)}
-		return errs.New(errs.Trimmed, "events behind offset %d are no longer kept, and this read has not had them: the first that is kept has offset %d; read on from there (%s), or from start", r.next-1, l.Offset, first).
+		return errs.New(errs.Trimmed, "unread events after offset %d have been deleted; the oldest retained event is at offset %d. Resume from there (%s) or from start", r.next-1, l.Offset, first).
 			With("field", "from").With("first_offset", strconv.FormatUint(l.Offset, 10)).With("first_kept", first.String())
 	}
 	r.dropPostings()
@@ -77,7 +77,7 @@ func (r *reader) from(offset uint64) {
 func (r *reader) fromNumber(n uint64) error {
 	switch {
 	case r.spec.Scope == event.ScopeTopic:
-		return errs.New(errs.Invalid, "a topic has no revisions of its own: start it at start, end, a position or a time").With("field", "from")
+		return errs.New(errs.Invalid, "cannot start a topic read at a revision; use start, end, a position or a time").With("field", "from")
 	case n == 0 && r.spec.Backwards:
 		r.next = 1 // nothing is before the first: pages that go back by numbers end here
 		return nil
@@ -112,14 +112,14 @@ func (r *reader) fromPosition(p event.Point) error {
 	here := r.s.position(r.end)
 	at := p.Position
 	if at.Shard != here.Shard || !r.s.o.Lineage.holds(r.s.status.Load().own, at) {
-		e := errs.New(errs.Invalid, "this position belongs to another cluster, or to a history beyond the place where a recovery or restore left it: its events may not be these; start from start, or from a time").With("field", "from")
+		e := errs.New(errs.Invalid, "position belongs to another cluster, or to a history that diverged in a recovery or restore; read from start or from a time").With("field", "from")
 		if kept, ok := r.s.o.Lineage.left(at.History); ok {
 			e = e.With("kept_offset", strconv.FormatUint(kept, 10))
 		}
 		return e
 	}
 	if at.Offset > r.end {
-		return errs.New(errs.Invalid, "this position is beyond the end of the shard (offset %d): it cannot come from here; start from start, or from a time", r.end).
+		return errs.New(errs.Invalid, "position is beyond the end of the shard (offset %d); read from start or from a time", r.end).
 			With("field", "from").With("kept_offset", strconv.FormatUint(r.end, 10))
 	}
 	r.next = at.Offset + 1
@@ -142,7 +142,7 @@ func (r *reader) fromTime(t time.Time) error {
 
 func (r *reader) fromID(id []byte) error {
 	if r.spec.Scope != event.ScopeStream {
-		return errs.New(errs.Invalid, "an event id is unique within its stream: give the stream's key, or another starting point").With("field", "from")
+		return errs.New(errs.Invalid, "event IDs are unique only within a stream; specify the stream's key, or use another starting point").With("field", "from")
 	}
 	offsets, err := r.s.ix.FindIDs(r.spec.Topic, r.spec.Key, index.IDHash(r.spec.Topic, r.spec.Key, id), nil)
 	if err != nil {
@@ -162,7 +162,7 @@ func (r *reader) fromID(id []byte) error {
 			return nil
 		}
 	}
-	return errs.New(errs.NotFound, "stream %s/%s has no event with id %q", r.spec.Topic, r.spec.Key, id)
+	return errs.New(errs.NotFound, "stream %s/%s has no event with ID %q", r.spec.Topic, r.spec.Key, id)
 }
 
 // postingAt finds an event by its revision.

@@ -209,6 +209,6 @@ func (c *Core) begin() {
 	}
 	data := c.single(max(c.now.UnixNano(), c.lastTime), event.KindSettings, event.AppendSettings(nil, &s))
 	if _, _, err := c.rep.Propose(data); err != nil {
-		c.cfg.Logger.Warn("settings of a new shard not proposed; the next leader does it", "error", err)
+		c.cfg.Logger.Warn("failed to propose the settings of a new shard; the next leader will retry", "error", err)
 	}
 }

@@ -54,7 +54,7 @@ func (s *Shard) admit(call *event.Call) error {
 	}
 	if n := s.queued.Add(int64(call.Commit.Bytes)); n > s.o.Limits.UncommittedBytes {
 		s.queued.Add(-int64(call.Commit.Bytes))
-		return errs.New(errs.Busy, "%d MiB of appends are waiting in shard %d; nothing was written: try again later", s.o.Limits.UncommittedBytes>>20, s.o.Number).With("limit", "uncommitted_bytes")
+		return errs.New(errs.Busy, "%d MiB of appends are queued in shard %d; nothing was written, retry later", s.o.Limits.UncommittedBytes>>20, s.o.Number).With("limit", "uncommitted_bytes")
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func (s *Shard) Append(ctx context.Context, c *event.Commit) (event.Outcome, err
 	case c := <-got:
 		return c.Outcome, c.Err
 	case <-ctx.Done():
-		return event.Outcome{}, errs.New(errs.UnknownOutcome, "the caller stopped waiting (%w); the append may have been written: retry with the same ids", ctx.Err())
+		return event.Outcome{}, errs.New(errs.UnknownOutcome, "stopped waiting for the append (%w); it may have been committed, so retry with the same IDs", ctx.Err())
 	}
 }
 
@@ -87,7 +87,7 @@ func (s *Shard) Barrier(ctx context.Context) error {
 	case err := <-got:
 		return err
 	case <-ctx.Done():
-		return errs.New(errs.Unavailable, "the caller stopped waiting: %w", ctx.Err())
+		return errs.New(errs.Unavailable, "request canceled: %w", ctx.Err())
 	}
 }
 
@@ -146,5 +146,5 @@ func (s *Shard) leave() { s.using.RUnlock() }
 
 // closed is what is told after Close: another replica may have taken the place of this one.
 func (s *Shard) closed() error {
-	return errs.New(errs.NoLeader, "the replica of shard %d on this node was closed: try again, or another node", s.o.Number)
+	return errs.New(errs.NoLeader, "the replica of shard %d on this node is closed; retry, or use another node", s.o.Number)
 }

@@ -122,7 +122,7 @@ const beforeDir = "before"
 // takeBack puts the old file in its place again: the index would not take the table of the new one, for which there was no space.
 func (c *compacting) takeBack(made seglog.Segment, before string, why error) error {
 	if err := c.log.Replace(made.First, before); err != nil {
-		return errs.New(errs.Corrupt, "the index does not fit segment %s any more: %w (%v)", made.Name, why, err).With("file", IndexFile(c.dir, made.First)).With("offset", "0")
+		return errs.New(errs.Corrupt, "index no longer matches segment %s: %w (%v)", made.Name, why, err).With("file", IndexFile(c.dir, made.First)).With("offset", "0")
 	}
 	return why
 }

@@ -207,7 +207,7 @@ const clockJump = time.Minute
 func (c *Core) noticeJump(now time.Time) {
 	// Without Round the difference would be that of the monotonic clock, which never jumps.
 	if d := now.Round(0).Sub(c.now.Round(0)); !c.now.IsZero() && (d > clockJump || d < -clockJump) {
-		c.cfg.Logger.Warn("the clock jumped, or the process was suspended; recorded times never go back", "by", d)
+		c.cfg.Logger.Warn("clock jumped or the process was suspended; recorded times remain monotonic", "by", d)
 	}
 }
 
@@ -239,7 +239,7 @@ func (c *Core) RoleChanged(term uint64, role replica.Role, leader uint64) {
 	c.serving, c.current = false, false
 	c.proposed.reset(c.lastOffset, c.lastTime)
 	for _, a := range c.answers {
-		a.fail(errs.New(errs.NoLeader, "leadership moved before the answer could be confirmed; nothing was written: try again"))
+		a.fail(errs.New(errs.NoLeader, "leadership changed before the result was confirmed; nothing was written, retry"))
 		c.out.Done = append(c.out.Done, a.to)
 	}
 	c.answers = nil
@@ -274,7 +274,7 @@ func (c *Core) mayLead() bool {
 }
 
 func (c *Core) notLeader() error {
-	return errs.New(errs.NoLeader, "replica %d does not lead shard %d; replica %d does", c.cfg.Replica, c.cfg.Number, c.rep.Status().Leader)
+	return errs.New(errs.NoLeader, "replica %d is not the leader of shard %d; the leader is replica %d", c.cfg.Replica, c.cfg.Number, c.rep.Status().Leader)
 }
 
 // newest is the newest entry that this leader has proposed, a change of members as well.
@@ -333,7 +333,7 @@ func (c *Core) expire() {
 			if !late(t.call.Deadline) {
 				return false
 			}
-			c.fail(t, errs.New(errs.UnknownOutcome, "the deadline passed while the append was being replicated; it may have been written: retry with the same ids"))
+			c.fail(t, errs.New(errs.UnknownOutcome, "deadline exceeded while replicating the append; it may have been committed, so retry with the same IDs"))
 			return true
 		})
 	}
@@ -342,7 +342,7 @@ func (c *Core) expire() {
 		if !late(a.deadline) {
 			return false
 		}
-		a.fail(errs.New(errs.NoLeader, "the deadline passed before leadership could be confirmed; nothing was written: try again"))
+		a.fail(errs.New(errs.NoLeader, "deadline exceeded while confirming leadership; nothing was written, retry"))
 		c.out.Done = append(c.out.Done, a.to)
 		return true
 	})

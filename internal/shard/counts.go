@@ -19,11 +19,11 @@ const maxBuckets = 10_000
 func (s *Shard) Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
 	switch {
 	case !from.Before(to):
-		return nil, errs.New(errs.Invalid, "the time to count to must come after the time to count from").With("field", "to")
+		return nil, errs.New(errs.Invalid, "to must be after from").With("field", "to")
 	case from.Before(time.Unix(0, 0)) || to.After(time.Unix(0, math.MaxInt64)):
-		return nil, errs.New(errs.Invalid, "events are counted between the years 1970 and 2262").With("field", "from")
+		return nil, errs.New(errs.Invalid, "time range must be between the years 1970 and 2262").With("field", "from")
 	case buckets < 1 || buckets > maxBuckets:
-		return nil, errs.New(errs.Invalid, "%d buckets were asked for: ask for 1 to %d", buckets, maxBuckets).With("field", "buckets")
+		return nil, errs.New(errs.Invalid, "invalid bucket count %d: must be between 1 and %d", buckets, maxBuckets).With("field", "buckets")
 	}
 	if err := s.confirmedSoon(ctx); err != nil {
 		return nil, err

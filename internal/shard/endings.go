@@ -256,6 +256,6 @@ func (c *Core) endsAt(t *task, i int) (deleted, known bool) {
 }
 
 func errEnded(s *event.Append, revision uint64) error {
-	return errs.New(errs.Gone, "%s/%s was deleted at revision %d: no event can follow, unless an attached handler of the kind allows a new life", s.Topic, s.Key, revision).
+	return errs.New(errs.Gone, "%s/%s was deleted at revision %d; it accepts no more events unless an attached handler allows recreating it", s.Topic, s.Key, revision).
 		With("topic", string(s.Topic)).With("key", string(s.Key)).With("revision", strconv.FormatUint(revision, 10))
 }

@@ -245,7 +245,7 @@ func (l *loader) state(revision uint64, loc index.Loc) (event.Carried, error) {
 	}
 	c, err := event.DecodeCarried(payload)
 	if err == nil && (c.Revision != revision || !bytes.Equal(c.Topic, l.spec.Topic) || !bytes.Equal(c.Key, l.spec.Key)) {
-		err = errs.New(errs.Corrupt, "the index of shard %d points from the state of %s/%s at revision %d to another one: stop the node, delete its index folder and start it again", l.r.s.o.Number, l.spec.Topic, l.spec.Key, revision)
+		err = errs.New(errs.Corrupt, "index of shard %d has a wrong entry for the snapshot of %s/%s at revision %d; stop the node, delete its index directory and restart it", l.r.s.o.Number, l.spec.Topic, l.spec.Key, revision)
 	}
 	return c, err
 }
@@ -261,7 +261,7 @@ func (l *loader) events() error {
 			return err
 		}
 		if n == 0 {
-			return errs.New(errs.Corrupt, "the index of shard %d ends stream %s/%s before revision %d: stop the node, delete its index folder and start it again", l.r.s.o.Number, l.spec.Topic, l.spec.Key, l.upTo)
+			return errs.New(errs.Corrupt, "index of shard %d ends stream %s/%s before revision %d; stop the node, delete its index directory and restart it", l.r.s.o.Number, l.spec.Topic, l.spec.Key, l.upTo)
 		}
 		left := l.left(at[:n])
 		if len(left) == 0 {
@@ -296,11 +296,11 @@ func (l *loader) errTrimmed(first uint64) error {
 	if err != nil {
 		return err
 	}
-	err = errs.New(errs.Trimmed, "%s/%s at revision %d cannot be told: its events before revision %d are gone, and no state is kept there that the caller reads", l.spec.Topic, l.spec.Key, l.upTo, first)
+	err = errs.New(errs.Trimmed, "cannot load %s/%s at revision %d: events before revision %d have been deleted, and no compatible snapshot covers them", l.spec.Topic, l.spec.Key, l.upTo, first)
 	if told == 0 {
 		return err
 	}
-	return errs.New(errs.Trimmed, "%w; the first revision that can be told is %d", err, told).With("first_revision", strconv.FormatUint(told, 10))
+	return errs.New(errs.Trimmed, "%w; the earliest available revision is %d", err, told).With("first_revision", strconv.FormatUint(told, 10))
 }
 
 // mostUnread bounds how many states are looked at that the caller does not read.
@@ -364,7 +364,7 @@ func (l *loader) beginAt(p index.Posting) error {
 		return cmp.Or(err, l.errTrimmed(first))
 	}
 	if first > l.upTo {
-		return errs.New(errs.NotFound, "stream %s/%s begins at revision %d: there is nothing of it at revision %d", l.spec.Topic, l.spec.Key, first, l.upTo).
+		return errs.New(errs.NotFound, "stream %s/%s starts at revision %d, so revision %d does not exist", l.spec.Topic, l.spec.Key, first, l.upTo).
 			With("first_revision", strconv.FormatUint(first, 10))
 	}
 	l.Revision = first - 1
@@ -398,7 +398,7 @@ func (l *loader) event(p index.Posting) error {
 		return l.errTrimmed(v.Revision)
 	}
 	if v.Offset != p.Offset || v.Revision != l.Revision+1 || !bytes.Equal(v.Key, l.spec.Key) || !bytes.Equal(v.Topic, l.spec.Topic) {
-		return errs.New(errs.Corrupt, "the index of shard %d points from offset %d to another event: stop the node, delete its index folder and start it again", l.r.s.o.Number, p.Offset)
+		return errs.New(errs.Corrupt, "index of shard %d maps offset %d to the wrong event; stop the node, delete its index directory and restart it", l.r.s.o.Number, p.Offset)
 	}
 	l.Revision, l.Position = v.Revision, l.r.s.position(v.Offset)
 	if l.Deleted = string(v.Type) == event.Tombstone; l.Deleted {

@@ -126,7 +126,7 @@ func (f *Fetching) bring(ctx context.Context, in string, p *Piece) (err error) {
 	if err := f.FS.Remove(filepath.Join(in, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return storing(err, in) // another generation, or damaged
 	}
-	err = errs.New(errs.Unavailable, "there is nobody to fetch %s from", name)
+	err = errs.New(errs.Unavailable, "no replica is available to fetch %s from", name)
 	for _, src := range f.Sources {
 		if err = f.from(ctx, src, in, p); err == nil || ctx.Err() != nil {
 			return err
@@ -147,9 +147,9 @@ func (f *Fetching) from(ctx context.Context, src Source, in string, p *Piece) (e
 		if err == nil && !f.fits(p, s) {
 			_ = f.FS.Remove(filepath.Join(in, name+partExt))
 			if s.Generation > f.Manifest.Index {
-				return errs.New(errs.Unavailable, "%s lacks events by now whose removal was not offered with it; the next offer has that", name)
+				return errs.New(errs.Unavailable, "%s was compacted after it was offered; waiting for the next offer", name)
 			}
-			return errs.New(errs.Corrupt, "%s came with other entries than the leader has: one of the two is damaged in a way that no checksum shows", name)
+			return errs.New(errs.Corrupt, "fetched segment %s differs from the leader's; one copy is corrupt despite valid checksums", name)
 		}
 		if err == nil {
 			f.uncache(filepath.Join(in, name+partExt))
@@ -224,7 +224,7 @@ func (f *Fetching) transfer(ctx context.Context, src Source, in string, p *Piece
 		err = src.Fetch(ctx, name, w.at, w.take)
 	}
 	if err == nil && w.at != size {
-		err = errs.New(errs.Unavailable, "%s ended at byte %d of %d on its way", name, w.at, size)
+		err = errs.New(errs.Unavailable, "transfer of %s ended at byte %d of %d", name, w.at, size)
 	}
 	return errors.Join(err, w.end())
 }
@@ -283,7 +283,7 @@ type incoming struct {
 
 func (w *incoming) take(b []byte) error {
 	if w.at+int64(len(b)) > w.size {
-		return errs.New(errs.Corrupt, "more than the %d bytes of %s arrived", w.size, w.path)
+		return errs.New(errs.Corrupt, "received more than the expected %d bytes of %s", w.size, w.path)
 	}
 	if err := w.pace.wait(w.ctx, len(b)); err != nil {
 		return err
@@ -325,9 +325,9 @@ func storing(err error, path string) error {
 	case err == nil:
 		return nil
 	case vfs.IsNoSpace(err):
-		return errs.New(errs.NoSpace, "no space to store what a peer sends, %s: %w; free space on the volume", path, err)
+		return errs.New(errs.NoSpace, "no space to store %s from a peer: %w; free space on the volume", path, err)
 	}
-	return errs.New(errs.Unavailable, "store what a peer sends, %s: %w", path, err)
+	return errs.New(errs.Unavailable, "store %s from a peer: %w", path, err)
 }
 
 // Pieces lists the sealed segments of a shard, for a peer that compares or repairs its own.
@@ -389,7 +389,7 @@ func (s *Shard) replaceAlike(first uint64, from string) (bool, error) {
 func OpenSegment(fsys vfs.FS, dir string, number uint32, name string) (vfs.File, error) {
 	first, ok := seglog.ParseName(strings.TrimSuffix(name, tableExt) + segmentExt(name))
 	if !ok {
-		return nil, errs.New(errs.Invalid, "%q is no segment's name", name).With("field", "name")
+		return nil, errs.New(errs.Invalid, "invalid segment name %q", name).With("field", "name")
 	}
 	if _, err := seglog.Describe(seglog.Options{FS: fsys, Dir: dir, Shard: uint64(number)}, first); err != nil {
 		return nil, err

@@ -56,11 +56,11 @@ func (f *Fold) Entry(e replica.Entry) error {
 	}
 	switch {
 	case p.Term != e.Term:
-		return broken(e, "was judged in term %d and committed in term %d", p.Term, e.Term)
+		return broken(e, "was validated in term %d but committed in term %d", p.Term, e.Term)
 	case p.FirstOffset != f.LastOffset+1 && !(f.Compacted && p.FirstOffset > f.LastOffset):
-		return broken(e, "was judged for offset %d and applied at %d", p.FirstOffset, f.LastOffset+1)
+		return broken(e, "was validated for offset %d but applied at %d", p.FirstOffset, f.LastOffset+1)
 	case p.Recorded < f.LastTime:
-		return broken(e, "was recorded before the entry in front of it")
+		return broken(e, "has an earlier recorded time than the previous entry")
 	}
 	f.Events, f.Commands, f.States, f.Begins, f.met, f.named = make([]index.Event, 0, p.Events), nil, nil, nil, 0, 0
 	f.entry, f.Removal, f.LastOffset = e.Index, nil, p.FirstOffset-1
@@ -73,7 +73,7 @@ func (f *Fold) Entry(e replica.Entry) error {
 		return broken(e, "%v", walk.Err())
 	}
 	if len(f.Events) != int(p.Events) && !(f.Compacted && len(f.Events) < int(p.Events)) {
-		return broken(e, "announces %d events and has %d", p.Events, len(f.Events))
+		return broken(e, "declares %d events but contains %d", p.Events, len(f.Events))
 	}
 	f.LastOffset = p.FirstOffset + uint64(p.Events) - 1
 	f.LastTime = p.Recorded
@@ -111,7 +111,7 @@ func (f *Fold) record(e replica.Entry, w *seglog.Records) error {
 		}
 		f.Removal, f.Settings = &r, &r.Settings
 	default:
-		return errs.New(errs.Unsupported, "entry %d of shard %d has a record of kind %d, which this version does not know: run the version that wrote it, or a newer one", e.Index, f.Shard, kind)
+		return errs.New(errs.Unsupported, "entry %d of shard %d has unknown record kind %d; run the version that wrote it or a newer one", e.Index, f.Shard, kind)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (f *Fold) record(e replica.Entry, w *seglog.Records) error {
 func (f *Fold) event(e replica.Entry, w *seglog.Records) error {
 	v, err := viewOf(w.Payload())
 	if err != nil {
-		return broken(e, "has an event that does not parse: %v", err)
+		return broken(e, "has a malformed event: %v", err)
 	}
 	if v.Offset != f.LastOffset+1 && !(f.Compacted && v.Offset > f.LastOffset) {
 		return broken(e, "has offset %d after %d", v.Offset, f.LastOffset)
@@ -137,11 +137,11 @@ func (f *Fold) event(e replica.Entry, w *seglog.Records) error {
 	}
 	if f.met < len(f.States) && event.Kind(w.Kind()).Ends() {
 		s := &f.States[f.met]
-		return broken(e, "carries a state of %s/%s at revision %d, and no event that leads to it", s.Topic, s.Key, s.Revision)
+		return broken(e, "has a snapshot of %s/%s at revision %d without a matching event", s.Topic, s.Key, s.Revision)
 	}
 	tags, err := tagHashes(&v)
 	if err != nil {
-		return broken(e, "has an event that does not parse: %v", err)
+		return broken(e, "has a malformed event: %v", err)
 	}
 	f.Events = append(f.Events, index.Event{
 		Offset: v.Offset, Revision: v.Revision, Topic: v.Topic, Key: v.Key, Type: v.Type, Tags: tags, ID: index.IDHash(v.Topic, v.Key, v.ID),

@@ -29,7 +29,7 @@ const noteName = "install"
 // after the place where the two part was ever committed, nor can be: see package replica.
 func Install(cfg Config, fsys vfs.FS, dir string, m Manifest) (bool, error) {
 	if len(m.Segments) == 0 {
-		return false, errs.New(errs.Invalid, "shard %d is offered no segments", m.Shard)
+		return false, errs.New(errs.Invalid, "manifest for shard %d lists no segments", m.Shard)
 	}
 	if err := finishInstall(cfg, fsys, dir); err != nil {
 		return false, err
@@ -53,7 +53,7 @@ func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) erro
 			continue
 		}
 		if !f.has(dir, p) {
-			return errs.New(errs.Unavailable, "segment %s is not there; fetch it again", seglog.Name(p.First))
+			return errs.New(errs.Unavailable, "segment %s is missing; fetch it again", seglog.Name(p.First))
 		}
 		kept[filepath.Base(IndexFile(dir, p.First))] = true
 	}
@@ -127,7 +127,7 @@ func readNote(fsys vfs.FS, dir string) (doubt uint64, m Manifest, noted bool, er
 		return 0, m, false, storing(err, path)
 	}
 	if len(b) < 12 || binary.LittleEndian.Uint32(b) != crc32.Checksum(b[4:], castagnoli) {
-		return 0, m, false, errs.New(errs.Corrupt, "%s is damaged: what the folder is to hold is not known; %s", path, replica.Remedy).With("file", path).With("offset", "0")
+		return 0, m, false, errs.New(errs.Corrupt, "%s is corrupt, so the segments to install are unknown; %s", path, replica.Remedy).With("file", path).With("offset", "0")
 	}
 	m, err = DecodeManifest(b[12:])
 	return binary.LittleEndian.Uint64(b[4:]), m, err == nil, err

@@ -77,16 +77,16 @@ func (c *Core) tooLate(t *task) error {
 		return nil
 	}
 	if !c.serving {
-		return errs.New(errs.NoLeader, "shard %d had no leader that took the append before its deadline: most of its replicas are not heard of, or a leader is being elected; nothing was written: try again", c.cfg.Number)
+		return errs.New(errs.NoLeader, "deadline exceeded while shard %d had no leader: quorum is lost or an election is in progress; nothing was written, retry", c.cfg.Number)
 	}
-	return errs.New(errs.Busy, "the deadline passed before the append could be proposed; nothing was written: try again later")
+	return errs.New(errs.Busy, "deadline exceeded before the append was proposed; nothing was written, retry later")
 }
 
 // tooLarge refuses what no segment of this log can hold: its segments keep the size that they began with, whatever limits are
 // configured now.
 func (c *Core) tooLarge(t *task) error {
 	if n := t.room() + roomBytes; int64(n) > c.settings.SegmentBytes/2 {
-		return errs.New(errs.TooLarge, "the commit takes %d bytes, and the segments of shard %d have %d: commit less at once", n, c.cfg.Number, c.settings.SegmentBytes).With("limit", "segment_bytes")
+		return errs.New(errs.TooLarge, "commit of %d bytes is too large for shard %d, whose segments have %d bytes; split it", n, c.cfg.Number, c.settings.SegmentBytes).With("limit", "segment_bytes")
 	}
 	return nil
 }
@@ -233,7 +233,7 @@ func (c *Core) repeat(t *task, o event.Outcome, same bool) {
 		o.Repeated = true
 		t.call.Outcome = o
 	} else {
-		t.call.Err = errs.New(errs.Invalid, "an id of this append was used before for other content: use a new id for a new fact, and send a retry unchanged").With("field", "id")
+		t.call.Err = errs.New(errs.Invalid, "an ID in this append was already used with different content; use a new ID for a new event, and send retries unchanged").With("field", "id")
 	}
 	c.answer(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 }
@@ -330,13 +330,13 @@ func conflict(s *event.Append, actual uint64, forever bool) error {
 	if s.Expect.Kind == event.Exact {
 		want = "revision " + strconv.FormatUint(s.Expect.Revision, 10)
 	}
-	e := errs.New(errs.Conflict, "stream %s/%s is at revision %d, expected %s: read it again and decide anew", s.Topic, s.Key, actual, want)
+	e := errs.New(errs.Conflict, "stream %s/%s is at revision %d, expected %s; reload the stream and retry", s.Topic, s.Key, actual, want)
 	return details(e, s, actual, forever)
 }
 
 // errReplaced refuses what rests on an event in whose place there is another.
 func errReplaced(s *event.Append, actual uint64) error {
-	e := errs.New(errs.Conflict, "stream %s/%s has another event at revision %d than the one that this commit rests on: read it again and decide anew", s.Topic, s.Key, actual)
+	e := errs.New(errs.Conflict, "stream %s/%s has a different event at revision %d than this commit depends on; reload the stream and retry", s.Topic, s.Key, actual)
 	return details(e, s, actual, true)
 }
 

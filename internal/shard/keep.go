@@ -85,7 +85,7 @@ func (k *keeper) seal() {
 	err := sealFull(k.s.disk.Log, k.s.ix, k.s.o.FS, k.s.o.Dir, applying)
 	k.tables.Unlock()
 	if err != nil {
-		k.s.o.Logger.Error("a full segment could not be sealed; it is tried again", "error", err)
+		k.s.o.Logger.Error("failed to seal segment; retrying", "error", err)
 	} else {
 		k.sealed = applying
 		wake(k.merging)
@@ -102,12 +102,12 @@ func (k *keeper) prepare() {
 	case err == nil && k.full:
 		k.full = false
 		k.s.Refuse("space", nil)
-		k.s.o.Logger.Info("space returned; appends are accepted again")
+		k.s.o.Logger.Info("disk space is available again; accepting appends")
 	case errs.CodeOf(err) == errs.NoSpace && !k.full:
 		k.full = true
-		e := errs.New(errs.NoSpace, "the disk has no room for the next segment of shard %d; nothing was written: free space and try again", k.s.o.Number)
+		e := errs.New(errs.NoSpace, "no disk space for the next segment of shard %d; nothing was written, free space and retry", k.s.o.Number)
 		k.s.Refuse("space", e)
-		k.s.o.Logger.Error("no space for the next segment; appends are refused", "error", err)
+		k.s.o.Logger.Error("no disk space for the next segment; rejecting appends", "error", err)
 	}
 }
 
@@ -119,7 +119,7 @@ func (k *keeper) hold() {
 	waiting := len(unsealed(k.s.disk.Log, k.s.ix)) - 1 // the active one does not wait
 	var e *errs.Error
 	if waiting >= maxUnsealed {
-		e = errs.New(errs.Busy, "%d full segments of shard %d wait to be sealed; nothing was written: try again later", waiting, k.s.o.Number).With("reason", "sealing")
+		e = errs.New(errs.Busy, "%d full segments of shard %d are waiting to be sealed; nothing was written, retry later", waiting, k.s.o.Number).With("reason", "sealing")
 	}
 	k.s.Refuse("sealing", e)
 }

@@ -30,7 +30,7 @@ func (k *keeper) remove() {
 	}
 	// Another copy of what is gone may be among what was fetched while this replica was behind, and is not needed any more.
 	if err := dropUseless(seglog.Options{FS: k.s.o.FS, Dir: k.s.o.Dir, Shard: uint64(k.s.o.Number)}); err != nil {
-		k.s.o.Logger.Warn("segments that were fetched and are not needed could not be removed; it is tried again", "error", err)
+		k.s.o.Logger.Warn("failed to delete unneeded fetched segments; retrying", "error", err)
 	}
 }
 
@@ -43,13 +43,13 @@ func (k *keeper) free(before uint64) {
 		}
 	}
 	if err := free(k.s.disk.Log, k.s.ix, k.s.o.Dir, before, k.alone); err != nil {
-		k.s.o.Logger.Error("segments that are no longer kept could not be removed; it is tried again", "error", err)
+		k.s.o.Logger.Error("failed to delete expired segments; retrying", "error", err)
 		return
 	}
 	k.freed = before
 	if bytes > 0 {
 		k.s.freed.Add(bytes)
-		k.s.o.Logger.Info("segments that are no longer kept were removed", "first_entry", before, "bytes", bytes)
+		k.s.o.Logger.Info("deleted expired segments", "first_entry", before, "bytes", bytes)
 	}
 	k.nudge()
 }
@@ -71,11 +71,11 @@ func (k *keeper) compact(worth func(seglog.Segment, *event.List) bool) {
 				return
 			}
 			failed[d.segment.First] = true // the others go on
-			k.s.o.Logger.Error("a segment could not be compacted; it is tried again", "segment", d.segment.Name, "error", k.s.damaged(err))
+			k.s.o.Logger.Error("failed to compact segment; retrying", "segment", d.segment.Name, "error", k.s.damaged(err))
 			continue
 		}
 		k.s.freed.Add(d.segment.Bytes - made.Bytes)
-		k.s.o.Logger.Info("a segment was compacted", "segment", d.segment.Name, "events", d.list.Gone.Len(), "bytes", d.segment.Bytes-made.Bytes, "took", time.Since(began).Round(time.Millisecond).String())
+		k.s.o.Logger.Info("compacted segment", "segment", d.segment.Name, "events", d.list.Gone.Len(), "bytes", d.segment.Bytes-made.Bytes, "took", time.Since(began).Round(time.Millisecond).String())
 	}
 }
 

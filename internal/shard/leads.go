@@ -30,7 +30,7 @@ func (c *Core) tenureOver(t *task) error {
 	if t.call.Tenure == nil || t.call.Tenure.Lasts(c.leadsIn()) {
 		return nil
 	}
-	return errs.New(errs.NoLeader, "term %d of shard %d is over on this node; nothing was written",
+	return errs.New(errs.NoLeader, "this node no longer leads in term %d of shard %d; nothing was written",
 		t.call.Tenure.Term, c.cfg.Number)
 }
 

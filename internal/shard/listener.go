@@ -36,9 +36,9 @@ func (s *Shard) damaged(err error) error {
 	if l := s.o.Listener; l != nil && l.Damaged != nil {
 		l.Damaged(err)
 	}
-	advice := "no other replica has it: restore the data folder from the newest sound copy; what does not need these bytes goes on"
+	advice := "no other replica exists, so restore the data directory from the latest intact backup; other data remains available"
 	if len(s.status.Load().Conf.Voters) > 1 {
-		advice = "the segment is replaced by another replica's: try again"
+		advice = "the segment is being repaired from another replica; retry"
 	}
 	e := errs.New(errs.Corrupt, "%w; "+advice, err)
 	for name, value := range errs.As(err).Details {

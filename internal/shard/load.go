@@ -38,10 +38,10 @@ func IndexFile(dir string, segment uint64) string {
 func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Index, settings event.Settings) (*loaded, error) {
 	l := &loaded{disk: disk, index: ix, fs: fsys, dir: dir, settings: settings, lost: newLosses()}
 	if l.settings.History != 0 && l.settings.Shard != cfg.Number {
-		return nil, errs.New(errs.Corrupt, "the folder %s holds shard %d, not shard %d: the folders were mixed up", dir, l.settings.Shard, cfg.Number)
+		return nil, errs.New(errs.Corrupt, "directory %s contains shard %d, expected shard %d; check whether directories were swapped", dir, l.settings.Shard, cfg.Number)
 	}
 	if cfg.Cluster != "" && l.settings.History != 0 && string(l.settings.Cluster) != cfg.Cluster {
-		return nil, errs.New(errs.Corrupt, "the folder %s belongs to cluster %s, this node to %s: the folders were mixed up", dir, l.settings.Cluster, cfg.Cluster)
+		return nil, errs.New(errs.Corrupt, "directory %s belongs to cluster %s, but this node belongs to %s; check whether directories were swapped", dir, l.settings.Cluster, cfg.Cluster)
 	}
 	if err := errors.Join(fsys.RemoveAll(filepath.Join(dir, compactDir)), fsys.RemoveAll(filepath.Join(dir, repairDir))); err != nil {
 		return nil, storing(err, dir) // what a crash left there may have what is erased

@@ -20,7 +20,7 @@ func settingsOf(disk *replica.Disk, tables IndexFS, dir string) (event.Settings,
 	if log.First() > 1 {
 		r, _, err := newestRemoval(disk, tables, dir)
 		if err == nil && r == nil {
-			err = errs.New(errs.Corrupt, "%s begins with entry %d, and no removal in it says what was before; %s", dir, log.First(), replica.Remedy).With("file", dir).With("offset", "0")
+			err = errs.New(errs.Corrupt, "%s starts at entry %d, but no removal record accounts for the earlier entries; %s", dir, log.First(), replica.Remedy).With("file", dir).With("offset", "0")
 		}
 		if err != nil {
 			return event.Settings{}, err
@@ -87,7 +87,7 @@ func removalAt(log *seglog.Log, entry uint64) (*event.Removal, error) {
 	}
 	r, err := removalOf(es[0])
 	if err == nil && r == nil {
-		err = errs.New(errs.Corrupt, "entry %d should be a removal, and is none", entry)
+		err = errs.New(errs.Corrupt, "entry %d is not a removal record", entry)
 	}
 	return r, err
 }
@@ -143,7 +143,7 @@ func pastOf(log *seglog.Log, s seglog.Segment, f *Fold) (index.Past, error) {
 		return past, nil
 	}
 	if s.Generation > s.Last {
-		return past, errs.New(errs.Corrupt, "segment %s was compacted, and the removal that it was compacted by, entry %d, is missing", s.Name, s.Generation)
+		return past, errs.New(errs.Corrupt, "segment %s was compacted, but its removal record (entry %d) is missing", s.Name, s.Generation)
 	}
 	return past, nil
 }

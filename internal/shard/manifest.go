@@ -73,12 +73,12 @@ func (m *Manifest) Encode() []byte {
 // DecodeManifest takes a manifest from its bytes. Errors: errs.Corrupt, errs.Unsupported.
 func DecodeManifest(b []byte) (Manifest, error) {
 	le := binary.LittleEndian
-	bad := errs.New(errs.Corrupt, "the list of a shard's segments is damaged")
+	bad := errs.New(errs.Corrupt, "segment manifest is corrupt")
 	if len(b) < manifestHeader || le.Uint32(b) != manifestMagic {
 		return Manifest{}, bad
 	}
 	if v := le.Uint32(b[4:]); v != manifestVersion {
-		return Manifest{}, errs.New(errs.Unsupported, "the list of a shard's segments has version %d, this program knows %d: run the same release on every node", v, manifestVersion)
+		return Manifest{}, errs.New(errs.Unsupported, "segment manifest has version %d, but this version supports %d; run the same release on every node", v, manifestVersion)
 	}
 	if le.Uint32(b[8:]) != crc32.Checksum(b[manifestHeader:], castagnoli) {
 		return Manifest{}, bad
@@ -169,11 +169,11 @@ func offer(cfg *Config, disk *replica.Disk, ix *index.Index, history uint64, l *
 		m.Index = s.Last
 	}
 	if len(m.Segments) == 0 {
-		return m, errs.New(errs.Unavailable, "no segment of shard %d is sealed yet", cfg.Number)
+		return m, errs.New(errs.Unavailable, "shard %d has no sealed segment yet", cfg.Number)
 	}
 	ok, err := saysBeginning(disk.Log, ix, l, &m)
 	if err == nil && !ok {
-		err = errs.New(errs.Unavailable, "the removal that says how the log of shard %d begins is not sealed yet", cfg.Number)
+		err = errs.New(errs.Unavailable, "the removal record for the start of shard %d is not sealed yet", cfg.Number)
 	}
 	if err != nil {
 		return m, err
@@ -182,7 +182,7 @@ func offer(cfg *Config, disk *replica.Disk, ix *index.Index, history uint64, l *
 		return m, err
 	}
 	if m.Conf, m.ConfIndex, ok = disk.ConfAt(m.Index); !ok {
-		return m, errs.New(errs.Unavailable, "who was in the group at entry %d is not known any more", m.Index)
+		return m, errs.New(errs.Unavailable, "group membership at entry %d is no longer known", m.Index)
 	}
 	return m, nil
 }
@@ -225,14 +225,14 @@ func (c *Core) offered(s replica.Snapshot) {
 	switch {
 	case err != nil:
 	case m.Shard != c.cfg.Number || m.Index != s.Index || m.Term != s.Term:
-		err = errs.New(errs.Invalid, "it is of shard %d, entry %d of term %d", m.Shard, m.Index, m.Term)
+		err = errs.New(errs.Invalid, "manifest is for shard %d, entry %d of term %d", m.Shard, m.Index, m.Term)
 	case m.Cluster != c.cfg.Cluster:
-		err = errs.New(errs.Invalid, "it is of cluster %s", m.Cluster)
+		err = errs.New(errs.Invalid, "manifest is from cluster %s", m.Cluster)
 	case c.settings.History != 0 && m.History != c.settings.History:
-		err = errs.New(errs.Invalid, "it is of another history")
+		err = errs.New(errs.Invalid, "manifest is from another history")
 	}
 	if err != nil {
-		c.cfg.Logger.Error("a leader's offer of segments is refused", "replica", s.From, "error", err)
+		c.cfg.Logger.Error("rejected a segment manifest from the leader", "replica", s.From, "error", err)
 		return
 	}
 	c.out.Offer = &m

@@ -62,7 +62,7 @@ func suspected(log seglog.Options, cause error) (seglog.Gap, bool) {
 }
 
 func mendOne(ctx context.Context, cfg Config, o Scrubbing, log seglog.Options, g seglog.Gap) error {
-	o.Logger.Error("a segment is damaged or missing; another replica's takes its place", "segment", seglog.Name(g.First), "error", g.Err)
+	o.Logger.Error("segment is corrupt or missing; repairing it from another replica", "segment", seglog.Name(g.First), "error", g.Err)
 	err := fetchOne(ctx, o, Piece{First: g.First, Last: g.Last}, sealedBefore(log, g), func(Piece) bool { return true })
 	if err == nil {
 		err = fill(log, g, filepath.Join(o.Dir, repairDir))
@@ -77,7 +77,7 @@ func mendOne(ctx context.Context, cfg Config, o Scrubbing, log seglog.Options, g
 	if errors.Is(err, errBeyond) {
 		err = failed
 	}
-	return fmt.Errorf("%w; it is not mended: %w", g.Err, err)
+	return fmt.Errorf("%w; repair failed: %w", g.Err, err)
 }
 
 // fill puts a segment that was fetched into its place. The index table beside it is built anew.
@@ -109,11 +109,11 @@ func sealedBefore(log seglog.Options, g seglog.Gap) uint64 {
 // not sealed here, or they have other entries there, which were committed. So what that rests on is taken as well, from one replica: everything that it has sealed.
 func mendWithRest(ctx context.Context, cfg Config, o Scrubbing, g seglog.Gap) error {
 	if o.Peers == nil {
-		return errs.New(errs.Unavailable, "there is no other replica")
+		return errs.New(errs.Unavailable, "no other replica exists")
 	}
 	offers, err := o.Peers.Offers(ctx, o.Number)
 	if err == nil {
-		err = errs.New(errs.Unavailable, "no other replica that answers has sealed what this segment rests on; it is tried again")
+		err = errs.New(errs.Unavailable, "no reachable replica has sealed the entries that this segment depends on; retrying")
 	}
 	for _, id := range slices.Sorted(maps.Keys(offers)) {
 		m := offers[id]
@@ -139,7 +139,7 @@ func (f *Fetching) mend(ctx context.Context, cfg Config, g seglog.Gap) error {
 		return f.mendBelow(ctx, cfg, g, r)
 	}
 	if r.voter && !f.Manifest.Conf.Counts(cfg.Replica) {
-		return errs.New(errs.Unavailable, "the group goes on without this replica, which may have what the others lost: its folder stays as it is")
+		return errs.New(errs.Unavailable, "this replica is no longer a voter and may hold entries that the others lost; its directory is left unchanged")
 	}
 	// The log lacks what follows as well: it is brought up to the offer like one that is far behind.
 	in := filepath.Join(f.Dir, incomingDir)
@@ -216,7 +216,7 @@ func restOf(cfg Config, fsys vfs.FS, dir string, g seglog.Gap, m *Manifest) (r r
 		case !s.Sealed:
 			r.unsealed = append(r.unsealed, seglog.Gap{First: s.First, Last: s.Last, Term: s.Term})
 		case s.Last != p.Last || s.Generation == p.Generation && s.Digest != p.Digest:
-			return r, errs.New(errs.Corrupt, "%s differs from that of replica %d, though both match their checksums: keep both folders and ask for help", s.Name, m.Sender).
+			return r, errs.New(errs.Corrupt, "%s differs from the copy on replica %d although both checksums are valid; preserve both directories and report this", s.Name, m.Sender).
 				With("file", filepath.Join(dir, s.Name)).With("offset", "0")
 		}
 	}

@@ -22,7 +22,7 @@ func (k *keeper) merge() {
 		err := mergeAll(k.s.ix, k.stop)
 		k.compacting.Unlock()
 		if err != nil {
-			k.s.o.Logger.Warn("index tables could not be merged; it is tried again", "error", err)
+			k.s.o.Logger.Warn("failed to merge index tables; retrying", "error", err)
 		}
 		k.remove()
 		if retry.Reset(mergeRetryInterval); len(k.s.lost.load().erasing) > 0 {

@@ -23,7 +23,7 @@ func Open(o Options) (*Shard, error) {
 	if o.Hold != nil {
 		if err := o.Hold(); err != nil {
 			_ = disk.Close()
-			return nil, fmt.Errorf("note the replica of shard %d: %w", o.Number, err)
+			return nil, fmt.Errorf("record replica of shard %d: %w", o.Number, err)
 		}
 	}
 	if disk.Cut != nil && o.Listener != nil && o.Listener.Cut != nil {
@@ -59,7 +59,7 @@ func idWindow(cfg Config, settings event.Settings) uint64 {
 		return configured
 	}
 	if kept := settings.IDWindowEvents; kept != configured || settings.IDWindow != cfg.Limits.IDWindow {
-		cfg.Logger.Warn("the id window of a shard is set when it begins and stays; the configured one is not used", "events", kept, "age", settings.IDWindow, "configured_events", configured, "configured_age", cfg.Limits.IDWindow)
+		cfg.Logger.Warn("ignoring the configured deduplication window; it is fixed when a shard is created", "events", kept, "age", settings.IDWindow, "configured_events", configured, "configured_age", cfg.Limits.IDWindow)
 	}
 	return settings.IDWindowEvents
 }
@@ -111,7 +111,7 @@ func openCore(cfg Config, l *loaded) (*Core, error) {
 		CacheBytes: tailBytes, Logger: cfg.Logger, Behind: cfg.Behind, Snapshot: c.snapshot, Damaged: cfg.damaged(), Name: cfg.Node,
 	}, c)
 	if err != nil {
-		return nil, fmt.Errorf("open group of shard %d: %w", cfg.Number, err)
+		return nil, fmt.Errorf("open Raft group of shard %d: %w", cfg.Number, err)
 	}
 	c.rep = rep
 	return c, nil

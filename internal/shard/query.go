@@ -110,7 +110,7 @@ func (c *Core) expireQueries(late func(time.Time) bool) {
 		if !late(q.deadline) {
 			return false
 		}
-		q.err = errs.New(errs.NoLeader, "the deadline passed before a leader confirmed the read: try again")
+		q.err = errs.New(errs.NoLeader, "deadline exceeded before a leader confirmed the read; retry")
 		c.out.Done = append(c.out.Done, q)
 		return true
 	}

@@ -34,7 +34,7 @@ func (s *Shard) ahead(spec *event.ReadSpec) bool {
 // Read begins a read. It waits until everything acknowledged before is readable, and finds the starting point.
 func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	if spec.Backwards && spec.Follow {
-		return nil, errs.New(errs.Invalid, "a read that goes backwards cannot follow: drop one of the two").With("field", "follow")
+		return nil, errs.New(errs.Invalid, "follow cannot be combined with a backwards read").With("field", "follow")
 	}
 	if !spec.Stale || s.ahead(&spec) {
 		if err := s.confirmed(ctx, &spec); err != nil {
@@ -71,7 +71,7 @@ func (s *Shard) confirmedSoon(ctx context.Context) error {
 	defer cancel()
 	err := s.Barrier(patient)
 	if err != nil && patient.Err() != nil && ctx.Err() == nil {
-		return errs.New(errs.NoLeader, "shard %d has no leader that confirms what was acknowledged: most of its replicas are not heard of, or a leader is being elected; try again, or read what this node has (stale)", s.o.Number)
+		return errs.New(errs.NoLeader, "shard %d has no leader to confirm the read: quorum is lost or an election is in progress; retry, or use a stale read", s.o.Number)
 	}
 	return err
 }

@@ -156,7 +156,7 @@ func (r *reader) posting(p index.Posting) error {
 		return err
 	}
 	if v.Offset != p.Offset || r.postings != nil && !bytes.Equal(v.Topic, r.spec.Topic) {
-		return errs.New(errs.Corrupt, "the index of shard %d points from offset %d to another event: stop the node, delete its index folder and start it again", r.s.o.Number, p.Offset)
+		return errs.New(errs.Corrupt, "index of shard %d maps offset %d to the wrong event; stop the node, delete its index directory and restart it", r.s.o.Number, p.Offset)
 	}
 	return r.offer(payload, v, !inMemory)
 }

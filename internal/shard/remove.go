@@ -34,7 +34,7 @@ func (s *Shard) removing(ctx context.Context, r *removal) error {
 	case err := <-got:
 		return err
 	case <-ctx.Done():
-		return errs.New(errs.UnknownOutcome, "the caller stopped waiting (%w); the events may have been removed", ctx.Err())
+		return errs.New(errs.UnknownOutcome, "stopped waiting for the removal (%w); the events may have been deleted", ctx.Err())
 	}
 }
 
@@ -80,7 +80,7 @@ func (c *Core) proposeRemoval(r *removal, next *event.Removal) error {
 	}
 	data := c.single(recorded, kind, event.AppendRemoval(nil, next))
 	if most := min(int64(c.cfg.Limits.EntryBytes), c.settings.SegmentBytes/2); int64(len(data)) > most {
-		return errs.New(errs.TooLarge, "a removal takes %d bytes, and an entry has %d at most: remove less at once", len(data), most)
+		return errs.New(errs.TooLarge, "removal record of %d bytes exceeds the entry limit of %d; delete fewer events at once", len(data), most)
 	}
 	index, term, err := c.rep.Propose(data)
 	if err != nil {
@@ -116,6 +116,6 @@ func (c *Core) beginSegment() {
 		return
 	}
 	if _, _, err := c.rep.Propose(nil); err != nil {
-		c.cfg.Logger.Debug("the segment behind a removal begins later", "error", err)
+		c.cfg.Logger.Debug("failed to start a new segment after a removal; deferring it", "error", err)
 	}
 }

@@ -142,7 +142,7 @@ func (b *Scrubber) Round(ctx context.Context) {
 	}
 	theirs, err := b.o.Peers.Digests(ctx, b.o.Number)
 	if err != nil {
-		b.o.Logger.Warn("the segments could not be compared with those of other replicas; it is tried again", "shard", b.o.Number, "error", err)
+		b.o.Logger.Warn("failed to compare segments with other replicas; retrying", "shard", b.o.Number, "error", err)
 		return
 	}
 	b.compare(theirs)
@@ -161,28 +161,28 @@ func (b *Scrubber) look(ctx context.Context, s seglog.Segment, pace Pace) {
 		return
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		err = errs.New(errs.Corrupt, "the file is missing").With("file", filepath.Join(b.o.Dir, s.Name)).With("offset", "0")
+		err = errs.New(errs.Corrupt, "file is missing").With("file", filepath.Join(b.o.Dir, s.Name)).With("offset", "0")
 	}
 	if errs.CodeOf(err) != errs.Corrupt && !errors.Is(err, syscall.EIO) { // which is damage too: the disk has lost a sector
-		b.o.Logger.Warn("a segment could not be read to check it; it is tried again", "segment", s.Name, "error", err)
+		b.o.Logger.Warn("failed to read segment for scrubbing; retrying", "segment", s.Name, "error", err)
 		return
 	}
-	b.o.Logger.Error("a sealed segment is damaged", "segment", s.Name, "error", err)
+	b.o.Logger.Error("sealed segment is corrupt", "segment", s.Name, "error", err)
 	if failed := b.repair(ctx, s); failed != nil {
 		if ctx.Err() == nil {
-			b.damaged(errs.New(errs.Corrupt, "%s is damaged, and is not repaired: %v (%w)", filepath.Join(b.o.Dir, s.Name), failed, err).
+			b.damaged(errs.New(errs.Corrupt, "%s is corrupt and could not be repaired: %v (%w)", filepath.Join(b.o.Dir, s.Name), failed, err).
 				With("file", errs.As(err).Details["file"]).With("offset", errs.As(err).Details["offset"]))
 		}
 		return
 	}
-	b.o.Logger.Info("the segment was replaced by another replica's", "segment", s.Name)
+	b.o.Logger.Info("repaired segment from another replica", "segment", s.Name)
 	if b.o.Repaired != nil {
 		b.o.Repaired(s.First)
 	}
 }
 
 func (b *Scrubber) damaged(err error) {
-	b.o.Logger.Error("damage remains", "shard", b.o.Number, "error", err)
+	b.o.Logger.Error("corruption was not repaired", "shard", b.o.Number, "error", err)
 	if b.o.Damaged != nil {
 		b.o.Damaged(err)
 	}
@@ -216,13 +216,13 @@ func (b *Scrubber) repair(ctx context.Context, s seglog.Segment) error {
 // that is sealed here.
 func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same func(Piece) bool) error {
 	if o.Peers == nil {
-		return errs.New(errs.Unavailable, "there is no other replica")
+		return errs.New(errs.Unavailable, "no other replica exists")
 	}
 	theirs, err := o.Peers.Digests(ctx, o.Number)
 	if err != nil {
 		return err
 	}
-	failed := errs.New(errs.Unavailable, "no other replica that answers has this segment sealed")
+	failed := errs.New(errs.Unavailable, "no reachable replica has sealed this segment")
 	beyond := false
 	for _, id := range slices.Sorted(maps.Keys(theirs)) {
 		beyond = beyond || beyondIn(theirs[id], p, sealed)
@@ -251,7 +251,7 @@ func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same fun
 
 // errBeyond says that no other replica can give a segment alone: they have removed it, or so much from it that the removal is not sealed here. One that is open
 // catches up, and then it can; see Mend for one that is not.
-var errBeyond = errs.New(errs.Unavailable, "the other replicas have removed it, or a part of it, by a removal that is not sealed here yet; it is replaced once that is")
+var errBeyond = errs.New(errs.Unavailable, "other replicas have deleted all or part of the segment; it will be repaired once that removal record is sealed on this node")
 
 // beyondIn reports whether a replica with these segments has removed one, or more from it than may be taken here.
 func beyondIn(theirs []Piece, p Piece, sealed uint64) bool {
@@ -274,7 +274,7 @@ func (b *Scrubber) compare(theirs map[uint64][]Piece) {
 				continue
 			}
 			name := seglog.Name(p.First)
-			b.damaged(errs.New(errs.Corrupt, "%s of shard %d differs from that of replica %d, though both match their checksums: keep both folders and ask for help", name, b.o.Number, id).
+			b.damaged(errs.New(errs.Corrupt, "%s of shard %d differs from the copy on replica %d although both checksums are valid; preserve both directories and report this", name, b.o.Number, id).
 				With("file", filepath.Join(b.o.Dir, name)).With("offset", "0"))
 		}
 	}

@@ -78,7 +78,7 @@ func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) er
 }
 
 // errListed says that a list does not have all that is gone: another removal was faster.
-var errListed = errors.New("a newer removal lists events of the segment")
+var errListed = errors.New("a newer removal record covers events in this segment")
 
 // removeSome removes what one entry can list, and says of how many of the segments that was.
 func (s *Shard) removeSome(ctx context.Context, x *Selection, segments []uint64, losses []event.Loss, erase bool) (n int, err error) {

@@ -124,12 +124,12 @@ type inbox struct {
 // diskFull refuses appends while what was already proposed waits for space.
 func (s *Shard) diskFull(why error) {
 	if why == nil {
-		s.o.Logger.Info("space returned; what waited is stored")
+		s.o.Logger.Info("disk space is available again; storing pending writes")
 		s.Refuse("storing", nil)
 		return
 	}
-	s.o.Logger.Error("no space on the disk: what is in flight waits for some, appends are refused", "error", why)
-	s.Refuse("storing", errs.New(errs.NoSpace, "the disk of shard %d is full; nothing was written: free space and try again", s.o.Number))
+	s.o.Logger.Error("disk is full; pausing in-flight writes and rejecting appends", "error", why)
+	s.Refuse("storing", errs.New(errs.NoSpace, "the disk of shard %d is full; nothing was written, free space and retry", s.o.Number))
 	s.nudge()
 }
 
@@ -320,7 +320,7 @@ func (s *Shard) resolveAgain(t *task) {
 	if len(t.unused) > 0 {
 		err = s.o.Use(t.unused)
 		if err == nil && t.call.Tenure == nil && s.o.Elsewhere != nil && slices.ContainsFunc(t.unused, s.o.Elsewhere) {
-			err = errs.New(errs.NoLeader, "topic %s was declared a moment ago, and has its truth elsewhere; nothing was written: try again", t.unused[0])
+			err = errs.New(errs.NoLeader, "topic %s has just become Kafka-backed; nothing was written, retry", t.unused[0])
 		}
 		t.unused = nil
 	}
@@ -377,7 +377,7 @@ func (s *Shard) halt(why error) {
 		t.call.Err = why
 		s.finish(t)
 	}
-	unknown := errs.New(errs.UnknownOutcome, "the shard stopped while the append was being stored; it may have been written: retry with the same ids (%v)", why)
+	unknown := errs.New(errs.UnknownOutcome, "shard stopped while storing the append; it may have been committed, so retry with the same IDs (%v)", why)
 	for _, f := range s.core.flights {
 		for _, t := range f.tasks {
 			t.call.Err = unknown

@@ -93,18 +93,18 @@ func (s *Shard) Index() index.Metrics {
 func doubts(d replica.Doubt) string {
 	switch {
 	case len(d.Differ) > 0:
-		return ": the logs of its replicas differ, most likely because an older copy of a node's data folder was put back; see the node's log"
+		return ": its replicas' logs have diverged, probably because a data directory was restored from a stale copy; see the node's log"
 	case d.UpTo == 0:
 		return ""
 	case d.Older:
 		return olderCopy + "; start the other nodes"
 	case len(d.Unheard) == 0:
-		return ": this replica lost the end of its log and votes only for one that has as much as any other"
+		return ": this replica lost the end of its log and votes only for the most up-to-date candidate"
 	}
-	return fmt.Sprintf(": this replica lost the end of its log, maybe what it had acknowledged, and votes when it has heard of %d more; start their nodes, or see \"Too many nodes are lost for good\" in the documents", len(d.Unheard))
+	return fmt.Sprintf(": this replica lost the end of its log, possibly including acknowledged entries, and cannot vote until it reaches %d more voters; start their nodes, or see \"Disaster recovery\" in the documentation", len(d.Unheard))
 }
 
-const olderCopy = ": the replica's folder on this node is an older copy, and counts again when it has caught up"
+const olderCopy = ": the replica's directory on this node is a stale copy, and rejoins the quorum after catching up"
 
 // Ready reports whether the shard answers, and if not why, one sentence each.
 func (s *Shard) Ready() (bool, []string) {
@@ -115,7 +115,7 @@ func (s *Shard) Ready() (bool, []string) {
 	} else if !st.Serving && (st.Leader == 0 || st.Role == replica.Leader) {
 		why = append(why, fmt.Sprintf("shard %d has no leader yet%s", s.o.Number, doubts(st.Doubt)))
 	} else if st.Doubt.Older {
-		why = append(why, fmt.Sprintf("shard %d has fewer replicas%s", s.o.Number, olderCopy))
+		why = append(why, fmt.Sprintf("shard %d is under-replicated%s", s.o.Number, olderCopy))
 	}
 	if st.Refusal != nil {
 		why = append(why, st.Refusal.Message)

@@ -88,7 +88,7 @@ func (s *Shard) spares(topic, key []byte, head index.Head, segment, front uint64
 	if err != nil || !behind {
 		return err
 	}
-	return errs.New(errs.Conflict, "%s/%s is the server's own, and stands before what is to be kept", topic, key).With("topic", string(topic)).With("key", string(key))
+	return errs.New(errs.Conflict, "internal stream %s/%s is still needed and precedes the first retained entry", topic, key).With("topic", string(topic)).With("key", string(key))
 }
 
 // before reports whether a part of what a stream of the server's own says stands before a segment.
@@ -103,7 +103,7 @@ func firstOffset(log *seglog.Log, entry uint64) (uint64, error) {
 	if found || err != nil {
 		return p.FirstOffset, err
 	}
-	return 0, errs.New(errs.Invalid, "no entry with events follows entry %d: there is nothing to keep", entry)
+	return 0, errs.New(errs.Invalid, "no entry with events follows entry %d, so nothing would be retained", entry)
 }
 
 // mergeLosses joins what topics have lost before with what they lose now. Both are in the order of the names.

@@ -19,7 +19,7 @@ func (r *reader) wait(ctx context.Context) error {
 			return nil
 		}
 		if closed {
-			return errs.New(errs.NoLeader, "the replica of shard %d on this node stopped: read on elsewhere, or later, from the last position", r.s.o.Number)
+			return errs.New(errs.NoLeader, "the replica of shard %d on this node stopped; resume from the last position on another node, or retry later", r.s.o.Number)
 		}
 		if r.spec.Scope != event.ScopeAll {
 			if again, err := r.watch(ctx); err != nil || !again {

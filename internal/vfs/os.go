@@ -117,7 +117,7 @@ func (osFS) Lock(name string) (io.Closer, error) {
 
 // Locked is the error of Lock when another holds it; every implementation gives it.
 func Locked(name string, cause error) error {
-	return errs.New(errs.Unavailable, "%s is locked by another process: stop it, or use another folder (%w)", filepath.Clean(name), cause).
+	return errs.New(errs.Unavailable, "%s is locked by another process; stop that process, or use another directory (%w)", filepath.Clean(name), cause).
 		With("file", name)
 }
 

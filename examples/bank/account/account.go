@@ -132,9 +132,9 @@ func accept(a Account, e Event) (Decision, error) {
 func (c Open) decide(a Account) (Decision, error) {
 	switch {
 	case a.Owner != "":
-		return Decision{}, client.Reject("already_open", "the account is %s's already", a.Owner)
+		return Decision{}, client.Reject("already_open", "account is already open for %s", a.Owner)
 	case c.Owner == "" || c.Limit < 0:
-		return Decision{}, client.Reject("invalid_owner", "an account needs an owner, and a limit that is not below zero")
+		return Decision{}, client.Reject("invalid_owner", "an owner and a non-negative limit are required")
 	}
 	return accept(a, Opened(c))
 }
@@ -158,7 +158,7 @@ func (c Hold) decide(a Account) (Decision, error) {
 		return Decision{}, err
 	}
 	if _, taken := a.Holds[c.ID]; taken || c.ID == "" {
-		return Decision{}, client.Reject("hold_exists", "a hold needs an id of its own, and %q is not", c.ID)
+		return Decision{}, client.Reject("hold_exists", "hold ID %q is empty or already in use", c.ID)
 	}
 	return accept(a, Held(c))
 }
@@ -182,19 +182,19 @@ func (Close) decide(a Account) (Decision, error) {
 	case a.Owner == "":
 		return Decision{}, notOpen()
 	case a.Balance != 0 || len(a.Holds) > 0:
-		return Decision{}, client.Reject("not_empty", "the balance is %d, with %d holds", a.Balance, len(a.Holds))
+		return Decision{}, client.Reject("not_empty", "account still has a balance of %d and %d holds", a.Balance, len(a.Holds))
 	}
 	return Decision{Events: []Event{Closed{}}, Delete: true}, nil
 }
 
-func notOpen() error { return client.Reject("not_open", "the account is not open") }
+func notOpen() error { return client.Reject("not_open", "account is not open") }
 
 func usable(a Account, amount int64) error {
 	switch {
 	case a.Owner == "":
 		return notOpen()
 	case amount <= 0:
-		return client.Reject("invalid_amount", "the amount is %d; it must be above zero", amount)
+		return client.Reject("invalid_amount", "amount must be positive, got %d", amount)
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func covered(a Account, amount int64) error {
 		return err
 	}
 	if n := a.Available(); amount > n {
-		return client.Reject("insufficient_funds", "%d is asked for, %d is available", amount, n).With("available", strconv.FormatInt(n, 10))
+		return client.Reject("insufficient_funds", "requested %d, but only %d is available", amount, n).With("available", strconv.FormatInt(n, 10))
 	}
 	return nil
 }
@@ -214,7 +214,7 @@ func holds(a Account, id string) error {
 		return notOpen()
 	}
 	if _, ok := a.Holds[id]; !ok {
-		return client.Reject("unknown_hold", "there is no hold %q", id)
+		return client.Reject("unknown_hold", "hold %q not found", id)
 	}
 	return nil
 }

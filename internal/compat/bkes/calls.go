@@ -67,7 +67,7 @@ func errorOf(err error) *bkespb.Error {
 	case errs.Conflict, errs.NotFound, errs.Invalid, errs.TooLarge:
 		return &bkespb.Error{Type: bkespb.Error_USER, Error: valid(e.Message)}
 	case errs.UnknownOutcome: // there are no ids to try again with
-		return &bkespb.Error{Type: bkespb.Error_SERVER, Error: "Kafka did not answer in time, and the record may have been written: retrieve the key before you add again", Cause: string(e.Code)}
+		return &bkespb.Error{Type: bkespb.Error_SERVER, Error: "Kafka did not respond in time, and the record may have been written; retrieve the key before adding it again", Cause: string(e.Code)}
 	}
 	return &bkespb.Error{Type: bkespb.Error_SERVER, Error: valid(e.Message), Cause: string(e.Code)}
 }
@@ -177,7 +177,7 @@ func (d *Door) record(ctx context.Context, key []byte, revision uint64) (*bkespb
 		return nil, err
 	}
 	if len(all) == 0 {
-		return nil, errs.New(errs.Internal, "record %d of key '%s' was written, and is not found", revision, key)
+		return nil, errs.New(errs.Internal, "record %d of key '%s' was written but cannot be found", revision, key)
 	}
 	return all[0], nil
 }
@@ -225,14 +225,14 @@ func (d *Door) read(ctx context.Context, key []byte, spec event.ReadSpec) (all [
 const recordFields = 48
 
 func tooMuch(key []byte, most int) error {
-	return errs.New(errs.Unavailable, "the records of key '%s' have more than %d bytes together, which is the most that clients take by default: raise their limit, and that of the server with --reply-bytes", valid(string(key)), most)
+	return errs.New(errs.Unavailable, "records of key '%s' exceed %d bytes, the default client message limit; raise the client's limit and the server's --reply-bytes", valid(string(key)), most)
 }
 
 // recordOf is an event as clients know it. What nobody knows of its place is −1.
 func recordOf(recorded []byte) (*bkespb.Record, error) {
 	var e eventwire.Recorded
 	if err := eventwire.DecodeRecorded(recorded, &e); err != nil {
-		return nil, fmt.Errorf("an event of the topic: %w", err)
+		return nil, fmt.Errorf("cannot decode event: %w", err)
 	}
 	at := e.Time
 	if at.IsZero() {

@@ -17,7 +17,7 @@ import (
 const tryAgain = 100 * time.Millisecond
 
 // errReading says that all is well, and takes time.
-var errReading = errors.New("its records are being read")
+var errReading = errors.New("initial read is in progress")
 
 // declaration is the topic as a resource.
 type declaration struct {
@@ -38,7 +38,7 @@ func (d *Door) follow(ctx context.Context) error {
 		}
 		d.waits.Store(&err)
 		if text := err.Error(); text != said && !errors.Is(err, errReading) {
-			d.log.Warn("the port opens when the topic has been read to its end, which it is not", "topic", d.s.Topic, "error", text)
+			d.log.Warn("topic is not fully loaded; the port stays closed until it is", "topic", d.s.Topic, "error", text)
 			said = text
 		}
 		if err := pause(ctx); err != nil {
@@ -71,7 +71,7 @@ func (d *Door) declare(ctx context.Context) error {
 	case "":
 		var was declaration
 		if err := json.Unmarshal(there.GetResource().GetSpecJson(), &was); err != nil {
-			return fmt.Errorf("the topic's declaration: %w", err)
+			return fmt.Errorf("cannot decode topic resource: %w", err)
 		}
 		t.Kafka.Partitioner = was.Kafka.Partitioner
 	case errs.NotFound:
@@ -97,7 +97,7 @@ func (d *Door) declare(ctx context.Context) error {
 	}
 	for _, e := range r.GetEffects() {
 		for _, note := range e.GetNotes() {
-			d.log.Info("the topic was declared", "topic", d.s.Topic, "note", note)
+			d.log.Info("applied topic resource", "topic", d.s.Topic, "note", note)
 		}
 	}
 	d.declared = true
@@ -118,7 +118,7 @@ func (d *Door) caughtUp(ctx context.Context) error {
 		case s.GetReason() != "":
 			return errs.New(errs.Unavailable, "%s", s.GetReason())
 		case s.GetRowsTotal() > 0:
-			return fmt.Errorf("%w: %d of %d so far", errReading, s.GetRowsRead(), s.GetRowsTotal())
+			return fmt.Errorf("%w: %d of %d records", errReading, s.GetRowsRead(), s.GetRowsTotal())
 		}
 	}
 	return errReading

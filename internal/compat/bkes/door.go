@@ -57,7 +57,7 @@ func self() gateway.Caller {
 // Open begins to follow the topic.
 func (d *Door) Open(g *gateway.Gateway) {
 	d.Door.Open(g)
-	d.log.Info("the topic is read, and its port opens at the end", "topic", d.s.Topic)
+	d.log.Info("loading topic; the port opens when it has caught up", "topic", d.s.Topic)
 	d.tasks.Go(func() {
 		if d.follow(d.life) == nil {
 			close(d.whole)
@@ -80,7 +80,7 @@ func (d *Door) Serve(l net.Listener) error {
 	if err != nil || l == nil {
 		return err
 	}
-	d.log.Info("the topic has been read to its end, and the port is open", "topic", d.s.Topic, "addr", at)
+	d.log.Info("topic loaded; port is open", "topic", d.s.Topic, "addr", at)
 	return d.Door.Serve(l)
 }
 
@@ -91,7 +91,7 @@ func (d *Door) listen(at string) (net.Listener, error) {
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			return l, err
 		}
-		d.log.Warn("the port was taken while the topic was read: stop what listens there", "addr", at)
+		d.log.Warn("another process bound the port while the topic was loading; stop that process", "addr", at)
 		if pause(d.life) != nil {
 			return nil, nil
 		}
@@ -105,7 +105,7 @@ func (t *Topic) Check() gateway.Check {
 	case <-t.whole:
 		c.OK = true
 	default:
-		c.Reason = "topic " + t.s.Topic + " of Kafka has not been read to its end"
+		c.Reason = "Kafka topic " + t.s.Topic + " is not fully loaded"
 		if why := t.waits.Load(); why != nil {
 			c.Reason += ": " + (*why).Error()
 		}

@@ -32,7 +32,7 @@ func ParseSettings(vars []string) (s Settings, err error) {
 		}
 	}
 	if len(missing) > 0 {
-		return s, errs.New(errs.Invalid, "not set: %s. BKES serves one topic of Kafka: for instance KAFKA_TOPIC=orders KAFKA_BROKERS=kafka:9092", strings.Join(missing, ", ")).With("field", missing[0])
+		return s, errs.New(errs.Invalid, "missing environment variables: %s. BKES serves one Kafka topic, for example KAFKA_TOPIC=orders KAFKA_BROKERS=kafka:9092", strings.Join(missing, ", ")).With("field", missing[0])
 	}
 	s.Topic = v["KAFKA_TOPIC"]
 	if err := resource.CheckKafkaTopic(s.Topic); err != nil {
@@ -61,12 +61,12 @@ func brokers(text string) (all []string, err error) {
 			one += ":9092"
 		}
 		if host, port, err := net.SplitHostPort(one); err != nil || host == "" || port == "" || strings.ContainsAny(one, " /") {
-			return nil, errs.New(errs.Invalid, "environment variable KAFKA_BROKERS has %.80q: write host:port, for instance kafka:9092", one).With("field", "KAFKA_BROKERS")
+			return nil, errs.New(errs.Invalid, "environment variable KAFKA_BROKERS has invalid address %.80q; use host:port, for example kafka:9092", one).With("field", "KAFKA_BROKERS")
 		}
 		all = append(all, one)
 	}
 	if len(all) == 0 {
-		return nil, errs.New(errs.Invalid, "environment variable KAFKA_BROKERS names no broker: write host:port, for instance kafka:9092").With("field", "KAFKA_BROKERS")
+		return nil, errs.New(errs.Invalid, "environment variable KAFKA_BROKERS lists no brokers; use host:port, for example kafka:9092").With("field", "KAFKA_BROKERS")
 	}
 	return all, nil
 }

@@ -28,7 +28,7 @@ func choice[T any](at *T, words map[string]T) variable {
 	return func(v string) error {
 		one, known := words[strings.ToLower(strings.TrimSpace(v))]
 		if !known {
-			return fmt.Errorf("%q is none of %s", v, strings.Join(sorted(words), ", "))
+			return fmt.Errorf("invalid value %q: must be one of %s", v, strings.Join(sorted(words), ", "))
 		}
 		*at = one
 		return nil
@@ -68,7 +68,7 @@ func port(at *int) variable {
 	return func(v string) error {
 		n, err := strconv.ParseUint(strings.TrimSpace(v), 10, 16)
 		if err != nil {
-			return fmt.Errorf("%q is no port: write a number up to 65535", v)
+			return fmt.Errorf("invalid port %q: must be a number up to 65535", v)
 		}
 		*at = int(n)
 		return nil
@@ -80,7 +80,7 @@ func positive(at *int) variable {
 		n, err := strconv.Atoi(strings.TrimSpace(v))
 		switch {
 		case err != nil:
-			return fmt.Errorf("%q is no whole number", v)
+			return fmt.Errorf("invalid integer %q", v)
 		case n < 1:
 			return errNoEffect
 		}
@@ -130,7 +130,7 @@ func duration(at *time.Duration, bare time.Duration) variable {
 		n, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 		switch {
 		case err != nil || !known || math.IsNaN(n):
-			return fmt.Errorf("%q is no duration: write 500ms, 60s or 1m", v)
+			return fmt.Errorf("invalid duration %q; use a value such as 500ms, 60s or 1m", v)
 		case n*float64(unit) < 1:
 			return errNoEffect
 		}

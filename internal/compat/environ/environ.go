@@ -46,7 +46,7 @@ func (v Variables) Port(usual int, names ...string) (int, error) {
 	}
 	port, err := strconv.ParseUint(value, 10, 16)
 	if err != nil {
-		return 0, errs.New(errs.Invalid, "environment variable %s is %.80q, which is no port: write a number up to 65535", name, value).With("field", name)
+		return 0, errs.New(errs.Invalid, "environment variable %s has invalid port %.80q; use a number up to 65535", name, value).With("field", name)
 	}
 	return int(port), nil
 }

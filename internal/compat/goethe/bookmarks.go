@@ -109,7 +109,7 @@ func (b *bookmark) begin(ctx context.Context) error {
 	case b.turn <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return errs.New(errs.Unavailable, "the cursor %s is not to be had: %w", b.name, ctx.Err())
+		return errs.New(errs.Unavailable, "cannot lock cursor %s: %w", b.name, ctx.Err())
 	}
 }
 
@@ -130,7 +130,7 @@ func (k *bookmarks) where(ctx context.Context, b *bookmark) (at position.Positio
 		return at, err
 	}
 	if at, err = position.Parse(kept.GetCursor().GetPosition()); err != nil {
-		return at, errs.New(errs.Internal, "the cursor %s is not one of a topic alone (%w): delete it with gesta cursors delete", b.name, err)
+		return at, errs.New(errs.Internal, "cursor %s is not a single-shard position (%w); delete it with gesta cursors delete", b.name, err)
 	}
 	return b.found(at), nil
 }

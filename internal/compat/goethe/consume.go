@@ -167,7 +167,7 @@ func (t *turns) answer(ctx context.Context) error {
 		return err
 	}
 	if c.GetConsumer() != t.consumer || c.GetTopic().GetId() != t.topic {
-		return errs.New(errs.Invalid, "the stream is that of consumer %.80q in topic %.80q: open another one for %.80q in %.80q", t.consumer, t.topic, c.GetConsumer(), c.GetTopic().GetId())
+		return errs.New(errs.Invalid, "this stream belongs to consumer %.80q in topic %.80q; open another stream for %.80q in %.80q", t.consumer, t.topic, c.GetConsumer(), c.GetTopic().GetId())
 	}
 	id := c.GetCurrentEvent().GetId()
 	if id == "" {
@@ -175,7 +175,7 @@ func (t *turns) answer(ctx context.Context) error {
 	}
 	p, err := parsePlace(id)
 	if err != nil || p.offset == 0 || p.offset > t.last.Offset {
-		return errs.New(errs.Invalid, "current_event.id is %.80q, which this stream has not sent: confirm an event with the cursor that came", id)
+		return errs.New(errs.Invalid, "current_event.id %.80q was not sent on this stream; acknowledge an event with the cursor that was received", id)
 	}
 	at := t.last
 	at.Offset = p.offset

@@ -28,7 +28,7 @@ func parsePlace(id string) (place, error) {
 	if strings.Trim(id, "0123456789") != "" {
 		point, err := event.ParsePoint("time:"+id, false)
 		if err != nil {
-			return place{}, errs.New(errs.Invalid, "current_event.id is %.80q, which is neither an id nor a time: take one that an event has, or write 2019-05-03 or 2019-05-03T10:00:00Z", id)
+			return place{}, errs.New(errs.Invalid, "current_event.id %.80q is not an event ID or a time; use an event's ID, or a time such as 2019-05-03 or 2019-05-03T10:00:00Z", id)
 		}
 		return place{time: point.Time}, nil
 	}

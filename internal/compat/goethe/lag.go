@@ -17,7 +17,7 @@ import (
 // mostConsumers bounds how many are looked at for one scrape.
 const mostConsumers = 1000
 
-var lagDesc = prometheus.NewDesc("goethe_api_consumer_lag", "Events of the topic that a consumer has not confirmed.", []string{"consumer", "topic"}, nil)
+var lagDesc = prometheus.NewDesc("goethe_api_consumer_lag", "Number of events in the topic that the consumer has not acknowledged.", []string{"consumer", "topic"}, nil)
 
 // lag finds how far consumers are behind when somebody asks: all that have a cursor, whatever node they use. Those whose names are so long
 // that their cursor's name is a hash are left out.

@@ -39,10 +39,10 @@ type Host struct {
 func ParseHost(text string) (*Host, error) {
 	name, port, err := net.SplitHostPort(text)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "%q is no name to find peers by; write dns:NAME:PORT, for instance dns:gesta-peers:7090", text)
+		return nil, errs.New(errs.Invalid, "invalid DNS discovery target %q; use dns:NAME:PORT, for example dns:gesta-peers:7090", text)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return nil, errs.New(errs.Invalid, "the port of dns:%s must be a number from 1 to 65535", text)
+		return nil, errs.New(errs.Invalid, "port in dns:%s must be between 1 and 65535", text)
 	}
 	return &Host{name: name, port: port}, checkName(name)
 }
@@ -71,7 +71,7 @@ type Service struct {
 // ParseService reads NAME; what is looked up is _gesta-peer._tcp.NAME. The error is invalid.
 func ParseService(name string) (*Service, error) {
 	if strings.Contains(name, ":") {
-		return nil, errs.New(errs.Invalid, "srv:%s needs no port: write srv:NAME, the SRV records bring theirs", name)
+		return nil, errs.New(errs.Invalid, "srv:%s must not include a port, because SRV records provide it; use srv:NAME", name)
 	}
 	return &Service{name: name}, checkName(name)
 }
@@ -91,7 +91,7 @@ func (s *Service) Seeds(ctx context.Context) ([]string, error) {
 		}
 	}
 	if len(addrs) == 0 {
-		return nil, errs.New(errs.NotFound, "the SRV records of _gesta-peer._tcp.%s say that there is no peer: they need a target and a port", s.name)
+		return nil, errs.New(errs.NotFound, "SRV records of _gesta-peer._tcp.%s list no peers; each needs a target and a port", s.name)
 	}
 	return bounded(addrs, s.name)
 }
@@ -101,7 +101,7 @@ var labels = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\.?
 
 func checkName(name string) error {
 	if len(name) > 253 || !labels.MatchString(name) {
-		return errs.New(errs.Invalid, "%q is no name to find peers by: a DNS name is made of letters, digits, hyphens and dots", name)
+		return errs.New(errs.Invalid, "invalid DNS name %q; use letters, digits, hyphens and dots", name)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func checkName(name string) error {
 func bounded(addrs []string, name string) ([]string, error) {
 	slices.Sort(addrs)
 	if addrs = slices.Compact(addrs); len(addrs) > most {
-		return nil, errs.New(errs.Invalid, "%s has %d addresses, more than %d: this is not the name of a cluster's nodes", name, len(addrs), most)
+		return nil, errs.New(errs.Invalid, "%s resolves to %d addresses, exceeding the limit of %d; use a name that resolves only to the cluster's nodes", name, len(addrs), most)
 	}
 	return addrs, nil
 }
@@ -118,8 +118,8 @@ func bounded(addrs []string, name string) ([]string, error) {
 func explain(err error, name, records string) error {
 	var failed *net.DNSError
 	if errors.As(err, &failed) && failed.IsNotFound {
-		return errs.New(errs.NotFound, "%s has no %s records: check the name; in Kubernetes the service must be headless, with publishNotReadyAddresses, "+
-			"and its pods started: %w", name, records, err)
+		return errs.New(errs.NotFound, "%s has no %s records; check the name. In Kubernetes, the service must be headless with "+
+			"publishNotReadyAddresses, and its pods must be running: %w", name, records, err)
 	}
-	return errs.New(errs.Unavailable, "cannot look up the %s records of %s: check that the name servers can be reached: %w", records, name, err)
+	return errs.New(errs.Unavailable, "cannot look up %s records for %s; check that the name servers are reachable: %w", records, name, err)
 }

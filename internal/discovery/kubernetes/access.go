@@ -38,7 +38,7 @@ type access struct {
 func (p *Pods) access() (a access, err error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
-		return a, errs.New(errs.Invalid, "KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set: this node does not run in a pod; find its peers by static, dns or srv")
+		return a, errs.New(errs.Invalid, "KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set; outside a pod, use static, dns or srv discovery")
 	}
 	a.host = net.JoinHostPort(host, port)
 	if a.token, err = p.file("token"); err != nil {
@@ -50,7 +50,7 @@ func (p *Pods) access() (a access, err error) {
 	}
 	a.roots = x509.NewCertPool()
 	if !a.roots.AppendCertsFromPEM([]byte(authority)) {
-		return a, errs.New(errs.Invalid, "%s holds no certificate, so the Kubernetes API cannot be verified: check what is mounted there", filepath.Join(p.folder, "ca.crt"))
+		return a, errs.New(errs.Invalid, "cannot verify the Kubernetes API: %s contains no certificate; check the mounted service account", filepath.Join(p.folder, "ca.crt"))
 	}
 	if a.namespace = p.namespace; a.namespace == "" {
 		a.namespace, err = p.file("namespace")
@@ -62,12 +62,12 @@ func (p *Pods) file(name string) (string, error) {
 	path := filepath.Join(p.folder, name)
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return "", errs.New(errs.Invalid, "the service account's %s cannot be read: let the pod mount it (automountServiceAccountToken: true), or find the peers by dns or srv: %w", name, err)
+		return "", errs.New(errs.Invalid, "cannot read service account file %s; mount it (automountServiceAccountToken: true), or use dns or srv discovery: %w", name, err)
 	}
 	if trimmed := strings.TrimSpace(string(text)); trimmed != "" {
 		return trimmed, nil
 	}
-	return "", errs.New(errs.Unavailable, "the service account's %s in %s is empty; Kubernetes may be replacing it", name, path)
+	return "", errs.New(errs.Unavailable, "service account file %s at %s is empty; Kubernetes may be rotating it", name, path)
 }
 
 // list gets the pods with these labels, as the API writes them.
@@ -76,7 +76,7 @@ func (a access) list(ctx context.Context, selector string) ([]byte, error) {
 	target := url.URL{Scheme: "https", Host: a.host, Path: "/api/v1/namespaces/" + a.namespace + "/pods", RawQuery: query.Encode()}
 	ask, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), nil)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "the Kubernetes API cannot be at %s: check KUBERNETES_SERVICE_HOST: %w", a.host, err)
+		return nil, errs.New(errs.Invalid, "invalid Kubernetes API address %s; check KUBERNETES_SERVICE_HOST: %w", a.host, err)
 	}
 	ask.Header.Set("Authorization", "Bearer "+a.token)
 	ask.Header.Set("Accept", "application/json")
@@ -92,7 +92,7 @@ func (a access) list(ctx context.Context, selector string) ([]byte, error) {
 	case answer.StatusCode != http.StatusOK:
 		return nil, a.refused(answer, body)
 	case len(body) > mostBytes:
-		return nil, errs.New(errs.Invalid, "the pods in namespace %s with the labels %s are described in over %d bytes: choose labels that only the nodes of one cluster have", a.namespace, selector, mostBytes)
+		return nil, errs.New(errs.Invalid, "pod list for namespace %s and labels %s exceeds %d bytes; use labels that match only one cluster's nodes", a.namespace, selector, mostBytes)
 	}
 	return body, nil
 }
@@ -112,9 +112,9 @@ func (a access) unreachable(err error) error {
 	var untrusted *tls.CertificateVerificationError
 	var plain tls.RecordHeaderError
 	if errors.As(err, &untrusted) || errors.As(err, &plain) {
-		return errs.New(errs.Unavailable, "who answers at %s is not the Kubernetes API that the service account trusts: check KUBERNETES_SERVICE_HOST and the mounted ca.crt: %w", a.host, err)
+		return errs.New(errs.Unavailable, "cannot verify the Kubernetes API at %s; check KUBERNETES_SERVICE_HOST and the mounted ca.crt: %w", a.host, err)
 	}
-	return errs.New(errs.Unavailable, "the Kubernetes API at %s does not answer: check KUBERNETES_SERVICE_HOST, and the network policies of namespace %s: %w", a.host, a.namespace, err)
+	return errs.New(errs.Unavailable, "Kubernetes API at %s is unreachable; check KUBERNETES_SERVICE_HOST and the network policies of namespace %s: %w", a.host, a.namespace, err)
 }
 
 // refused says of an answer that is no list what to do about it.
@@ -125,15 +125,15 @@ func (a access) refused(answer *http.Response, body []byte) error {
 	}
 	switch code := answer.StatusCode; {
 	case code == http.StatusUnauthorized:
-		return errs.New(errs.Unauthenticated, "the Kubernetes API does not accept the service account's token: check that the account still exists, and that the token is this cluster's: %s", said.Message)
+		return errs.New(errs.Unauthenticated, "Kubernetes API rejected the service account token; check that the account exists and the token belongs to this cluster: %s", said.Message)
 	case code == http.StatusForbidden:
-		return errs.New(errs.Forbidden, "the service account may not list the pods of namespace %s: bind it to a role with the verb list on pods there: %s", a.namespace, said.Message)
+		return errs.New(errs.Forbidden, "service account is not allowed to list pods in namespace %s; bind it to a role with the list verb on pods: %s", a.namespace, said.Message)
 	case code == http.StatusTooManyRequests || code >= 500:
-		return errs.New(errs.Unavailable, "the Kubernetes API at %s cannot answer now: %s", a.host, said.Message)
+		return errs.New(errs.Unavailable, "Kubernetes API at %s is temporarily unavailable: %s", a.host, said.Message)
 	}
 	return a.notTheAPI(said.Message)
 }
 
 func (a access) notTheAPI(why string) error {
-	return errs.New(errs.Unavailable, "what answers at %s is not the Kubernetes API; check KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT: %s", a.host, why)
+	return errs.New(errs.Unavailable, "the server at %s is not the Kubernetes API; check KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT: %s", a.host, why)
 }

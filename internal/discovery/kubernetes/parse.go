@@ -23,10 +23,10 @@ func Parse(text string) (*Pods, error) {
 	for pair := range strings.SplitSeq(text, ",") {
 		name, value, found := strings.Cut(strings.TrimSpace(pair), "=")
 		if !found || value == "" {
-			return nil, errs.New(errs.Invalid, "%q chooses no pods: write kubernetes:LABEL=VALUE[,namespace=NAMESPACE][,port=NAME]", pair)
+			return nil, errs.New(errs.Invalid, "invalid pod selector %q; use kubernetes:LABEL=VALUE[,namespace=NAMESPACE][,port=NAME]", pair)
 		}
 		if seen[name] {
-			return nil, errs.New(errs.Invalid, "%s stands twice in kubernetes:%s", name, text)
+			return nil, errs.New(errs.Invalid, "duplicate key %s in kubernetes:%s", name, text)
 		}
 		seen[name] = true
 		if err := p.set(name, value); err != nil {
@@ -37,7 +37,7 @@ func Parse(text string) (*Pods, error) {
 		}
 	}
 	if len(labels) == 0 {
-		return nil, errs.New(errs.Invalid, "kubernetes:%s names no label, and would find every pod of the namespace: add LABEL=VALUE", text)
+		return nil, errs.New(errs.Invalid, "kubernetes:%s has no label and would match every pod in the namespace; add LABEL=VALUE", text)
 	}
 	p.selector = strings.Join(labels, ",")
 	return p, nil
@@ -47,27 +47,27 @@ func (p *Pods) set(name, value string) error {
 	switch name {
 	case "namespace":
 		p.namespace = value
-		return checkText(value, "a namespace", dnsLabel)
+		return checkText(value, "namespace", dnsLabel)
 	case "port":
 		p.port = value
 		return checkPort(value)
 	}
-	if err := checkText(name, "the name of a label", labelName); err != nil {
+	if err := checkText(name, "label name", labelName); err != nil {
 		return err
 	}
-	return checkText(value, "the value of a label", labelValue)
+	return checkText(value, "label value", labelValue)
 }
 
 func checkText(text, what string, form *regexp.Regexp) error {
 	if !form.MatchString(text) {
-		return errs.New(errs.Invalid, "%q cannot be %s in Kubernetes", text, what)
+		return errs.New(errs.Invalid, "%q is not a valid Kubernetes %s", text, what)
 	}
 	return nil
 }
 
 func checkPort(port string) error {
 	if n, err := strconv.ParseInt(port, 10, 64); err == nil && (n < 1 || n > 65535) || !dnsLabel.MatchString(port) {
-		return errs.New(errs.Invalid, "port=%s is neither the name of a container's port nor a number from 1 to 65535", port)
+		return errs.New(errs.Invalid, "port=%s must be a container port name or a number from 1 to 65535", port)
 	}
 	return nil
 }

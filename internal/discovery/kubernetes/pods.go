@@ -46,7 +46,7 @@ func (p *Pods) Seeds(ctx context.Context) ([]string, error) {
 	}
 	var pods podList
 	if err := json.Unmarshal(body, &pods); err != nil || pods.Kind != "PodList" {
-		return nil, a.notTheAPI("its answer is no list of pods")
+		return nil, a.notTheAPI("response is not a PodList")
 	}
 	return p.addresses(pods, a.namespace)
 }
@@ -76,7 +76,7 @@ type container struct {
 
 func (p *Pods) addresses(pods podList, namespace string) ([]string, error) {
 	if pods.Metadata.Continue != "" || len(pods.Items) > most {
-		return nil, errs.New(errs.Invalid, "more than %d pods in namespace %s have the labels %s: these are not the nodes of one cluster; choose labels that only they have", most, namespace, p.selector)
+		return nil, errs.New(errs.Invalid, "more than %d pods in namespace %s match labels %s; use labels that match only one cluster's nodes", most, namespace, p.selector)
 	}
 	var addrs []string
 	unnamed := ""
@@ -93,9 +93,9 @@ func (p *Pods) addresses(pods podList, namespace string) ([]string, error) {
 	}
 	switch {
 	case len(addrs) == 0 && unnamed != "":
-		return nil, errs.New(errs.Invalid, "no container of pod %s in namespace %s has a port named %q: name it in the pod's ports, or write its number: port=7090", unnamed, namespace, p.port)
+		return nil, errs.New(errs.Invalid, "pod %s in namespace %s has no container port named %q; name the port in the pod spec, or use its number: port=7090", unnamed, namespace, p.port)
 	case len(addrs) == 0:
-		return nil, errs.New(errs.NotFound, "no pod with an address in namespace %s has the labels %s: check labels and namespace (there are %d pods without an address)", namespace, p.selector, len(pods.Items))
+		return nil, errs.New(errs.NotFound, "no pod with an IP address in namespace %s matches labels %s; check the labels and namespace (%d matching pods have no address)", namespace, p.selector, len(pods.Items))
 	}
 	slices.Sort(addrs)
 	return slices.Compact(addrs), nil

@@ -24,7 +24,7 @@ type Addresses struct {
 func Parse(list string) (*Addresses, error) {
 	addrs := strings.Split(list, ",")
 	if len(addrs) > most {
-		return nil, errs.New(errs.Invalid, "%d addresses of peers are more than %d", len(addrs), most)
+		return nil, errs.New(errs.Invalid, "%d peer addresses exceed the limit of %d", len(addrs), most)
 	}
 	for i, addr := range addrs {
 		addrs[i] = strings.TrimSpace(addr)
@@ -32,7 +32,7 @@ func Parse(list string) (*Addresses, error) {
 			return nil, err
 		}
 		if slices.Contains(addrs[:i], addrs[i]) {
-			return nil, errs.New(errs.Invalid, "the address %s of a peer stands there twice", addrs[i])
+			return nil, errs.New(errs.Invalid, "duplicate peer address %s", addrs[i])
 		}
 	}
 	slices.Sort(addrs)
@@ -42,13 +42,13 @@ func Parse(list string) (*Addresses, error) {
 func check(addr string) error {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return errs.New(errs.Invalid, "%q is no address of a peer; write HOST:PORT, for instance gesta-1:7090", addr)
+		return errs.New(errs.Invalid, "invalid peer address %q; use HOST:PORT, for example gesta-1:7090", addr)
 	}
 	if host == "" || strings.ContainsAny(host, " \t/") {
-		return errs.New(errs.Invalid, "%q names no host; write HOST:PORT, for instance gesta-1:7090", addr)
+		return errs.New(errs.Invalid, "invalid host in %q; use HOST:PORT, for example gesta-1:7090", addr)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return errs.New(errs.Invalid, "the port of %q must be a number from 1 to 65535", addr)
+		return errs.New(errs.Invalid, "port in %q must be between 1 and 65535", addr)
 	}
 	return nil
 }

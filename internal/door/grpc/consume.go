@@ -63,7 +63,7 @@ func (c *Consumer) close() error {
 // consume is the one call of the admin API's services that is a stream.
 func (d *Door) consume(_ any, stream grpc.ServerStream) error {
 	if d.consumers == nil {
-		return errs.New(errs.Unsupported, "this node has no subscriptions")
+		return errs.New(errs.Unsupported, "subscriptions are not available on this node")
 	}
 	d.streams.Add(1)
 	defer d.streams.Add(-1)

@@ -83,7 +83,7 @@ func (d *Door) belongs(ctx context.Context) error {
 	if len(cluster) == 0 || cluster[0] == who.ClusterID {
 		return nil
 	}
-	return errs.New(errs.Unavailable, "node %s is of cluster %s, and this client works with cluster %s; nothing was written: after gesta recover they are two, so give the client the addresses of one", who.NodeID, who.ClusterID, cluster[0]).
+	return errs.New(errs.Unavailable, "node %s belongs to cluster %s, but this client is bound to cluster %s; nothing was written. gesta recover creates a new cluster, so configure the client with the addresses of only one", who.NodeID, who.ClusterID, cluster[0]).
 		With("reason", eventwire.Cluster)
 }
 
@@ -97,7 +97,7 @@ func (d *Door) openAppends(ctx context.Context) (leave func(), err error) {
 	leave = func() { c.Waiting.Add(-1) }
 	if c.Waiting.Add(1) > appendsPerConnection {
 		leave()
-		return nil, errs.New(errs.Busy, "this connection has %d append streams open, the most it may have: share one, it takes calls of many", appendsPerConnection)
+		return nil, errs.New(errs.Busy, "connection has reached the limit of %d append streams; share a stream between callers", appendsPerConnection)
 	}
 	return leave, nil
 }

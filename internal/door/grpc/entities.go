@@ -58,7 +58,7 @@ func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*ge
 	switch m := q.GetMoment().(type) {
 	case *gestav1.StateRequest_Revision:
 		if ask.Revision = m.Revision; ask.Revision == 0 {
-			return nil, errs.New(errs.Invalid, "revision is 0, before the first event: there is no state").With("field", "revision")
+			return nil, errs.New(errs.Invalid, "revision must be at least 1").With("field", "revision")
 		}
 	case *gestav1.StateRequest_At:
 		var err error

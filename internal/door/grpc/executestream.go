@@ -214,7 +214,7 @@ func unknownInRequest(message string, _, kind int) error {
 }
 
 func errBadRequest() error {
-	return errs.New(errs.Invalid, "the request is not a valid gesta.v1.ExecuteRequest").With("field", "request")
+	return errs.New(errs.Invalid, "request is not a valid gesta.v1.ExecuteRequest").With("field", "request")
 }
 
 // appendExecuteReply appends one reply of an ExecuteStreamResponse.

@@ -32,11 +32,11 @@ func splitFrame(b []byte, calls []callWire) ([]callWire, error) {
 		rest, ok := f.Next(b)
 		switch {
 		case !f.Is(1, wire.Bytes):
-			return nil, badFrame(errs.Invalid, "a frame is malformed: it holds calls and nothing else")
+			return nil, badFrame(errs.Invalid, "malformed frame: it must contain only calls")
 		case !ok:
-			return nil, badFrame(errs.Invalid, "a frame is cut off")
+			return nil, badFrame(errs.Invalid, "truncated frame")
 		case len(calls) == mostCalls:
-			return nil, badFrame(errs.TooLarge, "a frame has at most %d calls; send several frames", mostCalls)
+			return nil, badFrame(errs.TooLarge, "frame exceeds the limit of %d calls; send several frames", mostCalls)
 		}
 		calls = append(calls, splitCall(f.Bytes))
 		b = rest
@@ -55,14 +55,14 @@ func splitCall(b []byte) (c callWire) {
 			c.err = errUnknownField("calls.")
 			return c
 		case f.Number > 0 && seen&(1<<f.Number) != 0:
-			return c.malformed("call has a field twice")
+			return c.malformed("call has a duplicate field")
 		case ok && f.Is(1, wire.Varint):
 			c.id = f.Value
 		case ok && f.Is(2, wire.Bytes):
 			c.request = f.Bytes
 		case ok && f.Is(3, wire.Bytes):
 			if c.timeout = timeout(f.Bytes); c.timeout <= 0 || c.timeout > longestTimeout {
-				c.err = errs.New(errs.Invalid, "timeout must be more than 0 and at most 1h").With("field", "timeout")
+				c.err = errs.New(errs.Invalid, "timeout must be greater than 0 and at most 1h").With("field", "timeout")
 			}
 		default:
 			return c.malformed("call is malformed")

@@ -66,7 +66,7 @@ func (d *Door) append(stream grpc.ServerStream) error {
 func (d *Door) appendOne(ctx context.Context, stream grpc.ServerStream) error {
 	var in rpc.Received
 	if err := d.receive(stream, &in); errors.Is(err, io.EOF) {
-		return errs.New(errs.Invalid, "the call came without a request")
+		return errs.New(errs.Invalid, "call has no request message")
 	} else if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (d *Door) receive(stream grpc.ServerStream, in *rpc.Received) error {
 	}
 	if size := len(in.Bytes()); size > d.LargestFrame() {
 		in.Free()
-		return errs.New(errs.TooLarge, "the message has %d bytes; it may have %d (in_flight_bytes is %d): send less at once", size, d.LargestFrame(), d.gate.Limits().InFlightBytes).With("limit", "in_flight_bytes")
+		return errs.New(errs.TooLarge, "message of %d bytes exceeds the limit of %d (in_flight_bytes is %d); split the request", size, d.LargestFrame(), d.gate.Limits().InFlightBytes).With("limit", "in_flight_bytes")
 	}
 	return nil
 }

@@ -98,7 +98,7 @@ func (d *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error)
 	}
 	spec.Backwards, spec.Follow, spec.Limit, spec.Stale = q.GetBackwards(), q.GetFollow(), q.GetLimit(), q.GetStale()
 	if spec.Backwards && spec.Follow {
-		return spec, invalid("follow", "a read that goes backwards cannot follow: drop one of the two")
+		return spec, invalid("follow", "follow cannot be combined with a backwards read")
 	}
 	if q.GetLatest() {
 		spec.Latest = d.gate.Latest()
@@ -108,16 +108,16 @@ func (d *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error)
 	case gestav1.ReadOrder_READ_ORDER_RECORDED:
 		spec.Order = event.ByRecorded
 	default:
-		return spec, errs.New(errs.Unsupported, "order %d is none that this version knows; use a newer server", q.GetOrder()).With("field", "order")
+		return spec, errs.New(errs.Unsupported, "unsupported read order %d; upgrade the server", q.GetOrder()).With("field", "order")
 	}
 	if spec.From, err = event.ParsePoint(q.GetFrom(), spec.Backwards); err != nil {
 		return spec, err
 	}
 	if spec.Scope == event.ScopeTopic && spec.From.Kind == event.Number {
-		return spec, invalid("from", "a topic has no revisions to start at; use start, end, pos:, time: or a stream of the topic")
+		return spec, invalid("from", "cannot start a topic read at a revision; use start, end, pos: or time:, or read a single stream")
 	}
 	if spec.Scope != event.ScopeStream && spec.From.Kind == event.AtID {
-		return spec, invalid("from", "an event is found by its id in a stream only; read TOPIC/KEY")
+		return spec, invalid("from", "starting at an event ID requires a stream read; read TOPIC/KEY")
 	}
 	// Where the read ends is known also when the filter, or the end, leaves nothing for the last frame.
 	spec.TellEnd = !spec.Backwards && spec.Order == event.ByShard
@@ -136,7 +136,7 @@ func (d *Door) readScope(q *gestav1.ReadRequest, spec *event.ReadSpec) error {
 		spec.Scope = event.ScopeAll
 		return nil
 	}
-	return invalid("scope", "say what to read: a stream, a topic or a shard")
+	return invalid("scope", "a read scope is required: a stream, a topic or a shard")
 }
 
 func (d *Door) readFilter(f *gestav1.Filter, spec *event.ReadSpec) error {

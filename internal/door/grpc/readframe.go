@@ -101,7 +101,7 @@ func fit(events [][]byte) (n, size int) {
 func endAt(frame *event.Batch, batchEnd position.Position) error {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(frame.Events[len(frame.Events)-1], &v); err != nil {
-		return fmt.Errorf("a recorded event cannot be sent: %w", err)
+		return fmt.Errorf("cannot decode stored event: %w", err)
 	}
 	frame.Position = batchEnd
 	frame.Position.Offset = v.Offset

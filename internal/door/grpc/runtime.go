@@ -53,7 +53,7 @@ func (d *Door) runtimeService() *grpc.ServiceDesc {
 	desc.HandlerType = (*any)(nil)
 	desc.Streams = []grpc.StreamDesc{{StreamName: "Attach", ClientStreams: true, ServerStreams: true, Handler: func(_ any, stream grpc.ServerStream) error {
 		if d.attach == nil {
-			return errs.New(errs.Unsupported, "this node runs no entities")
+			return errs.New(errs.Unsupported, "entities are not available on this node")
 		}
 		d.streams.Add(1)
 		defer d.streams.Add(-1)

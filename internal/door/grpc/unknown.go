@@ -46,5 +46,5 @@ func errUnknownField(path string) error {
 	if path != "" {
 		where = path[:len(path)-1]
 	}
-	return errs.New(errs.Unsupported, "%s has a field that this version does not know; use a newer server", where).With("field", path)
+	return errs.New(errs.Unsupported, "%s has a field that this server version does not support; upgrade the server", where).With("field", path)
 }

@@ -51,7 +51,7 @@ func negotiate(h http.Header) (best shape, err error) {
 		}
 	}
 	if weight == 0 {
-		return 0, as(http.StatusNotAcceptable, "not acceptable", errs.New(errs.Invalid, "Accept is %.200q; events come as %s, %s, %s or %s", accept, typeJSON, typeLines, typeStream, typeCloudBatch).With("field", "Accept"))
+		return 0, as(http.StatusNotAcceptable, "not acceptable", errs.New(errs.Invalid, "unsupported Accept header %.200q; use %s, %s, %s or %s", accept, typeJSON, typeLines, typeStream, typeCloudBatch).With("field", "Accept"))
 	}
 	return best, nil
 }

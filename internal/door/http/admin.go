@@ -89,7 +89,7 @@ func (d *Door) readObject(w http.ResponseWriter, c *call, v any) error {
 		return err
 	}
 	if contentType := c.Header.Get("Content-Type"); mediaType(contentType) != typeJSON {
-		return as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Type", "Content-Type is %.80q; it must be %s", contentType, typeJSON))
+		return as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Type", "unsupported Content-Type %.80q; use %s", contentType, typeJSON))
 	}
 	memory := newScratch()
 	defer memory.free()
@@ -109,9 +109,9 @@ func (d *Door) readObject(w http.ResponseWriter, c *call, v any) error {
 	strict.DisallowUnknownFields()
 	if err := strict.Decode(v); err != nil {
 		if wrong := (*json.UnmarshalTypeError)(nil); errors.As(err, &wrong) && wrong.Field == "" {
-			err = fmt.Errorf("it is a JSON %s, and must be an object", wrong.Value)
+			err = fmt.Errorf("expected a JSON object, got %s", wrong.Value)
 		}
-		return errs.New(errs.Invalid, "the body is not what is asked for here: %w; see /docs", err).With("field", "body")
+		return errs.New(errs.Invalid, "invalid request body: %w; see /docs", err).With("field", "body")
 	}
 	return nil
 }

@@ -103,7 +103,7 @@ func (d *Door) append(w http.ResponseWriter, c *call, s scope) error {
 	outcome, created, err := c.gate.Append(c.Context(), c.who, commit)
 	if err != nil {
 		if q.condition.header && errs.CodeOf(err) == errs.Conflict {
-			return as(http.StatusPreconditionFailed, "the precondition failed", err)
+			return as(http.StatusPreconditionFailed, "precondition failed", err)
 		}
 		return err
 	}
@@ -135,7 +135,7 @@ func (q *appendRequest) headers() (err error) {
 		return err
 	}
 	if q.scope == scopeCommit && q.condition.given {
-		return refuse("If-Match", "a condition in a header is about one stream: put each stream's expectation into the body")
+		return refuse("If-Match", "a conditional header applies to a single stream; set each stream's expectation in the body")
 	}
 	if q.URL.RawQuery != "" {
 		values, err := parseQuery(q.Request, "no_create")
@@ -170,7 +170,7 @@ func (q *appendRequest) formOf() (form, error) {
 		return f, err
 	}
 	if q.scope == scopeCommit && f != formOwn {
-		return f, as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Type", "Content-Type is %.80q; a commit is %s", q.Header.Get("Content-Type"), typeJSON))
+		return f, as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Type", "unsupported Content-Type %.80q; a commit must be %s", q.Header.Get("Content-Type"), typeJSON))
 	}
 	return f, nil
 }
@@ -181,7 +181,7 @@ func encoded(h http.Header) error {
 	if encoding == "" || encoding == "identity" {
 		return nil
 	}
-	return as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Encoding", "Content-Encoding is %.40q; send the body as it is", encoding))
+	return as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Encoding", "unsupported Content-Encoding %.40q; send the body uncompressed", encoding))
 }
 
 func (q *appendRequest) setIdempotencyKey() error {
@@ -194,7 +194,7 @@ func (q *appendRequest) setIdempotencyKey() error {
 
 func (q *appendRequest) setCommand(field string, id []byte) error {
 	if len(q.command) > 0 && string(q.command) != string(id) {
-		return refuse(field, "Idempotency-Key and command_id differ: give one of them")
+		return refuse(field, "Idempotency-Key and command_id differ; set only one")
 	}
 	q.command = id
 	return nil

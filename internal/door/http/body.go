@@ -140,12 +140,12 @@ func (d *Door) fill(w http.ResponseWriter, c *call, s *scratch, most int, r *roo
 	case errs.CodeOf(err) == errs.Busy:
 		return err
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return as(http.StatusRequestTimeout, "request timeout", errs.New(errs.Unavailable, "the body did not come within %s; nothing was written", d.o.Settings.ReadTimeout).With("field", "body"))
+		return as(http.StatusRequestTimeout, "request timeout", errs.New(errs.Unavailable, "request body was not received within %s; nothing was written", d.o.Settings.ReadTimeout).With("field", "body"))
 	}
-	return refuse("body", "the body ended before its time: %v", err)
+	return refuse("body", "incomplete request body: %v", err)
 }
 
-var errLonger = errors.New("longer than allowed")
+var errLonger = errors.New("size limit exceeded")
 
 func readUpTo(r io.Reader, b []byte, most int) ([]byte, error) {
 	for {
@@ -165,6 +165,6 @@ func readUpTo(r io.Reader, b []byte, most int) ([]byte, error) {
 }
 
 func bodyTooLarge(most int, c *call) error {
-	return errs.New(errs.TooLarge, "the body has more than %d bytes, and commit_bytes is %d: send less at once", most, c.gate.Limits().CommitBytes).
+	return errs.New(errs.TooLarge, "request body exceeds %d bytes (commit_bytes is %d); split the request", most, c.gate.Limits().CommitBytes).
 		With("field", "body").With("limit", "commit_bytes")
 }

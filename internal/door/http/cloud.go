@@ -24,7 +24,7 @@ type keyed struct {
 // structured reads a body that is one CloudEvent in JSON.
 func (q *appendRequest) structured(body []byte) error {
 	if len(body) == 0 || body[0] != '{' {
-		return refuse("body", "the body must be one CloudEvent: a JSON object")
+		return refuse("body", "body must be a single CloudEvent (a JSON object)")
 	}
 	one, err := parseCloudEvent(body, "body")
 	if err != nil {
@@ -37,7 +37,7 @@ func (q *appendRequest) structured(body []byte) error {
 func (q *appendRequest) batch(body []byte) error {
 	list, ok := jsonwalk.List(body)
 	if !ok {
-		return refuse("body", "the body must be a batch of CloudEvents: a JSON list")
+		return refuse("body", "body must be a batch of CloudEvents (a JSON array)")
 	}
 	var events []keyed
 	for {
@@ -47,7 +47,7 @@ func (q *appendRequest) batch(body []byte) error {
 		}
 		field := place(len(events), "")
 		if v[0] != '{' {
-			return refuse(field, "%s must be a CloudEvent: a JSON object", field)
+			return refuse(field, "%s must be a CloudEvent (a JSON object)", field)
 		}
 		one, err := parseCloudEvent(v, field)
 		if err != nil {
@@ -61,7 +61,7 @@ func (q *appendRequest) batch(body []byte) error {
 
 func parseCloudEvent(v []byte, field string) (one keyed, err error) {
 	if one.key, one.event, err = cloudevents.ParseJSON(v); err != nil {
-		return one, refuse(field, "%s is no CloudEvent 1.0: %w", field, err)
+		return one, refuse(field, "%s is not a valid CloudEvent 1.0: %w", field, err)
 	}
 	return one, nil
 }
@@ -77,7 +77,7 @@ func (q *appendRequest) cloudEvents(events []keyed) error {
 				if q.form == formBatch {
 					field = place(e.place, field)
 				}
-				return refuse(field, "the subject is %.100q and the path's key is %.100q: leave the subject out, or post to /v1/topics/%s/events", e.key, q.path[1], q.path[0])
+				return refuse(field, "subject %.100q does not match key %.100q in the path; omit the subject, or post to /v1/topics/%s/events", e.key, q.path[1], q.path[0])
 			}
 			e.key = ""
 		}
@@ -89,7 +89,7 @@ func (q *appendRequest) cloudEvents(events []keyed) error {
 		streams[i] = append(streams[i], e)
 	}
 	if len(streams) > 1 && q.condition.header {
-		return refuse("If-Match", "a condition in a header is about one stream, and these events have %d subjects: use /v1/commits", len(streams))
+		return refuse("If-Match", "a conditional header applies to a single stream, but the events have %d subjects; use /v1/commits", len(streams))
 	}
 	q.places = streams
 	return nil
@@ -115,7 +115,7 @@ func (q *appendRequest) cloudCommit(traceparent string) *event.CommitSpec {
 // mode. Of the attributes only the type must be there.
 func (q *appendRequest) binary(body []byte, h http.Header) error {
 	if h.Get("Ce-Type") == "" {
-		return refuse("Ce-Type", "there is no header Ce-Type: with Content-Type %.80q the body is an event's data, and Ce-Type names what happened; for the fields in JSON send Content-Type: application/json", h.Get("Content-Type"))
+		return refuse("Ce-Type", "missing Ce-Type header: with Content-Type %.80q, the body is the event's data and Ce-Type is its type; to send events as JSON, use Content-Type: application/json", h.Get("Content-Type"))
 	}
 	line, err := attributes(h)
 	if err != nil {
@@ -137,7 +137,7 @@ func (q *appendRequest) binary(body []byte, h http.Header) error {
 // CloudEvent; other text is given its type.
 func dataOf(body []byte, declared string) (data []byte, contentType string, err error) {
 	if data, contentType, err = jsondata.Classify(body, declared); err != nil {
-		return nil, "", refuse("body", "the body %w", err)
+		return nil, "", refuse("body", "request body %w", err)
 	}
 	if contentType == jsondata.TypeText {
 		return data, contentType, nil
@@ -161,13 +161,13 @@ func attributes(h http.Header) ([]byte, error) {
 		case !isAttribute:
 			continue
 		case len(values) > 1:
-			return nil, refuse(name, "the header %.80q comes twice", name)
+			return nil, refuse(name, "duplicate header %.80q", name)
 		case attr == "specversion" && unquoteHeader(values[0]) != "1.0":
-			return nil, refuse(name, "Ce-Specversion is %.40q; only 1.0 is read", values[0])
+			return nil, refuse(name, "unsupported Ce-Specversion %.40q; use 1.0", values[0])
 		case attr == "specversion" || attr == "source" && values[0] == "":
 			continue
 		case slices.Contains([]string{"data", "data_base64", "datacontenttype"}, attr):
-			return nil, refuse(name, "the header %s is none of CloudEvents: the data is the body, its type Content-Type", name)
+			return nil, refuse(name, "header %s is not allowed; send the data in the body and its media type in Content-Type", name)
 		}
 		value, err := attributeValue(name, values[0])
 		if err != nil {
@@ -184,9 +184,9 @@ func attributeValue(name, header string) (string, error) {
 	value, err := url.PathUnescape(unquoteHeader(header))
 	switch {
 	case err != nil:
-		return "", refuse(name, "the header %.80q has a %% that is no encoding of a byte", name)
+		return "", refuse(name, "header %.80q contains a %% that is not valid percent-encoding", name)
 	case !utf8.ValidString(value):
-		return "", refuse(name, "the header %.80q is not valid UTF-8: write each byte of its UTF-8 in percent, as in caf%%C3%%A9", name)
+		return "", refuse(name, "header %.80q is not valid UTF-8; percent-encode its UTF-8 bytes, as in caf%%C3%%A9", name)
 	}
 	return value, nil
 }

@@ -53,7 +53,7 @@ func headerCondition(h http.Header) (x condition, err error) {
 	case err != nil || name == "":
 		return x, err
 	case name == ifNoneMatch && value != "*":
-		return x, refuse(name, `If-None-Match is %.80q; it takes only *, for a stream that must have no events`, value)
+		return x, refuse(name, `invalid If-None-Match %.80q: only * is supported, which requires an empty stream`, value)
 	case name == ifNoneMatch:
 		return condition{given: true, header: true, kind: event.None}, nil
 	case value == "*":
@@ -61,7 +61,7 @@ func headerCondition(h http.Header) (x condition, err error) {
 	}
 	revisions, ok := parseRevisions(value)
 	if !ok {
-		return x, refuse(name, `If-Match is %.80q; give a revision in quotes, like "5", or * for a stream that must have events`, value)
+		return x, refuse(name, `invalid If-Match %.80q: use a quoted revision such as "5", or * to require a non-empty stream`, value)
 	}
 	x = condition{given: true, header: true, exact: true, revision: revisions[0]}
 	if len(revisions) > 1 {
@@ -106,7 +106,7 @@ func oneCondition(h http.Header) (name, value string, err error) {
 	match, none := h[ifMatch], h[ifNoneMatch]
 	switch {
 	case len(match) > 0 && len(none) > 0:
-		return "", "", refuse(ifMatch, "give one condition: If-Match or If-None-Match")
+		return "", "", refuse(ifMatch, "If-Match and If-None-Match are mutually exclusive")
 	case len(match) > 0:
 		return ifMatch, strings.TrimSpace(strings.Join(match, ",")), nil
 	case len(none) > 0:

@@ -59,6 +59,6 @@ func (d *Door) foreign(r *http.Request) error {
 	if d.protect == nil || d.protect.Check(r) == nil {
 		return nil
 	}
-	return errs.New(errs.Forbidden, "a web page of another origin may change nothing here: to allow it, add the page's origin to the server's setting cors_origins").
+	return errs.New(errs.Forbidden, "cross-origin write denied; to allow it, add the page's origin to the server setting cors_origins").
 		With("reason", "cross_origin")
 }

@@ -42,13 +42,13 @@ func (d *Door) putCursor(w http.ResponseWriter, c *call) error {
 	case err != nil:
 		return err
 	case inHeader != nil && expect != nil:
-		return refuse("expected_position", "give the condition once: as If-Match or If-None-Match, or as expected_position")
+		return refuse("expected_position", "expected_position cannot be combined with If-Match or If-None-Match")
 	case inHeader != nil:
 		expect = inHeader
 	}
 	set, err := cursorsOf(c).SetCursor(c.Context(), &gestav1.SetCursorRequest{Name: c.path[0], Position: to, ExpectedPosition: expect})
 	if inHeader != nil && errs.CodeOf(err) == errs.Conflict {
-		return as(http.StatusPreconditionFailed, "the precondition failed", err)
+		return as(http.StatusPreconditionFailed, "precondition failed", err)
 	}
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (d *Door) readMove(w http.ResponseWriter, c *call) (to string, expect *stri
 		return "", nil, err
 	}
 	if contentType := c.Header.Get("Content-Type"); mediaType(contentType) != typeJSON {
-		return "", nil, as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Type", "Content-Type is %.80q; a cursor's position is told in %s", contentType, typeJSON))
+		return "", nil, as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Type", "unsupported Content-Type %.80q; send the cursor position as %s", contentType, typeJSON))
 	}
 	memory := newScratch()
 	defer memory.free()
@@ -87,7 +87,7 @@ func parseMove(body []byte) (to string, expect *string, err error) {
 	}
 	w, ok := jsonwalk.Object(body)
 	if !ok {
-		return "", nil, refuse("body", "the body must be a JSON object")
+		return "", nil, refuse("body", "body must be a JSON object")
 	}
 	given := map[string]*string{}
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
@@ -95,20 +95,20 @@ func parseMove(body []byte) (to string, expect *string, err error) {
 		_, twice := given[field]
 		switch {
 		case field != "position" && field != "expected_position":
-			return "", nil, refuse(field, "%s is not a field here: see /docs for those that are", field)
+			return "", nil, refuse(field, "unknown field %s; see /docs", field)
 		case twice:
-			return "", nil, refuse(field, "%s comes twice", field)
+			return "", nil, refuse(field, "duplicate field %s", field)
 		case isNull(value):
 			given[field] = nil
 		case !isString(value):
-			return "", nil, refuse(field, "%s must be text", field)
+			return "", nil, refuse(field, "%s must be a string", field)
 		default:
 			text := string(jsonwalk.Unquote(value))
 			given[field] = &text
 		}
 	}
 	if given["position"] == nil {
-		return "", nil, refuse("position", "position is missing: give one that an append or a read has told")
+		return "", nil, refuse("position", "position is required; use one returned by an append or a read")
 	}
 	return *given["position"], given["expected_position"], nil
 }
@@ -121,7 +121,7 @@ func (d *Door) deleteCursor(w http.ResponseWriter, c *call) error {
 	case err != nil:
 		return err
 	case condition != "":
-		return refuse(condition, "a cursor is deleted wherever it is: leave out %s", condition)
+		return refuse(condition, "%s is not supported when deleting a cursor", condition)
 	}
 	if _, err := cursorsOf(c).DeleteCursor(c.Context(), &gestav1.DeleteCursorRequest{Name: c.path[0]}); err != nil {
 		return err
@@ -140,11 +140,11 @@ func cursorCondition(h http.Header) (expect *string, err error) {
 	case name == ifNoneMatch && value == "*":
 		return new(string), nil
 	case name == ifNoneMatch:
-		return nil, refuse(name, "If-None-Match is %.80q; it takes only *, for a cursor that must not be there yet", value)
+		return nil, refuse(name, "invalid If-None-Match %.80q: only * is supported, which requires that the cursor does not exist", value)
 	}
 	positions, _ := parseTags(value)
 	if len(positions) != 1 {
-		return nil, refuse(name, `If-Match is %.80q; give one position in quotes, as the cursor's ETag tells it`, value)
+		return nil, refuse(name, `invalid If-Match %.80q: use one quoted position, as in the cursor's ETag`, value)
 	}
 	return &positions[0], nil
 }

@@ -135,7 +135,7 @@ func payloadOf(c *call, body []byte) (event.Payload, error) {
 	}
 	data, _, err := jsondata.Classify(body, cmp.Or(p.ContentType, typeJSON))
 	if err != nil {
-		return p, refuse("body", "the body %w", err)
+		return p, refuse("body", "request body %w", err)
 	}
 	p.Data = bytes.Clone(data)
 	return p, nil
@@ -151,9 +151,9 @@ func expectedRevision(c *call, q query) (x condition, err error) {
 	}
 	switch {
 	case x.given && q.has("expect"):
-		return x, refuse("expect", "give the condition once: as If-Match or If-None-Match, or as expect")
+		return x, refuse("expect", "expect cannot be combined with If-Match or If-None-Match")
 	case x.given && !x.exact && c.Header.Get(ifMatch) != "":
-		return x, refuse(ifMatch, `If-Match is *; an entity is expected at a revision, like "5"`)
+		return x, refuse(ifMatch, `If-Match: * is not supported for entities; use a revision such as "5"`)
 	case !q.has("expect") || q.text("expect") == "any":
 		return x, nil
 	case q.text("expect") == "none":
@@ -161,7 +161,7 @@ func expectedRevision(c *call, q query) (x condition, err error) {
 	}
 	n, err := strconv.ParseUint(q.text("expect"), 10, 64)
 	if err != nil {
-		return x, refuse("expect", "expect is %.40q; it is a revision, none or any", q.text("expect"))
+		return x, refuse("expect", "invalid expect %.40q: must be a revision, none or any", q.text("expect"))
 	}
 	return condition{given: true, exact: true, revision: n}, nil
 }
@@ -169,7 +169,7 @@ func expectedRevision(c *call, q query) (x condition, err error) {
 // failed makes 412 of a conflict that a header asked for.
 func (x condition) failed(err error) error {
 	if x.header && errs.CodeOf(err) == errs.Conflict {
-		return as(http.StatusPreconditionFailed, "the precondition failed", err)
+		return as(http.StatusPreconditionFailed, "precondition failed", err)
 	}
 	return err
 }
@@ -186,7 +186,7 @@ func idempotencyKey(h http.Header) (string, error) {
 		key = text
 	}
 	if len(keys) > 1 || key == "" {
-		return "", refuse("Idempotency-Key", "Idempotency-Key must be given once, and not be empty")
+		return "", refuse("Idempotency-Key", "Idempotency-Key must have exactly one non-empty value")
 	}
 	return key, nil
 }
@@ -204,7 +204,7 @@ func metadataOf(h http.Header) (pairs []event.Pair, err error) {
 	said := http.Header{"Ce-Type": {"command"}}
 	for name, values := range h {
 		if slices.Contains(eventsOwn, name) {
-			return nil, refuse(name, "%s is an attribute of events, and this is a command: its headers Ce-* are metadata, like Ce-Actor, and Idempotency-Key is its id", name)
+			return nil, refuse(name, "%s is an event attribute and is not allowed on a command; use Ce-* headers only for metadata such as Ce-Actor, and Idempotency-Key for the command ID", name)
 		}
 		if strings.HasPrefix(name, "Ce-") {
 			said[name] = values
@@ -244,10 +244,10 @@ func (d *Door) entityState(w http.ResponseWriter, c *call) error {
 	ask := &gateway.Question{Kind: c.path[0], Key: c.path[1], At: event.Point{Kind: event.End}, JSON: true}
 	switch {
 	case q.has("revision") && q.has("at"):
-		return refuse("at", "give one moment: revision or at")
+		return refuse("at", "revision and at are mutually exclusive")
 	case q.has("revision"):
 		if ask.Revision, err = strconv.ParseUint(q.text("revision"), 10, 64); err != nil || ask.Revision == 0 {
-			return refuse("revision", "revision is %.40q; it must be a number from 1", q.text("revision"))
+			return refuse("revision", "invalid revision %.40q: must be a positive integer", q.text("revision"))
 		}
 	case q.has("at"):
 		if ask.At, err = event.ParsePoint(q.text("at"), true); err != nil {

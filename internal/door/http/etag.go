@@ -42,8 +42,8 @@ func checkPreconditions(w http.ResponseWriter, h http.Header) (bool, error) {
 		return true, nil
 	}
 	if match := strings.Join(h[ifMatch], ","); match != "" && !matches(match, tag) {
-		return false, as(http.StatusPreconditionFailed, "the precondition failed",
-			errs.New(errs.Conflict, "If-Match is %.80q, and the ETag is %q: leave If-Match out to read what is there", match, tag))
+		return false, as(http.StatusPreconditionFailed, "precondition failed",
+			errs.New(errs.Conflict, "If-Match %.80q does not match ETag %q; omit If-Match to read the current version", match, tag))
 	}
 	if none := strings.Join(h[ifNoneMatch], ","); none != "" && matches(none, tag) {
 		w.Header().Del("Content-Type")

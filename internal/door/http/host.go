@@ -17,7 +17,7 @@ func (d *Door) disguised(r *http.Request) error {
 	if d.o.Private == nil || !fromBrowser(r.Header) || d.ownHost(r.Host) || !d.o.Private() {
 		return nil
 	}
-	return errs.New(errs.Forbidden, "a browser asks for the host %.80q, which could be a web page's name for this machine: use localhost or an address, or add the name to the server's setting http_hosts", r.Host).
+	return errs.New(errs.Forbidden, "browser request for host %.80q denied to prevent DNS rebinding; use localhost or an IP address, or add the name to the server setting http_hosts", r.Host).
 		With("reason", "host")
 }
 

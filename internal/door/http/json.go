@@ -14,7 +14,7 @@ import (
 func checkJSON(body []byte) ([]byte, error) {
 	text, err := jsondata.Parse(body)
 	if err != nil {
-		return nil, refuse("body", "the body %w", err)
+		return nil, refuse("body", "request body %w", err)
 	}
 	return bytes.TrimSpace(text), nil
 }

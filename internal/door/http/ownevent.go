@@ -30,14 +30,14 @@ func (x envelope) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte
 		recorded = x.json(recorded)
 	}
 	if err := eventwire.AliasRecorded(recorded, view); err != nil {
-		return dst, errs.New(errs.Corrupt, "a recorded event cannot be read: %w", err)
+		return dst, errs.New(errs.Corrupt, "cannot decode stored event: %w", err)
 	}
 	if !x.cloud {
 		return x.own(dst, view), nil
 	}
 	grown, err := cloudevents.AppendJSON(dst, view)
 	if err != nil {
-		return dst, fmt.Errorf("an event cannot be written as a CloudEvent: %w", err)
+		return dst, fmt.Errorf("cannot encode event as a CloudEvent: %w", err)
 	}
 	return grown, nil
 }

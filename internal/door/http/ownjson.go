@@ -24,7 +24,7 @@ func (q *appendRequest) ownRequest(body []byte) error {
 	allowed := q.scope.allows()
 	w, ok := jsonwalk.Object(body)
 	if !ok {
-		return refuse("body", "the body must be a JSON object with some of %s", allowed.listed())
+		return refuse("body", "body must be a JSON object; allowed fields: %s", allowed.listed())
 	}
 	if q.scope == scopeCommit {
 		return q.ownCommit(w)
@@ -63,7 +63,7 @@ func (q *appendRequest) ownCommit(w jsonwalk.Members) error {
 func (q *appendRequest) ownStreams(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
-		return refuse("streams", "streams must be a list")
+		return refuse("streams", "streams must be an array")
 	}
 	for q.stream = 0; ; q.stream++ {
 		one, ok := list.Next()
@@ -110,10 +110,10 @@ func (q *appendRequest) ownMember(m members, value []byte) error {
 	case memberExpectation:
 		x, ok := parseExpectation(value)
 		if !ok {
-			return q.refuse("expectation", `is %.60s; use a revision, "any", "none" or "exists"`, value)
+			return q.refuse("expectation", `has invalid value %.60s; use a revision, "any", "none" or "exists"`, value)
 		}
 		if q.condition.given {
-			return q.refuse("expectation", "is given beside If-Match or If-None-Match: give one of them")
+			return q.refuse("expectation", "cannot be combined with If-Match or If-None-Match")
 		}
 		q.out.Expect(x.expect().OnWire())
 		return nil
@@ -152,7 +152,7 @@ func (q *appendRequest) ownText(number uint32, name string, value []byte) error 
 func (q *appendRequest) ownEvents(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
-		return q.refuse("events", "must be a list")
+		return q.refuse("events", "must be an array")
 	}
 	for q.event = 0; ; q.event++ {
 		one, ok := list.Next()
@@ -196,14 +196,14 @@ func (q *appendRequest) ownEvent(w jsonwalk.Members) error {
 		}
 	}
 	if seen&(memberData|memberDataBase64) == memberData|memberDataBase64 {
-		return q.refuse("data_base64", "is given beside data: give one of them")
+		return q.refuse("data_base64", "cannot be combined with data")
 	}
 	if data == nil {
 		return nil
 	}
 	if isString(data) && !isJSONType(string(contentType)) { // then it stands for its text
 		if data = jsonwalk.Unquote(data); !utf8.Valid(data) {
-			return q.refuse("data", "has half of a character: a surrogate without the other")
+			return q.refuse("data", "contains an unpaired UTF-16 surrogate")
 		}
 	}
 	q.out.Part(5, &data)
@@ -231,7 +231,7 @@ func (q *appendRequest) ownEventMember(m members, v []byte) error {
 	case memberSchemaVersion:
 		version, err := strconv.ParseUint(string(v), 10, 32)
 		if err != nil {
-			return q.refuse("schema_version", "is %.40s; it must be a whole number from 0 to 4294967295", v)
+			return q.refuse("schema_version", "must be an integer from 0 to 4294967295, got %.40s", v)
 		}
 		wire.Number(&q.out, 3, &version)
 		return nil
@@ -271,7 +271,7 @@ func (q *appendRequest) ownBase64(v []byte) error {
 		return dst
 	})
 	if err != nil {
-		return q.refuse("data_base64", "is not base64 (the standard alphabet, with padding): %w", err)
+		return q.refuse("data_base64", "is not valid base64 (standard alphabet, with padding): %w", err)
 	}
 	return nil
 }
@@ -283,7 +283,7 @@ func (q *appendRequest) ownMetadata(v []byte) error {
 	}
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
 		if !isString(value) {
-			return q.refuse("metadata", "has the entry %.80q that is not a string", name)
+			return q.refuse("metadata", "entry %.80q must be a string", name)
 		}
 		name, value = jsonwalk.UnquoteName(name), jsonwalk.Unquote(value)
 		q.out.Open(8, true)
@@ -297,7 +297,7 @@ func (q *appendRequest) ownMetadata(v []byte) error {
 func (q *appendRequest) ownTags(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
-		return q.refuse("tags", "must be a list of strings")
+		return q.refuse("tags", "must be an array of strings")
 	}
 	for i := 0; ; i++ {
 		tag, ok := list.Next()
@@ -375,9 +375,9 @@ func (q *appendRequest) admit(seen *members, allowed members, name []byte) (memb
 	m := memberNames[string(jsonwalk.UnquoteName(name))] & allowed
 	switch {
 	case m == 0:
-		return 0, q.refuse(shown(name), "is not a field here; there are %s", allowed.listed())
+		return 0, q.refuse(shown(name), "is not a known field; allowed fields: %s", allowed.listed())
 	case *seen&m != 0:
-		return 0, q.refuse(shown(name), "comes twice")
+		return 0, q.refuse(shown(name), "is specified more than once")
 	}
 	*seen |= m
 	return m, nil

@@ -23,16 +23,16 @@ func repeated(name string) bool { return name == "type" || name == "tag" }
 func parseQuery(r *http.Request, allowed ...string) (query, error) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, refuse("query", "the query is malformed: %w", err)
+		return nil, refuse("query", "malformed query string: %w", err)
 	}
 	for name, given := range values {
 		switch {
 		case !slices.Contains(allowed, name):
-			return nil, refuse(strings.ToValidUTF8(name, ""), "there is no parameter %.80q here; there are: %s", name, cmp.Or(strings.Join(allowed, ", "), "none"))
+			return nil, refuse(strings.ToValidUTF8(name, ""), "unknown parameter %.80q; allowed parameters: %s", name, cmp.Or(strings.Join(allowed, ", "), "none"))
 		case len(given) > 1 && !repeated(name):
-			return nil, refuse(name, "the parameter %s is given twice", name)
+			return nil, refuse(name, "duplicate parameter %s", name)
 		case !utf8.ValidString(strings.Join(given, ",")):
-			return nil, refuse(name, "the parameter %s is not valid UTF-8: write each byte of its UTF-8 in percent, as in caf%%C3%%A9", name)
+			return nil, refuse(name, "parameter %s is not valid UTF-8; percent-encode its UTF-8 bytes, as in caf%%C3%%A9", name)
 		}
 	}
 	return query(values), nil
@@ -51,7 +51,7 @@ func (q query) boolean(name string, otherwise bool) (bool, error) {
 	case v == "false":
 		return false, nil
 	default:
-		return false, refuse(name, "%s is %.40q; it is true or false", name, v)
+		return false, refuse(name, "%s must be true or false, got %.40q", name, v)
 	}
 }
 
@@ -62,7 +62,7 @@ func (q query) limit(otherwise uint64) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(q.text("limit"), 10, 64)
 	if err != nil || n == 0 {
-		return 0, refuse("limit", "limit is %.40q; it must be a number from 1", q.text("limit"))
+		return 0, refuse("limit", "limit must be a positive integer, got %.40q", q.text("limit"))
 	}
 	return n, nil
 }
@@ -70,7 +70,7 @@ func (q query) limit(otherwise uint64) (uint64, error) {
 func (q query) page(otherwise uint64) (uint64, error) {
 	n, err := q.limit(otherwise)
 	if n > gateway.LargestPage {
-		return 0, errs.New(errs.TooLarge, "limit is %d; a page has at most %d", n, gateway.LargestPage).With("field", "limit").With("max", strconv.Itoa(gateway.LargestPage))
+		return 0, errs.New(errs.TooLarge, "limit %d exceeds the maximum page size of %d", n, gateway.LargestPage).With("field", "limit").With("max", strconv.Itoa(gateway.LargestPage))
 	}
 	return n, err
 }

@@ -48,7 +48,7 @@ func (d *Door) readTopic(w http.ResponseWriter, c *call) error {
 func (d *Door) readShard(w http.ResponseWriter, c *call) error {
 	n, err := strconv.ParseUint(c.path[0], 10, 32)
 	if err != nil {
-		return refuse("shard", "%.80q is no shard's number", c.path[0])
+		return refuse("shard", "invalid shard number %.80q", c.path[0])
 	}
 	return d.read(w, c, reading{spec: event.ReadSpec{Scope: event.ScopeAll}, shard: uint32(n)}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
 		"order")
@@ -113,7 +113,7 @@ func (r *reading) direction(q query) (err error) {
 	case "backwards":
 		r.spec.Backwards = true
 	default:
-		return refuse("direction", "direction is %.40q; it is forwards or backwards", v)
+		return refuse("direction", "direction must be forwards or backwards, got %.40q", v)
 	}
 	if r.spec.Follow, err = q.boolean("follow", r.shape == shapeStream && !r.spec.Backwards); err != nil {
 		return err
@@ -123,9 +123,9 @@ func (r *reading) direction(q query) (err error) {
 	}
 	switch {
 	case r.spec.Follow && r.spec.Backwards:
-		return refuse("follow", "a read that goes backwards cannot follow: drop one of the two")
+		return refuse("follow", "follow cannot be combined with a backwards read")
 	case r.spec.Follow && r.shape != shapeLines && r.shape != shapeStream:
-		return refuse("follow", "a page cannot follow: ask for %s or %s in Accept", typeStream, typeLines)
+		return refuse("follow", "follow requires a streaming response; set Accept to %s or %s", typeStream, typeLines)
 	}
 	return nil
 }
@@ -138,10 +138,10 @@ func (r *reading) order(q query) error {
 	case "recorded":
 		r.spec.Order = event.ByRecorded
 	default:
-		return refuse("order", "order is %.40q; it is shard or recorded", v)
+		return refuse("order", "order must be shard or recorded, got %.40q", v)
 	}
 	if r.spec.Order == event.ByRecorded && r.spec.Follow {
-		return refuse("order", "a read in the order of recorded times cannot follow: drop one of the two")
+		return refuse("order", "follow cannot be combined with order=recorded")
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (r *reading) schema(c *call, q query) error {
 	case v == "latest":
 		r.spec.Latest = c.gate.Latest()
 	default:
-		return refuse("schema", "schema is %.40q; it is stored or latest", v)
+		return refuse("schema", "schema must be stored or latest, got %.40q", v)
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (r *reading) envelope(q query) error {
 		r.as.cloud = true
 	case v == "gesta" && r.shape != shapeBatch:
 	default:
-		return refuse("envelope", "envelope is %.40q; it is gesta or cloudevents, and a batch of CloudEvents is of these", v)
+		return refuse("envelope", "invalid envelope %.40q: must be gesta or cloudevents, and cloudevents for a CloudEvents batch", v)
 	}
 	return nil
 }
@@ -186,9 +186,9 @@ func (r *reading) from(c *call, q query) (err error) {
 	}
 	switch {
 	case r.spec.Scope == event.ScopeTopic && r.spec.From.Kind == event.Number:
-		return refuse("from", "a topic has no revisions to start at; use start, end, pos:, time: or a stream of the topic")
+		return refuse("from", "cannot start a topic read at a revision; use start, end, pos: or time:, or read a single stream")
 	case r.spec.Scope != event.ScopeStream && r.spec.From.Kind == event.AtID:
-		return refuse("from", "an event is found by its id in a stream only: read /v1/streams/TOPIC/KEY/events")
+		return refuse("from", "starting at an event ID requires a stream read; use /v1/streams/TOPIC/KEY/events")
 	}
 	return nil
 }
@@ -198,7 +198,7 @@ var parameterOf = map[string]string{"types": "type", "tags": "tag", "key_prefix"
 
 func (r *reading) filter(c *call, q query) error {
 	if q.has("where") && q.text("where") == "" {
-		return refuse("where", "where is empty; leave it out for all events")
+		return refuse("where", "where must not be empty; omit it to read all events")
 	}
 	err := c.gate.Narrow(&r.spec, gateway.Filter{Types: q["type"], KeyPrefix: q.text("key_prefix"), Tags: q["tag"], Where: q.text("where")})
 	if err != nil {

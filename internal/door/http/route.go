@@ -80,7 +80,7 @@ func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := call{Request: r, who: callerOf(r)}
 	d.awaitBody(w, r)
 	if grpcCall(r) {
-		writeProblem(w, errs.New(errs.Invalid, "this is the HTTP port, and the call is gRPC: use the gRPC address (by default port 7070)"))
+		writeProblem(w, errs.New(errs.Invalid, "received a gRPC call on the HTTP port; use the gRPC address (port 7070 by default)"))
 		return
 	}
 	if err := d.disguised(r); err != nil {
@@ -123,7 +123,7 @@ func (d *Door) fail(w http.ResponseWriter, c *call, found *route, err error) {
 
 func (d *Door) answer(w http.ResponseWriter, c *call, found *route) error {
 	if found == nil {
-		return errs.New(errs.NotFound, "there is nothing at %.200q; see / for what there is", c.URL.Path)
+		return errs.New(errs.NotFound, "no route for %.200q; GET / lists the available routes", c.URL.Path)
 	}
 	handle := found.handler(c.Method)
 	if handle == nil {
@@ -133,7 +133,7 @@ func (d *Door) answer(w http.ResponseWriter, c *call, found *route) error {
 			w.WriteHeader(http.StatusNoContent)
 			return nil
 		}
-		return as(http.StatusMethodNotAllowed, "method not allowed", errs.New(errs.Invalid, "%s does not take %.20q; it takes %s", found.pattern, c.Method, allowed))
+		return as(http.StatusMethodNotAllowed, "method not allowed", errs.New(errs.Invalid, "%s does not support method %.20q; allowed methods: %s", found.pattern, c.Method, allowed))
 	}
 	if found.log {
 		if c.gate = d.gate.Load(); c.gate == nil {

@@ -29,4 +29,4 @@ func (d *Door) serve(w http.ResponseWriter, c *call, found *route, handle handle
 }
 
 // errCutOff is what is told of an answer that was broken off so that nobody takes it for whole.
-var errCutOff = errs.New(errs.Unavailable, "the answer was cut off")
+var errCutOff = errs.New(errs.Unavailable, "response aborted")

@@ -49,7 +49,7 @@ func about[Q any, A proto.Message, P interface {
 	return func(ctx context.Context, find func(shard uint32) (event.Log, error), body []byte) (proto.Message, error) {
 		q := P(new(Q))
 		if proto.Unmarshal(body, q) != nil {
-			return nil, malformed("a question about a shard")
+			return nil, malformed("a shard request")
 		}
 		s, err := find(q.GetShard())
 		if err != nil {
@@ -99,7 +99,7 @@ func answerEvents(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*pee
 
 func answerCounts(ctx context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	if q.GetBuckets() > largestBody/16 {
-		return nil, errs.New(errs.TooLarge, "%d counts do not fit into an answer", q.GetBuckets())
+		return nil, errs.New(errs.TooLarge, "%d buckets exceed the response size limit", q.GetBuckets())
 	}
 	counts, err := s.Counts(ctx, q.GetTopic(), time.Unix(0, int64(q.GetFromUnixNanos())).UTC(), time.Unix(0, int64(q.GetToUnixNanos())).UTC(), int(q.GetBuckets()))
 	return &peerv1.ShardAnswer{Counts: counts}, err

@@ -41,7 +41,7 @@ func (t *Transport) CallAddr(ctx context.Context, addr, method string, body []by
 	defer func() { _ = conn.Close() }()
 	answer, err := t.call(ctx, conn, 0, addr, method, body)
 	if err != nil && slices.ContainsFunc(strangeSigns, func(sign string) bool { return strings.Contains(err.Error(), sign) }) {
-		return nil, errs.New(errs.Unavailable, "%s does not speak the peer protocol: it must be the address that the other node has as --peer-listen, not one for clients", addr)
+		return nil, errs.New(errs.Unavailable, "%s does not serve the peer protocol; use the other node's --peer-listen address, not its client address", addr)
 	}
 	return answer, err
 }
@@ -51,7 +51,7 @@ var strangeSigns = []string{"unknown service gesta.peer.", "looked like an HTTP/
 
 func (t *Transport) call(ctx context.Context, conn *grpc.ClientConn, to uint64, name, method string, body []byte) ([]byte, error) {
 	if len(body) > largestBody {
-		return nil, errs.New(errs.TooLarge, "%s: a call to a node has %d bytes; it may have %d", method, len(body), largestBody)
+		return nil, errs.New(errs.TooLarge, "%s: peer request of %d bytes exceeds the limit of %d", method, len(body), largestBody)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -64,16 +64,16 @@ func (t *Transport) call(ctx context.Context, conn *grpc.ClientConn, to uint64, 
 	case err == nil:
 		return a.GetBody(), nil
 	case used.Addr == nil: // it never had a connection
-		return nil, broken(err, errs.Unavailable, "%s: node %s cannot be reached; nothing was done", method, name)
+		return nil, broken(err, errs.Unavailable, "%s: node %s is unreachable; the request was not sent", method, name)
 	}
-	return nil, broken(err, errs.UnknownOutcome, "%s: node %s did not answer; it may have been done", method, name)
+	return nil, broken(err, errs.UnknownOutcome, "%s: node %s did not respond; the request may have been applied", method, name)
 }
 
 // Call answers a question.
 func (s server) Call(ctx context.Context, q *peerv1.CallRequest) (*peerv1.CallResponse, error) {
 	body, err := s.t.o.Handler.Call(ctx, caller(ctx), q.GetMethod(), q.GetBody())
 	if err == nil && len(body) > largestBody {
-		err = errs.New(errs.TooLarge, "%s: the answer has %d bytes; it may have %d: ask for less", q.GetMethod(), len(body), largestBody)
+		err = errs.New(errs.TooLarge, "%s: response of %d bytes exceeds the limit of %d; request less data", q.GetMethod(), len(body), largestBody)
 	}
 	if err != nil {
 		return nil, err

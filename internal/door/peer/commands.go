@@ -47,7 +47,7 @@ func (in *intake) execute(w *forwarded) {
 	in.open(size)
 	done := func(answer []byte, err error) {
 		if most := in.t.largestFrame() / 2; len(answer) > most {
-			err = errs.New(errs.UnknownOutcome, "the command was executed, but its answer has %d bytes, and %d fit between two nodes: ask for less, or ask the node that runs the entity", len(answer), most)
+			err = errs.New(errs.UnknownOutcome, "command was executed, but its response of %d bytes exceeds the peer limit of %d; request less data, or connect to the node that owns the entity", len(answer), most)
 		}
 		if answer == nil {
 			answer = []byte{} // it is an answer, too

@@ -29,9 +29,9 @@ func (t *Transport) Submit(to uint64, shard uint32, calls []*event.Call) {
 		c.parcel = parcel{size: call.Commit.Bytes, deadline: call.Deadline, cargo: c}
 		switch {
 		case err != nil:
-			c.end(&reply{err: errs.New(errs.NoLeader, "the shard's leader cannot be reached; nothing was written: %w", err)})
+			c.end(&reply{err: errs.New(errs.NoLeader, "shard leader is unreachable; nothing was written: %w", err)})
 		case cameFromPeer(call):
-			c.end(&reply{err: errs.New(errs.NoLeader, "the commit was forwarded here and this node does not lead its shard any more; nothing was written: try again")})
+			c.end(&reply{err: errs.New(errs.NoLeader, "commit was forwarded to a node that no longer leads its shard; nothing was written, retry")})
 		default:
 			parcels = append(parcels, &c.parcel)
 		}
@@ -46,7 +46,7 @@ func (t *Transport) Submit(to uint64, shard uint32, calls []*event.Call) {
 // but may be out of reach.
 func (t *Transport) Recall(to uint64, shard uint32) {
 	if l := t.link(to); l != nil {
-		l.commits.giveUp(func(p *parcel) bool { return p.cargo.(*commit).shard == shard }, errors.New("another node leads the shard now"))
+		l.commits.giveUp(func(p *parcel) bool { return p.cargo.(*commit).shard == shard }, errors.New("shard leader changed"))
 	}
 }
 

@@ -109,9 +109,9 @@ func splitCalls(b []byte, calls []forwarded) ([]forwarded, error) {
 			return calls, malformed("a message")
 		case !f.Is(1, wire.Bytes):
 			return calls, errs.New(errs.Unsupported,
-				"a frame of commits has a field that this release does not know: upgrade this node")
+				"commit frame has a field that this version does not support; upgrade this node")
 		case len(calls) == mostCalls:
-			return calls, errs.New(errs.TooLarge, "a frame has more than %d commits", mostCalls)
+			return calls, errs.New(errs.TooLarge, "frame exceeds the limit of %d commits", mostCalls)
 		}
 		calls = append(calls, splitCall(f.Bytes))
 		b = rest
@@ -152,13 +152,13 @@ func (w *forwarded) dress(c *event.Commit, lim *limits.Limits) error {
 	c.RestsOn, c.NewLife, c.Reply, c.State = w.rests, append(c.NewLife, w.lives...), w.reply, w.state
 	if c.Reply != nil {
 		if n := len(c.Reply.Data); n > lim.ReplyBytes {
-			return tooMuch("a reply", n, "reply_bytes", lim.ReplyBytes)
+			return tooMuch("reply", n, "reply_bytes", lim.ReplyBytes)
 		}
 		c.Bytes += len(c.Reply.Data)
 	}
 	if c.State != nil {
 		if n := len(c.State.Data); n > lim.StateBytes {
-			return tooMuch("a state", n, "state_bytes", lim.StateBytes)
+			return tooMuch("state", n, "state_bytes", lim.StateBytes)
 		}
 		c.Bytes += len(c.State.Data)
 	}
@@ -174,7 +174,7 @@ func (w *forwarded) dressEarlier(c *event.Commit, lim *limits.Limits) error {
 	}
 	for i := range w.states {
 		if n := len(w.states[i].Data); n > lim.StateBytes {
-			return tooMuch("a state", n, "state_bytes", lim.StateBytes)
+			return tooMuch("state", n, "state_bytes", lim.StateBytes)
 		}
 	}
 	c.EarlierStates = w.states
@@ -183,5 +183,5 @@ func (w *forwarded) dressEarlier(c *event.Commit, lim *limits.Limits) error {
 }
 
 func tooMuch(what string, n int, limit string, most int) error {
-	return errs.New(errs.TooLarge, "%s has %d bytes, and %s is %d", what, n, limit, most).With("limit", limit)
+	return errs.New(errs.TooLarge, "%s has %d bytes, exceeding the %s limit of %d", what, n, limit, most).With("limit", limit)
 }

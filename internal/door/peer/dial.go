@@ -57,7 +57,7 @@ func (t *Transport) dial(addr string, class Class) (*grpc.ClientConn, error) {
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(rpc.NewCodec(pool)), grpc.MaxCallRecvMsgSize(t.largestFrame()), grpc.MaxCallSendMsgSize(int(limits.GiB))),
 	)...)
 	if err != nil {
-		return nil, errs.New(errs.Unavailable, "the address %q of a node cannot be used: %w", addr, err)
+		return nil, errs.New(errs.Unavailable, "invalid peer address %q: %w", addr, err)
 	}
 	return c, nil
 }

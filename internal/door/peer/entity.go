@@ -62,7 +62,7 @@ func (r *RemoteShard) Look(ctx context.Context, looks []*event.Look) error {
 		return err
 	}
 	if len(a.GetLooked()) != len(looks) {
-		return malformed("an answer about streams")
+		return malformed("a stream lookup response")
 	}
 	for i, got := range a.GetLooked() {
 		if err := takeLooked(looks[i], got); err != nil {
@@ -77,7 +77,7 @@ func takeLooked(l *event.Look, got *peerv1.Looked) error {
 	for _, k := range got.GetKnown() {
 		known := event.Known{Place: int(k.GetPlace()), Outcome: outcomeOf(k.GetOutcome())}
 		if int(k.GetPlace()) >= len(l.IDs) || len(known.Outcome.Streams) == 0 || copy(known.Digest[:], k.GetDigest()) != len(known.Digest) {
-			return malformed("what became of a command")
+			return malformed("a command result")
 		}
 		l.Known = append(l.Known, known)
 	}

@@ -28,7 +28,7 @@ type line struct {
 }
 
 // errReplaced ends a line.
-var errReplaced = errors.New("a newer connection of this node took the place of this one")
+var errReplaced = errors.New("connection was replaced by a newer one from the same node")
 
 // Exchange takes messages of one class from one peer.
 func (s server) Exchange(stream grpc.BidiStreamingServer[peerv1.ExchangeRequest, peerv1.ExchangeResponse]) error {
@@ -72,7 +72,7 @@ func (t *Transport) alone(from Peer) error {
 	defer t.mu.RUnlock()
 	for key, other := range t.inbound {
 		if other.from.Node == from.Node && key.from != from.Incarnation {
-			return refusal(errs.Conflict, "node", "node %s is connected as incarnation %s, and came as %s too: give each node a name of its own, and remove the lost one before its folder is made anew",
+			return refusal(errs.Conflict, "node", "node %s is connected as incarnation %s and is also connecting as %s; give each node a unique ID, and remove a lost node before recreating its data directory",
 				from.Node, hex(key.from), hex(from.Incarnation))
 		}
 	}
@@ -170,7 +170,7 @@ func (t *Transport) mine(from Peer, ms []*raftpb.Message) []*raftpb.Message {
 		}
 	}
 	if len(kept) < len(ms) {
-		t.once.warn("misdirected "+hex(from.Incarnation), "messages for another replica came and were dropped", "node", from.Node, "incarnation", hex(from.Incarnation))
+		t.once.warn("misdirected "+hex(from.Incarnation), "dropped messages addressed to another replica", "node", from.Node, "incarnation", hex(from.Incarnation))
 	}
 	return kept
 }

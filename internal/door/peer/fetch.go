@@ -70,7 +70,7 @@ func (f *File) begin(from Resume) error {
 	}
 	f.size, f.offset, f.identity = int64(first.GetSize()), int64(first.GetOffset()), first.GetIdentity()
 	if f.offset != from.Offset || f.size < f.offset || len(from.Identity) > 0 && !bytes.Equal(from.Identity, f.identity) {
-		return fmt.Errorf("fetch %s: %w", f.name, malformed("a file"))
+		return fmt.Errorf("fetch %s: %w", f.name, malformed("a file header"))
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (f *File) Next() ([]byte, error) {
 		return nil, fmt.Errorf("fetch %s: %w", f.name, err)
 	}
 	if int64(c.offset) != f.offset || len(c.data) == 0 || int64(len(c.data)) > f.size-f.offset || crc32.Checksum(c.data, castagnoli) != c.checksum {
-		return nil, errs.New(errs.Corrupt, "a chunk of %s was damaged on its way, at byte %d: fetch again from there", f.name, f.offset).With("file", f.name).With("offset", strconv.FormatInt(f.offset, 10))
+		return nil, errs.New(errs.Corrupt, "chunk of %s at byte %d was corrupted in transit; fetch again from that offset", f.name, f.offset).With("file", f.name).With("offset", strconv.FormatInt(f.offset, 10))
 	}
 	f.offset += int64(len(c.data))
 	if told := f.t.o.Listener.Fetched; told != nil {
@@ -110,8 +110,8 @@ func (f *File) Next() ([]byte, error) {
 
 // cutOff is why a file did not come to its end.
 func (f *File) cutOff(err error) error {
-	if err = f.pull.ended(err, "a fetch"); errors.Is(err, io.EOF) {
-		return errs.New(errs.Unavailable, "node %s ended it at byte %d of %d; try again from there", hex(f.pull.to), f.offset, f.size)
+	if err = f.pull.ended(err, "fetch"); errors.Is(err, io.EOF) {
+		return errs.New(errs.Unavailable, "node %s ended the transfer at byte %d of %d; retry from that offset", hex(f.pull.to), f.offset, f.size)
 	}
 	return err
 }
@@ -133,7 +133,7 @@ func decodeChunk(b []byte) (c chunk, err error) {
 	for len(b) > 0 {
 		number, kind, n := protowire.ConsumeTag(b)
 		if n < 0 {
-			return c, malformed("a chunk of a file")
+			return c, malformed("a file chunk")
 		}
 		b = b[n:]
 		switch {
@@ -147,7 +147,7 @@ func decodeChunk(b []byte) (c chunk, err error) {
 			n = protowire.ConsumeFieldValue(number, kind, b)
 		}
 		if n < 0 {
-			return c, malformed("a chunk of a file")
+			return c, malformed("a file chunk")
 		}
 		b = b[n:]
 	}
@@ -187,11 +187,11 @@ func (s server) Fetch(q *peerv1.FetchRequest, stream grpc.ServerStreamingServer[
 func fits(q *peerv1.FetchRequest, src Source) error {
 	switch {
 	case q.GetOffset() > uint64(src.Size()):
-		return errs.New(errs.Invalid, "%s has %d bytes, and byte %d was asked for", q.GetName(), src.Size(), q.GetOffset()).With("field", "offset")
+		return errs.New(errs.Invalid, "%s has %d bytes, so offset %d is out of range", q.GetName(), src.Size(), q.GetOffset()).With("field", "offset")
 	case len(src.Identity()) > largestIdentity:
-		return errs.New(errs.Internal, "%s has an identity of %d bytes; it may have %d", q.GetName(), len(src.Identity()), largestIdentity)
+		return errs.New(errs.Internal, "%s has an identity of %d bytes, exceeding the limit of %d", q.GetName(), len(src.Identity()), largestIdentity)
 	case len(q.GetIdentity()) > 0 && !bytes.Equal(q.GetIdentity(), src.Identity()):
-		return errs.New(errs.Gone, "%s is another file than it was: begin anew", q.GetName()).With("file", q.GetName())
+		return errs.New(errs.Gone, "%s has changed; restart the transfer", q.GetName()).With("file", q.GetName())
 	}
 	return nil
 }
@@ -208,7 +208,7 @@ func (t *Transport) sendChunk(stream grpc.ServerStream, src Source, offset int64
 		if err == nil || errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}
-		return errs.New(errs.Corrupt, "it cannot be read at byte %d: %w", offset, err).With("offset", strconv.FormatInt(offset, 10))
+		return errs.New(errs.Corrupt, "cannot read at byte %d: %w", offset, err).With("offset", strconv.FormatInt(offset, 10))
 	}
 	*b = protowire.AppendFixed32(append(*b, 5<<3|5), crc32.Checksum((*b)[at:at+n], castagnoli))
 	if err := stream.SendMsg(sealed(b)); err != nil {

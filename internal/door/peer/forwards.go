@@ -107,13 +107,13 @@ func (f *forwards) admit(size int) error {
 	case f.closed:
 		return f.notSent(errClosed)
 	case f.bytes > 0 && f.bytes+int64(size) > limit:
-		return errs.New(errs.Busy, "%d bytes are on their way to %s, and in_flight_bytes is %d; nothing was written: try again later", f.bytes, f.whom, limit).With("limit", "in_flight_bytes")
+		return errs.New(errs.Busy, "%d bytes are in flight to %s (in_flight_bytes is %d); nothing was written, retry later", f.bytes, f.whom, limit).With("limit", "in_flight_bytes")
 	}
 	return nil
 }
 
 func (f *forwards) notSent(why error) error {
-	return errs.New(f.unsent, "%s cannot be reached; nothing was written: try again: %w", f.whom, why)
+	return errs.New(f.unsent, "%s is unreachable; nothing was written, retry: %w", f.whom, why)
 }
 
 // run forwards until the stream breaks or the peer takes no more, and ends what is then left.
@@ -148,7 +148,7 @@ func (f *forwards) end(left []*parcel, why error) {
 	for _, p := range left {
 		err := f.notSent(why)
 		if p.sent {
-			err = errs.New(errs.UnknownOutcome, "%s did not answer; it may have been written: repeat it with the same id: %w", f.whom, why)
+			err = errs.New(errs.UnknownOutcome, "%s did not respond; the write may have been committed, so retry with the same ID: %w", f.whom, why)
 		}
 		p.end(&reply{err: err})
 	}
@@ -284,7 +284,7 @@ func (f *forwards) replied(r *reply) {
 
 // errUnclear is for an answer that is none.
 func errUnclear() error {
-	return errs.New(errs.UnknownOutcome, "the other node's answer cannot be understood; it may have been written: repeat it with the same id, and see that all nodes are of one release")
+	return errs.New(errs.UnknownOutcome, "cannot decode the peer's response; the write may have been committed, so retry with the same ID, and check that all nodes run the same release")
 }
 
 // leave tells when nothing is left after the end. f.mu is held.

@@ -111,7 +111,7 @@ type delivery struct {
 }
 
 func malformed(what string) error {
-	return errs.New(errs.Invalid, "%s from a node is malformed: are all nodes of one release, or two that follow each other?", what)
+	return errs.New(errs.Invalid, "cannot decode %s from a peer; check that all nodes run the same or consecutive releases", what)
 }
 
 // decodeExchange takes an ExchangeRequest apart. Unknown fields are passed over: what a message must be understood by
@@ -122,7 +122,7 @@ func decodeExchange(b []byte) (x exchanged, err error) {
 		class, given := uint64(0), false
 		if wire.Optional(&c, 1, &class, &given); given {
 			if class == 0 || class > uint64(Log)+1 {
-				return x, malformed("a class of messages")
+				return x, malformed("a message class")
 			}
 			x.class = Class(class - 1)
 		}
@@ -160,7 +160,7 @@ func (x *exchanged) envelope(c *wire.Codec) {
 	}
 	m := new(raftpb.Message)
 	if message == nil || proto.Unmarshal(message, m) != nil {
-		c.Fail(malformed("a message of Raft"))
+		c.Fail(malformed("a Raft message"))
 		return
 	}
 	x.add(group, m)

@@ -57,7 +57,7 @@ func helloOf(md metadata.MD) (*peerv1.Hello, error) {
 	told := md.Get(helloHeader)
 	h := new(peerv1.Hello)
 	if len(told) != 1 || proto.Unmarshal([]byte(told[0]), h) != nil || h.GetIncarnation() == 0 {
-		return nil, refusal(errs.Invalid, "protocol", "this is the port for the cluster's nodes, and a call without a node's hello came: clients connect to the other one")
+		return nil, refusal(errs.Invalid, "protocol", "received a request without a peer handshake on the peer port; clients must use the client port")
 	}
 	return h, nil
 }
@@ -91,19 +91,19 @@ func (t *Transport) accepts(h *peerv1.Hello, open bool) error {
 	self := t.self.Load()
 	switch {
 	case h.GetProtocol() < oldestProtocol || h.GetOldestProtocol() > protocol:
-		return refusal(errs.Unsupported, "protocol", "node %s (%s) speaks versions %d to %d of the nodes' protocol and node %s (%s) %d to %d: upgrade the older one, one release at a time",
+		return refusal(errs.Unsupported, "protocol", "node %s (%s) supports peer protocol versions %d to %d, but node %s (%s) supports %d to %d; upgrade the older node, one release at a time",
 			h.GetNode(), h.GetVersion(), h.GetOldestProtocol(), h.GetProtocol(), self.Node, self.Version, oldestProtocol, protocol)
 	case !open && (h.GetCluster() == "") != (self.Cluster == ""):
-		return refusal(errs.Unavailable, forming, "node %s or node %s is not of a cluster yet: it is tried again", h.GetNode(), self.Node)
+		return refusal(errs.Unavailable, forming, "node %s or node %s has not joined a cluster yet; retrying", h.GetNode(), self.Node)
 	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "" && event.FoundedCluster(h.GetCluster()) == event.FoundedCluster(self.Cluster):
-		return refusal(errs.Forbidden, "cluster", "nodes %s and %s were of one cluster until gesta recover made a cluster of its own of one of them, and they share nothing since: keep the one that is wanted, stop the other, and let it join again with an empty data folder",
+		return refusal(errs.Forbidden, "cluster", "nodes %s and %s were split into separate clusters by gesta recover; keep one, and stop the other and rejoin it with an empty data directory",
 			h.GetNode(), self.Node).With(successor, successorOf(h.GetCluster(), self.Cluster))
 	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "":
-		return refusal(errs.Forbidden, "cluster", "node %s is of cluster %q and node %s of %q: correct the addresses of the members", h.GetNode(), h.GetCluster(), self.Node, self.Cluster)
+		return refusal(errs.Forbidden, "cluster", "node %s belongs to cluster %q, but node %s belongs to %q; check the member addresses", h.GetNode(), h.GetCluster(), self.Node, self.Cluster)
 	case !open && h.GetFeature() < t.level():
-		return refusal(errs.Unsupported, "feature", "the cluster runs at feature level %d and node %s (%s) knows levels up to %d: upgrade that node", t.level(), h.GetNode(), h.GetVersion(), h.GetFeature())
+		return refusal(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", t.level(), h.GetNode(), h.GetVersion(), h.GetFeature())
 	case !open && h.GetLevel() > self.Feature:
-		return refusal(errs.Unsupported, "feature", "the cluster runs at feature level %d and node %s (%s) knows levels up to %d: upgrade that node", h.GetLevel(), self.Node, self.Version, self.Feature)
+		return refusal(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", h.GetLevel(), self.Node, self.Version, self.Feature)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func successorOf(a, b string) string {
 func (t *Transport) meant(h *peerv1.Hello, open bool) error {
 	self := t.self.Load()
 	if to := h.GetAddressee(); to != self.Incarnation && !(open && to == 0) {
-		return refusal(errs.Gone, "addressee", "incarnation %s is not here: this is node %s, incarnation %s", hex(to), self.Node, hex(self.Incarnation)).With("incarnation", hex(self.Incarnation))
+		return refusal(errs.Gone, "addressee", "request is addressed to incarnation %s, but this is node %s, incarnation %s", hex(to), self.Node, hex(self.Incarnation)).With("incarnation", hex(self.Incarnation))
 	}
 	return nil
 }
@@ -168,7 +168,7 @@ func (t *Transport) turnedAway(from Peer, err error) {
 		return
 	}
 	t.refused.add(from, errs.As(err).Message)
-	t.once.warn(why+" "+from.Node+" "+hex(from.Incarnation), "a node was refused", append(named(from.Node, from.Incarnation), "addr", from.Addr, "error", err)...)
+	t.once.warn(why+" "+from.Node+" "+hex(from.Incarnation), "rejected a peer", append(named(from.Node, from.Incarnation), "addr", from.Addr, "error", err)...)
 }
 
 func peerOf(ctx context.Context, h *peerv1.Hello) Peer {
@@ -186,13 +186,13 @@ func peerOf(ctx context.Context, h *peerv1.Hello) Peer {
 func (t *Transport) answered(md metadata.MD, to uint64) (*peerv1.Hello, error) {
 	h, err := helloOf(md)
 	if err != nil {
-		return nil, refusal(errs.Unavailable, "protocol", "what answers there is no node of a cluster: correct the address")
+		return nil, refusal(errs.Unavailable, "protocol", "the server at this address is not a Gesta peer; check the address")
 	}
 	if err := t.accepts(h, false); err != nil {
 		return nil, err
 	}
 	if h.GetIncarnation() != to {
-		return nil, refusal(errs.Gone, "addressee", "incarnation %s is not there: node %s, incarnation %s, answers", hex(to), h.GetNode(), hex(h.GetIncarnation()))
+		return nil, refusal(errs.Gone, "addressee", "expected incarnation %s, but found node %s, incarnation %s", hex(to), h.GetNode(), hex(h.GetIncarnation()))
 	}
 	return h, nil
 }

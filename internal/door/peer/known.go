@@ -51,7 +51,7 @@ func (t *Transport) Peers() []Status {
 	defer t.mu.RUnlock()
 	for incarnation := range t.known {
 		if t.links[incarnation] == nil {
-			list = append(list, Status{Incarnation: incarnation, Reason: "only the other way"})
+			list = append(list, Status{Incarnation: incarnation, Reason: "inbound connection only"})
 		}
 	}
 	for i := range list {

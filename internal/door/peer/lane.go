@@ -114,13 +114,13 @@ func (n *lane) run() {
 
 // errs of an attempt.
 var (
-	errNoAnswer = errors.New("the node did not answer in time")
-	errSilent   = errors.New("the node is silent")
-	errUnknown  = errors.New("the node is no member, or nobody knows where it listens")
-	errClosed   = errors.New("the connection was closed here")
-	errEnded    = errors.New("the node ended the connection")
-	errStopping = errors.New("the node stops")
-	errMoved    = errors.New("the node says that it is at another address")
+	errNoAnswer = errors.New("peer did not respond in time")
+	errSilent   = errors.New("peer stopped sending heartbeats")
+	errUnknown  = errors.New("node is not a member, or its address is unknown")
+	errClosed   = errors.New("connection closed locally")
+	errEnded    = errors.New("peer closed the connection")
+	errStopping = errors.New("node is shutting down")
+	errMoved    = errors.New("peer advertised a new address")
 )
 
 // attempt connects and sends until the stream breaks. Stood tells that it was accepted.
@@ -260,7 +260,7 @@ func (n *lane) take(first bool) (frame *[]byte, messages int, err error) {
 	}
 	for _, e := range batch {
 		if b, err = appendEnvelope(b, e); err != nil {
-			return nil, 0, errs.New(errs.Internal, "a message of group %d cannot be encoded: %w", e.group, err)
+			return nil, 0, errs.New(errs.Internal, "cannot encode message for group %d: %w", e.group, err)
 		}
 	}
 	*frame = b

@@ -50,8 +50,8 @@ func newLink(t *Transport, to uint64) *link {
 	l := &link{t: t, to: to, conns: map[Class]connection{}, since: time.Now(), why: "connecting"}
 	l.ctx, l.end = context.WithCancel(t.ctx)
 	l.control, l.log = newLane(l, Control, controlQueue), newLane(l, Log, logQueue)
-	l.commits = newForwards(l, "the shard's leader", errs.NoLeader)
-	l.commands = newForwards(l, "the node that runs the entity", errs.Unavailable)
+	l.commits = newForwards(l, "the shard leader", errs.NoLeader)
+	l.commands = newForwards(l, "the node that owns the entity", errs.Unavailable)
 	return l
 }
 
@@ -174,7 +174,7 @@ func (l *link) standing(class Class) {
 		l.leave(away) // it may lead to a process that is no more
 		l.t.once.forget("link " + hex(l.to))
 		l.t.once.forget("seceded " + hex(l.to))
-		l.t.log.Info("connected to a node", "node", l.t.nodeOf(l.to), "incarnation", hex(l.to))
+		l.t.log.Info("connected to peer", "node", l.t.nodeOf(l.to), "incarnation", hex(l.to))
 	}
 	if told := l.t.o.Listener.Connected; told != nil {
 		told(l.to, class)
@@ -204,9 +204,9 @@ func (l *link) fallen(class Class, stood bool, err error) {
 	case reasonOf(err) == forming, errors.Is(err, errMoved): // it is tried there at once
 		return
 	case seceded:
-		l.t.once.say(slog.LevelError, "seceded "+hex(l.to), "another cluster continues this node's data: gesta recover made it of a member of this one", append(who, "cluster", next)...)
+		l.t.once.say(slog.LevelError, "seceded "+hex(l.to), "gesta recover split a member of this cluster into a new cluster", append(who, "cluster", next)...)
 	default:
-		l.t.once.warn("link "+hex(l.to)+" "+kindOf(err), "a node cannot be reached; trying again", who...)
+		l.t.once.warn("link "+hex(l.to)+" "+kindOf(err), "peer is unreachable; retrying", who...)
 	}
 	if stood && !said(err) {
 		l.hangUp()

@@ -69,7 +69,7 @@ var fromPeer = wire.Options{Unknown: func(message string, number, _ int) error {
 	case "forwarded commit":
 		if number > 12 {
 			return errs.New(errs.Unsupported,
-				"a forwarded commit has a field that this release does not know; nothing was written: upgrade this node")
+				"forwarded commit has a field that this version does not support; nothing was written, upgrade this node")
 		}
 		return malformed("a " + message)
 	}

@@ -40,6 +40,5 @@ func (t *Transport) alive(md metadata.MD, h *peerv1.Hello) error {
 	if !l.connected || l.process == "" || l.process == from {
 		return nil
 	}
-	return refusal(errs.Conflict, twice, "another process runs as node %s, at %s, with a copy of the same data folder: stop one of them, and never start it "+
-		"with that folder again", h.GetNode(), l.addr)
+	return refusal(errs.Conflict, twice, "another process is running as node %s at %s with a copy of the same data directory; stop one of them, and never reuse its directory", h.GetNode(), l.addr)
 }

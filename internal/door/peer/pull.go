@@ -34,7 +34,7 @@ func (t *Transport) pull(ctx context.Context, to uint64, class Class, method str
 		return nil, err
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, errs.New(errs.Unavailable, "the caller stopped waiting: %w", err)
+		return nil, errs.New(errs.Unavailable, "request canceled: %w", err)
 	}
 	p := &pull{to: to}
 	p.ctx, p.cancel = context.WithCancel(l.ctx)
@@ -46,9 +46,9 @@ func (t *Transport) pull(ctx context.Context, to uint64, class Class, method str
 	if err != nil {
 		p.cancel()
 		if ctx.Err() != nil {
-			return nil, errs.New(errs.Unavailable, "the caller stopped waiting for node %s: %w", hex(to), ctx.Err())
+			return nil, errs.New(errs.Unavailable, "request to node %s canceled: %w", hex(to), ctx.Err())
 		}
-		return nil, p.ended(err, "the call")
+		return nil, p.ended(err, "request")
 	}
 	return p, nil
 }
@@ -65,8 +65,8 @@ func (p *pull) ended(err error, what string) error {
 		return err
 	case status.Code(err) == codes.ResourceExhausted:
 		if _, told := rpc.FromStatus(err); !told {
-			return errs.New(errs.TooLarge, "%s at node %s gave more at once than this node reads: see that all nodes have the same limits: %w", what, hex(p.to), plain(err))
+			return errs.New(errs.TooLarge, "%s on node %s returned a message that exceeds this node's limit; configure the same limits on all nodes: %w", what, hex(p.to), plain(err))
 		}
 	}
-	return broken(err, errs.Unavailable, "%s at node %s was cut off; try again", what, hex(p.to))
+	return broken(err, errs.Unavailable, "%s on node %s was interrupted; retry", what, hex(p.to))
 }

@@ -45,7 +45,7 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 			q.Where = text.String()
 		}
 		if q.Where == "" {
-			return nil, errs.New(errs.Unsupported, "this condition cannot be sent to another node").With("field", "where")
+			return nil, errs.New(errs.Unsupported, "this filter cannot be forwarded to another node").With("field", "where")
 		}
 	}
 	return q, nil
@@ -54,21 +54,21 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 // readSpec is readRequest turned round.
 func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err error) {
 	if len(q.ProtoReflect().GetUnknown()) > 0 {
-		return spec, errs.New(errs.Unsupported, "a read asks for what this release does not know: upgrade this node")
+		return spec, errs.New(errs.Unsupported, "read request has a field that this version does not support; upgrade this node")
 	}
 	spec = event.ReadSpec{
 		Scope: event.Scope(q.GetScope()), Topic: q.GetTopic(), Key: q.GetKey(), Backwards: q.GetBackwards(), Follow: q.GetFollow(), Limit: q.GetLimit(), Stale: q.GetStale(), TellEnd: q.GetTellEnd(),
 		Types: q.GetTypes(), KeyPrefix: q.GetKeyPrefix(), Tags: q.GetTags(),
 	}
 	if s := q.GetScope(); s < peerv1.ReadScope_READ_SCOPE_STREAM || s > peerv1.ReadScope_READ_SCOPE_ALL {
-		return spec, errs.New(errs.Unsupported, "a read has a scope that this release does not know (%d): upgrade this node", s)
+		return spec, errs.New(errs.Unsupported, "unsupported read scope %d; upgrade this node", s)
 	}
 	if spec.From, err = event.ParsePoint(q.GetFrom(), false); err != nil {
 		return spec, err
 	}
 	if q.GetLatest() {
 		if t.o.Latest == nil {
-			return spec, errs.New(errs.Unsupported, "this node does not migrate events: upgrade it").With("field", "latest")
+			return spec, errs.New(errs.Unsupported, "this node does not support schema migration; upgrade it").With("field", "latest")
 		}
 		if spec.Latest, err = t.o.Latest(); err != nil {
 			return spec, err
@@ -78,7 +78,7 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 		return spec, nil
 	}
 	if t.o.Where == nil {
-		return spec, errs.New(errs.Unsupported, "this node reads without conditions: upgrade it").With("field", "where")
+		return spec, errs.New(errs.Unsupported, "this node does not support where filters; upgrade it").With("field", "where")
 	}
 	spec.Where, err = t.o.Where(q.GetWhere())
 	return spec, err
@@ -196,7 +196,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	select {
 	case f, ok := <-r.frames:
 		if !ok {
-			return event.Batch{}, r.pull.ended(r.err, "the read")
+			return event.Batch{}, r.pull.ended(r.err, "read")
 		}
 		r.held = f
 	case <-ctx.Done():

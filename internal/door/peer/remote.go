@@ -31,7 +31,7 @@ func (t *Transport) RemoteShard(number uint32, at func() (incarnation uint64, ok
 func (r *RemoteShard) where() (uint64, error) {
 	to, ok := r.at()
 	if !ok {
-		return 0, errs.New(errs.NoLeader, "nobody is known to lead shard %d at the moment: try again", r.number)
+		return 0, errs.New(errs.NoLeader, "shard %d has no known leader; retry", r.number)
 	}
 	return to, nil
 }
@@ -43,7 +43,7 @@ func (r *RemoteShard) Head(ctx context.Context, topic, key []byte) (h event.Head
 		return h, at, err
 	}
 	if len(a.GetHeads()) != 1 {
-		return h, at, malformed("the head of a stream")
+		return h, at, malformed("a stream head")
 	}
 	return headOf(a.GetHeads()[0]).Head, placeOf(a.GetPlace()), nil
 }
@@ -72,7 +72,7 @@ func (r *RemoteShard) TopicEvents(topic []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(a.GetCounts()) != 1 {
-		return 0, malformed("the number of a topic's events")
+		return 0, malformed("a topic's event count")
 	}
 	return a.GetCounts()[0], nil
 }
@@ -84,7 +84,7 @@ func (r *RemoteShard) Counts(ctx context.Context, topic []byte, from, to time.Ti
 		return nil, err
 	}
 	if len(a.GetCounts()) != buckets {
-		return nil, malformed("a count of events")
+		return nil, malformed("event counts")
 	}
 	return a.GetCounts(), nil
 }
@@ -116,7 +116,7 @@ func (r *RemoteShard) exchange(ctx context.Context, method string, q, a proto.Me
 		return err
 	}
 	if proto.Unmarshal(answer, a) != nil {
-		return malformed("an answer about a shard")
+		return malformed("a shard response")
 	}
 	return nil
 }

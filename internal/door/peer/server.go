@@ -78,5 +78,5 @@ func (t *Transport) accept(s grpc.ServerStream) error {
 }
 
 func (t *Transport) errDraining() *errs.Error {
-	return errs.New(errs.Unavailable, "node %s takes on nothing more, because it stops; try again, or another node", t.o.Self.Node).With(reason, "draining")
+	return errs.New(errs.Unavailable, "node %s is shutting down; retry, or use another node", t.o.Self.Node).With(reason, "draining")
 }

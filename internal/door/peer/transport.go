@@ -82,7 +82,7 @@ type lostKey struct {
 // New gives a transport that connects to nobody yet. The error is invalid, for options that contradict.
 func New(o Options) (*Transport, error) {
 	if o.Self.Incarnation == 0 || o.Resolver == nil || o.Handler == nil || o.Limits == nil {
-		return nil, errs.New(errs.Invalid, "a transport needs an incarnation, a resolver, a handler and limits")
+		return nil, errs.New(errs.Invalid, "transport requires an incarnation, a resolver, a handler and limits")
 	}
 	if o.Listener == nil {
 		o.Listener = &Listener{}
@@ -226,7 +226,7 @@ func (t *Transport) dropped(to uint64, class Class, es ...envelope) {
 	}
 	for _, e := range es {
 		if most := t.largest(e.group); e.size > most {
-			t.once.warn("large "+hex(to), "a message to a node is too large to be sent", "incarnation", hex(to), "group", e.group, "bytes", e.size, "limit", most)
+			t.once.warn("large "+hex(to), "dropped a peer message that exceeds the size limit", "incarnation", hex(to), "group", e.group, "bytes", e.size, "limit", most)
 		}
 		if class == Log {
 			t.lost(e.group, to, e.m.GetType() == raftpb.MsgSnap)
@@ -333,7 +333,7 @@ func (t *Transport) tellNews() {
 func (t *Transport) health() []byte {
 	h := t.o.Handler.Health()
 	if len(h) > largestHealth {
-		t.once.warn("health", "this node's health is too large to be told", "bytes", len(h), "limit", largestHealth)
+		t.once.warn("health", "health report exceeds the size limit and was not sent", "bytes", len(h), "limit", largestHealth)
 		return nil
 	}
 	return h

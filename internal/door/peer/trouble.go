@@ -39,11 +39,11 @@ func trouble(err error) string {
 	text = strings.TrimPrefix(strings.TrimPrefix(text, "Error while dialing: "), "authentication handshake failed: ")
 	switch {
 	case byTLS(text):
-		return text + "; nodes need certificates that hold, of an authority in tls.peer_ca, for the hosts at which they are reached"
+		return text + "; each node needs a valid certificate for its advertised host, signed by a CA in tls.peer_ca"
 	case strings.Contains(text, "server preface"):
-		return "connections are taken there and not answered: the node hangs, only one of the two has tls.peer_ca, or another program has the port"
+		return "connection accepted but no response: the node is hung, only one side has tls.peer_ca set, or another program is using the port"
 	case strings.Contains(text, "dial "), errors.Is(err, errNoAnswer), errors.Is(err, errSilent):
-		return text + "; start it, mend the network, or, if it is elsewhere, correct its --peer-advertise"
+		return text + "; start the node, check the network, or correct its --peer-advertise"
 	}
 	return text
 }

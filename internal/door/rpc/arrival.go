@@ -86,8 +86,7 @@ func (d *Door) feed(ctx context.Context) (leave func(), err error) {
 	leave = func() { c.feeding.Add(-1) }
 	if c.feeding.Add(1) > d.o.Feeding {
 		leave()
-		return nil, errs.New(errs.Busy, "this connection has %d streams open on which it sends, the most it may have: "+
-			"use another connection", d.o.Feeding)
+		return nil, errs.New(errs.Busy, "connection has reached the limit of %d client streams; use another connection", d.o.Feeding)
 	}
 	return leave, nil
 }

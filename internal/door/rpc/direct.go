@@ -90,7 +90,7 @@ func (c *Direct) NewStream(
 ) (grpc.ClientStream, error) {
 	handle := c.door.calls[method]
 	if handle == nil {
-		return nil, ToStatus(errs.New(errs.Unsupported, "this node has no method %s", method))
+		return nil, ToStatus(errs.New(errs.Unsupported, "method %s is not implemented on this node", method))
 	}
 	if !c.door.direct.begin() {
 		return nil, ToStatus(gateway.ErrDraining())

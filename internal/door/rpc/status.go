@@ -97,7 +97,7 @@ func statusOf(e *errs.Error, room int) error {
 	}
 	detailed, err := status.New(codes.Code(errs.RowOf(e.Code).GRPC), message).WithDetails(info)
 	if err != nil {
-		panic(fmt.Sprintf("ErrorInfo does not encode: %v", err)) // it holds nothing but valid strings
+		panic(fmt.Sprintf("cannot encode ErrorInfo: %v", err)) // it holds nothing but valid strings
 	}
 	return detailed.Err()
 }

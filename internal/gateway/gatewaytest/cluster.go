@@ -80,7 +80,7 @@ func (c *Cluster) Status(context.Context, *gestav1.ClusterStatusRequest) (*gesta
 func (c *Cluster) find(node string) (int, error) {
 	i := slices.IndexFunc(c.nodes, func(n *gestav1.ClusterNode) bool { return n.NodeId == node })
 	if i < 0 {
-		return 0, errs.New(errs.NotFound, "there is no node %s in the cluster", node).With("node", node)
+		return 0, errs.New(errs.NotFound, "node %s not found in the cluster", node).With("node", node)
 	}
 	return i, nil
 }
@@ -88,7 +88,7 @@ func (c *Cluster) find(node string) (int, error) {
 func (c *Cluster) findShard(number uint32) (*gestav1.Shard, error) {
 	i := slices.IndexFunc(c.shards, func(s *gestav1.Shard) bool { return s.Shard == number })
 	if i < 0 {
-		return nil, errs.New(errs.NotFound, "there is no shard %d", number).With("field", "shard")
+		return nil, errs.New(errs.NotFound, "shard %d not found", number).With("field", "shard")
 	}
 	return c.shards[i], nil
 }
@@ -109,7 +109,7 @@ func (c *Cluster) Add(_ context.Context, q *gestav1.ClusterAddRequest) (*gestav1
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, err := c.find(q.GetNodeId()); err == nil {
-		return nil, errs.New(errs.Exists, "node %s is a member of the cluster already", q.GetNodeId()).With("node", q.GetNodeId())
+		return nil, errs.New(errs.Exists, "node %s is already a member of the cluster", q.GetNodeId()).With("node", q.GetNodeId())
 	}
 	c.expected = append(c.expected, &gestav1.ExpectedNode{NodeId: q.GetNodeId(), PeerAddress: q.GetPeerAddress(), Added: second(5)})
 	return &gestav1.ClusterAddResponse{}, nil
@@ -131,7 +131,7 @@ func (c *Cluster) MoveShard(_ context.Context, q *gestav1.MoveShardRequest) (*ge
 		return nil, errs.New(errs.Invalid, "node %s has no replica of shard %d", q.GetFromNodeId(), s.Shard).With("field", "from_node_id")
 	}
 	if slices.Contains(s.NodeIds, q.GetToNodeId()) {
-		return nil, errs.New(errs.Conflict, "the replicas of shard %d are changing: try again", s.Shard)
+		return nil, errs.New(errs.Conflict, "a membership change of shard %d is in progress; retry", s.Shard)
 	}
 	s.NodeIds = slices.Clone(s.NodeIds)
 	s.NodeIds[at] = q.GetToNodeId()
@@ -147,7 +147,7 @@ func (c *Cluster) ReplicateShard(_ context.Context, q *gestav1.ReplicateShardReq
 		return nil, err
 	}
 	if uint32(len(s.NodeIds)) < s.Factor {
-		return nil, errs.New(errs.Conflict, "the replicas of shard %d are changing: try again", s.Shard)
+		return nil, errs.New(errs.Conflict, "a membership change of shard %d is in progress; retry", s.Shard)
 	}
 	s.Factor, s.NodeIds = q.GetFactor(), c.first(q.GetFactor())
 	return proto.CloneOf(&gestav1.ReplicateShardResponse{Shard: s}), nil
@@ -170,7 +170,7 @@ func (c *Cluster) Remove(_ context.Context, q *gestav1.ClusterRemoveRequest) (*g
 		return nil, err
 	}
 	if len(c.nodes) == 1 {
-		return nil, errs.New(errs.Conflict, "node %s is the only one of the cluster: stop it instead", q.GetNodeId()).With("node", q.GetNodeId())
+		return nil, errs.New(errs.Conflict, "cannot remove node %s: it is the only node in the cluster; stop it instead", q.GetNodeId()).With("node", q.GetNodeId())
 	}
 	c.nodes = slices.Delete(slices.Clone(c.nodes), i, i+1)
 	return &gestav1.ClusterRemoveResponse{}, nil

@@ -17,7 +17,7 @@ func Commit(expect event.Expect, streams ...[2]string) *event.Commit {
 	lim := limits.Default()
 	c, err := event.New(&spec, &lim, nextID)
 	if err != nil {
-		panic(fmt.Sprintf("a commit of the tests is refused: %v", err))
+		panic(fmt.Sprintf("invalid test commit: %v", err))
 	}
 	return c
 }

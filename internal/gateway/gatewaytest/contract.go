@@ -52,11 +52,11 @@ func submit(t *testing.T, s *router.Shard, commits ...*event.Commit) []*event.Ca
 		select {
 		case <-done:
 		case <-time.After(patience):
-			t.Fatal("a call has no outcome")
+			t.Fatal("timed out waiting for a call to complete")
 		}
 	}
 	if len(done) > 0 {
-		t.Fatal("a call was done twice")
+		t.Fatal("a call completed twice")
 	}
 	return calls
 }
@@ -89,7 +89,7 @@ func shardHead(ctx context.Context, t *testing.T, s *router.Shard) {
 		t.Fatalf("head of a/k: %+v at %+v, %v", h, at, err)
 	}
 	if h, _, err := s.Head(ctx, []byte("b"), nil); err != nil || h != (event.Head{}) {
-		t.Fatalf("head of nothing: %+v, %v", h, err)
+		t.Fatalf("head of an empty stream: %+v, %v", h, err)
 	}
 }
 
@@ -234,11 +234,11 @@ func TopicsContract(t *testing.T, topics gateway.Topics) {
 	defer cancel()
 	for _, name := range []string{"b", "a", "ab"} {
 		if created, err := topics.EnsureTopic(ctx, name, gateway.Layout{}); !created || err != nil {
-			t.Fatalf("make %s: %v %v", name, created, err)
+			t.Fatalf("create %s: %v %v", name, created, err)
 		}
 	}
 	if created, err := topics.EnsureTopic(ctx, "a", gateway.Layout{}); created || err != nil {
-		t.Errorf("make a again: %v %v", created, err)
+		t.Errorf("create a again: %v %v", created, err)
 	}
 	if found, ok := topics.Topic([]byte("ab")); !ok || found.Name != "ab" || found.Shard != gateway.FirstShard || found.Created.IsZero() {
 		t.Errorf("ab is %+v %v", found, ok)
@@ -253,7 +253,7 @@ func TopicsContract(t *testing.T, topics gateway.Topics) {
 		t.Error(err)
 	}
 	if _, ok := topics.Topic([]byte("ab")); ok || topics.Count() != 2 {
-		t.Errorf("ab is still there, or others are not: %d", topics.Count())
+		t.Errorf("wrong topics after deleting ab: count is %d", topics.Count())
 	}
 	if err := topics.DeleteTopic(ctx, "ab"); errs.CodeOf(err) != errs.NotFound {
 		t.Errorf("delete again: %v", err)

@@ -74,7 +74,7 @@ func (c *Cursors) DeleteCursor(_ context.Context, name string) error {
 		return c.fail
 	}
 	if _, ok := c.all[name]; !ok {
-		return errs.New(errs.NotFound, "there is no cursor %s", name).With("cursor", name)
+		return errs.New(errs.NotFound, "cursor %s not found", name).With("cursor", name)
 	}
 	delete(c.all, name)
 	return nil

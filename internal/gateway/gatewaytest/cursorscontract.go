@@ -24,7 +24,7 @@ func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	t.Helper()
 	nowhere, p1, p2 := "", "p1", "p2"
 	if found, ok := c.Cursor("a"); ok {
-		t.Fatalf("a is there before it is set: %+v", found)
+		t.Fatalf("cursor a exists before it is set: %+v", found)
 	}
 	for _, step := range []struct {
 		to, at string // where it is to be, and where it is after that
@@ -48,7 +48,7 @@ func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 		}
 		found, ok := c.Cursor("a")
 		if found.Position != step.at || ok != (step.at != "") || step.code == "" && !found.Updated.Equal(set.Updated) {
-			t.Fatalf("after %s it is %+v %v, want %q", step.to, found, ok, step.at)
+			t.Fatalf("cursor after %s is %+v %v, want %q", step.to, found, ok, step.at)
 		}
 	}
 }
@@ -91,13 +91,13 @@ func cursorsDeleted(ctx context.Context, t *testing.T, c gateway.Cursors) {
 		t.Fatal(err)
 	}
 	if _, ok := c.Cursor("ab"); ok {
-		t.Error("ab is still there")
+		t.Error("cursor ab still exists")
 	}
 	if err := c.DeleteCursor(ctx, "ab"); errs.CodeOf(err) != errs.NotFound {
 		t.Errorf("delete again: %v", err)
 	}
 	if _, ok := c.Cursor("a"); !ok {
-		t.Error("a is gone with it")
+		t.Error("deleting ab also deleted a")
 	}
 }
 
@@ -121,6 +121,6 @@ func cursorsShared(ctx context.Context, t *testing.T, c gateway.Cursors) {
 		}
 	}
 	if moved != 1 {
-		t.Errorf("%d readers moved a cursor from the same place", moved)
+		t.Errorf("%d readers moved a cursor from the same position, want 1", moved)
 	}
 }

@@ -27,9 +27,9 @@ func (g *Guard) Declare(rules ...access.Rule) {
 func (g *Guard) Identify(_ context.Context, c access.Credential) (*access.Identity, error) {
 	switch {
 	case c.Scheme != "":
-		return nil, errs.New(errs.Unauthenticated, "%s came, and a token is wanted", c.Scheme).With("reason", "scheme")
+		return nil, errs.New(errs.Unauthenticated, "unsupported authentication scheme %s; use a bearer token", c.Scheme).With("reason", "scheme")
 	case c.Bearer == "wrong":
-		return nil, errs.New(errs.Unauthenticated, "the token is not known").With("reason", "unknown_token")
+		return nil, errs.New(errs.Unauthenticated, "unknown token").With("reason", "unknown_token")
 	case c.Bearer != "":
 		return &access.Identity{Subject: "token:" + string(c.Bearer), Addr: c.Addr}, nil
 	}

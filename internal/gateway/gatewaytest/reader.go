@@ -39,7 +39,7 @@ func (s *Shard) Read(_ context.Context, spec event.ReadSpec) (event.Reader, erro
 			return eventwire.ViewRecorded(e.bytes, &v) == nil && string(v.ID) == string(spec.From.ID)
 		})
 		if i < 0 {
-			return nil, errs.New(errs.NotFound, "there is no event with id %q", spec.From.ID)
+			return nil, errs.New(errs.NotFound, "event with ID %q not found", spec.From.ID)
 		}
 		r.next = uint64(i) + 1
 	default:

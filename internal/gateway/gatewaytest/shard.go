@@ -229,7 +229,7 @@ func (*Shard) Running() bool { return true }
 
 // Load knows no entities.
 func (*Shard) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
-	return event.Loaded{}, errs.New(errs.Unsupported, "the shard in memory has no entities")
+	return event.Loaded{}, errs.New(errs.Unsupported, "in-memory shard does not support entities")
 }
 
 // Look knows no commands.

@@ -88,7 +88,7 @@ func (t *Topics) lay(topic gateway.Topic, l gateway.Layout) (gateway.Topic, erro
 	case ok:
 		shards = other.Shards()
 	case l.Colocate != "":
-		return topic, errs.New(errs.NotFound, "there is no topic %s to lie with", l.Colocate).With("topic", l.Colocate).With("field", "colocate")
+		return topic, errs.New(errs.NotFound, "topic %s to colocate with not found", l.Colocate).With("topic", l.Colocate).With("field", "colocate")
 	case len(shards) == 0:
 		for n := range max(1, l.Partitions) {
 			shards = append(shards, uint32(n+gateway.FirstShard))
@@ -105,7 +105,7 @@ func (t *Topics) DeleteTopic(_ context.Context, name string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if _, ok := t.all[name]; !ok {
-		return errs.New(errs.NotFound, "there is no topic %s", name)
+		return errs.New(errs.NotFound, "topic %s not found", name)
 	}
 	delete(t.all, name)
 	return nil

@@ -37,7 +37,7 @@ import (
 )
 
 // ErrCrashed is the error of every operation on a file system that has crashed.
-var ErrCrashed = errors.New("crashfs: the machine has lost power")
+var ErrCrashed = errors.New("crashfs: simulated power loss")
 
 // DefaultCapacity is the size of a new disk in bytes; SetCapacity changes it.
 const DefaultCapacity = 1 << 40

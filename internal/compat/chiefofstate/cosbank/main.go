@@ -134,11 +134,11 @@ func (accounts) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) 
 	opened := q.GetPriorEventMeta().GetRevisionNumber() > 0
 	switch {
 	case command == "open" && opened:
-		return nil, status.Error(codes.AlreadyExists, "the account is open already")
+		return nil, status.Error(codes.AlreadyExists, "account is already open")
 	case command != "open" && !opened:
-		return nil, status.Error(codes.NotFound, "there is no such account")
+		return nil, status.Error(codes.NotFound, "account not found")
 	case command == "debit" && amount > unpack(q.GetPriorState()):
-		return nil, status.Errorf(codes.FailedPrecondition, "the account has only %d", unpack(q.GetPriorState()))
+		return nil, status.Errorf(codes.FailedPrecondition, "insufficient funds: balance is %d", unpack(q.GetPriorState()))
 	case command != "open" && amount == 0:
 		return &cospb.HandleCommandResponse{}, nil
 	}

@@ -60,16 +60,16 @@ func run(ctx context.Context, args []string) error {
 func commands(ctx context.Context, addr string, args []string) error {
 	l := load{addr: addr}
 	set := flag.NewFlagSet("cosbench commands", flag.ContinueOnError)
-	set.IntVar(&l.callers, "callers", 64, "how many send their next command when the last one is answered")
-	set.IntVar(&l.entities, "entities", 10_000, "that commands go to")
-	set.DurationVar(&l.warmup, "warmup", time.Second, "before it is measured")
-	set.DurationVar(&l.measure, "duration", 3*time.Second, "of the measurement")
-	set.Int64Var(&l.count, "count", 0, "send as many `commands`, however long that takes")
+	set.IntVar(&l.callers, "callers", 64, "number of concurrent callers")
+	set.IntVar(&l.entities, "entities", 10_000, "number of entities to send commands to")
+	set.DurationVar(&l.warmup, "warmup", time.Second, "warm-up time before measuring")
+	set.DurationVar(&l.measure, "duration", 3*time.Second, "measurement duration")
+	set.Int64Var(&l.count, "count", 0, "send this many `commands`, regardless of duration")
 	if err := set.Parse(args); err != nil {
 		return err
 	}
 	if l.callers < 1 || l.entities < l.callers || l.measure <= 0 {
-		return errors.New("there must be a caller, an entity for each of them, and a time to measure")
+		return errors.New("callers and duration must be positive, and entities must be at least callers")
 	}
 	r, err := l.run(ctx)
 	if err != nil {

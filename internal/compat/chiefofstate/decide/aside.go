@@ -43,7 +43,7 @@ func decodeAside(b []byte) (a Aside, err error) {
 		}
 		b = b[n:]
 		if kind != protowire.BytesType || number < 1 || int(number) > len(lists) {
-			return a, fmt.Errorf("the headers beside a command have an unknown field %d", number)
+			return a, fmt.Errorf("command headers have unknown field %d", number)
 		}
 		one, n := protowire.ConsumeBytes(b)
 		if n < 0 {

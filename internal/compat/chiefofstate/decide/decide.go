@@ -41,11 +41,11 @@ func priorOf(t *entity.Task) (*cospb.StateWrapper, error) {
 			State: &anypb.Any{TypeUrl: record.URL("google.protobuf.Empty")}, Meta: &cospb.MetaData{EntityId: t.Key},
 		}, nil
 	case t.Carried == nil || t.CarriedAt != t.Revision:
-		return nil, fmt.Errorf("the state after revision %d is not in the log", t.Revision)
+		return nil, fmt.Errorf("state at revision %d not found in the log", t.Revision)
 	}
 	w, err := record.ReadState(t.Carried.Data)
 	if err != nil {
-		return nil, fmt.Errorf("the state after revision %d cannot be read: %w", t.Revision, err)
+		return nil, fmt.Errorf("cannot decode state at revision %d: %w", t.Revision, err)
 	}
 	return w, nil
 }

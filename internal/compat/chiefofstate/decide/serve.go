@@ -52,7 +52,7 @@ func Serve(ctx context.Context, h writehandler.Handler, of *chiefofstate.Setting
 		// What is unavailable is the node's matter: it stops, or has no leader yet.
 		if err != nil && errs.CodeOf(err) != errs.Unavailable && err.Error() != told && ctx.Err() == nil {
 			told = err.Error()
-			log.Warn("the write handler's place is taken again and again until it holds", "reason", err)
+			log.Warn("failed to attach the write handler; retrying", "reason", err)
 		}
 		pause := time.NewTimer(again)
 		select {
@@ -95,7 +95,7 @@ func (s *seat) serve(ctx context.Context, attach Attach) error {
 	}
 	cancel()
 	s.crew.leave()
-	out.Detach("its attachment ends")
+	out.Detach("handler detached")
 	return err
 }
 
@@ -111,7 +111,7 @@ func (s *seat) FoldsOnce() {}
 // Send takes a frame; its tasks are done beside each other.
 func (s *seat) Send(f entity.Frame) {
 	for _, fault := range f.Faults {
-		s.log.Error("a decision was refused", "entity", fault.Key, "error", fault.Err)
+		s.log.Error("server rejected a decision", "entity", fault.Key, "error", fault.Err)
 	}
 	for _, t := range f.Tasks {
 		s.crew.begin(t)

@@ -32,21 +32,20 @@ func (j *Journal) Compare(ctx context.Context, p *Plan, with Log, step Step) (c 
 		return c, err
 	}
 	if c.Entities != p.Entities {
-		return c, differs("the server has %d entities, the journal %d", c.Entities, p.Entities)
+		return c, differs("server has %d entities, but the journal has %d", c.Entities, p.Entities)
 	}
 	if c.Events, err = with.Events(ctx); err != nil {
 		return c, err
 	}
 	if c.Events != p.Events {
-		return c, differs("the server has %d events of entities, the journal %d", c.Events, p.Events)
+		return c, differs("server has %d entity events, but the journal has %d", c.Events, p.Events)
 	}
 	err = j.compareStates(ctx, p, with, &c, step)
 	return c, err
 }
 
 func differs(format string, values ...any) error {
-	return errs.New(errs.Corrupt, "the import is not complete: "+format+". If Chief of State ran meanwhile, stop "+
-		"it, and import into a server without entities", values...)
+	return errs.New(errs.Corrupt, "import is incomplete: "+format+". If Chief of State was running during the import, stop it and import into a server without entities", values...)
 }
 
 func (j *Journal) compareEntities(ctx context.Context, p *Plan, with Log) (n int64, err error) {
@@ -70,8 +69,7 @@ func (j *Journal) compareEntities(ctx context.Context, p *Plan, with Log) (n int
 			return n, err
 		}
 		if !more || there.ID != id || there.Revision != uint64(revision) {
-			return n, differs("the entity %q has revision %d in the journal, and the next one of the server is %q "+
-				"at revision %d", id, revision, there.ID, there.Revision)
+			return n, differs("entity %q is at revision %d in the journal, but the server's next entity is %q at revision %d", id, revision, there.ID, there.Revision)
 		}
 		n++
 	}
@@ -79,7 +77,7 @@ func (j *Journal) compareEntities(ctx context.Context, p *Plan, with Log) (n int
 		if err != nil {
 			return n, err
 		}
-		return n, differs("the server has the entity %q, and the journal does not", there.ID)
+		return n, differs("entity %q exists on the server but not in the journal", there.ID)
 	}
 	return n, reading(rows.Err())
 }
@@ -144,10 +142,10 @@ type snapshot struct {
 func (s *snapshot) compare(ctx context.Context, with Log) error {
 	there, err := with.State(ctx, s.entity, s.revision)
 	if err != nil {
-		return fmt.Errorf("the state of %q after revision %d: %w", s.entity, s.revision, err)
+		return fmt.Errorf("load state of %q at revision %d: %w", s.entity, s.revision, err)
 	}
 	if !proto.Equal(there.GetState(), s.state.GetState()) {
-		return differs("the state of the entity %q after revision %d is another one than that of its snapshot",
+		return differs("state of entity %q at revision %d does not match its snapshot",
 			s.entity, s.revision)
 	}
 	return nil

@@ -97,8 +97,7 @@ func (s *Sender) begin(ctx context.Context) error {
 	err = s.journal.tx.QueryRow(ctx, "SELECT ordering FROM "+table+" WHERE persistence_id = $1 AND sequence_number "+
 		"= $2", entity, int64(revision)).Scan(&at)
 	if !ours || errors.Is(err, pgx.ErrNoRows) {
-		return errs.New(errs.Conflict, "the server has an event that is not of this journal (revision %d of the "+
-			"entity %q), so its entities are in use: import into a server without them", revision, entity)
+		return errs.New(errs.Conflict, "server already has an event that is not from this journal (revision %d of entity %q); import into a server without entities", revision, entity)
 	}
 	if err != nil {
 		return reading(err)
@@ -116,7 +115,7 @@ func (s *Sender) begin(ctx context.Context) error {
 
 func (s *Sender) take(ctx context.Context, r *Row) error {
 	if r.Fault != nil {
-		return errs.New(errs.Corrupt, "revision %d of the entity %q (ordering %d) cannot be read: %v", r.Revision,
+		return errs.New(errs.Corrupt, "cannot decode revision %d of entity %q (ordering %d): %v", r.Revision,
 			r.Entity, r.Ordering, r.Fault)
 	}
 	if r.Revision < s.plan.Gaps[r.Entity] {

@@ -81,8 +81,7 @@ func connect(ctx context.Context, from chiefofstate.Journal) (*pgx.Conn, error) 
 		Path: "/" + from.Database, RawQuery: url.Values{"application_name": {application}}.Encode()}
 	config, err := pgx.ParseConfig(address.String())
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "the address of the database cannot be read: check COS_DB_HOST, "+
-			"COS_DB_PORT and COS_DB_NAME")
+		return nil, errs.New(errs.Invalid, "invalid database address; check COS_DB_HOST, COS_DB_PORT and COS_DB_NAME")
 	}
 	config.ConnectTimeout = connectTimeout
 	config.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // nothing stays behind in the sessions of a pooler
@@ -102,16 +101,16 @@ func unconnected(ctx context.Context, from chiefofstate.Journal, err error) erro
 	at := fmt.Sprintf("PostgreSQL at %s:%d", from.Host, from.Port)
 	var refusal *pgconn.PgError
 	if !errors.As(err, &refusal) {
-		return errs.New(errs.Unavailable, "%s does not answer: check COS_DB_HOST and COS_DB_PORT (%s)", at, root(err))
+		return errs.New(errs.Unavailable, "%s is unreachable; check COS_DB_HOST and COS_DB_PORT (%s)", at, root(err))
 	}
 	switch refusal.Code {
 	case "28P01", "28000":
-		return errs.New(errs.Invalid, "%s refuses the user %s: check COS_DB_USER and COS_DB_PASSWORD (%s)", at,
+		return errs.New(errs.Invalid, "%s rejected user %s; check COS_DB_USER and COS_DB_PASSWORD (%s)", at,
 			from.User, refusal.Message)
 	case "3D000":
-		return errs.New(errs.Invalid, "%s has no database %s: check COS_DB_NAME", at, from.Database)
+		return errs.New(errs.Invalid, "%s has no database %s; check COS_DB_NAME", at, from.Database)
 	}
-	return errs.New(errs.Unavailable, "%s refuses the connection: %s", at, refusal.Message)
+	return errs.New(errs.Unavailable, "%s refused the connection: %s", at, refusal.Message)
 }
 
 // root is why a connection fails, without the addresses that the driver repeats.
@@ -134,12 +133,12 @@ func reading(err error) error {
 	case err == nil, errors.As(err, new(*errs.Error)), errors.Is(err, context.Canceled):
 		return err
 	case errors.As(err, &refusal) && refusal.Code == "42501":
-		return errs.New(errs.Invalid, "the user may not read the journal: %s; use the one that Chief of State has",
+		return errs.New(errs.Invalid, "permission denied reading the journal: %s; use Chief of State's database user",
 			refusal.Message)
 	case errors.As(err, &refusal):
-		return errs.New(errs.Unavailable, "the database refuses to give the journal: %s", refusal.Message)
+		return errs.New(errs.Unavailable, "cannot read the journal: %s", refusal.Message)
 	}
-	return errs.New(errs.Unavailable, "the connection to the database is lost: %s", root(err))
+	return errs.New(errs.Unavailable, "lost the database connection: %s", root(err))
 }
 
 func (j *Journal) open(ctx context.Context, schema string) (err error) {
@@ -200,14 +199,12 @@ func (j *Journal) findTables(ctx context.Context, schema string) error {
 		}
 	}
 	if len(others) > 0 {
-		return errs.New(errs.NotFound, "there is no journal of Chief of State in the schema %s, but in %s: set "+
-			"COS_DB_SCHEMA", schema, strings.Join(others, ", "))
+		return errs.New(errs.NotFound, "Chief of State journal not found in schema %s, but found in %s; set COS_DB_SCHEMA", schema, strings.Join(others, ", "))
 	}
 	if found[schema]["cos_migrations"] || found[schema]["journal"] {
 		return tooOld("no event_journal")
 	}
-	return errs.New(errs.NotFound, "there is no journal of Chief of State in this database: check COS_DB_HOST, "+
-		"COS_DB_NAME and COS_DB_SCHEMA")
+	return errs.New(errs.NotFound, "Chief of State journal not found in this database; check COS_DB_HOST, COS_DB_NAME and COS_DB_SCHEMA")
 }
 
 // findVersion reads the version of the tables. Where Chief of State has not noted one, the tables tell.
@@ -230,9 +227,8 @@ func (j *Journal) findVersion(ctx context.Context) error {
 }
 
 func tooOld(what string) error {
-	return errs.New(errs.Unsupported, "the tables are of a release of Chief of State before 0.8.1 (%s), which kept "+
-		"events in another way: start release 0.8.1 or 0.8.2 on this database once, which upgrades them (later "+
-		"releases cannot), stop it, and import then", what)
+	return errs.New(errs.Unsupported, "tables from Chief of State before 0.8.1 (%s) use an unsupported format; run release 0.8.1 or 0.8.2 "+
+		"against this database once to migrate them (later releases cannot), then stop it and import", what)
 }
 
 func (j *Journal) table(name string) string { return pgx.Identifier{j.schema, name}.Sanitize() }

@@ -103,8 +103,7 @@ func (j *Journal) gaps(ctx context.Context, without []string) (map[string]uint64
 		found[entity] = uint64(revision)
 	}
 	if len(found) > mostGaps {
-		return nil, errs.New(errs.Invalid, "more than %d entities miss an event between others: the table "+
-			"event_journal is damaged; restore it from a backup", mostGaps)
+		return nil, errs.New(errs.Invalid, "more than %d entities have gaps in their events; table event_journal is corrupt, so restore it from a backup", mostGaps)
 	}
 	return found, reading(rows.Err())
 }
@@ -133,5 +132,5 @@ func (f *faults) err() error {
 	if len(f.entities) == 0 {
 		return nil
 	}
-	return errs.New(errs.Invalid, "there are events that cannot be read:%s", f.text)
+	return errs.New(errs.Invalid, "some events cannot be decoded:%s", f.text)
 }

@@ -85,12 +85,12 @@ func readRow(rows pgx.Rows) (*Row, error) {
 	}
 	r.Revision, r.Tag = uint64(revision), tagOf(tag)
 	if kind != serializer || name != eventName {
-		r.Fault = fmt.Errorf("it is %q of serializer %d, and no event of Chief of State", name, kind)
+		r.Fault = fmt.Errorf("manifest %q with serializer %d is not a Chief of State event", name, kind)
 		return &r, nil
 	}
 	r.EventWrapper = &cospb.EventWrapper{}
 	if err := proto.Unmarshal(payload, r.EventWrapper); err != nil {
-		r.Fault = errors.New("its payload is damaged")
+		r.Fault = errors.New("payload is corrupt")
 		return &r, nil
 	}
 	r.complete(time.UnixMilli(written))

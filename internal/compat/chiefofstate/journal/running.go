@@ -24,8 +24,7 @@ func (j *Journal) CheckStopped(ctx context.Context, sure bool) error {
 		return err
 	}
 	if writers > 0 {
-		return errs.New(errs.Conflict, "somebody writes to the journal at this moment: stop Chief of State, all of "+
-			"its nodes, and import then")
+		return errs.New(errs.Conflict, "the journal is being written to; stop all Chief of State nodes before importing")
 	}
 	if sure {
 		return nil
@@ -34,9 +33,7 @@ func (j *Journal) CheckStopped(ctx context.Context, sure bool) error {
 		return err
 	}
 	if sessions > 0 {
-		return errs.New(errs.Conflict, "Chief of State seems to run: %d sessions of a Java program with its user "+
-			"are open in its database. What it writes "+
-			"from now on would be lost: stop all of its nodes", sessions)
+		return errs.New(errs.Conflict, "Chief of State appears to be running: its user has %d open JDBC sessions in the database; stop all of its nodes, or their new writes will be lost", sessions)
 	}
 	return nil
 }
@@ -49,8 +46,7 @@ func (j *Journal) CheckUnchanged(ctx context.Context) error {
 	var last int64
 	err := j.conn.QueryRow(ctx, "SELECT coalesce(max(ordering), 0) FROM "+j.table("event_journal")).Scan(&last)
 	if err == nil && last > j.Last {
-		return errs.New(errs.Conflict, "Chief of State has written to the journal since the import began: stop all of its "+
-			"nodes, and run the same import again, which brings the rest")
+		return errs.New(errs.Conflict, "Chief of State wrote to the journal during the import; stop all of its nodes and rerun the import to copy the remaining events")
 	}
 	return reading(err)
 }

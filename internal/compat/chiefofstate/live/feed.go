@@ -24,7 +24,7 @@ import (
 const Topic = chiefofstate.Topic + ".subscriptions"
 
 // errEnded ends a subscription that somebody ended by its id.
-var errEnded = errors.New("the subscription was ended")
+var errEnded = errors.New("subscription was canceled")
 
 // Event is an event as subscribers get it, with the state after it.
 type Event struct {
@@ -113,7 +113,7 @@ func (f *Feed) complete(ctx context.Context, who gateway.Caller, v *eventwire.Vi
 		return nil, err
 	}
 	if state == nil {
-		return nil, errs.New(errs.Internal, "the state after revision %d of %s is not in the log", v.Revision, v.Key)
+		return nil, errs.New(errs.Internal, "state at revision %d of %s not found in the log", v.Revision, v.Key)
 	}
 	w, err := record.ReadState(state.Data)
 	if err != nil {

@@ -37,7 +37,7 @@ func (h *held) Open(g *gateway.Gateway) {
 		case <-h.p.open:
 			h.Door.Open(g)
 			if h.p.closed.Add(-1) == 0 {
-				h.p.o.Logger.Info("clients of Chief of State are served")
+				h.p.o.Logger.Info("serving Chief of State clients")
 			}
 		case <-h.p.ctx.Done():
 		}

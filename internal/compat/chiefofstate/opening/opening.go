@@ -54,7 +54,7 @@ type Opening struct {
 func New(o Options) *Opening {
 	p := &Opening{o: o, open: make(chan struct{})}
 	p.ctx, p.stop = context.WithCancel(context.Background())
-	p.why.Store(new("the node looks whether the events of all entities are here"))
+	p.why.Store(new("checking whether the journal has been imported"))
 	return p
 }
 
@@ -87,7 +87,7 @@ func (p *Opening) look(ctx context.Context, g *gateway.Gateway) {
 		p.why.Store(&why)
 		if ctx.Err() == nil && (why != p.told || time.Since(p.toldAt) >= sayAgain) {
 			p.told, p.toldAt = why, time.Now()
-			p.o.Logger.Warn("the doors of Chief of State stay closed", "reason", why)
+			p.o.Logger.Warn("Chief of State API is not available yet", "reason", why)
 		}
 		select {
 		case <-ctx.Done():
@@ -101,18 +101,18 @@ func (p *Opening) look(ctx context.Context, g *gateway.Gateway) {
 func (p *Opening) missing(ctx context.Context, g *gateway.Gateway) string {
 	// A new cluster knows that there is no topic before its first shard can take any event.
 	if _, err := newest(ctx, g, event.ReadSpec{Scope: event.ScopeAll}); err != nil {
-		return "the log does not serve yet: " + err.Error()
+		return "log is not ready: " + err.Error()
 	}
 	mark, err := newest(ctx, g, ofTopic(p.o.Marks))
 	if err != nil {
-		return "the log does not say whether an import is under way: " + err.Error()
+		return "cannot check for an import in progress: " + err.Error()
 	}
 	if mark != "" && mark != p.o.Ended {
-		return "an import of the journal has begun and not ended: wait for it, or run gesta import-journal again, which goes on where it stopped"
+		return "a journal import is incomplete; wait for it, or run gesta import-journal again to resume it"
 	}
 	last, err := newest(ctx, g, ofTopic(chiefofstate.Topic))
 	if err != nil {
-		return "the log does not say whether there are events: " + err.Error()
+		return "cannot check for existing events: " + err.Error()
 	}
 	if last != "" || p.o.Journal == nil {
 		return ""
@@ -129,10 +129,10 @@ func (p *Opening) ask(ctx context.Context) string {
 	p.asked = time.Now()
 	switch {
 	case err != nil:
-		return "this node has no events, and cannot ask the database in COS_DB_HOST whether there is a journal to import (without COS_DB_HOST it does not ask): " + err.Error()
+		return "this node has no events and cannot check the database in COS_DB_HOST for a journal to import (unset COS_DB_HOST to skip the check): " + err.Error()
 	case found:
-		return "the database in COS_DB_HOST has a journal of Chief of State, and this node has no events: import it with gesta import-journal, " +
-			"or bring back the volume to which it was imported; to begin without it, start the node without COS_DB_HOST"
+		return "the database in COS_DB_HOST has a Chief of State journal, but this node has no events; run gesta import-journal, " +
+			"or restore the volume that it was imported to. To start empty, unset COS_DB_HOST"
 	}
 	return ""
 }

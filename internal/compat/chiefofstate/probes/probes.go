@@ -125,11 +125,11 @@ type nodes struct {
 func (d *Door) nodes(r *http.Request) (n nodes, err error) {
 	g := d.gate.Load()
 	if g == nil {
-		return n, errors.New("the node is starting")
+		return n, errors.New("node is starting")
 	}
 	who, observes := d.caller(r)
 	if !observes {
-		return n, errors.New("the cluster is closed: show a token of who may observe it")
+		return n, errors.New("access control is enforced; send a token with the observe permission")
 	}
 	s, err := gestav1.NewClusterClient(g.As(who)).Status(r.Context(), &gestav1.ClusterStatusRequest{})
 	if err != nil {

@@ -59,7 +59,7 @@ func (r *ReadSides) keepDeclaring(ctx context.Context, g *gateway.Gateway) {
 			return
 		}
 		if ctx.Err() == nil && err.Error() != told && errs.CodeOf(err) != errs.Conflict { // other nodes declare the same
-			r.log.Warn("the read sides are not declared yet; it is tried again", "error", err)
+			r.log.Warn("failed to apply read side subscriptions; retrying", "error", err)
 			told = err.Error()
 		}
 		select {
@@ -93,7 +93,7 @@ func (c *declaring) declare(ctx context.Context) error {
 	}
 	for _, known := range list.GetResources() {
 		if spec := c.gone(known); spec != nil {
-			c.log.Info("a read side has no definition any more: it is disabled, and keeps its place", "read_side", known.GetName())
+			c.log.Info("read side is no longer defined; disabling it and keeping its checkpoint", "read_side", known.GetName())
 			if err := add(q, known.GetName(), spec); err != nil {
 				return err
 			}
@@ -144,7 +144,7 @@ func (c *declaring) next(ctx context.Context, d *Definition, known []*gestav1.Re
 	}
 	was := read(known[i])
 	if was == nil {
-		return nil, errs.New(errs.Exists, "there is a subscription %s that is no read side: delete it, or give the read side another id", d.ID)
+		return nil, errs.New(errs.Exists, "subscription %s already exists and is not a read side; delete it, or use another read side ID", d.ID)
 	}
 	spec.From, spec.StartPaused = was.From, was.StartPaused // which mean nothing for one that is there
 	if was.Lanes == spec.Lanes {
@@ -167,7 +167,7 @@ func (c *declaring) lowest(ctx context.Context, name string) (from string, err e
 	for _, l := range list.GetLanes() {
 		reads := l.GetState() != "paused" && l.GetLag() > 0 && l.GetWaitingSince() == nil // it has not met what waits, or the end
 		if l.GetPosition() == "" || reads {
-			return "", errs.New(errs.Unavailable, "COS_NUM_SHARDS is another, and how far read side %s is with tag %d is not known yet: %s", name, l.GetLane(), l.GetReason())
+			return "", errs.New(errs.Unavailable, "COS_NUM_SHARDS changed, but the checkpoint of read side %s for tag %d is not known yet: %s", name, l.GetLane(), l.GetReason())
 		}
 		if first == nil || l.GetOffset() < first.GetOffset() {
 			first = l

@@ -35,13 +35,13 @@ const longestID = 128 // as names of subscriptions
 func (d *Definition) check() error {
 	switch {
 	case d.ID == "":
-		return errs.New(errs.Invalid, "readSideId is missing")
+		return errs.New(errs.Invalid, "readSideId is required")
 	case !idForm.MatchString(d.ID) || len(d.ID) > longestID:
-		return errs.New(errs.Invalid, "readSideId is %.140q: give letters, digits, - and _, the first and last a letter or digit, at most %d", d.ID, longestID)
+		return errs.New(errs.Invalid, "invalid readSideId %.140q: use letters, digits, - and _, starting and ending with a letter or digit, up to %d characters", d.ID, longestID)
 	case d.Host == "":
-		return errs.New(errs.Invalid, "read side %s has no host", d.ID)
+		return errs.New(errs.Invalid, "read side %s requires a host", d.ID)
 	case d.Port < 1 || d.Port > 65535:
-		return errs.New(errs.Invalid, "read side %s has no port from 1 to 65535", d.ID)
+		return errs.New(errs.Invalid, "read side %s requires a port from 1 to 65535", d.ID)
 	}
 	return nil
 }
@@ -52,7 +52,7 @@ func policy(text string) (string, error) {
 	case "", stop, skip, replaySkip, replayStop:
 		return p, nil
 	}
-	return "", errs.New(errs.Invalid, "failurePolicy is %.60q: it is %s, %s, %s or %s", text, stop, skip, replaySkip, replayStop)
+	return "", errs.New(errs.Invalid, "invalid failurePolicy %.60q: must be %s, %s, %s or %s", text, stop, skip, replaySkip, replayStop)
 }
 
 // protocol reads whether a handler speaks HTTP.
@@ -63,5 +63,5 @@ func protocol(text string) (http bool, err error) {
 	case "http":
 		return true, nil
 	}
-	return false, errs.New(errs.Invalid, "protocol is %.60q: it is grpc or http", text)
+	return false, errs.New(errs.Invalid, "invalid protocol %.60q: must be grpc or http", text)
 }

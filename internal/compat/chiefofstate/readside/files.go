@@ -35,7 +35,7 @@ func Definitions(s *chiefofstate.ReadSides) ([]Definition, error) {
 	}
 	files, err := filesIn(s.Config)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "COS_READ_SIDE_CONFIG is %q: %w", s.Config, err).With("field", "COS_READ_SIDE_CONFIG")
+		return nil, errs.New(errs.Invalid, "invalid COS_READ_SIDE_CONFIG %q: %w", s.Config, err).With("field", "COS_READ_SIDE_CONFIG")
 	}
 	var all []Definition
 	for _, file := range files {
@@ -101,7 +101,7 @@ func (w *walk) folder(path string, depth int) error {
 			w.files = append(w.files, at)
 		}
 		if len(w.files) > mostFiles {
-			return fmt.Errorf("there are over %d files in it: name the folder that has the definitions", mostFiles)
+			return fmt.Errorf("more than %d files found; use the directory that contains only the definitions", mostFiles)
 		}
 	}
 	return nil
@@ -117,7 +117,7 @@ func order(name string) int {
 // parse reads the documents of a file.
 func parse(text []byte) (all []Definition, err error) {
 	if len(text) > mostBytes {
-		return nil, fmt.Errorf("has over %d bytes: it is no definition", mostBytes)
+		return nil, fmt.Errorf("file exceeds the limit of %d bytes", mostBytes)
 	}
 	documents := yaml.NewDecoder(bytes.NewReader(text))
 	for {
@@ -141,7 +141,7 @@ func parse(text []byte) (all []Definition, err error) {
 // define reads a document. What it has besides is passed over.
 func define(n *yaml.Node) (d Definition, err error) {
 	if n.Kind != yaml.MappingNode {
-		return d, errors.New("a definition has readSideId, host and port")
+		return d, errors.New("a definition must be a mapping with readSideId, host and port")
 	}
 	d.AutoStart, d.Enabled = true, true
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -200,7 +200,7 @@ func (d *Definition) setTimeout(text string) error {
 
 func number(name, text string, into *int) (err error) {
 	if *into, err = strconv.Atoi(strings.TrimSpace(text)); err != nil {
-		return fmt.Errorf("%s is %.60q: give a whole number", name, text)
+		return fmt.Errorf("%s must be an integer, got %.60q", name, text)
 	}
 	return nil
 }
@@ -212,7 +212,7 @@ func truth(name, text string, into *bool) error {
 	case "false", "no", "off":
 		*into = false
 	default:
-		return fmt.Errorf("%s is %.60q: give true or false", name, text)
+		return fmt.Errorf("%s must be true or false, got %.60q", name, text)
 	}
 	return nil
 }

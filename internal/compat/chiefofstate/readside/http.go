@@ -64,7 +64,7 @@ func judge(code int, text []byte) (successful bool, err error) {
 	case http.StatusOK:
 		r := &cospb.HandleReadSideResponse{}
 		if err := jsonwire.Unmarshal(text, r); err != nil {
-			return false, refused("unreadable", "the answer cannot be read: "+err.Error())
+			return false, refused("unreadable", "cannot decode response: "+err.Error())
 		}
 		return r.GetSuccessful(), nil
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:

@@ -50,7 +50,7 @@ func (m *management) look(ctx context.Context, id string, tag *uint64) (t target
 	spec := read(r.GetResource())
 	switch {
 	case err != nil || spec == nil || spec.Disabled:
-		return target{why: status.Errorf(codes.Internal, "read side %q is not defined, or not enabled", id)}, nil
+		return target{why: status.Errorf(codes.Internal, "read side %q is not defined or not enabled", id)}, nil
 	case tag == nil:
 		return target{there: true}, nil
 	case *tag >= uint64(spec.Lanes):
@@ -72,7 +72,7 @@ func (m *management) find(ctx context.Context, id string, tag *uint64) (lane *ui
 // internal is any failure that the original has no word for.
 func internal(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return status.Error(codes.Internal, "the cluster did not answer in time: see whether most of its nodes run, and try again")
+		return status.Error(codes.Internal, "timed out waiting for the cluster; check that a majority of its nodes is running, and retry")
 	}
 	return status.Error(codes.Internal, errs.As(err).Message)
 }

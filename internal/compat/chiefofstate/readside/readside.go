@@ -30,7 +30,7 @@ type ReadSides struct {
 func New(s *chiefofstate.Settings, log *slog.Logger) (*ReadSides, error) {
 	all, err := Definitions(&s.ReadSides)
 	if err == nil && s.ReadSides.Enabled && len(all) == 0 {
-		log.Warn("read sides are enabled, and none is defined", "config", s.ReadSides.Config)
+		log.Warn("read sides are enabled, but none is defined", "config", s.ReadSides.Config)
 	}
 	return &ReadSides{enabled: s.ReadSides.Enabled, all: all, tags: s.Tags, behind: s.Compaction.Behind(), log: log}, err
 }

@@ -92,7 +92,7 @@ func (o *sink) one(ctx context.Context, e *delivery.Event) error {
 	case err == nil && successful:
 		return nil
 	case err == nil:
-		return refused("successful = false", "the handler answered successful = false")
+		return refused("successful = false", "handler returned successful = false")
 	case within.Err() != nil && ctx.Err() == nil:
 		return o.late(ctx)
 	}
@@ -101,11 +101,11 @@ func (o *sink) one(ctx context.Context, e *delivery.Event) error {
 
 // late says what it means that there was no answer in time: of a handler that is there, it is about the event.
 func (o *sink) late(ctx context.Context) error {
-	words := fmt.Sprintf("no answer within %s", o.timeout)
+	words := fmt.Sprintf("no response within %s", o.timeout)
 	if o.answers(ctx) {
 		return refused("timeout", words)
 	}
-	return away("timeout", errors.New(words+", and it takes no new connection"))
+	return away("timeout", errors.New(words+", and new connections fail"))
 }
 
 // refused is an answer of the handler: the policy decides.
@@ -128,11 +128,11 @@ func (o *sink) request(e *delivery.Event) (q *cospb.HandleReadSideRequest, trace
 		return nil, nil, err
 	}
 	if e.State == nil {
-		return nil, nil, errors.New("there is no state after the event")
+		return nil, nil, errors.New("event has no resulting state")
 	}
 	state, err := record.ReadState(e.State.Data)
 	if err != nil {
-		return nil, nil, fmt.Errorf("the state after it is none of Chief of State's: %w", err)
+		return nil, nil, fmt.Errorf("cannot decode the event's Chief of State state: %w", err)
 	}
 	for _, name := range []string{"traceparent", "tracestate", "baggage"} {
 		if value := of.Metadata[name]; value != "" {

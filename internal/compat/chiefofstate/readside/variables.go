@@ -17,7 +17,7 @@ func fromVariables(all map[string]string) (found []Definition, err error) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		setting, id, ok := strings.Cut(name, "__")
 		if !ok || id == "" || strings.Contains(id, "__") {
-			return nil, wrong(name, "has no id behind the setting: the name is %sHOST__ID, and an id has no __", prefix)
+			return nil, wrong(name, "missing read side ID; use the form %sHOST__ID, where ID does not contain __", prefix)
 		}
 		d := byID[id]
 		if d == nil {
@@ -62,7 +62,7 @@ func (d *Definition) variable(setting, value string) error {
 	case "FAILURE_POLICY":
 		return d.field("failurePolicy")(value)
 	default:
-		return errs.New(errs.Invalid, "there is no setting %.60q: there are HOST, PORT, PROTOCOL, USE_TLS, TIMEOUT, AUTO_START, ENABLED and FAILURE_POLICY", setting)
+		return errs.New(errs.Invalid, "unknown setting %.60q; use HOST, PORT, PROTOCOL, USE_TLS, TIMEOUT, AUTO_START, ENABLED or FAILURE_POLICY", setting)
 	}
 	return nil
 }

@@ -60,11 +60,11 @@ func (h *overHTTP) HandleEvent(
 func (h *overHTTP) post(ctx context.Context, what, path string, headers []*cospb.Header, q, r proto.Message) error {
 	body, err := jsonwire.Marshal(q)
 	if err != nil {
-		return internal(what, "cannot be asked: "+err.Error())
+		return internal(what, "request cannot be built: "+err.Error())
 	}
 	post, err := http.NewRequestWithContext(ctx, http.MethodPost, h.base+path, bytes.NewReader(body))
 	if err != nil {
-		return internal(what, "cannot be asked: "+err.Error())
+		return internal(what, "request cannot be built: "+err.Error())
 	}
 	for _, one := range headers {
 		post.Header.Add(one.GetKey(), textOf(one))
@@ -80,14 +80,14 @@ func (h *overHTTP) post(ctx context.Context, what, path string, headers []*cospb
 	text, err := io.ReadAll(io.LimitReader(answer.Body, mostAnswer+1))
 	switch {
 	case err != nil:
-		return internal(what, "broke off: "+reason(err))
+		return internal(what, "response was interrupted: "+reason(err))
 	case answer.StatusCode != http.StatusOK:
 		return internal(what, "request failed with status "+answer.Status+": "+beginning(text))
 	case len(text) > mostAnswer:
-		return internal(what, "answered more than 16 MiB")
+		return internal(what, "response exceeds 16 MiB")
 	}
 	if err := jsonwire.Unmarshal(text, r); err != nil {
-		return internal(what, "answered what cannot be read: "+err.Error())
+		return internal(what, "response cannot be decoded: "+err.Error())
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func internal(what, text string) error {
 
 func reason(err error) string {
 	if os.IsTimeout(err) || errors.Is(err, context.DeadlineExceeded) {
-		return "did not answer in time"
+		return "did not respond in time"
 	}
 	return "cannot be reached: " + err.Error()
 }

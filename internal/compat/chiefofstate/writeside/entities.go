@@ -140,7 +140,7 @@ func stateOf(o *entity.Outcome) (*cospb.StateWrapper, error) {
 	}
 	w, err := record.ReadState(o.State.Data)
 	if err != nil {
-		return nil, status.Error(codes.Internal, "the state cannot be read: "+err.Error())
+		return nil, status.Error(codes.Internal, "cannot decode state: "+err.Error())
 	}
 	return w, nil
 }

@@ -33,7 +33,7 @@ func (w *WriteSide) declare(ctx context.Context, g *gateway.Gateway) {
 			return
 		}
 		if !told && ctx.Err() == nil {
-			w.log.Warn("the topic of the entities is not declared yet: commands with several events wait", "error", err)
+			w.log.Warn("failed to apply the entity topic; commands with multiple events are waiting for it", "error", err)
 		}
 		told = true
 		select {

@@ -30,7 +30,7 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	if len(args) < 3 || len(args) > 4 || args[0] != "produce" && args[0] != "consume" {
-		return errors.New("say produce TOPIC PAYLOAD, or consume TOPIC CONSUMER [ID]")
+		return errors.New("usage: goethecall produce TOPIC PAYLOAD | consume TOPIC CONSUMER [ID]")
 	}
 	conn, err := grpc.NewClient(cmp.Or(os.Getenv("GOETHE_SERVER"), "localhost:1337"), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
