@@ -60,18 +60,20 @@ func (*ClusterStatusRequest) Descriptor() ([]byte, []int) {
 }
 
 type ClusterStatusResponse struct {
-	state     protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The node that answers.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cluster's ID.
+	ClusterId string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The ID of the responding node.
 	NodeId string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// The feature level that the cluster follows: the highest that every member knows.
-	Feature uint32         `protobuf:"varint,3,opt,name=feature,proto3" json:"feature,omitempty"`
-	Nodes   []*ClusterNode `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	// How many nodes may fail now, whichever they are, and everything goes on: the least of the groups'.
+	// The cluster's feature level: the highest that every member supports.
+	Feature uint32 `protobuf:"varint,3,opt,name=feature,proto3" json:"feature,omitempty"`
+	// The members of the cluster.
+	Nodes []*ClusterNode `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// The number of arbitrary node failures that the cluster can currently tolerate: the minimum over all groups.
 	Tolerates int32 `protobuf:"zigzag32,7,opt,name=tolerates,proto3" json:"tolerates,omitempty"`
-	// Nodes that were added and have not come yet.
+	// Nodes that have been added but have not joined yet.
 	Expected []*ExpectedNode `protobuf:"bytes,5,rep,name=expected,proto3" json:"expected,omitempty"`
-	// The groups by their shards, the meta group first.
+	// The Raft groups in shard order, starting with the meta group.
 	Groups        []*ClusterGroup `protobuf:"bytes,6,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -157,8 +159,9 @@ func (x *ClusterStatusResponse) GetGroups() []*ClusterGroup {
 }
 
 type GetNodeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's ID.
+	NodeId        string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -201,8 +204,9 @@ func (x *GetNodeRequest) GetNodeId() string {
 }
 
 type GetNodeResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          *ClusterNode           `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's status.
+	Node          *ClusterNode `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -244,12 +248,14 @@ func (x *GetNodeResponse) GetNode() *ClusterNode {
 	return nil
 }
 
-// ExpectedNode was added, and has not joined yet.
+// ExpectedNode is a node that has been added but has not joined yet.
 type ExpectedNode struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	NodeId string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// HOST:PORT at which other nodes are to reach it.
-	PeerAddress   string                 `protobuf:"bytes,2,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's ID.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// The HOST:PORT at which other nodes reach this node.
+	PeerAddress string `protobuf:"bytes,2,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
+	// The time at which the node was added.
 	Added         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=added,proto3" json:"added,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -306,19 +312,20 @@ func (x *ExpectedNode) GetAdded() *timestamppb.Timestamp {
 	return nil
 }
 
-// ClusterGroup is the replicas of a shard as their leader last told.
+// ClusterGroup is the status of a shard's Raft group, as last reported by its leader.
 type ClusterGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 0 is the meta group.
+	// The shard number, or 0 for the meta group.
 	Shard uint32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// Empty while nobody is known to lead; then nothing else is known either.
+	// The leader's node ID. If it is empty, no leader is known and the group's status is unavailable.
 	Leader string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
-	// The nodes whose replicas vote, and those whose replicas do not, for now or because they would make the number of voters even.
-	Voters   []string `protobuf:"bytes,3,rep,name=voters,proto3" json:"voters,omitempty"`
+	// The nodes with voting replicas.
+	Voters []string `protobuf:"bytes,3,rep,name=voters,proto3" json:"voters,omitempty"`
+	// The nodes with non-voting replicas, which are catching up or would make the number of voters even.
 	Learners []string `protobuf:"bytes,4,rep,name=learners,proto3" json:"learners,omitempty"`
-	// How many nodes may fail now, whichever they are, and the group still decides; -1: it does not decide now.
+	// The number of arbitrary node failures that the group can currently tolerate, or -1 if it has no quorum.
 	Tolerates int32 `protobuf:"zigzag32,5,opt,name=tolerates,proto3" json:"tolerates,omitempty"`
-	// The replicas are where they are to be, and as many vote as are to.
+	// True if the replicas and the number of voters match the desired placement.
 	Settled       bool `protobuf:"varint,6,opt,name=settled,proto3" json:"settled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -398,35 +405,48 @@ func (x *ClusterGroup) GetSettled() bool {
 
 // ClusterNode is a member of the cluster.
 type ClusterNode struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	NodeId  string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	Zone    string                 `protobuf:"bytes,2,opt,name=zone,proto3" json:"zone,omitempty"`
-	Version string                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	// HOST:PORT for clients by gRPC and by HTTP, and for other nodes.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's ID.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// The node's availability zone.
+	Zone string `protobuf:"bytes,2,opt,name=zone,proto3" json:"zone,omitempty"`
+	// The node's Gesta version.
+	Version string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
+	// The HOST:PORT for gRPC clients.
 	GrpcAddress string `protobuf:"bytes,4,opt,name=grpc_address,json=grpcAddress,proto3" json:"grpc_address,omitempty"`
+	// The HOST:PORT for HTTP clients.
 	HttpAddress string `protobuf:"bytes,5,opt,name=http_address,json=httpAddress,proto3" json:"http_address,omitempty"`
+	// The HOST:PORT for other nodes.
 	PeerAddress string `protobuf:"bytes,6,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
-	// ready, not_ready, draining, stopping, or silent: nothing was heard of it for some seconds.
+	// One of ready, not_ready, draining, stopping or silent (no heartbeat for several seconds).
 	State string `protobuf:"bytes,7,opt,name=state,proto3" json:"state,omitempty"`
-	// Why it is not ready, and what is wrong with shards there, one sentence each.
-	Reasons []string               `protobuf:"bytes,8,rep,name=reasons,proto3" json:"reasons,omitempty"`
-	Joined  *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=joined,proto3" json:"joined,omitempty"`
+	// Reasons why the node is not ready, and problems with its shards, one sentence each.
+	Reasons []string `protobuf:"bytes,8,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	// The time at which the node joined the cluster.
+	Joined *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=joined,proto3" json:"joined,omitempty"`
+	// The time at which the node's process started.
 	Started *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=started,proto3" json:"started,omitempty"`
-	// When it last told of itself; absent when it has not yet.
+	// The time of the node's last health report. Unset if none has been received.
 	Heard *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=heard,proto3" json:"heard,omitempty"`
-	// Messages can be sent to it at the moment. Always true of the node that answers.
-	Connected bool                 `protobuf:"varint,12,opt,name=connected,proto3" json:"connected,omitempty"`
+	// True if the responding node is connected to this node. Always true for the responding node itself.
+	Connected bool `protobuf:"varint,12,opt,name=connected,proto3" json:"connected,omitempty"`
+	// The round-trip time from the responding node.
 	RoundTrip *durationpb.Duration `protobuf:"bytes,13,opt,name=round_trip,json=roundTrip,proto3" json:"round_trip,omitempty"`
-	// How far its clock is ahead of that of the node that answers.
-	ClockOffset    *durationpb.Duration `protobuf:"bytes,14,opt,name=clock_offset,json=clockOffset,proto3" json:"clock_offset,omitempty"`
-	DiskFreeBytes  uint64               `protobuf:"varint,15,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
-	DiskFloorBytes uint64               `protobuf:"varint,16,opt,name=disk_floor_bytes,json=diskFloorBytes,proto3" json:"disk_floor_bytes,omitempty"`
-	MemoryBytes    uint64               `protobuf:"varint,17,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
-	// Appends that it answered well each second, and how many processors it kept busy, on the average of the last seconds.
-	AppendsPerSecond float64           `protobuf:"fixed64,20,opt,name=appends_per_second,json=appendsPerSecond,proto3" json:"appends_per_second,omitempty"`
-	Processors       float64           `protobuf:"fixed64,21,opt,name=processors,proto3" json:"processors,omitempty"`
-	Replicas         []*ClusterReplica `protobuf:"bytes,18,rep,name=replicas,proto3" json:"replicas,omitempty"`
-	// The highest feature level that it can follow.
+	// How far this node's clock is ahead of the responding node's.
+	ClockOffset *durationpb.Duration `protobuf:"bytes,14,opt,name=clock_offset,json=clockOffset,proto3" json:"clock_offset,omitempty"`
+	// Free space on the node's data volume.
+	DiskFreeBytes uint64 `protobuf:"varint,15,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
+	// The minimum free disk space. Below it, the node rejects appends.
+	DiskFloorBytes uint64 `protobuf:"varint,16,opt,name=disk_floor_bytes,json=diskFloorBytes,proto3" json:"disk_floor_bytes,omitempty"`
+	// The node's memory usage.
+	MemoryBytes uint64 `protobuf:"varint,17,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
+	// Successful appends per second, averaged over the last few seconds.
+	AppendsPerSecond float64 `protobuf:"fixed64,20,opt,name=appends_per_second,json=appendsPerSecond,proto3" json:"appends_per_second,omitempty"`
+	// CPU usage in cores, averaged over the last few seconds.
+	Processors float64 `protobuf:"fixed64,21,opt,name=processors,proto3" json:"processors,omitempty"`
+	// The replicas on this node.
+	Replicas []*ClusterReplica `protobuf:"bytes,18,rep,name=replicas,proto3" json:"replicas,omitempty"`
+	// The highest feature level that the node supports.
 	Feature       uint32 `protobuf:"varint,19,opt,name=feature,proto3" json:"feature,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -609,20 +629,22 @@ func (x *ClusterNode) GetFeature() uint32 {
 	return 0
 }
 
-// ClusterReplica is a replica on a node, as that node told.
+// ClusterReplica is the status of a replica, as reported by its node.
 type ClusterReplica struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 0 is the meta group.
+	// The shard number, or 0 for the meta group.
 	Shard uint32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// leader, follower, candidate or learner.
-	Role         string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
-	Term         uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
+	// One of leader, follower, candidate or learner.
+	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
+	// The current Raft term.
+	Term uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
+	// The index of the last applied Raft entry.
 	AppliedIndex uint64 `protobuf:"varint,4,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// How many entries it was behind when it last told.
+	// The replica's lag in log entries at its last report.
 	LagEntries uint64 `protobuf:"varint,5,opt,name=lag_entries,json=lagEntries,proto3" json:"lag_entries,omitempty"`
-	// Why it stopped; empty while it runs.
+	// The reason why the replica stopped. Empty while it is running.
 	Stopped string `protobuf:"bytes,6,opt,name=stopped,proto3" json:"stopped,omitempty"`
-	// The node that it takes for its group's leader; empty while it knows none.
+	// The node that this replica considers the leader. Empty if it knows of none.
 	Leader        string `protobuf:"bytes,7,opt,name=leader,proto3" json:"leader,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -708,9 +730,10 @@ func (x *ClusterReplica) GetLeader() string {
 }
 
 type ClusterAddRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	NodeId string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// HOST:PORT at which other nodes are to reach it.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's ID.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// The HOST:PORT at which other nodes reach this node.
 	PeerAddress   string `protobuf:"bytes,2,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -797,10 +820,11 @@ func (*ClusterAddResponse) Descriptor() ([]byte, []int) {
 }
 
 type ClusterRemoveRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	NodeId string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// The node is lost for good, and so may be events of shards that have no majority without it: they go on with the best copy that is left,
-	// in a new history. It is refused while the node answers.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's ID.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// Remove a permanently lost node even if shards lose quorum. Those shards continue from their most complete surviving
+	// replica in a new history, and may lose acknowledged events. Rejected while the node is reachable.
 	AcceptDataLoss bool `protobuf:"varint,2,opt,name=accept_data_loss,json=acceptDataLoss,proto3" json:"accept_data_loss,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -887,9 +911,10 @@ func (*ClusterRemoveResponse) Descriptor() ([]byte, []int) {
 }
 
 type ClusterDrainRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	NodeId string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// False ends the draining.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's ID.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// True to drain the node, false to undrain it.
 	Draining      bool `protobuf:"varint,2,opt,name=draining,proto3" json:"draining,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -976,9 +1001,11 @@ func (*ClusterDrainResponse) Descriptor() ([]byte, []int) {
 }
 
 type ClusterTransferRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	NodeId        string                 `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The shard number, or 0 for the meta group.
+	Shard uint32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// The ID of the new leader.
+	NodeId        string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1063,17 +1090,20 @@ func (*ClusterTransferResponse) Descriptor() ([]byte, []int) {
 	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
-// Shard is a log of the cluster and where its replicas are to be.
+// Shard is a replicated log and the desired placement of its replicas.
 type Shard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Shard uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// How many replicas it is to have once there are nodes enough.
+	// The shard number.
+	Shard uint32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// The replication factor: the desired number of replicas, given enough nodes.
 	Factor uint32 `protobuf:"varint,2,opt,name=factor,proto3" json:"factor,omitempty"`
-	// The node that leads it, when known, and the one that is to lead when nothing speaks against it.
-	Leader          string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
+	// The current leader's node ID, if known.
+	Leader string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
+	// The node that leads the shard whenever it is able to.
 	PreferredLeader string `protobuf:"bytes,4,opt,name=preferred_leader,json=preferredLeader,proto3" json:"preferred_leader,omitempty"`
-	// The nodes that are to have a replica.
-	NodeIds       []string               `protobuf:"bytes,5,rep,name=node_ids,json=nodeIds,proto3" json:"node_ids,omitempty"`
+	// The nodes that should have a replica.
+	NodeIds []string `protobuf:"bytes,5,rep,name=node_ids,json=nodeIds,proto3" json:"node_ids,omitempty"`
+	// The creation time.
 	Created       *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created,proto3" json:"created,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1188,8 +1218,9 @@ func (*ListShardsRequest) Descriptor() ([]byte, []int) {
 }
 
 type ListShardsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Shards        []*Shard               `protobuf:"bytes,1,rep,name=shards,proto3" json:"shards,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The shards, in numeric order.
+	Shards        []*Shard `protobuf:"bytes,1,rep,name=shards,proto3" json:"shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1233,7 +1264,7 @@ func (x *ListShardsResponse) GetShards() []*Shard {
 
 type AddShardRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many replicas: 1, 3 or 5; 0 is what the node that answers was started with.
+	// The replication factor: 1, 3 or 5. With 0, the responding node's configured default is used.
 	Factor        uint32 `protobuf:"varint,1,opt,name=factor,proto3" json:"factor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1277,8 +1308,9 @@ func (x *AddShardRequest) GetFactor() uint32 {
 }
 
 type AddShardResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Shard         *Shard                 `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The new shard.
+	Shard         *Shard `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1321,10 +1353,13 @@ func (x *AddShardResponse) GetShard() *Shard {
 }
 
 type MoveShardRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	FromNodeId    string                 `protobuf:"bytes,2,opt,name=from_node_id,json=fromNodeId,proto3" json:"from_node_id,omitempty"`
-	ToNodeId      string                 `protobuf:"bytes,3,opt,name=to_node_id,json=toNodeId,proto3" json:"to_node_id,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The shard number.
+	Shard uint32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// The node that has the replica now.
+	FromNodeId string `protobuf:"bytes,2,opt,name=from_node_id,json=fromNodeId,proto3" json:"from_node_id,omitempty"`
+	// The node that receives the replica.
+	ToNodeId      string `protobuf:"bytes,3,opt,name=to_node_id,json=toNodeId,proto3" json:"to_node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1418,8 +1453,9 @@ func (*MoveShardResponse) Descriptor() ([]byte, []int) {
 
 type ReplicateShardRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Shard uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// How many replicas: 1, 3 or 5.
+	// The shard number.
+	Shard uint32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// The new replication factor: 1, 3 or 5.
 	Factor        uint32 `protobuf:"varint,2,opt,name=factor,proto3" json:"factor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1471,7 +1507,7 @@ func (x *ReplicateShardRequest) GetFactor() uint32 {
 
 type ReplicateShardResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the replicas are to be: on fewer nodes than `factor` says while there are no more that can take one.
+	// The new placement. It has fewer nodes than `factor` while too few nodes are available.
 	Shard         *Shard `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

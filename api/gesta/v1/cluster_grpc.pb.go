@@ -35,31 +35,32 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Cluster tells about all nodes of a cluster, and changes which there are and what they do. Every node answers.
+// Cluster reports cluster status and manages nodes, shards and leadership. Any node serves these calls.
 type ClusterClient interface {
-	// Status tells of every node what the one that answers last heard of it.
+	// Status returns the last known status of every node and Raft group, as seen by the responding node.
 	Status(ctx context.Context, in *ClusterStatusRequest, opts ...grpc.CallOption) (*ClusterStatusResponse, error)
-	// GetNode tells of one node what the one that answers last heard of it.
+	// GetNode returns the last known status of one node, as seen by the responding node.
 	GetNode(ctx context.Context, in *GetNodeRequest, opts ...grpc.CallOption) (*GetNodeResponse, error)
-	// Add expects a node: who joins under that name must come from that address, and one that waits to be added comes in. A name or an
-	// address that a member has is refused with `exists`; an address where another node answers, or one of another cluster, with `invalid`.
+	// Add announces a new node. A node that joins with this ID must use this address, and a node that is waiting to be
+	// added is admitted. Add fails with `exists` if a member has the ID or address, and with `invalid` if a different
+	// node or a node of another cluster is running at the address.
 	Add(ctx context.Context, in *ClusterAddRequest, opts ...grpc.CallOption) (*ClusterAddResponse, error)
-	// Remove takes a node out of the cluster for good, alive or dead, or expects it no more. It is refused with `conflict` where the rest
-	// could not decide without it.
+	// Remove permanently removes a running or failed node from the cluster, or cancels an Add. It fails with `conflict`
+	// if the removal would leave a Raft group without quorum.
 	Remove(ctx context.Context, in *ClusterRemoveRequest, opts ...grpc.CallOption) (*ClusterRemoveResponse, error)
-	// Drain lets a node lead nothing and get no new replica, or ends that.
+	// Drain moves all leadership off a node and stops placing new replicas on it, or reverses that.
 	Drain(ctx context.Context, in *ClusterDrainRequest, opts ...grpc.CallOption) (*ClusterDrainResponse, error)
-	// Transfer lets a node lead a shard; shard 0 is the meta group.
+	// Transfer moves the leadership of a shard to a node. Shard 0 is the meta group.
 	Transfer(ctx context.Context, in *ClusterTransferRequest, opts ...grpc.CallOption) (*ClusterTransferResponse, error)
-	// ListShards lists the shards by their numbers.
+	// ListShards lists the shards in numeric order.
 	ListShards(ctx context.Context, in *ListShardsRequest, opts ...grpc.CallOption) (*ListShardsResponse, error)
-	// AddShard makes one more shard, and places it.
+	// AddShard creates a shard and places its replicas.
 	AddShard(ctx context.Context, in *AddShardRequest, opts ...grpc.CallOption) (*AddShardResponse, error)
-	// MoveShard lets one node hold a replica of a shard in the place of another: the new one catches up, votes, and then the old one is
-	// dropped. It is refused with `conflict` while the shard's replicas are changing already, or have no majority.
+	// MoveShard moves a replica to another node. The new replica catches up and becomes a voter before the old one is
+	// removed. MoveShard fails with `conflict` if the shard has no quorum or a membership change is in progress.
 	MoveShard(ctx context.Context, in *MoveShardRequest, opts ...grpc.CallOption) (*MoveShardResponse, error)
-	// ReplicateShard changes how many replicas a shard is to have. Missing ones are placed, and catch up before they vote; others go. It is
-	// refused with `conflict` while the shard's replicas are changing already, or have no majority.
+	// ReplicateShard changes a shard's replication factor. New replicas catch up before they become voters, and surplus
+	// replicas are removed. It fails with `conflict` if the shard has no quorum or a membership change is in progress.
 	ReplicateShard(ctx context.Context, in *ReplicateShardRequest, opts ...grpc.CallOption) (*ReplicateShardResponse, error)
 }
 
@@ -175,31 +176,32 @@ func (c *clusterClient) ReplicateShard(ctx context.Context, in *ReplicateShardRe
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
 //
-// Cluster tells about all nodes of a cluster, and changes which there are and what they do. Every node answers.
+// Cluster reports cluster status and manages nodes, shards and leadership. Any node serves these calls.
 type ClusterServer interface {
-	// Status tells of every node what the one that answers last heard of it.
+	// Status returns the last known status of every node and Raft group, as seen by the responding node.
 	Status(context.Context, *ClusterStatusRequest) (*ClusterStatusResponse, error)
-	// GetNode tells of one node what the one that answers last heard of it.
+	// GetNode returns the last known status of one node, as seen by the responding node.
 	GetNode(context.Context, *GetNodeRequest) (*GetNodeResponse, error)
-	// Add expects a node: who joins under that name must come from that address, and one that waits to be added comes in. A name or an
-	// address that a member has is refused with `exists`; an address where another node answers, or one of another cluster, with `invalid`.
+	// Add announces a new node. A node that joins with this ID must use this address, and a node that is waiting to be
+	// added is admitted. Add fails with `exists` if a member has the ID or address, and with `invalid` if a different
+	// node or a node of another cluster is running at the address.
 	Add(context.Context, *ClusterAddRequest) (*ClusterAddResponse, error)
-	// Remove takes a node out of the cluster for good, alive or dead, or expects it no more. It is refused with `conflict` where the rest
-	// could not decide without it.
+	// Remove permanently removes a running or failed node from the cluster, or cancels an Add. It fails with `conflict`
+	// if the removal would leave a Raft group without quorum.
 	Remove(context.Context, *ClusterRemoveRequest) (*ClusterRemoveResponse, error)
-	// Drain lets a node lead nothing and get no new replica, or ends that.
+	// Drain moves all leadership off a node and stops placing new replicas on it, or reverses that.
 	Drain(context.Context, *ClusterDrainRequest) (*ClusterDrainResponse, error)
-	// Transfer lets a node lead a shard; shard 0 is the meta group.
+	// Transfer moves the leadership of a shard to a node. Shard 0 is the meta group.
 	Transfer(context.Context, *ClusterTransferRequest) (*ClusterTransferResponse, error)
-	// ListShards lists the shards by their numbers.
+	// ListShards lists the shards in numeric order.
 	ListShards(context.Context, *ListShardsRequest) (*ListShardsResponse, error)
-	// AddShard makes one more shard, and places it.
+	// AddShard creates a shard and places its replicas.
 	AddShard(context.Context, *AddShardRequest) (*AddShardResponse, error)
-	// MoveShard lets one node hold a replica of a shard in the place of another: the new one catches up, votes, and then the old one is
-	// dropped. It is refused with `conflict` while the shard's replicas are changing already, or have no majority.
+	// MoveShard moves a replica to another node. The new replica catches up and becomes a voter before the old one is
+	// removed. MoveShard fails with `conflict` if the shard has no quorum or a membership change is in progress.
 	MoveShard(context.Context, *MoveShardRequest) (*MoveShardResponse, error)
-	// ReplicateShard changes how many replicas a shard is to have. Missing ones are placed, and catch up before they vote; others go. It is
-	// refused with `conflict` while the shard's replicas are changing already, or have no majority.
+	// ReplicateShard changes a shard's replication factor. New replicas catch up before they become voters, and surplus
+	// replicas are removed. It fails with `conflict` if the shard has no quorum or a membership change is in progress.
 	ReplicateShard(context.Context, *ReplicateShardRequest) (*ReplicateShardResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }

@@ -22,22 +22,23 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Delivery is an event that is a consumer's until it settles it, loses its connection, or runs out of time.
+// Delivery is an event leased to a consumer until the consumer settles it, disconnects or times out.
 type Delivery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names this attempt; no other one ever has the name.
-	Attempt string         `protobuf:"bytes,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	Event   *RecordedEvent `protobuf:"bytes,2,opt,name=event,proto3" json:"event,omitempty"`
-	// How often the event has failed before.
+	// The unique ID of this delivery attempt.
+	Attempt string `protobuf:"bytes,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// The delivered event.
+	Event *RecordedEvent `protobuf:"bytes,2,opt,name=event,proto3" json:"event,omitempty"`
+	// The number of earlier failed attempts for this event.
 	Failures uint32 `protobuf:"varint,3,opt,name=failures,proto3" json:"failures,omitempty"`
-	// When somebody went back the last time, in milliseconds since 1970; 0: never. A consumer that keeps the newest pair of this and the revision
-	// for each stream knows what it had before.
+	// The time of the subscription's last restart in Unix milliseconds, or 0 if it was never restarted. To detect
+	// duplicates, store the highest (restart, revision) pair for each stream.
 	Restart int64 `protobuf:"varint,4,opt,name=restart,proto3" json:"restart,omitempty"`
-	// It went out before somebody went back.
+	// True if the event was already delivered before the subscription was restarted.
 	Repeated bool `protobuf:"varint,5,opt,name=repeated,proto3" json:"repeated,omitempty"`
-	// It was parked alone: later events of its stream may have gone before.
+	// True if the event was parked on its own, so later events of its stream may have been delivered first.
 	Late bool `protobuf:"varint,6,opt,name=late,proto3" json:"late,omitempty"`
-	// What the event's stream amounts to after it, where the subscription is declared with_state; not set after a deletion.
+	// The entity state after the event, if the subscription sets with_state. Unset after a deletion.
 	State         *EntityState `protobuf:"bytes,7,opt,name=state,proto3" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -122,18 +123,20 @@ func (x *Delivery) GetState() *EntityState {
 	return nil
 }
 
-// Verdict says what became of an attempt. With the attempt alone, the event is done.
+// Verdict is the result of a delivery attempt. A verdict with only `attempt` set acknowledges the event.
 type Verdict struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Attempt string                 `protobuf:"bytes,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	// It has failed, and comes again. Where events of other streams fail as well, the subscription waits; otherwise the event has its stream
-	// parked after the attempts that the subscription declares.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The attempt ID from the Delivery.
+	Attempt string `protobuf:"bytes,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// The attempt failed, and the event must be redelivered. If events of other streams also fail, the subscription backs
+	// off. Otherwise the stream is parked after the subscription's configured number of attempts.
 	Retry bool `protobuf:"varint,2,opt,name=retry,proto3" json:"retry,omitempty"`
-	// With retry: it is the event's own matter, and comes again after this time, with its stream behind it.
+	// With retry: the failure is specific to this event. Redeliver it after this delay, and hold back the rest of its
+	// stream until then.
 	After *durationpb.Duration `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
-	// Nothing more is tried: its stream waits at the event until somebody replays or skips it.
+	// Park the event without further attempts. Its stream is blocked until an operator replays or skips the event.
 	Park bool `protobuf:"varint,4,opt,name=park,proto3" json:"park,omitempty"`
-	// Why, for people, up to 200 bytes. That of a parked event is stored.
+	// A human-readable reason of up to 200 bytes. It is stored if the event is parked.
 	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -206,10 +209,12 @@ func (x *Verdict) GetReason() string {
 
 type ConsumeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The subscription. The first request names it, and no other.
+	// The subscription's name. Set it in the first request only.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// How many events the consumer may have at a time, up to 1,000. The first request says it, later ones may change it; 0: no more come.
-	Max           *uint32    `protobuf:"varint,2,opt,name=max,proto3,oneof" json:"max,omitempty"`
+	// The maximum number of unacknowledged events, up to 1,000. Set it in the first request; later requests may change
+	// it. 0 stops further deliveries.
+	Max *uint32 `protobuf:"varint,2,opt,name=max,proto3,oneof" json:"max,omitempty"`
+	// The results of delivery attempts.
 	Verdicts      []*Verdict `protobuf:"bytes,3,rep,name=verdicts,proto3" json:"verdicts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -267,9 +272,10 @@ func (x *ConsumeRequest) GetVerdicts() []*Verdict {
 }
 
 type ConsumeResponse struct {
-	state      protoimpl.MessageState `protogen:"open.v1"`
-	Deliveries []*Delivery            `protobuf:"bytes,1,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
-	// Attempts that are over without a verdict that counted: the events come again, perhaps to others.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The delivered events.
+	Deliveries []*Delivery `protobuf:"bytes,1,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
+	// Attempts that expired before a verdict was accepted. Their events are redelivered, possibly to another consumer.
 	Late          []string `protobuf:"bytes,2,rep,name=late,proto3" json:"late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -321,10 +327,11 @@ func (x *ConsumeResponse) GetLate() []string {
 
 type PullRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// How many events are wanted at most, up to 1,000; 0: one.
+	// The name of the subscription.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The maximum number of events to return, up to 1,000. The default is 1.
 	Max uint32 `protobuf:"varint,2,opt,name=max,proto3" json:"max,omitempty"`
-	// How long to wait for the first one, up to a minute.
+	// How long to wait for the first event, up to one minute.
 	Wait          *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -382,8 +389,9 @@ func (x *PullRequest) GetWait() *durationpb.Duration {
 }
 
 type PullResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Deliveries    []*Delivery            `protobuf:"bytes,1,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The delivered events.
+	Deliveries    []*Delivery `protobuf:"bytes,1,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -426,9 +434,11 @@ func (x *PullResponse) GetDeliveries() []*Delivery {
 }
 
 type SettleRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Verdicts      []*Verdict             `protobuf:"bytes,2,rep,name=verdicts,proto3" json:"verdicts,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the subscription.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The results of delivery attempts.
+	Verdicts      []*Verdict `protobuf:"bytes,2,rep,name=verdicts,proto3" json:"verdicts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -479,7 +489,7 @@ func (x *SettleRequest) GetVerdicts() []*Verdict {
 
 type SettleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Attempts that were over already: their verdicts changed nothing, and the events come again.
+	// Attempts that had already expired. Their verdicts were ignored, and their events are redelivered.
 	Late          []string `protobuf:"bytes,1,rep,name=late,proto3" json:"late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -523,9 +533,11 @@ func (x *SettleResponse) GetLate() []string {
 }
 
 type ExtendRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Attempts      []string               `protobuf:"bytes,2,rep,name=attempts,proto3" json:"attempts,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the subscription.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The IDs of the attempts to extend.
+	Attempts      []string `protobuf:"bytes,2,rep,name=attempts,proto3" json:"attempts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -576,7 +588,7 @@ func (x *ExtendRequest) GetAttempts() []string {
 
 type ExtendResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Attempts that were over already: the events come again.
+	// Attempts that had already expired. Their events are redelivered.
 	Late          []string `protobuf:"bytes,1,rep,name=late,proto3" json:"late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -22,14 +22,14 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Cursor is a position under a name.
+// Cursor is a named position.
 type Cursor struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// [a-z0-9._-], 1 to 128 bytes.
+	// The cursor's name: 1 to 128 bytes of [a-z0-9._-].
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// A position token of this cluster.
+	// A position returned by this cluster.
 	Position string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
-	// When it was last moved.
+	// The time at which the cursor was last set.
 	Updated       *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=updated,proto3" json:"updated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -87,8 +87,9 @@ func (x *Cursor) GetUpdated() *timestamppb.Timestamp {
 }
 
 type GetCursorRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the cursor.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -131,8 +132,9 @@ func (x *GetCursorRequest) GetName() string {
 }
 
 type GetCursorResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Cursor        *Cursor                `protobuf:"bytes,1,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cursor.
+	Cursor        *Cursor `protobuf:"bytes,1,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -175,10 +177,13 @@ func (x *GetCursorResponse) GetCursor() *Cursor {
 }
 
 type SetCursorRequest struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Position string                 `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
-	// The position that the cursor must have now; empty: there must be no such cursor. Not set: whatever it has.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the cursor.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The new position, as returned by an append or a read.
+	Position string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
+	// The position that the cursor must currently have. An empty string requires that the cursor does not exist. If
+	// unset, the update is unconditional.
 	ExpectedPosition *string `protobuf:"bytes,3,opt,name=expected_position,json=expectedPosition,proto3,oneof" json:"expected_position,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -236,9 +241,10 @@ func (x *SetCursorRequest) GetExpectedPosition() string {
 }
 
 type SetCursorResponse struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Cursor *Cursor                `protobuf:"bytes,1,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// There was no such cursor before.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cursor.
+	Cursor *Cursor `protobuf:"bytes,1,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// True if the call created the cursor.
 	Created       bool `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -288,14 +294,14 @@ func (x *SetCursorResponse) GetCreated() bool {
 	return false
 }
 
-// ListCursorsRequest pages through the cursors in the order of their names.
+// ListCursorsRequest requests a page of cursors, ordered by name.
 type ListCursorsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names that begin with this.
+	// Return only names with this prefix.
 	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// Names after this one.
+	// Return only names after this one.
 	After string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
-	// At most this many; default 1,000, at most 10,000.
+	// The page size. The default is 1,000, and the maximum is 10,000.
 	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -353,9 +359,10 @@ func (x *ListCursorsRequest) GetLimit() uint32 {
 }
 
 type ListCursorsResponse struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Cursors []*Cursor              `protobuf:"bytes,1,rep,name=cursors,proto3" json:"cursors,omitempty"`
-	// There are more, after the last one.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A page of cursors.
+	Cursors []*Cursor `protobuf:"bytes,1,rep,name=cursors,proto3" json:"cursors,omitempty"`
+	// True if more cursors follow.
 	More          bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -406,8 +413,9 @@ func (x *ListCursorsResponse) GetMore() bool {
 }
 
 type DeleteCursorRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the cursor.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -29,12 +29,15 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Cursors keeps positions under names, so that a reader goes on where it, or another one, left off.
+// Cursors stores named positions, so that a reader can resume where it or another reader stopped.
 type CursorsClient interface {
+	// GetCursor returns a cursor. It fails with `not_found` if the cursor does not exist.
 	GetCursor(ctx context.Context, in *GetCursorRequest, opts ...grpc.CallOption) (*GetCursorResponse, error)
-	// SetCursor makes or moves a cursor, durably. With an expected position that is not the cursor's it fails with `conflict`.
+	// SetCursor durably creates or moves a cursor. It fails with `conflict` if expected_position does not match.
 	SetCursor(ctx context.Context, in *SetCursorRequest, opts ...grpc.CallOption) (*SetCursorResponse, error)
+	// ListCursors lists cursors by name.
 	ListCursors(ctx context.Context, in *ListCursorsRequest, opts ...grpc.CallOption) (*ListCursorsResponse, error)
+	// DeleteCursor deletes a cursor.
 	DeleteCursor(ctx context.Context, in *DeleteCursorRequest, opts ...grpc.CallOption) (*DeleteCursorResponse, error)
 }
 
@@ -90,12 +93,15 @@ func (c *cursorsClient) DeleteCursor(ctx context.Context, in *DeleteCursorReques
 // All implementations must embed UnimplementedCursorsServer
 // for forward compatibility.
 //
-// Cursors keeps positions under names, so that a reader goes on where it, or another one, left off.
+// Cursors stores named positions, so that a reader can resume where it or another reader stopped.
 type CursorsServer interface {
+	// GetCursor returns a cursor. It fails with `not_found` if the cursor does not exist.
 	GetCursor(context.Context, *GetCursorRequest) (*GetCursorResponse, error)
-	// SetCursor makes or moves a cursor, durably. With an expected position that is not the cursor's it fails with `conflict`.
+	// SetCursor durably creates or moves a cursor. It fails with `conflict` if expected_position does not match.
 	SetCursor(context.Context, *SetCursorRequest) (*SetCursorResponse, error)
+	// ListCursors lists cursors by name.
 	ListCursors(context.Context, *ListCursorsRequest) (*ListCursorsResponse, error)
+	// DeleteCursor deletes a cursor.
 	DeleteCursor(context.Context, *DeleteCursorRequest) (*DeleteCursorResponse, error)
 	mustEmbedUnimplementedCursorsServer()
 }

@@ -22,13 +22,14 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Payload is a message in the words of the user: what a command, a reply or a state says.
+// Payload is application data: the content of a command, a reply or a state.
 type Payload struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// application/json, application/protobuf, or any other media type; empty: application/json. Up to 256 bytes.
+	// The media type, such as application/json (the default) or application/protobuf. Up to 256 bytes.
 	ContentType string `protobuf:"bytes,1,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
-	// The name of the data's type, for Protobuf the message's full name; may be empty. Up to 256 bytes.
-	Type          string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
+	// The optional name of the data's type; for Protobuf, the full message name. Up to 256 bytes.
+	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
+	// The encoded data.
 	Data          []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -85,17 +86,18 @@ func (x *Payload) GetData() []byte {
 	return nil
 }
 
-// EntityState is what an entity's events amount to.
+// EntityState is the result of folding an entity's events.
 type EntityState struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The state's type, version and data, as the handler wrote it. At most 1 MiB by default.
+	// The name of the state's type, as set by the handler.
 	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
 	// The version of the state's schema.
 	Version uint32 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	// As in Payload.
+	// The media type of data, as in Payload.
 	ContentType string `protobuf:"bytes,3,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
-	Data        []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
-	// The state is the one after this event of the stream.
+	// The encoded data.
+	Data []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	// The revision of the last event included in the state.
 	Revision      uint64 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -166,28 +168,30 @@ func (x *EntityState) GetRevision() uint64 {
 	return 0
 }
 
-// ExecuteRequest is a command to an entity.
+// ExecuteRequest is a command for an entity.
 type ExecuteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The kind of the entity: a topic's name.
+	// The entity kind, which is the name of its topic.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Names the entity among those of its kind: any UTF-8 of 1 byte to 1 KiB.
+	// The entity's key within its kind: 1 byte to 1 KiB of UTF-8.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// What is asked, for instance Withdraw: 1 to 256 bytes.
+	// The command name, for example Withdraw: 1 to 256 bytes.
 	Command string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
-	// What it is asked with; at most as long as an event (1 MiB).
+	// The command's data. It has the same size limit as an event (1 MiB).
 	Payload *Payload `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
-	// Names the command for idempotency, in the entity's scope; up to 256 bytes. A repeat gets the first reply that wrote
-	// something. Empty: the server gives it one, and it is then not idempotent.
+	// The idempotency key, scoped to the entity: up to 256 bytes. A duplicate gets the reply of the first execution that
+	// wrote events. If empty, the server generates an ID and the command is not idempotent.
 	Id string `protobuf:"bytes,5,opt,name=id,proto3" json:"id,omitempty"`
-	// The newest revision that the entity must have when the command is decided; another fails with `conflict`.
+	// The revision that the entity must have when the command is decided. A mismatch fails with `conflict`.
 	ExpectedRevision *uint64 `protobuf:"varint,6,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
-	// Also wants the state after the command.
+	// Include the resulting state in the response.
 	ReturnState bool `protobuf:"varint,7,opt,name=return_state,json=returnState,proto3" json:"return_state,omitempty"`
-	// Handed to the handler, and kept with the events: as in Event, for instance correlation_id, actor, traceparent.
+	// Metadata that is passed to the handler and stored with the events, as in Event. For example: correlation_id, actor,
+	// traceparent.
 	Metadata map[string]string `protobuf:"bytes,8,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Wants the reply and the state as JSON where they are Protobuf messages that the kind's handler has described
-	// (Hello.descriptors); others come as they are. A command in JSON is taken for a Protobuf message either way.
+	// Convert the reply and state to JSON if they are Protobuf messages that the handler has described
+	// (Hello.descriptors). Other data is returned unchanged. A JSON command is converted to Protobuf regardless of this
+	// field.
 	AsJson        bool `protobuf:"varint,9,opt,name=as_json,json=asJson,proto3" json:"as_json,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -286,24 +290,24 @@ func (x *ExecuteRequest) GetAsJson() bool {
 	return false
 }
 
-// ExecuteResponse is what came of a command.
+// ExecuteResponse is the result of a command.
 type ExecuteResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What the handler answered; not set when it answered nothing.
+	// The handler's reply. Unset if there is none.
 	Reply *Payload `protobuf:"bytes,1,opt,name=reply,proto3" json:"reply,omitempty"`
 	// The entity's revision after the command.
 	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	// The position of the last event that the command caused; of an event not before the state that was decided on, when it
-	// caused none.
+	// The position of the last event that the command produced. If it produced none, a position at or after the state
+	// that it was decided on.
 	Position string `protobuf:"bytes,3,opt,name=position,proto3" json:"position,omitempty"`
-	// With return_state: the state at that revision.
+	// The state at that revision, if return_state was set.
 	State *EntityState `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
-	// True when a command with this id had been executed before: this is its first outcome again.
+	// True if the command ID is a duplicate. The response is then the original result.
 	Repeated bool `protobuf:"varint,5,opt,name=repeated,proto3" json:"repeated,omitempty"`
-	// How many events the command caused: the last ones up to revision.
+	// The number of events that the command produced. They end at `revision`.
 	Events uint32 `protobuf:"varint,6,opt,name=events,proto3" json:"events,omitempty"`
-	// True when others had written to the entity's key in Kafka, which has the truth of this kind, while the command was decided. Its event is
-	// written all the same, behind theirs; no state is returned then.
+	// True if the kind is a Kafka-backed topic and another producer wrote to the entity's key while the command was being
+	// decided. The command's event is still written, after the other records, and no state is returned.
 	Overtaken     bool `protobuf:"varint,7,opt,name=overtaken,proto3" json:"overtaken,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -388,10 +392,11 @@ func (x *ExecuteResponse) GetOvertaken() bool {
 	return false
 }
 
-// ExecuteStreamRequest is a frame of calls.
+// ExecuteStreamRequest is a batch of calls.
 type ExecuteStreamRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Calls         []*ExecuteCall         `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The calls in this batch.
+	Calls         []*ExecuteCall `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -433,14 +438,15 @@ func (x *ExecuteStreamRequest) GetCalls() []*ExecuteCall {
 	return nil
 }
 
-// ExecuteCall is one command in a frame.
+// ExecuteCall is one command in a batch.
 type ExecuteCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Chosen by the caller; unique among the calls in flight on this stream.
-	CallId  uint64          `protobuf:"varint,1,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
+	// An ID chosen by the caller, unique among the calls in flight on this stream.
+	CallId uint64 `protobuf:"varint,1,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
+	// The command.
 	Request *ExecuteRequest `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`
-	// How long the caller waits; by default 10 s. Past it the reply is `unavailable` when the command was not decided, or
-	// `unknown_outcome` when what it caused may have been written.
+	// The call's timeout; 10 s by default. On expiry, the reply is `unavailable` if the command was not decided, or
+	// `unknown_outcome` if its events may have been written.
 	Timeout       *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -497,10 +503,11 @@ func (x *ExecuteCall) GetTimeout() *durationpb.Duration {
 	return nil
 }
 
-// ExecuteStreamResponse is a frame of replies.
+// ExecuteStreamResponse is a batch of replies.
 type ExecuteStreamResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Replies       []*ExecuteReply        `protobuf:"bytes,1,rep,name=replies,proto3" json:"replies,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The replies in this batch, in any order.
+	Replies       []*ExecuteReply `protobuf:"bytes,1,rep,name=replies,proto3" json:"replies,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -542,10 +549,11 @@ func (x *ExecuteStreamResponse) GetReplies() []*ExecuteReply {
 	return nil
 }
 
-// ExecuteReply is the outcome of one call.
+// ExecuteReply is the result of one call.
 type ExecuteReply struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	CallId uint64                 `protobuf:"varint,1,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The call_id of the call.
+	CallId uint64 `protobuf:"varint,1,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
 	// Types that are valid to be assigned to Outcome:
 	//
 	//	*ExecuteReply_Response
@@ -622,10 +630,12 @@ type isExecuteReply_Outcome interface {
 }
 
 type ExecuteReply_Response struct {
+	// The result, if the call succeeded.
 	Response *ExecuteResponse `protobuf:"bytes,2,opt,name=response,proto3,oneof"`
 }
 
 type ExecuteReply_Error struct {
+	// The error, if the call failed.
 	Error *Error `protobuf:"bytes,3,opt,name=error,proto3,oneof"`
 }
 
@@ -633,21 +643,23 @@ func (*ExecuteReply_Response) isExecuteReply_Outcome() {}
 
 func (*ExecuteReply_Error) isExecuteReply_Outcome() {}
 
-// StateRequest asks for an entity's state.
+// StateRequest requests an entity's state.
 type StateRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Key   string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// The moment; by default now.
+	// The entity kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The entity's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The point in the entity's history. The default is the current state.
 	//
 	// Types that are valid to be assigned to Moment:
 	//
 	//	*StateRequest_Revision
 	//	*StateRequest_At
 	Moment isStateRequest_Moment `protobuf_oneof:"moment"`
-	// As in ExecuteRequest.
+	// See the field of the same name in ExecuteRequest.
 	AsJson bool `protobuf:"varint,5,opt,name=as_json,json=asJson,proto3" json:"as_json,omitempty"`
-	// The state is made of all events, and begins with none that was kept. It is `trimmed` where some of them are gone.
+	// Ignore snapshots and fold all events. Fails with `trimmed` if some events have been deleted.
 	FromEvents    bool `protobuf:"varint,6,opt,name=from_events,json=fromEvents,proto3" json:"from_events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -741,14 +753,13 @@ type isStateRequest_Moment interface {
 }
 
 type StateRequest_Revision struct {
-	// After this event of the stream; one that is not there yet is `not_found`.
+	// Return the state after this revision. A revision that does not exist yet fails with `not_found`.
 	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3,oneof"`
 }
 
 type StateRequest_At struct {
-	// A point, as in ReadRequest.from: N | pos:TOKEN | id:EVENTID | time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h. The state
-	// includes what was recorded up to it: the event named, everything up to the position, everything recorded at that time
-	// or before.
+	// A point in the syntax of ReadRequest.from: N | pos:TOKEN | id:EVENTID | time:RFC3339 | time:YYYY-MM-DD (UTC) |
+	// -2h. The state includes all events up to and including that event, position or time.
 	At string `protobuf:"bytes,4,opt,name=at,proto3,oneof"`
 }
 
@@ -756,13 +767,14 @@ func (*StateRequest_Revision) isStateRequest_Moment() {}
 
 func (*StateRequest_At) isStateRequest_Moment() {}
 
-// StateResponse is an entity's state.
+// StateResponse contains an entity's state.
 type StateResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	State *EntityState           `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// The entity's state.
+	State *EntityState `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// The same as state.revision.
 	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	// The position of the event that the state ends with.
+	// The position of the last event included in the state.
 	Position      string `protobuf:"bytes,3,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -819,16 +831,18 @@ func (x *StateResponse) GetPosition() string {
 	return ""
 }
 
-// DeleteRequest asks for the end of an entity.
+// DeleteRequest requests the deletion of an entity.
 type DeleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Key   string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// As in ExecuteRequest.
+	// The entity kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The entity's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// See the field of the same name in ExecuteRequest.
 	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
-	// As in ExecuteRequest.
+	// See the field of the same name in ExecuteRequest.
 	ExpectedRevision *uint64 `protobuf:"varint,4,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
-	// Kept with the tombstone.
+	// Metadata to store with the tombstone.
 	Metadata      map[string]string `protobuf:"bytes,5,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -899,12 +913,15 @@ func (x *DeleteRequest) GetMetadata() map[string]string {
 	return nil
 }
 
-// DeleteResponse tells where the tombstone is.
+// DeleteResponse reports where the tombstone was written.
 type DeleteResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	Position      string                 `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
-	Repeated      bool                   `protobuf:"varint,3,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The tombstone's revision.
+	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The tombstone's position.
+	Position string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
+	// True if the ID is a duplicate. The response is then the original result.
+	Repeated      bool `protobuf:"varint,3,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

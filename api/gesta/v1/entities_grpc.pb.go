@@ -29,25 +29,25 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Entities sends commands to entities and tells their states. An entity is a stream with behaviour: its kind is a topic, and a
-// handler (service Runtime) decides what its commands cause.
+// Entities executes commands and returns entity states. An entity is a stream whose events are produced by a handler
+// (see Runtime). Its kind is the name of its topic.
 //
-// Calls fail as those of Log do. A handler's "no" is the code `rejected`: the message is the handler's, the details are the
-// handler's and `rejection_code`. While no handler of the kind is attached a command waits a moment, then fails with
-// `unavailable`. `busy` says that too many commands wait: nothing was decided.
+// Errors have the same form as in Log. If the handler rejects a command, the code is `rejected`, with the handler's
+// message and details plus `rejection_code`. If no handler for the kind is attached, a command waits briefly and then
+// fails with `unavailable`. `busy` means that too many commands are queued and this one was not executed.
 type EntitiesClient interface {
-	// Execute lets an entity decide about one command. It answers when all that the answer rests on is on stable storage.
+	// Execute sends a command to an entity. It returns once everything that the response depends on is durable.
 	Execute(ctx context.Context, in *ExecuteRequest, opts ...grpc.CallOption) (*ExecuteResponse, error)
-	// ExecuteStream carries many commands over one stream, in frames. Each call gets exactly one reply, in any order; commands of
-	// one entity are decided in the order in which they were sent, through whichever node. While an entity comes to be run by
-	// another node, because a handler there came or went, those on their way may be decided after later ones: who cannot have
-	// that waits for the reply, or sends expected_revision.
+	// ExecuteStream sends batches of commands over one stream. Each call gets exactly one reply, in any order. Commands
+	// for one entity are decided in the order in which they were sent, through any node. The exception is when an entity
+	// moves to another node because a handler attached or detached: commands in flight may then be decided after later
+	// ones. To prevent that, wait for each reply or set expected_revision.
 	ExecuteStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ExecuteStreamRequest, ExecuteStreamResponse], error)
-	// State tells what an entity's events amount to, now or at an earlier point, as the attached handler folds them. It writes
-	// nothing. It fails with `not_found` when there were no events then, with `gone` when the entity was deleted then.
+	// State returns an entity's current or past state, as folded by the attached handler. It writes nothing. It fails
+	// with `not_found` if the entity had no events at that point, and with `gone` if it was deleted at that point.
 	State(ctx context.Context, in *StateRequest, opts ...grpc.CallOption) (*StateResponse, error)
-	// Delete ends an entity with a tombstone, an event of type gesta.deleted. Later commands fail with `gone`, unless the kind
-	// allows a new life. Its events stay.
+	// Delete marks an entity as deleted by appending a tombstone, an event of type gesta.deleted. Earlier events are
+	// retained. Later commands fail with `gone`, unless the kind sets new_life.
 	Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*DeleteResponse, error)
 }
 
@@ -106,25 +106,25 @@ func (c *entitiesClient) Delete(ctx context.Context, in *DeleteRequest, opts ...
 // All implementations must embed UnimplementedEntitiesServer
 // for forward compatibility.
 //
-// Entities sends commands to entities and tells their states. An entity is a stream with behaviour: its kind is a topic, and a
-// handler (service Runtime) decides what its commands cause.
+// Entities executes commands and returns entity states. An entity is a stream whose events are produced by a handler
+// (see Runtime). Its kind is the name of its topic.
 //
-// Calls fail as those of Log do. A handler's "no" is the code `rejected`: the message is the handler's, the details are the
-// handler's and `rejection_code`. While no handler of the kind is attached a command waits a moment, then fails with
-// `unavailable`. `busy` says that too many commands wait: nothing was decided.
+// Errors have the same form as in Log. If the handler rejects a command, the code is `rejected`, with the handler's
+// message and details plus `rejection_code`. If no handler for the kind is attached, a command waits briefly and then
+// fails with `unavailable`. `busy` means that too many commands are queued and this one was not executed.
 type EntitiesServer interface {
-	// Execute lets an entity decide about one command. It answers when all that the answer rests on is on stable storage.
+	// Execute sends a command to an entity. It returns once everything that the response depends on is durable.
 	Execute(context.Context, *ExecuteRequest) (*ExecuteResponse, error)
-	// ExecuteStream carries many commands over one stream, in frames. Each call gets exactly one reply, in any order; commands of
-	// one entity are decided in the order in which they were sent, through whichever node. While an entity comes to be run by
-	// another node, because a handler there came or went, those on their way may be decided after later ones: who cannot have
-	// that waits for the reply, or sends expected_revision.
+	// ExecuteStream sends batches of commands over one stream. Each call gets exactly one reply, in any order. Commands
+	// for one entity are decided in the order in which they were sent, through any node. The exception is when an entity
+	// moves to another node because a handler attached or detached: commands in flight may then be decided after later
+	// ones. To prevent that, wait for each reply or set expected_revision.
 	ExecuteStream(grpc.BidiStreamingServer[ExecuteStreamRequest, ExecuteStreamResponse]) error
-	// State tells what an entity's events amount to, now or at an earlier point, as the attached handler folds them. It writes
-	// nothing. It fails with `not_found` when there were no events then, with `gone` when the entity was deleted then.
+	// State returns an entity's current or past state, as folded by the attached handler. It writes nothing. It fails
+	// with `not_found` if the entity had no events at that point, and with `gone` if it was deleted at that point.
 	State(context.Context, *StateRequest) (*StateResponse, error)
-	// Delete ends an entity with a tombstone, an event of type gesta.deleted. Later commands fail with `gone`, unless the kind
-	// allows a new life. Its events stay.
+	// Delete marks an entity as deleted by appending a tombstone, an event of type gesta.deleted. Earlier events are
+	// retained. Later commands fail with `gone`, unless the kind sets new_life.
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
 	mustEmbedUnimplementedEntitiesServer()
 }

@@ -24,11 +24,14 @@ const (
 
 type DeleteStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	Key   string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// Remove nothing, and say what would go.
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The stream's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// Report what would be deleted without deleting it.
 	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// Names the call, uniquely for the stream: when it is sent again because its answer is late or lost, what was written behind the first deletion stays.
+	// The idempotency key, unique within the stream. A retry with the same ID does not delete events that were written
+	// after the first deletion.
 	Id            string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -93,8 +96,9 @@ func (x *DeleteStreamRequest) GetId() string {
 }
 
 type DeleteStreamResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Erasure       *Erasure               `protobuf:"bytes,1,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The receipt for the deletion.
+	Erasure       *Erasure `protobuf:"bytes,1,opt,name=erasure,proto3" json:"erasure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -138,18 +142,19 @@ func (x *DeleteStreamResponse) GetErasure() *Erasure {
 
 type EraseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	// At most 1,000.
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The keys of the streams to erase, at most 1,000.
 	Keys []string `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
-	// Only these events, of a single key; at most 1,000. The stream's newest event stays, and of an entity all that its newest carried state
-	// does not stand for.
+	// Erase only these events, at most 1,000. Requires exactly one key. A stream's last event cannot be erased, nor can
+	// entity events that the latest snapshot does not cover.
 	EventIds []string `protobuf:"bytes,3,rep,name=event_ids,json=eventIds,proto3" json:"event_ids,omitempty"`
-	// Have files rewritten at once. Otherwise that waits until the ids of the events are no longer remembered, a day at most, so that late
-	// repeats of their appends are recognised.
+	// Rewrite files immediately. By default, rewriting waits until the events leave the deduplication window (at most one
+	// day), so that late retries of their appends are still recognized.
 	Now bool `protobuf:"varint,4,opt,name=now,proto3" json:"now,omitempty"`
-	// Remove nothing, and say what would go.
+	// Report what would be deleted without deleting it.
 	DryRun bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// As in DeleteStreamRequest.
+	// The idempotency key, as in DeleteStreamRequest.
 	Id            string `protobuf:"bytes,6,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -229,7 +234,7 @@ func (x *EraseRequest) GetId() string {
 
 type EraseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the order of the keys, or of the ids.
+	// One receipt for each key or event ID, in order.
 	Erasures      []*Erasure `protobuf:"bytes,1,rep,name=erasures,proto3" json:"erasures,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -272,27 +277,31 @@ func (x *EraseResponse) GetErasures() []*Erasure {
 	return nil
 }
 
-// Erasure is what became of the events of a stream, or of one of them.
+// Erasure is the receipt for the deletion or erasure of a stream or of one event.
 type Erasure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	Key   string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// The event that was erased alone; empty: all that the stream had.
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The stream's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The ID of the erased event. Empty if the whole stream was erased.
 	EventId string `protobuf:"bytes,3,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`
-	// requested: readers are given the events for another moment; removed: nobody is, and files still hold them; erased: no file of a member
-	// holds them. Empty: nothing was asked for.
+	// One of requested (the events are briefly still readable), removed (unreadable, but still in files) or erased (in no
+	// member's files). Empty if nothing was requested.
 	State string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
-	// How many events there were, and when the first was recorded.
-	Events    uint64                 `protobuf:"varint,5,opt,name=events,proto3" json:"events,omitempty"`
-	Since     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=since,proto3" json:"since,omitempty"`
+	// The number of affected events.
+	Events uint64 `protobuf:"varint,5,opt,name=events,proto3" json:"events,omitempty"`
+	// The recorded time of the first affected event.
+	Since *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=since,proto3" json:"since,omitempty"`
+	// The time of the request.
 	Requested *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=requested,proto3" json:"requested,omitempty"`
-	// When files are rewritten; not set for a deletion, which waits until rewriting is worth it.
+	// The time at which files will be rewritten. Unset for a deletion, which waits until compaction is worthwhile.
 	Due *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=due,proto3" json:"due,omitempty"`
-	// Who may still hold them; none: nobody that is known.
+	// The nodes, subscriptions and sources that may still have a copy. Empty if none is known.
 	Holders []*ErasureHolder `protobuf:"bytes,9,rep,name=holders,proto3" json:"holders,omitempty"`
-	// The event of type gesta.deleted, by its revision; 0: there is none.
+	// The revision of the tombstone (gesta.deleted), or 0 if there is none.
 	Revision uint64 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
-	// Nothing was left to remove: this is what became of the events when that was asked for before.
+	// True if there was nothing left to remove. The receipt then describes an earlier request.
 	Before        bool `protobuf:"varint,11,opt,name=before,proto3" json:"before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -405,13 +414,14 @@ func (x *Erasure) GetBefore() bool {
 	return false
 }
 
-// ErasureHolder is who may still hold what was erased.
+// ErasureHolder is a node, subscription or source that may still have a copy of erased events.
 type ErasureHolder struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// node, removed_node, subscription, or source: that of a derived topic.
+	// One of node, removed_node, subscription or source (of a derived topic).
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the node, subscription or source.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// What it waits for, or what to do.
+	// Why the copy remains, or what to do about it.
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -470,8 +480,9 @@ func (x *ErasureHolder) GetReason() string {
 
 type ErasuresDeleteTopicRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	// Delete nothing, and say what would go.
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Report what would be deleted without deleting it.
 	DryRun        bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -522,11 +533,14 @@ func (x *ErasuresDeleteTopicRequest) GetDryRun() bool {
 }
 
 type ErasuresDeleteTopicResponse struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Events uint64                 `protobuf:"varint,1,opt,name=events,proto3" json:"events,omitempty"`
-	// The subscriptions and sources that name the topic, each as KIND NAME. They stay. One that writes to it has to be deleted before.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of events in the topic.
+	Events uint64 `protobuf:"varint,1,opt,name=events,proto3" json:"events,omitempty"`
+	// The subscriptions and sources that refer to the topic, each as KIND NAME. They are not deleted. Any that write to
+	// the topic must be deleted first.
 	UsedBy []string `protobuf:"bytes,2,rep,name=used_by,json=usedBy,proto3" json:"used_by,omitempty"`
-	// All events are gone for readers; otherwise the shards are still at it, and the name is not free yet.
+	// True if no events are readable any more. Otherwise the shards are still deleting them, and the name cannot be
+	// reused yet.
 	Done          bool `protobuf:"varint,3,opt,name=done,proto3" json:"done,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -585,12 +599,13 @@ func (x *ErasuresDeleteTopicResponse) GetDone() bool {
 
 type ListErasuresRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	// Those of these keys; none: all of the topic.
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Return only receipts for these keys. Empty returns all of the topic's receipts.
 	Keys []string `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
-	// Behind this place, which a page ended with.
+	// The `next` token of the previous page.
 	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
-	// At most this many; default 1,000, at most 10,000.
+	// The page size. The default is 1,000, and the maximum is 10,000.
 	Limit         uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -655,9 +670,10 @@ func (x *ListErasuresRequest) GetLimit() uint32 {
 }
 
 type ListErasuresResponse struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Erasures []*Erasure             `protobuf:"bytes,1,rep,name=erasures,proto3" json:"erasures,omitempty"`
-	// Where the next page begins; empty: there is none.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A page of receipts.
+	Erasures []*Erasure `protobuf:"bytes,1,rep,name=erasures,proto3" json:"erasures,omitempty"`
+	// The token for the next page. Empty on the last page.
 	Next          string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

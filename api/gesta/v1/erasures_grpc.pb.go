@@ -29,15 +29,19 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Erasures removes events that people want gone, and says who still holds them.
+// Erasures deletes streams and topics, permanently erases events (for example under the GDPR), and reports where copies
+// may remain.
 type ErasuresClient interface {
-	// DeleteStream removes all events that a stream has. It goes on behind an event of type gesta.deleted, which stays.
+	// DeleteStream deletes all events of a stream. It leaves a tombstone of type gesta.deleted, and new events continue
+	// after it.
 	DeleteStream(ctx context.Context, in *DeleteStreamRequest, opts ...grpc.CallOption) (*DeleteStreamResponse, error)
-	// Erase removes all events of streams, or single ones, from the files of every replica. ListErasures says when that is done.
+	// Erase removes whole streams or individual events from the files of every replica. Use ListErasures to track its
+	// progress.
 	Erase(ctx context.Context, in *EraseRequest, opts ...grpc.CallOption) (*EraseResponse, error)
-	// DeleteTopic deletes a topic with all its events. No append makes it again: Topics.CreateTopic does, and the streams go on with higher revisions.
+	// DeleteTopic deletes a topic and all its events. Appends do not recreate the topic. Topics.CreateTopic does, and its
+	// streams then continue at higher revisions.
 	DeleteTopic(ctx context.Context, in *ErasuresDeleteTopicRequest, opts ...grpc.CallOption) (*ErasuresDeleteTopicResponse, error)
-	// ListErasures gives the receipts of what was erased from a topic, in the order of the keys.
+	// ListErasures returns a topic's erasure receipts, ordered by key.
 	ListErasures(ctx context.Context, in *ListErasuresRequest, opts ...grpc.CallOption) (*ListErasuresResponse, error)
 }
 
@@ -93,15 +97,19 @@ func (c *erasuresClient) ListErasures(ctx context.Context, in *ListErasuresReque
 // All implementations must embed UnimplementedErasuresServer
 // for forward compatibility.
 //
-// Erasures removes events that people want gone, and says who still holds them.
+// Erasures deletes streams and topics, permanently erases events (for example under the GDPR), and reports where copies
+// may remain.
 type ErasuresServer interface {
-	// DeleteStream removes all events that a stream has. It goes on behind an event of type gesta.deleted, which stays.
+	// DeleteStream deletes all events of a stream. It leaves a tombstone of type gesta.deleted, and new events continue
+	// after it.
 	DeleteStream(context.Context, *DeleteStreamRequest) (*DeleteStreamResponse, error)
-	// Erase removes all events of streams, or single ones, from the files of every replica. ListErasures says when that is done.
+	// Erase removes whole streams or individual events from the files of every replica. Use ListErasures to track its
+	// progress.
 	Erase(context.Context, *EraseRequest) (*EraseResponse, error)
-	// DeleteTopic deletes a topic with all its events. No append makes it again: Topics.CreateTopic does, and the streams go on with higher revisions.
+	// DeleteTopic deletes a topic and all its events. Appends do not recreate the topic. Topics.CreateTopic does, and its
+	// streams then continue at higher revisions.
 	DeleteTopic(context.Context, *ErasuresDeleteTopicRequest) (*ErasuresDeleteTopicResponse, error)
-	// ListErasures gives the receipts of what was erased from a topic, in the order of the keys.
+	// ListErasures returns a topic's erasure receipts, ordered by key.
 	ListErasures(context.Context, *ListErasuresRequest) (*ListErasuresResponse, error)
 	mustEmbedUnimplementedErasuresServer()
 }

@@ -22,26 +22,26 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Event is a fact as its producer states it. The envelope is CloudEvents 1.0; the stream's key is its `subject`.
+// Event is an event as submitted by its producer. The envelope is CloudEvents 1.0, with the stream's key as `subject`.
 type Event struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unique within its stream for the id window; 1 to 256 bytes.
+	// The event ID: 1 to 256 bytes, unique within its stream during the deduplication window.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// What happened, for instance OrderPlaced; 1 to 256 bytes.
+	// The event type, for example OrderPlaced: 1 to 256 bytes.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
-	// The version of the type's schema; 0: not versioned.
+	// The version of the type's schema, or 0 if it is unversioned.
 	SchemaVersion uint32 `protobuf:"varint,3,opt,name=schema_version,json=schemaVersion,proto3" json:"schema_version,omitempty"`
-	// The media type of data; empty: application/json when data is JSON, else application/octet-stream.
+	// The media type of data. The default is application/json if data is JSON, otherwise application/octet-stream.
 	ContentType string `protobuf:"bytes,4,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
-	// At most 1 MiB by default.
+	// The encoded data, at most 1 MiB by default.
 	Data []byte `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"`
-	// When it happened, as the producer says.
+	// The time at which the event occurred, according to the producer.
 	Time *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=time,proto3" json:"time,omitempty"`
-	// Who says so: a URI reference; up to 1 KiB.
+	// The producer, as a URI reference of up to 1 KiB.
 	Source string `protobuf:"bytes,7,opt,name=source,proto3" json:"source,omitempty"`
-	// Up to 64 entries, 16 KiB. Standard names: correlation_id, causation_id, actor, traceparent.
+	// Up to 64 entries and 16 KiB in total. Standard names: correlation_id, causation_id, actor, traceparent.
 	Metadata map[string]string `protobuf:"bytes,8,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Up to 32, no tag twice, each up to 256 bytes.
+	// Up to 32 distinct tags of up to 256 bytes each.
 	Tags          []string `protobuf:"bytes,9,rep,name=tags,proto3" json:"tags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -140,21 +140,24 @@ func (x *Event) GetTags() []string {
 	return nil
 }
 
-// RecordedEvent is a fact as the log keeps it: its bytes are written once and handed to every reader unchanged.
+// RecordedEvent is an event as stored in the log. It is encoded once, and every reader receives the same bytes.
 type RecordedEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Event *Event                 `protobuf:"bytes,1,opt,name=event,proto3" json:"event,omitempty"`
-	// The event's place in its shard.
+	// The event as submitted by its producer.
+	Event *Event `protobuf:"bytes,1,opt,name=event,proto3" json:"event,omitempty"`
+	// The event's number in its shard.
 	Offset uint64 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
-	// The event's place in its stream.
+	// The event's number in its stream.
 	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
-	Topic    string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
-	Key      string `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
-	// When the log recorded it, in nanoseconds since 1970 UTC; never decreases within a shard.
+	// The topic's name.
+	Topic string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The stream's key.
+	Key string `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
+	// The time at which the server stored the event, in Unix nanoseconds. It never decreases within a shard.
 	RecordedUnixNanos uint64 `protobuf:"fixed64,6,opt,name=recorded_unix_nanos,json=recordedUnixNanos,proto3" json:"recorded_unix_nanos,omitempty"`
-	// The stream begins with this event, although its revision is above 1.
+	// True if this is the stream's first event although its revision is greater than 1.
 	Begins bool `protobuf:"varint,7,opt,name=begins,proto3" json:"begins,omitempty"`
-	// The state after the event, in reads with_states; not kept with it.
+	// The entity state after the event. Set only in reads with with_states; it is not part of the stored event.
 	State         *CarriedState `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -246,16 +249,16 @@ func (x *RecordedEvent) GetState() *CarriedState {
 	return nil
 }
 
-// CarriedState is a state that a commit carries, as a handler of the entity would write it.
+// CarriedState is an entity snapshot stored in a commit, encoded as the entity's handler would encode it.
 type CarriedState struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Any name, up to 256 bytes; for Protobuf the message's full name.
+	// The name of the state's type, up to 256 bytes; for Protobuf, the full message name.
 	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
 	// The version of the state's schema.
 	Version uint32 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	// A media type; empty: JSON.
+	// The media type of data. The default is JSON.
 	ContentType string `protobuf:"bytes,3,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
-	// At most 1 MiB by default.
+	// The encoded data, at most 1 MiB by default.
 	Data          []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -23,17 +23,17 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// StreamState is a condition without a number.
+// StreamState is a precondition that does not name a revision.
 type StreamState int32
 
 const (
-	// The same as any.
+	// The same as STREAM_STATE_ANY.
 	StreamState_STREAM_STATE_UNSPECIFIED StreamState = 0
-	// Anything is accepted.
+	// No precondition.
 	StreamState_STREAM_STATE_ANY StreamState = 1
-	// The stream has no events.
+	// The stream must have no events.
 	StreamState_STREAM_STATE_NONE StreamState = 2
-	// The stream has at least one event.
+	// The stream must have at least one event.
 	StreamState_STREAM_STATE_EXISTS StreamState = 3
 )
 
@@ -80,13 +80,13 @@ func (StreamState) EnumDescriptor() ([]byte, []int) {
 	return file_gesta_v1_log_proto_rawDescGZIP(), []int{0}
 }
 
-// ReadOrder is an order of the events of several shards.
+// ReadOrder defines how events from several shards are merged.
 type ReadOrder int32
 
 const (
-	// As they come: the quickest.
+	// Return events as they arrive from each shard. This is the fastest order.
 	ReadOrder_READ_ORDER_UNSPECIFIED ReadOrder = 0
-	// The earliest recorded time first (backwards: the latest). Not with follow.
+	// Order by recorded time, ascending (descending when reading backwards). Cannot be combined with follow.
 	ReadOrder_READ_ORDER_RECORDED ReadOrder = 1
 )
 
@@ -129,16 +129,18 @@ func (ReadOrder) EnumDescriptor() ([]byte, []int) {
 	return file_gesta_v1_log_proto_rawDescGZIP(), []int{1}
 }
 
-// AppendRequest is one commit.
+// AppendRequest is one atomic commit.
 type AppendRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The streams to append to: 1 to 256, no stream twice, at most 4,096 events and 4 MiB in all.
+	// The streams to append to: 1 to 256 distinct streams, with at most 4,096 events and 4 MiB in total.
 	Streams []*StreamAppend `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
-	// Names the whole request for idempotency, beside the ids of the events. Up to 256 bytes; scope: the first stream.
+	// An idempotency key for the whole request, in addition to the event IDs. Up to 256 bytes, scoped to the first
+	// stream.
 	CommandId string `protobuf:"bytes,2,opt,name=command_id,json=commandId,proto3" json:"command_id,omitempty"`
-	// Refuses with `not_found` when a topic does not exist yet; by default it is created.
+	// Fail with `not_found` if a topic does not exist. By default, the topic is created.
 	NoCreate bool `protobuf:"varint,3,opt,name=no_create,json=noCreate,proto3" json:"no_create,omitempty"`
-	// Writes behind a deletion too, where `gone` is the answer otherwise. For copies of streams that had begun a new life.
+	// Allow appending after a tombstone, which otherwise fails with `gone`. Use it to copy streams that were deleted and
+	// recreated.
 	NewLife       bool `protobuf:"varint,4,opt,name=new_life,json=newLife,proto3" json:"new_life,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -202,23 +204,23 @@ func (x *AppendRequest) GetNewLife() bool {
 	return false
 }
 
-// StreamAppend is what one commit adds to one stream.
+// StreamAppend is the part of a commit for one stream.
 type StreamAppend struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// [a-z0-9._-], 1 to 128 bytes.
+	// The topic name: 1 to 128 bytes of [a-z0-9._-].
 	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	// Any UTF-8 up to 1 KiB; may be empty.
+	// The stream key: up to 1 KiB of UTF-8. May be empty.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// What must be true of the stream; by default anything.
+	// The precondition for optimistic concurrency control. By default, there is none.
 	Expectation *Expectation `protobuf:"bytes,3,opt,name=expectation,proto3" json:"expectation,omitempty"`
-	// At least one. An event without id gets one from the server, and is then not idempotent.
+	// At least one event. The server generates an ID for an event that has none, and such an event is not idempotent.
 	Events []*Event `protobuf:"bytes,4,rep,name=events,proto3" json:"events,omitempty"`
-	// Begins the stream: the first of the events gets this revision, and later ones count on from it. `conflict` when the
-	// stream has events. 0: no such demand, and a stream begins at 1. For histories whose oldest events are gone.
+	// Start a new stream at this revision, to import a history whose oldest events have been deleted. Fails with
+	// `conflict` if the stream has events. With 0, there is no such check and a new stream starts at 1.
 	FirstRevision uint64 `protobuf:"varint,5,opt,name=first_revision,json=firstRevision,proto3" json:"first_revision,omitempty"`
-	// What the stream's events amount to after each of the events, or after the last alone: for histories that are brought
-	// in with their states. Entities are loaded from them, and subscriptions deliver them. `invalid` in other streams than
-	// the request's first.
+	// Snapshots for importing a history with its states: one after each event, or only one after the last. Entities are
+	// loaded from them, and subscriptions deliver them. Allowed only on the request's first stream; otherwise the call
+	// fails with `invalid`.
 	States        []*CarriedState `protobuf:"bytes,6,rep,name=states,proto3" json:"states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -296,7 +298,7 @@ func (x *StreamAppend) GetStates() []*CarriedState {
 	return nil
 }
 
-// Expectation is a condition on a stream, judged linearizably.
+// Expectation is a precondition on a stream. It is checked linearizably.
 type Expectation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Rule:
@@ -368,12 +370,12 @@ type isExpectation_Rule interface {
 }
 
 type Expectation_Revision struct {
-	// The stream's newest revision is exactly this (0: it has no events).
+	// The stream must be at exactly this revision. 0 requires an empty stream.
 	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3,oneof"`
 }
 
 type Expectation_State struct {
-	// The stream is in this state.
+	// The stream must be in this state.
 	State StreamState `protobuf:"varint,2,opt,name=state,proto3,enum=gesta.v1.StreamState,oneof"`
 }
 
@@ -381,19 +383,19 @@ func (*Expectation_Revision) isExpectation_Rule() {}
 
 func (*Expectation_State) isExpectation_Rule() {}
 
-// AppendResponse tells where the commit is.
+// AppendResponse reports where the commit was written.
 type AppendResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One for each stream of the request, in its order.
+	// One entry for each stream of the request, in order.
 	Streams []*StreamOutcome `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
-	// The position of the commit's last event: reading from it continues after the commit.
+	// The position of the commit's last event. A read from this position starts after the commit.
 	Position string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
-	// True when these events, or this command, had been written before: this is the first outcome again.
+	// True if the events or the command ID are duplicates. The response is then the original result.
 	Repeated bool `protobuf:"varint,3,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	// Topics that this append created.
 	CreatedTopics []string `protobuf:"bytes,4,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
-	// True when the stream was not as the append expected it, and the events were written all the same: the topic has its truth in Kafka, and
-	// somebody else had written to the same key there in that moment. The streams say which revisions the events have.
+	// True if the topic is Kafka-backed and another producer wrote to the same key concurrently, so the events were
+	// written although the expectation was not met. `streams` has their actual revisions.
 	Overtaken     bool `protobuf:"varint,5,opt,name=overtaken,proto3" json:"overtaken,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -464,14 +466,17 @@ func (x *AppendResponse) GetOvertaken() bool {
 	return false
 }
 
-// StreamOutcome is where the events of one stream were written. Revisions and offsets of one commit and stream have no gaps
-// in the revisions; offsets are those of the shard.
+// StreamOutcome is the range written to one stream. Its revisions are consecutive, and its offsets refer to the shard.
 type StreamOutcome struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	FirstRevision uint64                 `protobuf:"varint,1,opt,name=first_revision,json=firstRevision,proto3" json:"first_revision,omitempty"`
-	LastRevision  uint64                 `protobuf:"varint,2,opt,name=last_revision,json=lastRevision,proto3" json:"last_revision,omitempty"`
-	FirstOffset   uint64                 `protobuf:"varint,3,opt,name=first_offset,json=firstOffset,proto3" json:"first_offset,omitempty"`
-	LastOffset    uint64                 `protobuf:"varint,4,opt,name=last_offset,json=lastOffset,proto3" json:"last_offset,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The revision of the first event written.
+	FirstRevision uint64 `protobuf:"varint,1,opt,name=first_revision,json=firstRevision,proto3" json:"first_revision,omitempty"`
+	// The revision of the last event written.
+	LastRevision uint64 `protobuf:"varint,2,opt,name=last_revision,json=lastRevision,proto3" json:"last_revision,omitempty"`
+	// The offset of the first event written.
+	FirstOffset uint64 `protobuf:"varint,3,opt,name=first_offset,json=firstOffset,proto3" json:"first_offset,omitempty"`
+	// The offset of the last event written.
+	LastOffset    uint64 `protobuf:"varint,4,opt,name=last_offset,json=lastOffset,proto3" json:"last_offset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -534,10 +539,11 @@ func (x *StreamOutcome) GetLastOffset() uint64 {
 	return 0
 }
 
-// AppendStreamRequest is a frame of calls.
+// AppendStreamRequest is a batch of calls.
 type AppendStreamRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Calls         []*AppendCall          `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The calls in this batch.
+	Calls         []*AppendCall `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -579,13 +585,14 @@ func (x *AppendStreamRequest) GetCalls() []*AppendCall {
 	return nil
 }
 
-// AppendCall is one append in a frame.
+// AppendCall is one append in a batch.
 type AppendCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Chosen by the caller; unique among the calls in flight on this stream.
-	CallId  uint64         `protobuf:"varint,1,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
+	// An ID chosen by the caller, unique among the calls in flight on this stream.
+	CallId uint64 `protobuf:"varint,1,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
+	// The commit.
 	Request *AppendRequest `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`
-	// How long the caller waits; by default 10 s. Past it the reply is `unknown_outcome`.
+	// The call's timeout; 10 s by default. On expiry, the reply is `unknown_outcome`.
 	Timeout       *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -642,10 +649,11 @@ func (x *AppendCall) GetTimeout() *durationpb.Duration {
 	return nil
 }
 
-// AppendStreamResponse is a frame of replies.
+// AppendStreamResponse is a batch of replies.
 type AppendStreamResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Replies       []*AppendReply         `protobuf:"bytes,1,rep,name=replies,proto3" json:"replies,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The replies in this batch, in any order.
+	Replies       []*AppendReply `protobuf:"bytes,1,rep,name=replies,proto3" json:"replies,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -687,10 +695,11 @@ func (x *AppendStreamResponse) GetReplies() []*AppendReply {
 	return nil
 }
 
-// AppendReply is the outcome of one call.
+// AppendReply is the result of one call.
 type AppendReply struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	CallId uint64                 `protobuf:"varint,1,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The call_id of the call.
+	CallId uint64 `protobuf:"varint,1,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
 	// Types that are valid to be assigned to Outcome:
 	//
 	//	*AppendReply_Response
@@ -767,10 +776,12 @@ type isAppendReply_Outcome interface {
 }
 
 type AppendReply_Response struct {
+	// The result, if the call succeeded.
 	Response *AppendResponse `protobuf:"bytes,2,opt,name=response,proto3,oneof"`
 }
 
 type AppendReply_Error struct {
+	// The error, if the call failed.
 	Error *Error `protobuf:"bytes,3,opt,name=error,proto3,oneof"`
 }
 
@@ -778,14 +789,14 @@ func (*AppendReply_Response) isAppendReply_Outcome() {}
 
 func (*AppendReply_Error) isAppendReply_Outcome() {}
 
-// Error is a failure inside a frame: what ErrorInfo carries for a whole call.
+// Error is the failure of one call in a batch. It has the same information as the ErrorInfo of a failed RPC.
 type Error struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One of the codes of the error table.
+	// The error code (see docs/reference/errors.md).
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	// A sentence for people that tells what to do.
+	// A human-readable description of the cause and the remedy.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// For machines: field, limit, actual_revision, file, offset, …
+	// Machine-readable details, such as field, limit, actual_revision, file and offset.
 	Details       map[string]string `protobuf:"bytes,3,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -842,7 +853,7 @@ func (x *Error) GetDetails() map[string]string {
 	return nil
 }
 
-// ReadRequest says what to read.
+// ReadRequest selects the events to read.
 type ReadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Scope:
@@ -851,30 +862,32 @@ type ReadRequest struct {
 	//	*ReadRequest_Topic
 	//	*ReadRequest_Shard
 	Scope isReadRequest_Scope `protobuf_oneof:"scope"`
-	// A starting point: start | end | N | pos:TOKEN | id:EVENTID | time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h.
-	// By default start, or end when reading backwards. N is a revision of a stream, an offset of a shard, and refused for a
-	// topic. pos continues after the position (backwards: at it). id is found in a stream only.
+	// The starting point: start | end | N | pos:TOKEN | id:EVENTID | time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h. The
+	// default is start, or end when reading backwards. N is a revision for a stream and an offset for a shard; it is
+	// invalid for a topic. pos: starts after the position, or at it when reading backwards. id: is valid only for a
+	// stream.
 	From string `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
-	// Newest first.
+	// Return the newest events first.
 	Backwards bool `protobuf:"varint,5,opt,name=backwards,proto3" json:"backwards,omitempty"`
-	// Ends after this many events; 0: no limit.
+	// The maximum number of events, or 0 for no limit.
 	Limit uint64 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
-	// At the end, waits for what comes. Not with backwards.
-	Follow bool    `protobuf:"varint,7,opt,name=follow,proto3" json:"follow,omitempty"`
+	// Keep the read open and return new events as they are committed. Cannot be combined with backwards.
+	Follow bool `protobuf:"varint,7,opt,name=follow,proto3" json:"follow,omitempty"`
+	// Return only matching events.
 	Filter *Filter `protobuf:"bytes,8,opt,name=filter,proto3" json:"filter,omitempty"`
-	// Begins with what the node has, without asking the leader: quicker, also while there is no leader, and perhaps behind. What is
-	// read is committed all the same, and in the same order.
+	// Read from the local replica without confirming with the leader. A stale read is faster and works without a leader,
+	// but may miss recent events. It still returns only committed events, in the same order.
 	Stale bool `protobuf:"varint,9,opt,name=stale,proto3" json:"stale,omitempty"`
-	// How the events of a topic of several partitions are put together. Those of one shard stay in its order.
+	// How to merge the events of a topic with several partitions. Events of one shard always stay in order.
 	Order ReadOrder `protobuf:"varint,10,opt,name=order,proto3,enum=gesta.v1.ReadOrder" json:"order,omitempty"`
-	// Sets RecordedEvent.state where the log has one: what an event's commit carried as the state after it. No state is made
-	// for it. Each event then costs the server a look-up.
+	// Set RecordedEvent.state for events that have a stored snapshot. Missing states are not computed. This costs one
+	// extra lookup per event.
 	WithStates bool `protobuf:"varint,11,opt,name=with_states,json=withStates,proto3" json:"with_states,omitempty"`
-	// Data that are a Protobuf message, and that a schema describes, come as JSON, with the content type application/json.
+	// Convert Protobuf data that a schema describes to JSON, with the content type application/json.
 	Json bool `protobuf:"varint,12,opt,name=json,proto3" json:"json,omitempty"`
-	// Events come in the form to which the migrations of their schemas lead: their type, data and schema_version are the
-	// newest, also for the filter. All else, the position too, is as it is stored. One that cannot be migrated comes as it
-	// is stored, and is counted in ReadResponse.unmigrated.
+	// Apply schema migrations (upcasting) before filtering, so that type, data and schema_version are in their latest
+	// form. Other fields and the position are unchanged. An event that cannot be migrated is returned as stored and
+	// counted in ReadResponse.unmigrated.
 	Latest        bool `protobuf:"varint,13,opt,name=latest,proto3" json:"latest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1019,16 +1032,17 @@ type isReadRequest_Scope interface {
 }
 
 type ReadRequest_Stream struct {
+	// Read one stream.
 	Stream *StreamRef `protobuf:"bytes,1,opt,name=stream,proto3,oneof"`
 }
 
 type ReadRequest_Topic struct {
-	// A topic, in shard order; one of several partitions as order says.
+	// Read a topic in shard order. For a topic with several partitions, see `order`.
 	Topic string `protobuf:"bytes,2,opt,name=topic,proto3,oneof"`
 }
 
 type ReadRequest_Shard struct {
-	// A whole shard.
+	// Read a whole shard.
 	Shard uint32 `protobuf:"varint,3,opt,name=shard,proto3,oneof"`
 }
 
@@ -1038,11 +1052,13 @@ func (*ReadRequest_Topic) isReadRequest_Scope() {}
 
 func (*ReadRequest_Shard) isReadRequest_Scope() {}
 
-// StreamRef names a stream.
+// StreamRef identifies a stream.
 type StreamRef struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The stream's key.
+	Key           string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1091,18 +1107,18 @@ func (x *StreamRef) GetKey() string {
 	return ""
 }
 
-// Filter leaves out what does not match; all given parts must match.
+// Filter selects events. An event must match every field that is set.
 type Filter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One of these types; empty: all.
+	// The event must have one of these types. Empty matches all types.
 	Types []string `protobuf:"bytes,1,rep,name=types,proto3" json:"types,omitempty"`
-	// The key begins with this.
+	// The key must have this prefix.
 	KeyPrefix string `protobuf:"bytes,2,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
-	// The event has all of these tags; up to 32.
+	// The event must have all of these tags, at most 32.
 	Tags []string `protobuf:"bytes,3,rep,name=tags,proto3" json:"tags,omitempty"`
-	// An expression of CEL over the event that must be true, up to 4 KiB: docs/concepts/reading-and-cursors.md tells what it sees. It is
-	// evaluated for the events that all other parts keep. `invalid` when it does not compile; a read that it makes too expensive
-	// ends with `too_large`.
+	// A CEL expression of up to 4 KiB that must be true for the event; see docs/concepts/reading-and-cursors.md for its
+	// variables. It is evaluated only for events that match the other fields. The read fails with `invalid` if the
+	// expression does not compile, and with `too_large` if it is too expensive.
 	Where         string `protobuf:"bytes,4,opt,name=where,proto3" json:"where,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1166,24 +1182,27 @@ func (x *Filter) GetWhere() string {
 	return ""
 }
 
-// ReadResponse is a frame of events.
+// ReadResponse is a batch of events.
 type ReadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the order asked for. The bytes of each are the bytes of the log.
+	// The events in the requested order, each encoded as in the log.
 	Events []*RecordedEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
-	// Where the frame ends: continue with from = "pos:" + position. Also set when the filter left every event out.
+	// The position at the end of this batch. To resume, set from to "pos:" + position. It is set even if the filter
+	// matched no events.
 	Position string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
-	// The read has reached the end of what was committed and now follows. Sent once, in a frame of its own, after catching up.
+	// True when the read has caught up and starts following new events. Sent once, in a separate response.
 	Live bool `protobuf:"varint,3,opt,name=live,proto3" json:"live,omitempty"`
-	// The starting point fell between events: this is the offset of the first event after it that is kept.
+	// If the starting point fell between events, the offset of the first retained event after it.
 	ResolvedOffset uint64 `protobuf:"varint,4,opt,name=resolved_offset,json=resolvedOffset,proto3" json:"resolved_offset,omitempty"`
-	// The shard and history of the events, in the first frame, and in each whose events are of another shard than those of the frame
-	// before. All events of a frame are of one shard.
-	Shard   uint32 `protobuf:"varint,5,opt,name=shard,proto3" json:"shard,omitempty"`
+	// The shard of the events. All events in a response are from one shard. Set in the first response and whenever the
+	// shard changes.
+	Shard uint32 `protobuf:"varint,5,opt,name=shard,proto3" json:"shard,omitempty"`
+	// The ID of the shard's history. Set together with `shard`.
 	History uint64 `protobuf:"fixed64,6,opt,name=history,proto3" json:"history,omitempty"`
-	// How many events since the last frame could not be migrated, those that the filter left out among them.
+	// The number of events since the previous response that could not be migrated, including those that the filter
+	// excluded.
 	Unmigrated uint64 `protobuf:"varint,7,opt,name=unmigrated,proto3" json:"unmigrated,omitempty"`
-	// Which was the first, and why.
+	// The first event that could not be migrated, and the reason.
 	FirstUnmigrated string `protobuf:"bytes,8,opt,name=first_unmigrated,json=firstUnmigrated,proto3" json:"first_unmigrated,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -1275,10 +1294,11 @@ func (x *ReadResponse) GetFirstUnmigrated() string {
 	return ""
 }
 
-// HeadRequest names a stream.
+// HeadRequest identifies a stream.
 type HeadRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stream        *StreamRef             `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The stream.
+	Stream        *StreamRef `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1320,13 +1340,16 @@ func (x *HeadRequest) GetStream() *StreamRef {
 	return nil
 }
 
-// HeadResponse tells where the stream ends; all zero for a stream without events.
+// HeadResponse describes a stream's last event. Its fields are zero for a stream without events.
 type HeadResponse struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Revision     uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	Offset       uint64                 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The revision of the stream's last event.
+	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The offset of the stream's last event.
+	Offset uint64 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
+	// The recorded time of the stream's last event.
 	RecordedTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=recorded_time,json=recordedTime,proto3" json:"recorded_time,omitempty"`
-	// A position at which the whole shard's state included this head.
+	// A shard position that includes this event.
 	Position      string `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

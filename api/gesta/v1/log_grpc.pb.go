@@ -29,20 +29,21 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Log appends events to streams and reads them back.
+// Log appends events to streams and reads them.
 //
-// Every call fails with a google.rpc.ErrorInfo whose reason is one of the codes of the error table (docs/reference/errors.md)
-// and whose domain is "gesta". A write that fails without one must be treated as `unknown_outcome`: retry it with the same ids.
+// Errors carry a google.rpc.ErrorInfo with the domain "gesta" and an error code as its reason (see
+// docs/reference/errors.md). Treat a write that fails without an ErrorInfo as `unknown_outcome`, and retry it with the
+// same IDs.
 type LogClient interface {
-	// Append writes one commit: the events of one or several streams of one shard, visible together or not at all.
-	// It answers when the commit is on stable storage on a majority of the shard's voters.
+	// Append atomically writes one commit: events for one or more streams on the same shard. It returns once the commit
+	// is durable on a majority of the shard's voters.
 	Append(ctx context.Context, in *AppendRequest, opts ...grpc.CallOption) (*AppendResponse, error)
-	// AppendStream carries many appends over one stream, in frames. Each call gets exactly one reply, in any order;
-	// calls of one stream (topic, key) are judged in the order in which they were sent.
+	// AppendStream sends batches of appends over one gRPC stream. Each call gets exactly one reply, in any order. Calls
+	// for the same topic and key are validated in the order in which they were sent.
 	AppendStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AppendStreamRequest, AppendStreamResponse], error)
-	// Read reads a stream, a topic or a shard from a starting point, forwards or backwards, and may follow what comes.
+	// Read reads a stream, topic or shard forwards or backwards from a starting point, and can follow new events.
 	Read(ctx context.Context, in *ReadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadResponse], error)
-	// Head tells the newest revision of a stream. It is linearizable.
+	// Head returns the latest revision of a stream. It is linearizable.
 	Head(ctx context.Context, in *HeadRequest, opts ...grpc.CallOption) (*HeadResponse, error)
 }
 
@@ -110,20 +111,21 @@ func (c *logClient) Head(ctx context.Context, in *HeadRequest, opts ...grpc.Call
 // All implementations must embed UnimplementedLogServer
 // for forward compatibility.
 //
-// Log appends events to streams and reads them back.
+// Log appends events to streams and reads them.
 //
-// Every call fails with a google.rpc.ErrorInfo whose reason is one of the codes of the error table (docs/reference/errors.md)
-// and whose domain is "gesta". A write that fails without one must be treated as `unknown_outcome`: retry it with the same ids.
+// Errors carry a google.rpc.ErrorInfo with the domain "gesta" and an error code as its reason (see
+// docs/reference/errors.md). Treat a write that fails without an ErrorInfo as `unknown_outcome`, and retry it with the
+// same IDs.
 type LogServer interface {
-	// Append writes one commit: the events of one or several streams of one shard, visible together or not at all.
-	// It answers when the commit is on stable storage on a majority of the shard's voters.
+	// Append atomically writes one commit: events for one or more streams on the same shard. It returns once the commit
+	// is durable on a majority of the shard's voters.
 	Append(context.Context, *AppendRequest) (*AppendResponse, error)
-	// AppendStream carries many appends over one stream, in frames. Each call gets exactly one reply, in any order;
-	// calls of one stream (topic, key) are judged in the order in which they were sent.
+	// AppendStream sends batches of appends over one gRPC stream. Each call gets exactly one reply, in any order. Calls
+	// for the same topic and key are validated in the order in which they were sent.
 	AppendStream(grpc.BidiStreamingServer[AppendStreamRequest, AppendStreamResponse]) error
-	// Read reads a stream, a topic or a shard from a starting point, forwards or backwards, and may follow what comes.
+	// Read reads a stream, topic or shard forwards or backwards from a starting point, and can follow new events.
 	Read(*ReadRequest, grpc.ServerStreamingServer[ReadResponse]) error
-	// Head tells the newest revision of a stream. It is linearizable.
+	// Head returns the latest revision of a stream. It is linearizable.
 	Head(context.Context, *HeadRequest) (*HeadResponse, error)
 	mustEmbedUnimplementedLogServer()
 }

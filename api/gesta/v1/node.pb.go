@@ -59,20 +59,29 @@ func (*StatusRequest) Descriptor() ([]byte, []int) {
 }
 
 type StatusResponse struct {
-	state     protoimpl.MessageState `protogen:"open.v1"`
-	NodeId    string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	ClusterId string                 `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	Version   string                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	Uptime    *durationpb.Duration   `protobuf:"bytes,4,opt,name=uptime,proto3" json:"uptime,omitempty"`
-	Ready     bool                   `protobuf:"varint,5,opt,name=ready,proto3" json:"ready,omitempty"`
-	// Why it is not ready, or what is to be known although it is, one sentence each.
-	Reasons        []string       `protobuf:"bytes,6,rep,name=reasons,proto3" json:"reasons,omitempty"`
-	DiskFreeBytes  uint64         `protobuf:"varint,7,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
-	DiskFloorBytes uint64         `protobuf:"varint,8,opt,name=disk_floor_bytes,json=diskFloorBytes,proto3" json:"disk_floor_bytes,omitempty"`
-	Topics         uint32         `protobuf:"varint,10,opt,name=topics,proto3" json:"topics,omitempty"`
-	Shards         []*ShardStatus `protobuf:"bytes,9,rep,name=shards,proto3" json:"shards,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's ID.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// The cluster's ID.
+	ClusterId string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The node's Gesta version.
+	Version string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
+	// The time since the node started.
+	Uptime *durationpb.Duration `protobuf:"bytes,4,opt,name=uptime,proto3" json:"uptime,omitempty"`
+	// True if the node is ready to serve requests.
+	Ready bool `protobuf:"varint,5,opt,name=ready,proto3" json:"ready,omitempty"`
+	// Reasons why the node is not ready, or warnings if it is ready, one sentence each.
+	Reasons []string `protobuf:"bytes,6,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	// Free space on the node's data volume.
+	DiskFreeBytes uint64 `protobuf:"varint,7,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
+	// The minimum free disk space. Below it, the node rejects appends.
+	DiskFloorBytes uint64 `protobuf:"varint,8,opt,name=disk_floor_bytes,json=diskFloorBytes,proto3" json:"disk_floor_bytes,omitempty"`
+	// The number of topics.
+	Topics uint32 `protobuf:"varint,10,opt,name=topics,proto3" json:"topics,omitempty"`
+	// The status of the node's shards.
+	Shards        []*ShardStatus `protobuf:"bytes,9,rep,name=shards,proto3" json:"shards,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -175,29 +184,37 @@ func (x *StatusResponse) GetShards() []*ShardStatus {
 	return nil
 }
 
-// ShardStatus is one shard as this node sees it.
+// ShardStatus is the status of a shard as seen by this node.
 type ShardStatus struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Shard   uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	History uint64                 `protobuf:"fixed64,2,opt,name=history,proto3" json:"history,omitempty"`
-	// leader, follower or candidate.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The shard number.
+	Shard uint32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// The ID of the shard's current history.
+	History uint64 `protobuf:"fixed64,2,opt,name=history,proto3" json:"history,omitempty"`
+	// One of leader, follower or candidate.
 	Role string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
-	// The leader's node id, when known.
+	// The leader's node ID, if known.
 	Leader string `protobuf:"bytes,4,opt,name=leader,proto3" json:"leader,omitempty"`
-	Term   uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
-	// Raft indexes.
-	LastIndex    uint64 `protobuf:"varint,6,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
-	CommitIndex  uint64 `protobuf:"varint,7,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
+	// The current Raft term.
+	Term uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
+	// The index of the last Raft log entry.
+	LastIndex uint64 `protobuf:"varint,6,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	// The index of the last committed Raft entry.
+	CommitIndex uint64 `protobuf:"varint,7,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
+	// The index of the last applied Raft entry.
 	AppliedIndex uint64 `protobuf:"varint,8,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// The newest event's offset.
+	// The offset of the latest event.
 	LastOffset uint64 `protobuf:"varint,9,opt,name=last_offset,json=lastOffset,proto3" json:"last_offset,omitempty"`
-	Segments   uint64 `protobuf:"varint,10,opt,name=segments,proto3" json:"segments,omitempty"`
-	// Segments that are full and not sealed yet.
+	// The number of log segments.
+	Segments uint64 `protobuf:"varint,10,opt,name=segments,proto3" json:"segments,omitempty"`
+	// The number of full segments that are not sealed yet.
 	UnsealedSegments uint64 `protobuf:"varint,11,opt,name=unsealed_segments,json=unsealedSegments,proto3" json:"unsealed_segments,omitempty"`
-	LogBytes         uint64 `protobuf:"varint,12,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
-	IndexBytes       uint64 `protobuf:"varint,13,opt,name=index_bytes,json=indexBytes,proto3" json:"index_bytes,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The size of the log.
+	LogBytes uint64 `protobuf:"varint,12,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
+	// The size of the index.
+	IndexBytes    uint64 `protobuf:"varint,13,opt,name=index_bytes,json=indexBytes,proto3" json:"index_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShardStatus) Reset() {

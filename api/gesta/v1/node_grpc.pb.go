@@ -26,8 +26,9 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Node tells about the node that answers.
+// Node reports the status of the responding node.
 type NodeClient interface {
+	// Status returns the node's readiness, disk space and shards.
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusResponse, error)
 }
 
@@ -53,8 +54,9 @@ func (c *nodeClient) Status(ctx context.Context, in *StatusRequest, opts ...grpc
 // All implementations must embed UnimplementedNodeServer
 // for forward compatibility.
 //
-// Node tells about the node that answers.
+// Node reports the status of the responding node.
 type NodeServer interface {
+	// Status returns the node's readiness, disk space and shards.
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)
 	mustEmbedUnimplementedNodeServer()
 }

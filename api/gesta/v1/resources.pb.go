@@ -22,19 +22,22 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Resource is one that is declared.
+// Resource is the current version of an applied resource.
 type Resource struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// The change that made this version. All changes of resources are counted together.
-	Change uint64                 `protobuf:"varint,3,opt,name=change,proto3" json:"change,omitempty"`
-	Time   *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
-	// Who declared it; empty: not known.
+	// The resource kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the resource.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The resource version. All resources share one version counter.
+	Change uint64 `protobuf:"varint,3,opt,name=change,proto3" json:"change,omitempty"`
+	// The time at which this version was applied.
+	Time *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
+	// The subject that applied this version. Empty if unknown.
 	Actor string `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`
-	// Nothing goes out until somebody resumes it.
+	// True if the resource is paused.
 	Paused bool `protobuf:"varint,6,opt,name=paused,proto3" json:"paused,omitempty"`
-	// What was declared, as JSON, without what has its default.
+	// The resource's specification as JSON, without default values.
 	SpecJson      []byte `protobuf:"bytes,7,opt,name=spec_json,json=specJson,proto3" json:"spec_json,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -119,12 +122,12 @@ func (x *Resource) GetSpecJson() []byte {
 	return nil
 }
 
-// ResourceFile is a text with declarations.
+// ResourceFile is a file of resource definitions.
 type ResourceFile struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its name, for messages; it may be empty.
+	// The file name, used in error messages. May be empty.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// YAML or JSON; several declarations are parted by ---.
+	// The content in YAML or JSON. Separate resources with ---.
 	Text          []byte `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -176,17 +179,19 @@ func (x *ResourceFile) GetText() []byte {
 
 type ApplyResourcesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Files []*ResourceFile        `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`
-	// Change nothing: say what would change, and try expressions on the newest events.
+	// The files to apply together.
+	Files []*ResourceFile `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`
+	// Report the changes and test expressions against the latest events, without applying anything.
 	DryRun bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// The newest change that there must be; otherwise it fails with `conflict`.
+	// The expected latest resource version. A mismatch fails with `conflict`.
 	Expect *uint64 `protobuf:"varint,3,opt,name=expect,proto3,oneof" json:"expect,omitempty"`
-	// Declare also what does not work now: a secret that is missing, a system that does not answer.
+	// Apply even if a check fails, for example because a secret is missing or an external system is unreachable.
 	Force bool `protobuf:"varint,4,opt,name=force,proto3" json:"force,omitempty"`
-	// The files that declarations name with an @. Their names are those, as seen from where the declaration's file is. By HTTP, what is in them
-	// stands in the declaration.
+	// Files that the resources reference with @. Each name is the referenced path, resolved relative to the referencing
+	// file. Over HTTP, put their content inline instead.
 	Attachments []*ResourceFile `protobuf:"bytes,5,rep,name=attachments,proto3" json:"attachments,omitempty"`
-	// Let events of topics go at once that their `keep` does not keep, not an hour after the rule; also after the clock has jumped.
+	// Enforce retention policies (`keep`) immediately, skipping the one-hour grace period and any delay after a clock
+	// jump.
 	Now           bool `protobuf:"varint,6,opt,name=now,proto3" json:"now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -265,9 +270,10 @@ func (x *ApplyResourcesRequest) GetNow() bool {
 }
 
 type ApplyResourcesResponse struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Effects []*ResourceEffect      `protobuf:"bytes,1,rep,name=effects,proto3" json:"effects,omitempty"`
-	// The newest change of any resource.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The effect on each resource.
+	Effects []*ResourceEffect `protobuf:"bytes,1,rep,name=effects,proto3" json:"effects,omitempty"`
+	// The latest version across all resources.
 	Change        uint64 `protobuf:"varint,2,opt,name=change,proto3" json:"change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -317,17 +323,20 @@ func (x *ApplyResourcesResponse) GetChange() uint64 {
 	return 0
 }
 
-// ResourceEffect is what becomes of a resource.
+// ResourceEffect describes the change to one resource.
 type ResourceEffect struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// created, changed, renamed or unchanged.
-	Action      string                `protobuf:"bytes,3,opt,name=action,proto3" json:"action,omitempty"`
+	// The resource kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the resource.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// One of created, changed, renamed or unchanged.
+	Action string `protobuf:"bytes,3,opt,name=action,proto3" json:"action,omitempty"`
+	// The changed fields.
 	Differences []*ResourceDifference `protobuf:"bytes,4,rep,name=differences,proto3" json:"differences,omitempty"`
-	// How many events a new subscription has before it, at most: those that its filter leaves out are counted too.
+	// An upper bound on a new subscription's backlog. It includes events that the filter excludes.
 	Events uint64 `protobuf:"varint,5,opt,name=events,proto3" json:"events,omitempty"`
-	// What should be known, and does not stand in the way.
+	// Warnings and notes that do not prevent the change.
 	Notes         []string `protobuf:"bytes,6,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -405,13 +414,14 @@ func (x *ResourceEffect) GetNotes() []string {
 	return nil
 }
 
-// ResourceDifference is a field that is another one.
+// ResourceDifference is a changed field.
 type ResourceDifference struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its place: to.postgres.table.
+	// The field's path, for example to.postgres.table.
 	Field string `protobuf:"bytes,1,opt,name=field,proto3" json:"field,omitempty"`
-	// Its values; without one it was not there, or is not any more.
-	WasJson       []byte `protobuf:"bytes,2,opt,name=was_json,json=wasJson,proto3,oneof" json:"was_json,omitempty"`
+	// The old value as JSON. Unset if the field was added.
+	WasJson []byte `protobuf:"bytes,2,opt,name=was_json,json=wasJson,proto3,oneof" json:"was_json,omitempty"`
+	// The new value as JSON. Unset if the field was removed.
 	NowJson       []byte `protobuf:"bytes,3,opt,name=now_json,json=nowJson,proto3,oneof" json:"now_json,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -470,7 +480,7 @@ func (x *ResourceDifference) GetNowJson() []byte {
 
 type ListResourcesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One kind alone; empty: all.
+	// Return only resources of this kind. Empty returns all kinds.
 	Kind          string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -514,9 +524,10 @@ func (x *ListResourcesRequest) GetKind() string {
 }
 
 type ListResourcesResponse struct {
-	state     protoimpl.MessageState `protogen:"open.v1"`
-	Resources []*Resource            `protobuf:"bytes,1,rep,name=resources,proto3" json:"resources,omitempty"`
-	// The newest change of any resource: a condition for the next one.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resources, ordered by kind and name.
+	Resources []*Resource `protobuf:"bytes,1,rep,name=resources,proto3" json:"resources,omitempty"`
+	// The latest version across all resources. Pass it as `expect` to detect concurrent changes.
 	Change        uint64 `protobuf:"varint,2,opt,name=change,proto3" json:"change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -567,9 +578,11 @@ func (x *ListResourcesResponse) GetChange() uint64 {
 }
 
 type GetResourceRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resource kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the resource.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -619,8 +632,9 @@ func (x *GetResourceRequest) GetName() string {
 }
 
 type GetResourceResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Resource      *Resource              `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resource.
+	Resource      *Resource `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -663,9 +677,11 @@ func (x *GetResourceResponse) GetResource() *Resource {
 }
 
 type ListResourceVersionsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resource kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the resource.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -715,8 +731,9 @@ func (x *ListResourceVersionsRequest) GetName() string {
 }
 
 type ListResourceVersionsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Versions      []*ResourceVersion     `protobuf:"bytes,1,rep,name=versions,proto3" json:"versions,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The retained versions, newest first.
+	Versions      []*ResourceVersion `protobuf:"bytes,1,rep,name=versions,proto3" json:"versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -758,14 +775,18 @@ func (x *ListResourceVersionsResponse) GetVersions() []*ResourceVersion {
 	return nil
 }
 
-// ResourceVersion is what a resource was from a change on.
+// ResourceVersion is one version in a resource's history.
 type ResourceVersion struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Change   uint64                 `protobuf:"varint,1,opt,name=change,proto3" json:"change,omitempty"`
-	Time     *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
-	Actor    string                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
-	SpecJson []byte                 `protobuf:"bytes,4,opt,name=spec_json,json=specJson,proto3" json:"spec_json,omitempty"`
-	// What is other than in the version before it.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resource version.
+	Change uint64 `protobuf:"varint,1,opt,name=change,proto3" json:"change,omitempty"`
+	// The time at which this version was applied.
+	Time *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	// The subject that applied this version. Empty if unknown.
+	Actor string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	// The specification as JSON, without default values.
+	SpecJson []byte `protobuf:"bytes,4,opt,name=spec_json,json=specJson,proto3" json:"spec_json,omitempty"`
+	// The differences from the previous version.
 	Differences   []*ResourceDifference `protobuf:"bytes,5,rep,name=differences,proto3" json:"differences,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -838,12 +859,15 @@ func (x *ResourceVersion) GetDifferences() []*ResourceDifference {
 
 type RollbackResourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// The change whose version it shall have; 0: the one before this.
+	// The resource kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the resource.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The version to restore, or 0 for the previous version.
 	Change uint64 `protobuf:"varint,3,opt,name=change,proto3" json:"change,omitempty"`
-	// As in ApplyResourcesRequest.
-	DryRun        bool    `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// See the field of the same name in ApplyResourcesRequest.
+	DryRun bool `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// The expected latest resource version. A mismatch fails with `conflict`.
 	Expect        *uint64 `protobuf:"varint,5,opt,name=expect,proto3,oneof" json:"expect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -915,9 +939,11 @@ func (x *RollbackResourceRequest) GetExpect() uint64 {
 }
 
 type RollbackResourceResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Effect        *ResourceEffect        `protobuf:"bytes,1,opt,name=effect,proto3" json:"effect,omitempty"`
-	Change        uint64                 `protobuf:"varint,2,opt,name=change,proto3" json:"change,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The effect of the rollback.
+	Effect *ResourceEffect `protobuf:"bytes,1,opt,name=effect,proto3" json:"effect,omitempty"`
+	// The latest version across all resources.
+	Change        uint64 `protobuf:"varint,2,opt,name=change,proto3" json:"change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -968,12 +994,14 @@ func (x *RollbackResourceResponse) GetChange() uint64 {
 
 type DeleteResourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// As in ApplyResourcesRequest.
+	// The resource kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the resource.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// See the field of the same name in ApplyResourcesRequest.
 	Expect *uint64 `protobuf:"varint,3,opt,name=expect,proto3,oneof" json:"expect,omitempty"`
-	// Delete a source though the other system does not answer: what it has made there stays.
-	// Delete a schema by which events are read: readers get them as they are stored.
+	// Delete a source even if its upstream is unreachable, leaving the objects that it created there. Delete a schema
+	// even if reads depend on it; readers then get events as stored.
 	Force         bool `protobuf:"varint,4,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1075,7 +1103,7 @@ func (*DeleteResourceResponse) Descriptor() ([]byte, []int) {
 
 type GetResourceSchemaRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The kind; empty: all of them in one, for files with several kinds.
+	// The resource kind. Empty returns a combined schema for files that contain several kinds.
 	Kind          string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -32,21 +32,23 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Resources keeps what is declared: topics, and subscriptions with what they deliver to.
+// Resources manages declarative configuration, such as topics, subscriptions, sources and schemas.
 type ResourcesClient interface {
-	// Apply declares resources. All of it holds, or nothing. What a declaration leaves out has its default; what it does not name stays.
+	// ApplyResources atomically creates or updates resources. Omitted fields are reset to their defaults. Resources that
+	// the request does not mention are unchanged.
 	ApplyResources(ctx context.Context, in *ApplyResourcesRequest, opts ...grpc.CallOption) (*ApplyResourcesResponse, error)
-	// ListResources lists what is declared, by kind and name.
+	// ListResources lists the resources, ordered by kind and name.
 	ListResources(ctx context.Context, in *ListResourcesRequest, opts ...grpc.CallOption) (*ListResourcesResponse, error)
+	// GetResource returns the current version of a resource.
 	GetResource(ctx context.Context, in *GetResourceRequest, opts ...grpc.CallOption) (*GetResourceResponse, error)
-	// ListResourceVersions lists the versions that are kept, up to 20, the newest first.
+	// ListResourceVersions lists up to 20 retained versions of a resource, newest first.
 	ListResourceVersions(ctx context.Context, in *ListResourceVersionsRequest, opts ...grpc.CallOption) (*ListResourceVersionsResponse, error)
-	// RollbackResource declares a resource as it was; that is a new version.
+	// RollbackResource restores an earlier version of a resource. The rollback creates a new version.
 	RollbackResource(ctx context.Context, in *RollbackResourceRequest, opts ...grpc.CallOption) (*RollbackResourceResponse, error)
-	// DeleteResource forgets a resource, with the places up to which its events went out. A topic must be empty. What a source has made in the
-	// other system is dropped first.
+	// DeleteResource deletes a resource and its checkpoints. A topic must be empty. For a source, the objects that it
+	// created upstream are dropped first.
 	DeleteResource(ctx context.Context, in *DeleteResourceRequest, opts ...grpc.CallOption) (*DeleteResourceResponse, error)
-	// GetResourceSchema describes what can be declared of a kind, for editors.
+	// GetResourceSchema returns the JSON Schema of a resource kind, for use in editors.
 	GetResourceSchema(ctx context.Context, in *GetResourceSchemaRequest, opts ...grpc.CallOption) (*GetResourceSchemaResponse, error)
 }
 
@@ -132,21 +134,23 @@ func (c *resourcesClient) GetResourceSchema(ctx context.Context, in *GetResource
 // All implementations must embed UnimplementedResourcesServer
 // for forward compatibility.
 //
-// Resources keeps what is declared: topics, and subscriptions with what they deliver to.
+// Resources manages declarative configuration, such as topics, subscriptions, sources and schemas.
 type ResourcesServer interface {
-	// Apply declares resources. All of it holds, or nothing. What a declaration leaves out has its default; what it does not name stays.
+	// ApplyResources atomically creates or updates resources. Omitted fields are reset to their defaults. Resources that
+	// the request does not mention are unchanged.
 	ApplyResources(context.Context, *ApplyResourcesRequest) (*ApplyResourcesResponse, error)
-	// ListResources lists what is declared, by kind and name.
+	// ListResources lists the resources, ordered by kind and name.
 	ListResources(context.Context, *ListResourcesRequest) (*ListResourcesResponse, error)
+	// GetResource returns the current version of a resource.
 	GetResource(context.Context, *GetResourceRequest) (*GetResourceResponse, error)
-	// ListResourceVersions lists the versions that are kept, up to 20, the newest first.
+	// ListResourceVersions lists up to 20 retained versions of a resource, newest first.
 	ListResourceVersions(context.Context, *ListResourceVersionsRequest) (*ListResourceVersionsResponse, error)
-	// RollbackResource declares a resource as it was; that is a new version.
+	// RollbackResource restores an earlier version of a resource. The rollback creates a new version.
 	RollbackResource(context.Context, *RollbackResourceRequest) (*RollbackResourceResponse, error)
-	// DeleteResource forgets a resource, with the places up to which its events went out. A topic must be empty. What a source has made in the
-	// other system is dropped first.
+	// DeleteResource deletes a resource and its checkpoints. A topic must be empty. For a source, the objects that it
+	// created upstream are dropped first.
 	DeleteResource(context.Context, *DeleteResourceRequest) (*DeleteResourceResponse, error)
-	// GetResourceSchema describes what can be declared of a kind, for editors.
+	// GetResourceSchema returns the JSON Schema of a resource kind, for use in editors.
 	GetResourceSchema(context.Context, *GetResourceSchemaRequest) (*GetResourceSchemaResponse, error)
 	mustEmbedUnimplementedResourcesServer()
 }

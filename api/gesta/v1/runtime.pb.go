@@ -22,17 +22,18 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// TaskBase is what a task builds on.
+// TaskBase identifies the starting state of a task.
 type TaskBase int32
 
 const (
 	// Not used.
 	TaskBase_TASK_BASE_UNSPECIFIED TaskBase = 0
-	// The session is at the revision. A handler that no longer has it answers with Result.missing.
+	// The session is already at the task's revision. If the handler has evicted it, it sets Result.missing.
 	TaskBase_TASK_BASE_HOT TaskBase = 1
-	// The session is behind: events brings it to the revision. Else as hot.
+	// The session is behind, and the task's events bring it up to the revision. Otherwise the same as TASK_BASE_HOT.
 	TaskBase_TASK_BASE_WARM TaskBase = 2
-	// The session begins: with carried, or with no state, and then events. What the handler had of the entity is forgotten.
+	// The task starts a new session from `carried` or the empty state, followed by its events. The handler discards any
+	// cached state of the entity.
 	TaskBase_TASK_BASE_COLD TaskBase = 3
 )
 
@@ -79,18 +80,19 @@ func (TaskBase) EnumDescriptor() ([]byte, []int) {
 	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{0}
 }
 
-// HandlerFrame is what a handler sends; its parts are taken in the order of their fields.
+// HandlerFrame is a message from the handler. Its fields are processed in field order.
 type HandlerFrame struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the first frame, and only there.
-	Hello   *Hello    `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	// Set in the first frame only.
+	Hello *Hello `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	// The results of completed tasks.
 	Results []*Result `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
-	// So many commands more may be sent, beyond those that were granted before. A task without commands counts as one.
+	// Flow control: the number of additional commands that the server may send. A task without commands counts as one.
 	Credit uint32 `protobuf:"varint,3,opt,name=credit,proto3" json:"credit,omitempty"`
-	// The handler wants no more tasks: its entities move to others. What it has in hand it finishes. The server answers with
-	// ServerFrame.drain behind the last task.
+	// Requests a graceful shutdown. The handler finishes its tasks in flight, and its entities move to other handlers.
+	// The server sends ServerFrame.drain after the last task.
 	Drain *Drain `protobuf:"bytes,4,opt,name=drain,proto3" json:"drain,omitempty"`
-	// The last word: everything is finished, or will never be.
+	// The handler's final message. Unfinished tasks are abandoned.
 	Goodbye       *Goodbye `protobuf:"bytes,5,opt,name=goodbye,proto3" json:"goodbye,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -161,19 +163,20 @@ func (x *HandlerFrame) GetGoodbye() *Goodbye {
 	return nil
 }
 
-// ServerFrame is what the server sends; its parts are taken in the order of their fields. A frame has at most 1 MiB more than
-// its largest event, state or command.
+// ServerFrame is a message from the server. Its fields must be processed in field order. A frame is at most 1 MiB
+// larger than its largest event, state or command.
 type ServerFrame struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the first frame, and only there.
+	// Set in the first frame only.
 	Welcome *Welcome `protobuf:"bytes,1,opt,name=welcome,proto3" json:"welcome,omitempty"`
-	// Sessions that the handler is to forget. Nothing of them is in hand.
+	// Sessions that the handler must discard. They have no tasks in flight.
 	Evicts []*Evict `protobuf:"bytes,2,rep,name=evicts,proto3" json:"evicts,omitempty"`
-	Tasks  []*Task  `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"`
-	// What was wrong with results, for the handler's log. The server went on without it.
+	// New tasks for the handler.
+	Tasks []*Task `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"`
+	// Results that the server rejected, for the handler to log.
 	Faults []*Fault `protobuf:"bytes,4,rep,name=faults,proto3" json:"faults,omitempty"`
-	// No more tasks come: the handler asked for it, or the server wants to stop. Finish what is in hand and say goodbye; then
-	// attach again.
+	// No more tasks follow, because the handler asked to drain or the server is stopping. Finish the tasks in flight,
+	// send Goodbye, then attach again.
 	Drain         *Drain `protobuf:"bytes,5,opt,name=drain,proto3" json:"drain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -244,23 +247,25 @@ func (x *ServerFrame) GetDrain() *Drain {
 	return nil
 }
 
-// Hello says who attaches and what it serves.
+// Hello identifies the handler and the entity kinds that it serves.
 type Hello struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The service that the process is one of, [a-z0-9._-], 1 to 128 bytes. A kind is served by one service.
+	// The service that the process belongs to: 1 to 128 bytes of [a-z0-9._-]. Each kind is served by one service.
 	Service string `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`
-	// Names the program's version, for people; up to 256 bytes.
+	// The handler's build version, for display: up to 256 bytes.
 	Build string `protobuf:"bytes,2,opt,name=build,proto3" json:"build,omitempty"`
-	// The newest version of this protocol that the handler speaks: 1.
+	// The newest protocol version that the handler supports. The current version is 1.
 	Protocol uint32 `protobuf:"varint,3,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	// What it serves: 1 to 256 kinds, no name twice.
+	// The entity kinds to serve: 1 to 256, with distinct names.
 	Kinds []*EntityKind `protobuf:"bytes,4,rep,name=kinds,proto3" json:"kinds,omitempty"`
-	// How many commands the handler takes at once; default 1,024. HandlerFrame.credit grants more as they are decided.
+	// The initial number of commands that may be in flight; 1,024 by default. Grant more with HandlerFrame.credit as
+	// commands are decided.
 	Credit uint32 `protobuf:"varint,5,opt,name=credit,proto3" json:"credit,omitempty"`
-	// A google.protobuf.FileDescriptorSet with the types named in kinds, so that HTTP can take and give JSON. Up to 1 MiB.
+	// An encoded google.protobuf.FileDescriptorSet with the types named in kinds, up to 1 MiB. The HTTP API uses it to
+	// convert to and from JSON.
 	Descriptors []byte `protobuf:"bytes,6,opt,name=descriptors,proto3" json:"descriptors,omitempty"`
-	// Names the process among those of the service, for people and for an even spread: up to 256 bytes; empty: the server
-	// gives it a name.
+	// The process's name within its service, used for display and load balancing: up to 256 bytes. If empty, the server
+	// assigns one.
 	Process       string `protobuf:"bytes,7,opt,name=process,proto3" json:"process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -345,37 +350,41 @@ func (x *Hello) GetProcess() string {
 	return ""
 }
 
-// EntityKind is a kind of entities and how they are served.
+// EntityKind describes an entity kind and how it is served.
 type EntityKind struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A topic's name: [a-z0-9._-], 1 to 128 bytes.
+	// The kind's name, which is also its topic's: 1 to 128 bytes of [a-z0-9._-].
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The commands it takes, no name twice; empty: any. Up to 1,024.
+	// The accepted commands: up to 1,024, with distinct names. Empty accepts any command.
 	Commands []*CommandType `protobuf:"bytes,2,rep,name=commands,proto3" json:"commands,omitempty"`
-	// The events it emits and reads, no type twice. An entity with others that are not ignored either goes to another build of the
-	// handler, or is `unavailable`. Empty: it emits and reads any. Up to 1,024.
+	// The event types that the handler emits and reads: up to 1,024 distinct types. Empty allows any type. An entity with
+	// events that are neither listed nor ignored is routed to another build of the handler, or fails with `unavailable`.
 	Events []*EventType `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`
-	// The states it writes and reads.
+	// The state type and versions that the handler writes and reads.
 	State *StateType `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
-	// Which commits carry a state; by default every 100 events.
+	// How often snapshots are stored. The default is every 100 events.
 	Snapshots *SnapshotPolicy `protobuf:"bytes,5,opt,name=snapshots,proto3" json:"snapshots,omitempty"`
-	// An entity without commands for so long is forgotten by both sides; default 2 minutes, from 1 s.
+	// Both sides evict an entity after this time without commands. The default is 2 minutes, and the minimum is 1 s.
 	Idle *durationpb.Duration `protobuf:"bytes,6,opt,name=idle,proto3" json:"idle,omitempty"`
-	// A deleted entity may begin anew, with no state and going on with its revisions.
+	// Allow a deleted entity to be recreated. It starts with an empty state, and its revisions continue.
 	NewLife bool `protobuf:"varint,7,opt,name=new_life,json=newLife,proto3" json:"new_life,omitempty"`
-	// Each time that an entity is loaded from a carried state of the type and version that the handler writes, that state is
-	// first made again from the one before it, and compared byte for byte. An entity that differs is not served.
+	// Verify that replay is deterministic. Whenever an entity is loaded from a snapshot of the handler's current type and
+	// version, the snapshot is recomputed from the previous one and compared byte for byte. An entity that differs is not
+	// served.
 	CheckReplay bool `protobuf:"varint,8,opt,name=check_replay,json=checkReplay,proto3" json:"check_replay,omitempty"`
-	// A task that is not answered within this time has failed; default 10 s, up to 5 min.
+	// The task timeout. The default is 10 s, and the maximum is 5 min.
 	Timeout *durationpb.Duration `protobuf:"bytes,9,opt,name=timeout,proto3" json:"timeout,omitempty"`
-	// So many entities of the kind may be in hand at once at a node, over the processes attached there; default 1,024.
+	// The maximum number of entities of this kind with a task in flight on one node, across its attached processes. The
+	// default is 1,024.
 	Concurrency uint32 `protobuf:"varint,10,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
-	// So many commands of the kind may wait or be in hand at a node, and so many of one entity; past them callers are told
-	// `busy`. Defaults 65,536 and 4,096.
-	Queue       uint32 `protobuf:"varint,11,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The maximum number of queued or in-flight commands of this kind on one node. Further commands fail with `busy`. The
+	// default is 65,536.
+	Queue uint32 `protobuf:"varint,11,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The same limit for a single entity. The default is 4,096.
 	EntityQueue uint32 `protobuf:"varint,12,opt,name=entity_queue,json=entityQueue,proto3" json:"entity_queue,omitempty"`
-	// Other events that may stand in the entities' streams, for instance written by mistake: the handler is sent them, and folds
-	// nothing. Without versions: in all that are not among events. No type twice, up to 1,024.
+	// Other event types that may occur in the entities' streams, for example because they were written by mistake. The
+	// handler receives these events but does not fold them. An entry without versions covers all versions not listed in
+	// `events`. Up to 1,024 distinct types.
 	Ignored       []*EventType `protobuf:"bytes,13,rep,name=ignored,proto3" json:"ignored,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -502,13 +511,14 @@ func (x *EntityKind) GetIgnored() []*EventType {
 	return nil
 }
 
-// CommandType is a command that a kind takes.
+// CommandType describes a command that a kind accepts.
 type CommandType struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The full name of the Protobuf message of the command's data; empty when it is not Protobuf.
+	// The name of the command.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The full Protobuf message name of the command's data. Empty if the data is not Protobuf.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
-	// The same for its reply.
+	// The full Protobuf message name of the reply. Empty if the reply is not Protobuf.
 	ReplyType     string `protobuf:"bytes,3,opt,name=reply_type,json=replyType,proto3" json:"reply_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -565,14 +575,14 @@ func (x *CommandType) GetReplyType() string {
 	return ""
 }
 
-// EventType is an event that a kind emits and reads.
+// EventType describes an event type that a kind emits and reads.
 type EventType struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in Event.type.
+	// The event type, as in Event.type.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The schema versions it reads, and may emit; empty: 0 alone.
+	// The schema versions that the handler reads and may emit. Empty means only version 0.
 	Versions []uint32 `protobuf:"varint,2,rep,packed,name=versions,proto3" json:"versions,omitempty"`
-	// The full name of the Protobuf message of the event's data; empty when it is not Protobuf.
+	// The full Protobuf message name of the event's data. Empty if the data is not Protobuf.
 	Type          string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -629,15 +639,15 @@ func (x *EventType) GetType() string {
 	return ""
 }
 
-// StateType is how a kind writes its states. Of the states that the log carries the newest of this type, and of a version that
-// is read, is where loading begins.
+// StateType describes a kind's snapshots. An entity is loaded from its latest snapshot that has this type and a
+// readable version.
 type StateType struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Any name; up to 256 bytes. For Protobuf the message's full name.
+	// The name of the state's type, up to 256 bytes; for Protobuf, the full message name.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The version of the states it writes.
+	// The state version that the handler writes.
 	Version uint32 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	// The versions it reads beside that one.
+	// Other state versions that the handler can read.
 	Reads         []uint32 `protobuf:"varint,3,rep,packed,name=reads,proto3" json:"reads,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -694,7 +704,7 @@ func (x *StateType) GetReads() []uint32 {
 	return nil
 }
 
-// SnapshotPolicy says which commits carry the state that they lead to.
+// SnapshotPolicy determines which commits store a snapshot.
 type SnapshotPolicy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Policy:
@@ -766,13 +776,13 @@ type isSnapshotPolicy_Policy interface {
 }
 
 type SnapshotPolicy_Every struct {
-	// One in so many events, or more rarely where a decision has several events; 1: every commit, with the state
-	// after each of its events.
+	// Store a snapshot every N events, or less often if a decision has several events. With 1, every commit stores the
+	// state after each of its events.
 	Every uint32 `protobuf:"varint,1,opt,name=every,proto3,oneof"`
 }
 
 type SnapshotPolicy_Never struct {
-	// None: loading reads all events.
+	// Store no snapshots. Loading an entity reads all its events.
 	Never bool `protobuf:"varint,2,opt,name=never,proto3,oneof"`
 }
 
@@ -780,17 +790,20 @@ func (*SnapshotPolicy_Every) isSnapshotPolicy_Policy() {}
 
 func (*SnapshotPolicy_Never) isSnapshotPolicy_Policy() {}
 
-// Welcome is the server's answer to hello.
+// Welcome is the server's response to Hello.
 type Welcome struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The version of this protocol that both speak from now on.
-	Protocol      uint32 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	NodeId        string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	ClusterId     string `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The negotiated protocol version.
+	Protocol uint32 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
+	// The node's ID.
+	NodeId string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// The cluster's ID.
+	ClusterId string `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The node's Gesta version.
 	ServerVersion string `protobuf:"bytes,4,opt,name=server_version,json=serverVersion,proto3" json:"server_version,omitempty"`
-	// The handler's name as the server tells it in its logs.
+	// The handler's name in the server's logs.
 	Process string `protobuf:"bytes,5,opt,name=process,proto3" json:"process,omitempty"`
-	// What a handler is held to.
+	// The limits that apply to decisions.
 	Limits        *HandlerLimits `protobuf:"bytes,6,opt,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -868,14 +881,19 @@ func (x *Welcome) GetLimits() *HandlerLimits {
 	return nil
 }
 
-// HandlerLimits are the sizes and counts that a decision is held to; past one the command fails with `too_large`.
+// HandlerLimits are the size and count limits of a decision. A command that exceeds one fails with `too_large`.
 type HandlerLimits struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	EventBytes    uint64                 `protobuf:"varint,1,opt,name=event_bytes,json=eventBytes,proto3" json:"event_bytes,omitempty"`
-	CommitBytes   uint64                 `protobuf:"varint,2,opt,name=commit_bytes,json=commitBytes,proto3" json:"commit_bytes,omitempty"`
-	CommitEvents  uint32                 `protobuf:"varint,3,opt,name=commit_events,json=commitEvents,proto3" json:"commit_events,omitempty"`
-	StateBytes    uint64                 `protobuf:"varint,4,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
-	ReplyBytes    uint64                 `protobuf:"varint,5,opt,name=reply_bytes,json=replyBytes,proto3" json:"reply_bytes,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The maximum size of an event.
+	EventBytes uint64 `protobuf:"varint,1,opt,name=event_bytes,json=eventBytes,proto3" json:"event_bytes,omitempty"`
+	// The maximum total size of a decision's events.
+	CommitBytes uint64 `protobuf:"varint,2,opt,name=commit_bytes,json=commitBytes,proto3" json:"commit_bytes,omitempty"`
+	// The maximum number of events in a decision.
+	CommitEvents uint32 `protobuf:"varint,3,opt,name=commit_events,json=commitEvents,proto3" json:"commit_events,omitempty"`
+	// The maximum size of a state.
+	StateBytes uint64 `protobuf:"varint,4,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	// The maximum size of a reply.
+	ReplyBytes    uint64 `protobuf:"varint,5,opt,name=reply_bytes,json=replyBytes,proto3" json:"reply_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -945,36 +963,38 @@ func (x *HandlerLimits) GetReplyBytes() uint64 {
 	return 0
 }
 
-// Task is commands of one entity to decide about, and what the handler needs for it; or, without commands, a state to make.
+// Task contains commands for one entity and the data needed to decide them. A task without commands requests a state.
 type Task struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the task on this attachment. It comes again in the result.
-	Id   uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The task's ID within this attachment. Return it in Result.task_id.
+	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The entity kind.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	Key  string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	// The copy that the task is for; 0: make one for this task and keep nothing.
+	// The entity's key.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// The session that the task applies to. With 0, use a temporary state and do not cache it.
 	Session uint64 `protobuf:"varint,4,opt,name=session,proto3" json:"session,omitempty"`
-	// The commands are decided on the state after this event of the stream; 0: on no state.
+	// The revision of the state on which the commands are decided, or 0 for the empty state.
 	Revision uint64 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
-	// What the task builds on.
+	// Whether the task starts from a cached session or from scratch.
 	Base TaskBase `protobuf:"varint,6,opt,name=base,proto3,enum=gesta.v1.TaskBase" json:"base,omitempty"`
-	// Of a cold task: the state to begin with; not set: with none.
+	// For a cold task, the snapshot to start from. If unset, start from the empty state.
 	Carried *EntityState `protobuf:"bytes,7,opt,name=carried,proto3" json:"carried,omitempty"`
-	// The events to fold on what the task builds on, up to revision. One of type gesta.deleted leads to no state, whatever was
-	// before it.
+	// The events to fold onto the starting state, up to `revision`. An event of type gesta.deleted resets the state to
+	// empty.
 	Events []*RecordedEvent `protobuf:"bytes,8,rep,name=events,proto3" json:"events,omitempty"`
-	// More events of this task follow, in tasks with the same id that have only id, events and more, and at last the commands.
-	// They come in order, with tasks of other entities in between. A last part without commands asks for nothing but to keep the
-	// session: its result has no decisions.
+	// True if more events follow in further parts of this task. Those parts have the same id and set only id, events and
+	// more, except that the last also has the commands. Parts arrive in order, possibly interleaved with tasks for other
+	// entities. A last part without commands only asks the handler to keep the session, and its result has no decisions.
 	More bool `protobuf:"varint,9,opt,name=more,proto3" json:"more,omitempty"`
-	// What to decide, each on what the one before it led to.
+	// The commands to decide, each on the state produced by the previous one.
 	Commands []*Command `protobuf:"bytes,10,rep,name=commands,proto3" json:"commands,omitempty"`
-	// The first decision that leads to this revision or a later one brings the state along; 0: none needs to.
+	// The first decision that reaches or passes this revision must include its state. With 0, no snapshot is due.
 	StateAt uint64 `protobuf:"varint,11,opt,name=state_at,json=stateAt,proto3" json:"state_at,omitempty"`
-	// Wants the state after revision in Result.state. Such a task has no commands.
+	// Return the state after `revision` in Result.state. Such a task has no commands.
 	WantState bool `protobuf:"varint,12,opt,name=want_state,json=wantState,proto3" json:"want_state,omitempty"`
-	// The log keeps the state after each event: every decision with events brings state, and earlier_states. What a
-	// handler leaves out is made of the events when it is needed.
+	// The log stores the state after each event, so every decision with events should set state and earlier_states.
+	// States that the handler omits are computed from the events when needed.
 	EveryState    bool `protobuf:"varint,13,opt,name=every_state,json=everyState,proto3" json:"every_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1101,17 +1121,20 @@ func (x *Task) GetEveryState() bool {
 	return false
 }
 
-// Command is something asked of an entity.
+// Command is a request to an entity.
 type Command struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The caller's id, or the server's.
-	Id       string            `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Name     string            `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Payload  *Payload          `protobuf:"bytes,3,opt,name=payload,proto3" json:"payload,omitempty"`
+	// The command ID, set by the caller or generated by the server.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The name of the command.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The command's data.
+	Payload *Payload `protobuf:"bytes,3,opt,name=payload,proto3" json:"payload,omitempty"`
+	// The command's metadata.
 	Metadata map[string]string `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The decision brings the state along, if it is an acceptance.
+	// If the command is accepted, the decision must include the resulting state.
 	ReturnState bool `protobuf:"varint,5,opt,name=return_state,json=returnState,proto3" json:"return_state,omitempty"`
-	// When the server got it, in nanoseconds since 1970 UTC: what decide should take for now.
+	// The time at which the server received the command, in Unix nanoseconds. Decide should use it as the current time.
 	ReceivedUnixNanos uint64 `protobuf:"fixed64,6,opt,name=received_unix_nanos,json=receivedUnixNanos,proto3" json:"received_unix_nanos,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -1189,21 +1212,23 @@ func (x *Command) GetReceivedUnixNanos() uint64 {
 	return 0
 }
 
-// Result is what came of a task.
+// Result is the handler's response to a task.
 type Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The task's.
+	// The ID of the task.
 	TaskId uint64 `protobuf:"varint,1,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
-	// One for each command, in their order.
+	// One decision for each command, in order.
 	Decisions []*Decision `protobuf:"bytes,2,rep,name=decisions,proto3" json:"decisions,omitempty"`
-	// The handler has kept the session, and this is its revision: the task's and one for each event decided.
-	Kept     bool   `protobuf:"varint,3,opt,name=kept,proto3" json:"kept,omitempty"`
+	// True if the handler has cached the session.
+	Kept bool `protobuf:"varint,3,opt,name=kept,proto3" json:"kept,omitempty"`
+	// The cached session's revision: the task's revision plus the number of events decided.
 	Revision uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
-	// Of a task that wants a state.
+	// The requested state, if the task set want_state.
 	State *EntityState `protobuf:"bytes,5,opt,name=state,proto3" json:"state,omitempty"`
-	// The handler does not have what the task builds on; nothing was decided. It is sent again, cold.
+	// True if the handler does not have the task's session, so nothing was decided. The server resends the task as a cold
+	// task.
 	Missing bool `protobuf:"varint,6,opt,name=missing,proto3" json:"missing,omitempty"`
-	// The task as a whole failed; nothing was decided. The commands' callers are told so.
+	// Set if the whole task failed, so nothing was decided. The callers of its commands receive the error.
 	Failure       *Failure `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1288,7 +1313,7 @@ func (x *Result) GetFailure() *Failure {
 	return nil
 }
 
-// Decision is what came of a command.
+// Decision is the result of one command.
 type Decision struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Outcome:
@@ -1380,19 +1405,22 @@ type isDecision_Outcome interface {
 }
 
 type Decision_Acceptance struct {
+	// The command was accepted.
 	Acceptance *Acceptance `protobuf:"bytes,1,opt,name=acceptance,proto3,oneof"`
 }
 
 type Decision_Rejection struct {
+	// The command was rejected.
 	Rejection *Rejection `protobuf:"bytes,2,opt,name=rejection,proto3,oneof"`
 }
 
 type Decision_Retry struct {
+	// The command must be sent again later.
 	Retry *Retry `protobuf:"bytes,3,opt,name=retry,proto3,oneof"`
 }
 
 type Decision_Failure struct {
-	// Deciding failed, for instance by a panic; the state is as it was before the command.
+	// Decide failed, for example with a panic. The state is unchanged.
 	Failure *Failure `protobuf:"bytes,4,opt,name=failure,proto3,oneof"`
 }
 
@@ -1404,21 +1432,22 @@ func (*Decision_Retry) isDecision_Outcome() {}
 
 func (*Decision_Failure) isDecision_Outcome() {}
 
-// Acceptance is what a command causes: all of it is written together, or nothing.
+// Acceptance contains the effects of an accepted command. They are committed atomically.
 type Acceptance struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In their order. An event without id gets one from the command's; one without time the time at which the server got the
-	// command. The command's metadata are added, and the command's id as causation_id, where an event has none of that name.
+	// The events to append, in order. A missing ID is derived from the command ID, and a missing time defaults to when
+	// the server received the command. The command's metadata, and its ID as causation_id, are added unless the event
+	// already has those entries.
 	Events []*Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
-	// What the caller is answered. It is recorded when there are events.
+	// The reply for the caller. It is stored if there are events.
 	Reply *Payload `protobuf:"bytes,2,opt,name=reply,proto3" json:"reply,omitempty"`
-	// The state after the events: when asked for by state_at, return_state or every_state.
+	// The state after the events, if requested by state_at, return_state or every_state.
 	State *EntityState `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
-	// The entity ends: a tombstone is written after the events.
+	// Delete the entity: a tombstone is written after the events.
 	Delete bool `protobuf:"varint,4,opt,name=delete,proto3" json:"delete,omitempty"`
-	// What is to be done next. This version performs none: a decision with actions fails as `unsupported`.
+	// Follow-up actions. This version does not support them: a decision with actions fails with `unsupported`.
 	Actions []*Action `protobuf:"bytes,5,rep,name=actions,proto3" json:"actions,omitempty"`
-	// The states after the events before the last, one for each, in their order: when asked for by every_state.
+	// The state after each event except the last, in order, if requested by every_state.
 	EarlierStates []*EntityState `protobuf:"bytes,6,rep,name=earlier_states,json=earlierStates,proto3" json:"earlier_states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1496,10 +1525,10 @@ func (x *Acceptance) GetEarlierStates() []*EntityState {
 	return nil
 }
 
-// Action is something that a decision wants done once it is stored.
+// Action is a side effect to perform after a decision is committed.
 type Action struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the action among those of its entity, so that a later one can replace or cancel it; may be empty.
+	// An optional name, unique within the entity, by which a later action can replace or cancel this one.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Types that are valid to be assigned to What:
 	//
@@ -1577,11 +1606,12 @@ type isAction_What interface {
 }
 
 type Action_Send struct {
+	// Send a command to an entity.
 	Send *SendCommand `protobuf:"bytes,2,opt,name=send,proto3,oneof"`
 }
 
 type Action_Cancel struct {
-	// Cancels the action of this name.
+	// Cancel the action with this name.
 	Cancel bool `protobuf:"varint,3,opt,name=cancel,proto3,oneof"`
 }
 
@@ -1589,15 +1619,20 @@ func (*Action_Send) isAction_What() {}
 
 func (*Action_Cancel) isAction_What() {}
 
-// SendCommand sends a command to an entity, now or later.
+// SendCommand sends a command to an entity, immediately or at a given time.
 type SendCommand struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Kind    string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Key     string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Command string                 `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
-	Payload *Payload               `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
-	// In nanoseconds since 1970 UTC; 0: now.
-	AtUnixNanos   uint64            `protobuf:"fixed64,5,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The kind of the target entity.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The key of the target entity.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The command name.
+	Command string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
+	// The command's data.
+	Payload *Payload `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
+	// The time at which to send the command, in Unix nanoseconds, or 0 to send it immediately.
+	AtUnixNanos uint64 `protobuf:"fixed64,5,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
+	// The command's metadata.
 	Metadata      map[string]string `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1675,15 +1710,15 @@ func (x *SendCommand) GetMetadata() map[string]string {
 	return nil
 }
 
-// Rejection is a handler's "no": the caller gets it as the error `rejected`. Nothing is written.
+// Rejection refuses a command. Nothing is written, and the caller receives the error `rejected`.
 type Rejection struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For programs, for instance insufficient_funds; up to 256 bytes. With invalid, and the detail field, the command is malformed:
-	// its caller gets the error `invalid`.
+	// A machine-readable code of up to 256 bytes, for example insufficient_funds. The code invalid with a `field` detail
+	// marks a malformed command, and the caller then receives the error `invalid`.
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	// For people.
+	// A human-readable explanation.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// For programs; up to 64 entries, 16 KiB.
+	// Machine-readable details: up to 64 entries and 16 KiB.
 	Details       map[string]string `protobuf:"bytes,3,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1740,12 +1775,12 @@ func (x *Rejection) GetDetails() map[string]string {
 	return nil
 }
 
-// Retry asks for the command again, later. It waits at most as long as its caller does.
+// Retry asks the server to resend the command after a delay, within the caller's timeout.
 type Retry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// From 1 ms to 1 min.
+	// The delay, from 1 ms to 1 min.
 	After *durationpb.Duration `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
-	// Why, for people.
+	// A human-readable reason.
 	Message       string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1795,10 +1830,11 @@ func (x *Retry) GetMessage() string {
 	return ""
 }
 
-// Failure is a fault of the handler: the caller gets it as the error `internal`. Nothing is written.
+// Failure reports a handler error. Nothing is written, and the caller receives the error `internal`.
 type Failure struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Message       string                 `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A human-readable description of the error.
+	Message       string `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1840,14 +1876,18 @@ func (x *Failure) GetMessage() string {
 	return ""
 }
 
-// Fault is what was wrong with a result.
+// Fault explains why the server rejected a result.
 type Fault struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	TaskId uint64                 `protobuf:"varint,1,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
-	Kind   string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	Key    string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	// A code of the error table.
-	Code          string `protobuf:"bytes,4,opt,name=code,proto3" json:"code,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the task.
+	TaskId uint64 `protobuf:"varint,1,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
+	// The entity kind.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The entity's key.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// The error code (see docs/reference/errors.md).
+	Code string `protobuf:"bytes,4,opt,name=code,proto3" json:"code,omitempty"`
+	// A human-readable description of the error.
 	Message       string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1918,12 +1958,16 @@ func (x *Fault) GetMessage() string {
 	return ""
 }
 
-// Evict tells a handler to forget a session, and the parts that have come of a task for it: the others do not.
+// Evict tells a handler to discard a session and any partially received task for it. The task's remaining parts are not
+// sent.
 type Evict struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Session       uint64                 `protobuf:"varint,3,opt,name=session,proto3" json:"session,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The entity kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The entity's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The session to discard.
+	Session       uint64 `protobuf:"varint,3,opt,name=session,proto3" json:"session,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1979,10 +2023,10 @@ func (x *Evict) GetSession() uint64 {
 	return 0
 }
 
-// Drain says that no more is wanted.
+// Drain announces a graceful shutdown of the attachment.
 type Drain struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For people.
+	// A human-readable explanation.
 	Reason        string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2028,7 +2072,7 @@ func (x *Drain) GetReason() string {
 // Goodbye ends an attachment.
 type Goodbye struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For people.
+	// A human-readable explanation.
 	Reason        string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

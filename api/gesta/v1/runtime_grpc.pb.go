@@ -26,22 +26,23 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Runtime lets processes with user code serve entities. The process dials in; the server sends it commands with what it needs
-// to decide about them, and does everything else.
+// Runtime lets handler processes serve entities. A handler connects to the server, which sends it commands with the
+// state needed to decide them. The server handles ordering, storage and recovery.
 type RuntimeClient interface {
-	// Attach serves entities until either side ends it. The handler's first frame has hello; the server answers with welcome, or
-	// ends the call with an error that says why not. Then tasks and results flow, many in a frame.
+	// Attach serves entities until either side closes the stream. The handler's first frame contains a Hello. The server
+	// responds with a Welcome or ends the call with an error. After that, both sides exchange batches of tasks and
+	// results.
 	//
-	// A handler's copy of an entity is called a session: the server numbers it, and says in each task which session and revision
-	// the task is for. What a session holds is the state after that revision, the handler's own decisions included, also those
-	// that are not stored yet. When one of them is lost, the server begins a new session, cold, and asks again. So a handler
-	// performs nothing: what it decides is data, and may be asked for twice.
+	// A session is a handler's cached copy of an entity. The server numbers the sessions, and each task names its session
+	// and revision. A session holds the state after that revision, including the handler's own decisions that are not
+	// committed yet. If one of those is lost, the server starts a new, cold session and resends the command. A handler
+	// must therefore have no side effects: a decision is only data, and may be requested twice.
 	//
-	// An entity has one task in hand at a time, and tasks of different entities may be done in any order. (A task that was not
-	// answered within the kind's timeout counts as failed: a cold one may follow it, and its own answer is of no use any more. Tasks
-	// of session 0 come beside others.)
+	// Each entity has at most one task in flight, and tasks for different entities may complete in any order. A task that
+	// exceeds the kind's timeout counts as failed: a cold task may follow it, and its late result is ignored. Tasks with
+	// session 0 run concurrently with others.
 	//
-	// A handler that keeps no states at all leaves Result.kept false: every task of its is then cold.
+	// A stateless handler leaves Result.kept false, so all of its tasks are cold.
 	//
 	// buf:lint:ignore RPC_REQUEST_STANDARD_NAME
 	// buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
@@ -73,22 +74,23 @@ type Runtime_AttachClient = grpc.BidiStreamingClient[HandlerFrame, ServerFrame]
 // All implementations must embed UnimplementedRuntimeServer
 // for forward compatibility.
 //
-// Runtime lets processes with user code serve entities. The process dials in; the server sends it commands with what it needs
-// to decide about them, and does everything else.
+// Runtime lets handler processes serve entities. A handler connects to the server, which sends it commands with the
+// state needed to decide them. The server handles ordering, storage and recovery.
 type RuntimeServer interface {
-	// Attach serves entities until either side ends it. The handler's first frame has hello; the server answers with welcome, or
-	// ends the call with an error that says why not. Then tasks and results flow, many in a frame.
+	// Attach serves entities until either side closes the stream. The handler's first frame contains a Hello. The server
+	// responds with a Welcome or ends the call with an error. After that, both sides exchange batches of tasks and
+	// results.
 	//
-	// A handler's copy of an entity is called a session: the server numbers it, and says in each task which session and revision
-	// the task is for. What a session holds is the state after that revision, the handler's own decisions included, also those
-	// that are not stored yet. When one of them is lost, the server begins a new session, cold, and asks again. So a handler
-	// performs nothing: what it decides is data, and may be asked for twice.
+	// A session is a handler's cached copy of an entity. The server numbers the sessions, and each task names its session
+	// and revision. A session holds the state after that revision, including the handler's own decisions that are not
+	// committed yet. If one of those is lost, the server starts a new, cold session and resends the command. A handler
+	// must therefore have no side effects: a decision is only data, and may be requested twice.
 	//
-	// An entity has one task in hand at a time, and tasks of different entities may be done in any order. (A task that was not
-	// answered within the kind's timeout counts as failed: a cold one may follow it, and its own answer is of no use any more. Tasks
-	// of session 0 come beside others.)
+	// Each entity has at most one task in flight, and tasks for different entities may complete in any order. A task that
+	// exceeds the kind's timeout counts as failed: a cold task may follow it, and its late result is ignored. Tasks with
+	// session 0 run concurrently with others.
 	//
-	// A handler that keeps no states at all leaves Result.kept false: every task of its is then cold.
+	// A stateless handler leaves Result.kept false, so all of its tasks are cold.
 	//
 	// buf:lint:ignore RPC_REQUEST_STANDARD_NAME
 	// buf:lint:ignore RPC_RESPONSE_STANDARD_NAME

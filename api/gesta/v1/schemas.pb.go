@@ -24,7 +24,7 @@ const (
 
 type ListSchemasRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One schema alone; empty: all.
+	// Return only this schema. Empty returns all schemas.
 	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -68,8 +68,9 @@ func (x *ListSchemasRequest) GetName() string {
 }
 
 type ListSchemasResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Schemas       []*SchemaStatus        `protobuf:"bytes,1,rep,name=schemas,proto3" json:"schemas,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The schemas and their violations.
+	Schemas       []*SchemaStatus `protobuf:"bytes,1,rep,name=schemas,proto3" json:"schemas,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -111,17 +112,20 @@ func (x *ListSchemasResponse) GetSchemas() []*SchemaStatus {
 	return nil
 }
 
-// SchemaStatus is a schema, and how events fit it.
+// SchemaStatus describes a schema and its violations.
 type SchemaStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its name; empty: what no schema describes in a topic that requires schemas.
-	Name  string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The schema's name. Empty for the entry that counts events without a schema in a topic that requires one.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The topic's name.
 	Topic string `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
-	Type  string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
-	// observe or enforce.
+	// The event type.
+	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
+	// The validation mode: observe or enforce.
 	Mode string `protobuf:"bytes,4,opt,name=mode,proto3" json:"mode,omitempty"`
-	// The versions that are declared.
-	Versions      []uint32        `protobuf:"varint,5,rep,packed,name=versions,proto3" json:"versions,omitempty"`
+	// The registered versions.
+	Versions []uint32 `protobuf:"varint,5,rep,packed,name=versions,proto3" json:"versions,omitempty"`
+	// The violations, grouped by version and field.
 	Misfits       []*SchemaMisfit `protobuf:"bytes,6,rep,name=misfits,proto3" json:"misfits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -199,22 +203,27 @@ func (x *SchemaStatus) GetMisfits() []*SchemaMisfit {
 	return nil
 }
 
-// SchemaMisfit counts the events that did not fit in one field. It has no value of theirs.
+// SchemaMisfit counts the schema violations of one field. It contains no event data.
 type SchemaMisfit struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Version uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	// The field, from data on: data.items[].price. Empty: all that are not told apart any more.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The schema version of the invalid events.
+	Version uint32 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	// The field's path, for example data.items[].price. Empty for the entry that aggregates all remaining fields.
 	Field string `protobuf:"bytes,2,opt,name=field,proto3" json:"field,omitempty"`
-	// What was wrong with the last one.
+	// A description of the most recent violation.
 	Rule string `protobuf:"bytes,3,opt,name=rule,proto3" json:"rule,omitempty"`
-	// How many were written all the same, and how many were refused. With observe, these are what enforce would refuse.
+	// The number of invalid events that were written. In observe mode, these are the events that enforce mode would
+	// reject.
 	Written uint64 `protobuf:"varint,4,opt,name=written,proto3" json:"written,omitempty"`
+	// The number of invalid events that were rejected.
 	Refused uint64 `protobuf:"varint,5,opt,name=refused,proto3" json:"refused,omitempty"`
-	// Where the last one is that was written, and when any came.
-	LastPosition string                 `protobuf:"bytes,6,opt,name=last_position,json=lastPosition,proto3" json:"last_position,omitempty"`
-	LastTime     *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
-	// The stream and revision of the first one, where events were asked that there are.
-	FirstKey      string `protobuf:"bytes,8,opt,name=first_key,json=firstKey,proto3" json:"first_key,omitempty"`
+	// The position of the last invalid event that was written.
+	LastPosition string `protobuf:"bytes,6,opt,name=last_position,json=lastPosition,proto3" json:"last_position,omitempty"`
+	// The time of the most recent violation.
+	LastTime *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
+	// For CheckSchema, the key of the first invalid event.
+	FirstKey string `protobuf:"bytes,8,opt,name=first_key,json=firstKey,proto3" json:"first_key,omitempty"`
+	// For CheckSchema, the revision of the first invalid event.
 	FirstRevision uint64 `protobuf:"varint,9,opt,name=first_revision,json=firstRevision,proto3" json:"first_revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -314,8 +323,9 @@ func (x *SchemaMisfit) GetFirstRevision() uint64 {
 }
 
 type DescribeEventsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic's name.
+	Topic         string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -358,8 +368,9 @@ func (x *DescribeEventsRequest) GetTopic() string {
 }
 
 type DescribeEventsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Events        []*DescribedEvent      `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The described event types.
+	Events        []*DescribedEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -401,14 +412,16 @@ func (x *DescribeEventsResponse) GetEvents() []*DescribedEvent {
 	return nil
 }
 
-// DescribedEvent is a type of event whose data are a Protobuf message.
+// DescribedEvent is an event type whose data is a Protobuf message.
 type DescribedEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Type  string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	// The event type.
+	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
 	// The schema versions that the handler reads.
 	Versions []uint32 `protobuf:"varint,2,rep,packed,name=versions,proto3" json:"versions,omitempty"`
-	// The message's full name, and a google.protobuf.FileDescriptorSet with it.
-	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// The full name of the Protobuf message.
+	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// An encoded google.protobuf.FileDescriptorSet that contains the message.
 	Descriptors   []byte `protobuf:"bytes,4,opt,name=descriptors,proto3" json:"descriptors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -474,8 +487,9 @@ func (x *DescribedEvent) GetDescriptors() []byte {
 
 type CheckSchemaRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The position behind which to go on: next of the answer before. Empty: from the start.
+	// The name of the schema.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The `next` position of the previous response. Empty starts at the beginning.
 	From          string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -527,10 +541,11 @@ func (x *CheckSchemaRequest) GetFrom() string {
 
 type CheckSchemaResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many events were looked at, and what does not fit among them.
-	Events  uint64          `protobuf:"varint,1,opt,name=events,proto3" json:"events,omitempty"`
+	// The number of events checked.
+	Events uint64 `protobuf:"varint,1,opt,name=events,proto3" json:"events,omitempty"`
+	// The violations, grouped by version and field.
 	Misfits []*SchemaMisfit `protobuf:"bytes,2,rep,name=misfits,proto3" json:"misfits,omitempty"`
-	// Where to go on; empty: there are no more.
+	// The position at which to continue. Empty when the check is complete.
 	Next          string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -28,13 +28,15 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Schemas shows how events fit the schemas that are declared as resources.
+// Schemas reports how events conform to their schemas. Schemas are registered as resources.
 type SchemasClient interface {
-	// ListSchemas lists the schemas, and what did not fit them. That is counted by the nodes while they lead, and forgotten when they stop.
+	// ListSchemas lists the schemas and their violations. Shard leaders count violations in memory, so the counts reset
+	// when a node stops.
 	ListSchemas(ctx context.Context, in *ListSchemasRequest, opts ...grpc.CallOption) (*ListSchemasResponse, error)
-	// CheckSchema holds the events that there are against their schema. It answers after some seconds; next says where to go on.
+	// CheckSchema validates stored events against their schema. It returns after a few seconds; call it again with `next`
+	// to continue.
 	CheckSchema(ctx context.Context, in *CheckSchemaRequest, opts ...grpc.CallOption) (*CheckSchemaResponse, error)
-	// DescribeEvents gives the Protobuf messages of a topic's events, as handlers that are or were attached describe them.
+	// DescribeEvents returns the Protobuf descriptors of a topic's events, as provided by current or past handlers.
 	DescribeEvents(ctx context.Context, in *DescribeEventsRequest, opts ...grpc.CallOption) (*DescribeEventsResponse, error)
 }
 
@@ -80,13 +82,15 @@ func (c *schemasClient) DescribeEvents(ctx context.Context, in *DescribeEventsRe
 // All implementations must embed UnimplementedSchemasServer
 // for forward compatibility.
 //
-// Schemas shows how events fit the schemas that are declared as resources.
+// Schemas reports how events conform to their schemas. Schemas are registered as resources.
 type SchemasServer interface {
-	// ListSchemas lists the schemas, and what did not fit them. That is counted by the nodes while they lead, and forgotten when they stop.
+	// ListSchemas lists the schemas and their violations. Shard leaders count violations in memory, so the counts reset
+	// when a node stops.
 	ListSchemas(context.Context, *ListSchemasRequest) (*ListSchemasResponse, error)
-	// CheckSchema holds the events that there are against their schema. It answers after some seconds; next says where to go on.
+	// CheckSchema validates stored events against their schema. It returns after a few seconds; call it again with `next`
+	// to continue.
 	CheckSchema(context.Context, *CheckSchemaRequest) (*CheckSchemaResponse, error)
-	// DescribeEvents gives the Protobuf messages of a topic's events, as handlers that are or were attached describe them.
+	// DescribeEvents returns the Protobuf descriptors of a topic's events, as provided by current or past handlers.
 	DescribeEvents(context.Context, *DescribeEventsRequest) (*DescribeEventsResponse, error)
 	mustEmbedUnimplementedSchemasServer()
 }

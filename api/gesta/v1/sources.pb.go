@@ -24,7 +24,7 @@ const (
 
 type ListSourcesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One source alone; empty: all.
+	// Return only this source. Empty returns all sources.
 	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -68,8 +68,9 @@ func (x *ListSourcesRequest) GetName() string {
 }
 
 type ListSourcesResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Sources       []*SourceStatus        `protobuf:"bytes,1,rep,name=sources,proto3" json:"sources,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The status of each source on each of its shards.
+	Sources       []*SourceStatus `protobuf:"bytes,1,rep,name=sources,proto3" json:"sources,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -111,35 +112,42 @@ func (x *ListSourcesResponse) GetSources() []*SourceStatus {
 	return nil
 }
 
-// SourceStatus is how a source is at the place where it works.
+// SourceStatus is the status of a source on one shard.
 type SourceStatus struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Source string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
-	Shard  uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	// running, retrying, stopped, paused or starting.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The source's name.
+	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// The shard number.
+	Shard uint32 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	// One of running, retrying, stopped, paused or starting.
 	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
-	// Why nothing comes in, and what to do where somebody must.
+	// Why the source is not ingesting, and the remedy if an operator must act.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// What the source does over there: reading what is there already, or streaming what happens.
+	// The current phase: reading the initial snapshot or streaming changes.
 	Phase string `protobuf:"bytes,5,opt,name=phase,proto3" json:"phase,omitempty"`
-	// How many rows were read, and about how many there are; 0: unknown.
-	RowsRead  uint64 `protobuf:"varint,6,opt,name=rows_read,json=rowsRead,proto3" json:"rows_read,omitempty"`
+	// The number of rows read by the snapshot so far.
+	RowsRead uint64 `protobuf:"varint,6,opt,name=rows_read,json=rowsRead,proto3" json:"rows_read,omitempty"`
+	// The estimated total number of rows, or 0 if unknown.
 	RowsTotal uint64 `protobuf:"varint,7,opt,name=rows_total,json=rowsTotal,proto3" json:"rows_total,omitempty"`
-	// Where the source is, in the other system's words.
+	// The source position, in the upstream's format.
 	Position string `protobuf:"bytes,8,opt,name=position,proto3" json:"position,omitempty"`
-	// How far that is behind: in bytes of the other system's log, and in seconds from a fact's commit over there to its own here.
-	LagBytes   uint64  `protobuf:"varint,9,opt,name=lag_bytes,json=lagBytes,proto3" json:"lag_bytes,omitempty"`
+	// The lag in bytes of the upstream log.
+	LagBytes uint64 `protobuf:"varint,9,opt,name=lag_bytes,json=lagBytes,proto3" json:"lag_bytes,omitempty"`
+	// The time from a change's upstream commit to its commit in Gesta.
 	LagSeconds float64 `protobuf:"fixed64,10,opt,name=lag_seconds,json=lagSeconds,proto3" json:"lag_seconds,omitempty"`
-	// How much of its log the other system keeps for this source.
+	// The number of log bytes that the upstream retains for this source.
 	HeldBytes uint64 `protobuf:"varint,11,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`
-	// What was written since the shard has this leader. Refused are facts that could not be events: events of type gesta.refused name them.
+	// The number of commits written since the shard's current leader was elected.
 	Commits uint64 `protobuf:"varint,12,opt,name=commits,proto3" json:"commits,omitempty"`
-	Events  uint64 `protobuf:"varint,13,opt,name=events,proto3" json:"events,omitempty"`
+	// The number of events written since the shard's current leader was elected.
+	Events uint64 `protobuf:"varint,13,opt,name=events,proto3" json:"events,omitempty"`
+	// The number of changes in that period that could not be stored. Each is recorded by a gesta.refused event.
 	Refused uint64 `protobuf:"varint,14,opt,name=refused,proto3" json:"refused,omitempty"`
-	// The last failure, and when it was.
-	LastError string                 `protobuf:"bytes,15,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	Failed    *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=failed,proto3" json:"failed,omitempty"`
-	// What a person should know although facts come in.
+	// The most recent error.
+	LastError string `protobuf:"bytes,15,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	// The time of the most recent error.
+	Failed *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=failed,proto3" json:"failed,omitempty"`
+	// Warnings that do not stop ingestion.
 	Warnings      []string `protobuf:"bytes,17,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -296,9 +304,9 @@ func (x *SourceStatus) GetWarnings() []string {
 
 type PauseSourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty: all sources.
+	// The source's name. Empty selects all sources.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Bring in first what has happened over there up to now. That is for one source alone.
+	// Ingest all upstream changes made so far before pausing. Requires a name.
 	Drain         bool `protobuf:"varint,2,opt,name=drain,proto3" json:"drain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -386,9 +394,9 @@ func (*PauseSourceResponse) Descriptor() ([]byte, []int) {
 
 type ResumeSourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty: all sources.
+	// The source's name. Empty selects all sources.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Go on with what the other system has, in whatever history: nothing is missing. That is for one source alone.
+	// Accept the upstream's current history and continue, confirming that no changes are missing. Requires a name.
 	AcceptHistory bool `protobuf:"varint,2,opt,name=accept_history,json=acceptHistory,proto3" json:"accept_history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -475,8 +483,9 @@ func (*ResumeSourceResponse) Descriptor() ([]byte, []int) {
 }
 
 type ResyncSourceRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the source.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

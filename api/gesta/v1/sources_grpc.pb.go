@@ -29,15 +29,18 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Sources shows how far sources are, and has them stand still, go on, or read everything anew. What is declared stays as it is.
+// Sources monitors, pauses, resumes and resyncs sources, such as change data capture (CDC) connectors. These calls do
+// not change a source's specification.
 type SourcesClient interface {
-	// ListSources lists the sources, each where it works: beside the leader of its shard, or of each shard that a derived topic lies on.
+	// ListSources returns the status of each source on each shard where it runs. A source runs on its shard's leader; a
+	// derived topic runs on every shard of the topic.
 	ListSources(ctx context.Context, in *ListSourcesRequest, opts ...grpc.CallOption) (*ListSourcesResponse, error)
-	// PauseSource lets nothing come in until the source is resumed. The other system keeps its changes meanwhile, which may fill its disk.
+	// PauseSource stops ingestion until the source is resumed. The upstream retains its change log meanwhile, which can
+	// fill its disk.
 	PauseSource(ctx context.Context, in *PauseSourceRequest, opts ...grpc.CallOption) (*PauseSourceResponse, error)
-	// ResumeSource lets a source go on, and try again at once what has failed.
+	// ResumeSource resumes a source and immediately retries after a failure.
 	ResumeSource(ctx context.Context, in *ResumeSourceRequest, opts ...grpc.CallOption) (*ResumeSourceResponse, error)
-	// ResyncSource reads everything anew that the source has.
+	// ResyncSource starts a new full read of the upstream data.
 	ResyncSource(ctx context.Context, in *ResyncSourceRequest, opts ...grpc.CallOption) (*ResyncSourceResponse, error)
 }
 
@@ -93,15 +96,18 @@ func (c *sourcesClient) ResyncSource(ctx context.Context, in *ResyncSourceReques
 // All implementations must embed UnimplementedSourcesServer
 // for forward compatibility.
 //
-// Sources shows how far sources are, and has them stand still, go on, or read everything anew. What is declared stays as it is.
+// Sources monitors, pauses, resumes and resyncs sources, such as change data capture (CDC) connectors. These calls do
+// not change a source's specification.
 type SourcesServer interface {
-	// ListSources lists the sources, each where it works: beside the leader of its shard, or of each shard that a derived topic lies on.
+	// ListSources returns the status of each source on each shard where it runs. A source runs on its shard's leader; a
+	// derived topic runs on every shard of the topic.
 	ListSources(context.Context, *ListSourcesRequest) (*ListSourcesResponse, error)
-	// PauseSource lets nothing come in until the source is resumed. The other system keeps its changes meanwhile, which may fill its disk.
+	// PauseSource stops ingestion until the source is resumed. The upstream retains its change log meanwhile, which can
+	// fill its disk.
 	PauseSource(context.Context, *PauseSourceRequest) (*PauseSourceResponse, error)
-	// ResumeSource lets a source go on, and try again at once what has failed.
+	// ResumeSource resumes a source and immediately retries after a failure.
 	ResumeSource(context.Context, *ResumeSourceRequest) (*ResumeSourceResponse, error)
-	// ResyncSource reads everything anew that the source has.
+	// ResyncSource starts a new full read of the upstream data.
 	ResyncSource(context.Context, *ResyncSourceRequest) (*ResyncSourceResponse, error)
 	mustEmbedUnimplementedSourcesServer()
 }

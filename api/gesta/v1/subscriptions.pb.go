@@ -24,9 +24,9 @@ const (
 
 type ListSubscriptionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One subscription alone; empty: all.
+	// Return only this subscription. Empty returns all subscriptions.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The lanes by this number alone.
+	// Return only lanes with this number.
 	Lane          *uint32 `protobuf:"varint,2,opt,name=lane,proto3,oneof" json:"lane,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -77,8 +77,9 @@ func (x *ListSubscriptionsRequest) GetLane() uint32 {
 }
 
 type ListSubscriptionsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lanes         []*SubscriptionLane    `protobuf:"bytes,1,rep,name=lanes,proto3" json:"lanes,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The status of each lane.
+	Lanes         []*SubscriptionLane `protobuf:"bytes,1,rep,name=lanes,proto3" json:"lanes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -120,41 +121,50 @@ func (x *ListSubscriptionsResponse) GetLanes() []*SubscriptionLane {
 	return nil
 }
 
-// SubscriptionLane is how far a subscription is with the streams of a shard, or with a part of them.
+// SubscriptionLane is the delivery status of all or some of the streams of one shard.
 type SubscriptionLane struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Subscription string                 `protobuf:"bytes,1,opt,name=subscription,proto3" json:"subscription,omitempty"`
-	Shard        uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	Lane         uint32                 `protobuf:"varint,3,opt,name=lane,proto3" json:"lane,omitempty"`
-	// running, retrying, stopped, paused or starting.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The subscription's name.
+	Subscription string `protobuf:"bytes,1,opt,name=subscription,proto3" json:"subscription,omitempty"`
+	// The shard number.
+	Shard uint32 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	// The lane number.
+	Lane uint32 `protobuf:"varint,3,opt,name=lane,proto3" json:"lane,omitempty"`
+	// One of running, retrying, stopped, paused or starting.
 	State string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
-	// Why nothing goes out, and what to do where somebody must.
+	// Why the lane is not delivering, and the remedy if an operator must act.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Everything up to here is handled, but for what is held.
+	// The checkpoint. All events up to it have been processed, except those in `held`.
 	Position string `protobuf:"bytes,6,opt,name=position,proto3" json:"position,omitempty"`
-	Offset   uint64 `protobuf:"varint,7,opt,name=offset,proto3" json:"offset,omitempty"`
-	// The offset of the newest event of the shard, and how many come before it that are not handled.
+	// The offset of the checkpoint.
+	Offset uint64 `protobuf:"varint,7,opt,name=offset,proto3" json:"offset,omitempty"`
+	// The offset of the shard's latest event.
 	Head uint64 `protobuf:"varint,8,opt,name=head,proto3" json:"head,omitempty"`
-	Lag  uint64 `protobuf:"varint,9,opt,name=lag,proto3" json:"lag,omitempty"`
-	// When the oldest event was recorded that waits; not there: none does.
+	// The number of unprocessed events up to `head`.
+	Lag uint64 `protobuf:"varint,9,opt,name=lag,proto3" json:"lag,omitempty"`
+	// The recorded time of the oldest pending event. Unset if none is pending.
 	WaitingSince *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=waiting_since,json=waitingSince,proto3" json:"waiting_since,omitempty"`
-	// What happened since the lane has this leader.
+	// The number of events delivered since the shard's current leader was elected.
 	Delivered uint64 `protobuf:"varint,11,opt,name=delivered,proto3" json:"delivered,omitempty"`
-	Failures  uint64 `protobuf:"varint,12,opt,name=failures,proto3" json:"failures,omitempty"`
-	Skipped   uint64 `protobuf:"varint,13,opt,name=skipped,proto3" json:"skipped,omitempty"`
-	// Events for which the subscription's condition had no answer: they did not go out.
+	// The number of failed attempts since the shard's current leader was elected.
+	Failures uint64 `protobuf:"varint,12,opt,name=failures,proto3" json:"failures,omitempty"`
+	// The number of events skipped since the shard's current leader was elected.
+	Skipped uint64 `protobuf:"varint,13,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	// The number of events that were not delivered because the subscription's filter could not be evaluated.
 	Unanswered uint64 `protobuf:"varint,14,opt,name=unanswered,proto3" json:"unanswered,omitempty"`
-	// The last failure in the receiver's own words.
-	LastError string        `protobuf:"bytes,15,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	Held      []*HeldStream `protobuf:"bytes,16,rep,name=held,proto3" json:"held,omitempty"`
-	// Events that went out per second, as an average over the last seconds.
+	// The most recent error, as reported by the sink.
+	LastError string `protobuf:"bytes,15,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	// The streams and events that are held back after a failure.
+	Held []*HeldStream `protobuf:"bytes,16,rep,name=held,proto3" json:"held,omitempty"`
+	// Events delivered per second, averaged over the last few seconds.
 	Rate float64 `protobuf:"fixed64,17,opt,name=rate,proto3" json:"rate,omitempty"`
-	// The types of the unanswered events, at most ten, and the last of these with the reason.
+	// Up to ten types of the events counted in `unanswered`.
 	UnansweredTypes []string `protobuf:"bytes,18,rep,name=unanswered_types,json=unansweredTypes,proto3" json:"unanswered_types,omitempty"`
-	LastUnanswered  string   `protobuf:"bytes,19,opt,name=last_unanswered,json=lastUnanswered,proto3" json:"last_unanswered,omitempty"`
-	// What the declaration's on_error says is held back: what fails is tried again for as long as it takes.
+	// The most recent event counted in `unanswered`, and the reason.
+	LastUnanswered string `protobuf:"bytes,19,opt,name=last_unanswered,json=lastUnanswered,proto3" json:"last_unanswered,omitempty"`
+	// True if the on_error policy is suspended, so failing events are retried indefinitely.
 	PolicyHeld bool `protobuf:"varint,20,opt,name=policy_held,json=policyHeld,proto3" json:"policy_held,omitempty"`
-	// The offset of the newest event that was handled in this lane; 0: none was.
+	// The offset of the latest event that this lane processed, or 0 if there is none.
 	NewestHandled uint64 `protobuf:"varint,21,opt,name=newest_handled,json=newestHandled,proto3" json:"newest_handled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -337,21 +347,27 @@ func (x *SubscriptionLane) GetNewestHandled() uint64 {
 	return 0
 }
 
-// HeldStream is a stream, or an event, that waits while the others go on.
+// HeldStream is a stream or single event that is blocked after a failure while others continue.
 type HeldStream struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	Key   string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// The event that it waits at.
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The stream's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The revision of the failing event.
 	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
-	// Only this event waits: later ones of its stream go out.
+	// True if only this event is held, and later events of its stream are delivered.
 	Alone bool `protobuf:"varint,4,opt,name=alone,proto3" json:"alone,omitempty"`
-	// Nothing is tried until it is replayed or skipped.
-	Parked        bool                   `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`
-	Tries         uint32                 `protobuf:"varint,6,opt,name=tries,proto3" json:"tries,omitempty"`
-	Since         *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
-	Next          *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=next,proto3" json:"next,omitempty"`
-	Reason        string                 `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	// True if the event is parked: it is not retried until it is replayed or skipped.
+	Parked bool `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`
+	// The number of failed attempts.
+	Tries uint32 `protobuf:"varint,6,opt,name=tries,proto3" json:"tries,omitempty"`
+	// The time since which the stream has been held.
+	Since *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
+	// The time of the next attempt.
+	Next *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=next,proto3" json:"next,omitempty"`
+	// The reason for the last failure.
+	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -451,13 +467,15 @@ func (x *HeldStream) GetReason() string {
 
 type PauseSubscriptionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty: all subscriptions.
-	Name   string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Paused bool   `protobuf:"varint,2,opt,name=paused,proto3" json:"paused,omitempty"`
-	// One lane alone, in every shard. If the whole subscription is paused, resuming a lane leaves the others paused.
+	// The subscription's name. Empty selects all subscriptions.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// True to pause delivery, false to resume it.
+	Paused bool `protobuf:"varint,2,opt,name=paused,proto3" json:"paused,omitempty"`
+	// Select only this lane, in every shard. If the whole subscription is paused, resuming one lane leaves the others
+	// paused.
 	Lane *uint32 `protobuf:"varint,3,opt,name=lane,proto3,oneof" json:"lane,omitempty"`
-	// True: what the declaration's on_error says holds from now on. False: it is held back, and what fails is tried again for as long as it takes.
-	// Not there: that stays as it is.
+	// True enables the on_error policy. False suspends it, so failing events are retried indefinitely. If unset, the
+	// setting is unchanged.
 	WithPolicy    *bool `protobuf:"varint,4,opt,name=with_policy,json=withPolicy,proto3,oneof" json:"with_policy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -559,16 +577,18 @@ func (*PauseSubscriptionResponse) Descriptor() ([]byte, []int) {
 
 type RestartSubscriptionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// One shard alone.
+	// The name of the subscription.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Select only this shard.
 	Shard *uint32 `protobuf:"varint,2,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
-	// A starting point as reads take it; empty: start.
+	// The new starting point, in the syntax of ReadRequest.from. The default is start.
 	From string `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
-	// Change nothing: say how many events there are from there on.
+	// Report the number of events after the starting point without restarting.
 	DryRun bool `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// The subscription is paused, and the tables that its own statements write were emptied since: otherwise they would count twice.
+	// Confirm that the subscription is paused and that the tables written by its custom statements have been emptied.
+	// Otherwise events would be applied twice.
 	Emptied bool `protobuf:"varint,5,opt,name=emptied,proto3" json:"emptied,omitempty"`
-	// One lane alone, in every shard.
+	// Select only this lane, in every shard.
 	Lane          *uint32 `protobuf:"varint,6,opt,name=lane,proto3,oneof" json:"lane,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -648,7 +668,7 @@ func (x *RestartSubscriptionRequest) GetLane() uint32 {
 
 type RestartSubscriptionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many events there are from there on, at most: those that the subscription does not want are counted too.
+	// An upper bound on the number of events to deliver. It includes events that the filter excludes.
 	Events        uint64 `protobuf:"varint,1,opt,name=events,proto3" json:"events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -693,10 +713,11 @@ func (x *RestartSubscriptionResponse) GetEvents() uint64 {
 
 type RebuildSubscriptionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Change nothing: say whether it can be done, and what it takes.
+	// The name of the subscription.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Report whether a rebuild is possible and what it involves, without starting one.
 	DryRun bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// Give up the rebuild that is under way.
+	// Cancel the rebuild in progress.
 	Cancel        bool `protobuf:"varint,3,opt,name=cancel,proto3" json:"cancel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -755,11 +776,12 @@ func (x *RebuildSubscriptionRequest) GetCancel() bool {
 
 type RebuildSubscriptionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The subscription that fills the new table: its lanes say how far that is. It is gone when the table in use has the result.
+	// The name of the temporary subscription that fills the new table. Its lanes show the progress, and it is deleted
+	// when the rebuild completes.
 	Rebuild string `protobuf:"bytes,1,opt,name=rebuild,proto3" json:"rebuild,omitempty"`
-	// How many events there are, at most: those that the subscription does not want are counted too.
+	// An upper bound on the number of events to process. It includes events that the filter excludes.
 	Events uint64 `protobuf:"varint,2,opt,name=events,proto3" json:"events,omitempty"`
-	// What does not follow by itself.
+	// Notes on what the rebuild does not handle automatically.
 	Notes         []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -818,9 +840,11 @@ func (x *RebuildSubscriptionResponse) GetNotes() []string {
 
 type ReplaySubscriptionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// One stream alone; without a topic, everything that is held.
-	Topic         string `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The name of the subscription.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The topic of the stream to replay. Empty replays all held streams.
+	Topic string `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The stream's key.
 	Key           string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -915,12 +939,16 @@ func (*ReplaySubscriptionResponse) Descriptor() ([]byte, []int) {
 
 type SkipEventRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Topic string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
-	Key   string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	// The event that fails: another one is not skipped.
+	// The name of the subscription.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The topic's name.
+	Topic string `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The stream's key.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// The revision of the failing event. No other event is skipped.
 	Revision uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
-	// Instead of a stream and a revision: whatever event fails in this lane. Where none does, the answer is not_found.
+	// Skip whichever event is failing in this lane, instead of naming a stream and revision. Fails with `not_found` if
+	// none is failing.
 	Lane          *uint32 `protobuf:"varint,5,opt,name=lane,proto3,oneof" json:"lane,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1029,8 +1057,9 @@ func (*SkipEventResponse) Descriptor() ([]byte, []int) {
 
 type WaitForSubscriptionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// A token that an append or a read has given; empty: the end of the log.
+	// The name of the subscription.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// A position returned by an append or a read. Empty means the current end of the log.
 	Position      string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -36,32 +36,34 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Subscriptions shows how far subscriptions are, and has them go on, back, or past what fails. What is declared stays as it is. Clients that share
-// a subscription take their events here.
+// Subscriptions monitors and controls subscriptions, and delivers events to consumer groups. These calls do not change
+// a subscription's specification.
 type SubscriptionsClient interface {
-	// ListSubscriptions lists the lanes of subscriptions: one for each shard that they read, or more where lanes are declared.
+	// ListSubscriptions returns the status of subscription lanes. A subscription has one lane for each shard that it
+	// reads, or more if it configures lanes.
 	ListSubscriptions(ctx context.Context, in *ListSubscriptionsRequest, opts ...grpc.CallOption) (*ListSubscriptionsResponse, error)
-	// PauseSubscription lets nothing go out any more, or ends that, and whatever else has stopped the subscription.
+	// PauseSubscription pauses or resumes delivery. Resuming also clears an error that stopped the subscription.
 	PauseSubscription(ctx context.Context, in *PauseSubscriptionRequest, opts ...grpc.CallOption) (*PauseSubscriptionResponse, error)
-	// RestartSubscription goes to another place. What went out before it will go out again.
+	// RestartSubscription moves a subscription's checkpoint. Events after the new checkpoint are delivered again.
 	RestartSubscription(ctx context.Context, in *RestartSubscriptionRequest, opts ...grpc.CallOption) (*RestartSubscriptionResponse, error)
-	// RebuildSubscription fills the table of a subscription anew, beside the one that is in use, which gets the result in one step. It answers when
-	// that has begun.
+	// RebuildSubscription rebuilds a subscription's table in a separate table, then atomically replaces the live table's
+	// contents. It returns once the rebuild has started.
 	RebuildSubscription(ctx context.Context, in *RebuildSubscriptionRequest, opts ...grpc.CallOption) (*RebuildSubscriptionResponse, error)
-	// ReplaySubscription tries again at once what is parked or failing.
+	// ReplaySubscription immediately retries parked (dead-letter) and failing events.
 	ReplaySubscription(ctx context.Context, in *ReplaySubscriptionRequest, opts ...grpc.CallOption) (*ReplaySubscriptionResponse, error)
-	// SkipEvent passes over an event that fails. Its stream goes on behind it.
+	// SkipEvent skips a failing event. Delivery continues with the next event of its stream.
 	SkipEvent(ctx context.Context, in *SkipEventRequest, opts ...grpc.CallOption) (*SkipEventResponse, error)
-	// WaitForSubscription returns when everything up to a position is handled: it has its effect, or was not wanted.
+	// WaitForSubscription waits until every event up to a position has been delivered or filtered out.
 	WaitForSubscription(ctx context.Context, in *WaitForSubscriptionRequest, opts ...grpc.CallOption) (*WaitForSubscriptionResponse, error)
-	// Consume gives a client events of a subscription that others may share, and takes what became of them. They are the client's while the stream
-	// lasts; one at a time of each stream, in order. When the client ends its side, what it has not settled goes to others.
+	// Consume streams a consumer group's events to a client and receives its acknowledgments. Events are leased to the
+	// client while the gRPC stream is open, one at a time for each event stream, in order. When the client closes its
+	// side, unsettled events are redelivered to other consumers.
 	Consume(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConsumeRequest, ConsumeResponse], error)
-	// Pull gives events as Consume does, for calls of their own. They are the caller's for the subscription's ack_timeout.
+	// Pull is the unary form of Consume. The returned events are leased to the caller for the subscription's ack_timeout.
 	Pull(ctx context.Context, in *PullRequest, opts ...grpc.CallOption) (*PullResponse, error)
-	// Settle says what became of events.
+	// Settle acknowledges, retries or parks delivered events.
 	Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error)
-	// Extend gives the caller the subscription's ack_timeout anew, from the call on.
+	// Extend renews the leases of delivered events for another ack_timeout, starting now.
 	Extend(ctx context.Context, in *ExtendRequest, opts ...grpc.CallOption) (*ExtendResponse, error)
 }
 
@@ -190,32 +192,34 @@ func (c *subscriptionsClient) Extend(ctx context.Context, in *ExtendRequest, opt
 // All implementations must embed UnimplementedSubscriptionsServer
 // for forward compatibility.
 //
-// Subscriptions shows how far subscriptions are, and has them go on, back, or past what fails. What is declared stays as it is. Clients that share
-// a subscription take their events here.
+// Subscriptions monitors and controls subscriptions, and delivers events to consumer groups. These calls do not change
+// a subscription's specification.
 type SubscriptionsServer interface {
-	// ListSubscriptions lists the lanes of subscriptions: one for each shard that they read, or more where lanes are declared.
+	// ListSubscriptions returns the status of subscription lanes. A subscription has one lane for each shard that it
+	// reads, or more if it configures lanes.
 	ListSubscriptions(context.Context, *ListSubscriptionsRequest) (*ListSubscriptionsResponse, error)
-	// PauseSubscription lets nothing go out any more, or ends that, and whatever else has stopped the subscription.
+	// PauseSubscription pauses or resumes delivery. Resuming also clears an error that stopped the subscription.
 	PauseSubscription(context.Context, *PauseSubscriptionRequest) (*PauseSubscriptionResponse, error)
-	// RestartSubscription goes to another place. What went out before it will go out again.
+	// RestartSubscription moves a subscription's checkpoint. Events after the new checkpoint are delivered again.
 	RestartSubscription(context.Context, *RestartSubscriptionRequest) (*RestartSubscriptionResponse, error)
-	// RebuildSubscription fills the table of a subscription anew, beside the one that is in use, which gets the result in one step. It answers when
-	// that has begun.
+	// RebuildSubscription rebuilds a subscription's table in a separate table, then atomically replaces the live table's
+	// contents. It returns once the rebuild has started.
 	RebuildSubscription(context.Context, *RebuildSubscriptionRequest) (*RebuildSubscriptionResponse, error)
-	// ReplaySubscription tries again at once what is parked or failing.
+	// ReplaySubscription immediately retries parked (dead-letter) and failing events.
 	ReplaySubscription(context.Context, *ReplaySubscriptionRequest) (*ReplaySubscriptionResponse, error)
-	// SkipEvent passes over an event that fails. Its stream goes on behind it.
+	// SkipEvent skips a failing event. Delivery continues with the next event of its stream.
 	SkipEvent(context.Context, *SkipEventRequest) (*SkipEventResponse, error)
-	// WaitForSubscription returns when everything up to a position is handled: it has its effect, or was not wanted.
+	// WaitForSubscription waits until every event up to a position has been delivered or filtered out.
 	WaitForSubscription(context.Context, *WaitForSubscriptionRequest) (*WaitForSubscriptionResponse, error)
-	// Consume gives a client events of a subscription that others may share, and takes what became of them. They are the client's while the stream
-	// lasts; one at a time of each stream, in order. When the client ends its side, what it has not settled goes to others.
+	// Consume streams a consumer group's events to a client and receives its acknowledgments. Events are leased to the
+	// client while the gRPC stream is open, one at a time for each event stream, in order. When the client closes its
+	// side, unsettled events are redelivered to other consumers.
 	Consume(grpc.BidiStreamingServer[ConsumeRequest, ConsumeResponse]) error
-	// Pull gives events as Consume does, for calls of their own. They are the caller's for the subscription's ack_timeout.
+	// Pull is the unary form of Consume. The returned events are leased to the caller for the subscription's ack_timeout.
 	Pull(context.Context, *PullRequest) (*PullResponse, error)
-	// Settle says what became of events.
+	// Settle acknowledges, retries or parks delivered events.
 	Settle(context.Context, *SettleRequest) (*SettleResponse, error)
-	// Extend gives the caller the subscription's ack_timeout anew, from the call on.
+	// Extend renews the leases of delivered events for another ack_timeout, starting now.
 	Extend(context.Context, *ExtendRequest) (*ExtendResponse, error)
 	mustEmbedUnimplementedSubscriptionsServer()
 }

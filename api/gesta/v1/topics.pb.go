@@ -25,18 +25,20 @@ const (
 
 // Topic is a named set of streams.
 type Topic struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the topic.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The creation time.
 	Created *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=created,proto3" json:"created,omitempty"`
-	// The shard that it is on, the first of them when there are several.
+	// The topic's shard, or its first shard if it has several.
 	Shard uint32 `protobuf:"varint,3,opt,name=shard,proto3" json:"shard,omitempty"`
-	// All shards that it is on. A key's stream is in partitions[XXH64(key, seed 0) mod their number].
+	// The shard of each partition. A key's stream is on partitions[XXH64(key, seed 0) mod the number of partitions].
 	Partitions []uint32 `protobuf:"varint,5,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
-	// Events in the topic, as far as the node that answers knows. One that was cut off may lag behind for a moment.
+	// The number of events, as known to the responding node. It may briefly be stale if the node was partitioned.
 	Events uint64 `protobuf:"varint,4,opt,name=events,proto3" json:"events,omitempty"`
-	// The topic in Kafka that has the truth of this one; not set: the events are Gesta's own. Sources.ListSources says how far it has come in.
+	// The backing Kafka topic. Unset unless the topic is Kafka-backed. Sources.ListSources reports the ingestion lag.
 	Kafka *string `protobuf:"bytes,6,opt,name=kafka,proto3,oneof" json:"kafka,omitempty"`
-	// How much of the topic is kept; not set: everything.
+	// The retention policy and its status. Unset if events are retained forever.
 	Keep          *TopicKeep `protobuf:"bytes,7,opt,name=keep,proto3" json:"keep,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -121,14 +123,14 @@ func (x *Topic) GetKeep() *TopicKeep {
 	return nil
 }
 
-// TopicKeep is how much of a topic is kept.
+// TopicKeep is a topic's retention policy and its status.
 type TopicKeep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The rule, as it was declared.
+	// The policy as applied, in JSON.
 	RuleJson []byte `protobuf:"bytes,1,opt,name=rule_json,json=ruleJson,proto3" json:"rule_json,omitempty"`
-	// When the rule is followed first: an hour after it was declared, unless somebody let it be followed at once.
+	// The time at which the policy takes effect: one hour after it was applied, unless the grace period was skipped.
 	From *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
-	// How it stands on each shard whose leader answers. ListTopics leaves this out.
+	// The retention status of each shard whose leader is reachable. ListTopics omits it.
 	Shards        []*ShardKeep `protobuf:"bytes,3,rep,name=shards,proto3" json:"shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -185,24 +187,28 @@ func (x *TopicKeep) GetShards() []*ShardKeep {
 	return nil
 }
 
-// ShardKeep is what a shard does about the rules of its topics. Events go by whole segments, from the beginning of the shard's log.
+// ShardKeep is the retention status of a shard. Retention deletes whole segments from the start of the shard's log.
 type ShardKeep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Shard uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// When events went last; not set: that is not known.
+	// The shard number.
+	Shard uint32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// The time at which events were last deleted. Unset if unknown.
 	Trimmed *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=trimmed,proto3" json:"trimmed,omitempty"`
-	// When the oldest event of the shard was recorded.
+	// The recorded time of the shard's oldest event.
 	Oldest *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=oldest,proto3" json:"oldest,omitempty"`
-	// What the shard's log takes, and what of it goes next.
-	Bytes    uint64 `protobuf:"varint,4,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// The size of the shard's log.
+	Bytes uint64 `protobuf:"varint,4,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// The number of bytes that are due for deletion next.
 	DueBytes uint64 `protobuf:"varint,5,opt,name=due_bytes,json=dueBytes,proto3" json:"due_bytes,omitempty"`
-	// Why no more of the topic goes; empty: it may.
+	// Why no more of the topic's events can be deleted. Empty if nothing blocks deletion.
 	Waits string `protobuf:"bytes,6,opt,name=waits,proto3" json:"waits,omitempty"`
-	// When the clock has jumped: events go later by as much by their age, until clock_trusted. Not set: it is trusted.
+	// The time of a clock jump. Age-based deletion is delayed by the size of the jump until clock_trusted. Unset if the
+	// clock is trusted.
 	ClockJumped *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=clock_jumped,json=clockJumped,proto3" json:"clock_jumped,omitempty"`
-	// Who keeps events that the rules let go.
+	// The retention holds that block the deletion of expired events.
 	Holders []*KeepHolder `protobuf:"bytes,8,rep,name=holders,proto3" json:"holders,omitempty"`
-	// When the clock is trusted again: it must go right for as long as it was off, a day at most.
+	// The time at which the clock is trusted again. It must stay stable for as long as the size of the jump, at most one
+	// day.
 	ClockTrusted  *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=clock_trusted,json=clockTrusted,proto3" json:"clock_trusted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -301,16 +307,19 @@ func (x *ShardKeep) GetClockTrusted() *timestamppb.Timestamp {
 	return nil
 }
 
-// KeepHolder keeps events that the rules of a shard's topics let go.
+// KeepHolder is a retention hold: a topic, subscription or source that blocks the deletion of expired events on a
+// shard.
 type KeepHolder struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// topic, subscription or source. A topic is one that keeps everything.
-	Kind  string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Name  string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// One of topic (a topic without a retention policy), subscription or source.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the topic, subscription or source.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The size of the held events.
 	Bytes uint64 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	// When the first of the events was recorded.
+	// The recorded time of the oldest held event.
 	Since *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=since,proto3" json:"since,omitempty"`
-	// When they go although a subscription or source has not had them; not set for a topic.
+	// The time at which the hold expires and the events are deleted even if unread. Unset for a topic.
 	Until         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -381,16 +390,18 @@ func (x *KeepHolder) GetUntil() *timestamppb.Timestamp {
 	return nil
 }
 
-// CreateTopicRequest creates a topic: on shard 1, unless one of shards, partitions and colocate says otherwise. Where a topic is
-// never changes.
+// CreateTopicRequest describes a new topic. It is placed on shard 1 unless one of shards, partitions or colocate is
+// set. The placement cannot be changed later.
 type CreateTopicRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// On these shards, in this order; one, or several among which keys are divided.
+	// The name of the topic.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Create one partition on each of these shards, in this order.
 	Shards []uint32 `protobuf:"varint,2,rep,packed,name=shards,proto3" json:"shards,omitempty"`
-	// On this many shards, which the cluster chooses: those with the fewest topics.
+	// Create this many partitions, on the shards with the fewest topics.
 	Partitions uint32 `protobuf:"varint,3,opt,name=partitions,proto3" json:"partitions,omitempty"`
-	// On the shards of this topic: streams of the same key are then in the same shard, and one commit can span them.
+	// Use the same shards as this topic. Streams with the same key are then on the same shard, so one commit can span
+	// them.
 	Colocate      string `protobuf:"bytes,4,opt,name=colocate,proto3" json:"colocate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -455,8 +466,9 @@ func (x *CreateTopicRequest) GetColocate() string {
 }
 
 type CreateTopicResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Topic         *Topic                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The new topic.
+	Topic         *Topic `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -498,14 +510,14 @@ func (x *CreateTopicResponse) GetTopic() *Topic {
 	return nil
 }
 
-// ListTopicsRequest pages through the topics in the order of their names.
+// ListTopicsRequest requests a page of topics, ordered by name.
 type ListTopicsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names that begin with this.
+	// Return only names with this prefix.
 	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// Names after this one.
+	// Return only names after this one.
 	After string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
-	// At most this many; default 1,000, at most 10,000.
+	// The page size. The default is 1,000, and the maximum is 10,000.
 	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -563,9 +575,10 @@ func (x *ListTopicsRequest) GetLimit() uint32 {
 }
 
 type ListTopicsResponse struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Topics []*Topic               `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
-	// There are more, after the last one.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A page of topics.
+	Topics []*Topic `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
+	// True if more results follow.
 	More          bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -616,8 +629,9 @@ func (x *ListTopicsResponse) GetMore() bool {
 }
 
 type GetTopicRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the topic.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -660,8 +674,9 @@ func (x *GetTopicRequest) GetName() string {
 }
 
 type GetTopicResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Topic         *Topic                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic.
+	Topic         *Topic `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -704,8 +719,9 @@ func (x *GetTopicResponse) GetTopic() *Topic {
 }
 
 type DeleteTopicRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the topic.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -783,16 +799,18 @@ func (*DeleteTopicResponse) Descriptor() ([]byte, []int) {
 	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{11}
 }
 
-// ListStreamsRequest pages through a topic's streams in the byte order of their keys.
+// ListStreamsRequest requests a page of a topic's streams, in byte order of their keys.
 type ListStreamsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	// Keys that begin with this.
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Return only keys with this prefix.
 	Prefix string `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// Keys after this one, when has_after.
-	After    string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
-	HasAfter bool   `protobuf:"varint,4,opt,name=has_after,json=hasAfter,proto3" json:"has_after,omitempty"`
-	// At most this many; default 1,000, at most 10,000.
+	// Return only keys after this one. Requires has_after.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// True if `after` is set. This is needed because the empty key is valid.
+	HasAfter bool `protobuf:"varint,4,opt,name=has_after,json=hasAfter,proto3" json:"has_after,omitempty"`
+	// The page size. The default is 1,000, and the maximum is 10,000.
 	Limit         uint32 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -863,12 +881,16 @@ func (x *ListStreamsRequest) GetLimit() uint32 {
 	return 0
 }
 
-// Stream is a stream and where it ends.
+// Stream describes a stream and its last event.
 type Stream struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	Offset        uint64                 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The stream's key.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The revision of the stream's last event.
+	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The offset of the stream's last event.
+	Offset uint64 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	// The recorded time of the stream's last event.
 	RecordedTime  *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=recorded_time,json=recordedTime,proto3" json:"recorded_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -933,9 +955,10 @@ func (x *Stream) GetRecordedTime() *timestamppb.Timestamp {
 }
 
 type ListStreamsResponse struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Streams []*Stream              `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
-	// There are more, after the last one.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A page of streams.
+	Streams []*Stream `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
+	// True if more results follow.
 	More          bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -985,16 +1008,17 @@ func (x *ListStreamsResponse) GetMore() bool {
 	return false
 }
 
-// CountsRequest asks for the events of a topic in even parts of a span of time. Times are recorded times.
+// CountsRequest requests a topic's event counts in equal buckets of recorded time.
 type CountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	// Where the span begins: time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h | start (when the topic was created); `time:` may be left
-	// out. By default 24 hours before its end.
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The start of the range: time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h | start (the topic's creation). The `time:`
+	// prefix is optional. The default is 24 hours before the end.
 	From string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
-	// Where it ends, likewise, or `end`: now. By default at the end of the present hour.
+	// The end of the range, in the same syntax, or `end` for now. The default is the end of the current hour.
 	To string `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
-	// Into how many parts the span is divided: by default 24, at most 10,000.
+	// The number of buckets. The default is 24, and the maximum is 10,000.
 	Buckets       uint32 `protobuf:"varint,4,opt,name=buckets,proto3" json:"buckets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1058,16 +1082,16 @@ func (x *CountsRequest) GetBuckets() uint32 {
 	return 0
 }
 
-// CountsResponse has a count for each part of the span.
+// CountsResponse contains one count for each bucket.
 type CountsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the first part begins, included.
+	// The start of the first bucket, inclusive.
 	From *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
-	// Where the last part ends, excluded: at or after the end that was asked for, so that all parts are equally wide.
+	// The end of the last bucket, exclusive. It may be after the requested end, so that all buckets have the same width.
 	To *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
-	// How wide a part is.
+	// The width of a bucket.
 	Width *durationpb.Duration `protobuf:"bytes,3,opt,name=width,proto3" json:"width,omitempty"`
-	// How many events were recorded in each part, in the order of time.
+	// The number of events in each bucket, in chronological order.
 	Counts        []uint64 `protobuf:"varint,4,rep,packed,name=counts,proto3" json:"counts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

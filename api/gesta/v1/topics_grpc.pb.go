@@ -33,13 +33,17 @@ const (
 //
 // Topics lists, describes, creates and deletes topics, and lists their streams.
 type TopicsClient interface {
+	// CreateTopic creates a topic. It fails with `exists` if the topic already exists.
 	CreateTopic(ctx context.Context, in *CreateTopicRequest, opts ...grpc.CallOption) (*CreateTopicResponse, error)
+	// ListTopics lists topics by name.
 	ListTopics(ctx context.Context, in *ListTopicsRequest, opts ...grpc.CallOption) (*ListTopicsResponse, error)
+	// GetTopic returns a topic with its retention status.
 	GetTopic(ctx context.Context, in *GetTopicRequest, opts ...grpc.CallOption) (*GetTopicResponse, error)
-	// DeleteTopic deletes a topic that has no events; any other is refused with `conflict`.
+	// DeleteTopic deletes an empty topic. It fails with `conflict` if the topic has events.
 	DeleteTopic(ctx context.Context, in *DeleteTopicRequest, opts ...grpc.CallOption) (*DeleteTopicResponse, error)
+	// ListStreams lists a topic's streams by key.
 	ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error)
-	// Counts tells how many events of a topic were recorded over time.
+	// Counts returns a histogram of a topic's events by recorded time.
 	Counts(ctx context.Context, in *CountsRequest, opts ...grpc.CallOption) (*CountsResponse, error)
 }
 
@@ -117,13 +121,17 @@ func (c *topicsClient) Counts(ctx context.Context, in *CountsRequest, opts ...gr
 //
 // Topics lists, describes, creates and deletes topics, and lists their streams.
 type TopicsServer interface {
+	// CreateTopic creates a topic. It fails with `exists` if the topic already exists.
 	CreateTopic(context.Context, *CreateTopicRequest) (*CreateTopicResponse, error)
+	// ListTopics lists topics by name.
 	ListTopics(context.Context, *ListTopicsRequest) (*ListTopicsResponse, error)
+	// GetTopic returns a topic with its retention status.
 	GetTopic(context.Context, *GetTopicRequest) (*GetTopicResponse, error)
-	// DeleteTopic deletes a topic that has no events; any other is refused with `conflict`.
+	// DeleteTopic deletes an empty topic. It fails with `conflict` if the topic has events.
 	DeleteTopic(context.Context, *DeleteTopicRequest) (*DeleteTopicResponse, error)
+	// ListStreams lists a topic's streams by key.
 	ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error)
-	// Counts tells how many events of a topic were recorded over time.
+	// Counts returns a histogram of a topic's events by recorded time.
 	Counts(context.Context, *CountsRequest) (*CountsResponse, error)
 	mustEmbedUnimplementedTopicsServer()
 }

@@ -21,14 +21,14 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// StreamClass keeps apart what must not wait for each other.
+// StreamClass separates traffic so that large messages do not delay small ones.
 type StreamClass int32
 
 const (
 	StreamClass_STREAM_CLASS_UNSPECIFIED StreamClass = 0
-	// Small messages: heartbeats, votes, acknowledgements, questions.
+	// Small messages: heartbeats, votes, acknowledgments and queries.
 	StreamClass_STREAM_CLASS_CONTROL StreamClass = 1
-	// Entries, and snapshots' manifests.
+	// Log entries and snapshot manifests.
 	StreamClass_STREAM_CLASS_LOG StreamClass = 2
 )
 
@@ -73,7 +73,7 @@ func (StreamClass) EnumDescriptor() ([]byte, []int) {
 	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{0}
 }
 
-// ReadScope says how much of a shard is read.
+// ReadScope selects a stream, a topic or the whole shard.
 type ReadScope int32
 
 const (
@@ -126,22 +126,22 @@ func (ReadScope) EnumDescriptor() ([]byte, []int) {
 	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{1}
 }
 
-// Hello says who speaks, and who is meant to listen.
+// Hello is the handshake that identifies the sender and the intended recipient.
 type Hello struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The newest version of this protocol that the node speaks, and the oldest that it still does.
+	// The newest and oldest protocol versions that the node supports.
 	Protocol       uint32 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	OldestProtocol uint32 `protobuf:"varint,2,opt,name=oldest_protocol,json=oldestProtocol,proto3" json:"oldest_protocol,omitempty"`
-	// Empty while the node belongs to no cluster yet.
+	// The cluster ID. Empty until the node has joined a cluster.
 	Cluster     string `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	Node        string `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"`
 	Incarnation uint64 `protobuf:"fixed64,5,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	// The incarnation that is addressed; 0: whoever answers there.
+	// The incarnation of the intended recipient, or 0 for any node at the address.
 	Addressee uint64 `protobuf:"fixed64,6,opt,name=addressee,proto3" json:"addressee,omitempty"`
-	// The highest feature level the node can take part in, and the one that it holds to be in force.
+	// The highest feature level that the node supports, and the cluster's current level as known to the node.
 	Feature uint32 `protobuf:"varint,7,opt,name=feature,proto3" json:"feature,omitempty"`
 	Level   uint32 `protobuf:"varint,8,opt,name=level,proto3" json:"level,omitempty"`
-	// The release, for people.
+	// The release version, for display.
 	Version       string `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -240,14 +240,14 @@ func (x *Hello) GetVersion() string {
 	return ""
 }
 
-// ExchangeRequest is a frame of messages.
+// ExchangeRequest is a batch of Raft messages.
 type ExchangeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the first frame.
+	// Set in the first frame only.
 	StreamClass StreamClass `protobuf:"varint,1,opt,name=stream_class,json=streamClass,proto3,enum=gesta.peer.v1.StreamClass" json:"stream_class,omitempty"`
 	Messages    []*Envelope `protobuf:"bytes,2,rep,name=messages,proto3" json:"messages,omitempty"`
 	Ping        *Ping       `protobuf:"bytes,3,opt,name=ping,proto3" json:"ping,omitempty"`
-	// The sender's health, on the control stream; opaque.
+	// The sender's opaque health report. Sent on the control stream.
 	Health        *Health `protobuf:"bytes,4,opt,name=health,proto3" json:"health,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -311,11 +311,11 @@ func (x *ExchangeRequest) GetHealth() *Health {
 	return nil
 }
 
-// Envelope is a message for a group.
+// Envelope addresses a Raft message to a group.
 type Envelope struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
-	// A raftpb.Message.
+	// An encoded raftpb.Message.
 	Message       []byte `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -365,7 +365,7 @@ func (x *Envelope) GetMessage() []byte {
 	return nil
 }
 
-// Ping asks for a Pong at once.
+// Ping requests an immediate Pong.
 type Ping struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -410,7 +410,7 @@ func (x *Ping) GetNumber() uint64 {
 	return 0
 }
 
-// Health is what a node tells all others of itself.
+// Health is the status report that a node broadcasts to its peers.
 type Health struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Payload       []byte                 `protobuf:"bytes,1,opt,name=payload,proto3" json:"payload,omitempty"`
@@ -455,7 +455,7 @@ func (x *Health) GetPayload() []byte {
 	return nil
 }
 
-// ExchangeResponse answers pings.
+// ExchangeResponse carries the response to a Ping.
 type ExchangeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pong          *Pong                  `protobuf:"bytes,1,opt,name=pong,proto3" json:"pong,omitempty"`
@@ -500,11 +500,11 @@ func (x *ExchangeResponse) GetPong() *Pong {
 	return nil
 }
 
-// Pong answers the ping of its number.
+// Pong is the response to the Ping with the same number.
 type Pong struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	// The answering node's clock, in nanoseconds since 1970 UTC.
+	// The responding node's clock, in Unix nanoseconds.
 	UnixNanos     uint64 `protobuf:"fixed64,2,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -554,12 +554,12 @@ func (x *Pong) GetUnixNanos() uint64 {
 	return 0
 }
 
-// CallRequest is a question.
+// CallRequest names a method and carries its encoded request.
 type CallRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Method string                 `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`
 	Body   []byte                 `protobuf:"bytes,2,opt,name=body,proto3" json:"body,omitempty"`
-	// For whom the node asks; empty: for itself.
+	// The caller on whose behalf the node sends the request. Empty for the node itself.
 	Caller        string `protobuf:"bytes,3,opt,name=caller,proto3" json:"caller,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -616,7 +616,7 @@ func (x *CallRequest) GetCaller() string {
 	return ""
 }
 
-// CallResponse is its answer.
+// CallResponse carries the encoded response.
 type CallResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Body          []byte                 `protobuf:"bytes,1,opt,name=body,proto3" json:"body,omitempty"`
@@ -661,7 +661,7 @@ func (x *CallResponse) GetBody() []byte {
 	return nil
 }
 
-// ForwardRequest is a frame of commits, or of commands.
+// ForwardRequest is a batch of commits or a batch of commands.
 type ForwardRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Calls         []*ForwardCall         `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
@@ -706,31 +706,31 @@ func (x *ForwardRequest) GetCalls() []*ForwardCall {
 	return nil
 }
 
-// ForwardCall is a commit for a shard's leader, or a command. A field that the other node does not know makes it refuse the call
-// (unsupported).
+// ForwardCall is a forwarded commit or command. The recipient rejects a call that has unknown fields with
+// `unsupported`.
 type ForwardCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Unique among the calls in flight on this stream.
 	Id    uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Shard uint32 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	// A gesta.v1.AppendRequest, its events in their canonical encoding, each with an id.
+	// An encoded gesta.v1.AppendRequest. Every event is in canonical encoding and has an ID.
 	Append []byte `protobuf:"bytes,3,opt,name=append,proto3" json:"append,omitempty"`
-	// How much longer the caller waits, in nanoseconds; 0: for ever.
+	// The caller's remaining timeout in nanoseconds, or 0 for none.
 	TimeoutNanos uint64 `protobuf:"varint,4,opt,name=timeout_nanos,json=timeoutNanos,proto3" json:"timeout_nanos,omitempty"`
-	// For whom it is written, as the forwarding node knows them; empty: nobody in particular.
+	// The caller as identified by the forwarding node. May be empty.
 	Caller string `protobuf:"bytes,5,opt,name=caller,proto3" json:"caller,omitempty"`
-	// What names the request instead of its events, 32 bytes; empty: nothing.
+	// A 32-byte digest that identifies the request in place of its events. May be empty.
 	Request []byte `protobuf:"bytes,6,opt,name=request,proto3" json:"request,omitempty"`
-	// The reply and the state that the commit carries.
+	// The command reply and the snapshot to store with the commit.
 	Reply *Payload      `protobuf:"bytes,7,opt,name=reply,proto3" json:"reply,omitempty"`
 	State *CarriedState `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
-	// The id of the event on which the commit rests, at the revision that its first stream expects; empty: on whichever there is.
+	// The ID that the event at the first stream's expected revision must have. Empty skips the check.
 	RestsOn []byte `protobuf:"bytes,9,opt,name=rests_on,json=restsOn,proto3" json:"rests_on,omitempty"`
-	// A command, in place of all from the shard on but its timeout; what it means is the host's.
+	// An encoded command, defined by the entity layer. If set, only id and timeout_nanos apply.
 	Command []byte `protobuf:"bytes,10,opt,name=command,proto3" json:"command,omitempty"`
-	// Topics whose streams the commit may continue behind their deletion.
+	// Topics in which the commit may recreate a deleted stream.
 	NewLife [][]byte `protobuf:"bytes,11,rep,name=new_life,json=newLife,proto3" json:"new_life,omitempty"`
-	// The states after the first stream's events before the last, one for each; or none.
+	// The state after each event of the first stream except the last, or empty.
 	EarlierStates []*CarriedState `protobuf:"bytes,12,rep,name=earlier_states,json=earlierStates,proto3" json:"earlier_states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -850,12 +850,12 @@ func (x *ForwardCall) GetEarlierStates() []*CarriedState {
 	return nil
 }
 
-// CommandLosses follows the gesta.v1.ExecuteRequest of a forwarded command, in the same bytes.
+// CommandLosses is appended to the encoded gesta.v1.ExecuteRequest of a forwarded command.
 type CommandLosses struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many handler processes have ended at other nodes while they decided about it.
+	// The number of handler processes on other nodes that crashed while deciding this command.
 	Losses uint32 `protobuf:"varint,1000,opt,name=losses,proto3" json:"losses,omitempty"`
-	// What the caller's door tells the handler beside the command.
+	// Opaque data that the receiving API passes to the handler with the command.
 	Aside         []byte `protobuf:"bytes,1001,opt,name=aside,proto3" json:"aside,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -905,7 +905,7 @@ func (x *CommandLosses) GetAside() []byte {
 	return nil
 }
 
-// Payload is data in the words of the user.
+// Payload is application data with its content type.
 type Payload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ContentType   string                 `protobuf:"bytes,1,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
@@ -966,7 +966,7 @@ func (x *Payload) GetData() []byte {
 	return nil
 }
 
-// CarriedState is what an entity's events amount to.
+// CarriedState is an entity snapshot.
 type CarriedState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
@@ -1019,11 +1019,11 @@ func (x *CarriedState) GetPayload() *Payload {
 	return nil
 }
 
-// ForwardResponse is a frame of replies.
+// ForwardResponse is a batch of replies.
 type ForwardResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Replies []*ForwardReply        `protobuf:"bytes,1,rep,name=replies,proto3" json:"replies,omitempty"`
-	// The leader takes no more on this stream: send nothing more, close this direction, and wait for what is still open.
+	// The leader accepts no more calls on this stream. The sender must close its side and wait for outstanding replies.
 	Closing       bool `protobuf:"varint,2,opt,name=closing,proto3" json:"closing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1073,7 +1073,7 @@ func (x *ForwardResponse) GetClosing() bool {
 	return false
 }
 
-// ForwardReply is a call's outcome.
+// ForwardReply is the result of one call.
 type ForwardReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1171,7 +1171,7 @@ type ForwardReply_Failure struct {
 }
 
 type ForwardReply_Answer struct {
-	// The host's answer to a command.
+	// The encoded response to a command.
 	Answer []byte `protobuf:"bytes,4,opt,name=answer,proto3,oneof"`
 }
 
@@ -1181,16 +1181,16 @@ func (*ForwardReply_Failure) isForwardReply_Result() {}
 
 func (*ForwardReply_Answer) isForwardReply_Result() {}
 
-// Outcome is where a commit was written.
+// Outcome reports where a commit was written.
 type Outcome struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One for each of the commit's streams, in its order.
+	// One entry for each stream of the commit, in order.
 	Streams  []*Written `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
 	Place    *Place     `protobuf:"bytes,2,opt,name=place,proto3" json:"place,omitempty"`
 	Repeated bool       `protobuf:"varint,3,opt,name=repeated,proto3" json:"repeated,omitempty"`
-	// What was answered the first time, when it is repeated.
+	// The original reply, if the commit is a duplicate.
 	Reply *Payload `protobuf:"bytes,4,opt,name=reply,proto3" json:"reply,omitempty"`
-	// The stream was not as the commit expected it.
+	// An interleaved write to a Kafka-backed topic violated the expected revision.
 	Overtaken     bool `protobuf:"varint,5,opt,name=overtaken,proto3" json:"overtaken,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1261,7 +1261,7 @@ func (x *Outcome) GetOvertaken() bool {
 	return false
 }
 
-// Written is where the events of one stream are.
+// Written is the range of revisions and offsets written to one stream.
 type Written struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	FirstRevision uint64                 `protobuf:"varint,1,opt,name=first_revision,json=firstRevision,proto3" json:"first_revision,omitempty"`
@@ -1330,7 +1330,7 @@ func (x *Written) GetLastOffset() uint64 {
 	return 0
 }
 
-// Place is a position.
+// Place is a position in one shard.
 type Place struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
@@ -1391,7 +1391,7 @@ func (x *Place) GetOffset() uint64 {
 	return 0
 }
 
-// Failure is an error: a code of the error table, a sentence, and details for programs.
+// Failure is an error with its code, message and machine-readable details.
 type Failure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
@@ -1452,14 +1452,15 @@ func (x *Failure) GetDetails() map[string]string {
 	return nil
 }
 
-// ReadRequest says what to read of a shard. A field that the other node does not know makes it refuse the call (unsupported).
+// ReadRequest describes a read of one shard. The recipient rejects a request that has unknown fields with
+// `unsupported`.
 type ReadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	Scope ReadScope              `protobuf:"varint,2,opt,name=scope,proto3,enum=gesta.peer.v1.ReadScope" json:"scope,omitempty"`
 	Topic []byte                 `protobuf:"bytes,3,opt,name=topic,proto3" json:"topic,omitempty"`
 	Key   []byte                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
-	// A starting point, as users write it.
+	// A starting point, in the syntax of gesta.v1.ReadRequest.from.
 	From      string   `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
 	Backwards bool     `protobuf:"varint,6,opt,name=backwards,proto3" json:"backwards,omitempty"`
 	Follow    bool     `protobuf:"varint,7,opt,name=follow,proto3" json:"follow,omitempty"`
@@ -1467,13 +1468,13 @@ type ReadRequest struct {
 	Types     [][]byte `protobuf:"bytes,9,rep,name=types,proto3" json:"types,omitempty"`
 	KeyPrefix []byte   `protobuf:"bytes,10,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	Tags      [][]byte `protobuf:"bytes,11,rep,name=tags,proto3" json:"tags,omitempty"`
-	// The text of a condition.
+	// A CEL filter expression.
 	Where string `protobuf:"bytes,12,opt,name=where,proto3" json:"where,omitempty"`
-	// For whom the node reads; empty: for itself.
+	// The caller on whose behalf the node reads. Empty for the node itself.
 	Caller  string `protobuf:"bytes,13,opt,name=caller,proto3" json:"caller,omitempty"`
 	Stale   bool   `protobuf:"varint,14,opt,name=stale,proto3" json:"stale,omitempty"`
 	TellEnd bool   `protobuf:"varint,15,opt,name=tell_end,json=tellEnd,proto3" json:"tell_end,omitempty"`
-	// Events come in the form to which their migrations lead, which is also what the condition sees.
+	// Apply schema migrations to events before filtering and returning them.
 	Latest        bool `protobuf:"varint,16,opt,name=latest,proto3" json:"latest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1621,15 +1622,15 @@ func (x *ReadRequest) GetLatest() bool {
 	return false
 }
 
-// ReadResponse is a piece of a read.
+// ReadResponse is a batch of events.
 type ReadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Encodings of gesta.v1.RecordedEvent, as the log keeps them.
+	// Encoded gesta.v1.RecordedEvent messages, as stored in the log.
 	Events         [][]byte `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	Place          *Place   `protobuf:"bytes,2,opt,name=place,proto3" json:"place,omitempty"`
 	Live           bool     `protobuf:"varint,3,opt,name=live,proto3" json:"live,omitempty"`
 	ResolvedOffset uint64   `protobuf:"varint,4,opt,name=resolved_offset,json=resolvedOffset,proto3" json:"resolved_offset,omitempty"`
-	// How many events could not be migrated, and which was the first, and why.
+	// The number of events that could not be migrated, and a description of the first failure.
 	Unmigrated      uint64 `protobuf:"varint,5,opt,name=unmigrated,proto3" json:"unmigrated,omitempty"`
 	FirstUnmigrated string `protobuf:"bytes,6,opt,name=first_unmigrated,json=firstUnmigrated,proto3" json:"first_unmigrated,omitempty"`
 	unknownFields   protoimpl.UnknownFields
@@ -1708,13 +1709,14 @@ func (x *ReadResponse) GetFirstUnmigrated() string {
 	return ""
 }
 
-// FetchRequest names a file of a group.
+// FetchRequest identifies a file of a Raft group.
 type FetchRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Group  uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
 	Name   string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Offset uint64                 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
-	// What the part before offset was of; a file that is another by now is refused (gone). Empty: whatever it is.
+	// The file identity returned by an earlier, partial fetch. If the file has changed, the call fails with `gone`. Empty
+	// skips the check.
 	Identity      []byte `protobuf:"bytes,4,opt,name=identity,proto3" json:"identity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1778,7 +1780,7 @@ func (x *FetchRequest) GetIdentity() []byte {
 	return nil
 }
 
-// FetchResponse is a piece of a file. The first tells of the whole and has no data.
+// FetchResponse is a chunk of a file. The first response has the file's size and identity, and no data.
 type FetchResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Size     uint64                 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
@@ -1856,19 +1858,19 @@ func (x *FetchResponse) GetChecksum() uint32 {
 	return 0
 }
 
-// ShardQuestion is the body of the calls about a shard (shard.head, shard.streams, shard.events, shard.counts); each sets what it
-// needs.
+// ShardQuestion is the request body of shard.head, shard.streams, shard.events and shard.counts. Each method uses a
+// subset of the fields.
 type ShardQuestion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	Topic []byte                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
 	Key   []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	// Of a list of streams: those with the prefix, after a key when has_after, at most so many.
+	// For shard.streams: the key prefix, the key to continue after (if has_after is set), and the page size.
 	Prefix   []byte `protobuf:"bytes,4,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	After    []byte `protobuf:"bytes,5,opt,name=after,proto3" json:"after,omitempty"`
 	HasAfter bool   `protobuf:"varint,6,opt,name=has_after,json=hasAfter,proto3" json:"has_after,omitempty"`
 	Limit    uint32 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Of counts: the time from one moment to another, in nanoseconds since 1970 UTC, and into how many parts it is cut.
+	// For shard.counts: the time range in Unix nanoseconds, and the number of buckets.
 	FromUnixNanos uint64 `protobuf:"fixed64,8,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
 	ToUnixNanos   uint64 `protobuf:"fixed64,9,opt,name=to_unix_nanos,json=toUnixNanos,proto3" json:"to_unix_nanos,omitempty"`
 	Buckets       uint32 `protobuf:"varint,10,opt,name=buckets,proto3" json:"buckets,omitempty"`
@@ -1976,16 +1978,16 @@ func (x *ShardQuestion) GetBuckets() uint32 {
 	return 0
 }
 
-// ShardAnswer answers a ShardQuestion.
+// ShardAnswer is the response to a ShardQuestion.
 type ShardAnswer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The head, or the streams.
+	// The requested stream head, or the listed streams.
 	Heads []*StreamHead `protobuf:"bytes,1,rep,name=heads,proto3" json:"heads,omitempty"`
-	// There are more streams.
+	// More streams follow.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	// A position that includes the head.
 	Place *Place `protobuf:"bytes,3,opt,name=place,proto3" json:"place,omitempty"`
-	// The numbers of events.
+	// The event counts.
 	Counts        []uint64 `protobuf:"varint,4,rep,packed,name=counts,proto3" json:"counts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2049,7 +2051,7 @@ func (x *ShardAnswer) GetCounts() []uint64 {
 	return nil
 }
 
-// StreamHead is where a stream ends.
+// StreamHead describes the last event of a stream.
 type StreamHead struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -2118,26 +2120,26 @@ func (x *StreamHead) GetUnixNanos() uint64 {
 	return 0
 }
 
-// LoadQuestion is the body of the call shard.load: it asks for what an entity's state is made of.
+// LoadQuestion is the request body of shard.load, which returns the snapshot and events needed to load an entity.
 type LoadQuestion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	Topic []byte                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
 	Key   []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	// The revision up to which it is wanted; 0: the newest.
+	// The last revision to load, or 0 for the latest.
 	AtMost uint64 `protobuf:"varint,4,opt,name=at_most,json=atMost,proto3" json:"at_most,omitempty"`
-	// Which carried states to begin with: of the type, in one of the versions. Without versions: none.
+	// The type and versions of acceptable snapshots. Without versions, no snapshot is used.
 	StateType     string   `protobuf:"bytes,5,opt,name=state_type,json=stateType,proto3" json:"state_type,omitempty"`
 	StateVersions []uint32 `protobuf:"varint,6,rep,packed,name=state_versions,json=stateVersions,proto3" json:"state_versions,omitempty"`
-	// Carried states of this revision and later ones are left out; 0: none is.
+	// Ignore snapshots at or after this revision. 0 disables the limit.
 	Below uint64 `protobuf:"varint,7,opt,name=below,proto3" json:"below,omitempty"`
-	// Events up to this revision are known.
+	// The caller already has the events up to this revision.
 	After uint64 `protobuf:"varint,8,opt,name=after,proto3" json:"after,omitempty"`
-	// How much is given at once.
+	// The maximum response size in bytes.
 	Bytes uint32 `protobuf:"varint,9,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	// Everything acknowledged before the question is to be counted.
+	// Make the read linearizable: include every write acknowledged before the request.
 	Barrier bool `protobuf:"varint,10,opt,name=barrier,proto3" json:"barrier,omitempty"`
-	// Wants the state that was carried at at_most, of any type, and nothing else.
+	// Return only the snapshot stored at at_most, regardless of its type.
 	StateAlone    bool `protobuf:"varint,11,opt,name=state_alone,json=stateAlone,proto3" json:"state_alone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2250,13 +2252,13 @@ func (x *LoadQuestion) GetStateAlone() bool {
 	return false
 }
 
-// LoadAnswer answers a LoadQuestion.
+// LoadAnswer is the response to a LoadQuestion.
 type LoadAnswer struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Head    *StreamHead            `protobuf:"bytes,1,opt,name=head,proto3" json:"head,omitempty"`
 	Base    uint64                 `protobuf:"varint,2,opt,name=base,proto3" json:"base,omitempty"`
 	Carried *CarriedState          `protobuf:"bytes,3,opt,name=carried,proto3" json:"carried,omitempty"`
-	// Encodings of gesta.v1.RecordedEvent.
+	// Encoded gesta.v1.RecordedEvent messages.
 	Events        [][]byte `protobuf:"bytes,4,rep,name=events,proto3" json:"events,omitempty"`
 	Revision      uint64   `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
 	Place         *Place   `protobuf:"bytes,6,opt,name=place,proto3" json:"place,omitempty"`
@@ -2352,8 +2354,8 @@ func (x *LoadAnswer) GetDeleted() bool {
 	return false
 }
 
-// LookQuestion is the body of the call shard.look: it asks where streams end, and what became of commands, when everything acknowledged
-// before the question is counted.
+// LookQuestion is the request body of shard.look, a linearizable lookup of stream revisions and of the results of
+// earlier commands.
 type LookQuestion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
@@ -2406,12 +2408,12 @@ func (x *LookQuestion) GetLooks() []*Look {
 	return nil
 }
 
-// Look asks about one stream.
+// Look is the lookup for one stream.
 type Look struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Topic []byte                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
 	Key   []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// Ids of commands; an empty one asks nothing.
+	// Command IDs to look up. Empty IDs are ignored.
 	Ids           []string `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2468,7 +2470,7 @@ func (x *Look) GetIds() []string {
 	return nil
 }
 
-// LookAnswer answers a LookQuestion, each of its looks at its place.
+// LookAnswer has one result for each Look of the LookQuestion, in order.
 type LookAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Looked        []*Looked              `protobuf:"bytes,1,rep,name=looked,proto3" json:"looked,omitempty"`
@@ -2513,7 +2515,7 @@ func (x *LookAnswer) GetLooked() []*Looked {
 	return nil
 }
 
-// Looked is what there is of one stream.
+// Looked is the lookup result for one stream.
 type Looked struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -2566,13 +2568,13 @@ func (x *Looked) GetKnown() []*KnownCommand {
 	return nil
 }
 
-// KnownCommand is what became of a command.
+// KnownCommand is the stored result of an earlier command.
 type KnownCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its place among the ids that were asked for.
+	// The command's index in Look.ids.
 	Place   uint32   `protobuf:"varint,1,opt,name=place,proto3" json:"place,omitempty"`
 	Outcome *Outcome `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	// What was asked for then.
+	// The digest of the original request.
 	Digest        []byte `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -30,22 +30,23 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Peer is what the nodes of a cluster say to each other. It is not for clients: its versions are negotiated by nodes (Hello),
-// and a version is kept only as long as a cluster may run it.
+// Peer is the internal protocol between the nodes of a cluster. It is not for clients: nodes negotiate its version (see
+// Hello), and a version is supported only as long as a cluster may still run it.
 //
-// Every call carries the caller's Hello in the header gesta-hello-bin, and is answered with the other node's in the same header;
-// a call of those that do not belong together is refused. Errors carry a google.rpc.ErrorInfo as those of gesta.v1 do.
+// Every request and response carries the sender's Hello in the gesta-hello-bin header. Requests between incompatible
+// nodes are rejected. Errors carry a google.rpc.ErrorInfo, as in gesta.v1.
 type PeerClient interface {
-	// Exchange carries one class of one node's Raft messages to another, in order, for all groups, as long as both live.
+	// Exchange streams one class of Raft messages for all groups from one node to another, in order. The stream stays
+	// open while both nodes run.
 	Exchange(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ExchangeRequest, ExchangeResponse], error)
-	// Call is one question and its answer; what they mean is the host's.
+	// Call is a generic unary request. The cluster layer defines the methods and their bodies.
 	Call(ctx context.Context, in *CallRequest, opts ...grpc.CallOption) (*CallResponse, error)
-	// Forward carries commits to the leader of their shards, or commands to the node that runs their entities: a stream for each. They
-	// are taken in their order; each gets one reply, in any order.
+	// Forward sends commits to their shard's leader, or commands to the node that owns their entity, with a separate
+	// stream for each purpose. Calls are processed in order. Each gets one reply, in any order.
 	Forward(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ForwardRequest, ForwardResponse], error)
-	// Read reads a shard for a node that has no replica of it.
+	// Read reads a shard on behalf of a node that has no replica of it.
 	Read(ctx context.Context, in *ReadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadResponse], error)
-	// Fetch reads a file of a group from an offset to its end.
+	// Fetch streams a file of a Raft group from an offset to its end.
 	Fetch(ctx context.Context, in *FetchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FetchResponse], error)
 }
 
@@ -135,22 +136,23 @@ type Peer_FetchClient = grpc.ServerStreamingClient[FetchResponse]
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
 //
-// Peer is what the nodes of a cluster say to each other. It is not for clients: its versions are negotiated by nodes (Hello),
-// and a version is kept only as long as a cluster may run it.
+// Peer is the internal protocol between the nodes of a cluster. It is not for clients: nodes negotiate its version (see
+// Hello), and a version is supported only as long as a cluster may still run it.
 //
-// Every call carries the caller's Hello in the header gesta-hello-bin, and is answered with the other node's in the same header;
-// a call of those that do not belong together is refused. Errors carry a google.rpc.ErrorInfo as those of gesta.v1 do.
+// Every request and response carries the sender's Hello in the gesta-hello-bin header. Requests between incompatible
+// nodes are rejected. Errors carry a google.rpc.ErrorInfo, as in gesta.v1.
 type PeerServer interface {
-	// Exchange carries one class of one node's Raft messages to another, in order, for all groups, as long as both live.
+	// Exchange streams one class of Raft messages for all groups from one node to another, in order. The stream stays
+	// open while both nodes run.
 	Exchange(grpc.BidiStreamingServer[ExchangeRequest, ExchangeResponse]) error
-	// Call is one question and its answer; what they mean is the host's.
+	// Call is a generic unary request. The cluster layer defines the methods and their bodies.
 	Call(context.Context, *CallRequest) (*CallResponse, error)
-	// Forward carries commits to the leader of their shards, or commands to the node that runs their entities: a stream for each. They
-	// are taken in their order; each gets one reply, in any order.
+	// Forward sends commits to their shard's leader, or commands to the node that owns their entity, with a separate
+	// stream for each purpose. Calls are processed in order. Each gets one reply, in any order.
 	Forward(grpc.BidiStreamingServer[ForwardRequest, ForwardResponse]) error
-	// Read reads a shard for a node that has no replica of it.
+	// Read reads a shard on behalf of a node that has no replica of it.
 	Read(*ReadRequest, grpc.ServerStreamingServer[ReadResponse]) error
-	// Fetch reads a file of a group from an offset to its end.
+	// Fetch streams a file of a Raft group from an offset to its end.
 	Fetch(*FetchRequest, grpc.ServerStreamingServer[FetchResponse]) error
 	mustEmbedUnimplementedPeerServer()
 }

@@ -23,13 +23,13 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// MetaData is what is known of an event beside its content.
+// MetaData is an event's metadata.
 type MetaData struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	EntityId       string                 `protobuf:"bytes,1,opt,name=entity_id,json=entityId,proto3" json:"entity_id,omitempty"`
 	RevisionNumber uint32                 `protobuf:"varint,2,opt,name=revision_number,json=revisionNumber,proto3" json:"revision_number,omitempty"`
 	RevisionDate   *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=revision_date,json=revisionDate,proto3" json:"revision_date,omitempty"`
-	// data is empty in everything written since release 0.9.2 of Chief of State.
+	// Empty in all events written since Chief of State 0.9.2.
 	Data          map[string]*anypb.Any `protobuf:"bytes,4,rep,name=data,proto3" json:"data,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Headers       []*Header             `protobuf:"bytes,5,rep,name=headers,proto3" json:"headers,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -101,7 +101,7 @@ func (x *MetaData) GetHeaders() []*Header {
 	return nil
 }
 
-// Header is one of the request's headers that are kept with an event.
+// Header is a request header that is stored with an event.
 type Header struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`

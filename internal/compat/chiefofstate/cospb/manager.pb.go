@@ -215,7 +215,7 @@ func (x *GetLatestOffsetByShardRequest) GetClusterShardNumber() uint64 {
 
 type GetLatestOffsetByShardResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// offsets is one, despite its name.
+	// A single offset, despite the field's name.
 	Offsets       *ReadSideOffset `protobuf:"bytes,1,opt,name=offsets,proto3" json:"offsets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

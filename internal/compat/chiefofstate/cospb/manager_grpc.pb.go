@@ -35,7 +35,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ReadSideManagerService looks after read sides. A shard number is the tag that an entity id gives.
+// ReadSideManagerService manages read sides. A shard number is the tag derived from an entity ID.
 type ReadSideManagerServiceClient interface {
 	GetLatestOffset(ctx context.Context, in *GetLatestOffsetRequest, opts ...grpc.CallOption) (*GetLatestOffsetResponse, error)
 	GetLatestOffsetByShard(ctx context.Context, in *GetLatestOffsetByShardRequest, opts ...grpc.CallOption) (*GetLatestOffsetByShardResponse, error)
@@ -161,7 +161,7 @@ func (c *readSideManagerServiceClient) SkipOffsetByShard(ctx context.Context, in
 // All implementations must embed UnimplementedReadSideManagerServiceServer
 // for forward compatibility.
 //
-// ReadSideManagerService looks after read sides. A shard number is the tag that an entity id gives.
+// ReadSideManagerService manages read sides. A shard number is the tag derived from an entity ID.
 type ReadSideManagerServiceServer interface {
 	GetLatestOffset(context.Context, *GetLatestOffsetRequest) (*GetLatestOffsetResponse, error)
 	GetLatestOffsetByShard(context.Context, *GetLatestOffsetByShardRequest) (*GetLatestOffsetByShardResponse, error)

@@ -22,7 +22,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// EventWrapper is an event as Chief of State stores it.
+// EventWrapper is Chief of State's storage format for an event.
 type EventWrapper struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Event          *anypb.Any             `protobuf:"bytes,1,opt,name=event,proto3" json:"event,omitempty"`
@@ -83,7 +83,7 @@ func (x *EventWrapper) GetMeta() *MetaData {
 	return nil
 }
 
-// StateWrapper is a state as Chief of State stores it. It has no field 2.
+// StateWrapper is Chief of State's storage format for a state. Field 2 is unused.
 type StateWrapper struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         *anypb.Any             `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`

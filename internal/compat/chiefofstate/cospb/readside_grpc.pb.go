@@ -26,7 +26,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ReadSideHandlerService is the application's: it gets every event with the state after it.
+// ReadSideHandlerService is implemented by the application. It receives every event with its resulting state.
 type ReadSideHandlerServiceClient interface {
 	HandleReadSide(ctx context.Context, in *HandleReadSideRequest, opts ...grpc.CallOption) (*HandleReadSideResponse, error)
 }
@@ -53,7 +53,7 @@ func (c *readSideHandlerServiceClient) HandleReadSide(ctx context.Context, in *H
 // All implementations must embed UnimplementedReadSideHandlerServiceServer
 // for forward compatibility.
 //
-// ReadSideHandlerService is the application's: it gets every event with the state after it.
+// ReadSideHandlerService is implemented by the application. It receives every event with its resulting state.
 type ReadSideHandlerServiceServer interface {
 	HandleReadSide(context.Context, *HandleReadSideRequest) (*HandleReadSideResponse, error)
 	mustEmbedUnimplementedReadSideHandlerServiceServer()

@@ -274,7 +274,7 @@ func (x *SubscribeRequest) GetSubscriptionId() string {
 	return ""
 }
 
-// SubscribeAllRequest has no field 1.
+// SubscribeAllRequest starts a subscription to all entities. Field 1 is unused.
 type SubscribeAllRequest struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	SubscriptionId string                 `protobuf:"bytes,2,opt,name=subscription_id,json=subscriptionId,proto3" json:"subscription_id,omitempty"`

@@ -31,13 +31,13 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ChiefOfStateService is what clients call.
+// ChiefOfStateService is the client API for commands, states and live subscriptions.
 type ChiefOfStateServiceClient interface {
 	ProcessCommand(ctx context.Context, in *ProcessCommandRequest, opts ...grpc.CallOption) (*ProcessCommandResponse, error)
 	GetState(ctx context.Context, in *GetStateRequest, opts ...grpc.CallOption) (*GetStateResponse, error)
-	// Subscribe gives the events of an entity from now on.
+	// Subscribe streams the new events of one entity.
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SubscribeResponse], error)
-	// SubscribeAll gives the events of all entities from now on.
+	// SubscribeAll streams the new events of all entities.
 	SubscribeAll(ctx context.Context, in *SubscribeAllRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SubscribeAllResponse], error)
 	Unsubscribe(ctx context.Context, in *UnsubscribeRequest, opts ...grpc.CallOption) (*UnsubscribeResponse, error)
 	UnsubscribeAll(ctx context.Context, in *UnsubscribeAllRequest, opts ...grpc.CallOption) (*UnsubscribeAllResponse, error)
@@ -133,13 +133,13 @@ func (c *chiefOfStateServiceClient) UnsubscribeAll(ctx context.Context, in *Unsu
 // All implementations must embed UnimplementedChiefOfStateServiceServer
 // for forward compatibility.
 //
-// ChiefOfStateService is what clients call.
+// ChiefOfStateService is the client API for commands, states and live subscriptions.
 type ChiefOfStateServiceServer interface {
 	ProcessCommand(context.Context, *ProcessCommandRequest) (*ProcessCommandResponse, error)
 	GetState(context.Context, *GetStateRequest) (*GetStateResponse, error)
-	// Subscribe gives the events of an entity from now on.
+	// Subscribe streams the new events of one entity.
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[SubscribeResponse]) error
-	// SubscribeAll gives the events of all entities from now on.
+	// SubscribeAll streams the new events of all entities.
 	SubscribeAll(*SubscribeAllRequest, grpc.ServerStreamingServer[SubscribeAllResponse]) error
 	Unsubscribe(context.Context, *UnsubscribeRequest) (*UnsubscribeResponse, error)
 	UnsubscribeAll(context.Context, *UnsubscribeAllRequest) (*UnsubscribeAllResponse, error)

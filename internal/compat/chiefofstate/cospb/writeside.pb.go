@@ -84,7 +84,7 @@ func (x *HandleCommandRequest) GetPriorEventMeta() *MetaData {
 
 type HandleCommandResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// event counts where events is empty: handlers written before release 2.4.12 send it.
+	// Used if events is empty. Handlers written before release 2.4.12 set this field.
 	Event         *anypb.Any   `protobuf:"bytes,1,opt,name=event,proto3" json:"event,omitempty"`
 	Events        []*anypb.Any `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -27,7 +27,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// WriteSideHandlerService is the application's: it decides and folds.
+// WriteSideHandlerService is implemented by the application. It decides commands and folds events.
 type WriteSideHandlerServiceClient interface {
 	HandleCommand(ctx context.Context, in *HandleCommandRequest, opts ...grpc.CallOption) (*HandleCommandResponse, error)
 	HandleEvent(ctx context.Context, in *HandleEventRequest, opts ...grpc.CallOption) (*HandleEventResponse, error)
@@ -65,7 +65,7 @@ func (c *writeSideHandlerServiceClient) HandleEvent(ctx context.Context, in *Han
 // All implementations must embed UnimplementedWriteSideHandlerServiceServer
 // for forward compatibility.
 //
-// WriteSideHandlerService is the application's: it decides and folds.
+// WriteSideHandlerService is implemented by the application. It decides commands and folds events.
 type WriteSideHandlerServiceServer interface {
 	HandleCommand(context.Context, *HandleCommandRequest) (*HandleCommandResponse, error)
 	HandleEvent(context.Context, *HandleEventRequest) (*HandleEventResponse, error)
