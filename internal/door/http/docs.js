@@ -1,9 +1,9 @@
-// Shows openapi.json as a page. Everything is made of text nodes: what the document says is never run.
+// Renders openapi.json as a page. It uses only text nodes, so the document's content is never executed.
 'use strict';
 
 let doc;
 
-// make gives an element; children are elements or text.
+// make creates an element. Children are elements or strings.
 function make(name, attributes, ...children) {
   const e = document.createElement(name);
   for (const [k, v] of Object.entries(attributes)) e.setAttribute(k, v);
@@ -18,7 +18,7 @@ function resolve(v) {
 
 const refName = (v) => (v && v.$ref ? v.$ref.split('/').pop() : '');
 
-// rich gives a description, with `code` in it as such.
+// rich renders a description, formatting `code` spans.
 function rich(text) {
   const p = make('span', {});
   (text || '').trim().split(/(`[^`]*`)/).forEach((part) => {
@@ -31,18 +31,18 @@ function kindOf(s) {
   if (s.const !== undefined) return JSON.stringify(s.const);
   if (s.enum) return s.enum.join(' | ');
   if (s.oneOf) return s.oneOf.map((one) => refName(one) || kindOf(resolve(one))).join(' or ');
-  if (s.type === 'array' || (Array.isArray(s.type) && s.type.includes('array'))) return 'list of ' + (refName(s.items) || kindOf(resolve(s.items || {})));
-  const kind = Array.isArray(s.type) ? s.type.join(' or ') : s.type || 'anything';
+  if (s.type === 'array' || (Array.isArray(s.type) && s.type.includes('array'))) return 'array of ' + (refName(s.items) || kindOf(resolve(s.items || {})));
+  const kind = Array.isArray(s.type) ? s.type.join(' or ') : s.type || 'any';
   return s.format ? `${kind} (${s.format})` : kind;
 }
 
-// schema shows a schema; one that has a name is only named, and stands at the end of the page.
+// schema renders a schema. Named schemas are only referenced here and are listed at the end of the page.
 function schema(s, top) {
   const name = refName(s);
   if (name && !top) return make('a', { href: '#schema-' + name, class: 'kind' }, name);
   s = resolve(s);
   const kind = kindOf(s);
-  const told = kind === 'anything' && s.description ? '' : make('span', { class: 'kind' }, kind); // the description says more
+  const told = kind === 'any' && s.description ? '' : make('span', { class: 'kind' }, kind); // the description is more informative
   const box = make('div', { class: 'schema' }, told, ' ', rich(s.description));
   const fields = s.properties || (s.items && !s.items.$ref && s.items.properties);
   const required = s.required || (s.items && s.items.required) || [];
@@ -62,7 +62,7 @@ function table(head, rows) {
 
 function parameters(item, operation) {
   const all = [...(item.parameters || []), ...(operation.parameters || [])].map(resolve);
-  return table(['Parameter', 'In', 'What'], all.map((p) => [
+  return table(['Parameter', 'In', 'Description'], all.map((p) => [
     make('code', {}, p.name), p.in + (p.required ? ', required' : ''), make('span', {}, make('span', { class: 'kind' }, kindOf(resolve(p.schema))), ' ', rich(p.description)),
   ]));
 }
@@ -86,15 +86,15 @@ function operation(path, method, item) {
   const body = o.requestBody ? make('div', {}, make('h4', {}, 'Body'), contents(o.requestBody.content)) : null;
   return [id, make('details', { id },
     make('summary', {}, make('span', { class: 'method ' + method }, method.toUpperCase()), make('code', {}, path), make('span', { class: 'title' }, o.summary || '')),
-    make('div', {}, make('p', {}, rich(o.description)), parameters(item, o), body, make('h4', {}, 'Answers'), responses(o)))];
+    make('div', {}, make('p', {}, rich(o.description)), parameters(item, o), body, make('h4', {}, 'Responses'), responses(o)))];
 }
 
-// breakable lets a path go on in the next line behind a slash.
+// breakable lets a path wrap after each slash.
 function breakable(text) {
   return text.split(/(?<=\/)/).flatMap((part, i) => (i === 0 ? [part] : [make('wbr', {}), part]));
 }
 
-// bodiless tells that a HEAD is its GET without the body, which needs no line of its own.
+// bodiless reports whether a HEAD operation only mirrors its GET, and so needs no entry of its own.
 const bodiless = (item, method) => method === 'head' && item.get && JSON.stringify(item.head.responses) === JSON.stringify(item.get.responses);
 
 function show() {
@@ -120,7 +120,7 @@ function show() {
   }
 }
 
-// unfold opens what the address points at.
+// unfold expands the section that the URL fragment refers to.
 function unfold() {
   const target = document.getElementById(decodeURIComponent(location.hash.slice(1)));
   if (target && target.tagName === 'DETAILS') {
@@ -133,4 +133,4 @@ document.getElementById('loading').hidden = false;
 fetch('/openapi.json')
   .then((r) => r.json())
   .then((d) => { doc = d; show(); unfold(); window.addEventListener('hashchange', unfold); })
-  .catch((err) => { document.getElementById('main').textContent = `The document could not be shown: ${err}`; });
+  .catch((err) => { document.getElementById('main').textContent = `Cannot display the API reference: ${err}`; });

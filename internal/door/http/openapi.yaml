@@ -4,21 +4,22 @@ info:
   version: v1
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
-    An event-sourcing database: facts are appended to streams, on condition, and read back from any point.
-    Every failure is a problem document (RFC 9457) whose `code` is one of the error table; see docs/reference/errors.md.
-    Fields, parameters and members that are not described here are refused, never passed over. Answers may have more members in later versions:
-    pass over those that you do not know.
-    What a web page of another origin asks to change is 403, unless the server's setting `cors_origins` has that origin.
+    An event-sourcing database: append events to streams with optimistic concurrency control, and read them from any
+    point.
+    Errors are problem documents (RFC 9457) with a `code`; see docs/reference/errors.md.
+    Unknown fields and parameters in a request are rejected. Later versions may add fields to responses, so clients must
+    ignore fields that they do not know.
+    Cross-origin writes from a browser return 403, unless the origin is listed in the server setting `cors_origins`.
 servers:
   - url: /
 tags:
-  - {name: append, description: 'Write events. An answer means that they are on stable storage.'}
-  - {name: read, description: 'Read events and follow them.'}
-  - {name: entities, description: 'Commands to entities, which attached handlers decide about, and their states.'}
-  - {name: cursors, description: 'Positions under names: where readers left off.'}
-  - {name: lists, description: 'What is there.'}
-  - {name: cluster, description: 'The nodes and shards of a cluster.'}
-  - {name: node, description: 'The server itself.'}
+  - {name: append, description: 'Write events. A successful response means that they are durable.'}
+  - {name: read, description: 'Read and follow events.'}
+  - {name: entities, description: 'Send commands to entities and get their states.'}
+  - {name: cursors, description: 'Store named reader positions.'}
+  - {name: lists, description: 'Manage topics and list their streams.'}
+  - {name: cluster, description: 'Manage the nodes and shards of a cluster.'}
+  - {name: node, description: 'Status, health and metadata of the responding node.'}
 paths:
   /v1/streams/{topic}/{key}/events:
     parameters:
@@ -30,10 +31,10 @@ paths:
       operationId: appendToStream
       summary: Append events to a stream
       description: |
-        The body is JSON with the events, a CloudEvent or a batch of them, or, with any other content type, the data of one
-        event whose attributes are in `Ce-` headers (CloudEvents' binary mode; only `Ce-Type` must be there).
-        Several events are one commit: all become visible, or none.
-        With `If-Match` or `If-None-Match` a condition that does not hold is 412, with the field `expectation` it is 409.
+        The body is a JSON object with events, a CloudEvent, or a batch of CloudEvents. With any other content type, the
+        body is the data of one event, and its attributes are in `Ce-` headers (CloudEvents binary mode; only `Ce-Type`
+        is required). All events in a request are committed atomically.
+        A failed precondition returns 412 for `If-Match` or `If-None-Match`, and 409 for the `expectation` field.
       parameters:
         - {$ref: '#/components/parameters/ifMatch'}
         - {$ref: '#/components/parameters/ifNoneMatch'}
@@ -50,7 +51,7 @@ paths:
       responses: &appended
         '201': {$ref: '#/components/responses/Appended'}
         '200': {$ref: '#/components/responses/Repeated'}
-        '204': {description: 'The batch of CloudEvents was empty, and nothing was written.'}
+        '204': {description: 'The CloudEvents batch was empty, so nothing was written.'}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
         '408': {$ref: '#/components/responses/Problem'}
@@ -68,11 +69,11 @@ paths:
       operationId: readStream
       summary: Read a stream
       description: |
-        `Accept` chooses the form: a page (application/json, or application/cloudevents-batch+json), lines
-        (application/x-ndjson), or server-sent events (text/event-stream), which follow what comes until told otherwise.
-        A page that shows the stream up to its newest event carries the revision as ETag, for `If-Match` of an append, and for
-        `If-None-Match` of the next read, which is 304 while nothing came. A stream without events is an empty page, also when
-        nothing was ever appended to its topic.
+        `Accept` selects the format: a page (application/json or application/cloudevents-batch+json), newline-delimited
+        JSON (application/x-ndjson), or server-sent events (text/event-stream), which follow new events by default.
+        A page that includes the stream's latest event has the revision as its ETag. Use it in `If-Match` of an append,
+        or in `If-None-Match` of the next read, which returns 304 if there are no new events. A stream without events
+        returns an empty page, even if its topic does not exist.
       parameters: &readParameters
         - {$ref: '#/components/parameters/from'}
         - {$ref: '#/components/parameters/direction'}
@@ -98,11 +99,11 @@ paths:
     head:
       tags: [read]
       operationId: headOfStream
-      summary: Where a stream ends
-      description: Counts every append that was answered before. A stream without events has the revision 0.
+      summary: Get a stream's latest revision
+      description: The result includes every append acknowledged before the request. A stream without events is at revision 0.
       responses: &endOfStream
         '200':
-          description: The newest revision, as ETag too.
+          description: The latest revision, which is also the ETag.
           headers:
             ETag: {required: true, schema: {type: string, pattern: '^"[0-9]+"$'}}
             Gesta-Revision: {required: true, schema: {type: string, pattern: '^[0-9]+$'}}
@@ -111,7 +112,7 @@ paths:
             Gesta-Recorded-Time: {schema: {type: string, format: date-time}}
         '304': {$ref: '#/components/responses/Unchanged'}
         '412': {$ref: '#/components/responses/Changed'}
-        default: {description: 'A problem; as answers to HEAD have no body only the status tells.'}
+        default: {description: 'An error. HEAD responses have no body, so only the status is available.'}
   /v1/topics/{topic}/events:
     parameters:
       - {$ref: '#/components/parameters/traceparent'}
@@ -121,8 +122,8 @@ paths:
       operationId: appendToTopic
       summary: Append events to a topic
       description: |
-        As to a stream; the key is in the body (`key`), or the subject of each CloudEvent. Without one the topic is a plain log.
-        CloudEvents of several subjects are one commit of several streams.
+        Works like appending to a stream, but the key comes from the body (`key`) or from each CloudEvent's subject.
+        Without a key, the topic is a plain log. CloudEvents with different subjects form one multi-stream commit.
       parameters:
         - {$ref: '#/components/parameters/ifMatch'}
         - {$ref: '#/components/parameters/ifNoneMatch'}
@@ -140,10 +141,10 @@ paths:
     get:
       tags: [read]
       operationId: readTopic
-      summary: Read a topic, in the order of its shard
+      summary: Read a topic in shard order
       description: |
-        The shards of a topic of several partitions are read at once, each in its order. Its positions are of all of them, and one of
-        other shards is 400.
+        The shards of a partitioned topic are read concurrently, each in order. Its positions cover all of those shards,
+        and a position for other shards returns 400.
       parameters: &filtered
         - {$ref: '#/components/parameters/from'}
         - {$ref: '#/components/parameters/direction'}
@@ -169,7 +170,7 @@ paths:
     head:
       tags: [read]
       operationId: headOfTopic
-      summary: The headers of a page
+      summary: Get only the headers of a page
       parameters: *filtered
       responses:
         '200': {$ref: '#/components/responses/Events'}
@@ -177,17 +178,17 @@ paths:
   /v1/shards/{shard}/events:
     parameters:
       - {$ref: '#/components/parameters/traceparent'}
-      - {name: shard, in: path, required: true, schema: {type: integer, minimum: 1}, description: 'The shard''s number; a cluster of one has shard 1.'}
+      - {name: shard, in: path, required: true, schema: {type: integer, minimum: 1}, description: 'The shard number. A new single-node cluster has shard 1.'}
     get:
       tags: [read]
       operationId: readShard
-      summary: Read everything in a shard, in its order
+      summary: Read all events of a shard in order
       parameters: *filtered
       responses: *read
     head:
       tags: [read]
       operationId: headOfShard
-      summary: The headers of a page
+      summary: Get only the headers of a page
       parameters: *filtered
       responses:
         '200': {$ref: '#/components/responses/Events'}
@@ -198,8 +199,8 @@ paths:
     post:
       tags: [append]
       operationId: commit
-      summary: Append to several streams at once
-      description: Each stream has its own expectation; all of them hold and everything becomes visible, or nothing is written.
+      summary: Append to several streams atomically
+      description: Each stream has its own expectation. If any expectation fails, nothing is written.
       parameters:
         - {$ref: '#/components/parameters/idempotencyKey'}
         - {$ref: '#/components/parameters/noCreate'}
@@ -227,15 +228,15 @@ paths:
     get:
       tags: [lists]
       operationId: listTopics
-      summary: The topics, in the order of their names
+      summary: List topics by name
       parameters: &listTopicsParameters
-        - {name: prefix, in: query, schema: {type: string}, description: 'Only names that begin with this.'}
-        - {name: after, in: query, schema: {type: string}, description: 'Only names after this one.'}
+        - {name: prefix, in: query, schema: {type: string}, description: 'Return only names with this prefix.'}
+        - {name: after, in: query, schema: {type: string}, description: 'Return only names after this one.'}
         - {$ref: '#/components/parameters/pageLimit'}
       responses: &listTopicsResponses
         '200':
           description: A page of topics.
-          headers: {Link: {schema: {type: string}, description: 'The next page.'}}
+          headers: {Link: {schema: {type: string}, description: 'Link to the next page.'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/TopicList'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '413': {$ref: '#/components/responses/Problem'}
@@ -243,7 +244,7 @@ paths:
     head:
       tags: [lists]
       operationId: headListTopics
-      summary: The same without the body
+      summary: Get only the response headers
       parameters: *listTopicsParameters
       responses: *listTopicsResponses
   /v1/topics/{topic}:
@@ -253,7 +254,7 @@ paths:
     get:
       tags: [lists]
       operationId: describeTopic
-      summary: One topic
+      summary: Get a topic
       responses: &describeTopicResponses
         '200':
           description: The topic.
@@ -264,22 +265,22 @@ paths:
     head:
       tags: [lists]
       operationId: headDescribeTopic
-      summary: The same without the body
+      summary: Get only the response headers
       responses: *describeTopicResponses
     put:
       tags: [lists]
       operationId: createTopic
       summary: Create a topic
       description: |
-        An append creates a topic too, on shard 1. Here one of `shards`, `partitions` and `colocate` may say where it is to be. That
-        never changes.
+        Appending to a topic that does not exist also creates it, on shard 1. Use this operation to choose the placement
+        with one of `shards`, `partitions` or `colocate`. The placement cannot be changed later.
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/TopicLayout'}}
       responses:
         '201':
-          description: The topic was made.
+          description: The topic was created.
           content: {application/json: {schema: {$ref: '#/components/schemas/Topic'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
@@ -293,15 +294,15 @@ paths:
     get:
       tags: [lists]
       operationId: listStreams
-      summary: A topic's streams, in the byte order of their keys
+      summary: List a topic's streams in byte order of their keys
       parameters: &listStreamsParameters
-        - {name: prefix, in: query, schema: {type: string}, description: 'Only keys that begin with this.'}
-        - {name: after, in: query, schema: {type: string}, description: 'Only keys after this one.'}
+        - {name: prefix, in: query, schema: {type: string}, description: 'Return only keys with this prefix.'}
+        - {name: after, in: query, schema: {type: string}, description: 'Return only keys after this one.'}
         - {$ref: '#/components/parameters/pageLimit'}
       responses: &listStreamsResponses
         '200':
           description: A page of streams.
-          headers: {Link: {schema: {type: string}, description: 'The next page.'}}
+          headers: {Link: {schema: {type: string}, description: 'Link to the next page.'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/StreamList'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
@@ -309,7 +310,7 @@ paths:
     head:
       tags: [lists]
       operationId: headListStreams
-      summary: The same without the body
+      summary: Get only the response headers
       parameters: *listStreamsParameters
       responses: *listStreamsResponses
   /v1/topics/{topic}/counts:
@@ -319,17 +320,17 @@ paths:
     get:
       tags: [lists]
       operationId: countTopic
-      summary: How many events of a topic were recorded over time
+      summary: Count a topic's events over time
       description: |
-        Events in even parts of a span of recorded time. Both ends are `time:2006-01-02T15:04:05Z`, `time:2006-01-02` (UTC), `-2h`,
-        `start` (when the topic was created) or `end` (now); `time:` may be left out.
+        Returns event counts in equal buckets of recorded time. Each end of the range is `time:2006-01-02T15:04:05Z`,
+        `time:2006-01-02` (UTC), `-2h`, `start` (the topic's creation) or `end` (now). The `time:` prefix is optional.
       parameters: &countTopicParameters
-        - {name: from, in: query, schema: {type: string}, example: '2026-01-01', description: 'Where the span begins, included. By default 24 hours before its end.'}
-        - {name: to, in: query, schema: {type: string}, example: '-1h', description: 'Where the span ends, excluded. By default at the end of the present hour.'}
-        - {name: buckets, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 24}, description: 'Into how many parts.'}
+        - {name: from, in: query, schema: {type: string}, example: '2026-01-01', description: 'The start of the range, inclusive. The default is 24 hours before the end.'}
+        - {name: to, in: query, schema: {type: string}, example: '-1h', description: 'The end of the range, exclusive. The default is the end of the current hour.'}
+        - {name: buckets, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 24}, description: 'The number of buckets.'}
       responses: &countTopicResponses
         '200':
-          description: The counts, in the order of time.
+          description: The counts in chronological order.
           content: {application/json: {schema: {$ref: '#/components/schemas/Counts'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
@@ -338,7 +339,7 @@ paths:
     head:
       tags: [lists]
       operationId: headCountTopic
-      summary: The same without the body
+      summary: Get only the response headers
       parameters: *countTopicParameters
       responses: *countTopicResponses
   /v1/entities/{kind}/{key}/commands/{command}:
@@ -346,32 +347,33 @@ paths:
       - {$ref: '#/components/parameters/traceparent'}
       - {$ref: '#/components/parameters/kind'}
       - {$ref: '#/components/parameters/entityKey'}
-      - {name: command, in: path, required: true, schema: {type: string}, description: 'What is asked, for instance Withdraw.'}
+      - {name: command, in: path, required: true, schema: {type: string}, description: 'The command name, for example Withdraw.'}
     post:
       tags: [entities]
       operationId: execute
-      summary: Let an entity decide about a command
+      summary: Send a command to an entity
       description: |
-        The body is the command's data: JSON, or anything else with its content type, and the name of its type in `Gesta-Type`.
-        The answer comes when all that it rests on is on stable storage. A handler's "no" is 422: `code` is `rejected`, `detail`
-        the handler's message, `details.rejection_code` its code, and the other details are the handler's own.
-        While no handler of the kind is attached, the command waits a moment and then is 503.
-        With `If-Match` or `If-None-Match` a condition that does not hold is 412, with `expect` it is 409.
+        The body is the command's data: JSON, or any other content type with the name of its type in `Gesta-Type`. The
+        response is sent once everything that it depends on is durable.
+        If the handler rejects the command, the status is 422: `code` is `rejected`, `detail` is the handler's message,
+        `details.rejection_code` is its code, and the other details come from the handler.
+        If no handler for the kind is attached, the command waits briefly and then returns 503.
+        A failed precondition returns 412 for `If-Match` or `If-None-Match`, and 409 for `expect`.
       parameters:
-        - {name: return_state, in: query, schema: {type: boolean}, description: 'Also tells the state after the command.'}
+        - {name: return_state, in: query, schema: {type: boolean}, description: 'Include the resulting state in the response.'}
         - {$ref: '#/components/parameters/expect'}
         - {$ref: '#/components/parameters/ifMatch'}
         - {$ref: '#/components/parameters/ifNoneMatch'}
         - {$ref: '#/components/parameters/idempotencyKey'}
         - {$ref: '#/components/parameters/ceActor'}
-        - {name: Gesta-Type, in: header, schema: {type: string}, description: 'Names the type of the data, for Protobuf the message.'}
+        - {name: Gesta-Type, in: header, schema: {type: string}, description: 'The name of the data''s type; for Protobuf, the message name.'}
       requestBody:
         content:
-          application/json: {schema: {description: 'The data.'}}
-          '*/*': {schema: {description: 'The data.'}}
+          application/json: {schema: {description: 'The command''s data.'}}
+          '*/*': {schema: {description: 'The command''s data.'}}
       responses:
         '200':
-          description: What came of it.
+          description: The result of the command.
           headers: {ETag: {required: true, schema: {type: string, pattern: '^"[0-9]+"$'}, description: 'The revision of the entity.'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Executed'}}}
         '400': {$ref: '#/components/responses/Problem'}
@@ -389,14 +391,14 @@ paths:
     get:
       tags: [entities]
       operationId: entityState
-      summary: What an entity's events add up to, now or then
-      description: The attached handler folds it; nothing is written.
+      summary: Get an entity's current or past state
+      description: The attached handler folds the events into the state. Nothing is written.
       parameters:
-        - {name: revision, in: query, schema: {type: integer, minimum: 1}, description: 'After this event of the stream.'}
+        - {name: revision, in: query, schema: {type: integer, minimum: 1}, description: 'Return the state after this revision.'}
         - name: at
           in: query
           schema: {type: string}
-          description: At a point, as in `from`. The state includes what was recorded up to it.
+          description: Return the state at this point, in the syntax of `from`. The state includes all events up to that point.
       responses:
         '200':
           description: The state.
@@ -417,7 +419,7 @@ paths:
       tags: [entities]
       operationId: entityEvents
       summary: Read an entity's events
-      description: The same as `/v1/streams/{topic}/{key}/events`, as the kind is a topic.
+      description: Equivalent to `/v1/streams/{topic}/{key}/events`, with the kind as the topic.
       parameters: *readParameters
       responses:
         '200': {$ref: '#/components/responses/Events'}
@@ -428,7 +430,7 @@ paths:
     head:
       tags: [entities]
       operationId: headOfEntity
-      summary: Where an entity's events end
+      summary: Get an entity's latest revision
       responses: *endOfStream
   /v1/entities/{kind}/{key}:
     parameters:
@@ -438,8 +440,8 @@ paths:
     delete:
       tags: [entities]
       operationId: deleteEntity
-      summary: End an entity
-      description: Writes a tombstone. Later commands are 410, unless the kind allows a new life. The events stay.
+      summary: Delete an entity
+      description: Appends a tombstone and retains the earlier events. Later commands return 410, unless the kind allows recreating entities.
       parameters:
         - {$ref: '#/components/parameters/expect'}
         - {$ref: '#/components/parameters/ifMatch'}
@@ -447,8 +449,8 @@ paths:
         - {$ref: '#/components/parameters/ceActor'}
       responses:
         '200':
-          description: The tombstone is on stable storage.
-          headers: {ETag: {required: true, schema: {type: string, pattern: '^"[0-9]+"$'}, description: 'Its revision.'}}
+          description: The tombstone is durable.
+          headers: {ETag: {required: true, schema: {type: string, pattern: '^"[0-9]+"$'}, description: 'The tombstone''s revision.'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Executed'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
@@ -460,15 +462,15 @@ paths:
     get:
       tags: [cursors]
       operationId: listCursors
-      summary: The cursors, in the order of their names
+      summary: List cursors by name
       parameters: &listCursorsParameters
-        - {name: prefix, in: query, schema: {type: string}, description: 'Only names that begin with this.'}
-        - {name: after, in: query, schema: {type: string}, description: 'Only names after this one.'}
+        - {name: prefix, in: query, schema: {type: string}, description: 'Return only names with this prefix.'}
+        - {name: after, in: query, schema: {type: string}, description: 'Return only names after this one.'}
         - {$ref: '#/components/parameters/pageLimit'}
       responses: &listCursorsResponses
         '200':
           description: A page of cursors.
-          headers: {Link: {schema: {type: string}, description: 'The next page.'}}
+          headers: {Link: {schema: {type: string}, description: 'Link to the next page.'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/CursorList'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '413': {$ref: '#/components/responses/Problem'}
@@ -476,7 +478,7 @@ paths:
     head:
       tags: [cursors]
       operationId: headListCursors
-      summary: The same without the body
+      summary: Get only the response headers
       parameters: *listCursorsParameters
       responses: *listCursorsResponses
   /v1/cursors/{name}:
@@ -486,7 +488,7 @@ paths:
     get:
       tags: [cursors]
       operationId: getCursor
-      summary: Where a cursor is
+      summary: Get a cursor
       responses: &getCursorResponses
         '200': {$ref: '#/components/responses/Cursor'}
         '304': {$ref: '#/components/responses/Unchanged'}
@@ -497,22 +499,22 @@ paths:
     head:
       tags: [cursors]
       operationId: headGetCursor
-      summary: The same without the body
+      summary: Get only the response headers
       responses: *getCursorResponses
     put:
       tags: [cursors]
       operationId: setCursor
-      summary: Make a cursor, or move it
+      summary: Create or move a cursor
       description: |
-        Readers who share a cursor move it on condition, so that none moves it from where another has put it.
-        With `If-Match` or `If-None-Match` a condition that does not hold is 412, with the field `expected_position` it is 409;
-        either way the cursor stays where it is. 201 tells that there was no such cursor before.
+        Readers that share a cursor should use a precondition, so that they do not overwrite each other's progress. A
+        failed precondition returns 412 for `If-Match` or `If-None-Match`, and 409 for the `expected_position` field;
+        the cursor is then unchanged. Status 201 means that the cursor was created.
       parameters:
         - name: If-Match
           in: header
           schema: {type: string, pattern: '^(W/)?"[A-Za-z0-9_-]+"$'}
-          description: '`"POSITION"`: the cursor is there now.'
-        - {name: If-None-Match, in: header, schema: {const: '*'}, description: 'There is no such cursor yet.'}
+          description: '`"POSITION"`: the cursor must currently be at this position.'
+        - {name: If-None-Match, in: header, schema: {const: '*'}, description: 'The cursor must not exist yet.'}
       requestBody:
         required: true
         content:
@@ -533,9 +535,9 @@ paths:
     delete:
       tags: [cursors]
       operationId: deleteCursor
-      summary: Forget a cursor
+      summary: Delete a cursor
       responses:
-        '204': {description: 'It is forgotten.'}
+        '204': {description: 'The cursor was deleted.'}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
         '503': {$ref: '#/components/responses/TryAgain'}
@@ -548,7 +550,7 @@ paths:
     get:
       tags: [cluster]
       operationId: cluster
-      summary: All nodes, as the one that answers last heard of them
+      summary: Get the cluster status as seen by the responding node
       responses: &clusterResponses
         '200':
           description: The cluster.
@@ -558,7 +560,7 @@ paths:
     head:
       tags: [cluster]
       operationId: headCluster
-      summary: The same without the body
+      summary: Get only the response headers
       responses: *clusterResponses
   /v1/cluster/nodes:
     parameters:
@@ -566,10 +568,10 @@ paths:
     post:
       tags: [cluster]
       operationId: addNode
-      summary: Expect a node
+      summary: Add a node to the cluster
       description: |
-        Who joins under that name must come from that address, and one that waits to be added (`--join-wait`) comes in. A name or an address
-        that a member has is refused.
+        A node that joins with this ID must use this address, and a node that is waiting to be added (`--join-wait`) is
+        admitted. The request is rejected if a member already has the ID or the address.
       requestBody:
         required: true
         content:
@@ -580,9 +582,9 @@ paths:
               required: [node_id, peer_address]
               properties:
                 node_id: {type: string}
-                peer_address: {type: string, description: 'HOST:PORT at which the other nodes are to reach it.'}
+                peer_address: {type: string, description: 'The HOST:PORT at which other nodes reach this node.'}
       responses:
-        '204': {description: It is expected.}
+        '204': {description: 'The node was added and can now join.'}
         '400': {$ref: '#/components/responses/Problem'}
         '409': {$ref: '#/components/responses/Problem'}
         '415': {$ref: '#/components/responses/Problem'}
@@ -590,11 +592,11 @@ paths:
   /v1/cluster/nodes/{node}:
     parameters:
       - {$ref: '#/components/parameters/traceparent'}
-      - &node {name: node, in: path, required: true, schema: {type: string}, description: 'The node''s id.'}
+      - &node {name: node, in: path, required: true, schema: {type: string}, description: 'The node''s ID.'}
     get:
       tags: [cluster]
       operationId: clusterNode
-      summary: One node
+      summary: Get a node's status
       responses: &clusterNodeResponses
         '200':
           description: The node.
@@ -605,20 +607,20 @@ paths:
     head:
       tags: [cluster]
       operationId: headClusterNode
-      summary: The same without the body
+      summary: Get only the response headers
       responses: *clusterNodeResponses
     delete:
       tags: [cluster]
       operationId: removeNode
-      summary: Take a node out of the cluster for good, alive or dead, or expect it no more
-      description: It is refused where the rest could not decide without it.
+      summary: Permanently remove a running, failed or expected node
+      description: The request is rejected if the removal would leave a Raft group without quorum.
       parameters:
         - name: accept_data_loss
           in: query
           schema: {type: boolean, default: false}
-          description: 'The node is lost for good, and so may be events of shards that have no majority without it: they go on with the best copy that is left, in a new history. It is refused while the node answers.'
+          description: 'Remove a permanently lost node even if shards lose quorum. Those shards continue from their most complete surviving replica in a new history, and may lose acknowledged events. Rejected while the node is reachable.'
       responses:
-        '204': {description: 'It is no member any more; its replicas move to other nodes.'}
+        '204': {description: 'The node was removed, and its replicas are moving to other nodes.'}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
         '409': {$ref: '#/components/responses/Problem'}
@@ -630,9 +632,9 @@ paths:
     post:
       tags: [cluster]
       operationId: drainNode
-      summary: Let a node lead nothing and get no new replica
+      summary: Drain a node of leadership and exclude it from new replicas
       responses: &changed
-        '204': {description: 'It is written down; the nodes follow within a second or so.'}
+        '204': {description: 'The change is committed. Nodes usually apply it within about a second.'}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
@@ -643,7 +645,7 @@ paths:
     post:
       tags: [cluster]
       operationId: undrainNode
-      summary: End the draining of a node
+      summary: Undrain a node
       responses: *changed
   /v1/shards:
     parameters:
@@ -651,10 +653,10 @@ paths:
     get:
       tags: [cluster]
       operationId: listShards
-      summary: The shards and where their replicas are to be
+      summary: List shards and their replica placement
       responses: &listShardsResponses
         '200':
-          description: The shards by their numbers.
+          description: The shards in numeric order.
           content:
             application/json:
               schema: {type: object, required: [shards], properties: {shards: {type: array, items: {$ref: '#/components/schemas/Shard'}}}}
@@ -663,12 +665,12 @@ paths:
     head:
       tags: [cluster]
       operationId: headListShards
-      summary: The same without the body
+      summary: Get only the response headers
       responses: *listShardsResponses
     post:
       tags: [cluster]
       operationId: addShard
-      summary: Make one more shard
+      summary: Add a shard
       requestBody:
         required: true
         content:
@@ -677,7 +679,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                factor: {type: integer, enum: [0, 1, 3, 5], description: 'How many replicas; 0, as when it is left out, is what the node was started with.'}
+                factor: {type: integer, enum: [0, 1, 3, 5], description: 'The replication factor. If it is 0 or omitted, the node''s configured default is used.'}
       responses:
         '201':
           description: The shard.
@@ -688,11 +690,11 @@ paths:
   /v1/shards/{shard}/transfer:
     parameters:
       - {$ref: '#/components/parameters/traceparent'}
-      - {name: shard, in: path, required: true, schema: {type: integer, minimum: 0}, description: 'The shard''s number; 0 is the meta group.'}
+      - {name: shard, in: path, required: true, schema: {type: integer, minimum: 0}, description: 'The shard number, or 0 for the meta group.'}
     post:
       tags: [cluster]
       operationId: transferShard
-      summary: Let a node lead a shard
+      summary: Transfer a shard's leadership to a node
       requestBody:
         required: true
         content:
@@ -702,14 +704,14 @@ paths:
   /v1/shards/{shard}/move:
     parameters:
       - {$ref: '#/components/parameters/traceparent'}
-      - {name: shard, in: path, required: true, schema: {type: integer, minimum: 1}, description: 'The shard''s number.'}
+      - {name: shard, in: path, required: true, schema: {type: integer, minimum: 1}, description: 'The shard number.'}
     post:
       tags: [cluster]
       operationId: moveShard
-      summary: Let one node hold a replica of a shard in the place of another
+      summary: Move a shard's replica to another node
       description: |
-        The new replica catches up and votes before the old one is dropped. It is refused while the shard's replicas are changing already, or
-        have no majority.
+        The new replica catches up and becomes a voter before the old one is removed. The request is rejected if the
+        shard has no quorum or a membership change is in progress.
       requestBody:
         required: true
         content:
@@ -720,7 +722,7 @@ paths:
               required: [from_node_id, to_node_id]
               properties: {from_node_id: {type: string}, to_node_id: {type: string}}
       responses:
-        '204': {description: 'It is written down; the nodes follow, as long as the new replica needs to catch up.'}
+        '204': {description: 'The change is committed. The move completes when the new replica has caught up.'}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
         '409': {$ref: '#/components/responses/Problem'}
@@ -728,14 +730,15 @@ paths:
   /v1/shards/{shard}/replicate:
     parameters:
       - {$ref: '#/components/parameters/traceparent'}
-      - {name: shard, in: path, required: true, schema: {type: integer, minimum: 1}, description: 'The shard''s number.'}
+      - {name: shard, in: path, required: true, schema: {type: integer, minimum: 1}, description: 'The shard number.'}
     post:
       tags: [cluster]
       operationId: replicateShard
-      summary: Change how many replicas a shard is to have
+      summary: Change a shard's replication factor
       description: |
-        New replicas catch up before they vote, and others are dropped. While there are fewer nodes than replicas, the rest is placed when
-        nodes join. It is refused while the shard's replicas are changing already, or have no majority.
+        New replicas catch up before they become voters, and surplus replicas are removed. If there are fewer nodes than
+        replicas, the rest are placed as nodes join. The request is rejected if the shard has no quorum or a membership
+        change is in progress.
       requestBody:
         required: true
         content:
@@ -744,10 +747,10 @@ paths:
               type: object
               additionalProperties: false
               required: [factor]
-              properties: {factor: {type: integer, enum: [1, 3, 5], description: 'How many replicas.'}}
+              properties: {factor: {type: integer, enum: [1, 3, 5], description: 'The new replication factor.'}}
       responses:
         '200':
-          description: Where the replicas are to be. It is written down; the nodes follow.
+          description: The new placement. The change is committed, and nodes apply it in the background.
           content: {application/json: {schema: {$ref: '#/components/schemas/Shard'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
@@ -760,7 +763,7 @@ paths:
     get:
       tags: [node]
       operationId: status
-      summary: The node as it sees itself
+      summary: Get the responding node's status
       responses: &statusResponses
         '200':
           description: The status.
@@ -770,92 +773,92 @@ paths:
     head:
       tags: [node]
       operationId: headStatus
-      summary: The same without the body
+      summary: Get only the response headers
       responses: *statusResponses
   /health:
     get: &health
       tags: [node]
-      summary: Whether the process answers
+      summary: Check liveness
       responses:
         '200':
-          description: It does.
+          description: The process is running.
           content: {application/json: {schema: {type: object, required: [status], properties: {status: {const: ok}}}}}
     head: *health
   /ready:
     get: &ready
       tags: [node]
-      summary: Whether the node takes calls, and why not
+      summary: Check readiness
       responses:
         '200': &readiness
-          description: Each check and, to who may observe, why it fails.
+          description: The result of each check. Callers with the observe permission also see why a check fails.
           content: {application/json: {schema: {$ref: '#/components/schemas/Readiness'}}}
         '503': *readiness
     head: *ready
   /version:
     get: &version
       tags: [node]
-      summary: What runs
+      summary: Get the server version
       responses:
         '200':
-          description: The version and what it was built with.
+          description: The version and build information.
           content: {application/json: {schema: {$ref: '#/components/schemas/Version'}}}
     head: *version
   /metrics:
     get: &metrics
       tags: [node]
-      summary: Metrics for Prometheus
+      summary: Get Prometheus metrics
       responses:
-        '200': {description: Prometheus' text format., content: {text/plain: {}}}
+        '200': {description: 'Metrics in the Prometheus text format.', content: {text/plain: {}}}
         default: {$ref: '#/components/responses/Problem'}
     head: *metrics
   /:
     get: &index
       tags: [node]
-      summary: The addresses of what there is
+      summary: List the available endpoints
       responses:
         '200':
-          description: Name and path.
+          description: A map from endpoint name to path.
           content: {application/json: {schema: {type: object, additionalProperties: {type: string}}}}
     head: *index
   /openapi.yaml:
     get: &yaml
       tags: [node]
-      summary: This document
+      summary: Get this OpenAPI document as YAML
       responses:
         '200': {description: This document., content: {application/yaml: {}}}
     head: *yaml
   /openapi.json:
     get: &json
       tags: [node]
-      summary: This document, in JSON
+      summary: Get this OpenAPI document as JSON
       responses:
         '200': {description: This document., content: {application/json: {schema: {type: object}}}}
     head: *json
   /docs:
     get: &docs
       tags: [node]
-      summary: This document, for people
+      summary: View this API reference as HTML
       responses:
-        '200': {description: A page., content: {text/html: {}}}
+        '200': {description: 'The HTML page.', content: {text/html: {}}}
     head: *docs
   /docs.js:
     get: &script
       tags: [node]
-      summary: The script of /docs
+      summary: Get the script for /docs
       responses:
         '200': {description: The script., content: {text/javascript: {}}}
     head: *script
   /docs.css:
     get: &style
       tags: [node]
-      summary: The style of /docs
+      summary: Get the stylesheet for /docs
       responses:
-        '200': {description: The style., content: {text/css: {}}}
+        '200': {description: 'The stylesheet.', content: {text/css: {}}}
     head: *style
 components:
   parameters:
     topic:
-      {name: topic, in: path, required: true, schema: {type: string, pattern: '^[a-z0-9._-]{1,128}$'}, description: 'A set of streams.'}
+      {name: topic, in: path, required: true, schema: {type: string, pattern: '^[a-z0-9._-]{1,128}$'}, description: 'The topic''s name.'}
     cursor:
       {name: name, in: path, required: true, schema: {type: string, pattern: '^[a-z0-9._-]{1,128}$'}, description: 'The cursor''s name.'}
     key:
@@ -863,150 +866,154 @@ components:
       in: path
       required: true
       schema: {type: string}
-      description: Names the stream in its topic. Any UTF-8 up to 1 KiB, percent-encoded (a slash is %2F); may be empty.
+      description: The stream's key within its topic. Up to 1 KiB of UTF-8, percent-encoded (a slash is %2F). May be empty.
     kind:
-      {name: kind, in: path, required: true, schema: {type: string, pattern: '^[a-z0-9._-]{1,128}$'}, description: 'The kind of the entity: a topic''s name.'}
+      {name: kind, in: path, required: true, schema: {type: string, pattern: '^[a-z0-9._-]{1,128}$'}, description: 'The entity kind, which is the name of its topic.'}
     entityKey:
       name: key
       in: path
       required: true
       schema: {type: string}
-      description: Names the entity among those of its kind. Any UTF-8 of 1 byte to 1 KiB, percent-encoded (a slash is %2F).
+      description: The entity's key within its kind. 1 byte to 1 KiB of UTF-8, percent-encoded (a slash is %2F).
     expect:
       {name: expect, in: query, schema: {type: string, pattern: '^([0-9]+|none|any)$'}, description: 'The revision that the entity must have.'}
     ifMatch:
       name: If-Match
       in: header
       schema: {type: string, pattern: '^(\*|(W/)?"[0-9]+"( *, *(W/)?"[0-9]+")*)$'}
-      description: '`"5"`: the stream is at revision 5; of several, at one. `*`: it has events. Weak tags count as strong ones.'
+      description: '`"5"` requires revision 5, and a list requires any one of its revisions. `*` requires a non-empty stream. Weak tags are treated as strong tags.'
     ifNoneMatch:
-      {name: If-None-Match, in: header, schema: {const: '*'}, description: 'The stream has no events.'}
+      {name: If-None-Match, in: header, schema: {const: '*'}, description: 'The stream must have no events.'}
     idempotencyKey:
       name: Idempotency-Key
       in: header
       schema: {type: string}
-      description: Names the whole request, up to 256 bytes. Repeated within the id window, it gives the first outcome again.
+      description: An idempotency key for the whole request, up to 256 bytes. A duplicate within the deduplication window returns the original result.
     ceType:
       name: Ce-Type
       in: header
       schema: {type: string}
-      description: What happened, when the body is an event's data. Other attributes are headers too (Ce-Id, Ce-Source, Ce-Time, …).
+      description: The event type, if the body is an event's data. The other attributes are also headers (Ce-Id, Ce-Source, Ce-Time, …).
     ceActor:
       name: Ce-Actor
       in: header
       schema: {type: string}
       description: |
-        Who asks. Every header `Ce-…` is metadata, of the command and of the events that it causes, under the name that it has for an event
-        whose attributes are headers: `Ce-Correlationid` is `correlation_id`, `Ce-Causationid` is `causation_id`. Attributes that only
-        events have (Ce-Id, Ce-Type, Ce-Source, Ce-Subject, Ce-Time, …) are refused.
+        The actor that sends the command. Every `Ce-…` header becomes metadata of the command and its events, with the
+        same names as in CloudEvents binary mode: `Ce-Correlationid` becomes `correlation_id`, and `Ce-Causationid`
+        becomes `causation_id`. Attributes that apply only to events (Ce-Id, Ce-Type, Ce-Source, Ce-Subject, Ce-Time, …)
+        are rejected.
     noCreate:
-      {name: no_create, in: query, schema: {type: boolean}, description: 'Refuses with 404 when a topic does not exist yet.'}
+      {name: no_create, in: query, schema: {type: boolean}, description: 'Return 404 instead of creating a topic that does not exist.'}
     from:
       name: from
       in: query
       schema: {type: string}
       description: |
-        A starting point: `start`, `end`, a number (a stream's revision, a shard's offset), `pos:POSITION` (goes on after it),
-        `id:EVENTID` (streams only), `time:2006-01-02T15:04:05Z`, `time:2006-01-02` (UTC), or `-2h`.
-        By default `start`, or `end` when reading backwards.
+        The starting point: `start`, `end`, a number (a stream's revision or a shard's offset), `pos:POSITION` (resumes
+        after it), `id:EVENTID` (streams only), `time:2006-01-02T15:04:05Z`, `time:2006-01-02` (UTC), or `-2h`. The
+        default is `start`, or `end` when reading backwards.
     direction:
-      {name: direction, in: query, schema: {enum: [forwards, backwards]}, description: 'Backwards is newest first.'}
+      {name: direction, in: query, schema: {enum: [forwards, backwards]}, description: 'The read direction. Backwards returns the newest events first.'}
     type:
-      {name: type, in: query, schema: {type: array, items: {type: string}}, description: 'Only events of this type; may be given several times.'}
+      {name: type, in: query, schema: {type: array, items: {type: string}}, description: 'Return only events of this type. Repeat the parameter to allow several types.'}
     tag:
       name: tag
       in: query
       schema: {type: array, maxItems: 32, items: {type: string, minLength: 1}}
       style: form
       explode: true
-      description: 'Only events that carry this tag; given several times, all of them.'
+      description: 'Return only events with this tag. If the parameter is repeated, all tags must match.'
     where:
       name: where
       in: query
       schema: {type: string, minLength: 1, maxLength: 4096}
       description: |
-        Only events of which this expression of CEL is true, for instance `data.total > 100`. It sees `id`, `type`, `topic`,
-        `key`, `revision`, `offset`, `source`, `time`, `recorded`, `content_type`, `schema_version`, `tags`, `metadata`, and the
-        payload, when it is JSON, as `data`. An event of which it fails (a field is missing) does not match. What it leaves out is
-        read all the same: narrow by type, tag or key_prefix where they do. One that takes too much is 413.
+        Return only events for which this CEL expression is true, for example `data.total > 100`. Its variables are
+        `id`, `type`, `topic`, `key`, `revision`, `offset`, `source`, `time`, `recorded`, `content_type`,
+        `schema_version`, `tags`, `metadata` and, for JSON payloads, `data`. An event does not match if evaluation
+        fails, for example because a field is missing. The server still reads excluded events, so prefer type, tag or
+        key_prefix where possible. An expression that is too expensive returns 413.
       example: 'type == "OrderPlaced" && data.total > 100'
     keyPrefix:
-      {name: key_prefix, in: query, schema: {type: string}, description: 'Only events whose key begins with this.'}
+      {name: key_prefix, in: query, schema: {type: string}, description: 'Return only events whose key has this prefix.'}
     limit:
       name: limit
       in: query
       schema: {type: integer, minimum: 1}
-      description: At most this many events. A page has 100 unless told, at most 10,000, and ends early at 4 MiB; lines and server-sent events have no limit unless told.
+      description: The maximum number of events. A page has 100 by default and 10,000 at most, and ends early at 4 MiB. Newline-delimited JSON and server-sent events are unlimited by default.
     follow:
-      {name: follow, in: query, schema: {type: boolean}, description: 'Whether to wait at the end for what comes, and for a topic that does not exist yet. By default only server-sent events do; a page cannot.'}
+      {name: follow, in: query, schema: {type: boolean}, description: 'Keep the response open and wait for new events, or for the topic to be created. The default is true only for server-sent events. Not supported for pages.'}
     stale:
-      {name: stale, in: query, schema: {type: boolean, default: false}, description: 'Whether to begin with what the node has, without asking the leader: quicker, also while there is no leader, and perhaps behind. What is read is committed all the same.'}
+      {name: stale, in: query, schema: {type: boolean, default: false}, description: 'Read from the local replica without confirming with the leader. A stale read is faster and works without a leader, but may miss recent events. It still returns only committed events.'}
     envelope:
-      {name: envelope, in: query, schema: {enum: [gesta, cloudevents]}, description: 'How each event is written.'}
+      {name: envelope, in: query, schema: {enum: [gesta, cloudevents]}, description: 'The JSON format of each event.'}
     schema:
       name: schema
       in: query
       schema: {enum: [stored, latest], default: stored}
       description: |
-        The form of events. With `latest`, their type, data and schema version are those to which the migrations of their schemas lead,
-        and `where` sees them so. What cannot be migrated comes as it is stored, and is counted: `unmigrated`.
+        With `latest`, schema migrations are applied to each event's type, data and schema version before `where` is
+        evaluated. An event that cannot be migrated is returned as stored and counted in `unmigrated`.
     order:
       name: order
       in: query
       schema: {enum: [shard, recorded]}
       description: |
-        How the events of a topic of several partitions are put together: as they come, or the earliest recorded time first (backwards:
-        the latest), which cannot follow. Those of one shard stay in its order.
+        How to merge the events of a partitioned topic: as they arrive from each shard, or by recorded time (descending
+        when reading backwards). Ordering by recorded time cannot be combined with follow. Events of one shard always
+        stay in order.
     lastEventID:
-      {name: Last-Event-ID, in: header, schema: {$ref: '#/components/schemas/Position'}, description: 'Where a stream of server-sent events goes on; wins over `from`.'}
+      {name: Last-Event-ID, in: header, schema: {$ref: '#/components/schemas/Position'}, description: 'The position at which server-sent events resume. It overrides `from`.'}
     traceparent:
       name: Traceparent
       in: header
       schema: {type: string, pattern: '^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}'}
       description: |
-        The caller's trace (W3C Trace Context). An append keeps it in the metadata of its events, as `traceparent`, unless they have one;
-        where the server pushes traces, the call is a part of it. What is malformed is passed over.
+        The caller's W3C Trace Context. An append stores it as `traceparent` in the metadata of events that have none.
+        If the server exports traces, the request's span joins this trace. A malformed value is ignored.
     pageLimit:
-      {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: 'At most this many; 1,000 unless told.'}
+      {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: 'The page size. The default is 1,000.'}
   responses:
     Appended:
-      description: The events are on stable storage.
+      description: The events are durable.
       headers: &where
-        ETag: {schema: {type: string, pattern: '^"[0-9]+"$'}, description: 'The stream''s new revision, when there is one stream.'}
-        Location: {schema: {type: string}, description: 'Where to read the events, when there is one stream.'}
+        ETag: {schema: {type: string, pattern: '^"[0-9]+"$'}, description: 'The stream''s new revision, if the commit has one stream.'}
+        Location: {schema: {type: string}, description: 'The URL of the events, if the commit has one stream.'}
       content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
     Repeated:
-      description: These events, or this command, had been written before. This is the first outcome again.
+      description: The events or the command ID are duplicates. The response is the original result.
       headers: *where
       content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
     Events:
-      description: Events, as Accept asked for them.
+      description: Events in the format selected by Accept.
       headers:
-        ETag: {schema: {type: string, pattern: '^"[0-9]+"$'}, description: 'The revision of the stream, when the page shows it up to its newest event.'}
-        Link: {schema: {type: string}, description: 'The next page.'}
-        Gesta-Position: {schema: {$ref: '#/components/schemas/Position'}, description: 'Where the page ends.'}
-        Gesta-Resolved-Offset: {schema: {type: string, pattern: '^[0-9]+$'}, description: 'The first event''s offset, when the starting point fell between events.'}
-        Gesta-Unmigrated: {schema: {type: string, pattern: '^[0-9]+$'}, description: 'How many events could not be given their latest form.'}
+        ETag: {schema: {type: string, pattern: '^"[0-9]+"$'}, description: 'The stream''s revision, if the page includes its latest event.'}
+        Link: {schema: {type: string}, description: 'Link to the next page.'}
+        Gesta-Position: {schema: {$ref: '#/components/schemas/Position'}, description: 'The position at the end of the page.'}
+        Gesta-Resolved-Offset: {schema: {type: string, pattern: '^[0-9]+$'}, description: 'The first event''s offset, if the starting point fell between events.'}
+        Gesta-Unmigrated: {schema: {type: string, pattern: '^[0-9]+$'}, description: 'The number of events that could not be migrated.'}
       content:
         application/json: {schema: {$ref: '#/components/schemas/Page'}}
         application/cloudevents-batch+json: {schema: {$ref: '#/components/schemas/CloudEvents'}}
-        application/x-ndjson: {schema: {description: 'One event on each line. Should the server have to stop, the last line is `{"problem": …}` and the answer is cut off. A whole answer may end with `{"unmigrated": …}`.'}}
+        application/x-ndjson: {schema: {description: 'One event per line. If the server must stop, the last line is `{"problem": …}` and the response is aborted. A complete response may end with `{"unmigrated": …}`.'}}
         text/event-stream:
           schema:
             description: |
-              Each event has its position as `id` and its JSON as `data`; a browser that comes back goes on after it.
-              The event `live` tells that the reader has caught up, `end` that there are no more, `problem` why the server ends the stream,
-              `unmigrated` how many events could not be given their latest form since the last one.
-              What may succeed later is told in that way from the beginning, with status 200, so that browsers come back.
+              Each event has its position as `id` and its JSON as `data`, so a reconnecting browser resumes after it.
+              Control events: `live` means that the reader has caught up, `end` that there are no more events, `problem`
+              reports why the server closes the stream, and `unmigrated` counts the events since the last report that
+              could not be migrated.
+              Retryable errors are always sent as `problem` events with status 200, so that browsers reconnect.
     Unchanged:
-      description: The client has it already, as its `If-None-Match` tells.
+      description: Not modified. The ETag matches `If-None-Match`.
       headers: {ETag: {required: true, schema: {type: string}}}
     Changed:
-      description: What is there is not what `If-Match` names.
-      headers: {ETag: {required: true, schema: {type: string}, description: 'What is there.'}}
+      description: The current ETag does not match `If-Match`.
+      headers: {ETag: {required: true, schema: {type: string}, description: 'The current ETag.'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Conflict:
-      description: The condition does not hold. `details.actual_revision` is what the stream is at.
+      description: The precondition failed. `details.actual_revision` is the stream's current revision.
       headers: {ETag: {schema: {type: string, pattern: '^"[0-9]+"$'}, description: 'The actual revision.'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Cursor:
@@ -1014,36 +1021,36 @@ components:
       headers: {ETag: {required: true, schema: {type: string, pattern: '^"[A-Za-z0-9_-]+"$'}, description: 'The position.'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/Cursor'}}}
     CursorConflict:
-      description: The cursor is elsewhere, or not there. `details.actual_position` is where it is.
-      headers: {ETag: {schema: {type: string, pattern: '^"[A-Za-z0-9_-]+"$'}, description: 'The actual position; left out when there is no such cursor.'}}
+      description: The cursor is at another position or does not exist. `details.actual_position` is its current position.
+      headers: {ETag: {schema: {type: string, pattern: '^"[A-Za-z0-9_-]+"$'}, description: 'The current position. Omitted if the cursor does not exist.'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     TryAgain:
-      description: Nothing was done; try again later.
+      description: A temporary failure. Nothing was changed; retry later.
       headers: {Retry-After: {required: true, schema: {type: string, pattern: '^[0-9]+$'}}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Problem:
-      description: A problem. `code` says which, `detail` what to do, `field` where.
+      description: An error. `code` identifies it, `detail` gives the cause and remedy, and `field` names the invalid input.
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
   schemas:
     Position:
-      {type: string, pattern: '^[A-Za-z0-9_-]+$', description: 'A place in the log, to be kept and given back as `from=pos:…`.'}
+      {type: string, pattern: '^[A-Za-z0-9_-]+$', description: 'An opaque position in the log. Pass it as `from=pos:…` to resume reading.'}
     NewEvent:
       type: object
       additionalProperties: false
       required: [type]
       properties:
-        id: {type: [string, 'null'], description: 'Unique in its stream for the id window; makes repeats harmless. The server gives one when there is none.'}
-        type: {type: string, description: 'What happened, for instance OrderPlaced.'}
+        id: {type: [string, 'null'], description: 'The event ID, unique within its stream during the deduplication window. It makes retries idempotent. If omitted, the server generates one.'}
+        type: {type: string, description: 'The event type, for example OrderPlaced.'}
         schema_version: {type: [integer, 'null'], minimum: 0, maximum: 4294967295}
-        content_type: {type: [string, 'null'], description: 'The media type of the data; JSON when left out.'}
-        data: {description: 'Any JSON; its bytes are kept as they are, unless a schema describes a Protobuf message, which it becomes. A string whose content_type is not JSON stands for its text.'}
-        data_base64: {type: [string, 'null'], description: 'Any bytes, in place of data.'}
-        time: {type: [string, 'null'], format: date-time, description: 'When it happened, as the producer says.'}
-        source: {type: [string, 'null'], description: 'Who says so: a URI reference.'}
+        content_type: {type: [string, 'null'], description: 'The media type of the data. The default is JSON.'}
+        data: {description: 'Any JSON value, stored byte for byte. If a schema describes a Protobuf message, the value is converted to it. If content_type is not JSON, a string value is stored as its text.'}
+        data_base64: {type: [string, 'null'], description: 'Base64-encoded binary data, instead of data.'}
+        time: {type: [string, 'null'], format: date-time, description: 'The time at which the event occurred, according to the producer.'}
+        source: {type: [string, 'null'], description: 'The producer, as a URI reference.'}
         metadata: {type: [object, 'null'], additionalProperties: {type: string}, description: 'Standard names: correlation_id, causation_id, actor, traceparent.'}
         tags: {type: [array, 'null'], items: {type: string}}
     Expectation:
-      description: 'What must be true of the stream: its revision, or that it has no events, or some. By default anything.'
+      description: 'The precondition on the stream: an exact revision, none (no events), exists (at least one event) or any (the default).'
       oneOf:
         - {type: integer, minimum: 0}
         - {enum: [any, none, exists]}
@@ -1056,13 +1063,13 @@ components:
         events: &events {type: array, minItems: 1, items: {$ref: '#/components/schemas/NewEvent'}}
         expectation: {$ref: '#/components/schemas/Expectation'}
         command_id: &command {type: [string, 'null'], description: 'The same as Idempotency-Key.'}
-        no_create: &create {type: [boolean, 'null'], description: 'Refuses with 404 when a topic does not exist yet.'}
+        no_create: &create {type: [boolean, 'null'], description: 'Return 404 instead of creating a topic that does not exist.'}
     TopicAppend:
       type: object
       additionalProperties: false
       required: [events]
       properties:
-        key: {type: [string, 'null'], description: 'The stream; without one the topic is a plain log.'}
+        key: {type: [string, 'null'], description: 'The stream''s key. Without a key, the topic is a plain log.'}
         events: *events
         expectation: {$ref: '#/components/schemas/Expectation'}
         command_id: *command
@@ -1104,28 +1111,28 @@ components:
               first_offset: {type: integer, minimum: 1}
               last_offset: {type: integer, minimum: 1}
         position: {$ref: '#/components/schemas/Position'}
-        repeated: {type: boolean, description: 'It had been written before.'}
+        repeated: {type: boolean, description: 'True if the request is a duplicate of an earlier commit.'}
         created_topics: {type: array, items: {type: string}}
-        overtaken: {type: boolean, description: 'The stream was not as the append expected it, since somebody else had written to its key in Kafka, which has the truth of this topic. The event was written all the same; streams has its revision.'}
+        overtaken: {type: boolean, description: 'True if the topic is Kafka-backed and another producer wrote to the same key concurrently, so the event was written although the expectation was not met. streams has its actual revision.'}
     Event:
       type: object
       required: [offset, revision, topic, key, id, type, recorded_time]
       properties:
-        offset: {type: integer, minimum: 1, description: 'The place in the shard.'}
-        revision: {type: integer, minimum: 1, description: 'The place in the stream.'}
+        offset: {type: integer, minimum: 1, description: 'The event''s number in its shard.'}
+        revision: {type: integer, minimum: 1, description: 'The event''s number in its stream.'}
         topic: {type: string}
         key: {type: string}
         id: {type: string}
         type: {type: string}
         schema_version: {type: integer, minimum: 1}
-        recorded_time: {type: string, format: date-time, description: 'When the log recorded it.'}
+        recorded_time: {type: string, format: date-time, description: 'The time at which the server stored the event.'}
         time: {type: string, format: date-time}
         source: {type: string}
         metadata: {type: object, additionalProperties: {type: string}}
         tags: {type: array, items: {type: string}}
         content_type: {type: string}
-        data: {description: 'JSON as it was posted, on lines without line breaks; a Protobuf message that a schema describes, as JSON; or text of a content_type that is not JSON.'}
-        data_base64: {type: string, description: 'Data that is neither.'}
+        data: {description: 'JSON data as posted (without line breaks in line-based formats), a Protobuf message converted to JSON by its schema, or a string for other text content types.'}
+        data_base64: {type: string, description: 'Base64-encoded data, if it cannot be represented in data.'}
     Page:
       type: object
       required: [events]
@@ -1134,25 +1141,25 @@ components:
           type: array
           items: {oneOf: [{$ref: '#/components/schemas/Event'}, {$ref: '#/components/schemas/CloudEvent'}]}
         position: {$ref: '#/components/schemas/Position'}
-        resolved_offset: {type: integer, minimum: 1, description: 'The starting point fell between events; this is the first one''s offset.'}
+        resolved_offset: {type: integer, minimum: 1, description: 'The first event''s offset, if the starting point fell between events.'}
         unmigrated: {$ref: '#/components/schemas/Unmigrated'}
-        next: {type: string, description: 'The address of the next page; left out at the end.'}
+        next: {type: string, description: 'The URL of the next page. Omitted on the last page.'}
         empty:
           enum: [no_events, no_match]
-          description: 'Why there are no events: there are none from where the page begins, or the filter matches none of them.'
+          description: 'Why the page is empty: there are no events after the starting point, or none matches the filter.'
     Unmigrated:
       type: object
       additionalProperties: false
       required: [events, first]
-      description: Events that could not be given their latest form. They come as they are stored, or were left out by the filter as such.
+      description: Events that could not be migrated. They were filtered and returned in their stored form.
       properties:
         events: {type: integer, minimum: 1}
-        first: {type: string, description: 'Which was the first, and why.'}
+        first: {type: string, description: 'The first such event, and the reason.'}
     CloudEvent:
       type: object
       additionalProperties: true
       required: [specversion, source, type]
-      description: A CloudEvent 1.0. The subject is the key. Attributes that have no meaning here become metadata.
+      description: A CloudEvent 1.0. Its subject is the stream's key. Other attributes that Gesta does not use become metadata.
       properties:
         specversion: {const: '1.0'}
         id: {type: string}
@@ -1166,11 +1173,11 @@ components:
     CloudEvents: {type: array, items: {$ref: '#/components/schemas/CloudEvent'}}
     Value:
       type: object
-      description: A reply or a state. JSON is in `data`, and so are Protobuf messages that the handler has described; anything else is in `data_base64`.
+      description: A reply or a state. `data` contains JSON and Protobuf messages that the handler has described. Other content is in `data_base64`.
       required: [content_type]
       properties:
-        type: {type: string, description: 'The name of its type.'}
-        version: {type: integer, minimum: 1, description: 'The version of a state, when it is not 0.'}
+        type: {type: string, description: 'The name of the data''s type.'}
+        version: {type: integer, minimum: 1, description: 'The state''s version. Omitted if it is 0.'}
         content_type: {type: string}
         data: {}
         data_base64: {type: string}
@@ -1180,20 +1187,20 @@ components:
       properties:
         kind: {type: string}
         key: {type: string}
-        revision: {type: integer, minimum: 0, description: 'Of the entity after the command.'}
+        revision: {type: integer, minimum: 0, description: 'The entity''s revision after the command.'}
         position: {$ref: '#/components/schemas/Position'}
-        events: {type: integer, minimum: 0, description: 'How many events it caused: the last ones up to revision.'}
-        repeated: {type: boolean, description: 'A command of this id had been executed before: this is its first outcome again.'}
+        events: {type: integer, minimum: 0, description: 'The number of events that the command produced. They end at revision.'}
+        repeated: {type: boolean, description: 'True if the command ID is a duplicate. The response is then the original result.'}
         reply: {$ref: '#/components/schemas/Value'}
         state: {$ref: '#/components/schemas/Value'}
-        overtaken: {type: boolean, description: 'Others had written to the key in Kafka, which has the truth of this kind, while the command was decided. Its event stands behind theirs.'}
+        overtaken: {type: boolean, description: 'True if the kind is a Kafka-backed topic and another producer wrote to the key while the command was being decided. The command''s event follows the other records.'}
     EntityState:
       type: object
       required: [kind, key, revision, state]
       properties:
         kind: {type: string}
         key: {type: string}
-        revision: {type: integer, minimum: 1, description: 'Of the event after which it is the state.'}
+        revision: {type: integer, minimum: 1, description: 'The revision of the last event included in the state.'}
         position: {$ref: '#/components/schemas/Position'}
         state: {$ref: '#/components/schemas/Value'}
     Topic:
@@ -1202,22 +1209,22 @@ components:
       properties:
         name: {type: string}
         created: {type: string, format: date-time}
-        shard: {type: integer, minimum: 1, description: 'The first of its shards.'}
+        shard: {type: integer, minimum: 1, description: 'The topic''s first shard.'}
         partitions:
           type: array
           minItems: 1
           items: {type: integer, minimum: 1}
-          description: 'Its shards. A key''s stream is in the one at the place XXH64(key, seed 0) mod their number, counted from 0.'
-        events: {type: integer, minimum: 0, description: 'Events in the topic, as far as the node that answers knows. One that was cut off may lag behind for a moment.'}
-        kafka: {type: string, description: 'The topic in Kafka that has the truth of this one. GET /v1/sources/{name} says how far it has come in.'}
+          description: 'The shard of each partition. A key''s stream is at the zero-based index XXH64(key, seed 0) mod the number of partitions.'
+        events: {type: integer, minimum: 0, description: 'The number of events, as known to the responding node. It may briefly be stale if the node was partitioned.'}
+        kafka: {type: string, description: 'The backing Kafka topic, for a Kafka-backed topic. GET /v1/sources reports the ingestion lag.'}
     TopicLayout:
       type: object
       additionalProperties: false
-      description: At most one of these; none is shard 1.
+      description: Set at most one field. By default, the topic is placed on shard 1.
       properties:
-        shards: {type: array, items: {type: integer, minimum: 1}, description: 'On these shards, in this order.'}
-        partitions: {type: integer, minimum: 1, description: 'On this many shards, which the cluster chooses: those with the fewest topics.'}
-        colocate: {type: string, description: 'On the shards of this topic: streams of the same key are then in the same shard.'}
+        shards: {type: array, items: {type: integer, minimum: 1}, description: 'Create one partition on each of these shards, in this order.'}
+        partitions: {type: integer, minimum: 1, description: 'Create this many partitions, on the shards with the fewest topics.'}
+        colocate: {type: string, description: 'Use the same shards as this topic, so that streams with the same key are on the same shard.'}
     TopicList:
       type: object
       required: [topics]
@@ -1228,9 +1235,9 @@ components:
       type: object
       required: [from, to, width_seconds, counts]
       properties:
-        from: {type: string, format: date-time, description: 'Where the first part begins.'}
-        to: {type: string, format: date-time, description: 'Where the last part ends: at or after what was asked for, so that all parts are equally wide.'}
-        width_seconds: {type: number, description: 'How wide a part is.'}
+        from: {type: string, format: date-time, description: 'The start of the first bucket.'}
+        to: {type: string, format: date-time, description: 'The end of the last bucket. It may be after the requested end, so that all buckets have the same width.'}
+        width_seconds: {type: number, description: 'The width of a bucket.'}
         counts: {type: array, items: {type: integer}}
     StreamList:
       type: object
@@ -1246,7 +1253,7 @@ components:
               revision: {type: integer, minimum: 1}
               offset: {type: integer, minimum: 1}
               recorded_time: {type: string, format: date-time}
-              events: {type: string, description: 'The address to read it at.'}
+              events: {type: string, description: 'The URL of the stream''s events.'}
         next: {type: string}
     Cursor:
       type: object
@@ -1254,7 +1261,7 @@ components:
       properties:
         name: {type: string}
         position: {$ref: '#/components/schemas/Position'}
-        updated: {type: string, format: date-time, description: 'When it was set last.'}
+        updated: {type: string, format: date-time, description: 'The time at which the cursor was last set.'}
     CursorMove:
       type: object
       additionalProperties: false
@@ -1263,7 +1270,7 @@ components:
         position: {$ref: '#/components/schemas/Position'}
         expected_position:
           type: [string, 'null']
-          description: Where the cursor must be now; empty when it must not be there yet. By default anywhere.
+          description: The position that the cursor must currently have. An empty string requires that it does not exist. By default, the update is unconditional.
     CursorList:
       type: object
       required: [cursors]
@@ -1279,7 +1286,7 @@ components:
         version: {type: string}
         uptime_seconds: {type: number, minimum: 0}
         ready: {type: boolean}
-        reasons: {type: array, items: {type: string}, description: 'Why it is not ready.'}
+        reasons: {type: array, items: {type: string}, description: 'Reasons why the node is not ready.'}
         disk_free_bytes: {type: integer, minimum: 0}
         disk_floor_bytes: {type: integer, minimum: 0}
         topics: {type: integer, minimum: 0}
@@ -1307,13 +1314,13 @@ components:
       required: [cluster_id, node_id, feature, nodes, tolerates, expected, groups]
       properties:
         cluster_id: {type: string}
-        node_id: {type: string, description: 'The node that answers.'}
-        feature: {type: integer, minimum: 0, description: 'The feature level that the cluster follows.'}
+        node_id: {type: string, description: 'The ID of the responding node.'}
+        feature: {type: integer, minimum: 0, description: 'The cluster''s feature level.'}
         nodes: {type: array, items: {$ref: '#/components/schemas/ClusterNode'}}
-        tolerates: {type: integer, minimum: -1, description: 'How many nodes may fail now, whichever they are, and everything goes on; -1: not everything goes on now.'}
+        tolerates: {type: integer, minimum: -1, description: 'The number of arbitrary node failures that the cluster can currently tolerate, or -1 if a group has no quorum.'}
         expected:
           type: array
-          description: Nodes that were added and have not come yet.
+          description: Nodes that have been added but have not joined yet.
           items:
             type: object
             required: [node_id, peer_address, added]
@@ -1323,17 +1330,17 @@ components:
               added: {type: string, format: date-time}
         groups:
           type: array
-          description: The replicas of every shard as their leader last told, the meta group first.
+          description: The Raft groups as last reported by their leaders, starting with the meta group.
           items:
             type: object
             required: [shard, leader, voters, learners, tolerates, settled]
             properties:
-              shard: {type: integer, minimum: 0, description: '0 is the meta group.'}
-              leader: {type: string, description: 'Empty while nobody is known to lead; then nothing else is known either.'}
+              shard: {type: integer, minimum: 0, description: 'The shard number, or 0 for the meta group.'}
+              leader: {type: string, description: 'The leader''s node ID. If it is empty, no leader is known and the group''s status is unavailable.'}
               voters: {type: array, items: {type: string}}
-              learners: {type: array, items: {type: string}, description: 'Replicas that do not vote, for now or because they would make the number of voters even.'}
-              tolerates: {type: integer, minimum: -1, description: 'How many nodes may fail now and the group still decides; -1: it does not now.'}
-              settled: {type: boolean, description: 'The replicas are where they are to be, and as many vote as are to.'}
+              learners: {type: array, items: {type: string}, description: 'Non-voting replicas, which are catching up or would make the number of voters even.'}
+              tolerates: {type: integer, minimum: -1, description: 'The number of node failures that the group can currently tolerate, or -1 if it has no quorum.'}
+              settled: {type: boolean, description: 'True if the replicas and the number of voters match the desired placement.'}
     ClusterNode:
       type: object
       required: [node_id, zone, version, grpc_address, http_address, peer_address, state, reasons, joined, started, heard, connected, round_trip_seconds, clock_offset_seconds, disk_free_bytes, disk_floor_bytes, memory_bytes, appends_per_second, processors, replicas, feature]
@@ -1345,40 +1352,40 @@ components:
         http_address: {type: string}
         peer_address: {type: string}
         state: {enum: [ready, not_ready, draining, stopping, silent]}
-        reasons: {type: array, items: {type: string}, description: 'Why it is not ready, and what is wrong with shards there.'}
+        reasons: {type: array, items: {type: string}, description: 'Reasons why the node is not ready, and problems with its shards.'}
         joined: {type: string, format: date-time}
         started: {type: [string, 'null'], format: date-time}
-        heard: {type: [string, 'null'], format: date-time, description: 'When it last told of itself.'}
+        heard: {type: [string, 'null'], format: date-time, description: 'The time of the node''s last health report.'}
         connected: {type: boolean}
         round_trip_seconds: {type: number, minimum: 0}
-        clock_offset_seconds: {type: number, description: 'How far its clock is ahead of that of the node that answers.'}
+        clock_offset_seconds: {type: number, description: 'How far this node''s clock is ahead of the responding node''s.'}
         disk_free_bytes: {type: integer, minimum: 0}
         disk_floor_bytes: {type: integer, minimum: 0}
         memory_bytes: {type: integer, minimum: 0}
-        appends_per_second: {type: number, minimum: 0, description: 'Appends that it answered well each second, on the average of the last seconds.'}
-        processors: {type: number, minimum: 0, description: 'How many processors it kept busy, on the average of the last seconds.'}
-        feature: {type: integer, minimum: 0, description: 'The highest feature level that it can follow.'}
+        appends_per_second: {type: number, minimum: 0, description: 'Successful appends per second, averaged over the last few seconds.'}
+        processors: {type: number, minimum: 0, description: 'CPU usage in cores, averaged over the last few seconds.'}
+        feature: {type: integer, minimum: 0, description: 'The highest feature level that the node supports.'}
         replicas:
           type: array
           items:
             type: object
             required: [shard, role, term, applied_index, lag_entries, leader]
             properties:
-              shard: {type: integer, minimum: 0, description: '0 is the meta group.'}
+              shard: {type: integer, minimum: 0, description: 'The shard number, or 0 for the meta group.'}
               role: {enum: [leader, follower, candidate, learner]}
               term: {type: integer, minimum: 0}
               applied_index: {type: integer, minimum: 0}
               lag_entries: {type: integer, minimum: 0}
-              stopped: {type: string, description: 'Why it stopped.'}
-              leader: {type: string, description: 'The node that it takes for its group''s leader; empty while it knows none.'}
+              stopped: {type: string, description: 'The reason why the replica stopped.'}
+              leader: {type: string, description: 'The node that this replica considers the leader. Empty if it knows of none.'}
     Shard:
       type: object
       required: [shard, factor, leader, preferred_leader, node_ids, created]
       properties:
         shard: {type: integer, minimum: 1}
-        factor: {type: integer, minimum: 1, description: 'How many replicas it is to have once there are nodes enough.'}
-        leader: {type: string, description: 'The node that leads it; empty when it is not known.'}
-        preferred_leader: {type: string, description: 'The node that is to lead it when nothing speaks against it.'}
+        factor: {type: integer, minimum: 1, description: 'The replication factor: the desired number of replicas, given enough nodes.'}
+        leader: {type: string, description: 'The leader''s node ID. Empty if it is unknown.'}
+        preferred_leader: {type: string, description: 'The node that leads the shard whenever it is able to.'}
         node_ids: {type: array, items: {type: string}}
         created: {type: string, format: date-time}
     Readiness:
@@ -1410,12 +1417,12 @@ components:
       type: object
       required: [type, title, status, detail, code]
       properties:
-        type: {type: string, description: 'The address of the code''s section in the documentation.'}
+        type: {type: string, description: 'The URL of the error code''s documentation.'}
         title: {type: string}
         status: {type: integer, minimum: 400, maximum: 599}
-        detail: {type: string, description: 'What happened and what to do.'}
+        detail: {type: string, description: 'The cause of the error and the remedy.'}
         code:
           enum: [invalid, unauthenticated, forbidden, not_found, gone, exists, conflict, rejected, too_large, busy, no_space, trimmed,
             no_leader, unavailable, unknown_outcome, corrupt, unsupported, internal]
-        field: {type: string, description: 'The field of the body, parameter or header that is wrong.'}
-        details: {type: object, additionalProperties: {type: string}, description: 'For programs: limit, max, actual_revision, …'}
+        field: {type: string, description: 'The invalid body field, parameter or header.'}
+        details: {type: object, additionalProperties: {type: string}, description: 'Machine-readable details, such as limit, max and actual_revision.'}
