@@ -93,17 +93,18 @@ func lasting(d time.Duration) *durationpb.Duration {
 	return durationpb.New(d)
 }
 
-// CloseAccess has the rules hold: what none allows is refused from now on. Silent nodes have not confirmed it. Without force it is refused while it
-// would shut somebody out. Since is how far back refusals count for that; 0: a day. Errors: CodeConflict, whose text has the reasons.
-func (c *Client) CloseAccess(ctx context.Context, since time.Duration, force bool) (silent []string, err error) {
+// EnableAccessControl switches the cluster to enforced mode, in which requests that no rule allows are denied. It
+// returns the nodes that have not confirmed the change. Unless force is set, it fails with [CodeConflict] if a recent
+// caller would be locked out; the message lists the reasons. since is how far back to check, or 0 for one day.
+func (c *Client) EnableAccessControl(ctx context.Context, since time.Duration, force bool) (silent []string, err error) {
 	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.CloseAccessResponse, error) {
 		return gestav1.NewAccessClient(conn).CloseAccess(ctx, &gestav1.CloseAccessRequest{Since: lasting(since), Force: force})
 	})
 	return m.GetSilentNodes(), err
 }
 
-// OpenAccess lets everybody do everything.
-func (c *Client) OpenAccess(ctx context.Context) (silent []string, err error) {
+// DisableAccessControl switches the cluster to permissive mode. It returns the nodes that have not confirmed the change.
+func (c *Client) DisableAccessControl(ctx context.Context) (silent []string, err error) {
 	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.OpenAccessResponse, error) {
 		return gestav1.NewAccessClient(conn).OpenAccess(ctx, &gestav1.OpenAccessRequest{})
 	})

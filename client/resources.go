@@ -74,8 +74,8 @@ func DryRun() ApplyOption { return func(a *applying) { a.dry = true } }
 // ExpectChange declares only if this is the newest change of any resource; otherwise it fails with CodeConflict.
 func ExpectChange(n uint64) ApplyOption { return func(a *applying) { a.expect = &n } }
 
-// AtOnce lets events of topics go at once that their keep does not keep, not an hour after the rule; also after the clock has jumped.
-func AtOnce() ApplyOption { return func(a *applying) { a.now = true } }
+// Immediately enforces retention policies without the one-hour grace period or any delay after a clock jump.
+func Immediately() ApplyOption { return func(a *applying) { a.now = true } }
 
 // Force declares also what does not work now: a secret that is missing, a system that does not answer.
 func Force() ApplyOption { return func(a *applying) { a.force = true } }

@@ -14,13 +14,14 @@ type SchemaStatus struct {
 	Topic string `json:"topic"`
 	Type  string `json:"type"`
 	// Mode is observe, which counts what does not fit, or enforce, which refuses it.
-	Mode     string         `json:"mode,omitempty"`
-	Versions []uint32       `json:"versions,omitempty"`
-	Misfits  []SchemaMisfit `json:"misfits,omitempty"`
+	Mode     string            `json:"mode,omitempty"`
+	Versions []uint32          `json:"versions,omitempty"`
+	Misfits  []SchemaViolation `json:"misfits,omitempty"`
 }
 
-// SchemaMisfit counts the events that did not fit in one field, since the nodes lead. It has no value of theirs.
-type SchemaMisfit struct {
+// SchemaViolation counts the events that violated a schema in one field. It contains no event data. Shard leaders
+// keep the counts in memory.
+type SchemaViolation struct {
 	Version uint32 `json:"version"`
 	// Field is the place, from data on: data.items[].price. Rule is what was wrong with the last one.
 	Field string `json:"field"`
@@ -39,7 +40,7 @@ type SchemaMisfit struct {
 // CheckSchema holds events that there are against their schema: for some seconds, from the start or behind a position
 // that a call before has given as next. It gives how many there were, and what does not fit; an empty next says that
 // there are no more. Errors: CodeNotFound.
-func (c *Client) CheckSchema(ctx context.Context, name, from string) (events uint64, misfits []SchemaMisfit,
+func (c *Client) CheckSchema(ctx context.Context, name, from string) (events uint64, misfits []SchemaViolation,
 	next string, err error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.CheckSchemaResponse, error) {
 		return gestav1.NewSchemasClient(conn).CheckSchema(ctx, &gestav1.CheckSchemaRequest{Name: name, From: from})
@@ -68,9 +69,9 @@ func (c *Client) DescribedEvents(ctx context.Context, topic string) (all []Descr
 	return all, err
 }
 
-func misfitsOf(ms []*gestav1.SchemaMisfit) (all []SchemaMisfit) {
+func misfitsOf(ms []*gestav1.SchemaMisfit) (all []SchemaViolation) {
 	for _, f := range ms {
-		all = append(all, SchemaMisfit{
+		all = append(all, SchemaViolation{
 			Version: f.GetVersion(), Field: f.GetField(), Rule: f.GetRule(), Written: f.GetWritten(), Refused: f.GetRefused(),
 			LastPosition: f.GetLastPosition(), LastTime: timeOf(f.GetLastTime()), FirstKey: f.GetFirstKey(), FirstRevision: f.GetFirstRevision(),
 		})

@@ -23,21 +23,21 @@ type Topic struct {
 	// Kafka is the topic there that has the truth of this one; empty: the events are Gesta's own. Sources says how far it has come in.
 	Kafka string `json:"kafka,omitempty"`
 	// Keep says how much of the topic is kept; nil: everything.
-	Keep *TopicKeep `json:"keep,omitempty"`
+	Keep *TopicRetention `json:"keep,omitempty"`
 }
 
-// TopicKeep is how much of a topic is kept.
-type TopicKeep struct {
+// TopicRetention is a topic's retention policy and its status.
+type TopicRetention struct {
 	// Rule is what was declared.
 	Rule json.RawMessage `json:"rule"`
 	// From is when the rule is followed first.
 	From time.Time `json:"from"`
 	// Shards say how it stands on each shard whose leader answers; Topics leaves that out.
-	Shards []ShardKeep `json:"shards,omitempty"`
+	Shards []ShardRetention `json:"shards,omitempty"`
 }
 
-// ShardKeep is what a shard does about the rules of its topics. Events go by whole segments, from the beginning of its log.
-type ShardKeep struct {
+// ShardRetention is the retention status of a shard. Retention deletes whole segments from the start of its log.
+type ShardRetention struct {
 	Shard uint32 `json:"shard"`
 	// Trimmed is when events went last; zero: that is not known. Oldest is when the oldest event of the shard was recorded.
 	Trimmed time.Time `json:"trimmed,omitzero"`
@@ -51,11 +51,11 @@ type ShardKeep struct {
 	ClockJumped  time.Time `json:"clock_jumped,omitzero"`
 	ClockTrusted time.Time `json:"clock_trusted,omitzero"`
 	// Holders keep events that the rules let go.
-	Holders []KeepHolder `json:"holders,omitempty"`
+	Holders []RetentionHold `json:"holders,omitempty"`
 }
 
-// KeepHolder keeps events that the rules of a shard's topics let go.
-type KeepHolder struct {
+// RetentionHold is a topic, subscription or source that blocks the deletion of expired events on a shard.
+type RetentionHold struct {
 	// Kind is topic, for one that keeps everything, subscription or source.
 	Kind string `json:"kind"`
 	Name string `json:"name"`
@@ -230,18 +230,18 @@ func topicOf(t *gestav1.Topic) Topic {
 	return Topic{t.GetName(), timeOf(t.GetCreated()), t.GetShard(), t.GetPartitions(), t.GetEvents(), t.GetKafka(), topicKeepOf(t.GetKeep())}
 }
 
-func topicKeepOf(k *gestav1.TopicKeep) *TopicKeep {
+func topicKeepOf(k *gestav1.TopicKeep) *TopicRetention {
 	if k == nil {
 		return nil
 	}
-	keep := &TopicKeep{Rule: k.GetRuleJson(), From: timeOf(k.GetFrom())}
+	keep := &TopicRetention{Rule: k.GetRuleJson(), From: timeOf(k.GetFrom())}
 	for _, s := range k.GetShards() {
-		one := ShardKeep{
+		one := ShardRetention{
 			Shard: s.GetShard(), Trimmed: timeOf(s.GetTrimmed()), Oldest: timeOf(s.GetOldest()), Bytes: s.GetBytes(), Due: s.GetDueBytes(),
 			Waits: s.GetWaits(), ClockJumped: timeOf(s.GetClockJumped()), ClockTrusted: timeOf(s.GetClockTrusted()),
 		}
 		for _, h := range s.GetHolders() {
-			one.Holders = append(one.Holders, KeepHolder{h.GetKind(), h.GetName(), h.GetBytes(), timeOf(h.GetSince()), timeOf(h.GetUntil())})
+			one.Holders = append(one.Holders, RetentionHold{h.GetKind(), h.GetName(), h.GetBytes(), timeOf(h.GetSince()), timeOf(h.GetUntil())})
 		}
 		keep.Shards = append(keep.Shards, one)
 	}

@@ -48,7 +48,7 @@ func Keep(ctx context.Context, cfg KeepConfig) (KeepResult, error) {
 	}
 	defer c.Close()
 	rule := fmt.Sprintf("kind: topic\nname: %s\nkeep: {bytes: %dMiB}\n", keepTopic, cfg.MiB)
-	if _, _, err := c.Apply(ctx, []client.Declarations{{Text: []byte(rule)}}, client.AtOnce()); err != nil {
+	if _, _, err := c.Apply(ctx, []client.Declarations{{Text: []byte(rule)}}, client.Immediately()); err != nil {
 		return KeepResult{}, err
 	}
 	g := &growing{appendRun: newAppendRun(load, c), cfg: GrowConfig{Target: cfg.Target, Events: cfg.Events}}

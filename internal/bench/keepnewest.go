@@ -27,7 +27,7 @@ func keepingNewest(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult
 // update updates keys again and again, and waits until the log has no more than it needs.
 func (o *own) update(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
 	rule := "kind: topic\nname: " + newestTopic + "\nkeep: {newest: true, after: 0s}\n"
-	if _, _, err := o.client.Apply(ctx, []client.Declarations{{Text: []byte(rule)}}, client.AtOnce()); err != nil {
+	if _, _, err := o.client.Apply(ctx, []client.Declarations{{Text: []byte(rule)}}, client.Immediately()); err != nil {
 		return err
 	}
 	g, err := o.fill(ctx, newestTopic, cfg.Updates, cfg.Size, cfg.keys)

@@ -179,7 +179,7 @@ func (c *accessEnableCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
-	silent, err := server.CloseAccess(a.ctx, length, c.Force)
+	silent, err := server.EnableAccessControl(a.ctx, length, c.Force)
 	if err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ func (c *accessDisableCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
-	silent, err := server.OpenAccess(a.ctx)
+	silent, err := server.DisableAccessControl(a.ctx)
 	if err != nil {
 		return err
 	}

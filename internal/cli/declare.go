@@ -106,7 +106,7 @@ func (c *applyCmd) Run(a *app) error {
 	defer server.Close()
 	opts := append(applyOptions(c.DryRun, c.Force, c.Expect), client.Attachments(attached.files...))
 	if c.Now {
-		opts = append(opts, client.AtOnce())
+		opts = append(opts, client.Immediately())
 	}
 	effects, change, err := server.Apply(a.ctx, texts, opts...)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // keepText is a topic's rule as its declaration has it: "age 30d, events 1000".
-func keepText(k *client.TopicKeep) string {
+func keepText(k *client.TopicRetention) string {
 	if k == nil {
 		return ""
 	}
@@ -40,7 +40,7 @@ func keepText(k *client.TopicKeep) string {
 }
 
 // keepFacts are the lines of a description that say how it stands with what a topic keeps.
-func keepFacts(k *client.TopicKeep, now time.Time) (pairs []string) {
+func keepFacts(k *client.TopicRetention, now time.Time) (pairs []string) {
 	if k == nil {
 		return nil
 	}
@@ -68,7 +68,7 @@ func keepFacts(k *client.TopicKeep, now time.Time) (pairs []string) {
 	return pairs
 }
 
-func shardKeepText(s *client.ShardKeep) string {
+func shardKeepText(s *client.ShardRetention) string {
 	parts := []string{"log size " + bytesText(s.Bytes)}
 	if !s.Oldest.IsZero() {
 		parts[0] += ", oldest event " + timeText(s.Oldest)
@@ -89,7 +89,7 @@ func shardKeepText(s *client.ShardKeep) string {
 }
 
 // clockText says what becomes of ages after the clock has jumped. An older server does not say until when.
-func clockText(s *client.ShardKeep) string {
+func clockText(s *client.ShardRetention) string {
 	text := "the system clock jumped at " + timeText(s.ClockJumped) + ", so "
 	if s.ClockTrusted.IsZero() {
 		text += "age-based deletion is suspended for one day"

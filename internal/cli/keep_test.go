@@ -17,7 +17,7 @@ func TestKeepText(t *testing.T) {
 		`{"state":"order/3","something":"newer"}`:          "state order/3",
 		`{"state":{"of":"a newer version of the server"}}`: `{"state":{"of":"a newer version of the server"}}`,
 	} {
-		if got := keepText(&client.TopicKeep{Rule: []byte(rule)}); got != want {
+		if got := keepText(&client.TopicRetention{Rule: []byte(rule)}); got != want {
 			t.Errorf("%s: %s", rule, got)
 		}
 	}
@@ -26,7 +26,7 @@ func TestKeepText(t *testing.T) {
 // A shard's size and age are not taken for the topic's, and a clock that has jumped is named with what follows from it.
 func TestShardKeepText(t *testing.T) {
 	at := time.Date(2026, 5, 6, 7, 8, 9, 0, time.Local)
-	s := client.ShardKeep{Shard: 1, Bytes: 3 << 20, Oldest: at, Waits: "limit not reached"}
+	s := client.ShardRetention{Shard: 1, Bytes: 3 << 20, Oldest: at, Waits: "limit not reached"}
 	if got, want := shardKeepText(&s), "log size "+bytesText(3<<20)+", oldest event "+timeText(at)+"; further deletion is waiting: limit not reached"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}

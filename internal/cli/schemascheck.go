@@ -27,10 +27,10 @@ func (c *schemasCheckCmd) Run(a *app) error {
 	}
 	defer server.Close()
 	p := startProgress(a.World, "checking", "events")
-	events, misfits, from := uint64(0), []client.SchemaMisfit(nil), ""
+	events, misfits, from := uint64(0), []client.SchemaViolation(nil), ""
 	for more := true; more && err == nil; more = from != "" {
 		var n uint64
-		var found []client.SchemaMisfit
+		var found []client.SchemaViolation
 		n, found, from, err = server.CheckSchema(a.ctx, c.Name, from)
 		events, misfits = events+n, addMisfits(misfits, found)
 		p.set(int64(events), -1)
@@ -43,9 +43,9 @@ func (c *schemasCheckCmd) Run(a *app) error {
 }
 
 // addMisfits adds what a later part of the events has to that of the earlier ones.
-func addMisfits(all, more []client.SchemaMisfit) []client.SchemaMisfit {
+func addMisfits(all, more []client.SchemaViolation) []client.SchemaViolation {
 	for _, m := range more {
-		i := slices.IndexFunc(all, func(a client.SchemaMisfit) bool {
+		i := slices.IndexFunc(all, func(a client.SchemaViolation) bool {
 			return a.Version == m.Version &&
 				a.Field == m.Field
 		})
@@ -58,12 +58,12 @@ func addMisfits(all, more []client.SchemaMisfit) []client.SchemaMisfit {
 	return all
 }
 
-func (c *schemasCheckCmd) print(a *app, events uint64, misfits []client.SchemaMisfit) error {
+func (c *schemasCheckCmd) print(a *app, events uint64, misfits []client.SchemaViolation) error {
 	if len(misfits) == 0 {
 		a.note("checked %s: no schema violations", count(events, "event"))
 		return nil
 	}
-	slices.SortStableFunc(misfits, func(a, b client.SchemaMisfit) int { return cmp.Compare(b.Written, a.Written) })
+	slices.SortStableFunc(misfits, func(a, b client.SchemaViolation) int { return cmp.Compare(b.Written, a.Written) })
 	l := newListing(a, c.output, 0, "fields", column{title: "version", right: true}, column{title: "field", min: 12},
 		column{title: "events", right: true},
 		column{title: "first"}, column{title: "rule"})

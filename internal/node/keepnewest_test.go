@@ -19,7 +19,7 @@ func TestKeepNewestOfKeys(t *testing.T) {
 	db := clientOf(t, n)
 	declare := func(topic string) error {
 		text := "kind: topic\nname: " + topic + "\nkeep: {newest: true, after: 0s}\n"
-		_, _, err := db.Apply(within(t), []client.Declarations{{Text: []byte(text)}}, client.AtOnce())
+		_, _, err := db.Apply(within(t), []client.Declarations{{Text: []byte(text)}}, client.Immediately())
 		return err
 	}
 	put := func(topic, key string) {

@@ -36,7 +36,7 @@ func TestEntityWithoutBeginning(t *testing.T) {
 	stop()
 	now.Advance(2 * time.Minute)
 	rule := []client.Declarations{{Text: []byte("kind: topic\nname: stock\nkeep: {state: stock/0, after: 0s}\n")}}
-	if _, _, err := db.Apply(within(t), rule, client.AtOnce()); err != nil {
+	if _, _, err := db.Apply(within(t), rule, client.Immediately()); err != nil {
 		t.Fatal(err)
 	}
 	first := func() uint64 {

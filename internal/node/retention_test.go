@@ -109,7 +109,7 @@ func TestKeep(t *testing.T) {
 	if notes := fmt.Sprint(k.declare(fourThousand, client.DryRun())[0].Notes); !strings.Contains(notes, "would go for ever from ") {
 		t.Errorf("a dry run says %s", notes)
 	}
-	k.declare(fourThousand, client.AtOnce())
+	k.declare(fourThousand, client.Immediately())
 	testkit.Eventually(t, "the table is said to hold back events", func() bool {
 		is := k.topic().Keep
 		return is != nil && len(is.Shards) == 1 && len(is.Shards[0].Holders) == 1 && is.Shards[0].Holders[0].Name == "table"
@@ -161,7 +161,7 @@ func (k *keeping) awayForTooLong(had int) {
 	t := k.t
 	k.write(50, 12_000)
 	k.now.Advance(8 * 24 * time.Hour)
-	k.declare(fourThousand, client.AtOnce())
+	k.declare(fourThousand, client.Immediately())
 	testkit.Eventually(t, "events go that the table has not had", func() bool { return k.topic().Events < 9000 })
 	closeNode(t, k.n)
 	k.table.away.Store(false)
@@ -202,7 +202,7 @@ func TestKeepOnAFullDisk(t *testing.T) {
 		return err != nil && strings.Contains(err.Error(), "min_free_disk")
 	}
 	testkit.Eventually(t, "appends are refused", refused)
-	k.declare(fourThousand, client.AtOnce())
+	k.declare(fourThousand, client.Immediately())
 	testkit.Eventually(t, "events go", func() bool { return k.topic().Events < 9000 })
 	k.disk.free.Store(1 << 40)
 	testkit.Eventually(t, "appends go on", func() bool { return !refused() })

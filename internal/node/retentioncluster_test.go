@@ -21,7 +21,7 @@ func TestBeatsPassThroughACluster(t *testing.T) {
 	c.start(names...)
 	c.until("the first shard has a leader", func() bool { return c.leader(1) != "" })
 	db := clientOf(t, c.nodes["n1"], c.nodes["n2"], c.nodes["n3"])
-	if _, _, err := db.Apply(within(t), []client.Declarations{{Text: []byte(fourThousand)}}, client.AtOnce()); err != nil {
+	if _, _, err := db.Apply(within(t), []client.Declarations{{Text: []byte(fourThousand)}}, client.Immediately()); err != nil {
 		t.Fatal(err)
 	}
 	written := 0

@@ -79,7 +79,7 @@ func (b *beating) refused(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	t.Helper()
 	for _, n := range f.Nodes() {
 		c := reach(t, n)
-		_, _, ruled := c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.AtOnce())
+		_, _, ruled := c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.Immediately())
 		_, deleted := c.DeleteStream(ctx, beats, pumps[0], false)
 		_, erased := c.Erase(ctx, beats, pumps[:1], client.EraseOptions{Now: true})
 		for _, err := range []error{ruled, deleted, erased} {
@@ -117,7 +117,7 @@ func (b *beating) remove(t *testing.T, ctx context.Context, c *client.Client) {
 	if err != nil || r.Streams[0].FirstRevision != pumped+2 {
 		t.Fatalf("%s went on behind its deletion: %+v, %v", pumps[0], r, err)
 	}
-	_, _, err = c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.AtOnce())
+	_, _, err = c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.Immediately())
 	must(t, err)
 	until(t, ctx, "events have gone", func() bool {
 		topic, err := c.Topic(ctx, beats)
