@@ -61,20 +61,21 @@ func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
 
 type WhoAmIResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name by which rules know the caller, such as token:billing; empty: nobody in particular.
-	Subject string   `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	Groups  []string `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
-	// What proved it.
+	// The caller's subject, such as token:billing. Empty for an anonymous caller.
+	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	// The caller's groups.
+	Groups []string `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
+	// How the caller authenticated.
 	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// When that ends; none: it does not by itself.
+	// The time at which the credentials expire. Unset if they do not expire.
 	Until *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=until,proto3" json:"until,omitempty"`
-	// The rules that name the caller.
+	// The rules that apply to the caller.
 	Rules []string `protobuf:"bytes,5,rep,name=rules,proto3" json:"rules,omitempty"`
-	// What the caller may do somewhere.
+	// The actions that the caller may perform in at least one scope.
 	Actions []string `protobuf:"bytes,6,rep,name=actions,proto3" json:"actions,omitempty"`
-	// Whether the cluster is closed. Otherwise everybody may do everything.
+	// True in enforced mode, false in permissive mode.
 	Closed bool `protobuf:"varint,7,opt,name=closed,proto3" json:"closed,omitempty"`
-	// What is wrong with what the caller has shown; empty: nothing.
+	// Why the caller's credentials are invalid. Empty if there is no problem.
 	Problem       string `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -168,7 +169,7 @@ func (x *WhoAmIResponse) GetProblem() string {
 
 type GetAccessRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How far back refusals are listed; none: a day.
+	// How far back to list denials. The default is one day.
 	Since         *durationpb.Duration `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -212,18 +213,21 @@ func (x *GetAccessRequest) GetSince() *durationpb.Duration {
 }
 
 type GetAccessResponse struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Closed bool                   `protobuf:"varint,1,opt,name=closed,proto3" json:"closed,omitempty"`
-	// When it was closed or opened last; none: never.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if access control is enforced.
+	Closed bool `protobuf:"varint,1,opt,name=closed,proto3" json:"closed,omitempty"`
+	// The time of the last mode change. Unset if it never changed.
 	Changed *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=changed,proto3" json:"changed,omitempty"`
-	// Who was refused, or would have been in a closed cluster, and still would be; the newest first.
+	// Requests that were denied, or would have been in enforced mode, and that the current rules still deny. Newest
+	// first.
 	Refusals []*AccessRefusal `protobuf:"bytes,3,rep,name=refusals,proto3" json:"refusals,omitempty"`
-	// How many more refusals there were than nodes remember.
-	MoreRefusals uint64          `protobuf:"varint,4,opt,name=more_refusals,json=moreRefusals,proto3" json:"more_refusals,omitempty"`
-	Blocks       []*SubjectBlock `protobuf:"bytes,5,rep,name=blocks,proto3" json:"blocks,omitempty"`
-	// Why the cluster cannot be closed yet, one reason each; when it is closed, what of its nodes is wrong.
+	// The number of further denials whose details the nodes did not retain.
+	MoreRefusals uint64 `protobuf:"varint,4,opt,name=more_refusals,json=moreRefusals,proto3" json:"more_refusals,omitempty"`
+	// The blocked subjects.
+	Blocks []*SubjectBlock `protobuf:"bytes,5,rep,name=blocks,proto3" json:"blocks,omitempty"`
+	// The reasons why access control cannot be enabled yet. In enforced mode, problems with the nodes' configuration.
 	Obstacles []string `protobuf:"bytes,6,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
-	// The nodes that did not answer.
+	// The nodes that did not respond.
 	SilentNodes []string `protobuf:"bytes,7,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
 	// The stored rules that grant more than their topics or subscriptions suggest.
 	Warnings      []*AccessWarning `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
@@ -321,12 +325,15 @@ func (x *GetAccessResponse) GetWarnings() []*AccessWarning {
 type AccessWarning struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the rule.
-	Rule     string   `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`
+	Rule string `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`
+	// The subjects of the rule.
 	Subjects []string `protobuf:"bytes,2,rep,name=subjects,proto3" json:"subjects,omitempty"`
 	// The actions that the rule grants on the whole cluster.
-	Actions       []string `protobuf:"bytes,3,rep,name=actions,proto3" json:"actions,omitempty"`
-	Message       string   `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
-	Remedy        string   `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Actions []string `protobuf:"bytes,3,rep,name=actions,proto3" json:"actions,omitempty"`
+	// A description of the problem.
+	Message string `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
+	// How to correct the rule.
+	Remedy        string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -396,20 +403,25 @@ func (x *AccessWarning) GetRemedy() string {
 	return ""
 }
 
-// AccessRefusal is what a caller was refused, or would have been.
+// AccessRefusal describes requests that were denied, or would have been in enforced mode.
 type AccessRefusal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Who it was; empty: nobody in particular.
+	// The caller's subject. Empty for an anonymous caller.
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// Where the calls came from, and what the client calls itself.
+	// The client's network address.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	// The client's self-reported name.
 	Program string `protobuf:"bytes,3,opt,name=program,proto3" json:"program,omitempty"`
-	Action  string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
-	// The topic, kind of entities or subscription; empty: all, or the cluster.
-	Topic         string                 `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
-	Reason        string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
-	Last          *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last,proto3" json:"last,omitempty"`
-	Count         uint64                 `protobuf:"varint,8,opt,name=count,proto3" json:"count,omitempty"`
+	// The requested action.
+	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
+	// The topic, entity kind or subscription. Empty means all of them, or the cluster.
+	Topic string `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Why the request was denied.
+	Reason string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The time of the most recent denial.
+	Last *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last,proto3" json:"last,omitempty"`
+	// The number of denials.
+	Count         uint64 `protobuf:"varint,8,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -500,12 +512,15 @@ func (x *AccessRefusal) GetCount() uint64 {
 	return 0
 }
 
-// SubjectBlock shuts somebody out.
+// SubjectBlock denies all access to a subject.
 type SubjectBlock struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
-	Actor         string                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The subject, for example token:billing.
+	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	// The time at which the subject was blocked.
+	Time *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	// The subject that created the block.
+	Actor         string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -563,9 +578,9 @@ func (x *SubjectBlock) GetActor() string {
 
 type CloseAccessRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Close although some would be refused, or something else speaks against it.
+	// Enable access control even if recent callers would be denied or other checks fail.
 	Force bool `protobuf:"varint,1,opt,name=force,proto3" json:"force,omitempty"`
-	// How far back refusals count; none: a day.
+	// How far back to check for callers that would be denied. The default is one day.
 	Since         *durationpb.Duration `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -617,7 +632,7 @@ func (x *CloseAccessRequest) GetSince() *durationpb.Duration {
 
 type CloseAccessResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The members that have not confirmed it yet.
+	// The nodes that have not confirmed the change yet.
 	SilentNodes   []string `protobuf:"bytes,1,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -698,7 +713,7 @@ func (*OpenAccessRequest) Descriptor() ([]byte, []int) {
 
 type OpenAccessResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The members that have not confirmed it yet.
+	// The nodes that have not confirmed the change yet.
 	SilentNodes   []string `protobuf:"bytes,1,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -743,13 +758,13 @@ func (x *OpenAccessResponse) GetSilentNodes() []string {
 
 type CheckAccessRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Who: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone.
+	// The subject: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone.
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// What: read, append, execute, serve, consume, operate, observe or admin.
+	// The action: read, append, execute, serve, consume, operate, observe or admin.
 	Action string `protobuf:"bytes,2,opt,name=action,proto3" json:"action,omitempty"`
-	// The topic, kind of entities or subscription; empty: all, or the cluster.
+	// The topic, entity kind or subscription. Empty means all of them, or the cluster.
 	Topic string `protobuf:"bytes,3,opt,name=topic,proto3" json:"topic,omitempty"`
-	// Groups that the subject is in beside.
+	// Additional groups that the subject belongs to.
 	Groups        []string `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -814,11 +829,12 @@ func (x *CheckAccessRequest) GetGroups() []string {
 }
 
 type CheckAccessResponse struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Allowed bool                   `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
-	// The rule that allows it, or what else decides.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if the request is allowed in enforced mode.
+	Allowed bool `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
+	// The rule that allows the request, or another reason for the decision.
 	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
-	// Whether the cluster is closed. Otherwise it is allowed whatever this says.
+	// True in enforced mode. In permissive mode, the result is not enforced.
 	Closed        bool `protobuf:"varint,3,opt,name=closed,proto3" json:"closed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -876,8 +892,9 @@ func (x *CheckAccessResponse) GetClosed() bool {
 }
 
 type BlockSubjectRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The subject, for example token:billing.
+	Subject       string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -921,7 +938,7 @@ func (x *BlockSubjectRequest) GetSubject() string {
 
 type BlockSubjectResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The members that have not confirmed it yet.
+	// The nodes that have not confirmed the change yet.
 	SilentNodes   []string `protobuf:"bytes,1,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -965,8 +982,9 @@ func (x *BlockSubjectResponse) GetSilentNodes() []string {
 }
 
 type UnblockSubjectRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The subject, for example token:billing.
+	Subject       string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1081,8 +1099,9 @@ func (*ListTokensRequest) Descriptor() ([]byte, []int) {
 }
 
 type ListTokensResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Tokens        []*AccessToken         `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The tokens, without their secrets.
+	Tokens        []*AccessToken `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1124,17 +1143,20 @@ func (x *ListTokensResponse) GetTokens() []*AccessToken {
 	return nil
 }
 
-// AccessToken is a token without its secret. Rules call it token:NAME.
+// AccessToken describes a token, without its secret. Rules refer to it as token:NAME.
 type AccessToken struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Id      string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the token.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The token's ID.
+	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	// The creation time.
 	Created *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=created,proto3" json:"created,omitempty"`
-	// When it ends; none: when it is revoked.
+	// The expiration time. Unset if the token is valid until revoked.
 	Expires *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expires,proto3" json:"expires,omitempty"`
-	// Who made it.
+	// The subject that created the token.
 	Actor string `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`
-	// The rules that name it.
+	// The rules that refer to the token.
 	Rules         []string `protobuf:"bytes,6,rep,name=rules,proto3" json:"rules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1214,9 +1236,9 @@ func (x *AccessToken) GetRules() []string {
 
 type CreateTokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name, of a-z, 0-9, dot, dash and underscore.
+	// The token's name, using a-z, 0-9, dot, hyphen and underscore.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// How long it holds; none: until it is revoked.
+	// How long the token is valid. If unset, it is valid until revoked.
 	Lifetime      *durationpb.Duration `protobuf:"bytes,2,opt,name=lifetime,proto3" json:"lifetime,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1268,10 +1290,11 @@ func (x *CreateTokenRequest) GetLifetime() *durationpb.Duration {
 
 type CreateTokenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The secret, which is not kept.
-	Secret string       `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
-	Token  *AccessToken `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	// The members that do not know it yet.
+	// The token's secret. It is not stored and cannot be retrieved later.
+	Secret string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
+	// The new token.
+	Token *AccessToken `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// The nodes that have not received the token yet.
 	SilentNodes   []string `protobuf:"bytes,3,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1329,8 +1352,9 @@ func (x *CreateTokenResponse) GetSilentNodes() []string {
 }
 
 type RevokeTokenRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the token.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1374,9 +1398,9 @@ func (x *RevokeTokenRequest) GetName() string {
 
 type RevokeTokenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The members that have not confirmed it: there it may hold until they hear of it.
+	// The nodes that have not confirmed the revocation. They may accept the token until they receive it.
 	SilentNodes []string `protobuf:"bytes,1,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
-	// The rules that still name it.
+	// The rules that still refer to the token.
 	Rules         []string `protobuf:"bytes,2,rep,name=rules,proto3" json:"rules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

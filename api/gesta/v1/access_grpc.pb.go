@@ -35,28 +35,29 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Access says who may do what. Rules are resources of the kind access; here are the tokens, blocks, and whether the cluster is closed: whether
-// what no rule allows is refused.
+// Access manages access control: tokens, blocked subjects and the cluster's mode. In enforced mode (`closed`), requests
+// that no rule allows are denied. In permissive mode (`open`), they are only reported. Rules are resources of the kind
+// access.
 type AccessClient interface {
-	// WhoAmI says who the caller is, by what, and which rules name it.
+	// WhoAmI returns the caller's identity, how it authenticated, and the rules that apply to it.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
-	// GetAccess says whether the cluster is closed, and lists whom the rules have refused, or would have refused if it were.
+	// GetAccess returns the cluster's mode and the requests that were denied, or would be denied in enforced mode.
 	GetAccess(ctx context.Context, in *GetAccessRequest, opts ...grpc.CallOption) (*GetAccessResponse, error)
-	// CloseAccess has the rules hold: what none allows is refused from now on.
+	// CloseAccess enables access control (enforced mode): requests that no rule allows are denied.
 	CloseAccess(ctx context.Context, in *CloseAccessRequest, opts ...grpc.CallOption) (*CloseAccessResponse, error)
-	// OpenAccess ends that: everybody may do everything.
+	// OpenAccess disables access control (permissive mode).
 	OpenAccess(ctx context.Context, in *OpenAccessRequest, opts ...grpc.CallOption) (*OpenAccessResponse, error)
-	// CheckAccess says whether somebody may do something in a closed cluster, and what decides it.
+	// CheckAccess reports whether a subject may perform an action in enforced mode, and why.
 	CheckAccess(ctx context.Context, in *CheckAccessRequest, opts ...grpc.CallOption) (*CheckAccessResponse, error)
-	// BlockSubject shuts somebody out at once, whatever the rules say.
+	// BlockSubject immediately denies all access to a subject, regardless of the rules.
 	BlockSubject(ctx context.Context, in *BlockSubjectRequest, opts ...grpc.CallOption) (*BlockSubjectResponse, error)
-	// UnblockSubject ends a block.
+	// UnblockSubject removes a block.
 	UnblockSubject(ctx context.Context, in *UnblockSubjectRequest, opts ...grpc.CallOption) (*UnblockSubjectResponse, error)
 	// ListTokens lists the tokens, without their secrets.
 	ListTokens(ctx context.Context, in *ListTokensRequest, opts ...grpc.CallOption) (*ListTokensResponse, error)
-	// CreateToken makes a token. Its secret is in the answer, and nowhere else.
+	// CreateToken creates a token. Its secret is returned only once and is not stored.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
-	// RevokeToken ends a token, and the open calls of who has it.
+	// RevokeToken revokes a token and ends the open calls that use it.
 	RevokeToken(ctx context.Context, in *RevokeTokenRequest, opts ...grpc.CallOption) (*RevokeTokenResponse, error)
 }
 
@@ -172,28 +173,29 @@ func (c *accessClient) RevokeToken(ctx context.Context, in *RevokeTokenRequest, 
 // All implementations must embed UnimplementedAccessServer
 // for forward compatibility.
 //
-// Access says who may do what. Rules are resources of the kind access; here are the tokens, blocks, and whether the cluster is closed: whether
-// what no rule allows is refused.
+// Access manages access control: tokens, blocked subjects and the cluster's mode. In enforced mode (`closed`), requests
+// that no rule allows are denied. In permissive mode (`open`), they are only reported. Rules are resources of the kind
+// access.
 type AccessServer interface {
-	// WhoAmI says who the caller is, by what, and which rules name it.
+	// WhoAmI returns the caller's identity, how it authenticated, and the rules that apply to it.
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
-	// GetAccess says whether the cluster is closed, and lists whom the rules have refused, or would have refused if it were.
+	// GetAccess returns the cluster's mode and the requests that were denied, or would be denied in enforced mode.
 	GetAccess(context.Context, *GetAccessRequest) (*GetAccessResponse, error)
-	// CloseAccess has the rules hold: what none allows is refused from now on.
+	// CloseAccess enables access control (enforced mode): requests that no rule allows are denied.
 	CloseAccess(context.Context, *CloseAccessRequest) (*CloseAccessResponse, error)
-	// OpenAccess ends that: everybody may do everything.
+	// OpenAccess disables access control (permissive mode).
 	OpenAccess(context.Context, *OpenAccessRequest) (*OpenAccessResponse, error)
-	// CheckAccess says whether somebody may do something in a closed cluster, and what decides it.
+	// CheckAccess reports whether a subject may perform an action in enforced mode, and why.
 	CheckAccess(context.Context, *CheckAccessRequest) (*CheckAccessResponse, error)
-	// BlockSubject shuts somebody out at once, whatever the rules say.
+	// BlockSubject immediately denies all access to a subject, regardless of the rules.
 	BlockSubject(context.Context, *BlockSubjectRequest) (*BlockSubjectResponse, error)
-	// UnblockSubject ends a block.
+	// UnblockSubject removes a block.
 	UnblockSubject(context.Context, *UnblockSubjectRequest) (*UnblockSubjectResponse, error)
 	// ListTokens lists the tokens, without their secrets.
 	ListTokens(context.Context, *ListTokensRequest) (*ListTokensResponse, error)
-	// CreateToken makes a token. Its secret is in the answer, and nowhere else.
+	// CreateToken creates a token. Its secret is returned only once and is not stored.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
-	// RevokeToken ends a token, and the open calls of who has it.
+	// RevokeToken revokes a token and ends the open calls that use it.
 	RevokeToken(context.Context, *RevokeTokenRequest) (*RevokeTokenResponse, error)
 	mustEmbedUnimplementedAccessServer()
 }
