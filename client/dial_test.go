@@ -77,7 +77,7 @@ func TestAProxyInTheWayIsNamed(t *testing.T) {
 	for want, proxy := range map[string]*url.URL{"407 Proxy Authentication Required": stranger, "connection refused": nobody} {
 		_, err := dialBy(t.Context(), proxy, "db.example.org:7070")
 		said := hint("db.example.org:7070", status.New(codes.Unavailable, "connection error"), &broken{errors.New("x"), err})
-		if !strings.Contains(said, "through the proxy "+proxy.Host) || !strings.Contains(said, want) || !strings.Contains(said, "NO_PROXY") {
+		if !strings.Contains(said, "through proxy "+proxy.Host) || !strings.Contains(said, want) || !strings.Contains(said, "NO_PROXY") {
 			t.Error(said)
 		}
 		if proxy == nobody && !errors.Is(err, syscall.ECONNREFUSED) {

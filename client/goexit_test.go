@@ -43,7 +43,7 @@ func containsExits(t *testing.T, play player) {
 < {"task_id":7,"kept":true,"revision":1,"decisions":[{"acceptance":{"events":["*"]}}]}
 credit 9
 `)
-	if strings.Count(log, "ended its goroutine") != 5 {
+	if strings.Count(log, "called runtime.Goexit") != 5 {
 		t.Error(log)
 	}
 }

@@ -64,7 +64,7 @@ func TestAFollowerOutlivesItsServer(t *testing.T) {
 	if err := <-next; err != nil {
 		t.Error(err)
 	}
-	if n := log.count("lost its server"); n != 1 {
+	if n := log.count("lost its connection"); n != 1 {
 		t.Errorf("one outage is logged %d times", n)
 	}
 }
@@ -223,7 +223,7 @@ func TestAClosedClientSaysSo(t *testing.T) {
 	} {
 		began := time.Now()
 		err := call()
-		if CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), "the client was closed") || !errors.Is(err, net.ErrClosed) || errors.Is(err, io.EOF) {
+		if CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), "client is closed") || !errors.Is(err, net.ErrClosed) || errors.Is(err, io.EOF) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if took := time.Since(began); took > time.Second {

@@ -130,7 +130,7 @@ func containsPanics(t *testing.T, play player) {
 < {"task_id":4,"failure":{"message":"*"}}
 credit 11
 `)
-	if strings.Count(log, "the handler panicked") != 3 {
+	if strings.Count(log, "handler panicked") != 3 {
 		t.Error(log)
 	}
 }

@@ -99,17 +99,17 @@ func TestWhatIsWrongWithAnAddressIsNamed(t *testing.T) {
 		says  string
 		cause func(error) bool
 	}{
-		"nobody":               {nobody.Addr().String(), nil, "refuses connections", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
+		"nobody":               {nobody.Addr().String(), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
 		"plain to HTTP":        {pages(t, nil), nil, "looks like an HTTP port", nil},
-		"plain to HTTPS":       {pages(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "wants TLS", nil},
-		"plain to TLS":         {secure(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "wants TLS", nil},
-		"TLS to plain":         {newFake(t).addr, trusting(trusted), "does not speak TLS", isA[tls.RecordHeaderError]},
+		"plain to HTTPS":       {pages(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
+		"plain to TLS":         {secure(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
+		"TLS to plain":         {newFake(t).addr, trusting(trusted), "does not use TLS", isA[tls.RecordHeaderError]},
 		"TLS to HTTP":          {pages(t, nil), trusting(trusted), "looks like an HTTP port", isA[tls.RecordHeaderError]},
 		"TLS to HTTPS":         {pages(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(trusted), "looks like an HTTP port", nil},
-		"an unknown authority": {secure(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(otherRoots), "authority that is not trusted", isA[x509.UnknownAuthorityError]},
-		"another name":         {secure(t, &tls.Config{Certificates: []tls.Certificate{other}}), trusting(otherRoots), "certificate for other names", isA[x509.HostnameError]},
-		"an old certificate":   {secure(t, &tls.Config{Certificates: []tls.Certificate{old}}), trusting(oldRoots), "whose time is over", isA[x509.CertificateInvalidError]},
-		"no own certificate":   {secure(t, &tls.Config{Certificates: []tls.Certificate{good}, ClientAuth: tls.RequireAnyClientCert}), trusting(trusted), "wants a certificate of the client", nil},
+		"an unknown authority": {secure(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(otherRoots), "untrusted authority", isA[x509.UnknownAuthorityError]},
+		"another name":         {secure(t, &tls.Config{Certificates: []tls.Certificate{other}}), trusting(otherRoots), "not valid for this host name", isA[x509.HostnameError]},
+		"an old certificate":   {secure(t, &tls.Config{Certificates: []tls.Certificate{old}}), trusting(oldRoots), "has expired", isA[x509.CertificateInvalidError]},
+		"no own certificate":   {secure(t, &tls.Config{Certificates: []tls.Certificate{good}, ClientAuth: tls.RequireAnyClientCert}), trusting(trusted), "requires a trusted client certificate", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -226,7 +226,7 @@ func TestHints(t *testing.T) {
 	everyCall(t, "an unknown authority", Options{Addrs: []string{known.Listener.Addr().String()}, TLS: &tls.Config{}}, "--tls-ca")
 
 	f := newFake(t)
-	everyCall(t, "no TLS there", Options{Addrs: []string{f.addr}, TLS: &tls.Config{InsecureSkipVerify: true}}, "does not speak TLS")
+	everyCall(t, "no TLS there", Options{Addrs: []string{f.addr}, TLS: &tls.Config{InsecureSkipVerify: true}}, "does not use TLS")
 
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

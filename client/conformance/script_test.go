@@ -24,7 +24,7 @@ func TestBadScripts(t *testing.T) {
 		"< {}":          "task_id",
 		"< [":           "bad:1",
 		"credit many":   "bad:1",
-		"hello":         "begins no line",
+		"hello":         "unknown script keyword",
 	} {
 		if _, err := Parse("bad", text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)

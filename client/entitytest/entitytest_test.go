@@ -91,7 +91,7 @@ func TestEnvelope(t *testing.T) {
 	calls := 0
 	for want, envelope := range map[string]func(was, *client.About, *client.Event){
 		"Decide is not deterministic": func(_ was, _ *client.About, e *client.Event) { calls++; e.Tags = []string{fmt.Sprint(calls)} },
-		"have the id":                 func(_ was, _ *client.About, e *client.Event) { e.ID = "same" },
+		"duplicate event ID":          func(_ was, _ *client.About, e *client.Event) { e.ID = "same" },
 		"Envelope panicked":           func(was, *client.About, *client.Event) { panic("oh") },
 	} {
 		e := entity(func(*bag, put, *client.About) (client.Decision[was], error) {
@@ -126,7 +126,7 @@ func TestUnsound(t *testing.T) {
 	calls := 0
 	accept := func(events ...was) (client.Decision[was], error) { return client.Decision[was]{Events: events}, nil }
 	for want, decide := range map[string]func(*bag, put, *client.About) (client.Decision[was], error){
-		"Decide changes the state": func(b *bag, _ put, _ *client.About) (client.Decision[was], error) {
+		"Decide modified the state": func(b *bag, _ put, _ *client.About) (client.Decision[was], error) {
 			b.Items["x"]++
 			return accept()
 		},
@@ -134,10 +134,10 @@ func TestUnsound(t *testing.T) {
 			calls++
 			return accept(was{Name: fmt.Sprint(calls)})
 		},
-		"read from the log": func(b *bag, _ put, _ *client.About) (client.Decision[was], error) {
+		"encoded and decoded events": func(b *bag, _ put, _ *client.About) (client.Decision[was], error) {
 			return accept(was{Name: fmt.Sprint(b.Items["noted"])})
 		},
-		"read from a snapshot": func(b *bag, _ put, _ *client.About) (client.Decision[was], error) {
+		"restored from a snapshot": func(b *bag, _ put, _ *client.About) (client.Decision[was], error) {
 			return accept(was{Name: fmt.Sprint(b.hidden)})
 		},
 		"Decide panicked: oh": func(*bag, put, *client.About) (client.Decision[was], error) { panic("oh") },

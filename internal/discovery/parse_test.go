@@ -28,10 +28,10 @@ func TestParse(t *testing.T) {
 // Each refusal names what is wrong with it.
 func TestParseRefuses(t *testing.T) {
 	for _, c := range []struct{ setting, says string }{
-		{"", "no way to find peers"},
-		{"a:7090", `"a" is no way`},
-		{"static:", "no way to find peers"},
-		{"consul:gesta", "write static:HOST:PORT"},
+		{"", "invalid peer discovery setting"},
+		{"a:7090", `unknown peer discovery method "a"`},
+		{"static:", "invalid peer discovery setting"},
+		{"consul:gesta", "use static:HOST:PORT"},
 		{"static:a", `"a"`},
 		{"static:a:7090,,b:7090", `""`},
 		{"static:a:7090,a:7090", "twice"},

@@ -223,7 +223,7 @@ func TestFlips(t *testing.T) {
 				t.Errorf("%s, byte %d of %d: %+v", filepath.Base(name), at, len(whole), r.Findings)
 			}
 			healed := slices.Contains([]string{"hardstate", "openings"}, filepath.Base(name)) // by the next start
-			if filepath.Dir(name) == filepath.Join(dir, MetaDir) && !healed && !r.Sound() && !strings.Contains(r.Findings[0].Message, "so restore that folder") {
+			if filepath.Dir(name) == filepath.Join(dir, MetaDir) && !healed && !r.Sound() && !strings.Contains(r.Findings[0].Message, "so restore its directory") {
 				t.Errorf("%s, byte %d: it is not said what to do: %+v", filepath.Base(name), at, r.Findings)
 			}
 		}

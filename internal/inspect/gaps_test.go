@@ -96,7 +96,7 @@ func TestRemovals(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	finds(t, dir, "events are missing before offset")
+	finds(t, dir, "events before offset")
 	if l, _, err = seglog.Open(o); err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestRemovals(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	finds(t, dir, "no removal says what was before")
+	finds(t, dir, "no removal record accounts for the earlier entries")
 }
 
 func finds(t *testing.T, dir, what string) {

@@ -69,7 +69,7 @@ func TestLayoutsThatCannotBe(t *testing.T) {
 		field string
 		says  string
 	}{
-		{Layout{Shards: []uint32{1, 9}}, errs.NotFound, "shards", "there is no shard 9, only 1, 2 and 3: gesta shards add"},
+		{Layout{Shards: []uint32{1, 9}}, errs.NotFound, "shards", "shard 9 not found (existing shards: 1, 2 and 3)"},
 		{Layout{Shards: []uint32{2, 2}}, errs.Invalid, "shards", "twice"},
 		{Layout{Partitions: 4}, errs.Invalid, "partitions", "there are 3"},
 		{Layout{Colocate: "nope"}, errs.NotFound, "colocate", "no topic nope"},

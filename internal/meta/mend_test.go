@@ -153,7 +153,7 @@ func TestDamageAmongThree(t *testing.T) {
 		log.reset()
 		damages(t, disk)[name](disk)
 		m = open()
-		if ready, why := m.Ready(); !ready && !strings.Contains(why, "damaged") || !log.says("set aside") {
+		if ready, why := m.Ready(); !ready && !strings.Contains(why, "corrupt") || !log.says("moving it aside") {
 			t.Fatalf("%s: %q is what it says of it, and in its log %q", name, why, log.b.String())
 		}
 		follows(m, name+": it has what the others have")
@@ -209,7 +209,7 @@ func TestDamageAlone(t *testing.T) {
 		damage(disk)
 		_, err := Open(small(disk))
 		wantCode(t, err, errs.Corrupt)
-		if e := errs.As(err); e.Details["file"] == "" || !strings.Contains(e.Message, "restore the folder") {
+		if e := errs.As(err); e.Details["file"] == "" || !strings.Contains(e.Message, "restore the directory") {
 			t.Fatalf("%s: %v, %v", name, err, e.Details)
 		}
 	}

@@ -21,11 +21,11 @@ func TestLeftWithReaders(t *testing.T) {
 	}{
 		{&stream, Reader{Shard: 3, Offset: 10}, ""},
 		{&stream, Reader{Shard: 3, Offset: 10, Remains: "look there"}, "look there"},
-		{&stream, Reader{Shard: 3, Offset: 9, Remains: "look there"}, "has not come to the deletion"},
+		{&stream, Reader{Shard: 3, Offset: 9, Remains: "look there"}, "has not reached the deletion"},
 		{&stream, Reader{Shard: 3, Offset: 10, Name: "table", Holds: holds}, "gesta subscriptions replay table people/1"},
 		{&stream, Reader{Shard: 4}, ""},
 		{&single, Reader{Shard: 3, Offset: 9, Remains: "look there"}, ""},
-		{&single, Reader{Shard: 3, Offset: 10}, "was given the event"},
+		{&single, Reader{Shard: 3, Offset: 10}, "may have received the event"},
 	} {
 		c.r.Reads = reads
 		if got := c.of.leftWith(&c.r); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {

@@ -91,10 +91,10 @@ func TestEventsThatStatesStandFor(t *testing.T) {
 			t.Error(why)
 		}
 	}
-	if why := x.refused("a", "1", nil); !strings.Contains(why, "start the handler and erase") {
+	if why := x.refused("a", "1", nil); !strings.Contains(why, "start the handler and retry") {
 		t.Error(why)
 	}
-	if why := x.refused("plain", "1", reads); !strings.Contains(why, "it carries none") {
+	if why := x.refused("plain", "1", reads); !strings.Contains(why, "has no snapshot") {
 		t.Error(why)
 	}
 	x.wish(wish{Topic: "orders", Key: "a", Event: "1", Reads: reads})

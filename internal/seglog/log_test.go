@@ -396,7 +396,7 @@ func TestNewerFormatIsUnsupported(t *testing.T) {
 	}
 	_, _, err := Open(o)
 	wantCode(t, err, errs.Unsupported)
-	if !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "newer release") {
+	if !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "release that wrote it") {
 		t.Fatal(err)
 	}
 	_, err = Verify(o, nil)

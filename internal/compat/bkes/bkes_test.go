@@ -267,7 +267,7 @@ func TestSettings(t *testing.T) {
 	}
 	for environ, says := range map[string]string{
 		"": "KAFKA_TOPIC, KAFKA_BROKERS", "KAFKA_TOPIC=t": "not set: KAFKA_BROKERS", "KAFKA_TOPIC=a/b KAFKA_BROKERS=k": "KAFKA_TOPIC is",
-		"KAFKA_TOPIC=t KAFKA_BROKERS=k:": "has \"k:\"", "KAFKA_TOPIC=t KAFKA_BROKERS=,": "names no broker",
+		"KAFKA_TOPIC=t KAFKA_BROKERS=k:": "invalid address \"k:\"", "KAFKA_TOPIC=t KAFKA_BROKERS=,": "lists no brokers",
 		"KAFKA_TOPIC=t KAFKA_BROKERS=http://k:1": "http", "KAFKA_TOPIC=t KAFKA_BROKERS=k API_PORT=x": "API_PORT",
 	} {
 		if _, err := bkes.ParseSettings(strings.Fields(environ)); err == nil || !strings.Contains(err.Error(), says) {

@@ -69,7 +69,7 @@ func TestAnIdStandsForTheNextEvent(t *testing.T) {
 	} {
 		c.gets(t, "for "+id, "t", id, want)
 	}
-	if _, err := c.consume(within(t), "one", "t", "yesterday", 0); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "neither an id nor a time") {
+	if _, err := c.consume(within(t), "one", "t", "yesterday", 0); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "not an event ID or a time") {
 		t.Error(err)
 	}
 }
@@ -83,8 +83,8 @@ func TestConfirmations(t *testing.T) {
 	for text, cursor := range map[string]*goethepb.Cursor{
 		"service id must be set": {Topic: topic},
 		"topic must be set":      {Consumer: "one"},
-		"has not sent":           {Topic: topic, Consumer: "one", CurrentEvent: &goethepb.Event{Id: ids[1]}},
-		"open another one":       {Topic: topic, Consumer: "two"},
+		"was not sent":           {Topic: topic, Consumer: "one", CurrentEvent: &goethepb.Event{Id: ids[1]}},
+		"open another stream":    {Topic: topic, Consumer: "two"},
 	} {
 		stream, err := c.open(within(t), "one", "t", "")
 		if err == nil {

@@ -91,7 +91,7 @@ func TestErrors(t *testing.T) {
 		{"not offered", service(t, "peers.test.", zone{{"_gesta-peer._tcp.peers.test.", typeSRV}: {srv(0, ".")}}).Seeds, errs.NotFound, "no peer"},
 		{"server in trouble", host(t, "peers.test.:7090", zone{{"peers.test.", typeA}: nil, {"peers.test.", typeAAAA}: nil}).Seeds, errs.Unavailable, "name servers"},
 		{"server away", silent.Seeds, errs.Unavailable, "name servers"},
-		{"too many", many, errs.Invalid, "101 addresses, more than 100"},
+		{"too many", many, errs.Invalid, "101 addresses, exceeding the limit of 100"},
 	} {
 		got, err := c.seeds(t.Context())
 		if got != nil || errs.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.says) {

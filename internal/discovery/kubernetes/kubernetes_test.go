@@ -153,14 +153,14 @@ func TestRefusals(t *testing.T) {
 		code    errs.Code
 		says    []string
 	}{
-		{"no right", "", status(403, `pods is forbidden: User "system:serviceaccount:prod:default" cannot list resource "pods"`), errs.Forbidden, []string{"verb list on pods", "serviceaccount:prod:default"}},
+		{"no right", "", status(403, `pods is forbidden: User "system:serviceaccount:prod:default" cannot list resource "pods"`), errs.Forbidden, []string{"list verb on pods", "serviceaccount:prod:default"}},
 		{"busy", "", status(429, "too many requests"), errs.Unavailable, []string{"too many requests"}},
-		{"in trouble", "", status(500, "etcdserver: request timed out"), errs.Unavailable, []string{"cannot answer now", "etcdserver"}},
+		{"in trouble", "", status(500, "etcdserver: request timed out"), errs.Unavailable, []string{"temporarily unavailable", "etcdserver"}},
 		{"another server", "", http.NotFound, errs.Unavailable, []string{"not the Kubernetes API", "KUBERNETES_SERVICE_HOST"}},
-		{"a page", "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }, errs.Unavailable, []string{"no list of pods"}},
+		{"a page", "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }, errs.Unavailable, []string{"not a PodList"}},
 		{"a redirect", "", http.RedirectHandler("https://127.0.0.1:1/", http.StatusFound).ServeHTTP, errs.Unavailable, []string{"not the Kubernetes API"}},
 		{"nobody", "", list(), errs.NotFound, []string{"namespace prod", "app=gesta"}},
-		{"nobody yet", "", list(described("gesta-0", "", "Pending", "False")), errs.NotFound, []string{"1 pods without an address"}},
+		{"nobody yet", "", list(described("gesta-0", "", "Pending", "False")), errs.NotFound, []string{"1 matching pods have no address"}},
 		{"no such port", ",port=raft", list(described("gesta-0", "10.1.0.1", "Running", "True")), errs.Invalid, []string{`"raft"`, "gesta-0"}},
 		{"a crowd", "", list(crowd...), errs.Invalid, []string{"more than 100"}},
 		{"cut short", "", func(w http.ResponseWriter, _ *http.Request) {
@@ -196,13 +196,13 @@ func TestSurroundings(t *testing.T) {
 		code  errs.Code
 		says  string
 	}{
-		{"not in a pod", func(t *testing.T, _ *api) { t.Setenv("KUBERNETES_SERVICE_HOST", "") }, errs.Invalid, "does not run in a pod"},
+		{"not in a pod", func(t *testing.T, _ *api) { t.Setenv("KUBERNETES_SERVICE_HOST", "") }, errs.Invalid, "outside a pod"},
 		{"no token", func(t *testing.T, a *api) { a.remove("token") }, errs.Invalid, "automountServiceAccountToken"},
 		{"no namespace", func(t *testing.T, a *api) { a.remove("namespace") }, errs.Invalid, "namespace"},
 		{"empty token", func(t *testing.T, a *api) { a.write("token", "") }, errs.Unavailable, "is empty"},
 		{"no authority", func(t *testing.T, a *api) { a.write("ca.crt", "none") }, errs.Invalid, "holds no certificate"},
 		{"nobody listens", func(t *testing.T, a *api) { a.server.Close() }, errs.Unavailable, "does not answer"},
-		{"another authority", func(t *testing.T, a *api) { a.write("ca.crt", strangersCertificate(t)) }, errs.Unavailable, "not the Kubernetes API that the service account trusts"},
+		{"another authority", func(t *testing.T, a *api) { a.write("ca.crt", strangersCertificate(t)) }, errs.Unavailable, "cannot verify the Kubernetes API"},
 		{"no host", func(t *testing.T, _ *api) { t.Setenv("KUBERNETES_SERVICE_HOST", "a b") }, errs.Invalid, "KUBERNETES_SERVICE_HOST"},
 		{"no TLS", func(t *testing.T, _ *api) { t.Setenv("KUBERNETES_SERVICE_PORT", plainServer(t)) }, errs.Unavailable, "check KUBERNETES_SERVICE_HOST"},
 	} {

@@ -10,7 +10,7 @@ func TestABodyThatIsNoObject(t *testing.T) {
 	f := open(t)
 	for body, what := range map[string]string{`[]`: "array", `"a"`: "string", `1`: "number", `true`: "bool"} {
 		p := wantProblem(t, f.do("PUT", "/v1/topics/a", body, "Content-Type", typeJSON), 400, "invalid", "body")
-		if want := "it is a JSON " + what + ", and must be an object"; !strings.Contains(p.Detail, want) {
+		if want := "expected a JSON object, got " + what; !strings.Contains(p.Detail, want) {
 			t.Errorf("%s: %s, want %s", body, p.Detail, want)
 		}
 	}

@@ -332,7 +332,7 @@ func TestFieldsAreListed(t *testing.T) {
 	f := open(t)
 	for _, c := range [][3]string{
 		{"/v1/streams/a/k/events", `{"type":"T"}`, "there are command_id, events, expectation, no_create"},
-		{"/v1/streams/a/k/events", `[{"type":"T"}]`, "with some of command_id, events, expectation, no_create"},
+		{"/v1/streams/a/k/events", `[{"type":"T"}]`, "allowed fields: command_id, events, expectation, no_create"},
 		{"/v1/topics/a/events", `{"events":[{"eventType":"T"}]}`, "there are content_type, data, data_base64, id, "},
 		{"/v1/commits", `{"events":[]}`, "there are command_id, no_create, streams"},
 	} {

@@ -156,7 +156,7 @@ func TestAnotherIncarnationGetsNothing(t *testing.T) {
 		t.Error("messages for another incarnation were delivered")
 	}
 	testkit.Eventually(t, "several attempts", func() bool { return a.peer(2).Dropped >= 2 })
-	if n := c.logs.count("a node was refused"); n != 1 {
+	if n := c.logs.count("rejected a peer"); n != 1 {
 		t.Errorf("logged %d times", n)
 	}
 	if n := a.logs.count("cannot be reached"); n != 1 {
@@ -181,7 +181,7 @@ func TestMisdirectedMessagesAreDropped(t *testing.T) {
 	if b.h.got[1][0].GetCommit() != 3 {
 		t.Error("the wrong one was delivered")
 	}
-	if n := b.logs.count("messages for another replica"); n != 1 {
+	if n := b.logs.count("messages addressed to another replica"); n != 1 {
 		t.Errorf("logged %d times", n)
 	}
 }

@@ -112,7 +112,7 @@ func TestAMemberSecedes(t *testing.T) {
 	old.SetPeers([]uint64{2})
 	made.SetPeers([]uint64{1})
 	testkit.Eventually(t, "the old one knows", func() bool { return old.Seceded(2) })
-	testkit.Eventually(t, "the new one has been refused as well", func() bool { return made.logs.count("trying again") > 0 })
+	testkit.Eventually(t, "the new one has been refused as well", func() bool { return made.logs.count("retrying") > 0 })
 	if made.Seceded(1) || old.Seceded(3) {
 		t.Error("the wrong one seceded")
 	}

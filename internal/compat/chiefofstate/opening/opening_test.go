@@ -128,7 +128,7 @@ func TestDoorsWaitForTheJournal(t *testing.T) {
 	j.set(true, nil)
 	waits(t, n, "gesta import-journal")
 	write(t, n, marks, began)
-	waits(t, n, "has begun and not ended")
+	waits(t, n, "import is incomplete")
 	write(t, n, chiefofstate.Topic, "bank.Opened")
 	write(t, n, marks, ended)
 	opens(t, n, d)

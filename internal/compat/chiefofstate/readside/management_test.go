@@ -54,7 +54,7 @@ func TestManagementEnds(t *testing.T) {
 		"pause": func() error { _, err := m.PauseReadSide(ctx, &cospb.PauseReadSideRequest{ReadSideId: "a"}); return err },
 		"skip":  func() error { _, err := m.SkipOffset(ctx, &cospb.SkipOffsetRequest{ReadSideId: "a"}); return err },
 	} {
-		if s := status.Convert(call()); s.Code() != codes.Internal || !strings.HasPrefix(s.Message(), "the cluster did not answer in time") {
+		if s := status.Convert(call()); s.Code() != codes.Internal || !strings.HasPrefix(s.Message(), "timed out waiting for the cluster") {
 			t.Errorf("%s ended with %v", name, s)
 		}
 	}
