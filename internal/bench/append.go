@@ -71,10 +71,10 @@ func (c *AppendConfig) fill() error {
 		}
 	}
 	if c.Duration < 0 {
-		return invalid("duration must be above zero, not %v", c.Duration)
+		return invalid("duration must be positive, not %v", c.Duration)
 	}
 	if c.Expect && c.Streams < c.Concurrency {
-		return invalid("with expectations each caller owns its streams: %d streams are too few for %d callers", c.Streams, c.Concurrency)
+		return invalid("expected revisions require at least one stream per caller: got %d streams for %d callers", c.Streams, c.Concurrency)
 	}
 	if c.Concurrency >= 1<<(64-workerShift) {
 		return invalid("concurrency must be below %d", 1<<(64-workerShift))

@@ -99,7 +99,7 @@ func placeOf(d *client.Delivery, most int) (int, error) {
 	stream, err := strconv.Atoi(strings.TrimPrefix(d.Key, "stream-"))
 	place := stream*consumeEvents + int(d.Revision) - 1
 	if err == nil && (place < 0 || place >= most) {
-		err = invalid("stream %s has an event %d", d.Key, d.Revision)
+		err = invalid("stream %s has unexpected revision %d", d.Key, d.Revision)
 	}
 	return place, err
 }

@@ -39,7 +39,7 @@ func Disk(ctx context.Context, cfg DiskConfig) (DiskResult, error) {
 	cfg.FileBytes = or(cfg.FileBytes, 64*mib)
 	cfg.Duration = or(cfg.Duration, 3*time.Second)
 	if cfg.FileBytes < chunk || cfg.FileBytes%chunk != 0 {
-		return DiskResult{}, invalid("the file must be a multiple of 1 MiB, not %d bytes", cfg.FileBytes)
+		return DiskResult{}, invalid("the file size must be a multiple of 1 MiB, not %d bytes", cfg.FileBytes)
 	}
 	p := &probe{fs: vfs.OS(), name: filepath.Join(cfg.Dir, fmt.Sprintf(".gesta-bench-disk-%d", os.Getpid())), size: cfg.FileBytes}
 	defer p.fs.Remove(p.name) // removed already when all went well

@@ -28,7 +28,7 @@ const (
 	Measuring Phase = "measuring"
 	Verifying Phase = "verifying"
 	Rewriting Phase = "rewriting files"
-	Shrinking Phase = "waiting until nothing more goes"
+	Shrinking Phase = "waiting for compaction"
 )
 
 // Progress is told about four times a second, from a goroutine of its own.

@@ -111,7 +111,7 @@ func wholeCluster(ctx context.Context, c *client.Client) (leader string, err err
 			return leader, nil
 		}
 		if err := wait(ctx, 50*time.Millisecond); err != nil {
-			return "", invalid("the cluster has not all of its nodes ready within %v", failoverPatience)
+			return "", invalid("not all nodes became ready within %v", failoverPatience)
 		}
 	}
 }

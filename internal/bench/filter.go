@@ -142,7 +142,7 @@ func (f *filtering) read(ctx context.Context, p *PartRead, times int, scope clie
 			return 0, err
 		}
 		if events == 0 {
-			return 0, invalid("a read found nothing of what was written")
+			return 0, invalid("a read returned none of the written events")
 		}
 		took = append(took, time.Since(began).Seconds())
 		p.Events, p.Bytes = events, bytes

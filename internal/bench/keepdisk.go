@@ -66,10 +66,10 @@ func KeepDisk(ctx context.Context, cfg KeepDiskConfig) (res KeepDiskResult, err 
 	cfg.Updates, cfg.Size, cfg.keys = or(cfg.Updates, 10_000_000), or(cfg.Size, 100), or(cfg.keys, 10_000)
 	cfg.rounds, cfg.patience = or(cfg.rounds, 5), or(cfg.patience, 5*time.Minute)
 	if cfg.MiB < leastRewritten && cfg.settings == nil {
-		return res, invalid("a log of %d MiB has too few segments to be measured: let it have %d at least", cfg.MiB, leastRewritten)
+		return res, invalid("a log of %d MiB has too few segments to measure; use at least %d MiB", cfg.MiB, leastRewritten)
 	}
 	if cfg.Dir, err = os.MkdirTemp(cfg.Dir, ".gesta-bench-keep-"); err != nil {
-		return res, invalid("the folder cannot be used: %v", err)
+		return res, invalid("cannot create the benchmark directory: %v", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(cfg.Dir)) }()
 	rewritten, err := rewriting(ctx, &cfg, &res)
@@ -115,7 +115,7 @@ func (o *own) fill(ctx context.Context, topic string, events uint64, size, strea
 		return nil, err
 	}
 	if first := g.first.Load(); first != nil {
-		return nil, fmt.Errorf("%d appends failed, the first with: %w", g.failed.Load(), *first)
+		return nil, fmt.Errorf("%d appends failed; first error: %w", g.failed.Load(), *first)
 	}
 	return g, nil
 }

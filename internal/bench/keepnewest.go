@@ -52,7 +52,7 @@ func (o *own) shrink(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResu
 			return err
 		}
 		if t.Keep == nil || len(t.Keep.Shards) != 1 {
-			return errors.New("the node does not say what its log takes")
+			return errors.New("the node did not report its log size")
 		}
 		if now := t.Keep.Shards[0].Bytes; now != res.Left {
 			res.Left, since = now, time.Now()

@@ -46,7 +46,7 @@ func (c *LoadConfig) fill() error {
 		}
 	}
 	if c.Duration < 0 {
-		return invalid("duration must be above zero, not %v", c.Duration)
+		return invalid("duration must be positive, not %v", c.Duration)
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (l *loading) drive(ctx context.Context) error {
 	return nil
 }
 
-var errOver = errors.New("the measured time is over")
+var errOver = errors.New("the measurement period has ended")
 
 // one loads a stream.
 func (l *loading) one(ctx context.Context, i int) error {
@@ -197,7 +197,7 @@ func (l *loading) one(ctx context.Context, i int) error {
 			return err
 		}
 		if e.Revision != revision {
-			return fmt.Errorf("stream %s has revision %d where %d belongs", l.cfg.key(i), e.Revision, revision)
+			return fmt.Errorf("stream %s returned revision %d, expected %d", l.cfg.key(i), e.Revision, revision)
 		}
 	}
 	l.hist.record(time.Since(began))

@@ -135,7 +135,7 @@ func (f *followers) follow(ctx context.Context, addr string) error {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("a follower got %s", resp.Status)
+		return fmt.Errorf("SSE request failed: %s", resp.Status)
 	}
 	lines, live := bufio.NewReaderSize(resp.Body, 512), false
 	for {
@@ -201,7 +201,7 @@ func usageOf(ctx context.Context, addr string) (u usage, err error) {
 		}
 	}
 	if u.memory == 0 {
-		return u, invalid("%s tells no process_resident_memory_bytes: is it Gesta's HTTP address, on Linux?", addr)
+		return u, invalid("%s does not export process_resident_memory_bytes; use the HTTP address of a Gesta node that runs on Linux", addr)
 	}
 	return u, nil
 }

@@ -136,7 +136,7 @@ func (w *worker) answered(ctx context.Context, f flight, res client.Result, err 
 	}
 	w.run.fail(err)
 	if w.row++; w.row >= failuresInARow {
-		return fmt.Errorf("%d appends in a row failed: %w", w.row, err)
+		return fmt.Errorf("%d consecutive appends failed: %w", w.row, err)
 	}
 	if w.known == nil {
 		return nil

@@ -80,7 +80,7 @@ func (c *Core) Attach(h *Hello) (*Attachment, error) {
 		c.reseat(k)
 	}
 	c.atts = append(c.atts, a)
-	c.cfg.Logger.Info("a handler attached", "service", h.Service, "build", h.Build, "process", a.name, "kinds", len(h.Kinds))
+	c.cfg.Logger.Info("handler attached", "service", h.Service, "build", h.Build, "process", a.name, "kinds", len(h.Kinds))
 	c.attachments()
 	return a, nil
 }
@@ -129,11 +129,11 @@ func (c *Core) Drain(a *Attachment, reason string) {
 		return
 	}
 	if reason == "" {
-		reason = "it asked for it"
+		reason = "requested by the handler"
 	}
 	a.draining = true
 	defer c.attachments()
-	c.cfg.Logger.Info("a handler drains", "process", a.name, "reason", reason)
+	c.cfg.Logger.Info("draining handler", "process", a.name, "reason", reason)
 	c.unseat(a)
 	a.frame.Drain = reason // behind the last task
 	c.touch(a)
@@ -195,7 +195,7 @@ func (c *Core) Detach(a *Attachment, reason string) {
 		s.kind.attached--
 		c.forgetKind(s.kind)
 	}
-	c.cfg.Logger.Info("a handler left", "process", a.name, "reason", reason, "tasks", len(tasks))
+	c.cfg.Logger.Info("handler detached", "process", a.name, "reason", reason, "tasks", len(tasks))
 	c.attachments()
 }
 
@@ -216,7 +216,7 @@ func (c *Core) Displace(kind, service string) {
 
 // ErrServed refuses a service a kind that another one serves.
 func ErrServed(kind, by, other string) error {
-	return errs.New(errs.Exists, "the kind %s is served by the service %s, and cannot be by %s as well: stop that one first, or give the kind another name", kind, by, other).With("kind", kind).With("service", by)
+	return errs.New(errs.Exists, "entity kind %s is already served by service %s, so service %s cannot attach; stop the first service, or rename the kind", kind, by, other).With("kind", kind).With("service", by)
 }
 
 // inOrder gives a handler's tasks in the order in which they were sent.

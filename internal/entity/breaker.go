@@ -42,7 +42,7 @@ func (c *Core) failed(s *seat, e *entity) {
 		e.trouble = &trouble{}
 	}
 	if e.trouble.fail(c.now) && e.trouble.failures == breakAfter {
-		c.warn(e.kind, "an entity is held back: its commands fail at once until a task of it is answered", "key", e.key, "process", s.att.name, "failures", e.trouble.failures)
+		c.warn(e.kind, "entity circuit breaker opened; its commands fail immediately until one of its tasks succeeds", "key", e.key, "process", s.att.name, "failures", e.trouble.failures)
 	}
 	if s.failures == 0 {
 		s.row = c.id()
@@ -69,7 +69,7 @@ func (c *Core) heldBack(e *entity, s *seat) error {
 
 func errOpen(b *breaker, what string, args ...any) error {
 	args = append(args, b.failures, b.openTo.UTC().Format(time.RFC3339))
-	return errs.New(errs.Unavailable, "the circuit breaker of "+what+" is open, because its last %d tasks failed; nothing was decided: it is tried again at %s", args...).With("reason", "circuit_breaker")
+	return errs.New(errs.Unavailable, "the circuit breaker for "+what+" is open after %d consecutive task failures; the command was not executed; retry after %s", args...).With("reason", "circuit_breaker")
 }
 
 // isOpen reports whether nothing may be sent to a seat. When the time is over one task is tried; until it is answered the breaker is
@@ -91,9 +91,9 @@ func (c *Core) tellBreaker(s *seat, open bool) {
 	}
 	s.open = open
 	if open {
-		c.cfg.Logger.Error("a circuit breaker is open: commands fail at once until the handler does better", "kind", s.kind.name, "process", s.att.name, "failures", s.failures, "until", s.openTo)
+		c.cfg.Logger.Error("circuit breaker opened; commands fail immediately until the handler recovers", "kind", s.kind.name, "process", s.att.name, "failures", s.failures, "until", s.openTo)
 	} else {
-		c.cfg.Logger.Info("a circuit breaker is closed again", "kind", s.kind.name, "process", s.att.name)
+		c.cfg.Logger.Info("circuit breaker closed", "kind", s.kind.name, "process", s.att.name)
 	}
 	if told := c.cfg.Listener.Breaker; told != nil {
 		told(s.kind.name, open)

@@ -241,7 +241,7 @@ func (c *Core) Execute(call *Call) {
 		e = c.newEntity(k, call.Key)
 	}
 	if e.count >= k.entityQueue() {
-		c.answer(call, errs.New(errs.Busy, "%d commands wait for entity %s/%s; nothing was decided: try again later", e.count, k.name, e.key).With("limit", "entity_queue"))
+		c.answer(call, errs.New(errs.Busy, "%d commands are queued for entity %s/%s; the command was not executed; retry later", e.count, k.name, e.key).With("limit", "entity_queue"))
 		return
 	}
 	cmd := &command{call: call, e: e}
@@ -275,14 +275,14 @@ func (c *Core) join(first, cmd *command) {
 }
 
 func errSameID(id string) error {
-	return errs.New(errs.Invalid, "the command id %q was used before for other content: use a new id for a new command, and send a retry unchanged", id).With("field", "id")
+	return errs.New(errs.Invalid, "command ID %q was already used with different content; use a new ID for a new command, and send retries unchanged", id).With("field", "id")
 }
 
 // admit refuses what cannot be decided, before anything is kept of it.
 func (c *Core) admit(k *kind, call *Call) error {
 	switch {
 	case k.queued >= k.queue():
-		return errs.New(errs.Busy, "%d commands of kind %s wait; nothing was decided: try again later", k.queued, k.name).With("limit", "queue")
+		return errs.New(errs.Busy, "%d commands are queued for entity kind %s; the command was not executed; retry later", k.queued, k.name).With("limit", "queue")
 	case call.Command == "" || len(k.seats) == 0 || k.takes(call.Command):
 		return nil
 	}

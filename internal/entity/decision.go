@@ -82,7 +82,7 @@ func (c *Core) prepare(s *seat, e *entity, cmd *command, d *Decision, w *write) 
 		return c.errIncomplete()
 	}
 	if w.commit.Bytes > c.cfg.Limits.CommitBytes {
-		return errs.New(errs.TooLarge, "the decision takes %d bytes with its reply and state; the limit commit_bytes is %d", w.commit.Bytes, c.cfg.Limits.CommitBytes).With("limit", "commit_bytes")
+		return errs.New(errs.TooLarge, "the decision is %d bytes including its reply and state, which exceeds commit_bytes (%d)", w.commit.Bytes, c.cfg.Limits.CommitBytes).With("limit", "commit_bytes")
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (c *Core) misnamed(s *seat, e *entity, is *event.State) {
 		return
 	}
 	s.misnamed = true
-	c.fault(s, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the state is %.80q version %d, and the handler said that it writes %q version %d: it is not kept, and loading reads all events; let both be the same", is.Type, is.Version, s.conf.State, s.conf.Version)})
+	c.fault(s, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the state is %.80q version %d, but the handler declared %q version %d; no snapshot is stored, so loading replays all events; return the declared type and version", is.Type, is.Version, s.conf.State, s.conf.Version)})
 }
 
 // checkSnapshot drops a state that is too large to be carried or kept. The decision holds without it, and loading takes longer.
@@ -152,13 +152,13 @@ func (c *Core) checkSnapshot(e *entity, d *Decision) {
 	d.State = nil
 	e.carriedAt = e.revision + uint64(len(d.Events)) // as above
 	c.count(e.kind, "state")
-	c.warn(e.kind, "an entity's state is not kept, and loading reads all events: make it smaller", "key", e.key, "revision", e.carriedAt, "error", err)
+	c.warn(e.kind, "entity snapshot not stored, so loading replays all events; reduce the size of the state", "key", e.key, "revision", e.carriedAt, "error", err)
 }
 
 // checkDecision holds a decision against the limits. A state that the caller has not asked for is not a part of it.
 func (c *Core) checkDecision(d *Decision, wantsState bool) error {
 	if d.Actions > 0 {
-		return errs.New(errs.Unsupported, "the decision has actions, which this version does not perform; nothing was written: upgrade, or decide without").With("field", "actions")
+		return errs.New(errs.Unsupported, "the decision contains actions, which this version does not support; nothing was written; upgrade Gesta, or remove the actions").With("field", "actions")
 	}
 	if d.Reply != nil {
 		if err := event.CheckPayload("reply", d.Reply, "reply_bytes", c.cfg.Limits.ReplyBytes); err != nil {
@@ -189,6 +189,6 @@ func badDecision(err error) error {
 		return e
 	}
 	told := *e
-	told.Code, told.Message = errs.Internal, "the handler's decision is not valid: "+e.Message
+	told.Code, told.Message = errs.Internal, "the handler returned an invalid decision: "+e.Message
 	return told.With("reason", "handler_fault")
 }

@@ -341,7 +341,7 @@ func (d *Dispatcher) confirm(qs []*Confirm) {
 
 // halt answers all that waits: what was being stored may have been written.
 func (d *Dispatcher) halt() {
-	why := errs.New(errs.Unavailable, "the node stops; nothing was decided: try again, or another node").With("reason", "draining")
+	why := errs.New(errs.Unavailable, "the node is shutting down; the command was not executed; retry, or use another node").With("reason", "draining")
 	d.mu.Lock()
 	d.stopped = why
 	in := d.inbox

@@ -21,7 +21,7 @@ func (c *Core) fault(s *seat, f Fault) {
 		a.frame.Faults = append(a.frame.Faults, f)
 		c.touch(a)
 	}
-	c.warn(s.kind, "a handler's result is wrong", "process", a.name, "key", f.Key, "task", f.TaskID, "error", f.Err)
+	c.warn(s.kind, "handler returned an invalid result", "process", a.name, "key", f.Key, "task", f.TaskID, "error", f.Err)
 	c.count(s.kind, "result")
 }
 
@@ -49,13 +49,13 @@ func (c *Core) warn(k *kind, text string, args ...any) {
 
 func (c *Core) tellLeftOut(k *kind) {
 	if left := k.lines.n - mostLines; left > 0 {
-		c.cfg.Logger.Warn("more faults of a kind's handlers were not logged one by one", "kind", k.name, "left_out", left, "since", k.lines.since)
+		c.cfg.Logger.Warn("suppressed further handler fault messages", "kind", k.name, "left_out", left, "since", k.lines.since)
 	}
 	k.lines.n = 0
 }
 
 func (c *Core) tellFault(e *entity, err error) {
-	c.warn(e.kind, "a handler failed", "key", e.key, "error", err)
+	c.warn(e.kind, "handler failed", "key", e.key, "error", err)
 	c.count(e.kind, "failure")
 }
 

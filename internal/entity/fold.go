@@ -38,7 +38,7 @@ type fold struct {
 func (c *Core) Fold(call *Call, at uint64) {
 	k := c.kind(call.Kind)
 	if k.queued >= k.queue() {
-		c.answer(call, errs.New(errs.Busy, "%d commands of kind %s wait: try again later", k.queued, k.name).With("limit", "queue"))
+		c.answer(call, errs.New(errs.Busy, "%d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
 		return
 	}
 	f := &fold{call: call, kind: k, at: at, all: call.FromEvents}
@@ -145,7 +145,7 @@ func (c *Core) foldLoaded(l *Loading) {
 	case unverified:
 		c.verify(f, got)
 	case got.Revision < f.at:
-		c.endFold(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d yet; its newest is %d", f.kind.name, f.call.Key, f.at, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
+		c.endFold(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d; its current revision is %d", f.kind.name, f.call.Key, f.at, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
 	case got.Deleted:
 		c.endFold(f, nil, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", f.kind.name, f.call.Key, got.Base).With("revision", strconv.FormatUint(got.Base, 10)))
 	case l.task == 0 && len(got.Events) == 0 && l.seat.conf.writes(got.Carried):
@@ -190,8 +190,8 @@ func (c *Core) foldResult(t *inHand, r *Result) {
 	case r.Failed:
 		c.endFold(f, nil, errFailed(r))
 	case r.Missing || r.State == nil:
-		c.fault(t.seat, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the result brings no state, and one was asked for")})
-		c.endFold(f, nil, errs.New(errs.Internal, "the handler's result brings no state").With("reason", "handler_fault"))
+		c.fault(t.seat, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the result does not include the requested state")})
+		c.endFold(f, nil, errs.New(errs.Internal, "the handler's result does not include the requested state").With("reason", "handler_fault"))
 	default:
 		c.succeeded(t.seat)
 		o := f.call.Outcome

@@ -55,7 +55,7 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 		}
 		return &Attached{d: d, a: r.a, Name: r.a.name}, nil
 	case <-d.ctx.Done():
-		return nil, errs.New(errs.Unavailable, "the node stops: attach again, or to another node").With("reason", "draining")
+		return nil, errs.New(errs.Unavailable, "the node is shutting down; attach again, or use another node").With("reason", "draining")
 	}
 }
 
@@ -114,7 +114,7 @@ func (c *Core) Halt(why error) {
 	for cmd := c.pending.first; cmd != nil; cmd = cmd.after {
 		err := why
 		if cmd.phase == settled && cmd.write != nil || cmd.phase == inTask {
-			err = errs.New(errs.UnknownOutcome, "the node stopped while the command was being executed; it may have been written: retry with the same id")
+			err = errs.New(errs.UnknownOutcome, "the node stopped while the command was executing; it may have been committed; retry with the same ID")
 		}
 		for _, call := range append(slices.Clip(cmd.twins), cmd.call) {
 			if call != cmd.call || !cmd.told {

@@ -111,10 +111,10 @@ func (k *KindConfig) Ignores(recorded []byte) bool {
 // not spoken.
 func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 	if m == nil {
-		return nil, bad("hello", "is missing: a handler's first frame says who it is")
+		return nil, bad("hello", "is missing; a handler's first frame must be a hello")
 	}
 	if m.Protocol == 0 {
-		return nil, bad("hello.protocol", "is 0: say which version of the protocol the handler speaks, for instance 1")
+		return nil, bad("hello.protocol", "is 0; set it to the handler's protocol version, for example 1")
 	}
 	h := &Hello{Service: m.Service, Build: m.Build, Process: m.Process}
 	if err := event.CheckTopic(m.Service); err != nil {
@@ -122,11 +122,11 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 	}
 	switch {
 	case len(m.Build) > longestText:
-		return nil, bad("hello.build", "has %d bytes; at most %d", len(m.Build), longestText)
+		return nil, bad("hello.build", "is %d bytes; the maximum is %d", len(m.Build), longestText)
 	case len(m.Process) > longestText:
-		return nil, bad("hello.process", "has %d bytes; at most %d", len(m.Process), longestText)
+		return nil, bad("hello.process", "is %d bytes; the maximum is %d", len(m.Process), longestText)
 	case len(m.Descriptors) > mostDescriptors:
-		return nil, errs.New(errs.TooLarge, "hello.descriptors has %d bytes; at most %d", len(m.Descriptors), int(mostDescriptors)).With("field", "hello.descriptors")
+		return nil, errs.New(errs.TooLarge, "hello.descriptors is %d bytes; the maximum is %d", len(m.Descriptors), int(mostDescriptors)).With("field", "hello.descriptors")
 	case len(m.Kinds) == 0 || len(m.Kinds) > mostKinds:
 		return nil, bad("hello.kinds", "has %d kinds; it must have 1 to %d", len(m.Kinds), mostKinds)
 	}
@@ -143,7 +143,7 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 			return nil, err
 		}
 		if slices.ContainsFunc(h.Kinds, func(o KindConfig) bool { return o.Name == c.Name }) {
-			return nil, bad("hello.kinds", "has %q twice", c.Name)
+			return nil, bad("hello.kinds", "contains duplicate kind %q", c.Name)
 		}
 		c.Schema = types
 		h.Kinds = append(h.Kinds, *c)
@@ -159,12 +159,12 @@ func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 		NewLife: m.NewLife, CheckReplay: m.CheckReplay, Every: defaultEvery}
 	k.States = event.States{Type: k.State, Versions: append([]uint32{k.Version}, m.GetState().GetReads()...)}
 	if len(k.State) > longestText || len(k.States.Versions) > mostNames+1 || k.State == event.Tombstone {
-		return nil, bad(field+".state", "is too long, or named as a tombstone")
+		return nil, bad(field+".state", "is too long, or uses the reserved tombstone type")
 	}
 	switch p := m.GetSnapshots().GetPolicy().(type) {
 	case *gestav1.SnapshotPolicy_Every:
 		if k.Every = uint64(p.Every); p.Every == 0 {
-			return nil, bad(field+".snapshots.every", "is 0: say 1 or more, or never")
+			return nil, bad(field+".snapshots.every", "is 0; use 1 or more, or the policy never")
 		}
 	case *gestav1.SnapshotPolicy_Never:
 		if p.Never {
@@ -179,14 +179,14 @@ func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 
 func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 	if len(m.Commands) > mostNames || len(m.Events) > mostNames {
-		return bad(field, "has %d commands and %d events; at most %d of each", len(m.Commands), len(m.Events), mostNames)
+		return bad(field, "has %d commands and %d events; the maximum is %d of each", len(m.Commands), len(m.Events), mostNames)
 	}
 	for _, c := range m.Commands {
 		if k.Commands == nil {
 			k.Commands = map[string]CommandType{}
 		}
 		if _, twice := k.Commands[c.GetName()]; twice || c.GetName() == "" || len(c.GetName()) > longestText {
-			return bad(field+".commands", "has %.80q twice, or a name that is empty or too long", c.GetName())
+			return bad(field+".commands", "contains %.80q, which is duplicated, empty or too long", c.GetName())
 		}
 		k.Commands[c.Name] = CommandType{Type: c.Type, ReplyType: c.ReplyType}
 	}
@@ -195,7 +195,7 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 			k.Events = map[string]EventType{}
 		}
 		if _, twice := k.Events[e.GetName()]; twice || e.GetName() == "" || len(e.GetName()) > longestText || len(e.GetVersions()) > mostNames {
-			return bad(field+".events", "has %.80q twice, or a name that is empty or too long", e.GetName())
+			return bad(field+".events", "contains %.80q, which is duplicated, empty or too long", e.GetName())
 		}
 		t := EventType{Versions: e.Versions, Type: e.Type}
 		if len(t.Versions) == 0 {
@@ -208,17 +208,17 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 
 func (k *KindConfig) readIgnored(ignored []*gestav1.EventType, field string) error {
 	if len(ignored) > mostNames {
-		return bad(field, "has %d events; at most %d", len(ignored), mostNames)
+		return bad(field, "has %d events; the maximum is %d", len(ignored), mostNames)
 	}
 	for _, e := range ignored {
 		if _, twice := k.Ignored[e.GetName()]; twice || e.GetName() == "" || len(e.GetName()) > longestText || len(e.GetVersions()) > mostNames {
-			return bad(field, "has %.80q twice, or a name that is empty or too long", e.GetName())
+			return bad(field, "contains %.80q, which is duplicated, empty or too long", e.GetName())
 		}
 		if strings.HasPrefix(e.Name, "gesta.") {
-			return bad(field, "has %.80q: events whose types begin with gesta. are the server's, and cannot be ignored", e.Name)
+			return bad(field, "contains %.80q; event types with the prefix gesta. are reserved and cannot be ignored", e.Name)
 		}
 		if t, both := k.Events[e.Name]; both && slices.ContainsFunc(e.Versions, func(v uint32) bool { return slices.Contains(t.Versions, v) }) {
-			return bad(field, "has %.80q, which the kind also reads: name in ignored only versions that are not in events", e.Name)
+			return bad(field, "contains %.80q, which is also in events; a version cannot be both read and ignored", e.Name)
 		}
 		if k.Ignored == nil {
 			k.Ignored = map[string][]uint32{}
@@ -237,7 +237,7 @@ func (k *KindConfig) readBounds(m *gestav1.EntityKind, field string) (err error)
 	}
 	if m.Timeout != nil {
 		if k.Timeout = m.Timeout.AsDuration(); k.Timeout <= 0 || k.Timeout > longestTimeout {
-			return bad(field+".timeout", "is %v; it must be more than 0 and at most %v", k.Timeout, longestTimeout)
+			return bad(field+".timeout", "is %v; it must be greater than 0 and at most %v", k.Timeout, longestTimeout)
 		}
 	}
 	if k.Concurrency, err = between(field+".concurrency", m.Concurrency, defaultConcurrency, mostQueue); err != nil {
@@ -255,7 +255,7 @@ func between(field string, v uint32, byDefault, most int) (int, error) {
 		return byDefault, nil
 	}
 	if int64(v) > int64(most) {
-		return 0, bad(field, "is %d; at most %d", v, most)
+		return 0, bad(field, "is %d; the maximum is %d", v, most)
 	}
 	return int(v), nil
 }

@@ -66,7 +66,7 @@ func errFailed(r *Result) error {
 		return e
 	}
 	if r.Away {
-		return errs.New(errs.Unavailable, "%.500s; nothing was written: try again later", r.Failure).With("reason", "handler_away")
+		return errs.New(errs.Unavailable, "%.500s; nothing was written; retry later", r.Failure).With("reason", "handler_away")
 	}
 	return errs.New(errs.Internal, "the handler failed: %.500s", r.Failure).With("reason", "handler_failed")
 }

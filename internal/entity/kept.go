@@ -19,10 +19,10 @@ func (d *Dispatcher) loadable(k *KindConfig, h *Hello) error {
 	kept := d.cfg.Kept(k.Name)
 	switch {
 	case kept.Newest:
-		return errs.New(errs.Unsupported, "the topic %s keeps just the newest event of each key, and a handler needs all of them, or a state: have the topic keep a state (keep: {state: TYPE/VERSION}) or everything, or give the kind another name", k.Name).
+		return errs.New(errs.Unsupported, "topic %s is compacted to the newest event of each key, but a handler needs all events or a snapshot; retain snapshots (keep: {state: TYPE/VERSION}) or all events, or rename the kind", k.Name).
 			With("kind", k.Name).With("topic", k.Name)
 	case kept.State != "" && !k.States.Has(kept.State, kept.Version):
-		return errs.New(errs.Unsupported, "the topic %s keeps the state %s/%d of its entities instead of the events before it, and build %q of %s does not read that one: have it read version %d of %s, or run a build that does", k.Name, kept.State, kept.Version, h.Build, h.Service, kept.Version, kept.State).
+		return errs.New(errs.Unsupported, "topic %s is compacted to snapshots of type %s/%d, which build %q of %s cannot read; add support for version %d of %s, or run a build that has it", k.Name, kept.State, kept.Version, h.Build, h.Service, kept.Version, kept.State).
 			With("kind", k.Name).With("topic", k.Name)
 	}
 	return nil

@@ -213,26 +213,26 @@ func (c *Core) refusal(cmd *command, s *suspect) error {
 }
 
 func errNamed(cmd *command, losses int, until string) error {
-	return errs.New(errs.Unavailable, "%d processes of the kind %s ended or hung while they had %s in hand, and none has decided about it since; nothing was decided: one such command is tried at %s", losses, cmd.e.kind.name, cmd.call.Command, until).
+	return errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and none has executed it since; the command was not executed; one such command will be allowed at %s", losses, cmd.e.kind.name, cmd.call.Command, until).
 		With("reason", "circuit_breaker")
 }
 
 func errRow(kind, key string, row int, until string) error {
-	return errs.New(errs.Unavailable, "the handler's process ended or hung each of the last %d times that it had %s/%s in hand; nothing was decided: the entity is tried again at %s, or when another build of the handler has replaced this one", row, kind, key, until).
+	return errs.New(errs.Unavailable, "the handler process crashed or hung on the last %d tasks for %s/%s; the command was not executed; the entity is quarantined until %s, or until a different handler build replaces this one", row, kind, key, until).
 		With("reason", "circuit_breaker")
 }
 
 func errSpared(kind, key string) error {
-	return errs.New(errs.Unavailable, "several processes of the kind %s have just ended, and this command for %s/%s may be why: it is kept from the last one; nothing was decided: start more processes, and see in their logs why they ended", kind, kind, key).
+	return errs.New(errs.Unavailable, "several handler processes of entity kind %s just crashed, possibly because of this command for %s/%s; it was not executed, to protect the last process; check the handler logs and start more processes", kind, kind, key).
 		With("reason", "handler_lost").With("kind", kind)
 }
 
 func errLost(kind, key, command string, losses int, until string) error {
-	what := "decided about " + command
+	what := "executing " + command
 	if command == "" {
-		what = "made the state"
+		what = "computing the state"
 	}
-	return errs.New(errs.Internal, "the handler failed: its process ended or hung %d times while it %s of %s/%s; nothing was written: see why in the handler's log; the same is refused until %s, or until another build of the handler has replaced this one", losses, what, kind, key, until).
+	return errs.New(errs.Internal, "the handler failed: its process crashed or hung %d times while %s for %s/%s; nothing was written; check the handler's log; this request is quarantined until %s, or until a different handler build replaces this one", losses, what, kind, key, until).
 		With("reason", "handler_failed").With(Losses, strconv.Itoa(losses))
 }
 
@@ -328,7 +328,7 @@ func (c *Core) lose(t *inHand, b *blame) {
 		}
 	}
 	c.losses.add(t.e.subject(), t.seat.att.hello.Build, c.now, commands...)
-	c.tellFault(t.e, errs.New(errs.Internal, "the process %s ended or hung with it in hand", t.seat.att.name))
+	c.tellFault(t.e, errs.New(errs.Internal, "process %s crashed or hung while the task was in flight", t.seat.att.name))
 }
 
 // loseLoad counts an entity of which a process had a part in hand when it ended.

@@ -30,8 +30,8 @@ func (w *write) whole() bool {
 // errIncomplete refuses a decision whose events would be stored without their states.
 func (c *Core) errIncomplete() error {
 	if c.cfg.EveryState == nil || !c.cfg.EveryState() {
-		return errs.New(errs.Unavailable, "the decision has several events, whose states cannot be stored before all nodes run this version: try again then")
+		return errs.New(errs.Unavailable, "cannot store a state for each event of a multi-event decision until all nodes are upgraded; retry after the upgrade")
 	}
-	return errs.New(errs.TooLarge, "the decision's events and the states after them do not go into one commit; the limit commit_bytes is %d, state_bytes %d",
+	return errs.New(errs.TooLarge, "the decision's events and their states do not fit in one commit (commit_bytes is %d, state_bytes is %d)",
 		c.cfg.Limits.CommitBytes, c.cfg.Limits.StateBytes).With("limit", "commit_bytes")
 }

@@ -31,7 +31,7 @@ func (d *Dispatcher) migrate(l *Loading) error {
 		}
 		made, err := by.For(recorded, &v, conf.takes)
 		if err != nil {
-			return errs.New(errs.Unavailable, "%w; nothing was decided: mend the migration in the schema", err).
+			return errs.New(errs.Unavailable, "%w; the command was not executed; fix the migration in the schema", err).
 				With("reason", "unreadable").With("kind", conf.Name)
 		}
 		l.Got.Events[i] = made

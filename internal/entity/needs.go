@@ -99,19 +99,19 @@ func errNoCommand(k *kind, command string) error {
 			taken[name] = true
 		}
 	}
-	return errs.New(errs.Invalid, "the kind %s takes no command %.80q; it takes %s", k.name, command, some(slices.Sorted(maps.Keys(taken)))).
+	return errs.New(errs.Invalid, "entity kind %s does not support command %.80q; supported commands: %s", k.name, command, some(slices.Sorted(maps.Keys(taken)))).
 		With("field", "command")
 }
 
 // errNoHandler tells why nobody can serve an entity that holds certain events.
 func errNoHandler(k *kind, key string, holds []version) error {
 	if len(k.seats) == 0 {
-		return errs.New(errs.Unavailable, "no handler serves the kind %s; nothing was decided: start a process that attaches for it, see docs/concepts/entities-and-snapshots.md", k.name).With("reason", "no_handler").With("kind", k.name)
+		return errs.New(errs.Unavailable, "no handler is attached for entity kind %s; the command was not executed; start a handler for it (see docs/concepts/entities-and-snapshots.md)", k.name).With("reason", "no_handler").With("kind", k.name)
 	}
 	if len(holds) == 0 {
 		return errSpared(k.name, key)
 	}
 	unreadable := listed(holds)
-	return errs.New(errs.Unavailable, "no attached handler reads all that entity %s/%s holds: %s; nothing was decided: start a process of the build that does, or, if they were written by mistake, name them among the events that the handler of the kind ignores", k.name, key, unreadable).
+	return errs.New(errs.Unavailable, "no attached handler can read all events of entity %s/%s: %s; the command was not executed; start a build that reads them or, if they were written by mistake, add them to the handler's ignored events", k.name, key, unreadable).
 		With("reason", "unreadable").With("kind", k.name).With("unreadable", unreadable)
 }

@@ -17,7 +17,7 @@ func (c *Core) Result(a *Attachment, r *Result) {
 	if t == nil {
 		if !a.gone {
 			c.answeredLate(a, r.TaskID)
-			c.fault(a.seats[0], Fault{TaskID: r.TaskID, Err: errs.New(errs.Invalid, "there is no task %d in hand: it was answered before, was too late, or never was", r.TaskID)})
+			c.fault(a.seats[0], Fault{TaskID: r.TaskID, Err: errs.New(errs.Invalid, "task %d is not in flight: it was already answered, timed out or never existed", r.TaskID)})
 		}
 		return
 	}
@@ -75,7 +75,7 @@ func (c *Core) take(t *inHand, r *Result) {
 		c.wrong(t, "has %d decisions for %d commands", len(r.Decisions), want)
 		return
 	case query && r.State == nil:
-		c.wrong(t, "brings no state, and one was asked for")
+		c.wrong(t, "does not include the requested state")
 		return
 	}
 	e.missing, e.trouble = 0, nil
@@ -115,7 +115,7 @@ func (c *Core) keepSession(t *inHand, r *Result, last *event.State, wrote bool) 
 		c.dropSession(e)
 		c.keep(e, nil)
 	case r.Kept && r.Revision != e.revision:
-		c.fault(t.seat, Fault{TaskID: t.id, Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the handler kept revision %d, and the task led to %d: it begins again, cold", r.Revision, e.revision)})
+		c.fault(t.seat, Fault{TaskID: t.id, Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the handler cached revision %d, but the task ended at revision %d; reloading the entity", r.Revision, e.revision)})
 		c.dropSession(e)
 		c.keep(e, nil)
 	case r.Kept:
@@ -156,7 +156,7 @@ func (c *Core) verdict(s *seat, e *entity, cmd *command, d *Decision) bool {
 		c.tellFault(e, cmd.err)
 		c.decide(e, cmd)
 	default:
-		c.faulty(s, e, cmd, errs.New(errs.Internal, "the handler's decision says nothing").With("reason", "handler_fault"))
+		c.faulty(s, e, cmd, errs.New(errs.Internal, "the handler returned an empty decision").With("reason", "handler_fault"))
 	}
 	return true
 }
@@ -171,7 +171,7 @@ func (c *Core) decide(e *entity, cmd *command) {
 func (c *Core) lacking(t *inHand) {
 	if t.e.missing++; t.e.missing > mostMissing {
 		t.e.missing = 0
-		c.wrong(t, "says that the base is missing, %d times in a row", mostMissing)
+		c.wrong(t, "reported a missing base state %d times in a row", mostMissing)
 		return
 	}
 	c.dropSession(t.e)

@@ -76,7 +76,7 @@ func (c *Core) clean(e *entity) bool {
 	for first := e.queue.first; first != nil; first = e.queue.first {
 		if !first.told && first.call.left.Load() {
 			first.told = true
-			c.answer(first.call, errs.New(errs.Unavailable, "the caller left before the command was decided; nothing was written"))
+			c.answer(first.call, errs.New(errs.Unavailable, "the caller canceled before the command was executed; nothing was written"))
 		}
 		if !first.told || len(first.twins) > 0 {
 			return true
@@ -360,7 +360,7 @@ func (c *Core) without(e *entity, s *seat, cmd *command) error {
 	case cmd.call.Command == "" && e.revision == 0:
 		return errs.New(errs.NotFound, "entity %s/%s has no events", e.kind.name, e.key)
 	case cmd.call.Expects && cmd.call.Expected != e.revision:
-		no := errs.New(errs.Conflict, "entity %s/%s is at revision %d, expected revision %d: look at it again and decide anew", e.kind.name, e.key, e.revision, cmd.call.Expected).
+		no := errs.New(errs.Conflict, "entity %s/%s is at revision %d, expected revision %d; reload it and retry", e.kind.name, e.key, e.revision, cmd.call.Expected).
 			With("topic", e.kind.name).With("key", e.key).With("actual_revision", strconv.FormatUint(e.revision, 10))
 		if e.revision > cmd.call.Expected {
 			no = no.With("lasting", "true") // revisions only grow: no other try of it can be accepted

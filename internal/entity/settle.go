@@ -220,7 +220,7 @@ func (c *Core) ended(e *entity, cmd *command) bool {
 	case errs.CodeOf(w.Err) != errs.Conflict:
 		c.end(cmd, Outcome{}, misfitting(w.Err))
 	case cmd.tries >= mostTries:
-		c.end(cmd, Outcome{}, errs.New(errs.Busy, "others write to %s/%s all the time, %d times in between; nothing was written: try again later", e.kind.name, e.key, cmd.tries))
+		c.end(cmd, Outcome{}, errs.New(errs.Busy, "concurrent writes to %s/%s conflicted with the command %d times; nothing was written; retry later", e.kind.name, e.key, cmd.tries))
 	default:
 		return false
 	}
@@ -230,7 +230,7 @@ func (c *Core) ended(e *entity, cmd *command) bool {
 // misfitting is internal for an event that the handler decided on and that does not fit its schema: who commands cannot mend that.
 func misfitting(err error) error {
 	if e := errs.As(err); e.Code == errs.Invalid && e.Details["schema"] != "" {
-		return errs.New(errs.Internal, "the handler decided on an event that does not fit its schema: %s", e.Message).
+		return errs.New(errs.Internal, "the handler produced an event that violates its schema: %s", e.Message).
 			With("schema", e.Details["schema"]).With("field", e.Details["field"])
 	}
 	return err

@@ -127,7 +127,7 @@ func (c *Core) located(f *fold, l *Loading) {
 }
 
 func errReplay(call *Call, revision uint64) error {
-	return errs.New(errs.Internal, "the snapshot at revision %d of %s/%s does not match the fold of the events before it: the handler's fold has changed, or depends on more than the events; raise the version of the state", revision, call.Kind, call.Key).With("reason", "replay")
+	return errs.New(errs.Internal, "the snapshot at revision %d of %s/%s does not match the fold of the events before it: the handler's fold has changed or is not deterministic; increase the state version", revision, call.Kind, call.Key).With("reason", "replay")
 }
 
 func sameVersion(a, b *event.State) bool { return a.Type == b.Type && a.Version == b.Version }

@@ -66,7 +66,7 @@ func (c *Core) stall(a *Attachment) {
 	if a.stalled || !slices.ContainsFunc(a.seats, (*seat).hasPeers) {
 		return
 	}
-	c.cfg.Logger.Warn("a handler answers nothing: others serve its entities until it does", "process", a.name)
+	c.cfg.Logger.Warn("handler is unresponsive; routing its entities to other handlers until it recovers", "process", a.name)
 	a.stalled = true
 	c.reconsider(a)
 	s := a.seats[0]

@@ -62,7 +62,7 @@ func (c *Core) expire() {
 	}
 	for f := range c.folds {
 		if !f.call.Deadline.IsZero() && c.now.After(f.call.Deadline) {
-			c.endFold(f, nil, errs.New(errs.Unavailable, "the deadline passed before the state of %s/%s was made: try again", f.call.Kind, f.call.Key))
+			c.endFold(f, nil, errs.New(errs.Unavailable, "deadline exceeded while computing the state of %s/%s; retry", f.call.Kind, f.call.Key))
 		} else if f.waits && c.now.Sub(f.call.Received) >= waitForHandler {
 			c.endFold(f, nil, errNoHandler(f.kind, f.call.Key, f.holds))
 		}
@@ -78,7 +78,7 @@ func (c *Core) moveOn() {
 		if len(k.seats) > 0 || len(k.waiting) == 0 && len(k.folds) == 0 || !c.cfg.Elsewhere(k.name) {
 			continue
 		}
-		err := errs.New(errs.Unavailable, "the handlers of the kind %s are at other nodes now; nothing was decided: try again", k.name).With("reason", Moved)
+		err := errs.New(errs.Unavailable, "the handlers for entity kind %s have moved to other nodes; the command was not executed; retry", k.name).With("reason", Moved)
 		waiting, folds := k.waiting, k.folds
 		k.waiting, k.folds = nil, nil
 		for _, e := range waiting {
@@ -98,13 +98,13 @@ func (c *Core) overdue(cmd *command) error {
 	late := !cmd.call.Deadline.IsZero() && c.now.After(cmd.call.Deadline)
 	switch {
 	case cmd.phase == settled && cmd.write != nil && late:
-		return errs.New(errs.UnknownOutcome, "the deadline passed while what the command caused was being stored; it may have been written: retry with the same id")
+		return errs.New(errs.UnknownOutcome, "deadline exceeded while storing the command's result; it may have been committed; retry with the same ID")
 	case cmd.phase == inTask && late:
-		return errs.New(errs.UnknownOutcome, "the deadline passed while the handler decided; what it decides may yet be written: retry with the same id")
+		return errs.New(errs.UnknownOutcome, "deadline exceeded while the handler was executing the command; it may still be committed; retry with the same ID")
 	case cmd.phase == queued && (cmd.e.waits || len(cmd.e.kind.seats) == 0) && (late || c.now.Sub(cmd.call.Received) >= waitForHandler):
 		return errNoHandler(cmd.e.kind, cmd.e.key, cmd.e.holds)
 	case late:
-		return errs.New(errs.Unavailable, "the deadline passed before the command was decided; nothing was written: try again later")
+		return errs.New(errs.Unavailable, "deadline exceeded before the command was executed; nothing was written; retry later")
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (c *Core) expireTwins(cmd *command) {
 	kept := cmd.twins[:0]
 	for _, twin := range cmd.twins {
 		if !twin.Deadline.IsZero() && c.now.After(twin.Deadline) {
-			c.answer(twin, errs.New(errs.UnknownOutcome, "the deadline passed while the command was executed for another caller; it may have been written: retry with the same id"))
+			c.answer(twin, errs.New(errs.UnknownOutcome, "deadline exceeded while the same command was executing for another caller; it may have been committed; retry with the same ID"))
 			continue
 		}
 		kept = append(kept, twin)
@@ -146,7 +146,7 @@ func (c *Core) sweep(k *kind) {
 
 func (c *Core) timeout(t *inHand) {
 	c.takeBack(t)
-	err := errs.New(errs.Unavailable, "the handler %s did not answer within %v; nothing was written: try again, or look at what it does", t.seat.att.name, t.seat.conf.Timeout.Round(time.Millisecond)).With("reason", "handler_timeout")
+	err := errs.New(errs.Unavailable, "handler %s did not respond within %v; nothing was written; retry, or check the handler", t.seat.att.name, t.seat.conf.Timeout.Round(time.Millisecond)).With("reason", "handler_timeout")
 	if t.f != nil {
 		c.endFold(t.f, nil, err)
 		return

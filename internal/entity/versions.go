@@ -74,12 +74,12 @@ func (d *Dispatcher) readable(ctx context.Context, k *KindConfig, h *Hello) erro
 		}
 	}
 	if len(strays) > 0 {
-		d.cfg.Logger.Warn("the topic of a kind holds events that were appended to it and that this build does not read: entities with such events are unavailable to it; if they are mistakes, let the kind ignore them", "kind", k.Name, "build", h.Build, "events", listed(strays))
+		d.cfg.Logger.Warn("entity topic contains directly appended events that this build cannot read, so it cannot load the affected entities; if they were written by mistake, add them to the handler's ignored events", "kind", k.Name, "build", h.Build, "events", listed(strays))
 	}
 	if len(missing) == 0 {
 		return nil
 	}
 	unreadable := listed(missing)
-	return errs.New(errs.Unsupported, "the log of kind %s holds events that build %q of %s does not read: %s; declare their versions and let fold handle them, or name them among the events that the kind ignores, or run the build that reads them", k.Name, h.Build, h.Service, unreadable).
+	return errs.New(errs.Unsupported, "entity kind %s has events that build %q of %s cannot read: %s; declare their versions and handle them in fold, add them to the ignored events, or run a build that reads them", k.Name, h.Build, h.Service, unreadable).
 		With("kind", k.Name).With("unreadable", unreadable)
 }

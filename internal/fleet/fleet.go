@@ -84,7 +84,7 @@ func New(o Options) (*Fleet, error) {
 		err = f.found()
 	}
 	if err == nil && len(f.nodes) != o.Nodes {
-		err = fmt.Errorf("%s contains a cluster of %d nodes, not %d: use another folder, or delete this one", o.Dir, len(f.nodes), o.Nodes)
+		err = fmt.Errorf("%s contains a cluster of %d nodes, not %d; use another directory, or delete this one", o.Dir, len(f.nodes), o.Nodes)
 	}
 	if err == nil && o.Proved {
 		err = f.prove()
@@ -155,7 +155,7 @@ func (f *Fleet) Find(name string) (*Node, error) {
 			return n, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no node %q: the nodes are 1 to %d", name, len(f.nodes))
+	return nil, fmt.Errorf("node %q not found; the nodes are numbered 1 to %d", name, len(f.nodes))
 }
 
 // Addrs are the nodes' addresses for clients, those that run first.
@@ -197,7 +197,7 @@ func (f *Fleet) Start(n *Node) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if n.process != nil {
-		return fmt.Errorf("%s is running already", n.ID)
+		return fmt.Errorf("%s is already running", n.ID)
 	}
 	for _, addr := range []string{n.GRPC, n.HTTP, n.Peer} {
 		if err := checkFree(addr); err != nil {
@@ -247,7 +247,7 @@ func (f *Fleet) wait(n *Node, cmd *exec.Cmd, log *os.File, began int64) {
 	f.mu.Lock()
 	unasked := n.wanted
 	if unasked {
-		n.fault = fmt.Errorf("%s ended: %s; its log is %s", n.ID, lastWord(log, began, exit), f.LogFile(n))
+		n.fault = fmt.Errorf("%s exited: %s; see its log at %s", n.ID, lastWord(log, began, exit), f.LogFile(n))
 	}
 	n.process = nil
 	fault, ended := n.fault, n.ended // from here on the node may be started again

@@ -74,7 +74,7 @@ func (f *Fleet) Settled(ctx context.Context) error {
 		for f.Running(n) && !f.hears(ctx, n) {
 			select {
 			case <-ctx.Done():
-				return fmt.Errorf("%s does not know that all other nodes are ready: %w", n.ID, ctx.Err())
+				return fmt.Errorf("%s does not yet see all other nodes as ready: %w", n.ID, ctx.Err())
 			case <-tick.C:
 			}
 		}

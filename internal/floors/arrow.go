@@ -21,7 +21,7 @@ type arrow struct {
 func forbid(a arrow) string {
 	from, known := find(a.from)
 	if !known {
-		return fmt.Sprintf("package %s has no place: give it a floor in internal/floors/plan.go, by a decision record", a.from)
+		return fmt.Sprintf("package %s is not assigned to a layer; add it to internal/floors/plan.go and write a decision record", a.from)
 	}
 	to, own := strings.CutPrefix(a.to, module)
 	if a.to+"/" == module {
@@ -37,7 +37,7 @@ func forbid(a arrow) string {
 	case a.test && testMay(a.from, to, from):
 		return ""
 	}
-	return fmt.Sprintf("%s: %s (floor %d) may not import %s: it may import %s. A new arrow is added to internal/floors/plan.go by a decision record",
+	return fmt.Sprintf("%s: %s (layer %d) may not import %s; allowed imports: %s. To allow it, edit internal/floors/plan.go and write a decision record",
 		a.at, a.from, from.floor, to, allowed(a.from, from))
 }
 
@@ -62,7 +62,7 @@ func forbidGuest(a arrow) string {
 	}
 	for guest, hosts := range guests {
 		if within(a.to, guest) && !listed(hosts, a.from) {
-			return fmt.Sprintf("%s: %s may not import %s: only %s may. See guests in internal/floors/plan.go", a.at, a.from, a.to, list(hosts))
+			return fmt.Sprintf("%s: %s may not import %s; only %s may. See guests in internal/floors/plan.go", a.at, a.from, a.to, list(hosts))
 		}
 	}
 	return ""
@@ -102,7 +102,7 @@ func isDisk(name string) bool { return within(name, "internal/vfs") }
 func allowed(name string, at place) string {
 	may := slices.Clone(at.may)
 	if onGround(name, at) {
-		may = append(may, "the ground (errs, limits, clock, vfs)")
+		may = append(may, "the base layer (errs, limits, clock, vfs)")
 	}
 	return list(append(may, "api/..."))
 }

@@ -36,11 +36,11 @@ func Parse(address string) (*Address, error) {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil:
-		return nil, errors.New("it cannot be read; what is special in a password is written as %40 for @")
+		return nil, errors.New("malformed URL; percent-encode special characters in the password, for example %40 for @")
 	case u.Scheme != "mysql" && u.Scheme != "mariadb":
-		return nil, errors.New("it begins with neither mysql:// nor mariadb://")
+		return nil, errors.New("the scheme must be mysql:// or mariadb://")
 	case u.Hostname() == "":
-		return nil, errors.New("it names no host")
+		return nil, errors.New("the host is missing")
 	}
 	a := &Address{User: u.User.Username(), Host: u.Hostname(), Port: u.Port(), Database: strings.TrimPrefix(u.Path, "/")}
 	a.Password, _ = u.User.Password()
@@ -49,11 +49,11 @@ func Parse(address string) (*Address, error) {
 	}
 	given, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
-		return nil, errors.New("its parameters cannot be read")
+		return nil, errors.New("malformed query parameters")
 	}
 	for name, values := range given {
 		if !slices.Contains(parameters, name) || len(values) != 1 {
-			return nil, fmt.Errorf("it has the parameter %.60q: there are %s, once each", name, strings.Join(parameters, ", "))
+			return nil, fmt.Errorf("unknown or repeated parameter %.60q; supported parameters: %s", name, strings.Join(parameters, ", "))
 		}
 	}
 	return a, a.secure(given)
@@ -73,21 +73,21 @@ func (a *Address) secure(given url.Values) error {
 	case "VERIFY_IDENTITY":
 		config.InsecureSkipVerify = false
 	default:
-		return fmt.Errorf("its ssl-mode is %.40q: give DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", mode)
+		return fmt.Errorf("invalid ssl-mode %.40q; use DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", mode)
 	}
 	if file := given.Get("ssl-ca"); file != "" {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return fmt.Errorf("its ssl-ca cannot be read: %w", err)
+			return fmt.Errorf("cannot read ssl-ca: %w", err)
 		}
 		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(text) {
-			return errors.New("its ssl-ca has no certificate in PEM")
+			return errors.New("ssl-ca contains no PEM certificate")
 		}
 	}
 	if own := given.Get("ssl-cert"); own != "" || given.Get("ssl-key") != "" {
 		pair, err := tls.LoadX509KeyPair(own, given.Get("ssl-key"))
 		if err != nil {
-			return fmt.Errorf("its ssl-cert and ssl-key cannot be used: %w", err)
+			return fmt.Errorf("cannot load ssl-cert and ssl-key: %w", err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}

@@ -87,7 +87,7 @@ group.initial.rebalance.delay.ms=0
 	format := exec.Command("java", append(quickly, "kafka.tools.StorageTool", "format", "-t", "Z2VzdGEtdGVzdHMtb25seQ", "-c", file)...)
 	format.Dir, format.SysProcAttr = k.dir, &syscall.SysProcAttr{Credential: k.as}
 	if out, err := format.CombinedOutput(); err != nil {
-		return fmt.Errorf("the broker's folder cannot be made: %w: %s", err, out)
+		return fmt.Errorf("cannot format the broker's data directory: %w: %s", err, out)
 	}
 	return nil
 }

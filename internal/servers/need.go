@@ -34,7 +34,7 @@ func Need(t testing.TB, err error) {
 	case errors.Is(err, errQuickTier):
 		t.Skip(err.Error())
 	case errors.Is(err, errMissing) && os.Getenv("CI") == "", errors.Is(err, errNowhere):
-		t.Skipf("NOTE: not tested here, since %v", err)
+		t.Skipf("NOTE: skipped because %v", err)
 	default:
 		t.Fatal(err)
 	}

@@ -44,7 +44,7 @@ func start(as *syscall.Credential, ready, path string, args ...string) (*process
 	case <-p.log.seen:
 		return p, nil
 	case <-p.ended:
-		return nil, fmt.Errorf("%s ended: %s", path, p.log.String())
+		return nil, fmt.Errorf("%s exited: %s", path, p.log.String())
 	case <-time.After(patience):
 		p.end(syscall.SIGKILL)
 		return nil, fmt.Errorf("%s is not ready after %s: %s", path, patience, p.log.String())
@@ -106,7 +106,7 @@ func ordinary(accounts ...string) (*syscall.Credential, error) {
 			return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no account that a server could run as: %v", accounts)
+	return nil, fmt.Errorf("no unprivileged account is available to run the server: %v", accounts)
 }
 
 // folder makes one that the server may write to.

@@ -84,7 +84,7 @@ func (p *Provider) Token(ctx context.Context) (string, error) {
 		Token string `json:"access_token"`
 	}
 	if err := json.NewDecoder(a.Body).Decode(&answer); err != nil || answer.Token == "" {
-		return "", fmt.Errorf("the provider answers %s, without a token: %v", a.Status, err)
+		return "", fmt.Errorf("the provider returned %s without a token: %v", a.Status, err)
 	}
 	return answer.Token, nil
 }

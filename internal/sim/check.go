@@ -115,7 +115,7 @@ func (w *world) facts() ([]fact, error) {
 				revisions[r.Key] = r.Revision - 1
 			}
 			if revisions[r.Key]++; r.Revision != revisions[r.Key] {
-				return nil, fmt.Errorf("stream %s has revision %d where %d was due", r.Key, r.Revision, revisions[r.Key])
+				return nil, fmt.Errorf("stream %s has revision %d, want %d", r.Key, r.Revision, revisions[r.Key])
 			}
 			all = append(all, fact{topic: r.Topic, data: r.Data, key: r.Key, id: r.ID, offset: r.Offset, revision: r.Revision, commit: commit})
 			if event.Kind(walk.Kind()).Ends() {
@@ -147,14 +147,14 @@ func (w *world) outcomes(facts []fact) error {
 					return fmt.Errorf("%s/%s: %w", o.key, id, err)
 				}
 			case o.conflict && !o.repeated && len(fs) > 0:
-				return fmt.Errorf("%s/%s was refused with a conflict and is in the log at revision %d", o.key, id, fs[0].revision)
+				return fmt.Errorf("%s/%s was rejected with a conflict but is in the log at revision %d", o.key, id, fs[0].revision)
 			}
 			if o.refused && !o.repeated && len(fs) > 0 {
-				return fmt.Errorf("%s/%s was refused, every time, and is in the log at revision %d", o.key, id, fs[0].revision)
+				return fmt.Errorf("%s/%s was rejected on every attempt but is in the log at revision %d", o.key, id, fs[0].revision)
 			}
 			for k := 1; k < len(fs); k++ {
 				if fs[k].offset-fs[k-1].offset < uint64(simLimits().IDWindowEvents)/2 {
-					return fmt.Errorf("%s/%s was written twice within the window, at offsets %d and %d", o.key, id, fs[k-1].offset, fs[k].offset)
+					return fmt.Errorf("%s/%s was written twice within the deduplication window, at offsets %d and %d", o.key, id, fs[k-1].offset, fs[k].offset)
 				}
 			}
 		}
@@ -209,11 +209,11 @@ func (o *op) String() string {
 	case o.read:
 		return fmt.Sprintf("read: revision %d, answered %v", o.actual, o.done)
 	case o.acked:
-		return fmt.Sprintf("append of %d at %d expecting %+v: revision %d, offset %d, repeat %v", len(o.ids), o.begins, o.expect, o.outcome.FirstRevision, o.outcome.FirstOffset, o.repeated)
+		return fmt.Sprintf("append of %d at %d expecting %+v: revision %d, offset %d, duplicate %v", len(o.ids), o.begins, o.expect, o.outcome.FirstRevision, o.outcome.FirstOffset, o.repeated)
 	case o.conflict:
 		return fmt.Sprintf("append of %d expecting %+v: conflict at %d", len(o.ids), o.expect, o.actual)
 	}
-	return fmt.Sprintf("append of %d expecting %+v: no outcome, refused %v", len(o.ids), o.expect, o.refused)
+	return fmt.Sprintf("append of %d expecting %+v: unknown outcome, rejected %v", len(o.ids), o.expect, o.refused)
 }
 
 // step translates an operation, but for its times; one without an outcome counts as written when the log says so.

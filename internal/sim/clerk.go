@@ -89,9 +89,9 @@ func (m *move) String() string {
 	case m.conflict:
 		return text + fmt.Sprintf(": conflict at %q", m.actual)
 	case m.nothing:
-		return text + ": refused"
+		return text + ": rejected"
 	}
-	return text + ": no outcome"
+	return text + ": unknown outcome"
 }
 
 func (m *move) name() string { return fmt.Sprint("c", m.cursor) }
@@ -143,7 +143,7 @@ func (c *council) carry() error {
 	switch {
 	case !a.back && a.pending == nil: // on its way there
 		if lost || a.to.meta == nil || c.cut[[2]uint64{a.clerk.at.id, a.to.id}] {
-			a.err, a.back = errs.New(errs.UnknownOutcome, "the call is lost"), true
+			a.err, a.back = errs.New(errs.UnknownOutcome, "request lost"), true
 			return nil
 		}
 		a.at, a.pending = a.to.meta, a.to.meta.Propose(a.payload)
@@ -155,7 +155,7 @@ func (c *council) carry() error {
 		}
 		if !decided && a.to.meta != a.at || decided && lost {
 			c.stats.AnswersLost++
-			a.err, a.back = errs.New(errs.UnknownOutcome, "the answer is lost"), true
+			a.err, a.back = errs.New(errs.UnknownOutcome, "response lost"), true
 		}
 		return nil
 	}

@@ -106,7 +106,7 @@ func (a *archive) putBack() error {
 		return err
 	}
 	n.disk, a.disk = a.disk, nil
-	w.trace("put the copy of node %d back", n.id)
+	w.trace("restore node %d from its copy", n.id)
 	a.stats.PutBack++
 	if w.rng.IntN(2) == 0 {
 		n.asleep = w.step + w.rng.IntN(2000)

@@ -10,12 +10,12 @@ import (
 // describe tells how every node is, and who still waits for what.
 func (w *world) describe() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "at step %d, calm %v, links cut %v, %d messages on their way\n", w.step, w.calm, w.cut, len(w.net))
+	fmt.Fprintf(&b, "at step %d, faults stopped %v, links cut %v, %d messages in flight\n", w.step, w.calm, w.cut, len(w.net))
 	for _, n := range w.nodes {
 		b.WriteString(n.describe())
 	}
 	if w.cfg.Members {
-		fmt.Fprintf(&b, "wanted are %v, leading %d, unfit %v\n", w.wish.replicas, w.wish.leader, w.wish.unfit)
+		fmt.Fprintf(&b, "desired members %v, leader %d, unfit %v\n", w.wish.replicas, w.wish.leader, w.wish.unfit)
 	}
 	for i, c := range w.clients {
 		if c.now != nil {
@@ -39,7 +39,7 @@ func (n *node) describe() string {
 		text += fmt.Sprintf("\n    sees %+v", m)
 	}
 	if n.offer != nil {
-		text += fmt.Sprintf("\n    was offered what is up to entry %d", n.offer.Index)
+		text += fmt.Sprintf("\n    was offered the log up to entry %d", n.offer.Index)
 	}
 	return text + "\n"
 }
@@ -59,7 +59,7 @@ func describeConf(c replica.Conf) string {
 // describe tells how every node of the meta group is.
 func (c *council) describe() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "calm %v, links cut %v, %d messages and %d calls on their way\n", c.calm, c.cut, len(c.net), len(c.asks))
+	fmt.Fprintf(&b, "faults stopped %v, links cut %v, %d messages and %d calls in flight\n", c.calm, c.cut, len(c.net), len(c.asks))
 	for _, s := range c.seats {
 		if s.meta == nil {
 			fmt.Fprintf(&b, "node %d is down\n", s.id)

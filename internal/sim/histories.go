@@ -111,7 +111,7 @@ func (h *histories) fork() error {
 	if err := errors.Join(w.cutPower(h.lag), h.busy(), h.rest(), w.cutPower(h.witness), w.cutPower(h.copied)); err != nil {
 		return err
 	}
-	w.trace("put the copy of node %d back, while node %d has everything and is away", h.copied.id, h.witness.id)
+	w.trace("restore node %d from its copy while node %d is up to date and offline", h.copied.id, h.witness.id)
 	h.copied.disk = disk.Crash()
 	w.net, w.late = nil, nil
 	clear(w.leaders)
@@ -150,7 +150,7 @@ func (h *histories) rest() error {
 // meet brings the witness back. What it has applied is compared when it stays.
 func (h *histories) meet() error {
 	h.met, h.witness.applied = true, math.MaxUint64
-	h.w.trace("node %d returns", h.witness.id)
+	h.w.trace("node %d is back online", h.witness.id)
 	return h.found(h.w.start(h.witness))
 }
 
@@ -184,11 +184,11 @@ func (h *histories) truthful() error {
 	}
 	own, err := h.witness.shard.Entries(from, to)
 	if err != nil {
-		return fmt.Errorf("entries %d to %d are committed, and stored by one node: %w", from, to-1, err)
+		return fmt.Errorf("entries %d to %d are committed but stored on only one node: %w", from, to-1, err)
 	}
 	for i, e := range theirs {
 		if e.Term != own[i].Term || string(e.Data) != string(own[i].Data) {
-			return fmt.Errorf("entry %d is committed, and stored by one node", e.Index)
+			return fmt.Errorf("entry %d is committed but stored on only one node", e.Index)
 		}
 	}
 	return nil
@@ -202,7 +202,7 @@ func (h *histories) safe() error {
 	for _, n := range []*node{h.copied, h.lag} {
 		for _, o := range []*node{h.copied, h.lag} {
 			if stored, _ := o.shard.Stored(); n.shard.Status().Commit > max(stored, h.common) {
-				return fmt.Errorf("entry %d is committed, and node %d has stored %d", n.shard.Status().Commit, o.id, stored)
+				return fmt.Errorf("entry %d is committed, but node %d has stored only up to %d", n.shard.Status().Commit, o.id, stored)
 			}
 		}
 	}
@@ -226,7 +226,7 @@ func (h *histories) decide() error {
 			return err
 		}
 	}
-	return errors.New("the witness neither takes part again nor is stopped")
+	return errors.New("the witness neither rejoined nor stopped")
 }
 
 // agree tells that all have one leader, and its log.

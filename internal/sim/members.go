@@ -80,7 +80,7 @@ func (w *world) tend(n *node) error {
 		err := n.shard.ChangeConf(step.Changes...)
 		w.trace("node %d changes %+v: %v", n.id, step.Changes, err)
 		if c := errs.CodeOf(err); err != nil && c != errs.NoLeader && c != errs.Busy {
-			return fmt.Errorf("node %d: change of members: %w", n.id, err)
+			return fmt.Errorf("node %d: membership change: %w", n.id, err)
 		}
 		w.stats.Changes++
 	}

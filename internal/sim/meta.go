@@ -134,7 +134,7 @@ func (c *council) settle() error {
 			return nil
 		}
 	}
-	return errs.New(errs.Internal, "the group did not come to rest")
+	return errs.New(errs.Internal, "the group did not converge")
 }
 
 func (c *council) rested() bool {

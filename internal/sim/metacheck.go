@@ -72,7 +72,7 @@ func (c *council) linearizable() error {
 			happened, proposed := effects[m.position]
 			switch {
 			case m.acked && !happened || m.conflict && (happened || !proposed) || m.nothing && proposed:
-				return fmt.Errorf("the log says of %s by clerk %d: proposed %v, happened %v", m, m.clerk, proposed, happened)
+				return fmt.Errorf("log state of %s by clerk %d: proposed %v, applied %v", m, m.clerk, proposed, happened)
 			case m.cursor != name || !m.conflict && !happened:
 				continue
 			}

@@ -61,7 +61,7 @@ func (w *world) deliver() error {
 func (w *world) partition() {
 	n := w.nodes[w.rng.IntN(len(w.nodes))]
 	in, out := w.rng.IntN(2) == 0, w.rng.IntN(2) == 0
-	w.trace("cut off node %d (in %v, out %v)", n.id, in, out)
+	w.trace("partition node %d (in %v, out %v)", n.id, in, out)
 	for _, o := range w.nodes {
 		if in {
 			w.cut[[2]uint64{o.id, n.id}] = true

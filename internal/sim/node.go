@@ -52,7 +52,7 @@ func (w *world) start(n *node) error {
 		}
 		opens, err := w.mend(n, err)
 		if err != nil {
-			return fmt.Errorf("node %d does not open: %w", n.id, err)
+			return fmt.Errorf("cannot open node %d: %w", n.id, err)
 		}
 		if !opens {
 			return nil
@@ -150,7 +150,7 @@ func (w *world) watch(n *node) error {
 	}
 	for _, e := range es {
 		if was, ok := w.seen[e.Index]; ok && (was.Term != e.Term || string(was.Data) != string(e.Data)) {
-			return fmt.Errorf("entry %d was committed in term %d, and on node %d in term %d with other content", e.Index, was.Term, n.id, e.Term)
+			return fmt.Errorf("entry %d was committed in term %d, but node %d has it in term %d with different content", e.Index, was.Term, n.id, e.Term)
 		}
 		w.seen[e.Index] = e
 	}

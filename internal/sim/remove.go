@@ -47,7 +47,7 @@ func (w *world) upTo(last uint64) (r removals, err error) {
 	for i := uint64(1); i <= last; i++ {
 		e, ok := w.seen[i]
 		if !ok {
-			return r, fmt.Errorf("nobody has applied entry %d", i)
+			return r, fmt.Errorf("no node has applied entry %d", i)
 		}
 		if e.Type != seglog.TypeRecords {
 			continue
@@ -121,12 +121,12 @@ func (w *world) order(n *node) error {
 	} else {
 		return nil
 	}
-	w.trace("node %d has events removed: before entry %d, and of %d segments", n.id, said.Entry, len(said.Lists))
+	w.trace("node %d removes events before entry %d and from %d segments", n.id, said.Entry, len(said.Lists))
 	n.shard.Remove(w.rng.IntN(3) == 0, func(next *event.Removal) error {
 		for _, l := range said.Lists {
 			i := slices.IndexFunc(next.Listed, func(o event.Listed) bool { return o.Segment == l.Segment })
 			if i >= 0 && next.Listed[i].Removal != r.listed[l.Segment] {
-				return errors.New("another removal was faster")
+				return errors.New("a concurrent removal finished first")
 			}
 		}
 		if said.Entry > next.Entry {
@@ -272,10 +272,10 @@ func (w *world) filesOf(n *node, r *removals) error {
 		for _, e := range es {
 			was := w.seen[e.Index]
 			if was.Term != e.Term {
-				return fmt.Errorf("entry %d has term %d, and had %d", e.Index, e.Term, was.Term)
+				return fmt.Errorf("entry %d has term %d, want %d", e.Index, e.Term, was.Term)
 			}
 			if s.Generation == 0 && !bytes.Equal(was.Data, e.Data) {
-				return fmt.Errorf("entry %d is not what was committed", e.Index)
+				return fmt.Errorf("entry %d differs from the committed entry", e.Index)
 			}
 			if err := r.leaves(e, s.Generation == due && due > 0); err != nil {
 				return err
@@ -303,9 +303,9 @@ func (r *removals) leaves(e replica.Entry, compacted bool) error {
 	for ; i < len(r.events) && r.events[i].entry == e.Index; i++ {
 		switch offset := r.events[i].offset; {
 		case !has[offset] && !r.gone(offset):
-			return fmt.Errorf("the event at offset %d is missing, and nobody had it removed", offset)
+			return fmt.Errorf("the event at offset %d is missing but was never removed", offset)
 		case has[offset] && r.gone(offset) && compacted && offset >= r.front:
-			return fmt.Errorf("the event at offset %d was removed, and is still in a file that was compacted", offset)
+			return fmt.Errorf("the event at offset %d was removed but is still in a compacted file", offset)
 		}
 	}
 	return nil
@@ -316,7 +316,7 @@ func (w *world) indexOf(n *node, r *removals) error {
 	want := map[string][]logged{}
 	for _, e := range r.events {
 		if r.gone(e.offset) != n.shard.Gone(e.offset) && !r.gone(e.offset) {
-			return fmt.Errorf("the event at offset %d is hidden, and nobody had it removed", e.offset)
+			return fmt.Errorf("the event at offset %d is hidden but was never removed", e.offset)
 		}
 		if !r.gone(e.offset) {
 			want[e.key] = append(want[e.key], e)
@@ -338,13 +338,13 @@ func (w *world) indexOf(n *node, r *removals) error {
 					continue
 				}
 				if len(events) == 0 || events[0].offset != p.Offset || events[0].revision != p.Revision {
-					return fmt.Errorf("stream %s gives offset %d, revision %d, where %v is due", key, p.Offset, p.Revision, events[:min(1, len(events))])
+					return fmt.Errorf("stream %s returned offset %d, revision %d, want %v", key, p.Offset, p.Revision, events[:min(1, len(events))])
 				}
 				events = events[1:]
 			}
 		}
 		if len(events) > 0 {
-			return fmt.Errorf("stream %s lacks %v and what follows", key, events[0])
+			return fmt.Errorf("stream %s is missing %v and all later events", key, events[0])
 		}
 	}
 	return nil

@@ -29,7 +29,7 @@ func (w *world) rotSealed(n *node) error {
 	}
 	s := sealed[w.rng.IntN(len(sealed))]
 	at := w.rng.Int64N(s.Bytes)
-	w.trace("bite node %d: %s at %d", n.id, s.Name, at)
+	w.trace("corrupt node %d: %s at %d", n.id, s.Name, at)
 	w.bitten = n
 	w.stats.Bitten++
 	return n.disk.Flip(filepath.Join("data", s.Name), at)
@@ -93,7 +93,7 @@ func (w *world) scrubbing(n *node) shard.Scrubbing {
 		Damaged: func(err error) {
 			w.trace("node %d: %v", n.id, err)
 			if w.rests || w.calm && !w.cfg.Removals { // where events are removed, a node must catch up before it is given what others have compacted
-				w.failed = errors.Join(w.failed, fmt.Errorf("node %d: damage remains: %w", n.id, err))
+				w.failed = errors.Join(w.failed, fmt.Errorf("node %d: corruption remains: %w", n.id, err))
 			}
 		},
 	}
@@ -121,7 +121,7 @@ func (w *world) met(n *node, err error) error {
 		return err
 	}
 	if n != w.bitten {
-		return fmt.Errorf("node %d found damage where there is none: %w", n.id, err)
+		return fmt.Errorf("node %d reported corruption in intact data: %w", n.id, err)
 	}
 	w.stats.Met++
 	return w.scrub(n)
@@ -138,15 +138,15 @@ func (w *world) mend(n *node, cause error) (opens bool, err error) {
 	}
 	mended, err := shard.Mend(context.Background(), w.config(n), w.scrubbing(n), cause)
 	if crash {
-		w.trace("crash node %d while it is mended", n.id)
+		w.trace("crash node %d during repair", n.id)
 		w.stats.Crashes++
 		n.disk = n.disk.Crash()
 		return false, nil
 	}
-	w.trace("node %d: %d segments were mended: %v", n.id, mended, err)
+	w.trace("node %d: repaired %d segments: %v", n.id, mended, err)
 	w.stats.Mended += mended
 	if err == nil && mended == 0 {
-		return false, fmt.Errorf("node %d does not open, and nothing can be mended: %w", n.id, cause)
+		return false, fmt.Errorf("cannot open or repair node %d: %w", n.id, cause)
 	}
 	return err == nil, nil
 }

@@ -18,7 +18,7 @@ const (
 	forms       = 16
 )
 
-var errMisfit = errs.New(errs.Invalid, "data.n has a form that is forbidden")
+var errMisfit = errs.New(errs.Invalid, "data.n has a forbidden value")
 
 // fits reports whether data fit the schemas as they are after a change.
 func fits(data []byte, change uint64) bool {
@@ -32,7 +32,7 @@ func (w *world) holdAgainst(n *node) func(*event.Commit, uint64) (event.Checked,
 	return func(c *event.Commit, least uint64) (event.Checked, error) {
 		if n.knows < least {
 			if !w.calm && w.rng.IntN(4) == 0 {
-				return event.Checked{}, errs.New(errs.NoLeader, "the schemas are not here yet")
+				return event.Checked{}, errs.New(errs.NoLeader, "the schemas are not loaded yet")
 			}
 			n.knows = w.declared
 		}
@@ -79,7 +79,7 @@ func heldToSchemas(facts []fact) error {
 		if event.IsSystem([]byte(f.topic)) {
 			change = max(change, event.SchemasIn([]byte(f.topic), []byte(f.key), []byte(f.id)))
 		} else if !fits(f.data, change) {
-			return fmt.Errorf("%s/%s at offset %d does not fit the schemas of change %d, which held before", f.key, f.id, f.offset, change)
+			return fmt.Errorf("%s/%s at offset %d violates the schemas of resource version %d, which were already enforced", f.key, f.id, f.offset, change)
 		}
 	}
 	return nil

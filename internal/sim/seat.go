@@ -32,7 +32,7 @@ func (c *council) start(s *seat) error {
 	log := slog.New(slog.NewTextHandler(metaWriter{c, s.id}, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
 	m, err := meta.OpenStepped(meta.Options{FS: s.faults, Dir: "meta", Replica: s.id, Voters: voters, Logger: log, Salt: c.rng.Uint64}, 4<<10, 12)
 	if err != nil {
-		return fmt.Errorf("node %d does not open: %w", s.id, err)
+		return fmt.Errorf("cannot open node %d: %w", s.id, err)
 	}
 	s.meta, s.applied = m, 0
 	return c.advance(s)
@@ -93,7 +93,7 @@ func (c *council) watch(s *seat) error {
 	}
 	for _, e := range es {
 		if was, ok := c.seen[e.Index]; ok && (was.Term != e.Term || string(was.Data) != string(e.Data)) {
-			return fmt.Errorf("entry %d was committed in term %d, and on node %d in term %d with other content", e.Index, was.Term, s.id, e.Term)
+			return fmt.Errorf("entry %d was committed in term %d, but node %d has it in term %d with different content", e.Index, was.Term, s.id, e.Term)
 		}
 		c.seen[e.Index] = e
 	}
@@ -103,7 +103,7 @@ func (c *council) watch(s *seat) error {
 		return err
 	}
 	if was, ok := c.states[at]; ok && was != string(b) {
-		return fmt.Errorf("at entry %d node %d has the state %s, another had %s", at, s.id, b, was)
+		return fmt.Errorf("at entry %d node %d has state %s, but another node had %s", at, s.id, b, was)
 	}
 	c.states[at] = string(b)
 	return nil
@@ -210,7 +210,7 @@ func (c *council) deliver() error {
 
 func (c *council) partition(s *seat) {
 	in, out := c.rng.IntN(2) == 0, c.rng.IntN(2) == 0
-	c.trace("cut off node %d (in %v, out %v)", s.id, in, out)
+	c.trace("partition node %d (in %v, out %v)", s.id, in, out)
 	for _, o := range c.seats {
 		c.cut[[2]uint64{o.id, s.id}] = c.cut[[2]uint64{o.id, s.id}] || in
 		c.cut[[2]uint64{s.id, o.id}] = c.cut[[2]uint64{s.id, o.id}] || out

@@ -52,7 +52,7 @@ func goroutine() uint64 {
 	words := bytes.Fields(b[:runtime.Stack(b[:], false)])
 	id, err := strconv.ParseUint(string(words[1]), 10, 64)
 	if err != nil {
-		panic("sim: a stack does not begin with the number of its goroutine: " + err.Error())
+		panic("sim: stack trace does not start with a goroutine ID: " + err.Error())
 	}
 	return id
 }

@@ -27,7 +27,7 @@ func (w *world) settle() error {
 			return w.whole()
 		}
 	}
-	return errs.New(errs.Internal, "the group did not come to rest: %s", w.describe())
+	return errs.New(errs.Internal, "the group did not converge: %s", w.describe())
 }
 
 // wake brings back every node that is down, and lets all look for damage.

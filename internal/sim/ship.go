@@ -11,7 +11,7 @@ import (
 )
 
 // errLost ends a transfer in the middle.
-var errLost = errors.New("the connection is lost")
+var errLost = errors.New("connection lost")
 
 // ship lets a node that is far behind fetch what it was offered, and install it once all of it is there. Any part of it may fail: the
 // connection breaks, bytes turn over on their way, the power is cut.

@@ -62,7 +62,7 @@ func Linearizable(ops []Operation) error {
 		all[i] = porcupine.Operation{ClientId: o.Client, Input: o, Call: o.Invoked, Return: o.Returned}
 	}
 	if r := porcupine.CheckOperationsTimeout(stream, all, explainWithin); r != porcupine.Ok {
-		return fmt.Errorf("it is not linearizable (%v)", r)
+		return fmt.Errorf("not linearizable (%v)", r)
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func played(cfg Config, play func() error, trace func(string, ...any), describe 
 		if err != nil && cfg.Trace != nil {
 			defer func() {
 				if r := recover(); r != nil {
-					trace("a node does not tell how it is: %v", r)
+					trace("cannot get node status: %v", r)
 				}
 			}()
 			trace("%s", describe())

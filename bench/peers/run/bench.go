@@ -87,7 +87,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 	}
 	old, err := report.Read(raw)
 	if err != nil {
-		return fmt.Errorf("%s: %w; it keeps the figures of the parts that are not measured, remove it to begin anew", filepath.Join(b.out, "benchmarks.json"), err)
+		return fmt.Errorf("%s: %w; this file stores the results of parts that are not rerun; remove it to start over", filepath.Join(b.out, "benchmarks.json"), err)
 	}
 	b.figures = *old
 	b.version, err = gesta.Version(ctx, b.binary)
@@ -112,7 +112,7 @@ func (b *bench) single(ctx context.Context) error {
 	if len(b.figures.Samples) == 0 {
 		b.figures = old
 	} else if err != nil {
-		b.figures.Skipped = append(b.figures.Skipped, fmt.Sprintf("ended in round %d: %v", min(b.round, b.rounds), err))
+		b.figures.Skipped = append(b.figures.Skipped, fmt.Sprintf("stopped in round %d: %v", min(b.round, b.rounds), err))
 	}
 	return err
 }
@@ -176,7 +176,7 @@ func (b *bench) add(s report.Sample) {
 	b.figures.Samples = append(b.figures.Samples, s)
 	text := fmt.Sprintf("%.0f/s, p50 %.2f ms, p99 %.2f ms", s.Rate, s.P50, s.P99)
 	if !s.Verified {
-		text += fmt.Sprintf("; NOT VERIFIED: acknowledged %d, kept %d", s.Acknowledged, s.Kept)
+		text += fmt.Sprintf("; NOT VERIFIED: acknowledged %d, stored %d", s.Acknowledged, s.Kept)
 	}
 	b.say(s.System, s.Work, text)
 }

@@ -22,7 +22,7 @@ func (b *bench) capture(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rows, %d rounds", b.captured, captureRounds)
 	return b.section(ctx, report.Capture, settings, func(ctx context.Context, s *section) error {
 		if !gesta.Has(ctx, b.binary, "resync", "sources") {
-			return fmt.Errorf("this version has no sources")
+			return fmt.Errorf("this version does not support sources")
 		}
 		return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
 			dir, done, err := b.fresh()

@@ -27,7 +27,7 @@ func (b *bench) chiefOfState(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rounds of %v after %v, %d events for the read side", stateRounds, b.measure, b.warmup, b.delivered)
 	return b.section(ctx, report.ChiefOfState, settings, func(ctx context.Context, s *section) error {
 		if !gesta.Has(ctx, b.binary, "--probes", "as", stateTopic) {
-			return fmt.Errorf("this version has no gesta as chief-of-state")
+			return fmt.Errorf("this version does not support gesta as chief-of-state")
 		}
 		for _, of := range []struct {
 			what string
@@ -161,7 +161,7 @@ func (s *section) stateCommands(ctx context.Context, d *deployment) error {
 func (d *deployment) kept(ctx context.Context) error {
 	events, err := d.node.Events(ctx, stateTopic)
 	if err == nil && events != d.answered {
-		err = fmt.Errorf("%d commands were answered, and the log has %d events", d.answered, events)
+		err = fmt.Errorf("%d commands succeeded, but the log has %d events", d.answered, events)
 	}
 	return err
 }

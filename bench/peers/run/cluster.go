@@ -67,7 +67,7 @@ type appended struct {
 func (s *section) appends(ctx context.Context, addrs string, callers int, more ...string) (a appended, err error) {
 	err = s.ask(ctx, addrs, &a, append([]string{"append", "--concurrency", strconv.Itoa(callers), "--size", "256", "--warmup", s.warmup.String(), "--duration", s.bench.measure.String()}, more...)...)
 	if err == nil && a.Failed > 0 {
-		err = fmt.Errorf("%d appends failed, the first with: %s", a.Failed, a.First)
+		err = fmt.Errorf("%d appends failed; first error: %s", a.Failed, a.First)
 	}
 	return a, err
 }
@@ -123,7 +123,7 @@ func (s *section) threeEtcds(ctx context.Context, round int) error {
 	}
 	kept, err := p.Kept(ctx)
 	if err == nil && kept != acknowledged {
-		err = fmt.Errorf("etcd acknowledged %d and kept %d", acknowledged, kept)
+		err = fmt.Errorf("etcd acknowledged %d writes but stored %d", acknowledged, kept)
 	}
 	return err
 }
@@ -166,7 +166,7 @@ func (s *section) killLeader(ctx context.Context, c *gesta.Cluster, round int) e
 	}
 	s.value(round, "failover", a.PauseMs/1000)
 	if a.Failed > 0 {
-		s.tell("failed appends", fmt.Sprintf("%d, the first with: %s", a.Failed, a.First))
+		s.tell("failed appends", fmt.Sprintf("%d; first error: %s", a.Failed, a.First))
 	}
 	if err := c.Restart(ctx, leader); err != nil {
 		return err
@@ -176,7 +176,7 @@ func (s *section) killLeader(ctx context.Context, c *gesta.Cluster, round int) e
 
 // level waits until every node has what the leader has.
 func (s *section) level(ctx context.Context, c *gesta.Cluster) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, fmt.Errorf("the nodes were not level within a minute"))
+	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, fmt.Errorf("the nodes did not catch up within a minute"))
 	defer cancel()
 	for pause(ctx, 100*time.Millisecond) == nil {
 		least, most := 1e18, 0.0
@@ -194,7 +194,7 @@ func (s *section) level(ctx context.Context, c *gesta.Cluster) error {
 // partitions compares a topic of eight with one of one, in turn.
 func (s *section) partitions(ctx context.Context) error {
 	if !gesta.Has(ctx, s.binary, "--partitions", "topics", "create") {
-		s.skip("this version has no topics of several partitions")
+		s.skip("this version does not support partitioned topics")
 		return nil
 	}
 	return s.clustered(ctx, 3, func(ctx context.Context, c *gesta.Cluster) error {

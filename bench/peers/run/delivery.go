@@ -20,7 +20,7 @@ func (b *bench) delivery(ctx context.Context) error {
 	settings := fmt.Sprintf("%d events, %d rounds", b.delivered, deliveryRounds)
 	return b.section(ctx, report.Delivery, settings, func(ctx context.Context, s *section) error {
 		if !gesta.Has(ctx, b.binary, "--consumers", "bench", "consume") {
-			return fmt.Errorf("this version has no gesta bench consume")
+			return fmt.Errorf("this version does not support gesta bench consume")
 		}
 		for _, of := range []struct {
 			what string

@@ -24,7 +24,7 @@ func (b *bench) describe(ctx context.Context) error {
 	f.Machine = machine(b.data)
 	info, err := os.Stat(b.binary)
 	if err != nil {
-		return fmt.Errorf("there is no binary to measure: %w", err)
+		return fmt.Errorf("cannot find the binary to measure: %w", err)
 	}
 	f.BinaryBytes = info.Size()
 	f.Systems = []report.System{{Name: report.Gesta, Title: "Gesta", Durability: "fdatasync before the ack, group commit", Syncs: true}}

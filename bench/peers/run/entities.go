@@ -26,7 +26,7 @@ func (b *bench) entity(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rounds of %v after %v, %d entities touched once", b.rounds, b.measure, b.warmup, b.entities)
 	return b.section(ctx, report.Entities, settings, func(ctx context.Context, s *section) error {
 		if !gesta.Has(ctx, b.binary, "execute", "bench") {
-			return fmt.Errorf("this version has no gesta bench execute")
+			return fmt.Errorf("this version does not support gesta bench execute")
 		}
 		for _, of := range []struct {
 			what string
@@ -43,7 +43,7 @@ func (b *bench) entity(ctx context.Context) error {
 func (s *section) execute(ctx context.Context, server *gesta.Server, args ...string) (e executed, err error) {
 	err = s.ask(ctx, server.GRPC, &e, append([]string{"execute"}, args...)...)
 	if err == nil && e.Failed > 0 {
-		err = fmt.Errorf("%d commands failed, the first with: %s", e.Failed, e.First)
+		err = fmt.Errorf("%d commands failed; first error: %s", e.Failed, e.First)
 	}
 	return e, err
 }
@@ -73,7 +73,7 @@ const noServer = "127.0.0.1:0"
 // inProcess has one process be node, handler and callers, and appends plainly to it over a connection, as others do.
 func (s *section) inProcess(ctx context.Context) error {
 	if !gesta.Has(ctx, s.bench.binary, "--in-process", "bench", "execute") {
-		return fmt.Errorf("this version has no gesta bench execute --in-process")
+		return fmt.Errorf("this version does not support gesta bench execute --in-process")
 	}
 	dir, done, err := s.bench.fresh()
 	if err != nil {
@@ -86,7 +86,7 @@ func (s *section) inProcess(ctx context.Context) error {
 			return err
 		}
 		if e.Failed > 0 {
-			return fmt.Errorf("%d commands failed, the first with: %s", e.Failed, e.First)
+			return fmt.Errorf("%d commands failed; first error: %s", e.Failed, e.First)
 		}
 		s.value(round+1, "in process", e.Commands)
 		s.value(round+1, "in process appends", e.Appends)

@@ -127,7 +127,7 @@ func parsed(work string, callers int, raw json.RawMessage) (report.Sample, error
 	}
 	err := json.Unmarshal(raw, &r)
 	if err == nil && r.Failed > 0 {
-		err = fmt.Errorf("%s: %d appends failed, the first with: %s", work, r.Failed, r.FirstError)
+		err = fmt.Errorf("%s: %d appends failed; first error: %s", work, r.Failed, r.FirstError)
 	}
 	s := report.Sample{System: report.Gesta, Work: work, Callers: callers, Rate: r.EventsPerSecond, P50: r.P50, P99: r.P99, Raw: raw}
 	if r.StreamsPerSecond > 0 {

@@ -77,7 +77,7 @@ func (g *grown) grow(ctx context.Context) error {
 		return err
 	}
 	if f.Events < g.growEvents {
-		g.skip(fmt.Sprintf("the growth was ended after %v, with %d of %d events", g.growTime, f.Events, g.growEvents))
+		g.skip(fmt.Sprintf("the growth benchmark stopped after %v, at %d of %d events", g.growTime, f.Events, g.growEvents))
 	}
 	g.value(1, "events", float64(f.Events))
 	g.value(1, "rate", f.Rate)

@@ -15,7 +15,7 @@ func (b *bench) keep(ctx context.Context) error {
 	settings := fmt.Sprintf("%d MiB rewritten, %d updates", b.rewritten, b.updates)
 	return b.section(ctx, report.Keep, settings, func(ctx context.Context, s *section) error {
 		if !gesta.Has(ctx, b.binary, "--dir", "bench", "keep") {
-			return errors.New("this version has no gesta bench keep --dir")
+			return errors.New("this version does not support gesta bench keep --dir")
 		}
 		return s.removed(ctx)
 	})

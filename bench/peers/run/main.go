@@ -68,29 +68,29 @@ func main() {
 func parse(args []string) (config, error) {
 	var c config
 	set := flag.NewFlagSet("bench/run", flag.ContinueOnError)
-	set.StringVar(&c.binary, "gesta", "bin/gesta", "the `binary` that is measured")
-	set.StringVar(&c.tools, "tools", "bin/bench", "`folder` of the peers' servers")
-	set.StringVar(&c.dir, "dir", "bin/bench", "`folder` for data, on the disk that is measured")
-	set.StringVar(&c.out, "out", "docs", "`folder` for benchmarks.md, .json and .svg; a quick run writes to bin/bench")
-	set.StringVar(&c.only, "only", "", "the `parts` to measure, with commas between: "+strings.Join(names(), ", ")+"; the others keep their figures")
-	set.IntVar(&c.rounds, "rounds", 3, "how often everything is measured")
-	set.DurationVar(&c.warmup, "warmup", 700*time.Millisecond, "before each measurement")
-	set.DurationVar(&c.measure, "measure", 2500*time.Millisecond, "of each measurement")
-	set.IntVar(&c.streams, "streams", 200_000, "streams of 10 events, of which single ones are loaded")
-	set.Uint64Var(&c.growEvents, "grow-events", 20_000_000, "events of the log that grows")
-	set.IntVar(&c.growStreams, "grow-streams", 2_000_000, "streams that they go to")
-	set.DurationVar(&c.growTime, "grow-time", 170*time.Second, "ends the growth before all are there")
-	set.IntVar(&c.filterEvents, "filter-events", 1_000_000, "events of which one in 1,000 is looked for")
-	set.IntVar(&c.failovers, "failover-rounds", 20, "how often the leader of three nodes is killed")
-	set.Int64Var(&c.catchUp, "catch-up", 2048, "`MiB` of log that a new node catches up")
-	set.IntVar(&c.entities, "entities", 1_000_000, "entities that are touched once")
-	set.IntVar(&c.delivered, "delivered", 200_000, "events that go out to tables, webhooks and consumers")
-	set.IntVar(&c.captured, "captured", 200_000, "rows that come in from a database")
-	set.IntVar(&c.rewritten, "rewritten", 1024, "`MiB` of log from whose files events are removed")
-	set.IntVar(&c.updates, "updates", 10_000_000, "updates of keys of which the newest event is kept")
-	set.BoolVar(&c.peers, "peers", true, "measure the other databases too")
-	set.BoolVar(&c.large, "large", false, "fill the part restart with 100 million events in segments of the usual size: 45 GB of disk")
-	set.BoolVar(&c.quick, "quick", false, "one short round, to see that everything works")
+	set.StringVar(&c.binary, "gesta", "bin/gesta", "gesta `binary` to measure")
+	set.StringVar(&c.tools, "tools", "bin/bench", "`directory` that contains the other databases' server binaries")
+	set.StringVar(&c.dir, "dir", "bin/bench", "data `directory`, on the disk to measure")
+	set.StringVar(&c.out, "out", "docs", "output `directory` for benchmarks.md, .json and .svg; a quick run writes to bin/bench")
+	set.StringVar(&c.only, "only", "", "comma-separated `parts` to measure: "+strings.Join(names(), ", ")+"; other parts keep their previous results")
+	set.IntVar(&c.rounds, "rounds", 3, "number of rounds")
+	set.DurationVar(&c.warmup, "warmup", 700*time.Millisecond, "warm-up time before each measurement")
+	set.DurationVar(&c.measure, "measure", 2500*time.Millisecond, "duration of each measurement")
+	set.IntVar(&c.streams, "streams", 200_000, "number of 10-event streams in the stream load benchmark")
+	set.Uint64Var(&c.growEvents, "grow-events", 20_000_000, "number of events in the growth benchmark")
+	set.IntVar(&c.growStreams, "grow-streams", 2_000_000, "number of streams in the growth benchmark")
+	set.DurationVar(&c.growTime, "grow-time", 170*time.Second, "time limit for the growth benchmark")
+	set.IntVar(&c.filterEvents, "filter-events", 1_000_000, "number of events in the filter benchmark, which selects one in 1,000")
+	set.IntVar(&c.failovers, "failover-rounds", 20, "number of leader kills in the three-node failover benchmark")
+	set.Int64Var(&c.catchUp, "catch-up", 2048, "`MiB` of log that a new node replicates in the catch-up benchmark")
+	set.IntVar(&c.entities, "entities", 1_000_000, "number of entities that receive one command each")
+	set.IntVar(&c.delivered, "delivered", 200_000, "number of events to deliver to tables, webhooks and consumer groups")
+	set.IntVar(&c.captured, "captured", 200_000, "number of rows in the CDC benchmarks")
+	set.IntVar(&c.rewritten, "rewritten", 1024, "`MiB` of log to rewrite in the retention benchmark")
+	set.IntVar(&c.updates, "updates", 10_000_000, "number of updates in the compaction benchmark")
+	set.BoolVar(&c.peers, "peers", true, "also measure the other databases")
+	set.BoolVar(&c.large, "large", false, "run the restart part with 100 million events and the default segment size (needs 45 GB of disk)")
+	set.BoolVar(&c.quick, "quick", false, "smoke test: run one short round")
 	if err := set.Parse(args); err != nil {
 		return c, err
 	}
@@ -102,11 +102,11 @@ func parse(args []string) (config, error) {
 		c.out = "bin/bench"
 	}
 	if c.rounds < 1 || c.measure <= 0 {
-		return c, errors.New("there must be a round, and something to measure in it")
+		return c, errors.New("the number of rounds and the amounts to measure must be positive")
 	}
 	for name := range strings.SplitSeq(c.only, ",") {
 		if c.only != "" && !slices.Contains(names(), name) {
-			return c, fmt.Errorf("there is no part %q: choose of %s", name, strings.Join(names(), ", "))
+			return c, fmt.Errorf("unknown part %q; valid parts: %s", name, strings.Join(names(), ", "))
 		}
 	}
 	return c, c.absolute()

@@ -19,7 +19,7 @@ func (b *bench) schemas(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rounds of %v after %v", schemaRounds, b.measure, b.warmup)
 	return b.section(ctx, report.Schemas, settings, func(ctx context.Context, s *section) error {
 		if !gesta.Has(ctx, b.binary, "--payload", "bench", "append") {
-			return errors.New("this version has no gesta bench append --payload")
+			return errors.New("this version does not support gesta bench append --payload")
 		}
 		return s.serving(ctx, s.heldAppends)
 	})
@@ -119,7 +119,7 @@ func (s *section) heldAppend(ctx context.Context, server *gesta.Server, round in
 		return errors.Join(err, gone(server))
 	}
 	if !r.Verified {
-		return fmt.Errorf("%s: not all that was acknowledged is there once: %s", what, r.FirstError)
+		return fmt.Errorf("%s: not every acknowledged event is stored exactly once: %s", what, r.FirstError)
 	}
 	s.value(round, what, r.EventsPerSecond)
 	return nil

@@ -121,7 +121,7 @@ func postOne(ctx context.Context, client *http.Client, url string, body []byte) 
 		return err
 	}
 	if resp.StatusCode >= http.StatusMultipleChoices {
-		return fmt.Errorf("the receiver answered %s", resp.Status)
+		return fmt.Errorf("the webhook endpoint returned %s", resp.Status)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (c *control) answer(conn net.Conn) {
 // do does what one line asks for.
 func (c *control) do(words []string) (err error) {
 	if len(words) == 0 {
-		return fmt.Errorf("an empty line")
+		return fmt.Errorf("empty command")
 	}
 	switch rest := words[1:]; {
 	case words[0] == "heal" && len(rest) == 0:
@@ -69,7 +69,7 @@ func (c *control) do(words []string) (err error) {
 			return err
 		}
 		if r.Err = failures[rest[2]]; r.Err == nil {
-			return fmt.Errorf("no error is called %s", rest[2])
+			return fmt.Errorf("unknown error name %s", rest[2])
 		}
 		if r.Times, err = strconv.Atoi(rest[3]); err != nil {
 			return err
@@ -88,7 +88,7 @@ func (c *control) do(words []string) (err error) {
 		}
 		c.wall.drift(ppm / 1e6)
 	default:
-		return fmt.Errorf("nothing is called %q", words)
+		return fmt.Errorf("unknown command %q", words)
 	}
 	return nil
 }
@@ -102,5 +102,5 @@ func operation(name string) (faultfs.Op, error) {
 			return op, nil
 		}
 	}
-	return 0, fmt.Errorf("no operation is called %s", name)
+	return 0, fmt.Errorf("unknown operation %s", name)
 }

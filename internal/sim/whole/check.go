@@ -39,7 +39,7 @@ func (w *world) probe() bool {
 				break
 			}
 			if err != nil {
-				w.fail("%s takes no append to %s within %v although every node serves: %v\n%s", m.name, topic, answersWithin, err, w.describe())
+				w.fail("%s accepted no append to %s within %v although all nodes are ready: %v\n%s", m.name, topic, answersWithin, err, w.describe())
 				return false
 			}
 		}
@@ -65,7 +65,7 @@ func (w *world) compare() {
 		}
 		shards, err := shardsOf(context.Background(), l.gate())
 		if err != nil {
-			w.fail("%s does not list the shards: %v", m.name, err)
+			w.fail("cannot list shards on %s: %v", m.name, err)
 			return
 		}
 		for _, s := range shards {
@@ -73,7 +73,7 @@ func (w *world) compare() {
 				if m.learn(err) {
 					break
 				}
-				w.fail("shard %d as %s gives it: %w", s.Shard, m.name, err)
+				w.fail("shard %d as read from %s: %w", s.Shard, m.name, err)
 				return
 			}
 		}
@@ -111,14 +111,14 @@ func (w *world) readShard(l *life, shard uint32) error {
 			due = f.revision
 		}
 		if f.offset != uint64(i)+1 || f.revision != due {
-			return fmt.Errorf("event %d has offset %d, and revision %d of %s where %d was due", i+1, f.offset, f.revision, name, due)
+			return fmt.Errorf("event %d has offset %d and revision %d of %s, want revision %d", i+1, f.offset, f.revision, name, due)
 		}
 		f.shard = shard
 		streams[name] = append(streams[name], f)
 		w.note(shard, f.offset, e, l.m.name)
 	}
 	if known := len(w.record.seen[shard]); known > len(es) {
-		return fmt.Errorf("it ends at offset %d; %d events were read before", len(es), known)
+		return fmt.Errorf("the log ends at offset %d, but %d events were read earlier", len(es), known)
 	}
 	for _, name := range slices.Sorted(maps.Keys(streams)) {
 		if err := w.sameStream(l, shard, streams[name]); err != nil {
@@ -136,11 +136,11 @@ func (w *world) sameStream(l *life, shard uint32, want []*fact) error {
 		return err
 	}
 	if len(es) != len(want) {
-		return fmt.Errorf("by its index it has %d events, by the log %d", len(es), len(want))
+		return fmt.Errorf("the index has %d events, the log has %d", len(es), len(want))
 	}
 	for i, e := range es {
 		if f, err := factOf(e); err != nil || f.offset != want[i].offset {
-			return fmt.Errorf("by its index revision %d is at offset %d, by the log at %d (%w)", i+1, f.offset, want[i].offset, err)
+			return fmt.Errorf("revision %d is at offset %d in the index, but at %d in the log (%w)", i+1, f.offset, want[i].offset, err)
 		}
 	}
 	return w.patiently(func() error {
@@ -148,7 +148,7 @@ func (w *world) sameStream(l *life, shard uint32, want []*fact) error {
 		defer cancel()
 		h, _, err := l.gate().Head(ctx, anyone, topic, key)
 		if newest := want[len(want)-1].revision; err == nil && h.Revision != newest {
-			err = fmt.Errorf("its head is %d, and that of the log %d", h.Revision, newest)
+			err = fmt.Errorf("the head is %d in the index, but %d in the log", h.Revision, newest)
 		}
 		return err
 	})
@@ -197,7 +197,7 @@ func (w *world) check() {
 		for _, e := range at {
 			f, err := factOf([]byte(e))
 			if err != nil {
-				w.fail("what was read does not parse: %v", err)
+				w.fail("cannot parse read result: %v", err)
 				return
 			}
 			f.shard = shard
@@ -235,20 +235,20 @@ func (o *op) holds(facts map[string][]*fact) error {
 			}
 			at := o.outcome.Streams[i]
 			if len(fs) == 0 {
-				return fmt.Errorf("%s was acknowledged and is lost", id)
+				return fmt.Errorf("%s was acknowledged but is lost", id)
 			}
 			if f := fs[0]; f.revision != at.FirstRevision+uint64(k) || f.offset != at.FirstOffset+uint64(k) {
-				return fmt.Errorf("%s was acknowledged at other places than revision %d, offset %d", id, f.revision, f.offset)
+				return fmt.Errorf("%s was acknowledged at a position other than revision %d, offset %d", id, f.revision, f.offset)
 			}
 		}
 	}
 	switch {
 	case o.first != nil: // that it was a repeat may be lost with a connection on the way; where it was written is checked above
 		if o.conflict {
-			return errors.New("a repeat of what was written was told of a conflict")
+			return errors.New("a retry of a committed append returned a conflict")
 		}
 	case written > 0 && (o.conflict && o.lasting || o.refused):
-		return errors.New("it was told that nothing was written, and it is in the log")
+		return errors.New("the append was reported as not written but is in the log")
 	}
 	return nil
 }
@@ -311,9 +311,9 @@ func (w *world) disks() {
 		switch {
 		case errs.CodeOf(err) == errs.NotFound: // it never came to be
 		case err != nil:
-			w.fail("the disk of %s cannot be inspected: %w", m.name, err)
+			w.fail("cannot inspect the disk of %s: %w", m.name, err)
 		case !r.Sound() && !m.removed.Load():
-			w.fail("the disk of %s is not sound: %+v", m.name, r.Findings)
+			w.fail("the disk of %s is corrupt: %+v", m.name, r.Findings)
 		}
 	}
 }

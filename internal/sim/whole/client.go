@@ -242,9 +242,9 @@ func (c *client) append(o *op, l *life, patience time.Duration) error {
 		return call.Err
 	case <-late.C:
 		if !l.dead.Load() {
-			c.w.fail("client %d got no answer from %s within %v after the deadline: %s\n%s", c.number, l.m.name, overdue, o, c.w.describe())
+			c.w.fail("client %d got no response from %s within %v after the deadline: %s\n%s", c.number, l.m.name, overdue, o, c.w.describe())
 		}
-		return errs.New(errs.UnknownOutcome, "no answer came")
+		return errs.New(errs.UnknownOutcome, "no response")
 	}
 }
 
@@ -289,7 +289,7 @@ func (c *client) answered(o *op, l *life, err error) {
 			o.open = true
 			return
 		}
-		c.w.fail("client %d got an answer from %s that it must never get: %v (%s)", c.number, l.m.name, err, o)
+		c.w.fail("client %d got an unexpected error from %s: %v (%s)", c.number, l.m.name, err, o)
 	}
 }
 
@@ -302,7 +302,7 @@ func (c *client) conflicted(o *op, e *errs.Error) {
 	}
 	o.lasting = !o.open || e.Details["lasting"] != ""
 	if _, err := fmt.Sscan(e.Details["actual_revision"], &o.actual); err != nil {
-		c.w.fail("a conflict does not tell the revision: %v %v", e, e.Details)
+		c.w.fail("conflict error does not include the revision: %v %v", e, e.Details)
 	}
 }
 
@@ -344,15 +344,15 @@ func (o *op) String() string {
 	}
 	switch {
 	case o.acked:
-		fmt.Fprintf(&b, ": written %v (repeated %v)", o.outcome.Streams, o.outcome.Repeated)
+		fmt.Fprintf(&b, ": written %v (duplicate %v)", o.outcome.Streams, o.outcome.Repeated)
 	case o.conflict:
 		fmt.Fprintf(&b, ": conflict in part %d at %d", o.where, o.actual)
 	case o.refused:
-		b.WriteString(": refused")
+		b.WriteString(": rejected")
 	case o.done:
 		fmt.Fprintf(&b, ": %d", o.actual)
 	default:
-		b.WriteString(": open")
+		b.WriteString(": unknown outcome")
 	}
 	fmt.Fprintf(&b, " [%d,%d] %q", o.invoked, o.returned, o.tries)
 	return b.String()

@@ -139,14 +139,14 @@ func (l *life) run(disk *crashfs.FS, index *indexfs.MemFS) {
 	}
 	close(l.begun)
 	if err != nil {
-		m.w.trace("%s does not start: %v", m.name, err)
+		m.w.trace("%s failed to start: %v", m.name, err)
 		l.over(err)
 		return
 	}
 	select {
 	case <-l.context.Done():
 	case err := <-n.Failed():
-		m.w.trace("%s ends by itself: %v", m.name, err)
+		m.w.trace("%s exited unexpectedly: %v", m.name, err)
 		m.learn(err)
 		m.w.running.Go(func() { l.stop() })
 	}
@@ -227,7 +227,7 @@ func (l *life) stop() {
 	<-l.begun
 	if n := l.node.Load(); n != nil {
 		if err := n.Close(l.context); err != nil && !l.dead.Load() {
-			l.m.w.fail("%s was not closed well: %v", l.m.name, err)
+			l.m.w.fail("%s did not shut down cleanly: %v", l.m.name, err)
 		}
 	}
 	l.over(nil)

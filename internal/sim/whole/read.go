@@ -39,7 +39,7 @@ func (c *client) read(o *op, l *life, patience time.Duration) {
 			c.end(o)
 		}
 	default:
-		c.w.fail("client %d got an answer from %s to a read that it must never get: %v", c.number, l.m.name, err)
+		c.w.fail("client %d got an unexpected read error from %s: %v", c.number, l.m.name, err)
 	}
 }
 
@@ -70,7 +70,7 @@ func (c *client) readAll(ctx context.Context, l *life, p part) (revision uint64,
 				revision = v.Revision - 1
 			}
 			if revision++; v.Revision != revision || string(v.Key) != p.key || string(v.Topic) != p.topic {
-				c.w.fail("a read of %s/%s at %s gave revision %d of %s/%s where %d was due", p.topic, p.key, l.m.name, v.Revision, v.Topic, v.Key, revision)
+				c.w.fail("a read of %s/%s at %s returned revision %d of %s/%s, want revision %d", p.topic, p.key, l.m.name, v.Revision, v.Topic, v.Key, revision)
 			}
 			c.w.note(b.Position.Shard, v.Offset, e, l.m.name)
 		}
@@ -92,6 +92,6 @@ func (w *world) note(shard uint32, offset uint64, recorded []byte, where string)
 	case !known:
 		at[offset] = string(recorded)
 	case was != string(recorded):
-		w.fail("offset %d of shard %d was read as %q before, and at %s as %q", offset, shard, was, where, recorded)
+		w.fail("offset %d of shard %d was read as %q earlier, but %s returned %q", offset, shard, was, where, recorded)
 	}
 }

@@ -66,11 +66,11 @@ func (r *reader) take(b *event.Batch, where string) bool {
 	for _, e := range b.Events {
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(e, &v); err != nil {
-			r.w.fail("reader %d got from %s what does not parse: %v", r.number, where, err)
+			r.w.fail("reader %d cannot parse the response from %s: %v", r.number, where, err)
 			return false
 		}
 		if v.Offset != r.next {
-			r.w.fail("reader %d of shard %d got offset %d from %s where %d was due", r.number, r.shard, v.Offset, where, r.next)
+			r.w.fail("reader %d of shard %d got offset %d from %s, want %d", r.number, r.shard, v.Offset, where, r.next)
 			return false
 		}
 		r.w.note(r.shard, v.Offset, e, where)
@@ -78,7 +78,7 @@ func (r *reader) take(b *event.Batch, where string) bool {
 		r.w.record.count(func(s *Stats) { s.Followed++ })
 	}
 	if b.Position.Offset+1 != r.next {
-		r.w.fail("reader %d of shard %d has read up to offset %d, and was told by %s that it is at %d", r.number, r.shard, r.next-1, where, b.Position.Offset)
+		r.w.fail("reader %d of shard %d has read up to offset %d, but %s reported position %d", r.number, r.shard, r.next-1, where, b.Position.Offset)
 		return false
 	}
 	r.at = b.Position

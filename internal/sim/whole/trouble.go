@@ -107,7 +107,7 @@ func (w *world) doom() {
 	if m == nil || !m.up() || w.short() {
 		return
 	}
-	w.trace("%s was killed, and loses its power", m.name)
+	w.trace("%s loses power after being killed", m.name)
 	m.crash(true, w.rng)
 	w.record.count(func(s *Stats) { s.Doomed++ })
 	w.later(8*time.Second, m.start)
@@ -196,7 +196,7 @@ func (w *world) replace(m *machine) {
 				w.relieve(ctx, l.gate(), m)
 				err := remove(ctx, l.gate(), m.name)
 				cancel()
-				w.trace("replace %s, asked of %s: %s", m.name, o.name, outcomeOf(err))
+				w.trace("replace %s, via %s: %s", m.name, o.name, outcomeOf(err))
 				if err == nil || errs.CodeOf(err) == errs.NotFound {
 					m.removed.Store(true)
 					return
@@ -276,7 +276,7 @@ func (w *world) jump(m *machine) {
 	if w.rng.IntN(4) == 0 {
 		by *= 20
 	}
-	w.trace("the clock of %s is off by %v", m.name, by)
+	w.trace("skew the clock of %s by %v", m.name, by)
 	m.clock.by.Store(int64(by))
 	w.record.count(func(s *Stats) { s.Jumps++ })
 }
@@ -292,13 +292,13 @@ func (w *world) ask(what string, do func(context.Context, *gateway.Gateway) erro
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		err := do(ctx, l.gate())
-		w.trace("%s, asked of %s: %s", what, m.name, outcomeOf(err))
+		w.trace("%s, via %s: %s", what, m.name, outcomeOf(err))
 		switch code := errs.CodeOf(err); {
 		case err == nil:
 			done()
 		case code == errs.Internal || code == errs.Corrupt:
 			if !l.dead.Load() {
-				w.fail("%s, asked of %s: %v", what, m.name, err)
+				w.fail("%s, via %s: %v", what, m.name, err)
 			}
 		}
 	})
@@ -306,7 +306,7 @@ func (w *world) ask(what string, do func(context.Context, *gateway.Gateway) erro
 
 func (w *world) transfer(to *machine) {
 	shard := uint32(w.rng.IntN(4))
-	w.ask(fmt.Sprintf("let %s lead shard %d", to.name, shard), func(ctx context.Context, g *gateway.Gateway) error {
+	w.ask(fmt.Sprintf("make %s the leader of shard %d", to.name, shard), func(ctx context.Context, g *gateway.Gateway) error {
 		return transfer(ctx, g, shard, to.name)
 	},
 		func() { w.record.count(func(s *Stats) { s.Transfers++ }) })
@@ -337,7 +337,7 @@ func (w *world) move(to *machine) {
 // replicate changes how many copies a shard has. Of the first there are always several, since one of them may be lost.
 func (w *world) replicate() {
 	shard, copies := uint32(2+w.rng.IntN(2)), []uint32{1, 3, 5}[w.rng.IntN(3)]
-	w.ask(fmt.Sprintf("keep %d copies of shard %d", copies, shard), func(ctx context.Context, g *gateway.Gateway) error {
+	w.ask(fmt.Sprintf("use %d replicas for shard %d", copies, shard), func(ctx context.Context, g *gateway.Gateway) error {
 		return failure(clusterOf(g).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: shard, Factor: copies}))
 	}, func() { w.record.count(func(s *Stats) { s.Replicated++ }) })
 }
@@ -384,7 +384,7 @@ func (w *world) stopping() bool {
 // grow adds a shard, or a topic over what shards there are.
 func (w *world) grow() {
 	if w.rng.IntN(2) == 0 {
-		w.ask("make a topic of partitions", func(ctx context.Context, g *gateway.Gateway) error {
+		w.ask("create a partitioned topic", func(ctx context.Context, g *gateway.Gateway) error {
 			return failure(gestav1.NewTopicsClient(g.As(anyone)).CreateTopic(ctx, &gestav1.CreateTopicRequest{Name: "parts", Partitions: 2}))
 		}, func() {})
 		return
@@ -411,7 +411,7 @@ func (w *world) people(m *machine) {
 	if members <= 3 || members < 5 && w.rng.IntN(2) == 0 {
 		w.names++
 		m := w.newMachine(fmt.Sprint("n", w.names), true)
-		w.trace("%s comes", m.name)
+		w.trace("%s joins", m.name)
 		m.start()
 		w.record.count(func(s *Stats) { s.Joined++ })
 		return

@@ -72,7 +72,7 @@ func Run(cfg Config) (Stats, error) {
 	w := newWorld(cfg)
 	if w.rng.IntN(3) == 0 {
 		w.net.Far = time.Duration(w.rng.IntN(farthest)) * time.Millisecond
-		w.trace("the nodes are %v apart", w.net.Far)
+		w.trace("network latency is %v", w.net.Far)
 	}
 	w.found()
 	w.sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond) // at times the trouble begins while the cluster forms
@@ -164,7 +164,7 @@ func (w *world) until(within time.Duration, what string, ok func() bool) bool {
 			return false
 		}
 		if time.Now().After(end) {
-			w.fail("not within %v after the trouble had ended: %s\n%s", within, what, w.describe())
+			w.fail("condition not met within %v after faults stopped: %s\n%s", within, what, w.describe())
 			return false
 		}
 		w.sleep(20 * time.Millisecond)
@@ -184,7 +184,7 @@ func (w *world) settle() {
 	for name := range w.drained {
 		w.running.Go(func() { w.undrain(name) })
 	}
-	ok := w.until(60*time.Second, "every node serves", func() bool {
+	ok := w.until(60*time.Second, "all nodes are ready", func() bool {
 		for _, m := range w.machines {
 			m.start()
 		}
@@ -194,7 +194,7 @@ func (w *world) settle() {
 		return
 	}
 	close(w.stop)
-	w.until(60*time.Second, "every client has its answer", func() bool {
+	w.until(60*time.Second, "all clients have received a response", func() bool {
 		return !slices.ContainsFunc(w.clients, func(c *client) bool { return !c.ended.Load() })
 	})
 	if !w.hasFailed() {
@@ -259,7 +259,7 @@ func (w *world) describe() string {
 		}
 	}
 	for i, c := range w.clients {
-		fmt.Fprintf(&b, "client %d: ended %v, %s\n", i, c.ended.Load(), c.doing.Load())
+		fmt.Fprintf(&b, "client %d: finished %v, %s\n", i, c.ended.Load(), c.doing.Load())
 	}
 	return b.String()
 }

@@ -68,7 +68,7 @@ func (g *gathering) take(r *kgo.Record) (bool, error) {
 	}
 	switch {
 	case g.at == nil:
-		return false, fmt.Errorf("a record of partition %d came, which was not asked for", r.Partition)
+		return false, fmt.Errorf("received a record from unassigned partition %d", r.Partition)
 	case r.Offset < g.at.Next:
 		return true, g.recognise(g.at, r)
 	case r.Attrs.IsControl():
@@ -150,7 +150,7 @@ func (f *feed) recognise(at *place, r *kgo.Record) error {
 		return nil
 	}
 	f.origin.found[r.Partition] = hole{From: at.Last, To: at.Next, Reason: wasLost}
-	return fmt.Errorf("partition %d has another record at offset %d than was read there", r.Partition, r.Offset)
+	return fmt.Errorf("partition %d has diverged: the record at offset %d differs from the one read earlier", r.Partition, r.Offset)
 }
 
 // moved is what changes in the cursor.

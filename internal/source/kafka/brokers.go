@@ -29,7 +29,7 @@ type extent struct {
 type span struct{ first, end int64 }
 
 func errNoTopic(name string) error {
-	return stop("there is no topic %s in Kafka, or whoever connects may not see it: make it, or allow READ and DESCRIBE", name)
+	return stop("Kafka topic %s not found or not authorized; create it, or grant READ and DESCRIBE on it", name)
 }
 
 // look asks for what there is.
@@ -52,7 +52,7 @@ func (b brokers) look(ctx context.Context) (x extent, err error) {
 		first, known := starts.Lookup(b.topic, n)
 		end, too := ends.Lookup(b.topic, n)
 		if err == nil && !(known && too) {
-			err = fmt.Errorf("the brokers do not say which offsets partition %d of topic %s has", n, b.topic)
+			err = fmt.Errorf("the brokers returned no offsets for partition %d of topic %s", n, b.topic)
 		}
 		x.spans[n] = span{first.Offset, end.Offset}
 	}
@@ -90,7 +90,7 @@ func (b brokers) begin(ctx context.Context, from resource.KafkaFrom, x *extent) 
 		case from.End:
 			next = has.end
 		case given && (offset < has.first || offset > has.end):
-			return nil, stop("partition %d of topic %s has the offsets %d to %d, and the source is to begin at %d", n, b.topic, has.first, has.end, offset)
+			return nil, stop("start offset out of range: partition %d of topic %s has offsets %d to %d, but from specifies %d", n, b.topic, has.first, has.end, offset)
 		case given:
 			next = offset
 		}
@@ -98,7 +98,7 @@ func (b brokers) begin(ctx context.Context, from resource.KafkaFrom, x *extent) 
 	}
 	for n := range from.Offsets {
 		if at[n] == nil {
-			return nil, stop("topic %s has no partition %d, where the source is to begin", b.topic, n)
+			return nil, stop("topic %s has no partition %d, which from specifies", b.topic, n)
 		}
 	}
 	since := from.Time

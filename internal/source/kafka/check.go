@@ -35,7 +35,7 @@ func (o *Origin) suits(ctx context.Context) ([]string, error) {
 		return nil, errNoTopic(o.topic)
 	}
 	if missing := found.Lacks("READ", "DESCRIBE"); len(missing) > 0 {
-		return nil, stop("whoever connects lacks rights on topic %s: allow %s", o.topic, strings.Join(missing, " and "))
+		return nil, stop("the Kafka principal lacks permissions on topic %s; grant %s", o.topic, strings.Join(missing, " and "))
 	}
 	client, err := o.cluster.Client()
 	if err != nil {
@@ -57,11 +57,11 @@ const fewDays = 3 * 24 * time.Hour
 func keeps(topic string, found *kafka.Topic) (notes []string) {
 	policy := found.Settings["cleanup.policy"]
 	if strings.Contains(policy, "compact") {
-		notes = append(notes, fmt.Sprintf("topic %s is compacted: of records with one key that come while the source stands still, only the newest may be left", topic))
+		notes = append(notes, fmt.Sprintf("topic %s is compacted: while the source is stopped, Kafka may remove all but the newest record of each key", topic))
 	}
 	ms, err := strconv.ParseInt(found.Settings["retention.ms"], 10, 64)
 	if keep := time.Duration(ms) * time.Millisecond; err == nil && strings.Contains(policy, "delete") && ms >= 0 && keep < fewDays {
-		notes = append(notes, fmt.Sprintf("topic %s keeps records for %s: a source that stands still for longer lacks some", topic, keep))
+		notes = append(notes, fmt.Sprintf("topic %s has a retention of %s: the source will miss records if it is stopped for longer", topic, keep))
 	}
 	return notes
 }

@@ -28,9 +28,9 @@ func failure(err error) error {
 	case err == nil, errors.As(err, &lost), errors.As(err, &held):
 		return err
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return stop("whoever connects lacks rights: allow READ and DESCRIBE on the topic. Kafka says: %s", err)
+		return stop("not authorized: %s; grant the Kafka principal READ and DESCRIBE on the topic", err)
 	case slices.ContainsFunc(lasting, func(one *kerr.Error) bool { return errors.Is(err, one) }):
-		return stop("Kafka refuses: %s", err)
+		return stop("Kafka rejected the request: %s", err)
 	}
 	return err
 }

@@ -172,7 +172,7 @@ func (f *feed) noteLarge(err error) {
 }
 
 // errAnew ends a feed; the next one says what is missing.
-var errAnew = errors.New("the topic in Kafka was made anew")
+var errAnew = errors.New("the Kafka topic was recreated")
 
 // same reports an error unless the topic is still the one that the cursor names: the library learns by itself which topic has the name.
 func (f *feed) same(ctx context.Context) error {

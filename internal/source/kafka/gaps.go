@@ -25,14 +25,14 @@ type hole struct {
 }
 
 const (
-	wasAnew    = "the topic was deleted and made anew, or is another one than before"
-	wasDropped = "Kafka has dropped them before they were read"
-	wasLost    = "a leader was elected who lacked them, and other records may have their places"
-	wasLarge   = "they are in one batch, which unpacks to more than a source holds"
+	wasAnew    = "the topic was recreated or replaced"
+	wasDropped = "Kafka deleted them before they were read"
+	wasLost    = "they were lost in an unclean leader election, and their offsets may have been reused"
+	wasLarge   = "their batch exceeds the source's size limit when decompressed"
 )
 
 func (h *hole) String() string {
-	which := fmt.Sprintf("partition %d from offset %d on", h.Partition, h.From)
+	which := fmt.Sprintf("partition %d, offsets from %d", h.Partition, h.From)
 	if h.To > 0 {
 		which = fmt.Sprintf("partition %d, offsets %d to %d", h.Partition, h.From, h.To-1)
 	}
@@ -80,7 +80,7 @@ func (p *position) of(x *extent) bool { return p.Topic == "" || x.id == "" || p.
 func (p *position) unknown(x *extent) error {
 	for n := range p.Parts {
 		if _, there := x.spans[n]; !there && x.id != "" && p.of(x) {
-			return fmt.Errorf("the brokers do not know partition %d at the moment, which was read before", n)
+			return fmt.Errorf("previously read partition %d is currently missing from the brokers' metadata", n)
 		}
 	}
 	return nil

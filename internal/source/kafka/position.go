@@ -43,7 +43,7 @@ func placeAt(next int64) *place { return &place{Next: next, Last: -1, Epoch: -1}
 func readPosition(at capture.Cursor) (p position, err error) {
 	if len(at) > 0 {
 		if err = json.Unmarshal(at, &p); err != nil {
-			return p, fmt.Errorf("the source's cursor cannot be read: %w", err)
+			return p, fmt.Errorf("cannot decode the source checkpoint: %w", err)
 		}
 	}
 	if p.Parts == nil {

@@ -121,7 +121,7 @@ func (s *state) status() capture.FeedStatus {
 		is.Phase, is.Read, is.Total = "reading", uint64(max(next-s.began, 0)), uint64(max(end-s.began, 0))
 	}
 	if s.at.LeftOut > 0 {
-		is.Warnings = append(is.Warnings, fmt.Sprintf("%d records were left out, since they have been in the topic that the source writes to", s.at.LeftOut))
+		is.Warnings = append(is.Warnings, fmt.Sprintf("skipped %d records that originated in the source's target topic, to prevent a loop", s.at.LeftOut))
 	}
 	return is
 }

@@ -121,7 +121,7 @@ func dumpCommand(number uint32, known gtids) []byte {
 	return append(binary.LittleEndian.AppendUint32(b, uint32(len(encoded))), encoded...)
 }
 
-var errEnded = errors.New("the server has ended the binlog")
+var errEnded = errors.New("the server closed the binlog stream")
 
 // next gives the bytes of the next event.
 func (d dump) next() ([]byte, error) {

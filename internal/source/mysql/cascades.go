@@ -15,7 +15,7 @@ func (f *feed) findCascades(ctx context.Context) error {
 	all, err := ask(ctx, f.sql, "select constraint_schema, table_name, constraint_name, delete_rule, update_rule from information_schema.referential_constraints "+
 		"where (delete_rule in ('CASCADE', 'SET NULL') or update_rule in ('CASCADE', 'SET NULL')) and "+where, args...)
 	for _, row := range all {
-		f.cascades[row[0]+"."+row[1]] = "has the constraint " + row[2] + ", which changes rows of which the binlog says nothing (on delete " +
+		f.cascades[row[0]+"."+row[1]] = "has foreign key " + row[2] + ", whose cascading changes are not written to the binlog (on delete " +
 			strings.ToLower(row[3]) + ", on update " + strings.ToLower(row[4]) + ")"
 	}
 	return err
@@ -26,7 +26,7 @@ func (f *feed) readCascades(ctx context.Context) (warnings []string, err error) 
 	every := f.origin.cascadesEvery
 	for name, why := range f.cascades {
 		if every == 0 {
-			warnings = append(warnings, name+" "+why+": set mysql.cascades_every")
+			warnings = append(warnings, name+" "+why+"; set mysql.cascades_every")
 			continue
 		}
 		if err = f.readAgain(ctx, name, time.Now().Add(-every)); err != nil {
@@ -39,7 +39,7 @@ func (f *feed) readCascades(ctx context.Context) (warnings []string, err error) 
 // unseen has all tables read again: an XA transaction was committed that was prepared before the source began, so its rows are behind that.
 func (f *feed) unseen(name string) patch {
 	if f.origin.outbox {
-		advice := "the XA transaction " + name + " was prepared before the source began, and committed since: events that it has written are not here"
+		advice := "XA transaction " + name + " was prepared before the source started and committed afterward; its events were not captured"
 		f.advice.Store(&advice)
 		return nil
 	}

@@ -83,11 +83,11 @@ func findTables(ctx context.Context, db asker, names []tableName) (map[tableName
 func (t *table) refuse(kind, engine string) error {
 	switch {
 	case kind == "SYSTEM VERSIONED":
-		return stop("%s is system-versioned, and its binlog has rows of its history: it cannot be captured", t)
+		return stop("cannot capture %s: system-versioned tables are not supported, because the binlog includes their history rows", t)
 	case kind != "BASE TABLE":
-		return stop("%s is no table: views have no changes of their own. Name the tables behind it", t)
+		return stop("cannot capture %s: it is not a base table; list the underlying tables instead", t)
 	case !slices.Contains([]string{"InnoDB", "MyRocks", "ROCKSDB", "TokuDB", "ndbcluster"}, engine):
-		return stop("%[1]s has the engine %[2]s, which keeps what was rolled back: alter table %[3]s engine = InnoDB", t, engine, quoted(t.schema, t.name))
+		return stop("%[1]s uses the non-transactional engine %[2]s; run: alter table %[3]s engine = InnoDB", t, engine, quoted(t.schema, t.name))
 	}
 	return nil
 }
@@ -142,11 +142,11 @@ func (o *Origin) markOf(t *table) *mark {
 func (m *mark) changed(now *mark, t *table) string {
 	switch {
 	case len(m.Key) > 0 && len(now.Key) > 0 && !slices.Equal(m.Key, now.Key):
-		return "has another primary key"
+		return "has a different primary key"
 	case m.To != "" && m.To != now.To:
-		return "goes to another topic, or has other keys there"
+		return "has a different target topic or key prefix"
 	case slices.ContainsFunc(m.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
-		return "has a column that was left out before"
+		return "has a column that is no longer excluded"
 	}
 	was, gone := map[string][]string{}, len(m.Columns)
 	for _, text := range m.Columns {
@@ -161,9 +161,9 @@ func (m *mark) changed(now *mark, t *table) string {
 	for i, c := range t.columns {
 		switch before, now := was[c.name], strings.SplitN(now.Columns[i], " ", 3); {
 		case before == nil && (c.filled || gone > 0): // it can be one that had another name
-			return "has a new column " + c.name + " with values"
+			return "has a new column " + c.name + " that may contain values"
 		case before != nil && !slices.Equal(before, now) && !longer(before[0], now[0]):
-			return "has another column " + c.name
+			return "has a modified column " + c.name
 		}
 	}
 	return ""
@@ -199,7 +199,7 @@ func split(name, home string) (schema, table string) {
 func databaseOf(s *resource.MySQLSource, home string) *tables.Database {
 	return &tables.Database{
 		Tables: s.Tables, Excluded: s.ExcludeColumns, Folded: true, Home: home, Split: func(name string) (schema, table string) { return split(name, home) },
-		NotUTF8: "it has text that its column's character set does not have",
+		NotUTF8: "the row contains text that is invalid in its column's character set",
 		Codec:   func(c *tables.Column) tables.Codec { return codecs[c.Type] },
 	}
 }

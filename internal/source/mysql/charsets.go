@@ -51,7 +51,7 @@ func (c *charsets) of(collation uint64) (*charset, error) {
 		err = c.sql.QueryRowContext(c.ctx, ask, collation).Scan(&name, &length)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the character set of collation %d: %w", collation, err)
+		return nil, fmt.Errorf("cannot look up the character set of collation %d: %w", collation, err)
 	}
 	set := c.byName[name]
 	if set == nil {

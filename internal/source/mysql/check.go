@@ -37,7 +37,7 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 		of := queryOf(t).of
 		all = append(all, of)
 		if lacks := tables.OutboxLacks(of); f.origin.outbox && len(lacks) > 0 {
-			return nil, stop("%s is no outbox: it lacks %s", name, strings.Join(lacks, ", "))
+			return nil, stop("%s is not a valid outbox table: missing columns %s", name, strings.Join(lacks, ", "))
 		}
 		if f.origin.outbox && f.origin.orderBy != "" {
 			if err = t.canOrder(f.origin.orderBy); err != nil {
@@ -45,7 +45,7 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 			}
 		}
 		if len(t.key) == 0 && !f.origin.outbox {
-			notes = append(notes, name+" has no primary key: its new rows are captured, and neither those that are there, nor updates and deletions")
+			notes = append(notes, name+" has no primary key: only inserts are captured, not existing rows, updates or deletes")
 		}
 	}
 	if f.origin.rows != nil {
@@ -56,8 +56,8 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 	}
 	for name, why := range f.cascades {
 		if f.origin.cascadesEvery == 0 {
-			return nil, stop("%s %s. Replace it by one without an action, and let the application change these rows; or have the table read anew now and "+
-				"then, by mysql.cascades_every", name, why)
+			return nil, stop("%s %s. Remove the referential action and change these rows in the application, or set "+
+				"mysql.cascades_every to resync the table periodically", name, why)
 		}
 	}
 	if err = f.dumps(ctx); err != nil {
@@ -77,10 +77,10 @@ func (f *feed) replicates(ctx context.Context) (notes []string, err error) {
 	if f.server.values["log_replica_updates"] != "OFF" && f.server.values["log_slave_updates"] != "OFF" {
 		return nil, nil
 	}
-	const mend = "restart it with log_replica_updates = ON (log_slave_updates in MariaDB), or give the primary's address"
+	const mend = "restart it with log_replica_updates = ON (log_slave_updates in MariaDB), or use the primary's address"
 	from, err := ask(ctx, f.sql, "show replica status")
 	if err == nil && len(from) > 0 {
-		return nil, stop("the server is a replica, and its binlog lacks what comes from the primary: %s", mend)
+		return nil, stop("the server is a replica that does not write replicated changes to its binlog; %s", mend)
 	}
 	if err == nil {
 		return nil, nil
@@ -88,18 +88,18 @@ func (f *feed) replicates(ctx context.Context) (notes []string, err error) {
 	if had, err := ask(ctx, f.sql, "select @@global.gtid_slave_pos"); err == nil && had[0][0] == "" {
 		return nil, nil // MariaDB has never got anything from another server
 	}
-	return []string{"should the server be a replica, its binlog lacks what comes from the primary: then " + mend}, nil
+	return []string{"if the server is a replica, its binlog omits replicated changes; in that case, " + mend}, nil
 }
 
 // retention warns of servers that soon forget what a source has not had.
 func (f *feed) retention(ctx context.Context) []string {
 	all, err := ask(ctx, f.sql, "select value from mysql.rds_configuration where name = 'binlog retention hours'")
 	if err == nil && len(all) == 1 && all[0][0] == "" { // only RDS has the table
-		return []string{"RDS removes the binlog as soon as it can, so a source that stands still misses changes: call mysql.rds_set_configuration('binlog " +
-			"retention hours', 72)"}
+		return []string{"RDS purges the binlog as soon as possible, so a stopped source will miss changes; run: " +
+			"call mysql.rds_set_configuration('binlog retention hours', 72)"}
 	}
 	if keeps := f.server.keeps(); keeps > 0 && keeps < 24*time.Hour {
-		return []string{fmt.Sprintf("the server keeps its binlog for %s: a source that stands still for longer misses changes", keeps)}
+		return []string{fmt.Sprintf("binlog retention is %s: the source will miss changes if it is stopped for longer", keeps)}
 	}
 	return nil
 }
@@ -121,10 +121,10 @@ func (f *feed) dumps(ctx context.Context) error {
 		hangUp(d.Conn)
 	})()
 	if _, err = d.next(); number(err) == 0 && err != nil {
-		return stop("this address does not give a binlog, as a proxy would not: give the server's own (%v)", err)
+		return stop("cannot stream the binlog from this address, which may be a proxy (%v); connect to the server directly", err)
 	}
 	if err != nil {
-		return stop("the server does not give its binlog: %v. The source's user needs: grant replication slave on *.*", err)
+		return stop("cannot stream the binlog: %v. The source's user needs: grant replication slave on *.*", err)
 	}
 	return nil
 }
@@ -136,12 +136,12 @@ func (f *feed) filters(ctx context.Context) (notes []string, err error) {
 		all, err = ask(ctx, f.sql, "show master status")
 	}
 	if err != nil {
-		return []string{"nobody knows whether the binlog leaves databases out: " + f.server.monitor()}, nil
+		return []string{"cannot check whether the binlog filters out databases; " + f.server.monitor()}, nil
 	}
 	for _, row := range all {
 		if only, without := row[2], row[3]; only != "" || without != "" {
-			return nil, stop("the server leaves databases out of its binlog (binlog_do_db %q, binlog_ignore_db %q): take these settings away, since "+
-				"they go by the session's database and not by the table's", only, without)
+			return nil, stop("the server filters its binlog (binlog_do_db %q, binlog_ignore_db %q); remove these settings, "+
+				"because they can apply to the session's default database instead of the table's", only, without)
 		}
 	}
 	return nil, nil

@@ -300,7 +300,7 @@ func (f *feed) inSnapshot(ctx context.Context, session *sql.Conn, q *tableQuery,
 	return f.take(ctx, session, q, query, found)
 }
 
-var errLarge = errors.New("a chunk is larger than expected")
+var errLarge = errors.New("snapshot chunk is larger than expected")
 
 // take keeps the rows that a query finds. Where they are much larger than those before, it is cut.
 func (f *feed) take(ctx context.Context, session *sql.Conn, q *tableQuery, query string, found *chunk) (size int, err error) {

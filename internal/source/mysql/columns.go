@@ -39,7 +39,7 @@ type column struct {
 // layoutOf reads a table map. charsets knows what collations mean, and named which columns have types that the map does not show.
 func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, named map[string]string) (*layout, error) {
 	if len(e.ColumnName) != int(e.ColumnCount) {
-		return nil, errors.New("the binlog does not name the columns")
+		return nil, errors.New("the binlog has no column names")
 	}
 	l := &layout{raw: bytes.Clone(raw), relation: &tables.Relation{Schema: string(e.Schema), Table: string(e.Table)}, keyed: len(e.PrimaryKey) > 0}
 	var collations, labelled map[int]uint64
@@ -57,12 +57,12 @@ func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, name
 		switch c.typ {
 		case mysql.MYSQL_TYPE_ENUM:
 			if len(enums) == 0 {
-				return nil, fmt.Errorf("column %s: the binlog does not name the values of the ENUM", name)
+				return nil, fmt.Errorf("column %s: the binlog has no ENUM labels", name)
 			}
 			c.labels, enums, collation = enums[0], enums[1:], labelled[i]
 		case mysql.MYSQL_TYPE_SET:
 			if len(sets) == 0 {
-				return nil, fmt.Errorf("column %s: the binlog does not name the values of the SET", name)
+				return nil, fmt.Errorf("column %s: the binlog has no SET labels", name)
 			}
 			c.labels, sets, collation = sets[0], sets[1:], labelled[i]
 		}
@@ -176,7 +176,7 @@ func (c *column) append(to []byte, value any) ([]byte, error) {
 			return c.charset.append(to, v)
 		}
 	}
-	return nil, fmt.Errorf("the binlog has a %T", value)
+	return nil, fmt.Errorf("unexpected binlog value of type %T", value)
 }
 
 // appendNumber writes what the library gives as int64: a BIGINT, or bits, which are also the values of an ENUM and a SET.
@@ -262,7 +262,7 @@ func (c *column) ofQuery(to []byte, value any) ([]byte, error) {
 	case string:
 		return append(to, v...), nil
 	}
-	return nil, fmt.Errorf("the database gives a %T", value)
+	return nil, fmt.Errorf("unexpected query result of type %T", value)
 }
 
 // unfilled takes the zeros in front away that ZEROFILL shows.

@@ -46,7 +46,7 @@ func (f *feed) defined(ctx context.Context, schema, text string) (emptied []*tab
 			continue
 		}
 		if f.origin.outbox && e.what == tableAnew {
-			return nil, nil, gap("%s %s, so events can be missing", name, e.why)
+			return nil, nil, gap("%s %s, so events may be missing", name, e.why)
 		}
 		if now := f.redefine(name, t, e); now != nil {
 			marks[name] = now

@@ -209,7 +209,7 @@ func renamedFrom(from, to tableName) effect {
 			return effect{table: to, what: tableDefined, from: from}
 		}
 	}
-	return effect{table: to, what: tableAnew, why: "was " + from.String() + " before", from: from}
+	return effect{table: to, what: tableAnew, why: "was renamed from " + from.String(), from: from}
 }
 
 func (s *statement) altered() []effect {
@@ -229,7 +229,7 @@ func (s *statement) altered() []effect {
 			return []effect{renamedFrom(t, to)}
 		}
 	}
-	const why = "has lost or got rows with a partition"
+	const why = "gained or lost rows through a partition operation"
 	if other := s.after("table", "with", "to", "convert"); other != nil { // it gives its rows, or gets some
 		return []effect{{table: t, what: tableAnew, why: why}, {table: other.table(), what: tableAnew, why: why}}
 	}
@@ -247,7 +247,7 @@ func (s *statement) created() []effect {
 	if s.is("if", "not", "exists") && !replaces {
 		return []effect{{table: s.table(), what: tableDefined}} // it changes nothing where there is one; otherwise that was dropped
 	}
-	return []effect{{table: s.table(), what: tableAnew, why: "was made anew"}}
+	return []effect{{table: s.table(), what: tableAnew, why: "was recreated"}}
 }
 
 func (s *statement) dropped() (all []effect) {
@@ -269,7 +269,7 @@ func (s *statement) dropped() (all []effect) {
 
 // written finds the tables that a statement writes to, where its session logs texts in place of rows.
 func (s *statement) written() (all []effect) {
-	const why = "was changed by a session that logs its statements and not its rows"
+	const why = "was changed by a session that uses statement-based logging"
 	modifiers := []string{"low_priority", "delayed", "high_priority", "ignore", "quick", "concurrent", "local"}
 	until := ""
 	switch {

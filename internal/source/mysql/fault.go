@@ -68,11 +68,11 @@ func failure(err error, words secret.Words) error {
 	text := words.Cut(strings.ReplaceAll(err.Error(), "\n", "; "))
 	switch n := number(err); {
 	case n == errReading && strings.Contains(text, "same server"):
-		return errors.New("another client with this source's name follows the binlog, perhaps of a copy of this cluster: " + text)
+		return errors.New("another client is reading the binlog with this source's server ID, possibly from a copy of this cluster: " + text)
 	case n == errReading && (strings.Contains(text, "purge") || strings.Contains(text, "missing") || strings.Contains(text, "GTID")):
-		return gap("the server cannot go on from the place that was reached: %s", text)
+		return gap("the server cannot resume from the source position: %s", text)
 	case slices.Contains(refusals, n):
-		return stop("the database refuses: %s", text)
+		return stop("the database rejected the request: %s", text)
 	}
 	return errors.New(text)
 }
@@ -81,7 +81,7 @@ func failure(err error, words secret.Words) error {
 func (o *Origin) failure(err error) error {
 	var lost *capture.Gap
 	if err = failure(err, o.words); o.outbox && errors.As(err, &lost) {
-		return &capture.Gap{Words: lost.Words + ". What an outbox had is gone from it: only a person can say that the source goes on"}
+		return &capture.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }
@@ -108,5 +108,5 @@ func (s *sameFailure) check(at string, err error, number int) error {
 	if s.times++; s.times < mostFailures {
 		return err
 	}
-	return stop("the database fails again and again with what comes behind %s: %s. Mend that there, or resync the source, which then begins behind it", at, s.text)
+	return stop("the database repeatedly fails to send the changes after %s: %s. Fix the problem upstream, or resync the source to skip them", at, s.text)
 }

@@ -96,7 +96,7 @@ func readNumbers(text string, mariadb bool) (n numbers, err error) {
 	if mariadb {
 		last := uint64(0)
 		if got, _ := fmt.Sscanf(text, "%d-%d", &n.server, &last); got != 2 {
-			return n, fmt.Errorf("%q is no place of a domain", text)
+			return n, fmt.Errorf("invalid MariaDB GTID position %q", text)
 		}
 		n.spans = []span{{1, last}}
 		return n, nil
@@ -111,7 +111,7 @@ func readNumbers(text string, mariadb bool) (n numbers, err error) {
 			one.to, err = strconv.ParseUint(to, 10, 64)
 		}
 		if err != nil {
-			return n, fmt.Errorf("%q is no part of a GTID set", text)
+			return n, fmt.Errorf("invalid GTID interval %q", text)
 		}
 		n.spans = append(n.spans, one)
 	}

@@ -14,7 +14,7 @@ func (f *feed) goesOn(ctx context.Context, executed gtids) (err error) {
 		return err
 	}
 	if f.at.mariadb() != f.server.mariadb {
-		err = gap("this is another product than before (%s)", f.server.version)
+		err = gap("the server changed between MySQL and MariaDB (now %s)", f.server.version)
 	} else {
 		err = f.follows(ctx, executed)
 	}
@@ -33,8 +33,8 @@ func (f *feed) follows(ctx context.Context, executed gtids) (err error) {
 	if f.server.mariadb {
 		err = f.domainsFollow(ctx)
 	} else if beyond := f.position.minus(executed); len(beyond.of) > 0 {
-		err = gap("the server lacks transactions that are in the log here (%s): a replica took over that had not got them, the server was reset, or an "+
-			"older copy of it was restored", beyond)
+		err = gap("the server is missing transactions that were already captured (%s): a lagging replica was promoted, "+
+			"or the server was reset or restored from a backup", beyond)
 	}
 	if err != nil {
 		return err
@@ -43,8 +43,8 @@ func (f *feed) follows(ctx context.Context, executed gtids) (err error) {
 		return err
 	}
 	if lost := f.purged.minus(f.known(false)); len(lost.of) > 0 {
-		return gap("the server has removed transactions from its binlog that the source has not had: %s. If these changed nothing in the captured tables, "+
-			"resume the source with --accept-history", lost)
+		return gap("the server purged transactions from its binlog before they were captured: %s. If they did not change "+
+			"the captured tables, resume the source with --accept-history", lost)
 	}
 	return nil
 }
@@ -83,8 +83,8 @@ func (f *feed) domainsFollow(ctx context.Context) error {
 		text := string(n.append(nil))
 		has := state[domain+"-"+text[:strings.IndexByte(text, '-')]]
 		if len(has.spans) == 0 || has.spans[0].to < n.spans[0].to {
-			return gap("the server's binlog lacks the transaction %s-%s, which is in the log here: a replica took over that had not got it, the server was "+
-				"reset, or an older copy of it was restored", domain, text)
+			return gap("the server's binlog is missing transaction %s-%s, which was already captured: a lagging replica was "+
+				"promoted, or the server was reset or restored from a backup", domain, text)
 		}
 	}
 	return nil

@@ -200,7 +200,7 @@ func (l *listener) compressed(body []byte) error {
 	for field := s.packed(); field != replication.OTW_PAYLOAD_HEADER_END_MARK; field = s.packed() {
 		method := (&scanner{rest: s.take(s.packed())}).packed()
 		if field == replication.OTW_PAYLOAD_COMPRESSION_TYPE_FIELD && method != replication.ZSTD {
-			return fmt.Errorf("a transaction is compressed by method %d", method)
+			return fmt.Errorf("unsupported transaction compression method %d", method)
 		}
 	}
 	if s.err != nil || l.format == nil {

@@ -113,11 +113,11 @@ func (t *table) canOrder(column string) error {
 	at := slices.IndexFunc(t.columns, func(c catalogued) bool { return strings.EqualFold(c.name, column) })
 	switch {
 	case at < 0:
-		return stop("%s has no column %s to be read in the order of", t, column)
+		return stop("%s has no column %s, which order_by specifies", t, column)
 	case t.columns[at].nullable:
-		return stop("the column %s of %s gives its rows no order where it is NULL: make it NOT NULL", column, t)
+		return stop("order_by column %s of %s is nullable; make it NOT NULL", column, t)
 	case len(t.key) == 0:
-		return stop("%s has no primary key, by which the rows that are there would be told from newer ones", t)
+		return stop("%s has no primary key, which is required to distinguish existing rows from new ones", t)
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func (n *newRows) tooMany() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(n.keys) > mostNew {
-		return stop("the outbox has got %d rows while those were read that it had: empty it, or begin at the end", len(n.keys))
+		return stop("%d rows were inserted into the outbox during its initial snapshot, which is too many; empty the outbox, or start from the end", len(n.keys))
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func New(at capture.Place, s *resource.Source, url string) (*Origin, error) {
 	}
 	a, err := address.Parse(url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "the address of the database: %s", words.Cut(err.Error()))
+		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
 	}
 	o := &Origin{settings: settings{address: a, number: numberOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
 		bounds: tables.BoundsOf(at), cascadesEvery: time.Duration(m.CascadesEvery), declared: s, rows: databaseOf(m, a.Database)}, words: words, translate: translatorOf(s, a.Database), written: at.Written}
@@ -57,7 +57,7 @@ func New(at capture.Place, s *resource.Source, url string) (*Origin, error) {
 		if name != "" {
 			schema, table := split(name, a.Database)
 			if schema == "" {
-				return nil, errs.New(errs.Invalid, "the table %s has no database, and neither has the address: write database.table", name)
+				return nil, errs.New(errs.Invalid, "neither table %s nor the URL specifies a database; use database.table", name)
 			}
 			o.tables = append(o.tables, tableName{schema, table})
 		}
@@ -132,7 +132,7 @@ func (o *Origin) catalog(ctx context.Context, db asker, folded bool) (map[string
 			}
 		}
 		if t == nil {
-			return nil, stop("there is no table %s on this server, or the source may not read it: make it, grant select on it, or take it out of the source", name)
+			return nil, stop("table %s not found or not readable; create it, grant select on it, or remove it from the source", name)
 		}
 		if t.problem != nil {
 			return nil, t.problem
@@ -207,7 +207,7 @@ func (f *feed) compare(catalog map[string]*table) {
 	changes, marks := patch{}, map[string]*mark{}
 	for name, t := range catalog {
 		if len(t.key) == 0 && !f.origin.outbox {
-			f.lasting = append(f.lasting, name+" has no primary key, so only its new rows are captured. Give it one, then resync the source")
+			f.lasting = append(f.lasting, name+" has no primary key, so only inserts are captured. Add a primary key, then resync the source")
 		}
 		now, was := f.origin.markOf(t), f.at.Tables[name]
 		switch {

@@ -68,7 +68,7 @@ func readPosition(at []byte) (p position, err error) {
 		return p, nil
 	}
 	if err = json.Unmarshal(at, &p); err != nil {
-		return p, fmt.Errorf("the cursor of the source cannot be read: %w", err)
+		return p, fmt.Errorf("cannot decode the source checkpoint: %w", err)
 	}
 	return p, nil
 }

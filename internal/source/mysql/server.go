@@ -63,20 +63,20 @@ func (s *server) ready() error {
 	metadata := "set global binlog_row_metadata = FULL"
 	switch {
 	case s.values["log_bin"] != "ON":
-		return stop("the server writes no binlog: set log_bin and restart it; on RDS, turn automated backups on")
+		return stop("binary logging is disabled; set log_bin and restart the server (on RDS, enable automated backups)")
 	case s.values["binlog_format"] != "ROW":
-		return stop("binlog_format is %s: set global binlog_format = ROW, and restart the applications, whose sessions keep the old one", s.values["binlog_format"])
+		return stop("binlog_format is %s; run set global binlog_format = ROW, then restart the applications, because open sessions keep the old value", s.values["binlog_format"])
 	case s.values["binlog_row_image"] != "FULL":
-		return stop("binlog_row_image is %s: set global binlog_row_image = FULL, and restart the applications, whose sessions keep the old one",
+		return stop("binlog_row_image is %s; run set global binlog_row_image = FULL, then restart the applications, because open sessions keep the old value",
 			s.values["binlog_row_image"])
 	case s.values["binlog_row_metadata"] == "":
-		return stop("%s does not name columns in its binlog: this needs MySQL 8.0 or MariaDB 10.5", s.version)
+		return stop("server version %s does not write column names to the binlog; MySQL 8.0, MariaDB 10.5 or later is required", s.version)
 	case s.values["binlog_row_metadata"] != "FULL":
-		return stop("binlog_row_metadata is %s, so the binlog does not name columns: %s", s.values["binlog_row_metadata"], metadata)
+		return stop("binlog_row_metadata is %s, so the binlog has no column names; run: %s", s.values["binlog_row_metadata"], metadata)
 	case s.values["binlog_row_value_options"] != "":
-		return stop("binlog_row_value_options is %s: set global binlog_row_value_options = ''", s.values["binlog_row_value_options"])
+		return stop("binlog_row_value_options is %s; run: set global binlog_row_value_options = ''", s.values["binlog_row_value_options"])
 	case !s.mariadb && s.values["gtid_mode"] != "ON":
-		return stop("gtid_mode is %s: turn it on step by step, with enforce_gtid_consistency first", s.values["gtid_mode"])
+		return stop("gtid_mode is %s; enable enforce_gtid_consistency, then raise gtid_mode one step at a time to ON", s.values["gtid_mode"])
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func (s *server) gtids(ctx context.Context, db asker, query string) (gtids, erro
 		return gtids{}, err
 	}
 	if len(all) != 1 {
-		return gtids{}, fmt.Errorf("the database has no answer to %s", query)
+		return gtids{}, fmt.Errorf("unexpected number of rows from query: %s", query)
 	}
 	return readGTIDs(all[0][0], s.mariadb)
 }

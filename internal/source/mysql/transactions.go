@@ -109,7 +109,7 @@ func (t *transactions) take(h *replication.EventHeader, e replication.Event) err
 
 func (t *transactions) beginMySQL(h *replication.EventHeader, e *replication.GTIDEvent) error {
 	if h.EventType == replication.ANONYMOUS_GTID_EVENT {
-		return stop("the server writes transactions without GTIDs: turn gtid_mode on")
+		return stop("the binlog contains transactions without GTIDs; set gtid_mode to ON")
 	}
 	if len(e.SID) != 16 || e.GNO < 1 {
 		return malformed(errors.New("invalid GTID"))
@@ -148,8 +148,8 @@ func (t *transactions) begin(g gtid, at time.Time, standing bool) error {
 	}
 	name := g.String()
 	if t.newest != nil && t.newest.GTID == name && t.newest.Time != at.UnixMicro() {
-		return gap("the transaction %s is another one here: it was committed at %s, and the source knows it from %s. The server was reset, or an older copy "+
-			"of it was restored", name, at.UTC().Format(time.RFC3339Nano), time.UnixMicro(t.newest.Time).UTC().Format(time.RFC3339Nano))
+		return gap("transaction %s has commit time %s on the server, but was captured with commit time %s: the server was "+
+			"reset or restored from a backup", name, at.UTC().Format(time.RFC3339Nano), time.UnixMicro(t.newest.Time).UTC().Format(time.RFC3339Nano))
 	}
 	for _, h := range t.held {
 		t.covered = t.covered && (h.GTID != name || h.Given) // its rows are wanted again, for the day when it is decided
@@ -198,7 +198,7 @@ func (t *transactions) rollbackTo(name string) error {
 	for i := len(t.saved) - 1; i >= 0 && !t.covered; i-- {
 		if s := t.saved[i]; strings.EqualFold(s.name, name) {
 			if s.part != t.partNumber() {
-				return gap("the transaction %s has rolled back to a savepoint after a part of it was written", t.place.gtid)
+				return gap("transaction %s rolled back to a savepoint after part of it was captured", t.place.gtid)
 			}
 			t.saved = t.saved[:i+1]
 			t.undo(s.events)
@@ -385,4 +385,4 @@ func (t *transactions) idle() error {
 }
 
 // errAgain ends a dump, after which the next one begins at once.
-var errAgain = errors.New("the binlog is read again from an earlier place")
+var errAgain = errors.New("restarting the binlog stream from an earlier position")

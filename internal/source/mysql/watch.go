@@ -37,14 +37,14 @@ func (f *feed) behindBy(executed gtids, warnings []string) {
 	oldest := ""
 	for name, h := range f.beside.held {
 		if since := time.Since(time.Unix(h.Since, 0)); since > longXA {
-			oldest = fmt.Sprintf("the XA transaction %s has been open for %s: commit it or roll it back, since the source needs the binlog from there on",
+			oldest = fmt.Sprintf("XA transaction %s has been open for %s; commit it or roll it back, because the source needs the binlog from that point",
 				name, since.Round(time.Minute))
 		}
 	}
 	warnings = append(warnings, f.renameWarnings()...)
 	f.beside.mu.Unlock()
 	if keeps := f.server.keeps(); keeps > 0 && lag > keeps/2 {
-		warnings = append(warnings, fmt.Sprintf("the source is %s behind, and the server keeps its binlog for %s: past that, changes are missing",
+		warnings = append(warnings, fmt.Sprintf("source lag is %s and binlog retention is %s; changes will be lost if the lag exceeds the retention",
 			lag.Round(time.Minute), keeps))
 	}
 	warnings = append(warnings, f.lasting...)

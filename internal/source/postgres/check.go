@@ -46,7 +46,7 @@ func (f *feed) publishable(ctx context.Context) error {
 	}
 	if p.foreign {
 		if all[0][1] != "t" {
-			return stop("there is no publication %s: let the tables' owner run: %s; or leave publication out", p.name, p.statement(p.name, f.tables))
+			return stop("publication %s not found; ask the table owner to run: %s; or omit the publication field", p.name, p.statement(p.name, f.tables))
 		}
 		return p.covers(ctx, f.sql, f.tables)
 	}
@@ -64,7 +64,7 @@ func (f *feed) isOutbox(ctx context.Context) error {
 		return err
 	}
 	if lacks := tables.OutboxLacks(of); len(lacks) > 0 {
-		return stop("%s is no outbox: it lacks %s", f.tables[0], strings.Join(lacks, ", "))
+		return stop("%s is not a valid outbox table: missing columns %s", f.tables[0], strings.Join(lacks, ", "))
 	}
 	return nil
 }
@@ -80,8 +80,8 @@ func (f *feed) notes(ctx context.Context) (notes []string, err error) {
 		}
 	}
 	if major, minor := f.server.version/10000, f.server.version%10000; minor < lostChanges[major] {
-		notes = append(notes, "this version of PostgreSQL can lose changes of tables that are published while they are written to: install the "+
-			"newest minor version")
+		notes = append(notes, "this PostgreSQL version can lose changes to tables that are added to a publication during writes; "+
+			"upgrade to the latest minor version")
 	}
 	broken, err := f.origin.publications.broken(ctx, f.sql, f.server.version, f.origin.outbox)
 	if err != nil {
@@ -130,8 +130,7 @@ func (f *feed) barePartitions(ctx context.Context) (notes []string, err error) {
 	}
 	all, err := f.sql.ask(ctx, askBareParts, "["+strings.Join(oids, ",")+"]")
 	for _, row := range all {
-		notes = append(notes, row[0]+" has replica identity full, which its partitions "+row[1]+" have not: their updates and deletions say "+
-			"only the key of the old row. Set it for each of them")
+		notes = append(notes, row[0]+" has replica identity full, but its partitions "+row[1]+" do not, so their updates and deletes include only the key of the old row. Set it on each partition")
 	}
 	return notes, err
 }
@@ -145,14 +144,14 @@ func (f *feed) settingNotes(ctx context.Context) (notes []string, err error) {
 	}
 	row := all[0]
 	if strings.Contains(row[0], "*") {
-		notes = append(notes, "synchronous_standby_names is "+row[0]+": the application's commits would wait for the source. Name the standbys there")
+		notes = append(notes, "synchronous_standby_names is "+row[0]+", so application commits would wait for the source. List the standbys by name")
 	}
 	if row[1] != "0" {
-		notes = append(notes, "idle_replication_slot_timeout is "+row[1]+": a source that is paused for longer loses its place in the database")
+		notes = append(notes, "idle_replication_slot_timeout is "+row[1]+", so the source loses its replication slot if it is paused for longer")
 	}
 	if row[2] == "t" {
-		notes = append(notes, "synchronized_standby_slots is empty: after a failover the log can have events that the new primary lacks. Name the "+
-			"standbys' slots there")
+		notes = append(notes, "synchronized_standby_slots is empty, so the source can capture changes that are lost in a failover. "+
+			"List the standbys' slots in it")
 	}
 	return notes, nil
 }

@@ -297,7 +297,7 @@ func (c *chunks) refused(ctx context.Context, q *tableQuery, after []string, why
 	bare.sql = q.bare
 	found, _, err := c.chunk(ctx, &bare, after, 1)
 	if err == nil {
-		found.refused = "the database cannot send it: " + c.origin.words.Cut(why.Error())
+		found.refused = "the database cannot send the row: " + c.origin.words.Cut(why.Error())
 	}
 	return found, err
 }

@@ -45,12 +45,12 @@ type decoder struct {
 	old, new  []Cell
 }
 
-var errShort = errors.New("it ends early")
+var errShort = errors.New("message is truncated")
 
 // decode reads one message.
 func (d *decoder) decode(b []byte, m *message) error {
 	if len(b) == 0 {
-		return errors.New("the stream has an empty message")
+		return errors.New("empty replication message")
 	}
 	r := reader{rest: b[1:]}
 	*m = message{kind: b[0]}
@@ -74,10 +74,10 @@ func (d *decoder) decode(b []byte, m *message) error {
 	case msgOrigin, msgType:
 		return nil
 	default:
-		return fmt.Errorf("the stream has a message of an unknown kind, %q", m.kind)
+		return fmt.Errorf("unknown replication message type %q", m.kind)
 	}
 	if r.err != nil {
-		return fmt.Errorf("a message of the kind %q in the stream cannot be read: %w", m.kind, r.err)
+		return fmt.Errorf("cannot decode replication message of type %q: %w", m.kind, r.err)
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func (d *decoder) table(r *reader) *Relation {
 	id := r.uint32()
 	of := d.relations[id]
 	if of == nil && r.err == nil {
-		r.err = fmt.Errorf("the table %d was not described", id)
+		r.err = fmt.Errorf("no relation message was received for table %d", id)
 	}
 	return of
 }
@@ -137,7 +137,7 @@ func (d *decoder) row(r *reader, m *message) {
 		what = r.byte()
 	}
 	if (what != 'N' || m.kind == msgDelete) && r.err == nil {
-		r.err = fmt.Errorf("a row begins with %q", what)
+		r.err = fmt.Errorf("unexpected tuple type %q", what)
 		return
 	}
 	d.new = r.cells(d.new, of.Columns)
@@ -218,7 +218,7 @@ func (r *reader) time() time.Time { return epoch.Add(time.Duration(r.uint64()) *
 
 func (r *reader) cells(into []Cell, columns []Column) []Cell {
 	if count := int(r.uint16()); count != len(columns) && r.err == nil {
-		r.err = fmt.Errorf("a row has %d columns, its table %d", count, len(columns))
+		r.err = fmt.Errorf("a row has %d columns, but the table has %d", count, len(columns))
 	}
 	if r.err != nil {
 		return nil
@@ -232,7 +232,7 @@ func (r *reader) cells(into []Cell, columns []Column) []Cell {
 		case cellNull, cellUnchanged:
 		default:
 			if r.err == nil {
-				r.err = fmt.Errorf("a value is of the unknown kind %q", c.Kind)
+				r.err = fmt.Errorf("unknown value kind %q", c.Kind)
 			}
 		}
 		if r.err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // errPooler is for addresses that take no replication.
-var errPooler = stop("this address is a pooler's, which passes no replication on: give the database's own address")
+var errPooler = stop("this address belongs to a connection pooler that does not support replication; connect to the database directly")
 
 // code is the SQLSTATE of an error, or nothing.
 func code(err error) string {
@@ -52,11 +52,11 @@ func failure(err error, words secret.Words) error {
 	}
 	switch class := said.Code[:min(2, len(said.Code))]; {
 	case removed(said), said.Code == "55000", said.Code == "42704":
-		return gap("the database cannot go on from the place that was reached: %s (%s)", text, said.Code)
+		return gap("the database cannot resume from the source position: %s (%s)", text, said.Code)
 	case said.Code == "08P01": // an option of the connection is refused that every server takes
 		return errPooler
 	case class == "28", class == "3D", said.Code == "42501", said.Code == "53400":
-		return stop("the database refuses: %s (%s)", text, said.Code)
+		return stop("the database rejected the request: %s (%s)", text, said.Code)
 	}
 	return errors.New(text + " (" + said.Code + ")")
 }
@@ -65,7 +65,7 @@ func failure(err error, words secret.Words) error {
 func (o *Origin) failure(err error) error {
 	var lost *capture.Gap
 	if err = failure(err, o.words); o.outbox && errors.As(err, &lost) {
-		return &capture.Gap{Words: lost.Words + ". What an outbox had is gone from it: only a person can say that the source goes on"}
+		return &capture.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }
@@ -109,7 +109,7 @@ func (s *sameFailure) check(at LSN, err error, code string) error {
 	if s.times++; s.times < mostFailures {
 		return err
 	}
-	return stop("the database fails again and again with what comes behind %s: %s. Mend that there, or resync the source, which then begins behind it", at, s.text)
+	return stop("the database repeatedly fails to send the changes after %s: %s. Fix the problem upstream, or resync the source to skip them", at, s.text)
 }
 
 // removed reports whether the server lacks a part of its log; it has no code of its own for that.

@@ -18,12 +18,12 @@ func gap(format string, args ...any) error {
 func (s *server) follows(ctx context.Context, replication session, p position) error {
 	switch {
 	case p.System != s.system:
-		return gap("this is another database system than before (%s, it was %s), made by an upgrade, a restore or a new installation", s.system, p.System)
+		return gap("the database system identifier changed (now %s, was %s): the database was upgraded, restored or reinstalled", s.system, p.System)
 	case s.timeline < p.Timeline:
-		return stop("this server is on timeline %d, and the source has followed the database to timeline %d: it is an old primary "+
-			"that still runs. Give the address of the new one", s.timeline, p.Timeline)
+		return stop("this server is on timeline %d, but the source has reached timeline %d: it is a former primary that is "+
+			"still running. Use the address of the current primary", s.timeline, p.Timeline)
 	case s.timeline == p.Timeline && s.end < p.At:
-		return gap("the database's log ends at %s, before the place that was reached (%s): an older copy of it was restored", s.end, p.At)
+		return gap("the WAL ends at %s, before the source position %s: the database was restored from a backup", s.end, p.At)
 	case s.timeline == p.Timeline:
 		return nil
 	}
@@ -32,7 +32,7 @@ func (s *server) follows(ctx context.Context, replication session, p position) e
 		return err
 	}
 	if p.At > fork {
-		return gap("a standby took over at %s that lacked the changes up to %s, which are in the log here: the database has lost them", fork, p.At)
+		return gap("a standby was promoted at %s, but changes up to %s were already captured: the database has lost them", fork, p.At)
 	}
 	return nil
 }
@@ -44,7 +44,7 @@ func forkOf(ctx context.Context, replication session, older, newer uint32) (LSN,
 		return 0, err
 	}
 	if len(all) != 1 || len(all[0]) < 2 {
-		return 0, errors.New("the server does not say how its timeline began")
+		return 0, errors.New("the server returned no timeline history")
 	}
 	return forkIn(all[0][1], older)
 }
@@ -58,5 +58,5 @@ func forkIn(history string, older uint32) (fork LSN, err error) {
 		}
 		return fork, fork.UnmarshalText([]byte(fields[1]))
 	}
-	return 0, gap("this server's history does not come from timeline %d, which the source has followed", older)
+	return 0, gap("the server's timeline does not descend from timeline %d, which the source was reading", older)
 }

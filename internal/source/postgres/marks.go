@@ -97,13 +97,13 @@ const insertsAlone = " inserts"
 func (m *mark) missed(now *mark) string {
 	switch {
 	case m.OID != now.OID:
-		return "was made anew"
+		return "was recreated"
 	case m.Published == now.Published || strings.HasSuffix(now.Published, insertsAlone) && !strings.HasSuffix(m.Published, insertsAlone):
 		return ""
 	case now.Published == "":
-		return "is published no more"
+		return "was removed from the publication"
 	}
-	return "was published anew"
+	return "was added to the publication again"
 }
 
 // changed says why a table has to be read again, or nothing.
@@ -113,13 +113,13 @@ func (m *mark) changed(now *mark) string {
 	}
 	switch {
 	case m.Key != "" && now.Key != "" && m.Key != now.Key:
-		return "has another primary key"
+		return "has a different primary key"
 	case m.Key == "" && now.Key != "" && !strings.HasSuffix(now.Published, insertsAlone):
-		return "has a primary key now"
+		return "has a new primary key"
 	case m.To != "" && m.To != now.To:
-		return "goes to another topic, or has other keys there"
+		return "has a different target topic or key prefix"
 	case slices.ContainsFunc(m.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
-		return "has a column that was left out before"
+		return "has a column that is no longer excluded"
 	}
 	for _, c := range now.Columns {
 		if why := m.changedColumn(column(c)); why != "" {
@@ -138,14 +138,14 @@ func (m *mark) changedColumn(now []string) string {
 		was := column(c)
 		if was[1] == now[1] {
 			if !slices.Equal(was[2:], now[2:]) {
-				return "has another column " + now[4]
+				return "has a modified column " + now[4]
 			}
 			return ""
 		}
 		namesake = namesake || was[4] == now[4]
 	}
 	if namesake || now[0] == "d" {
-		return "has a new column " + now[4] + " with values"
+		return "has a new column " + now[4] + " that may contain values"
 	}
 	return ""
 }
@@ -154,7 +154,7 @@ func (m *mark) changedParts(now []string) string {
 	for _, was := range m.Parts {
 		oid, _, _ := strings.Cut(was, " ")
 		if !slices.ContainsFunc(now, func(p string) bool { return strings.HasPrefix(p, oid+" ") }) {
-			return "has lost a partition"
+			return "had a partition detached or dropped"
 		}
 		if !slices.Contains(now, was) {
 			return "has a partition whose rows were replaced"
@@ -162,7 +162,7 @@ func (m *mark) changedParts(now []string) string {
 	}
 	for _, p := range now {
 		if !slices.Contains(m.Parts, p) && strings.HasSuffix(p, " attached") {
-			return "has got a partition with rows"
+			return "had a partition attached"
 		}
 	}
 	return ""

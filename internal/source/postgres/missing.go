@@ -82,6 +82,6 @@ func (c *chunks) allowed(ctx context.Context, of *Relation, began uint64) error 
 	if there, err := strconv.Atoi(all[0][0]); err != nil || there >= gone {
 		return err
 	}
-	return stop("%s.%s was read anew: it has %s rows, and %d others that the log has are gone. If that is right, resume the source with "+
-		"--accept-history. Otherwise look whether this is the right database", of.Schema, of.Table, all[0][0], gone)
+	return stop("the resync of %s.%s found %s rows and would delete %d previously captured rows. If this is expected, "+
+		"resume the source with --accept-history; otherwise check that it connects to the right database", of.Schema, of.Table, all[0][0], gone)
 }

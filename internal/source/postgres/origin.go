@@ -83,7 +83,7 @@ func newOrigin(set settings, translate func() translator) (*Origin, error) {
 	}
 	config, err := pgconn.ParseConfig(set.url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "the address of the database cannot be read: %s", words.Cut(err.Error()))
+		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
 	}
 	o := &Origin{settings: set, config: config, words: words, publications: publications{name: set.name}, translate: translate,
 		slotTimeout: slotTimeout, watchEvery: watchEvery, tablesEvery: tablesEvery, stuckAfter: mostSilence, oldestCatalog: oldestCatalog}
@@ -163,7 +163,7 @@ func (f *feed) open(ctx context.Context) error {
 		return err
 	}
 	for _, name := range f.absent {
-		f.advice = append(f.advice, "there is no table "+name+". The others are captured, and this one when it is there: make it, or take it out of the source")
+		f.advice = append(f.advice, "table "+name+" not found. The other tables are captured, and this one will be once it exists; create it, or remove it from the source")
 	}
 	stored, open := f.at, f.openAgain
 	if f.at.At == 0 || f.at.Resume == resumeResync {
@@ -209,7 +209,7 @@ func (f *feed) openNew(ctx context.Context) error {
 			return err
 		}
 		if taken != nil {
-			return stop("there is a replication slot %s already, and this source has not made it. If nobody uses it, run: "+
+			return stop("replication slot %s already exists and was not created by this source. If it is unused, run: "+
 				"select pg_drop_replication_slot(%s)", o.name, literal(o.name))
 		}
 	}
@@ -280,12 +280,12 @@ func (f *feed) goesOn(ctx context.Context, s *slot) error {
 	}
 	if f.at.Timeline != f.server.timeline {
 		f.noted["timeline"] = f.server.timeline
-		f.advice = append(f.advice, "a standby has taken over. If the old primary comes back as one, run there: select pg_drop_replication_slot("+
-			literal(f.at.Slot)+"), since its copy of the slot would keep the log for ever")
+		f.advice = append(f.advice, "a standby was promoted. If the old primary restarts as a primary, run on it: select pg_drop_replication_slot("+
+			literal(f.at.Slot)+"), because its copy of the slot would retain WAL indefinitely")
 	}
 	if s == nil {
-		return gap("the replication slot %s is gone: the source gave it up for the database's disk, somebody has dropped it, or a standby without "+
-			"it took over. Changes behind %s are missing", f.at.Slot, f.at.At)
+		return gap("replication slot %s no longer exists: the source dropped it to protect the database's disk, it was "+
+			"dropped manually, or a standby without it was promoted. Changes after %s are missing", f.at.Slot, f.at.At)
 	}
 	if err := s.check(f.at.At); err != nil {
 		return err
@@ -319,7 +319,7 @@ func (f *feed) compare(ctx context.Context, accepted bool) error {
 	}
 	changes, again := f.at.compare(marks, !f.origin.fromEnd, changed)
 	if f.origin.outbox && len(again) > 0 {
-		return gap("%s, so events can be missing that were written to it before it was published again", again[0])
+		return gap("%s, so events written to it while it was not published may be missing", again[0])
 	}
 	if len(changes) > 0 {
 		f.noted["tables"] = changes
@@ -359,5 +359,5 @@ func (o *Origin) left(p position, err error) error {
 	if !o.publications.foreign {
 		by += "; drop publication if exists " + list(o.publications.names())
 	}
-	return errors.New(failure(err, o.words).Error() + ". The database keeps its log for this source until somebody runs there: " + by)
+	return errors.New(failure(err, o.words).Error() + ". The database retains WAL for this source until you run: " + by)
 }

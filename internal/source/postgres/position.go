@@ -31,7 +31,7 @@ func (l LSN) MarshalText() ([]byte, error) { return l.append(nil), nil }
 func (l *LSN) UnmarshalText(b []byte) error {
 	var high, low uint32
 	if n, err := fmt.Sscanf(string(b), "%X/%X", &high, &low); err != nil || n != 2 {
-		return fmt.Errorf("%q is no place in a write-ahead log", b)
+		return fmt.Errorf("invalid LSN %q", b)
 	}
 	*l = LSN(high)<<32 | LSN(low)
 	return nil
@@ -76,10 +76,10 @@ func readPosition(at []byte) (p position, err error) {
 		return p, nil
 	}
 	if err = json.Unmarshal(at, &p); err == nil && p.Slot == "" && p.At != 0 {
-		err = errors.New("it names no slot")
+		err = errors.New("the replication slot name is missing")
 	}
 	if err != nil {
-		return p, fmt.Errorf("the cursor of the source cannot be read: %w", err)
+		return p, fmt.Errorf("cannot decode the source checkpoint: %w", err)
 	}
 	return p, nil
 }

@@ -45,7 +45,7 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table, 
 			continue
 		}
 		if p.foreign {
-			return stop("there is no publication %s: make it (%s), or leave publication out", name, p.statement(name, tables))
+			return stop("publication %s not found; create it (%s), or omit the publication field", name, p.statement(name, tables))
 		}
 		if _, err = sql.run(ctx, p.statement(name, tables)); code(err) == "42501" {
 			return p.refused(tables)
@@ -88,11 +88,11 @@ func (p publications) refused(tables []*table) error {
 	}
 	sql := p.statement(p.name, tables)
 	if len(without) > 0 {
-		return stop("the source's role may not publish the tables. %s also lack a primary key: give them one first. Then let their owner run: %s; "+
-			"and declare the source with publication: %s", strings.Join(without, ", "), sql, p.name)
+		return stop("the source's role is not permitted to publish the tables. First add a primary key to %s. Then ask the "+
+			"table owner to run: %s; and configure the source with publication: %s", strings.Join(without, ", "), sql, p.name)
 	}
-	return stop("the source's role may not publish the tables, since it does not own them. Let their owner run: %s; and declare the source with "+
-		"publication: %s", sql, p.name)
+	return stop("the source's role cannot publish the tables because it does not own them. Ask the table owner to "+
+		"run: %s; and configure the source with publication: %s", sql, p.name)
 }
 
 // covers reports tables that somebody else's publication lacks.
@@ -108,10 +108,10 @@ func (p publications) covers(ctx context.Context, sql session, tables []*table) 
 	for _, t := range tables {
 		if published[tableName{t.schema, t.name}] == nil {
 			if t.kind == "p" && len(apart) > 0 {
-				return stop("the publication %s gives the rows of %s under the names of its partitions: alter publication %s set "+
+				return stop("publication %s publishes the rows of %s under its partitions' names; run: alter publication %s set "+
 					"(publish_via_partition_root = true)", p.name, t, quoted(p.name))
 			}
-			return stop("the publication %s lacks the table %s: alter publication %s add table %s", p.name, t, quoted(p.name), t.quoted())
+			return stop("publication %s does not include table %s; run: alter publication %s add table %s", p.name, t, quoted(p.name), t.quoted())
 		}
 	}
 	return nil
@@ -138,8 +138,7 @@ func (p publications) broken(ctx context.Context, sql session, version int, outb
 	}
 	all, err := sql.ask(ctx, askBroken, p.name)
 	for _, row := range all {
-		warnings = append(warnings, "updates and deletions of "+row[0]+" fail over there: the publication "+p.name+" leaves out a column of its "+
-			"key, or filters by another one. Let its owner publish the key, and filter by it alone")
+		warnings = append(warnings, "updates and deletes on "+row[0]+" fail upstream because publication "+p.name+" omits a key column or filters on a non-key column. Ask its owner to publish all key columns and filter only on them")
 	}
 	return warnings, err
 }
@@ -151,7 +150,7 @@ const askLeftOut = `select string_agg(kind, ' and ') from pg_publication, latera
 func (p publications) leavesOut(ctx context.Context, sql session, outbox bool) (warnings []string, err error) {
 	all, err := sql.ask(ctx, askLeftOut, p.name, strconv.FormatBool(outbox))
 	for _, row := range all {
-		warnings = append(warnings, "the publication "+p.name+" leaves out each "+row[0]+", so the log will differ from the tables: alter publication "+
+		warnings = append(warnings, "publication "+p.name+" does not publish "+row[0]+" operations, so the events will diverge from the tables; run: alter publication "+
 			quoted(p.name)+" set (publish = 'insert, update, delete, truncate'), then resync the source")
 	}
 	return warnings, err

@@ -32,7 +32,7 @@ const (
 	opTruncate = tables.Truncate
 )
 
-const notUTF8 = "it has text that is not UTF-8, which the database's encoding SQL_ASCII lets in"
+const notUTF8 = "the row contains invalid UTF-8, which the database encoding SQL_ASCII permits"
 
 // databaseOf says what the rows of PostgreSQL are like.
 func databaseOf(p *resource.PostgresSource) *tables.Database {

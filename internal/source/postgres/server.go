@@ -44,15 +44,15 @@ func meet(ctx context.Context, sql session) (s server, err error) {
 	s.standby, s.replicate, s.database, s.role, s.began = row[2] == "t", row[3] == "t", row[4], row[5], row[6]
 	switch {
 	case s.version < 140000:
-		return s, stop("PostgreSQL %s is too old for a source: it takes 14 or newer", sql.ParameterStatus("server_version"))
+		return s, stop("PostgreSQL %s is not supported as a source; version 14 or later is required", sql.ParameterStatus("server_version"))
 	case s.standby:
-		return s, stop("this server is a standby, where neither publications nor marks can be made: give the address of the primary, or, so that the " +
-			"source follows a failover by itself, those of both: postgres://USER@HOST1,HOST2/NAME?target_session_attrs=primary")
+		return s, stop("this server is a standby, which cannot create publications or write watermarks. Use the primary's address, " +
+			"or list both to follow failovers automatically: postgres://USER@HOST1,HOST2/NAME?target_session_attrs=primary")
 	case row[1] != "logical" && s.version < 190000: // from 19 on the first slot raises it
 		return s, stop("wal_level is %s: set it to logical (alter system set wal_level = 'logical') and restart the database. "+
 			"On Amazon RDS set rds.logical_replication = 1, on Cloud SQL cloudsql.logical_decoding = on", row[1])
 	case !s.replicate:
-		return s, stop("the role %s may not read the stream of changes. Let an administrator run: alter role %s replication "+
+		return s, stop("role %s does not have the replication privilege. Ask an administrator to run: alter role %s replication "+
 			"(on Amazon RDS: grant rds_replication to %s)", s.role, quoted(s.role), quoted(s.role))
 	}
 	return s, nil
@@ -67,7 +67,7 @@ func (s *server) identify(ctx context.Context, replication session) error {
 	case err != nil:
 		return err
 	case len(all) != 1 || len(all[0]) < 3:
-		return stop("this address is not that of a PostgreSQL server: it does not say who it is")
+		return stop("invalid response to IDENTIFY_SYSTEM; check that the address belongs to a PostgreSQL server")
 	}
 	timeline, err := strconv.ParseUint(all[0][1], 10, 32)
 	if err != nil {

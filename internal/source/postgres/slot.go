@@ -39,10 +39,10 @@ func findSlot(ctx context.Context, sql session, name string, version int) (*slot
 
 // losses say why a slot was given up by the server.
 var losses = map[string]string{
-	"wal_removed":            "it kept more of the database's log than max_slot_wal_keep_size allows",
-	"rows_removed":           "rows of the catalog that it needed were removed",
+	"wal_removed":            "it retained more WAL than max_slot_wal_keep_size allows",
+	"rows_removed":           "required catalog rows were removed",
 	"wal_level_insufficient": "wal_level was lowered",
-	"idle_timeout":           "nobody had read it for idle_replication_slot_timeout",
+	"idle_timeout":           "it was idle for longer than idle_replication_slot_timeout",
 }
 
 // check reports what stands in the way of going on from a place.
@@ -53,10 +53,10 @@ func (s *slot) check(at LSN) error {
 		if why == "" {
 			why = s.lost
 		}
-		return gap("the server has given up the replication slot %s: %s. Changes behind %s are missing", s.name, why, at)
+		return gap("the server invalidated replication slot %s: %s. Changes after %s are missing", s.name, why, at)
 	case s.confirmed > at:
-		return gap("the replication slot %s stands at %s, beyond the place that was reached (%s): somebody else has moved it or made it "+
-			"anew, or the log here was restored from a backup", s.name, s.confirmed, at)
+		return gap("replication slot %s is at %s, ahead of the source position %s: another client advanced or recreated "+
+			"it, or Gesta was restored from a backup", s.name, s.confirmed, at)
 	}
 	return nil
 }
@@ -67,8 +67,8 @@ func (s *slot) free(ctx context.Context, sql session) error {
 		return nil
 	}
 	if _, err := sql.ask(ctx, "select pg_terminate_backend($1)", s.pid); code(err) == "42501" {
-		return fmt.Errorf("the replication slot %s is in use by the session %s of another role, which the source may not end. End that program, or "+
-			"run as its role: select pg_terminate_backend(%s)", s.name, s.pid, s.pid)
+		return fmt.Errorf("replication slot %s is in use by session %s of another role, which the source cannot terminate. Stop "+
+			"that client, or run as its role: select pg_terminate_backend(%s)", s.name, s.pid, s.pid)
 	} else if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (s *slot) free(ctx context.Context, sql session) error {
 			return err
 		}
 	}
-	return fmt.Errorf("the replication slot %s is in use by the session %s, which does not end", s.name, s.pid)
+	return fmt.Errorf("replication slot %s is in use by session %s, which did not terminate", s.name, s.pid)
 }
 
 // dropSlot removes a slot, whoever uses it.
@@ -111,7 +111,7 @@ func makeSlot(ctx context.Context, sql, replication session, name string, versio
 	case err != nil:
 		return 0, "", err
 	case len(all) != 1 || len(all[0]) < 3:
-		return 0, "", stop("the server does not say where the new replication slot begins")
+		return 0, "", stop("the server returned no start position for the new replication slot")
 	}
 	return begins, all[0][2], begins.UnmarshalText([]byte(all[0][1]))
 }
@@ -123,10 +123,10 @@ func waitsFor(ctx context.Context, sql session) error {
 		return err
 	}
 	if len(names) == 0 {
-		names = []string{"the source's role may not see which (grant pg_read_all_stats to it)"}
+		names = []string{"details are not visible to the source's role (grant it pg_read_all_stats)"}
 	}
-	return errors.New("a new replication slot waits until every transaction has ended that was open when it began: " +
-		strings.Join(names, "; ") + ". End them (select pg_terminate_backend(PID), rollback prepared 'NAME'), or wait")
+	return errors.New("replication slot creation is waiting for open transactions: " +
+		strings.Join(names, "; ") + ". Wait, or end them (select pg_terminate_backend(PID), rollback prepared 'NAME')")
 }
 
 // openTransactions describes those that have written something, the oldest first.

@@ -17,7 +17,7 @@ type snapshot struct {
 func readSnapshot(text string) (s snapshot, err error) {
 	parts := strings.Split(text, ":")
 	if len(parts) != 3 {
-		return s, fmt.Errorf("%q is no snapshot", text)
+		return s, fmt.Errorf("invalid transaction snapshot %q", text)
 	}
 	numbers := parts[:2]
 	if parts[2] != "" {
@@ -26,7 +26,7 @@ func readSnapshot(text string) (s snapshot, err error) {
 	all := make([]uint64, len(numbers))
 	for i, number := range numbers {
 		if all[i], err = strconv.ParseUint(number, 10, 64); err != nil {
-			return s, fmt.Errorf("%q is no snapshot: %w", text, err)
+			return s, fmt.Errorf("invalid transaction snapshot %q: %w", text, err)
 		}
 	}
 	return snapshot{xmin: all[0], xmax: all[1], running: all[2:]}, nil

@@ -83,7 +83,7 @@ func (s *stream) receive() (pgproto3.BackendMessage, error) {
 	case *pgproto3.ErrorResponse:
 		return nil, pgconn.ErrorResponseToPgError(m)
 	case *pgproto3.CopyDone, *pgproto3.ReadyForQuery:
-		return nil, errors.New("the server has ended the stream")
+		return nil, errors.New("the server closed the replication stream")
 	}
 	return m, nil
 }
@@ -123,7 +123,7 @@ func forward(b []byte, to listener) error {
 	case len(b) == 18 && b[0] == 'k':
 		return to.idle(LSN(binary.BigEndian.Uint64(b[1:])), b[17] != 0)
 	}
-	return errors.New("the stream has something that is neither a change nor a sign of life")
+	return errors.New("received a replication message that is neither WAL data nor a keepalive")
 }
 
 // await notes that the server waits until we have confirmed a place. Any other answer would let it ask again at once.
@@ -183,7 +183,7 @@ func (s *stream) due() (bool, error) {
 		s.awaited = 0
 		return true, nil
 	case time.Since(s.since) > answerWithin:
-		return false, errors.New("the database waits, perhaps to stop, and the log does not take what it has sent")
+		return false, errors.New("the database is waiting for confirmation, possibly to shut down, but its changes have not been committed to the log")
 	}
 	return s.confirmed > s.reported, nil
 }

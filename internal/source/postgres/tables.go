@@ -35,17 +35,17 @@ const keyed = `exists(select from pg_index i where i.indrelid = t.oid
 
 // lacks says what is not captured of a table, and why; empty: it has all that it needs.
 func (t *table) lacks() string {
-	const hidden = " names its rows by no key, since its replica identity is nothing, or its primary key deferrable: "
+	const hidden = " has no usable replica identity (it is set to nothing, or the primary key is deferrable): "
 	switch {
 	case t.identified && t.keyed:
 		return ""
 	case t.identified:
-		return t.String() + " has no primary key: its changes are captured, and the rows that are there are not. Give it one"
+		return t.String() + " has no primary key: changes are captured, but existing rows are not. Add a primary key"
 	case t.keyed:
-		return t.String() + hidden + "its updates and deletions are not captured. Change that, then resync the source"
+		return t.String() + hidden + "updates and deletes are not captured. Set a replica identity, then resync the source"
 	}
-	return t.String() + " has no primary key: its new rows are captured, and neither those that are there, nor updates and deletions. " +
-		"Give it one, then resync the source"
+	return t.String() + " has no primary key: only inserts are captured, not existing rows, updates or deletes. " +
+		"Add a primary key, then resync the source"
 }
 
 // askTables takes names as JSON: [["public", "orders"], …]. The rows of a partitioned table are in its leaves.
@@ -92,21 +92,21 @@ func (f *feed) need(tables int) error {
 	if len(f.tables) >= tables {
 		return nil
 	}
-	return stop("there is no table %s in this database: make it, or take it out of the source", f.absent[0])
+	return stop("table %s not found; create it, or remove it from the source", f.absent[0])
 }
 
 func (t *table) refuse(row []string, sql session) error {
 	switch {
 	case t.kind != "r" && t.kind != "p":
-		return stop("%s is no table: views and foreign tables have no changes of their own. Name the tables behind it", t)
+		return stop("cannot capture %s: views and foreign tables are not supported; list the underlying tables instead", t)
 	case row[4] != "p":
-		return stop("%s is unlogged or temporary, so its changes are in no log: alter table %s set logged", t, t.quoted())
+		return stop("%s is unlogged or temporary, so its changes are not in the WAL; run: alter table %s set logged", t, t.quoted())
 	case row[11] == "t":
-		return stop("%s is a hypertable of TimescaleDB, whose changes come under the names of its chunks: it cannot be captured", t)
+		return stop("cannot capture %s: TimescaleDB hypertables are not supported, because their changes are published under chunk names", t)
 	case row[6] != "t":
-		return stop("the source may not read %s: grant select on %s to the role that it uses", t, t.quoted())
+		return stop("permission denied for table %s; grant select on %s to the source's role", t, t.quoted())
 	case row[7] == "t":
-		return stop("row level security would hide rows of %s: alter the role that the source uses with bypassrls", t)
+		return stop("row-level security would hide rows of %s; give the source's role the bypassrls attribute", t)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (f *feed) watch(ctx context.Context) error {
 
 func (w *watcher) look(ctx context.Context) error {
 	if w.queue.Stuck(w.origin.stuckAfter) {
-		return errors.New("what came was not taken for a long time: the slot is let go, for another worker")
+		return fmt.Errorf("changes have not been consumed for %s; releasing the replication slot", w.origin.stuckAfter)
 	}
 	warnings := slices.Concat(w.advice, w.excluded.warnings())
 	lost, err := w.identities(ctx)
@@ -104,14 +104,14 @@ func (w *watcher) identities(ctx context.Context) (warnings []string, err error)
 			_, err = w.sql.run(ctx, move+"; alter publication "+quoted(p.inserts())+" add table only "+name)
 		}
 		if row[2] != "t" && (p.foreign || err != nil) {
-			warnings = append(warnings, "updates and deletions of "+name+" fail over there, since it is published and has no key. Give it one, or "+
-				"run at once: "+move)
+			warnings = append(warnings, "updates and deletes on "+name+" fail upstream because the table is published and has no key. "+
+				"Add a primary key, or run immediately: "+move)
 			continue
 		}
 		switch {
 		case w.origin.outbox:
 		case t.identified:
-			warnings = append(warnings, t.String()+" was published without its updates and deletions, since it had no key: resync the source")
+			warnings = append(warnings, t.String()+" was published without updates and deletes because it had no key; resync the source")
 		default:
 			warnings = append(warnings, t.lacks())
 		}
@@ -164,15 +164,15 @@ func (w *watcher) held(ctx context.Context) (warnings []string, err error) {
 	}
 	w.state.Change(func(is *capture.FeedStatus) { is.Held, is.LagBytes, is.Place = k.wal, k.behind(), k.confirmed.String() })
 	if k.sync != "" && k.sync != "async" {
-		return nil, stop("the application's commits wait for this source, since synchronous_standby_names covers gesta: name the standbys there "+
-			"in place of *, or exclude gesta (it is %s)", k.sync)
+		return nil, stop("application commits are waiting for this source because synchronous_standby_names matches gesta "+
+			"(sync_state is %s); list the standbys by name instead of *, or remove gesta", k.sync)
 	}
 	if !w.origin.endangers(k) {
 		return nil, nil
 	}
 	if k.behind() < k.wal/2 {
-		return []string{"the database keeps " + size(k.wal) + " of its log, although the source is up to date: " + w.oldest(ctx) +
-			" is still open. End it"}, nil
+		return []string{"the database retains " + size(k.wal) + " of WAL although the source is caught up, because " + w.oldest(ctx) +
+			" is still open. Commit it or roll it back"}, nil
 	}
 	return nil, w.giveUp(ctx, k)
 }
@@ -189,7 +189,7 @@ func (f *feed) spare(ctx context.Context) (more string) {
 	if k == nil || err != nil || !f.origin.endangers(k) || k.behind() < k.wal/2 || dropSlot(ctx, f.sql, f.origin.name, f.server.version) != nil {
 		return ""
 	}
-	return ". Its replication slot was given up meanwhile, since the database kept " + size(k.wal) + " of its log for it"
+	return ". The replication slot was dropped because it retained " + size(k.wal) + " of WAL"
 }
 
 // oldest names the transaction that holds a slot back. A new slot would have to wait for it too.
@@ -203,8 +203,8 @@ func (w *watcher) oldest(ctx context.Context) string {
 
 // giveUp drops the slot. The source has a gap then, and the database its disk.
 func (w *watcher) giveUp(ctx context.Context, k *kept) error {
-	why := gap("the source was so far behind that the database kept %s of its log and the catalog of %d transactions for it: its "+
-		"replication slot was given up, so that the database stays well. Read the tables anew", size(k.wal), k.age)
+	why := gap("the replication slot was dropped to protect the database: the source was so far behind that the slot "+
+		"retained %s of WAL and catalog rows for %d transactions. Resync the source", size(k.wal), k.age)
 	w.cancel(why) // ends the session that uses the slot, for this reason and no other
 	return dropSlot(context.WithoutCancel(ctx), w.sql, w.origin.name, w.server.version)
 }
@@ -233,14 +233,14 @@ func (w *watcher) compare(ctx context.Context) error {
 	}
 	for _, name := range w.absent {
 		if marks[name] != nil {
-			again = append(again, name+" is there now")
+			again = append(again, name+" now exists")
 		}
 	}
 	if name := w.lost.Load(); name != nil {
 		again = append(again, *name+" had changes published under another name")
 	}
 	if len(again) > 0 {
-		return errors.New(strings.Join(again, "; ") + ": the source begins anew there")
+		return errors.New(strings.Join(again, "; ") + "; restarting the source")
 	}
 	return w.checkPublished(ctx)
 }

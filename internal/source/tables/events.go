@@ -139,7 +139,7 @@ func (r *Events) Table(rel *Relation) *Table {
 			t.keys = append(t.keys, i)
 		}
 		if c.Key && excluded {
-			t.refused = "the column " + c.Name + " names the rows: take it out of exclude_columns"
+			t.refused = "column " + c.Name + " is part of the row key and cannot be excluded; remove it from exclude_columns"
 		}
 	}
 	r.tables[rel] = t
@@ -163,14 +163,14 @@ func (d *Database) same(a, b string) bool { return a == b || d.Folded && strings
 // CheckExcluded holds the columns that stay out against the tables that are there: a misspelled name would keep nothing out.
 func (d *Database) CheckExcluded(all []*Relation) (notes []string) {
 	for _, name := range d.Excluded {
-		note := "there is no column " + name + ", which exclude_columns names: look whether another one ought to stay out"
+		note := "column " + name + " in exclude_columns does not exist; check whether a different column should be excluded"
 		for _, rel := range all {
 			for _, c := range rel.Columns {
 				if !d.means(name, rel, c.Name) {
 					continue
 				}
 				if note = ""; c.Key {
-					note = "the column " + name + " names the rows, so all of them would be refused: take it out of exclude_columns"
+					note = "column " + name + " is part of the row key, so no rows of its table can be captured; remove it from exclude_columns"
 				}
 			}
 		}

@@ -82,7 +82,7 @@ func (o *Outbox) event(c *Change, at Place) capture.Event {
 // problem says why a row cannot be an event.
 func (o *Outbox) problem(of *Relation, e *capture.Event) string {
 	if missing := OutboxLacks(of); len(missing) > 0 {
-		return "the outbox has no column " + strings.Join(missing, ", ")
+		return "the outbox table is missing columns: " + strings.Join(missing, ", ")
 	}
 	valid := utf8.ValidString(e.Key) && utf8.ValidString(e.Type) && utf8.ValidString(e.ID) && (e.ContentType != "" || utf8.Valid(e.Data))
 	for _, value := range e.Metadata {
@@ -92,9 +92,9 @@ func (o *Outbox) problem(of *Relation, e *capture.Event) string {
 	case !valid:
 		return o.Of.NotUTF8
 	case e.Type == "":
-		return "the column type is empty: it says what happened"
+		return "column type is empty; it must contain the event type"
 	case e.Topic == "" || e.Topic == "." || e.Topic == ".." || len(e.Topic) > maxTopic:
-		return "the column aggregatetype gives no name of a topic"
+		return "column aggregatetype does not yield a valid topic name"
 	}
 	return ""
 }

@@ -99,7 +99,7 @@ func (c *Cluster) Pids() []int {
 
 // Leader waits until one of the nodes leads shard 1, and gives its place.
 func (c *Cluster) Leader(ctx context.Context) (int, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, startTime, fmt.Errorf("no node led the shard within %v", startTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, startTime, fmt.Errorf("the shard had no leader within %v", startTime))
 	defer cancel()
 	for {
 		for i, n := range c.Nodes {

@@ -78,7 +78,7 @@ func (p *poster) post(context.Context) error {
 	}
 	if resp.StatusCode/100 != 2 {
 		text, _ := io.ReadAll(resp.Body)
-		return fmt.Errorf("append answered %s: %s", resp.Status, text)
+		return fmt.Errorf("append returned %s: %s", resp.Status, text)
 	}
 	_, err = io.Copy(io.Discard, resp.Body)
 	return err

@@ -39,7 +39,7 @@ offsets.topic.num.partitions=1
 // OpenKafka starts a broker.
 func OpenKafka(ctx context.Context, dir string) (*Kafka, error) {
 	if found, _ := filepath.Glob(filepath.Join(kafkaJars, "kafka_*.jar")); len(found) == 0 {
-		return nil, errors.New("there is no Kafka: tools/servers installs it")
+		return nil, errors.New("cannot find Kafka; install it with tools/servers")
 	}
 	addr, err := local()
 	if err != nil {
@@ -56,7 +56,7 @@ func OpenKafka(ctx context.Context, dir string) (*Kafka, error) {
 	program := []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(kafkaJars, "*")} // it starts sooner
 	format := exec.CommandContext(ctx, "java", append(program, "kafka.tools.StorageTool", "format", "-t", "Z2VzdGEtdGVzdHMtb25seQ", "-c", settings)...)
 	if out, err := format.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("the broker's folder cannot be made: %w: %s", err, out)
+		return nil, fmt.Errorf("cannot format the broker's data directory: %w: %s", err, out)
 	}
 	k := &Kafka{Addr: addr}
 	if k.server, err = process.Start(process.Spec{Path: "java", Dir: dir, Args: append(program, "kafka.Kafka", settings)}); err != nil {

@@ -41,7 +41,7 @@ func OpenMySQLItems(ctx context.Context, dir, kind string) (*MySQLItems, error) 
 	p := mysqls[kind]
 	bin := folderOf(ctx, p.server, kind)
 	if bin == "" {
-		return nil, fmt.Errorf("there is no %s of %s in the PATH", p.server, kind)
+		return nil, fmt.Errorf("cannot find %s for %s in PATH", p.server, kind)
 	}
 	if kind == "mysql" {
 		base := "--basedir=" + filepath.Dir(bin)
@@ -110,7 +110,7 @@ func accountOf(name string) (*syscall.Credential, error) {
 	}
 	u, err := user.Lookup(name)
 	if err != nil {
-		return nil, fmt.Errorf("%s does not run as root: %w", name, err)
+		return nil, fmt.Errorf("%s cannot run as root: %w", name, err)
 	}
 	uid, _ := strconv.ParseUint(u.Uid, 10, 32) // accounts have numbers
 	gid, _ := strconv.ParseUint(u.Gid, 10, 32)

@@ -88,7 +88,7 @@ func answer(ctx context.Context, s *process.Server, ask func(context.Context) er
 		case <-s.Ended():
 			return s.Failure()
 		case <-ctx.Done():
-			return fmt.Errorf("the server does not answer: %w", errors.Join(err, context.Cause(ctx)))
+			return fmt.Errorf("the server is not responding: %w", errors.Join(err, context.Cause(ctx)))
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

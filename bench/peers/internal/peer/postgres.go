@@ -117,7 +117,7 @@ func ordinaryUser() (*syscall.Credential, error) {
 	}
 	u, err := user.Lookup("postgres")
 	if err != nil {
-		return nil, fmt.Errorf("PostgreSQL does not run as root and there is no account named postgres: %w", err)
+		return nil, fmt.Errorf("PostgreSQL cannot run as root and the account postgres does not exist: %w", err)
 	}
 	uid, err := strconv.ParseUint(u.Uid, 10, 32)
 	if err != nil {

@@ -88,7 +88,7 @@ func (p *Server) Kill() {
 
 // Failure tells how it ended and what it said last.
 func (p *Server) Failure() error {
-	return fmt.Errorf("%s ended (%v); it said: %s", p.spec.Path, p.err, p.lines.last())
+	return fmt.Errorf("%s exited (%v); output: %s", p.spec.Path, p.err, p.lines.last())
 }
 
 // lines splits output into lines and keeps the last ones.
