@@ -383,7 +383,7 @@ func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery,
 		if size += tables.SizesOf(b.Events[before:]); len(b.Events) < tables.ReadingEvents && size < tables.ReadingBytes {
 			continue
 		}
-		b.Moved = patch{"tables": patch{name: patch{"after": q.keyOf(row)}}}.Bytes()
+		b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, q.keyOf(row))}}}.Bytes()
 		if _, err := c.queue.Put(ctx, b, 0); err != nil {
 			return false, err
 		}
@@ -391,7 +391,7 @@ func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery,
 	}
 	c.state.Change(func(is *capture.FeedStatus) { is.Read += uint64(len(found.rows)) })
 	if found.last != nil {
-		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": found.last}}}.Bytes()
+		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, found.last)}}}.Bytes()
 	}
 	if len(b.Events) == 0 && !b.Due {
 		return true, nil

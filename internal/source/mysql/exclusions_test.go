@@ -24,6 +24,8 @@ type privacyRig struct {
 	excluded  []string
 	others    []string // further selected tables
 	lastID    int
+
+	otherExcluded []string // excluded columns of those tables, as table.column
 }
 
 var testLimits = &limits.Limits{CommitEvents: 4096, CommitBytes: 4 << 20}
@@ -37,6 +39,9 @@ func newPrivacyRig(d *database) *privacyRig {
 		}
 		for _, column := range r.excluded {
 			m.ExcludeColumns = append(m.ExcludeColumns, d.name+".users."+column)
+		}
+		for _, column := range r.otherExcluded {
+			m.ExcludeColumns = append(m.ExcludeColumns, d.name+"."+column)
 		}
 		o, err := New(capture.Place{ID: d.name, Limits: testLimits}, &resource.Source{Topic: "shop", MySQL: m}, d.url)
 		must(d.t, err)

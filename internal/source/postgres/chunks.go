@@ -368,7 +368,7 @@ func (c *chunks) write(ctx context.Context, found *chunk) (err error) {
 			size += tables.SizeOf(&b.Events[n])
 		}
 		if i < len(found.rows)-1 && (len(b.Events) >= tables.ReadingEvents || size >= tables.ReadingBytes) {
-			b.Moved = patch{"tables": patch{name: patch{"after": keyTexts(row, found.keys)}}}.Bytes()
+			b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, keyTexts(row, found.keys))}}}.Bytes()
 			if _, err := c.queue.Put(ctx, b, 0); err != nil {
 				return err
 			}
@@ -381,7 +381,7 @@ func (c *chunks) write(ctx context.Context, found *chunk) (err error) {
 		after = keyTexts(found.rows[len(found.rows)-1], found.keys)
 	}
 	if after != nil {
-		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": after}}}.Bytes()
+		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, after)}}}.Bytes()
 		if _, err := c.queue.Put(ctx, b, 0); err != nil || found.last != nil {
 			return err
 		}

@@ -25,6 +25,8 @@ type privacyRig struct {
 	excluded  []string
 	others    []string // further selected tables
 	lastID    int
+
+	otherExcluded []string // excluded columns of those tables, as table.column
 }
 
 var testLimits = &limits.Limits{CommitEvents: 4096, CommitBytes: 4 << 20}
@@ -45,6 +47,7 @@ func newPrivacyRig(t *testing.T, publication string, setup ...string) *privacyRi
 		for _, column := range r.excluded {
 			p.ExcludeColumns = append(p.ExcludeColumns, "users."+column)
 		}
+		p.ExcludeColumns = append(p.ExcludeColumns, r.otherExcluded...)
 		o, err := New(capture.Place{ID: id, Limits: testLimits}, &resource.Source{Topic: "shop", Postgres: p}, url)
 		must(t, err)
 		o.watchEvery, o.tablesEvery = 50*time.Millisecond, 0

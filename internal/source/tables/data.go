@@ -36,11 +36,12 @@ func (r *Events) truncated(t *Table, at Place) capture.Event {
 	return capture.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.kept.Keep(r.data), Time: at.When()}
 }
 
-// refuse is the event that says that there is none. row is nil where its key must not be shown.
+// refuse returns the event that replaces a row which cannot be captured. It omits the key if row is nil or a key
+// column is excluded.
 func (r *Events) refuse(t *Table, row []Cell, reason string, at Place) capture.Event {
 	e := capture.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeRefused, Time: at.When()}
 	r.data = AppendString(append(r.data[:0], `{"table":`...), []byte(t.name))
-	if row != nil {
+	if row != nil && t.refused == "" {
 		if key := t.appendKey(nil, row); utf8.Valid(key) {
 			r.data = append(append(r.data, `,"key":`...), key...)
 			e.Key = t.key(row)

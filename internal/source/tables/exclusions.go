@@ -46,6 +46,15 @@ func (of *Relation) WithExcluded(excluded func(i int) bool) *Relation {
 	return result
 }
 
+// ResumeKey returns what a checkpoint may store of the last key that a snapshot has read. Checkpoints are written to
+// the log, so the result is nil if a key column is excluded; an interrupted snapshot of that table starts over.
+func (s *Streams) ResumeKey(of *Relation, key []string) []string {
+	if s.Events != nil && s.Events.Table(of).refused != "" {
+		return nil
+	}
+	return key
+}
+
 // SuspectedRename compares the column names of a table before and after a change that the source could not observe,
 // such as a table swap. It returns why an excluded column may now have a name that is not excluded, or "".
 //
