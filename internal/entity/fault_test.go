@@ -101,7 +101,7 @@ func TestFaultsInTheLog(t *testing.T) {
 		s.tasks = nil
 		s.settle()
 	}
-	if n := strings.Count(s.log.String(), "a handler failed"); n != mostLines {
+	if n := strings.Count(s.log.String(), "handler failed"); n != mostLines {
 		t.Errorf("%d lines", n)
 	}
 	s.wait(linesPer)

@@ -17,9 +17,9 @@ func TestLoadable(t *testing.T) {
 	}{
 		{Kept{}, ""},
 		{Kept{State: "order", Version: 3}, ""},
-		{Kept{State: "order", Version: 2}, "the topic orders keeps the state order/2"},
-		{Kept{State: "cart", Version: 3}, "does not read that one"},
-		{Kept{Newest: true}, "the topic orders keeps just the newest event"},
+		{Kept{State: "order", Version: 2}, "topic orders is compacted to snapshots of type order/2"},
+		{Kept{State: "cart", Version: 3}, "cannot read"},
+		{Kept{Newest: true}, "topic orders is compacted to the newest event"},
 	} {
 		d := &Dispatcher{cfg: Config{Kept: func(kind string) Kept {
 			if kind != "orders" {

@@ -26,7 +26,7 @@ func TestParse(t *testing.T) {
 	}
 	for address, words := range map[string]string{
 		"postgres://ada:secret@db/shop":                              "mysql://",
-		"mysql://ada:secret@/shop":                                   "no host",
+		"mysql://ada:secret@/shop":                                   "host is missing",
 		"mysql://ada:se%ret@db/shop":                                 "%40",
 		"mysql://ada:secret@db/shop?tls=true":                        "ssl-mode",
 		"mysql://ada:secret@db/shop?ssl-mode=on":                     "VERIFY_CA",

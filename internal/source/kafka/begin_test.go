@@ -43,7 +43,7 @@ func TestWhereASourceBegins(t *testing.T) {
 		must(t, j.open())
 		j.expect(strings.Fields(strings.Trim(want, "[]"))...)
 	}
-	for text, want := range map[string]string{"0:9": "has the offsets 0 to 3", "2:0": "has no partition 2"} {
+	for text, want := range map[string]string{"0:9": "has offsets 0 to 3", "2:0": "has no partition 2"} {
 		var stop *capture.Stop
 		if err := k.source(from(text)).open(); !errors.As(err, &stop) || !strings.Contains(stop.Words, want) {
 			t.Errorf("from %s: %v", text, err)

@@ -41,22 +41,22 @@ func TestCheck(t *testing.T) {
 	k := newRig(t, 1, "cleanup.policy=compact,delete", "retention.ms=3600000")
 	k.write(0, "a")
 	notes, err := k.source().check()
-	if all := strings.Join(notes, "\n"); err != nil || !strings.Contains(all, "is compacted") || !strings.Contains(all, "keeps records for 1h0m0s") {
+	if all := strings.Join(notes, "\n"); err != nil || !strings.Contains(all, "is compacted") || !strings.Contains(all, "retention of 1h0m0s") {
 		t.Errorf("%q, %v", notes, err)
 	}
 	k.source(from("0:1")).refused("")
-	k.source(from("0:2")).refused("has the offsets 0 to 1")
+	k.source(from("0:2")).refused("has offsets 0 to 1")
 	k.source(func(j *journal) { j.spec.Kafka.Topic = "other" }).refused("there is no topic other in Kafka")
-	k.source(func(j *journal) { j.spec.Kafka.SASL = login("nobody") }).refused("Kafka refuses: ")
+	k.source(func(j *journal) { j.spec.Kafka.SASL = login("nobody") }).refused("Kafka rejected the request: ")
 
 	user := k.source(as("gesta"))
-	user.refused("allow READ and DESCRIBE")
+	user.refused("READ and DESCRIBE")
 	for _, right := range []kadm.ACLOperation{kadm.OpDescribe, kadm.OpRead} {
 		acl := kadm.NewACLs().Topics(k.topic).ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:gesta").AllowHosts().Operations(right)
 		_, err := k.admin.CreateACLs(k.context(), acl)
 		must(t, err)
 		if right == kadm.OpDescribe {
-			user.refused("lacks rights on topic TestCheck: allow READ")
+			user.refused("lacks permissions on topic TestCheck; grant READ")
 		}
 	}
 	user.refused("")

@@ -133,7 +133,7 @@ func TestNothingGoesRound(t *testing.T) {
 	j := k.source()
 	must(t, j.open())
 	j.expect("2", "3", "5")
-	if s := j.feed.Status(); !strings.Contains(strings.Join(s.Warnings, ""), "2 records were left out") {
+	if s := j.feed.Status(); !strings.Contains(strings.Join(s.Warnings, ""), "skipped 2 records") {
 		t.Errorf("%+v", s)
 	}
 	truth := k.source(truth)
@@ -188,6 +188,6 @@ func TestOrderOfTheTruth(t *testing.T) {
 		}
 	}
 	if order != "0123456789" {
-		t.Errorf("the log has the offsets in the order %s", order)
+		t.Errorf("the log has offsets in the order %s", order)
 	}
 }

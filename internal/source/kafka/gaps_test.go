@@ -78,7 +78,7 @@ func TestRetentionPassesASource(t *testing.T) {
 	must(t, stops.open())
 	stops.close()
 	k.forget(0, 6)
-	if got := stops.gap(); !strings.Contains(got, "partition 0, offsets 4 to 5: Kafka has dropped them") {
+	if got := stops.gap(); !strings.Contains(got, "partition 0, offsets 4 to 5: Kafka deleted them") {
 		t.Error(got)
 	}
 	stops.begin() // another leader finds the same
@@ -108,7 +108,7 @@ func TestTopicMadeAnew(t *testing.T) {
 	k.makeAnew(2)
 	k.write(0, "c", "d", "e")
 	k.write(1, "f")
-	if got := j.gap(); !strings.Contains(got, "partition 0 from offset 2 on: the topic was deleted and made anew") {
+	if got := j.gap(); !strings.Contains(got, "partition 0, offsets from 2: the topic was recreated") {
 		t.Error(got)
 	}
 	j.accept()
@@ -171,7 +171,7 @@ func TestBatchThatCannotBeRead(t *testing.T) {
 			t.Fatalf("%d events come", len(b.Events))
 		}
 	}
-	if got := j.gap(); !strings.Contains(got, "partition 0, offsets 1 to 1: they are in one batch") {
+	if got := j.gap(); !strings.Contains(got, "partition 0, offsets 1 to 1: their batch exceeds") {
 		t.Error(got)
 	}
 	j.accept()

@@ -19,8 +19,8 @@ func TestCheck(t *testing.T) {
 			d.run("create table versions(id int primary key) with system versioning")
 		}
 		for name, words := range map[string]string{
-			"items": "", "notes": "no primary key", "absent": "there is no table", "logged": "engine = InnoDB", "seen": "Name the tables behind it",
-			"parts": "on delete cascade", "versions": "cannot be captured",
+			"items": "", "notes": "no primary key", "absent": "not found", "logged": "engine = InnoDB", "seen": "list the underlying tables",
+			"parts": "on delete cascade", "versions": "system-versioned",
 		} {
 			if name == "versions" && d.kind == kindMySQL || name == "parts" && d.kind == kindMySQL {
 				continue
@@ -72,7 +72,7 @@ func TestManyCheckAtOnce(t *testing.T) {
 func TestCheckingExcludedColumns(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, password text)")
-		for name, words := range map[string]string{"items.PassWord": "", "items.pasword": "there is no column items.pasword", "items.id": "names the rows"} {
+		for name, words := range map[string]string{"items.PassWord": "", "items.pasword": "column items.pasword in exclude_columns does not exist", "items.id": "part of the row key"} {
 			o := d.journal("items").origin
 			o.rows = databaseOf(&resource.MySQLSource{Tables: []string{"items"}, ExcludeColumns: []string{name}}, d.name)
 			notes, err := o.Check(t.Context())

@@ -69,8 +69,8 @@ func TestFailover(t *testing.T) {
 		j.close()
 		j.origin.address, err = address.Parse(replica.URL)
 		must(t, err)
-		j.expectGap("a replica took over")
+		j.expectGap("a lagging replica was promoted")
 		r.run("insert into "+quoted(d.name, "items")+" values (4)", "insert into "+quoted(d.name, "items")+" values (5)")
-		j.expectGap("a replica took over")
+		j.expectGap("a lagging replica was promoted")
 	})
 }

@@ -100,7 +100,7 @@ func TestUsedNumbers(t *testing.T) {
 		for i := range 20 {
 			d.run("replace into items values (" + string(rune('2'+i%8)) + ")")
 		}
-		j.expectGap("is another one here")
+		j.expectGap("was captured with commit time")
 		j.resume(resumeResync)
 		j.until("R items >9")
 	})

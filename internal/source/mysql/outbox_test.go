@@ -41,7 +41,7 @@ func TestAnOutboxMadeForDebezium(t *testing.T) {
 
 		// What a session writes as a statement is no event, and nothing brings it back.
 		d.run("set binlog_format = STATEMENT", "insert into outboxevent values (x'04', 'order', '9', 'OrderGone', null, null)", "set binlog_format = ROW")
-		j.expectGap("only a person can say")
+		j.expectGap("an operator must resume")
 	})
 }
 

@@ -31,12 +31,12 @@ func TestCheckingADeclaration(t *testing.T) {
 		"outbox":       {settings: settings{url: url, tables: []tableName{{"public", "outbox"}}, outbox: true}},
 		"no key":       {settings: settings{url: url, tables: []tableName{{"public", "notes"}}}, note: "public.notes has no primary key"},
 		"partitions":   {settings: settings{url: url, tables: []tableName{{"public", "days"}}}, note: "its partitions monday have not"},
-		"misspelled":   {settings: without(url, "items.idd"), note: "there is no column items.idd"},
-		"key left out": {settings: without(url, "items.id"), note: "names the rows"},
-		"no outbox":    {settings: settings{url: url, tables: []tableName{{"public", "items"}}, outbox: true}, err: "it lacks aggregatetype, aggregateid, type, payload"},
-		"no owner":     {settings: settings{url: as, tables: []tableName{{"public", "items"}}}, err: "Let their owner run: create publication"},
-		"not theirs":   {settings: settings{url: as, publication: "absent", tables: []tableName{{"public", "items"}}}, err: "there is no publication absent"},
-		"inserts":      {settings: settings{url: url, publication: "inserts", tables: []tableName{{"public", "items"}}}, note: "leaves out each update and delete"},
+		"misspelled":   {settings: without(url, "items.idd"), note: "column items.idd in exclude_columns does not exist"},
+		"key left out": {settings: without(url, "items.id"), note: "part of the row key"},
+		"no outbox":    {settings: settings{url: url, tables: []tableName{{"public", "items"}}, outbox: true}, err: "missing columns aggregatetype, aggregateid, type, payload"},
+		"no owner":     {settings: settings{url: as, tables: []tableName{{"public", "items"}}}, err: "Ask the table owner to run: create publication"},
+		"not theirs":   {settings: settings{url: as, publication: "absent", tables: []tableName{{"public", "items"}}}, err: "publication absent not found"},
+		"inserts":      {settings: settings{url: url, publication: "inserts", tables: []tableName{{"public", "items"}}}, note: "does not publish update and delete"},
 		"their outbox": {settings: settings{url: url, publication: "inserts", tables: []tableName{{"public", "outbox"}}, outbox: true}},
 		"leaves":       {settings: settings{url: url, publication: "leaves", tables: []tableName{{"public", "days"}}}, err: "set (publish_via_partition_root = true)"},
 		"unreachable":  {settings: settings{url: "postgres://u:pass@127.0.0.1:1/x", tables: []tableName{{"public", "items"}}}, err: "refused"},
@@ -57,7 +57,7 @@ func TestCheckingADeclaration(t *testing.T) {
 		})
 	}
 	absent := publications{name: "absent", foreign: true} // it was dropped since it was looked up
-	if err := absent.covers(t.Context(), sql, []*table{{schema: "public", name: "days", kind: "p"}}); err == nil || !strings.Contains(err.Error(), "lacks the table") {
+	if err := absent.covers(t.Context(), sql, []*table{{schema: "public", name: "days", kind: "p"}}); err == nil || !strings.Contains(err.Error(), "does not include table") {
 		t.Errorf("a publication that is gone covers a partitioned table: %v", err)
 	}
 	if made := run(t, sql, "select count(*) from pg_publication")[0][0]; made != "2" {

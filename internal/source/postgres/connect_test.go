@@ -18,10 +18,10 @@ func TestWhatCannotBeCaptured(t *testing.T) {
 		create trigger ts_insert_blocker before insert on hyper for each row execute function suppress_redundant_updates_trigger()`)
 	as := func(role string) string { return strings.Replace(url, "postgres@", role+"@", 1) }
 	for name, c := range map[string]struct{ url, table, want string }{
-		"absent":     {url, "nothing", "there is no table public.nothing"},
-		"view":       {url, "looks", "is no table"},
+		"absent":     {url, "nothing", "table public.nothing not found"},
+		"view":       {url, "looks", "views and foreign tables"},
 		"unlogged":   {url, "fast", `alter table "public"."fast" set logged`},
-		"hypertable": {url, "hyper", "hypertable of TimescaleDB"},
+		"hypertable": {url, "hyper", "TimescaleDB hypertables"},
 		"stream":     {as("reader"), "items", `alter role "reader" replication`},
 		"select":     {as("replicator"), "private", `grant select on "public"."private"`},
 		"rows":       {as("replicator"), "hidden", "bypassrls"},
@@ -44,7 +44,7 @@ func TestAServerWithoutLogicalWAL(t *testing.T) {
 	t.Cleanup(p.Stop)
 	want := "wal_level is replica: set it to logical"
 	if versionOf(sessionAt(t, p.URL)) >= 19 { // it raises the level by itself
-		want = "there is no table"
+		want = "not found"
 	}
 	newJournal(t, settings{url: p.URL, tables: []tableName{{"public", "items"}}}).expectStop(want)
 }
@@ -54,7 +54,7 @@ func TestAPoolerIsNamed(t *testing.T) {
 	url, stop, err := servers.StartPgBouncer(shared.Postgres)
 	servers.Need(t, err)
 	t.Cleanup(stop)
-	newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}}).expectStop("a pooler")
+	newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}}).expectStop("connection pooler")
 }
 
 // An owner has made the publication; the source's role may only read.

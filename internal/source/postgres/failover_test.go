@@ -54,8 +54,8 @@ func TestFailover(t *testing.T) {
 	j.until("I items >1")
 	j.expect("I items >1", "-")
 	j.close()
-	j.atServer(backup).expectGap("an older copy of it was restored")
-	j.atServer(late).expectGap("that lacked the changes up to")
+	j.atServer(backup).expectGap("restored from a backup")
+	j.atServer(late).expectGap("were already captured")
 	j.atServer(standby).expectStop("this server is a standby")
 
 	run(t, sql, "insert into items values (2)") // which the log does not have yet
@@ -74,8 +74,8 @@ func TestFailover(t *testing.T) {
 	})
 
 	must(t, primary.Start())
-	after.atServer(primary).expectStop("an old primary that still runs")
+	after.atServer(primary).expectStop("a former primary")
 	after.leave(there)
 	run(t, there, "select pg_drop_replication_slot('gesta_testfailover')")
-	after.atServer(standby).expectGap("a standby without it took over")
+	after.atServer(standby).expectGap("a standby without it was promoted")
 }

@@ -30,7 +30,7 @@ func TestASlotThatTheServerGaveUp(t *testing.T) {
 		_, err = j.next()
 	}
 	j.origin.stopped.Store(0)
-	j.expectGap("it kept more of the database's log than max_slot_wal_keep_size allows")
+	j.expectGap("it retained more WAL than max_slot_wal_keep_size allows")
 }
 
 // Somebody takes a table, or the whole publication, away and back again. What happened in between is in no stream.
@@ -44,7 +44,7 @@ func TestWhatWasNotPublished(t *testing.T) {
 	j.until("R items >1,two")
 
 	run(t, sql, "alter publication "+publication+" drop table items")
-	if err := j.fails(); !strings.Contains(err.Error(), "public.items is published no more") {
+	if err := j.fails(); !strings.Contains(err.Error(), "public.items was removed from the publication") {
 		t.Fatal(err)
 	}
 	run(t, sql, "update items set name = 'three'")
@@ -86,7 +86,7 @@ func TestAnOutboxIsNotReadAgain(t *testing.T) {
 	run(t, sql, "drop table items; create table items(id int primary key, name text); insert into items values (3, 'three')")
 	err := j.refused()
 	var gap *capture.Gap
-	if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Words, "public.items was made anew") {
+	if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Words, "public.items was recreated") {
 		t.Fatalf("got %v", err)
 	}
 	j.cursor["resume"] = "accept"
@@ -112,7 +112,7 @@ func TestAnOldCatalogIsLetGo(t *testing.T) {
 		_, err = j.next()
 	}
 	var gap *capture.Gap
-	if !errors.As(err, &gap) || !strings.Contains(gap.Words, "slot was given up") {
+	if !errors.As(err, &gap) || !strings.Contains(gap.Words, "slot was dropped") {
 		t.Fatalf("got %v", err)
 	}
 }
@@ -138,7 +138,7 @@ func TestASessionThatCannotBeEnded(t *testing.T) {
 	other.origin.publications.foreign = true
 	other.cursor = j.cursor
 	err := other.refused()
-	if !strings.Contains(err.Error(), "is in use by the session") {
+	if !strings.Contains(err.Error(), "is in use by session") {
 		t.Fatalf("got %v", err)
 	}
 	other.cursor = map[string]any{}
@@ -156,7 +156,7 @@ func TestASlotIsLetGoWhenNobodyTakesWhatCame(t *testing.T) {
 	eventually(t, "the slot is in use", func() bool { return active() == "t" })
 	run(t, sql, "insert into items values (1)")
 	eventually(t, "the slot is free", func() bool { return active() == "f" })
-	if err := j.fails(); !strings.Contains(err.Error(), "was not taken") {
+	if err := j.fails(); !strings.Contains(err.Error(), "have not been consumed") {
 		t.Fatal(err)
 	}
 }

@@ -178,7 +178,7 @@ func TestRowsThatWentMeanwhile(t *testing.T) {
 	j.close()
 	run(t, sql, "delete from items where id > 900")
 	j.cursor["resume"] = resumeResync
-	if err := read(); err == nil || !strings.Contains(err.Error(), "has 401 rows, and 1600 others") || len(got) != 2001 {
+	if err := read(); err == nil || !strings.Contains(err.Error(), "found 401 rows and would delete 1600") || len(got) != 2001 {
 		t.Fatalf("%v; there are %d rows", err, len(got))
 	}
 	j.close()

@@ -51,18 +51,18 @@ func TestGapsOfTheSlot(t *testing.T) {
 	j.leave(sql)
 	run(t, sql, "insert into items values (1)")
 	run(t, sql, "select pg_replication_slot_advance("+name+", pg_current_wal_lsn())")
-	j.expectGap("beyond the place that was reached")
+	j.expectGap("ahead of the source position")
 	run(t, sql, "select pg_drop_replication_slot("+name+")")
-	j.expectGap("is gone")
+	j.expectGap("no longer exists")
 	run(t, sql, "select pg_create_logical_replication_slot("+name+", 'pgoutput')")
-	j.expectGap("beyond the place that was reached")
+	j.expectGap("ahead of the source position")
 }
 
 func TestAPersonAcceptsWhatIsThere(t *testing.T) {
 	j, sql := items(t)
 	j.close()
 	j.cursor["system"], j.cursor["timeline"] = "1", 7
-	j.expectGap("another database system")
+	j.expectGap("system identifier changed")
 	run(t, sql, "insert into items values (1)")
 	j.cursor["resume"] = "accept"
 	must(t, j.open())
@@ -80,7 +80,7 @@ func TestReadingAnew(t *testing.T) {
 	j.until("I items >1,n")
 	j.leave(sql)
 	run(t, sql, "select pg_drop_replication_slot("+literal(j.origin.name)+")")
-	j.expectGap("is gone")
+	j.expectGap("no longer exists")
 	j.cursor["resume"] = "resync"
 	j.commits = nil
 	must(t, j.open())
@@ -96,9 +96,9 @@ func TestAnOlderCopyIsAGap(t *testing.T) {
 	j.close()
 	at := j.cursor["at"]
 	j.cursor["at"] = "FFFF/0"
-	j.expectGap("an older copy of it was restored")
+	j.expectGap("restored from a backup")
 	j.cursor["at"], j.cursor["timeline"] = at, 7
-	j.expectStop("an old primary")
+	j.expectStop("a former primary")
 }
 
 func TestWhereATimelineLeftAnother(t *testing.T) {
@@ -120,7 +120,7 @@ func TestANameThatIsTaken(t *testing.T) {
 	run(t, sql, "select pg_create_logical_replication_slot('taken', 'pgoutput')")
 	t.Cleanup(func() { _, _ = sql.run(context.Background(), "select pg_drop_replication_slot('taken')") })
 	j := newJournal(t, settings{url: url, name: "taken", tables: []tableName{{"public", "items"}}})
-	j.expectStop("there is a replication slot taken already")
+	j.expectStop("replication slot taken already exists")
 }
 
 // An older session of a source, on a node that is cut off, gives way to the new one.

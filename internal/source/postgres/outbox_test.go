@@ -33,9 +33,9 @@ func TestOutbox(t *testing.T) {
 		{bytea, cells("e-1", "Order", "7", "OrderPlaced", `\x6869`, "-"), `order/7 OrderPlaced e-1 application/octet-stream hi map[]`},
 		{jsonb, cells("e-1", "Order", "7", "OrderPaid", "-", "-"), `order/7 OrderPaid e-1   map[]`},
 		{jsonb, cells("e-1", "Order", "7", "-", "1", "-"), `outbox/ gesta.refused   {"table":"public.outbox","id":"e-1","place":"0/16B3748",` +
-			`"reason":"the column type is empty: it says what happened"} map[]`},
+			`"reason":"column type is empty; it must contain the event type"} map[]`},
 		{jsonb, cells("e-1", "-", "7", "OrderPaid", "1", "-"), `outbox/ gesta.refused   {"table":"public.outbox","id":"e-1","place":"0/16B3748",` +
-			`"reason":"the column aggregatetype gives no name of a topic"} map[]`},
+			`"reason":"column aggregatetype does not yield a valid topic name"} map[]`},
 	} {
 		got := outboxSource().Append(nil, &Change{Op: opInsert, Relation: outbox(c.payload), New: c.row}, here)[0]
 		if text := fmt.Sprintf("%s/%s %s %s %s %s %v", got.Topic, got.Key, got.Type, got.ID, got.ContentType, got.Data, got.Metadata); text != c.want {

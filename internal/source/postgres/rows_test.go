@@ -77,7 +77,7 @@ shop.orders/8 RowInserted {"key":{"id":8},"after":{"id":8,"total":2},"unchanged"
 			`shop.orders/ TableTruncated {"table":"public.Orders"}`},
 		"LATIN1 in SQL_ASCII": {Change{Op: opInsert, New: cells("7", "caf\xe9", "1")},
 			`shop.orders/7 gesta.refused {"table":"public.Orders","key":{"id":7},"place":"0/16B3748",` +
-				`"reason":"it has text that is not UTF-8, which the database's encoding SQL_ASCII lets in"}`},
+				`"reason":"the row contains invalid UTF-8, which the database encoding SQL_ASCII permits"}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.change.Relation = orders()

@@ -89,7 +89,7 @@ func TestAPublicationThatBreaksUpdates(t *testing.T) {
 	notes, err := o.Check(t.Context())
 	must(t, err)
 	got := strings.Join(notes, "\n")
-	if !strings.Contains(got, "deletions of public.items fail") || !strings.Contains(got, "deletions of public.others fail") || strings.Contains(got, "fine") {
+	if !strings.Contains(got, "deletes on public.items fail") || !strings.Contains(got, "deletes on public.others fail") || strings.Contains(got, "fine") {
 		t.Fatalf("got %q", got)
 	}
 }

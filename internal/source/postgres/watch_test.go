@@ -100,7 +100,7 @@ func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
 	j.origin.walLimit = 18 << 20
 	watchful(j)
 	eventually(t, "the transaction is named", func() bool {
-		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "although the source is up to date: session")
+		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "although the source is caught up, because session")
 	})
 	run(t, holder, "commit")
 	run(t, sql, "insert into items values (1)")
@@ -111,10 +111,10 @@ func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
 		_, err = j.next()
 	}
 	var gap *capture.Gap
-	if !errors.As(err, &gap) || !strings.Contains(gap.Words, "slot was given up") {
+	if !errors.As(err, &gap) || !strings.Contains(gap.Words, "slot was dropped") {
 		t.Fatalf("got %v", err)
 	}
-	j.expectGap("is gone")
+	j.expectGap("no longer exists")
 }
 
 // An index can name the rows in the place of a primary key: they are read as others are.
@@ -139,10 +139,10 @@ func TestATableThatGetsItsFirstKeyIsRead(t *testing.T) {
 	j.beginning()
 	watchful(j)
 	eventually(t, "it is said", func() bool {
-		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "public.notes has no primary key: its changes are captured, and the rows that are there are not")
+		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "public.notes has no primary key: changes are captured, but existing rows are not")
 	})
 	run(t, sql, "alter table notes add primary key (id)")
-	if err := j.fails(); !strings.Contains(err.Error(), "public.notes has a primary key now") {
+	if err := j.fails(); !strings.Contains(err.Error(), "public.notes has a new primary key") {
 		t.Fatal(err)
 	}
 	j.close()
@@ -160,10 +160,10 @@ func TestAKeyThatNamesNoRows(t *testing.T) {
 	said := func(words string) func() bool {
 		return func() bool { return strings.Count(strings.Join(j.feed.Status().Warnings, "\n"), words) == 2 }
 	}
-	eventually(t, "it is said", said("its updates and deletions are not captured"))
+	eventually(t, "it is said", said("updates and deletes are not captured"))
 	run(t, sql, "alter table hidden replica identity default; alter table later replica identity full")
 	watchful(j)
-	eventually(t, "it is said what to do", said("since it had no key: resync the source"))
+	eventually(t, "it is said what to do", said("because it had no key; resync the source"))
 }
 
 // PostgreSQL's stream is silent about all of these.
@@ -184,7 +184,7 @@ func TestTablesThatChangeInSilenceAreReadAgain(t *testing.T) {
 			j.until("I items >1,one")
 			watchful(j)
 			run(t, sql, c.do)
-			if err := j.fails(); !strings.Contains(err.Error(), "the source begins anew there") {
+			if err := j.fails(); !strings.Contains(err.Error(), "restarting the source") {
 				t.Fatal(err)
 			}
 			j.close()
@@ -219,11 +219,11 @@ func TestADroppedTableStopsNoOthers(t *testing.T) {
 	}
 	again("drop table old", "public.old was dropped")
 	eventually(t, "it is said", func() bool {
-		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "there is no table public.old. The others are captured")
+		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "table public.old not found. The other tables are captured")
 	})
 	run(t, sql, "insert into items values (1, 'one')")
 	j.until("I items >1,one")
-	again("create table old(id int primary key); insert into old values (7)", "public.old is there now")
+	again("create table old(id int primary key); insert into old values (7)", "public.old now exists")
 	j.until("R old >7")
 	run(t, sql, "insert into old values (8)")
 	j.until("I old >8")
@@ -236,7 +236,7 @@ func TestATableWithAnotherKeyIsReadAgain(t *testing.T) {
 	j.until("I items >1,one")
 	watchful(j)
 	run(t, sql, "alter table items drop constraint items_pkey, add primary key (name)")
-	if err := j.fails(); !strings.Contains(err.Error(), "public.items has another primary key") {
+	if err := j.fails(); !strings.Contains(err.Error(), "public.items has a different primary key") {
 		t.Fatal(err)
 	}
 	j.close()
@@ -287,9 +287,9 @@ func TestPartitions(t *testing.T) {
 	for _, c := range []struct{ do, want string }{
 		{"create table days3 partition of days for values from (20) to (30)", ""},
 		{"insert into days values (21)", ""},
-		{"alter table days attach partition days2 for values from (10) to (20)", "has got a partition with rows"},
+		{"alter table days attach partition days2 for values from (10) to (20)", "had a partition attached"},
 		{"truncate days1", "has a partition whose rows were replaced"},
-		{"alter table days detach partition days2", "has lost a partition"},
+		{"alter table days detach partition days2", "had a partition detached"},
 	} {
 		was := marks()["public.days"]
 		run(t, sql, c.do)
@@ -315,10 +315,10 @@ func TestASourceThatCannotBeginSparesTheDatabase(t *testing.T) {
 	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 20000) n")
 	err := j.open()
 	var stop *capture.Stop
-	if !errors.As(err, &stop) || !strings.Contains(stop.Words, "there is no table public.items") || !strings.Contains(stop.Words, "was given up") {
+	if !errors.As(err, &stop) || !strings.Contains(stop.Words, "table public.items not found") || !strings.Contains(stop.Words, "slot was dropped") {
 		t.Errorf("got %v", err)
 	}
 	run(t, sql, "update kept set id = 2")
 	run(t, sql, "create table items(id int primary key, name text)")
-	j.expectGap("is gone")
+	j.expectGap("no longer exists")
 }
