@@ -173,7 +173,7 @@ func TestBuildsWithoutGo(t *testing.T) {
 	f := freshMachine(t, func(name string) bool { return !tests.MatchString(name) })
 	f.offers(golang(t))
 	out, err := f.run("make", "build")
-	if err != nil || !strings.Contains(out, "there is no Go here: fetching "+f.from) {
+	if err != nil || !strings.Contains(out, "Go is not installed; downloading "+f.from) {
 		t.Fatalf("make build: %v\n%s", err, out)
 	}
 	if out, err := f.run(filepath.Join(f.dir, "bin", "gesta"), "version"); err != nil || !strings.Contains(out, "go"+f.archiveName()[2:6]) {
@@ -202,7 +202,7 @@ func TestFetchesGoWhereItMust(t *testing.T) {
 	altered[len(altered)-1]++
 	f.archive.Store(&altered)
 	out, err := f.run("make", "build")
-	if err == nil || !strings.Contains(out, "is not the official archive") || !strings.Contains(out, "install Go") {
+	if err == nil || !strings.Contains(out, "checksum mismatch") || !strings.Contains(out, "install Go") {
 		t.Errorf("with another archive: %v\n%s", err, out)
 	}
 	if left, _ := filepath.Glob(filepath.Join(f.dir, "bin/tools/*")); len(left) != 0 {

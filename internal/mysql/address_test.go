@@ -33,7 +33,7 @@ func TestParse(t *testing.T) {
 		"mysql://ada:secret@db/shop?ssl-ca=/none":                    "ssl-ca",
 		"mysql://ada:secret@db/shop?ssl-ca=" + notACertificate:       "PEM",
 		"mysql://ada:secret@db/shop?ssl-cert=" + notACertificate:     "ssl-key",
-		"mysql://ada:secret@db/shop?ssl-mode=REQUIRED&ssl-mode=NONE": "once",
+		"mysql://ada:secret@db/shop?ssl-mode=REQUIRED&ssl-mode=NONE": "repeated",
 	} {
 		if _, err := Parse(address); err == nil || !strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", address, err)

@@ -45,7 +45,7 @@ type metaWriter struct {
 }
 
 func (t metaWriter) Write(p []byte) (int, error) {
-	if strings.Contains(string(p), "is installed") {
+	if strings.Contains(string(p), "installing the leader's snapshot") {
 		t.c.stats.Installed++
 	}
 	t.c.trace("  node %d: %s", t.id, strings.TrimSpace(string(p)))

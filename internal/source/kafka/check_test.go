@@ -46,7 +46,7 @@ func TestCheck(t *testing.T) {
 	}
 	k.source(from("0:1")).refused("")
 	k.source(from("0:2")).refused("has offsets 0 to 1")
-	k.source(func(j *journal) { j.spec.Kafka.Topic = "other" }).refused("there is no topic other in Kafka")
+	k.source(func(j *journal) { j.spec.Kafka.Topic = "other" }).refused("Kafka topic other not found")
 	k.source(func(j *journal) { j.spec.Kafka.SASL = login("nobody") }).refused("Kafka rejected the request: ")
 
 	user := k.source(as("gesta"))

@@ -44,7 +44,7 @@ func TestCheck(t *testing.T) {
 		}
 		j := d.journal("items")
 		j.origin.outbox = true
-		if _, err := j.origin.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "it lacks aggregatetype") {
+		if _, err := j.origin.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "missing columns aggregatetype") {
 			t.Error(err)
 		}
 	})
