@@ -17,7 +17,7 @@
 //
 // In output … stands for anything within a line, and alone on a line for any lines. The ports 7070, 7080, 7090 and the three after each are other, free ones
 // while a page is run, and localhost:5432 is a PostgreSQL server of the page's own. A block behind the comment <!-- file: NAME --> is what the reader saves under that name.
-// <!-- beside: COMMAND --> is a command that the reader does not see: what an application of the reader's own does, such as cosbank for Chief of State.
+// <!-- run: COMMAND --> is a command that the reader does not see: what an application of the reader's own does, such as cosbank for Chief of State.
 //
 // Besides that: relative links lead somewhere, Go code is part of a program that is compiled, and what deploy/ asks for (metrics,
 // flags, runbook entries) exists.

@@ -29,7 +29,7 @@ type block struct {
 var fileMark = regexp.MustCompile(`^<!-- file: (\S+) -->$`)
 
 // beside is a command that readers do not see: it does what their own programs do.
-var beside = regexp.MustCompile(`^<!-- beside: (.+) -->$`)
+var beside = regexp.MustCompile(`^<!-- run: (.+) -->$`)
 
 func readPage(t *testing.T, name string) page {
 	t.Helper()
