@@ -210,7 +210,7 @@ func TestFetchesGoWhereItMust(t *testing.T) {
 	}
 	f.archive.Store(&archive)
 	out, err = f.run("tools/golang")
-	if err != nil || !strings.Contains(out, "go1.18.1): fetching") || !strings.HasSuffix(out, "/bin/tools/go/bin:"+f.path+"\n") {
+	if err != nil || !strings.Contains(out, "go1.18.1); downloading") || !strings.HasSuffix(out, "/bin/tools/go/bin:"+f.path+"\n") {
 		t.Errorf("with an old Go: %v\n%s", err, out)
 	}
 }
