@@ -117,8 +117,8 @@ func TestBodiesThatAreRefused(t *testing.T) {
 
 func TestComments(t *testing.T) {
 	for name, want := range map[string]string{
-		"gesta.v1.Node": "Node tells about the node that answers.", "gesta.v1.Cluster.Transfer": "Transfer lets a node lead a shard; shard 0 is the meta group.",
-		"gesta.v1.ClusterNode.clock_offset": "How far its clock is ahead of that of the node that answers.",
+		"gesta.v1.Node": "Node reports the status of the responding node.", "gesta.v1.Cluster.Transfer": "Transfer moves the leadership of a shard to a node. Shard 0 is the meta group.",
+		"gesta.v1.ClusterNode.clock_offset": "How far this node's clock is ahead of the responding node's.",
 	} {
 		if got := comments()[protoreflect.FullName(name)]; got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)

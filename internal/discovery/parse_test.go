@@ -34,12 +34,12 @@ func TestParseRefuses(t *testing.T) {
 		{"consul:gesta", "use static:HOST:PORT"},
 		{"static:a", `"a"`},
 		{"static:a:7090,,b:7090", `""`},
-		{"static:a:7090,a:7090", "twice"},
-		{"static:a:0", "from 1 to 65535"},
-		{"static::7090", "names no host"},
+		{"static:a:7090,a:7090", "duplicate"},
+		{"static:a:0", "65535"},
+		{"static::7090", "invalid host"},
 		{"dns:gesta-peers", "NAME:PORT"},
-		{"dns:gesta peers:7090", "no name"},
-		{"dns:gesta-peers:http", "from 1 to 65535"},
+		{"dns:gesta peers:7090", "invalid DNS name"},
+		{"dns:gesta-peers:http", "65535"},
 		{"srv:gesta-peers:7090", "no port"},
 		{"kubernetes:namespace=prod", "label"},
 		{"kubernetes:app", "LABEL=VALUE"},
@@ -47,7 +47,7 @@ func TestParseRefuses(t *testing.T) {
 		{"kubernetes:=gesta", `""`},
 		{"kubernetes:app=gesta,namespace=A/B", `"A/B"`},
 		{"kubernetes:app=gesta,port=0", "port"},
-		{"kubernetes:app=gesta,app=other", "twice"},
+		{"kubernetes:app=gesta,app=other", "duplicate"},
 	} {
 		f, err := Parse(c.setting)
 		if f != nil || errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), c.says) {

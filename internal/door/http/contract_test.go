@@ -381,7 +381,7 @@ func TestParametersAreDescribed(t *testing.T) {
 			}
 			a := f.do(strings.ToUpper(method), path+"?no-such=1", "{}", "Content-Type", "application/json")
 			p := wantProblem(t, a, 400, "invalid", "no-such")
-			if want := "there are: " + cmp.Or(strings.Join(names, ", "), "none"); !strings.HasSuffix(p.Detail, want) {
+			if want := "allowed parameters: " + cmp.Or(strings.Join(names, ", "), "none"); !strings.HasSuffix(p.Detail, want) {
 				t.Errorf("%s %s: %s; described: %s", method, pattern, p.Detail, want)
 			}
 		}
