@@ -8,6 +8,7 @@ import (
 
 // A program that uses every exported name, with the types that it had, compiles.
 func TestGoAPI(t *testing.T) {
+	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
 		build := exec.CommandContext(t.Context(), "go", "build", "-gcflags=-e", "-o", filepath.Join(t.TempDir(), "api"), "./"+r.path("api"))
 		if said, err := build.CombinedOutput(); err != nil {

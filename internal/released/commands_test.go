@@ -1,10 +1,10 @@
 package released
 
 import (
-	"os"
-	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -16,19 +16,78 @@ func commands(t *testing.T, program string) any {
 }
 
 var (
-	subcommand = regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+)*)(?:  |$)`)
+	subcommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*(?: [a-z][a-z-]*)*)(?:  |$)`)
 	flagLine   = regexp.MustCompile(`(?m)^(?:  (-\w), |      )(--[a-z][a-z-]*)(=?)`)
 	variable   = regexp.MustCompile(`\$GESTA_\w+`)
 )
 
+// learn adds the command at path and its subcommands to all.
 func learn(t *testing.T, program string, path []string, all map[string]any) {
-	help := exec.CommandContext(t.Context(), program, append(path, "--help")...)
-	help.Env = append(os.Environ(), "COLUMNS=100")
-	out, err := help.Output()
-	if err != nil {
-		t.Fatalf("%s --help: %v", strings.Join(path, " "), err)
+	help := execute(t, program, nil, "", slices.Concat(path, []string{"--help"})...)
+	if help.exit != 0 {
+		t.Fatalf("gesta %s --help: %s", strings.Join(path, " "), help.stderr)
 	}
-	text := string(out)
+	all[strings.Join(append([]string{"gesta"}, path...), " ")] = parseHelp(help.stdout)
+	usage, _, _ := strings.Cut(help.stdout, "\n")
+	if !strings.Contains(usage, "<command>") || strings.Contains(usage, "<command> ...") || strings.Contains(usage, "/key>") {
+		return
+	}
+	for _, name := range subcommand.FindAllStringSubmatch(help.stdout, -1) {
+		if sub := strings.Fields(name[1]); len(sub) == len(path)+1 {
+			learn(t, program, sub, all)
+		}
+	}
+}
+
+// currentCommand describes the current form of a recorded command, or returns nil if it is rejected. The command and
+// its flags may have become hidden aliases, so a flag that the help does not list is tried.
+func currentCommand(t *testing.T, name string, recorded map[string]any) map[string]any {
+	path := strings.Fields(name)[1:]
+	cached, _ := currentHelp.LoadOrStore(name, sync.OnceValue(func() result {
+		return execute(t, inProcess, nil, "", slices.Concat(path, []string{"--help"})...)
+	}))
+	help := cached.(func() result)()
+	if help.exit != 0 {
+		return nil
+	}
+	c := parseHelp(help.stdout)
+	for flag, kind := range object(recorded["flags"]) {
+		if object(c["flags"])[flag] == nil && accepts(t, path, flag, kind == "value") {
+			object(c["flags"])[flag] = kind
+		}
+	}
+	return c
+}
+
+// currentHelp caches the help of each command, which all releases share.
+var currentHelp sync.Map
+
+// accepts reports whether the command's parser accepts the flag. --help keeps the command from running.
+func accepts(t *testing.T, path []string, flag string, takesValue bool) bool {
+	forms := [][]string{{flag}}
+	if takesValue {
+		forms = [][]string{{flag, "1"}, {flag, "1s"}, {flag, "1MiB"}, {flag, "json"}, {flag, "token:a"}}
+	}
+	return slices.ContainsFunc(forms, func(form []string) bool {
+		return execute(t, inProcess, nil, "", slices.Concat(path, form, []string{"--help"})...).exit == 0
+	})
+}
+
+// TestHiddenNamesAreProbed checks that --help does not make the parser accept unknown names.
+func TestHiddenNamesAreProbed(t *testing.T) {
+	if !accepts(t, []string{"read"}, "--limit", true) || !accepts(t, []string{"read"}, "--stale", false) {
+		t.Error("an existing flag was not detected")
+	}
+	if accepts(t, []string{"read"}, "--nonsense", true) || accepts(t, []string{"read"}, "--nonsense", false) {
+		t.Error("an unknown flag was accepted")
+	}
+	if currentCommand(t, "gesta access nonsense", nil) != nil {
+		t.Error("an unknown command was accepted")
+	}
+}
+
+// parseHelp returns the arguments, flags and variables that a help text lists.
+func parseHelp(text string) map[string]any {
 	usage, _, _ := strings.Cut(text, "\n")
 	c := map[string]any{"flags": map[string]any{}, "variables": map[string]any{}}
 	needs(usage, c)
@@ -46,15 +105,7 @@ func learn(t *testing.T, program string, path []string, all map[string]any) {
 	for _, name := range variable.FindAllString(text, -1) {
 		c["variables"].(map[string]any)[name] = true
 	}
-	all[strings.Join(append([]string{"gesta"}, path...), " ")] = c
-	if !strings.Contains(usage, "<command>") || strings.Contains(usage, "<command> ...") || strings.Contains(usage, "/key>") {
-		return
-	}
-	for _, name := range subcommand.FindAllStringSubmatch(text, -1) {
-		if sub := strings.Fields(name[1]); len(sub) == len(path)+1 {
-			learn(t, program, sub, all)
-		}
-	}
+	return c
 }
 
 // needs notes what a command line must have: its arguments and flags without brackets.

@@ -1,23 +1,34 @@
-// Package released holds what people rely on: what each release could do, a later one can do as well.
+// Package released tests backward compatibility: programs written against a release keep working, and its stored data
+// still opens.
 //
-// Its tests keep a folder for each release under testdata, named as git knows the release, and recorded from its own source and binary:
+// testdata has one directory for each release, named after its tag or commit, and recorded from its own source and
+// binary:
 //
-//	api/            a program that uses every exported name of the public packages with its type; the compiler judges it
+//	api/            a program that uses every exported name of the public packages; it must still compile
 //	commands.json   the commands, with their arguments, flags and variables
-//	settings.json   settings, given by file, variables and flags, and what was in force
-//	session.json    commands and requests to one node, with exit codes, statuses and the members of JSON; the routes; the metrics it gave
-//	metrics.json    all metrics with their labels
-//	folders/        data folders: of a node that was stopped, of one that was killed under appends, of a cluster's three; and all that they
-//	                hold, a line for each thing
-//	corrected.json  what was wrong in the release and may differ: a regular expression for the message of the test, and the reason
+//	settings.json   settings passed by file, variable and flag, and their effective values
+//	session.json    commands and requests to one node, with exit codes, statuses and JSON members; the routes
+//	resources.json  the same for resources (with every YAML field), schemas, access control and deletion
+//	metrics.json    all metrics, with their labels
+//	members.json    the JSON member names of the structs that reach disk, another node or another program
+//	literals.json   names of peer calls, error reasons, and the variables and protocols of the "gesta as" modes
+//	folders/        data directories of a stopped node, a killed node and a cluster, with a list of their contents
+//	stored.tar.gz   a data directory with resources, tokens, checkpoints, and trimmed, compacted and erased segments
+//	stored.json     what the release returned after reopening that directory
+//	corrected.json  differences that correct a fault: a regular expression for the test's message, and the reason
 //
-// A test fails when something is missing or means something else. Additions are fine. A cluster is also upgraded from the release's
-// binary while programs use it; no event can be removed before the last node is today's, and then most of a topic is. The binary is built from the git history and kept in bin/released; without the history that test is
-// skipped, and fails in CI.
+// A test fails if something is missing or has changed its meaning. Additions are allowed. The wording of messages and
+// help is not compared; codes, reasons, member names and exit codes are. A renamed command or flag passes if its old
+// name is still accepted, even if it is hidden. Add a renamed setting to renamedSettings.
 //
-// A release is recorded with
+// The upgrade tests run the release's binary: a rolling upgrade of three nodes under load, sources and sinks on
+// PostgreSQL, MySQL, MariaDB and Kafka, and the "gesta as" modes. The binary is built from the git history and cached
+// in bin/released. Without the history these tests are skipped, or fail in CI. They are also skipped with -short.
 //
-//	go test ./internal/released -run TestRecord -record TAG
+// To record a release, run
 //
-// which plays everything twice and leaves open (…) what is another each time. What was recorded is not recorded again later.
+//	make baseline RELEASE=TAG
+//
+// Scripts are played several times, and values that differ between runs are recorded as placeholders (…). Do not
+// record a release again to make a test pass.
 package released

@@ -16,14 +16,20 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // A data folder of a release opens, holds everything that it held, and knows what it is told a second time.
 func TestDataFolders(t *testing.T) {
+	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
+		t.Parallel()
 		for _, name := range []string{"stopped", "killed", "cluster"} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
+				if name == "cluster" {
+					testkit.Slow(t, "starts a cluster")
+				}
 				was, err := readListing(r.path("folders/" + name + ".ndjson"))
 				if err != nil {
 					t.Fatal(err)

@@ -7,7 +7,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // source unpacks the source of a release from the git history into a temporary folder.
@@ -45,10 +48,22 @@ func (r release) known(t *testing.T) {
 	t.Skip(why)
 }
 
-// binary is the release's program, built from its source. It is kept in bin/released.
+// binary returns the path of the release's gesta.
 func (r release) binary(t *testing.T) string {
 	t.Helper()
-	path, err := filepath.Abs(filepath.Join("../../bin/released", "gesta-"+r.name))
+	return r.build(t, "cmd/gesta")
+}
+
+// buildMu prevents parallel tests from building the same program twice.
+var buildMu sync.Mutex
+
+// build returns the path of a program that is built from the release's source. It is cached in bin/released.
+func (r release) build(t *testing.T, pkg string) string {
+	t.Helper()
+	testkit.Slow(t, "runs a released binary")
+	buildMu.Lock()
+	defer buildMu.Unlock()
+	path, err := filepath.Abs(filepath.Join("../../bin/released", filepath.Base(pkg)+"-"+r.name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +74,7 @@ func (r release) binary(t *testing.T) string {
 		t.Fatal(err)
 	}
 	building := fmt.Sprint(path, ".", os.Getpid())
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-ldflags", "-s -w -X main.version="+r.name, "-o", building, "./cmd/gesta")
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-ldflags", "-s -w -X main.version="+r.name, "-o", building, "./"+pkg)
 	build.Dir, build.Env = r.source(t), append(os.Environ(), "CGO_ENABLED=0")
 	if said, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", r.name, err, said)

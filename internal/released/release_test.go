@@ -24,3 +24,12 @@ func everyRelease(t *testing.T, check func(*testing.T, release)) {
 		t.Run(f.Name(), func(t *testing.T) { check(t, release{f.Name()}) })
 	}
 }
+
+// everyReleaseWithResources is everyRelease for the parts that are not recorded for releases without resources.
+func everyReleaseWithResources(t *testing.T, check func(*testing.T, release)) {
+	everyRelease(t, func(t *testing.T, r release) {
+		if !r.predatesResources() {
+			check(t, r)
+		}
+	})
+}

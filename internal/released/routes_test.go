@@ -1,7 +1,7 @@
 package released
 
 import (
-	"path"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -42,13 +42,17 @@ type openAPI map[string]any
 func object(v any) map[string]any { o, _ := v.(map[string]any); return o }
 func list(v any) []any            { l, _ := v.([]any); return l }
 
-// resolve follows references, which are all to components.
+// resolve follows references within the document.
 func (d openAPI) resolve(v any) map[string]any {
-	o := object(v)
-	if ref, ok := o["$ref"].(string); ok {
-		return d.resolve(object(object(d["components"])[path.Base(path.Dir(ref))])[path.Base(ref)])
+	ref, ok := object(v)["$ref"].(string)
+	if !ok {
+		return object(v)
 	}
-	return o
+	target := map[string]any(d)
+	for _, name := range strings.Split(ref, "/")[1:] {
+		target = object(target[name])
+	}
+	return d.resolve(target)
 }
 
 func (d openAPI) contents(v any) any {
@@ -83,8 +87,14 @@ func (d openAPI) members(v any, depth int) any {
 	for _, value := range list(s["enum"]) {
 		all["= "+shown(value)] = true
 	}
-	for _, one := range list(s["oneOf"]) {
+	for _, one := range slices.Concat(list(s["oneOf"]), list(s["anyOf"])) {
 		merge(all, object(d.members(one, depth+1)))
+	}
+	if value, ok := s["default"]; ok {
+		all["default "+shown(value)] = true
+	}
+	if values := object(s["additionalProperties"]); values != nil {
+		all["each member"] = d.members(values, depth+1)
 	}
 	if items, ok := s["items"]; ok {
 		all["each"] = d.members(items, depth+1)

@@ -4,14 +4,18 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"mime"
+	"net"
 	"net/http"
 	"os"
-	"os/exec"
-	"slices"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/client"
 )
 
 // exchange is a command or a request of a session, and what came of it.
@@ -22,27 +26,79 @@ type exchange struct {
 	Request string            `json:"request,omitempty"` // a method and a path
 	Header  map[string]string `json:"header,omitempty"`
 
+	Until string `json:"until,omitempty"` // a regular expression: the command is repeated until its output matches
+	Save  string `json:"save,omitempty"`  // a file in {dir} that receives the output, which is not recorded
+	Shape bool   `json:"shape,omitempty"` // values depend on timing, so only their types are recorded
+
+	varying []string // members whose values depend on timing; only the recorder uses it
+
 	Exit     int               `json:"exit,omitempty"`
 	Status   int               `json:"status,omitempty"`
 	Answered map[string]string `json:"answered,omitempty"` // headers that programs read
 	Out      any               `json:"out,omitempty"`
 }
 
-// session has a server of its own, and a handler for tallies.
+// session runs commands and requests against its own server, which has a handler for tallies.
+//
+// Arguments, bodies and headers may contain placeholders: {position} and {attempt} for the last such member of a
+// result, {saved} for the last saved output, {dir} for the session's directory, and {http} for the server's address.
 type session struct {
-	t        *testing.T
-	program  string // runs the commands
-	p        *process
-	dir      string
-	position string // of the last answer that had one: {position} stands for it
+	t           *testing.T
+	program     string // runs the commands
+	p           *process
+	dir         string
+	unreachable string // replaces unreachableAddr
+
+	position, attempt, saved string
 }
 
+// These stand in scripts and records for the address and the port of a server that cannot be reached.
+const (
+	unreachableAddr = "127.0.0.1:1"
+	unreachablePort = "11111"
+)
+
 func newSession(t *testing.T, server, program string) *session {
-	s := &session{t: t, program: program, dir: t.TempDir()}
-	s.p = serve(t, server, s.dir+"/data", "--node-id", "n1", "--cors-origins", "https://example.org")
-	t.Cleanup(func() { s.p.stop(t) })
-	decide(t, dial(t, s.p.grpc))
+	s := openSession(t, server, program, t.TempDir(), "--cors-origins", "https://example.org")
+	s.serveTallies()
 	return s
+}
+
+// openSession starts the server on the directory data in dir.
+func openSession(t *testing.T, server, program, dir string, flags ...string) *session {
+	s := &session{t: t, program: program, dir: dir, unreachable: unreachableServer(t)}
+	s.p = serve(t, server, dir+"/data", append([]string{"--node-id", "n1"}, flags...)...)
+	return s
+}
+
+// serveTallies attaches the handler for tallies. It authenticates as an administrator if the release has tokens.
+func (s *session) serveTallies() {
+	t := s.t
+	admin, err := os.ReadFile(s.dir + "/data/admin.token")
+	if err != nil && !os.IsNotExist(err) {
+		t.Fatal(err)
+	}
+	c, err := client.New(client.Options{Addrs: []string{s.p.grpc}, Token: strings.TrimSpace(string(admin))})
+	must(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	decide(t, c)
+}
+
+// unreachableServer returns the address of a listener that closes every connection.
+func unreachableServer(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		for {
+			conn, err := l.Accept()
+			if err != nil {
+				return
+			}
+			_ = conn.Close()
+		}
+	}()
+	return l.Addr().String()
 }
 
 // play asks the same again, and returns it with today's answers.
@@ -61,24 +117,49 @@ func (s *session) play(asked []exchange) []exchange {
 }
 
 func (s *session) fill(text string) string {
-	return strings.NewReplacer("{position}", s.position, "{http}", s.p.http).Replace(text)
+	return strings.NewReplacer("{position}", s.position, "{attempt}", s.attempt, "{saved}", s.saved, "{dir}", s.dir,
+		"{http}", s.p.http, unreachableAddr, s.unreachable, "port: "+unreachablePort, "port: "+portOf(s.unreachable)).Replace(text)
 }
+
+func portOf(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
 
 func (s *session) run(x *exchange) {
 	args := make([]string, len(x.Run))
 	for i, arg := range x.Run {
 		args[i] = s.fill(arg)
 	}
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	env := []string{"GESTA_ADDR=" + s.p.grpc, "HOME=" + s.dir}
+	ctx, cancel := context.WithTimeout(s.t.Context(), 10*patience) // retention takes minutes while a release is recorded
 	defer cancel()
-	cmd := exec.CommandContext(ctx, s.program, args...)
-	cmd.Dir, cmd.Env, cmd.Stdin = s.dir, append(os.Environ(), "GESTA_ADDR="+s.p.grpc), strings.NewReader(x.Input)
-	out, err := cmd.Output()
-	if cmd.ProcessState == nil {
-		s.t.Fatal(err)
+	var r result
+	until(s.t, ctx, fmt.Sprintf("the output of %q matches %s", x.Run, x.Until), func() bool {
+		r = execute(s.t, s.program, env, s.fill(x.Input), args...)
+		if x.Until != "" && r.exit != 0 {
+			s.t.Fatalf("gesta %s: %s", strings.Join(args, " "), r.stderr)
+		}
+		return regexp.MustCompile(x.Until).MatchString(r.stdout)
+	})
+	x.Exit = r.exit
+	if r.exit != 0 && *record != "" {
+		s.t.Logf("gesta %s: %.300s", strings.Join(args, " "), r.stderr)
 	}
-	x.Exit = cmd.ProcessState.ExitCode()
-	x.Out = s.lines(out)
+	switch {
+	case x.Save != "":
+		s.saved = strings.TrimSpace(r.stdout)
+		must(s.t, os.WriteFile(filepath.Join(s.dir, x.Save), []byte(r.stdout), 0o600))
+	case x.Until != "": // the output may be that of an intermediate state
+	case len(args) > 0 && args[0] == "schema" && r.exit == 0:
+		x.Out = resourceSchema(s.t, []byte(r.stdout))
+	default:
+		x.Out = s.lines([]byte(r.stdout))
+	}
+}
+
+// resourceSchema returns the fields, values and defaults that a JSON Schema of resources allows.
+func resourceSchema(t *testing.T, text []byte) any {
+	document, err := parse(text)
+	must(t, err)
+	return openAPI(document).members(map[string]any(document), 0)
 }
 
 // answerHeaders are those that programs read.
@@ -114,6 +195,8 @@ func (s *session) request(x *exchange) {
 		document, err := parse(body)
 		must(s.t, err)
 		x.Out = routes(s.t, document)
+	case strings.HasPrefix(path, "/v1/resources/schema"):
+		x.Out = resourceSchema(s.t, body)
 	case path == "/metrics":
 		x.Out = scraped(string(body))
 	case strings.HasSuffix(kind, "json"):
@@ -147,8 +230,15 @@ func (s *session) follow(body io.Reader) any {
 	}
 }
 
+var attemptMember = regexp.MustCompile(`"attempt": ?"([^"]+)"`)
+
 // lines reads JSON values. Text is for people, and may be worded anew.
 func (s *session) lines(text []byte) any {
+	text = []byte(strings.NewReplacer(s.unreachable, unreachableAddr, s.dir, "{dir}",
+		`"port":`+portOf(s.unreachable), `"port":`+unreachablePort).Replace(string(text)))
+	if m := attemptMember.FindSubmatch(text); m != nil {
+		s.attempt = string(m[1])
+	}
 	var values []any
 	for d := json.NewDecoder(bytes.NewReader(text)); ; {
 		d.UseNumber()
@@ -165,59 +255,4 @@ func (s *session) lines(text []byte) any {
 		}
 		values = append(values, v)
 	}
-}
-
-// settle keeps what two recordings have in common, and leaves open what is another each time.
-func settle(name string, one, other any) any {
-	if varies(name) {
-		return unsettledOf(one)
-	}
-	switch a := one.(type) {
-	case map[string]any:
-		b, ok := other.(map[string]any)
-		if !ok {
-			return unsettledOf(one)
-		}
-		both := map[string]any{}
-		for member := range a {
-			if _, there := b[member]; there {
-				both[member] = settle(member, a[member], b[member])
-			}
-		}
-		return both
-	case []any:
-		b, ok := other.([]any)
-		if !ok || len(a) != len(b) {
-			return unsettledOf(one)
-		}
-		both := make([]any, len(a))
-		for i := range a {
-			both[i] = settle(name, a[i], b[i])
-		}
-		return both
-	}
-	if one != other {
-		return unsettledOf(one)
-	}
-	return one
-}
-
-// varies reports whether a member is measured, worded for people, or settled a moment later, so that two recordings may agree by chance.
-func varies(name string) bool {
-	for _, end := range []string{"_bytes", "_nanos", "_index", "_per_second", "lag_entries"} {
-		if strings.HasSuffix(name, end) {
-			return true
-		}
-	}
-	return slices.Contains(varying, name)
-}
-
-var varying = []string{
-	"title", "detail", "version", "go", "os", "arch", "processors", "term", "segments", "unsealed_segments", "leader", "preferred_leader", "created", "settled", "tolerates", "role",
-}
-
-// recordSession plays the session twice.
-func recordSession(t *testing.T, program string) any {
-	one := asJSON(t, newSession(t, program, program).play(asked))
-	return map[string]any{"session": settle("", one, asJSON(t, newSession(t, program, program).play(asked)))}
 }

@@ -33,7 +33,14 @@ var given = map[string]any{
 	"limits.metadata_bytes": "17KiB", "limits.tags": "33", "limits.tag_bytes": "99B", "limits.state_bytes": "2MiB", "limits.reply_bytes": "257KiB",
 	"limits.segment_bytes": "65MiB", "limits.uncommitted_bytes": "65MiB", "limits.in_flight_bytes": "17MiB", "limits.shards": "65", "limits.topics": "9999",
 	"limits.heads_cache_bytes": "129MiB", "limits.block_cache_bytes": "65MiB", "limits.entity_cache_bytes": "257MiB", "limits.id_window_events": "9999999",
-	"limits.id_window": "25h0m0s",
+	"limits.id_window": "25h0m0s", "paused": "true", "tls.mode": "prefer", "tls.client_ca": "cert.pem", "tls.peer_cert": "cert.pem",
+	"tls.peer_key": "key.pem", "initial_access": "closed", "admin_token_file": "first.token", "door_caller": "token:shop", "secrets": ".",
+	"sqlite": "tables", "founders": "0", "http_hosts": "gesta.example.org", "metrics_private": "true", "http_client_certificates": "true",
+}
+
+// renamedSettings maps released names to the names under which the server logs those settings now.
+var renamedSettings = map[string]string{
+	"http_answer_timeout": "http_write_timeout", "disk_floor": "min_free_disk", "door_caller": "compat_subject",
 }
 
 // settings gives a server settings by file, variable and flag, and returns what it says is in force.
@@ -41,6 +48,7 @@ func settings(t *testing.T, program string, given map[string]any) any {
 	dir := t.TempDir()
 	certificate(t, dir)
 	must(t, os.WriteFile(filepath.Join(dir, "webhooks.json"), []byte(`{"handlers":[]}`), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "first.token"), []byte(strings.Repeat("test", 16)), 0o600))
 	var variables, flags []string
 	nested := map[string]any{}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
@@ -81,9 +89,15 @@ func inForce(t *testing.T, program, dir string, variables []string, flags ...str
 	must(t, serve.Start())
 	defer func() { _, _ = serve.Process.Kill(), serve.Wait() }() // it may have ended
 	for lines := bufio.NewScanner(log); lines.Scan(); {
-		if line, err := parse(lines.Bytes()); err == nil && line["msg"] == "settings" {
+		if line, err := parse(lines.Bytes()); err == nil && line["drain_timeout"] != nil {
 			delete(line, "time")
+			delete(line, "msg")
 			delete(line, "limits_at_default")
+			for old, name := range renamedSettings {
+				if value, ok := line[name]; ok {
+					line[old] = value
+				}
+			}
 			return map[string]any(line)
 		}
 		t.Log(lines.Text())

@@ -2,7 +2,6 @@ package released
 
 import (
 	"encoding/json"
-	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -11,34 +10,36 @@ import (
 	"testing"
 )
 
-// The commands, their arguments and flags are there.
+// TestCommands checks that every released command is accepted, with its arguments and flags.
 func TestCommands(t *testing.T) {
-	holds(t, "commands.json", func(_ release, was map[string]any) any {
-		program := string(newProgram(t, todayName, today(t)))
-		all := commands(t, program).(map[string]any)
-		learnAliases(t, program, was, all)
+	t.Parallel()
+	holds(t, "commands.json", func(t *testing.T, was map[string]any) any {
+		all := map[string]any{}
+		for name, recorded := range was {
+			all[name] = currentCommand(t, name, object(recorded))
+		}
 		return all
 	})
 }
 
 // The metrics are there, with their labels.
 func TestMetrics(t *testing.T) {
-	holds(t, "metrics.json", func(release, map[string]any) any { return describedMetrics(t, "../..") })
+	holds(t, "metrics.json", func(*testing.T, map[string]any) any { return describedMetrics(t, "../..") })
 }
 
 // Settings are taken from files, variables and flags.
 func TestSettings(t *testing.T) {
-	holds(t, "settings.json", func(_ release, was map[string]any) any {
-		return settings(t, string(newProgram(t, todayName, today(t))), was["given"].(map[string]any))
+	t.Parallel()
+	holds(t, "settings.json", func(t *testing.T, was map[string]any) any {
+		return settings(t, current(t), was["given"].(map[string]any))
 	})
 }
 
 // Commands and requests have the outcomes that they had: exit code or status, and the members of JSON.
 func TestSession(t *testing.T) {
 	t.Parallel()
-	holds(t, "session.json", func(_ release, was map[string]any) any {
-		gesta := string(newProgram(t, todayName, today(t)))
-		return map[string]any{"session": newSession(t, gesta, gesta).play(askedOf(t, was))}
+	holds(t, "session.json", func(t *testing.T, was map[string]any) any {
+		return map[string]any{"session": newSession(t, current(t), inProcess).play(askedOf(t, was))}
 	})
 }
 
@@ -49,7 +50,7 @@ func TestOldPrograms(t *testing.T) {
 		was := r.read(t, "session.json")
 		asked := list(was["session"])
 		was["session"] = asked[:slices.IndexFunc(asked, func(x any) bool { return object(x)["request"] != nil })] // commands come first
-		s := newSession(t, string(newProgram(t, todayName, today(t))), r.binary(t))
+		s := newSession(t, current(t), r.binary(t))
 		r.compare(t, was, map[string]any{"session": s.play(askedOf(t, was))})
 		for _, x := range s.play([]exchange{run("bench", "execute", "--duration", "1s", "--warmup", "0s"), run("bench", "append", "--duration", "1s", "--warmup", "0s")}) {
 			if x.Exit != 0 {
@@ -67,23 +68,38 @@ func askedOf(t *testing.T, was map[string]any) (asked []exchange) {
 }
 
 // holds compares what each release recorded with what is so today.
-func holds(t *testing.T, file string, today func(r release, was map[string]any) any) {
+func holds(t *testing.T, file string, today func(t *testing.T, was map[string]any) any) {
 	everyRelease(t, func(t *testing.T, r release) {
+		t.Parallel()
 		was := r.read(t, file)
-		r.compare(t, was, today(r, was))
+		r.compare(t, was, today(t, was))
 	})
 }
 
 // compare reports what differs, but for what was wrong in the release.
 func (r release) compare(t *testing.T, was map[string]any, is any) {
 	t.Helper()
-	corrected := slices.Collect(maps.Keys(r.read(t, "corrected.json")))
 	for _, why := range allDiffer("", was, asJSON(t, is)) {
-		why = named(was, why)
-		if !slices.ContainsFunc(corrected, func(c string) bool { return regexp.MustCompile(c).MatchString(why) }) {
-			t.Errorf("%s\nIf it was wrong in %s, say so in %s", why, r.name, r.path("corrected.json"))
+		r.report(t, named(was, why))
+	}
+}
+
+// report fails the test with an incompatibility, unless corrected.json lists it.
+func (r release) report(t *testing.T, difference string) {
+	t.Helper()
+	for pattern := range r.read(t, "corrected.json") {
+		if regexp.MustCompile(pattern).MatchString(difference) {
+			return
 		}
 	}
+	t.Errorf("%s\nIf this corrects a fault of %s, add it to %s", difference, r.name, r.path("corrected.json"))
+}
+
+// decode reads a recorded JSON file into v.
+func (r release) decode(t *testing.T, file string, v any) {
+	text, err := os.ReadFile(r.path(file))
+	must(t, err)
+	must(t, json.Unmarshal(text, v))
 }
 
 func (r release) read(t *testing.T, file string) map[string]any {

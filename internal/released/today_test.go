@@ -31,6 +31,10 @@ func TestMain(m *testing.M) {
 	case todayName:
 		os.Exit(cli.Main(os.Args[1:], world))
 	}
+	// A command that runs in this process without --addr must fail instead of reaching a server of the developer.
+	if err := os.Setenv("GESTA_ADDR", "no address"); err != nil {
+		panic(err)
+	}
 	os.Exit(m.Run())
 }
 
@@ -60,3 +64,6 @@ func today(t *testing.T) string {
 	}
 	return path
 }
+
+// current returns the path of a program that behaves as the current gesta.
+func current(t *testing.T) string { return string(newProgram(t, todayName, today(t))) }

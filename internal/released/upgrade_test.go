@@ -14,14 +14,16 @@ import (
 	"github.com/gesta-db/gesta/internal/fleet"
 )
 
-// Three nodes of a release become today's, one after another, while programs go on. Nothing that they were told is lost.
+// TestRollingUpgrade upgrades three nodes one after another under load, and checks that no acknowledged write is lost.
+// If the release has resources, a source and subscriptions run meanwhile, and old and new nodes take turns as leader.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
-		gesta := newProgram(t, hastyName, r.binary(t))
-		ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+		t.Parallel()
+		program, dir := newProgram(t, hastyName, r.binary(t)), t.TempDir()
+		ctx, cancel := context.WithTimeout(t.Context(), 6*patience)
 		defer cancel()
-		f, err := fleet.New(fleet.Options{Program: string(gesta), Args: small, Dir: t.TempDir(), Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
+		f, err := fleet.New(fleet.Options{Program: string(program), Args: small, Dir: dir, Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,8 +33,13 @@ func TestRollingUpgrade(t *testing.T) {
 		decide(t, w.c)
 		w.beats.fill(t, ctx, w.c)
 		end := w.begin(t, ctx)
+		t.Cleanup(end)
+		var p *pipelines
+		if !r.predatesResources() {
+			p = startPipelines(t, ctx, w, f, dir)
+		}
 		w.more(t, ctx, "with all nodes of the release")
-		gesta.become(t, today(t))
+		program.become(t, today(t))
 		for i, n := range f.Nodes() {
 			must(t, f.Stop(n))
 			w.more(t, ctx, n.ID+" was away")
@@ -47,6 +54,10 @@ func TestRollingUpgrade(t *testing.T) {
 			if i+1 < len(f.Nodes()) && r.predatesResources() {
 				w.beats.refused(t, ctx, f)
 			}
+			if old := f.Nodes()[len(f.Nodes())-1]; n != old && p != nil {
+				p.leadFrom(t, ctx, n, old)
+				p.leadFrom(t, ctx, old, n)
+			}
 		}
 		w.beats.remove(t, ctx, w.c)
 		again := f.Nodes()[1]
@@ -58,6 +69,9 @@ func TestRollingUpgrade(t *testing.T) {
 		end()
 		w.check(t, ctx)
 		w.beats.check(t, ctx, f)
+		if p != nil {
+			p.check(t, ctx)
+		}
 	})
 }
 
@@ -113,6 +127,9 @@ func (w *work) begin(t *testing.T, ctx context.Context) (end func()) {
 func (w *work) do(t *testing.T, ctx context.Context, what func(context.Context) error) {
 	for {
 		err := what(context.WithoutCancel(ctx))
+		if err != nil && t.Failed() {
+			return
+		}
 		switch client.CodeOf(err) {
 		case "":
 			w.done.Add(1)
