@@ -40,7 +40,7 @@ func TestParseRefuses(t *testing.T) {
 		{"dns:gesta-peers", "NAME:PORT"},
 		{"dns:gesta peers:7090", "invalid DNS name"},
 		{"dns:gesta-peers:http", "65535"},
-		{"srv:gesta-peers:7090", "no port"},
+		{"srv:gesta-peers:7090", "must not include a port"},
 		{"kubernetes:namespace=prod", "label"},
 		{"kubernetes:app", "LABEL=VALUE"},
 		{"kubernetes:app=ge sta", `"ge sta"`},

@@ -24,7 +24,7 @@ func TestSeeds(t *testing.T) {
 
 func TestTooMany(t *testing.T) {
 	_, err := Parse(strings.Repeat("a:1,", most) + "a:1")
-	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "more than 100") {
+	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "limit of 100") {
 		t.Error(err)
 	}
 }
