@@ -164,7 +164,7 @@ func ParseAttributes(all iter.Seq2[string, string], data []byte) (eventwire.Reco
 	p := parser{seen: make(map[string]bool, 12), history: true}
 	for name, value := range all {
 		if name == attrData || name == attrDataBase64 {
-			return eventwire.Recorded{}, malformed("%s is no attribute: the data comes beside them", name)
+			return eventwire.Recorded{}, malformed("%s is not an attribute; pass the data separately", name)
 		}
 		if err := p.member(name, appendQuoted(nil, value)); err != nil {
 			return eventwire.Recorded{}, err

@@ -12,7 +12,7 @@ import (
 func members(line []byte, each func(name string, value []byte) error) error {
 	w, ok := jsonwalk.Object(bytes.TrimSpace(line))
 	if !ok {
-		return malformed("the line is not a JSON object; batches are not read: put one event on each line")
+		return malformed("the line is not a JSON object; batches are not supported, put one event on each line")
 	}
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
 		text, err := nameOf(name)
@@ -33,7 +33,7 @@ func members(line []byte, each func(name string, value []byte) error) error {
 func nameOf(name []byte) (text string, err error) {
 	text = string(jsonwalk.UnquoteName(name))
 	if !utf8.ValidString(text) {
-		return "", malformed("a name has half of a character: a surrogate without the other")
+		return "", malformed("an attribute name contains an unpaired surrogate")
 	}
 	return text, nil
 }

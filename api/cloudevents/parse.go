@@ -76,7 +76,7 @@ type parser struct {
 
 func (p *parser) member(name string, value []byte) (err error) {
 	if p.seen[name] {
-		return malformed("%s comes twice", name)
+		return malformed("duplicate attribute %s", name)
 	}
 	if string(value) == "null" && name != attrData {
 		return nil // an attribute that is not set
@@ -137,7 +137,7 @@ func (p *parser) attribute(name string, value []byte) error {
 	case !isString:
 		return malformed("%s must be a string, not %.40s", name, value)
 	case name == attrSpecVersion && text != "1.0":
-		return malformed("specversion is %.40q; only 1.0 is read", text)
+		return malformed("specversion is %.40q; only 1.0 is supported", text)
 	case name == attrSpecVersion:
 		return nil
 	case name == attrTime:
@@ -177,7 +177,7 @@ func (p *parser) time(text string) error {
 		return malformed("time %w", err)
 	}
 	if p.event.Time = t.UTC(); p.event.Time.IsZero() {
-		return malformed("time %s stands for no time: leave it out", text)
+		return malformed("time %s is the zero time; omit the attribute", text)
 	}
 	return nil
 }
@@ -210,7 +210,7 @@ func (p *parser) finish() error {
 	case p.event.Source == "":
 		return malformed("source is empty")
 	case p.seen[attrData] && p.seen[attrDataBase64]:
-		return malformed("has both data and data_base64")
+		return malformed("data and data_base64 are mutually exclusive")
 	case isUnstated(p.event.Source):
 		p.event.Source = ""
 	}
@@ -282,7 +282,7 @@ func scalar(name string, value []byte) (text string, isString bool, err error) {
 	case '"':
 		unquoted := jsonwalk.Unquote(value)
 		if !utf8.Valid(unquoted) {
-			return "", false, malformed("%s has half of a character: a surrogate without the other", name)
+			return "", false, malformed("%s contains an unpaired surrogate", name)
 		}
 		return string(unquoted), true, nil
 	}

@@ -24,7 +24,7 @@ func ParseTime(text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339Nano, written)
 	if leap && err == nil {
 		if t = t.Add(time.Second); t.UTC().Truncate(24*time.Hour) != t.UTC().Truncate(time.Second) {
-			return time.Time{}, fmt.Errorf("%.60q has a second 60, which only the last minute of a day (UTC) can have", text)
+			return time.Time{}, fmt.Errorf("%.60q has a leap second outside the last minute of a UTC day", text)
 		}
 	}
 	if err == nil {

@@ -46,7 +46,7 @@ func firstInvalid(data []byte) int {
 func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
 	switch {
 	case len(data)%2 != 0:
-		return nil, errors.New("is not valid UTF-16: half of its last character is missing")
+		return nil, errors.New("is not valid UTF-16: the last character is truncated")
 	case len(data) >= 2 && order.Uint16(data) == 0:
 		return nil, errors.New("is UTF-32, or binary data that begins like UTF-16: save or send it as UTF-8")
 	}
@@ -59,7 +59,7 @@ func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
 				second = rune(order.Uint16(data[i:]))
 			}
 			if r = utf16.DecodeRune(r, second); r == utf8.RuneError {
-				return nil, fmt.Errorf("is not valid UTF-16: half of a character stands at byte %d", i+1)
+				return nil, fmt.Errorf("is not valid UTF-16: unpaired surrogate at byte %d", i+1)
 			}
 		}
 		text = utf8.AppendRune(text, r)

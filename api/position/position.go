@@ -39,11 +39,11 @@ type Position struct {
 // The errors of Parse.
 var (
 	// ErrMalformed: the text is no token, or was changed on the way.
-	ErrMalformed = errors.New("not a position: copy the whole token as it was given")
+	ErrMalformed = errors.New("invalid position: copy the complete token unchanged")
 	// ErrVersion: the token is whole, but of a version that this release does not read.
-	ErrVersion = errors.New("a position of a newer version: upgrade to read it")
+	ErrVersion = errors.New("position was created by a newer version: upgrade to read it")
 	// ErrSeveral: the token is that of a place in several shards, and one of one shard was asked for.
-	ErrSeveral = errors.New("a position in several shards, where one in one shard is needed")
+	ErrSeveral = errors.New("position covers several shards, but a single-shard position is required")
 )
 
 const (

@@ -24,7 +24,7 @@ const (
 )
 
 // ErrOutcomes is why a decision with more than one outcome is not read.
-var ErrOutcomes = errors.New("a decision has several outcomes")
+var ErrOutcomes = errors.New("a decision has more than one outcome")
 
 // Append writes the frame behind dst.
 func (f *HandlerFrame) Append(dst []byte) []byte {

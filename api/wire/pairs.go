@@ -9,7 +9,7 @@ import (
 )
 
 // ErrPairs is why a message with more than Options.MostPairs entries of metadata is not read to its end.
-const ErrPairs = TooMany("there are too many entries of metadata")
+const ErrPairs = TooMany("too many metadata entries")
 
 // Pairs is a map of texts, as a list sorted by name. Of two entries with one name the last counts.
 func (c *Codec) Pairs(number uint32, list *[]handling.Pair) {

@@ -30,7 +30,7 @@ type Fault struct{ Code, Message string }
 func (f *Fault) Error() string { return f.Code + ": " + f.Message }
 
 // unsaid is why a handler is asked to go when the server does not say why.
-const unsaid = "the server asked for it"
+const unsaid = "requested by the server"
 
 // Append writes the frame behind dst. Its faults have errors of type *Fault.
 func (f *ServerFrame) Append(dst []byte) []byte {

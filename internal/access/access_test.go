@@ -61,14 +61,14 @@ func TestDecide(t *testing.T) {
 		{known("token:new"), Find, "", "rule public", ""},
 		{&Identity{}, Read, "news", "rule public", ""},
 		{&Identity{}, Read, "orders", "", errs.Unauthenticated},
-		{&Identity{}, Greet, "", "everybody may", ""},
+		{&Identity{}, Greet, "", "allowed for all callers", ""},
 		{flawed, Read, "news", "", errs.Unauthenticated},
 		{&Identity{Subject: "token:billing", TokenID: "1"}, Read, "invoices", "rule billing", ""},
 		{&Identity{Subject: "token:billing", TokenID: "0"}, Read, "invoices", "", errs.Unauthenticated},
 		{&Identity{Subject: "user:corp/eve", Groups: []string{"group:corp/finance"}, TokenID: "issuer:corp@7"}, Read, "", "rule finance", ""},
 		{&Identity{Subject: "user:corp/eve", Groups: []string{"group:corp/finance"}, TokenID: "issuer:corp@6"}, Read, "", "", errs.Unavailable},
 		{&Identity{Subject: "admin.token", By: "admin.token", Admin: true}, Admin, "", "admin.token", ""},
-		{Server(), Append, "orders", "being the server", ""},
+		{Server(), Append, "orders", "internal server identity", ""},
 	} {
 		for range 2 { // the second answer is remembered
 			d := p.Decide(c.who, c.does, []byte(c.what))

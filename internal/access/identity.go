@@ -46,7 +46,7 @@ type Identity struct {
 }
 
 // The server itself. Its own workers are no callers.
-var server = Identity{Subject: "server", By: "being the server", Server: true}
+var server = Identity{Subject: "server", By: "internal server identity", Server: true}
 
 // Server is the identity of what the server does by itself.
 func Server() *Identity { return &server }
@@ -82,9 +82,9 @@ func (i *Identity) subjects() []string {
 func (i *Identity) String() string {
 	switch {
 	case i == nil || i.Subject == "" && i.Addr == "":
-		return "a caller without credentials"
+		return "an anonymous caller"
 	case i.Subject == "":
-		return "a caller without credentials (" + i.Addr + ")"
+		return "an anonymous caller (" + i.Addr + ")"
 	}
 	return i.Subject
 }

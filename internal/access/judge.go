@@ -85,7 +85,7 @@ func errUnknown(who *Identity, a Action) error {
 	if who.Server || who.Admin || a == Observe || a > Admin {
 		return nil
 	}
-	return errs.New(errs.Unavailable, "this node has not heard yet who may do what in its cluster; nothing was written: try again, or another node").With("reason", "access")
+	return errs.New(errs.Unavailable, "this node has not loaded the access rules yet; nothing was written: retry, or use another node").With("reason", "access")
 }
 
 // May is Allow for what an answer leaves out when the caller may not see it: nobody is refused, so nothing is noted.
@@ -107,7 +107,7 @@ func (j *Judge) over(who *Identity) bool {
 }
 
 // ended is why somebody is refused whom the rules allow what was asked for.
-const ended = "the time of its credential is over"
+const ended = "credentials expired"
 
 // longestName is that of topics, kinds and subscriptions.
 const longestName = 255

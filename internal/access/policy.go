@@ -127,7 +127,7 @@ func (r *rights) decide(who *Identity, a Action, what []byte) *Decision {
 		return r.always
 	}
 	if a == Greet {
-		return &Decision{Allowed: true, By: "everybody may"}
+		return &Decision{Allowed: true, By: "allowed for all callers"}
 	}
 	for _, rule := range r.rules {
 		if rule.allows(a, what) {
@@ -135,7 +135,7 @@ func (r *rights) decide(who *Identity, a Action, what []byte) *Decision {
 		}
 	}
 	if a == Find && who.Subject != "" {
-		return &Decision{Allowed: true, By: "every known caller may"}
+		return &Decision{Allowed: true, By: "allowed for all authenticated callers"}
 	}
 	return &Decision{By: "no rule allows it"}
 }
@@ -163,14 +163,14 @@ func (p *Policy) always(who *Identity) *Decision {
 	case who.Flaw != nil:
 		return &Decision{By: who.Flaw.Error(), anew: errs.CodeOf(who.Flaw) == errs.Unavailable, err: who.Flaw}
 	case !strings.HasPrefix(who.Subject, "token:") && who.TokenID != "" && !p.ids[who.TokenID]:
-		return &Decision{By: "its issuer was declared anew", anew: true, err: errs.New(errs.Unavailable,
-			"the issuer of the token that proved %s was declared anew, or is no longer; nothing was written: try again, so that the token is judged by it", who.Subject)}
+		return &Decision{By: "the token's issuer was modified", anew: true, err: errs.New(errs.Unavailable,
+			"the issuer of the token for %s was modified or deleted; nothing was written: retry to validate the token again", who.Subject)}
 	case who.TokenID != "" && !p.ids[who.TokenID]:
 		return &Decision{By: "the token was revoked", err: errRevoked(who)}
 	}
 	for _, subject := range who.subjects() {
 		if p.blocked[subject] {
-			return &Decision{By: "a block", err: errs.New(errs.Forbidden, "%s is blocked; an admin can end that (gesta access unblock %[1]s)", subject).
+			return &Decision{By: "the subject is blocked", err: errs.New(errs.Forbidden, "%s is blocked; an admin can unblock it with `gesta access unblock %[1]s`", subject).
 				With("reason", "blocked")}
 		}
 	}
@@ -178,11 +178,11 @@ func (p *Policy) always(who *Identity) *Decision {
 }
 
 func errRevoked(who *Identity) error {
-	return errs.New(errs.Unauthenticated, "%s was revoked: ask for a new token", who.Subject).With("reason", "revoked")
+	return errs.New(errs.Unauthenticated, "%s was revoked; request a new token", who.Subject).With("reason", "revoked")
 }
 
 func errExpired(who *Identity, now time.Time) error {
-	return errs.New(errs.Unauthenticated, "what proved %s ended at %s, and it is %s: get a new token, and go on where you were",
+	return errs.New(errs.Unauthenticated, "credentials for %s expired at %s (now %s); get a new token and resume",
 		who.Subject, who.Until.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339)).With("reason", "expired")
 }
 
@@ -191,17 +191,17 @@ func refusal(who *Identity, a Action, what string) error {
 	doing := a.String()
 	switch {
 	case a == Admin:
-		doing = "be admin"
+		doing = "perform admin operations"
 	case what != "":
 		doing += " " + what
 	case a.Topical():
 		doing += " all topics"
 	}
 	if who.Subject == "" {
-		return errs.New(errs.Unauthenticated, "this cluster is closed, and only known callers may %s: give a token (--token-file or GESTA_TOKEN), or a client certificate", doing).
+		return errs.New(errs.Unauthenticated, "authentication is required to %s: provide a token (--token-file or GESTA_TOKEN) or a client certificate", doing).
 			With("reason", "no_credentials")
 	}
-	return errs.New(errs.Forbidden, "%s may not %s: no rule allows it; an admin can declare one, and sees with gesta access check which rules there are", who.Subject, doing).
+	return errs.New(errs.Forbidden, "%s is not permitted to %s: no access rule allows it; an admin can add one, or inspect the rules with `gesta access check`", who.Subject, doing).
 		With("subject", who.Subject).With("action", a.String()).With("topic", what)
 }
 

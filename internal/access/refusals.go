@@ -106,7 +106,7 @@ func (r *refusals) due(now time.Time, again func(*entry) string) (news []Refusal
 	}
 	if more := r.others - r.ofOthers.count; more > 0 && now.Sub(r.ofOthers.at) >= reportEvery {
 		r.ofOthers.at, r.ofOthers.count = now, r.others
-		news = append(news, Refusal{Action: "other", Reason: "more callers were refused than are remembered", Last: time.Unix(0, r.othersAt).UTC(), Count: more})
+		news = append(news, Refusal{Action: "other", Reason: "too many denied callers to track individually", Last: time.Unix(0, r.othersAt).UTC(), Count: more})
 	}
 	full := len(r.all) == mostRefusals
 	for at, e := range r.all {

@@ -54,7 +54,7 @@ func (s State) Apply(c *Change) (State, error) {
 		return s.issue(c.Issue, c.Time)
 	case c.Revoke != nil:
 		if _, known := s.Tokens[*c.Revoke]; !known {
-			return s, errs.New(errs.NotFound, "there is no token %s; gesta tokens list shows those there are", *c.Revoke).With("token", *c.Revoke)
+			return s, errs.New(errs.NotFound, "token %s not found; see `gesta tokens list`", *c.Revoke).With("token", *c.Revoke)
 		}
 		s.Tokens = maps.Clone(s.Tokens)
 		delete(s.Tokens, *c.Revoke)
@@ -77,9 +77,9 @@ func (s State) issue(t *Issued, now time.Time) (State, error) {
 	was, known := s.Tokens[t.Name]
 	switch {
 	case known && !was.Over(now):
-		return s, errs.New(errs.Exists, "there is a token %s already: revoke it first (gesta tokens revoke %[1]s), or give this one another name", t.Name).With("token", t.Name)
+		return s, errs.New(errs.Exists, "token %s already exists; revoke it first (`gesta tokens revoke %[1]s`) or choose another name", t.Name).With("token", t.Name)
 	case !known && len(s.Tokens) >= mostTokens:
-		return s, errs.New(errs.TooLarge, "there are %d tokens, which is a fixed limit: revoke those that nobody uses", mostTokens).With("limit", "tokens")
+		return s, errs.New(errs.TooLarge, "the cluster has %d tokens, which is a fixed limit; revoke unused tokens", mostTokens).With("limit", "tokens")
 	}
 	if s.Tokens = maps.Clone(s.Tokens); s.Tokens == nil {
 		s.Tokens = map[string]Issued{}
@@ -93,7 +93,7 @@ func (s State) block(b *Block) (State, error) {
 		return s, nil
 	}
 	if len(s.Blocked) >= mostBlocks {
-		return s, errs.New(errs.TooLarge, "%d subjects are blocked, which is a fixed limit: revoke their tokens, or remove the rules that name them, and unblock them", mostBlocks).
+		return s, errs.New(errs.TooLarge, "%d subjects are blocked, which is a fixed limit; revoke their tokens or remove their rules, then unblock them", mostBlocks).
 			With("limit", "blocks")
 	}
 	if s.Blocked = maps.Clone(s.Blocked); s.Blocked == nil {

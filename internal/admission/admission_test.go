@@ -223,9 +223,9 @@ func TestClosing(t *testing.T) {
 			t.Errorf("want %q: %v", why, err)
 		}
 	}
-	refused("nobody is admin")
+	refused("no subject has the admin permission")
 	m.allow(t, "admins", "subjects: [token:ops, user:corp/ann]\nactions: [admin]")
-	refused("nobody is admin") // there is neither such a token nor such an issuer
+	refused("no subject has the admin permission") // there is neither such a token nor such an issuer
 	create(t, s, "ops", 0)
 	orders, _ := s.Identify(t.Context(), access.Credential{Addr: "10.0.0.7", Program: "orders"})
 	_ = s.Judge.Allow(orders, access.Append, []byte("orders"))
@@ -258,7 +258,7 @@ func TestClosing(t *testing.T) {
 		_ = s.Judge.Allow(access.Named("token:many"), access.Read, fmt.Append(nil, "t", i))
 	}
 	m.allow(t, "many", "subjects: [token:many]\nactions: [read]\ntopics: ['*']")
-	refused("more such callers than nodes remember")
+	refused("than the nodes can track")
 }
 
 // A restart forgets whom the rules would refuse, which is no sign that there is nobody.
@@ -332,9 +332,9 @@ func TestCheck(t *testing.T) {
 	}{
 		{"token:a", "read", "orders", true, "rule readers"},
 		{"token:a", "read", "payroll", false, "no rule allows it"},
-		{"token:b", "read", "orders", false, "there is no such token"},
+		{"token:b", "read", "orders", false, "the token does not exist"},
 		{"group:corp/all", "read", "orders", true, "rule readers"},
-		{"user:corp/eve", "read", "orders", false, "a block"},
+		{"user:corp/eve", "read", "orders", false, "the subject is blocked"},
 	} {
 		r, err := s.CheckAccess(t.Context(), &gestav1.CheckAccessRequest{Subject: c.subject, Action: c.action, Topic: c.topic, Groups: []string{"group:corp/x"}})
 		if err != nil || r.GetAllowed() != c.allowed || !strings.HasPrefix(r.GetBy(), c.by) {

@@ -21,7 +21,7 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 	action := access.ParseAction(q.GetAction())
 	if action == 0 {
 		all := access.Actions()
-		return nil, errs.New(errs.Invalid, "action is %.60q; there are %s%s", q.GetAction(), strings.Join(all, ", "), resource.Nearest(q.GetAction(), all)).With("field", "action")
+		return nil, errs.New(errs.Invalid, "unknown action %.60q; valid actions are %s%s", q.GetAction(), strings.Join(all, ", "), resource.Nearest(q.GetAction(), all)).With("field", "action")
 	}
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 	p := s.Judge.Policy()
 	r := &gestav1.CheckAccessResponse{Closed: p.Closed}
 	if !s.exists(q.GetSubject()) {
-		r.By = "there is no such token, or its time is over"
+		r.By = "the token does not exist or has expired"
 		return r, nil
 	}
 	d := p.Decide(access.Named(q.GetSubject(), q.GetGroups()...), action, []byte(q.GetTopic()))

@@ -25,7 +25,7 @@ func (s *Server) Declare(who admin.Caller, rules, declared []access.Rule, force 
 	next := now.Facts
 	next.Rules = rules
 	if !force && now.Closed && who.Identity != nil && !access.NewPolicy(next).Decide(who.Identity, access.Admin, nil).Allowed {
-		return nil, errs.New(errs.Conflict, "you would no longer be admin (%s), and could not undo this: correct the rules, or pass --force; who can read a node's data folder is always admin there", who.Identity)
+		return nil, errs.New(errs.Conflict, "this change would remove your own admin permission (%s); correct the rules or pass --force. A user who can read a node's data directory always has admin access to that node", who.Identity)
 	}
 	notes := map[string][]string{}
 	for i := range declared {
@@ -37,14 +37,14 @@ func (s *Server) Declare(who admin.Caller, rules, declared []access.Rule, force 
 // notes are what a person should know of a rule.
 func (s *Server) notes(r *access.Rule, closed bool) (notes []string) {
 	if !closed {
-		notes = append(notes, "the cluster is open, so that it holds nobody back yet; gesta access status shows whom the rules would refuse")
+		notes = append(notes, "access control is in permissive mode, so rules are not enforced yet; `gesta access status` shows which callers would be denied")
 	}
 	if slices.Contains(r.Subjects, access.Anyone) && !slices.Equal(r.Actions, []access.Action{access.Read}) {
-		notes = append(notes, "it allows more than read to anyone, with and without credentials")
+		notes = append(notes, "this rule grants more than read to all callers, including anonymous ones")
 	}
 	for _, subject := range r.Subjects {
 		if name, is := strings.CutPrefix(subject, "token:"); is && !s.exists(subject) {
-			notes = append(notes, "there is no token "+name+" yet; who makes one by that name gets these rights")
+			notes = append(notes, "token "+name+" does not exist yet; a token created with that name will get these permissions")
 		}
 	}
 	return notes

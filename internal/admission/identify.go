@@ -42,11 +42,11 @@ func unproved(c access.Credential) *access.Identity {
 
 func (s *Server) bearer(ctx context.Context, c access.Credential) (*access.Identity, error) {
 	if c.Bearer == "" && c.Scheme == "Bearer" {
-		return nil, errs.New(errs.Unauthenticated, "the header Authorization has no token behind Bearer: is the variable or the file empty that it was taken from?").
+		return nil, errs.New(errs.Unauthenticated, "the Authorization header has an empty Bearer token; check that the token variable or file is not empty").
 			With("reason", "scheme")
 	}
 	if c.Bearer == "" {
-		return nil, errs.New(errs.Unauthenticated, "the header Authorization has the scheme %.20s, and a token is sent as Bearer: a proxy may have left it there", c.Scheme).
+		return nil, errs.New(errs.Unauthenticated, "the Authorization header uses the scheme %.20s, but Bearer is required; a proxy may have added the header", c.Scheme).
 			With("reason", "scheme")
 	}
 	hash := hashOf(c.Bearer)
@@ -61,12 +61,12 @@ func (s *Server) bearer(ctx context.Context, c access.Credential) (*access.Ident
 	}
 	if t == nil && s.Judge.Policy().Closed { // it may have been made a moment ago, through another node
 		if err := s.lookup.do(ctx, s.refresh); err != nil {
-			return nil, errs.New(errs.Unavailable, "this node does not know the token, and cannot ask whether it is new: %w", err)
+			return nil, errs.New(errs.Unavailable, "this node does not know the token and cannot check whether it was just created: %w", err)
 		}
 		t = s.Judge.Policy().Token(hash)
 	}
 	if t == nil {
-		return nil, errs.New(errs.Unauthenticated, "the token is not known: it was revoked, or belongs to another cluster").With("reason", "unknown_token")
+		return nil, errs.New(errs.Unauthenticated, "unknown token: it was revoked or belongs to another cluster").With("reason", "unknown_token")
 	}
 	return s.known.of(key{name: t.Subject(), id: t.ID, addr: c.Addr, program: c.Program}, func() *access.Identity {
 		return &access.Identity{Subject: t.Subject(), By: "a token", TokenID: t.ID, Until: t.Expires, Addr: c.Addr, Program: c.Program}

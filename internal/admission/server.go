@@ -132,7 +132,7 @@ func (s *Server) Update() (changed <-chan struct{}) {
 	s.logOvergrants(was.Rules, p.Rules)
 	s.Judge.Tick(s.Clock.Now())
 	if s.Judge.Set(p); p.Closed != was.Closed {
-		s.Logger.Info("who may do what", "closed", p.Closed)
+		s.Logger.Info("access control mode changed", "closed", p.Closed)
 	}
 	return changed
 }

@@ -55,7 +55,7 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 	case askRefusals:
 		var q question
 		if err := json.Unmarshal(body, &q); err != nil {
-			return nil, true, errs.New(errs.Invalid, "a node's question for refusals does not parse: %w", err)
+			return nil, true, errs.New(errs.Invalid, "malformed peer request for denied callers: %w", err)
 		}
 		answer, err = json.Marshal(s.here(q.Since))
 		return answer, true, err
@@ -67,7 +67,7 @@ func (s *Server) here(since time.Duration) (r report) {
 	r.Refusals, r.Others = s.Judge.Refused(s.Clock.Now().Add(-since))
 	r.Obstacles = s.Obstacles()
 	if up := s.Clock.Now().Sub(s.began); s.Ran && up < since && !s.Judge.Policy().Closed {
-		r.Obstacles = append(r.Obstacles, fmt.Sprintf("node %s was started %s ago, and does not know whom the rules would have refused before: wait until all callers have come again, and look no further back, with --since",
+		r.Obstacles = append(r.Obstacles, fmt.Sprintf("node %s started %s ago and has no record of earlier denials; wait until all clients have connected again, or shorten --since",
 			s.Self, up.Truncate(time.Second)))
 	}
 	if s.Unproved != nil {
@@ -148,19 +148,19 @@ func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*g
 func (s *Server) obstacles(who admin.Caller, all *report, silent []string) (reasons []string) {
 	p := s.Judge.Policy()
 	if n := len(all.Refusals); n > 0 {
-		reasons = append(reasons, fmt.Sprintf("callers would be refused (%d): declare rules for them and give them credentials, or look at less with --since", n))
+		reasons = append(reasons, fmt.Sprintf("callers would be denied (%d); create rules and credentials for them, or shorten --since", n))
 	}
 	if all.Others > 0 {
-		reasons = append(reasons, "there were more such callers than nodes remember: declare rules for those that are listed, and look again after a while, with --since")
+		reasons = append(reasons, "more callers would be denied than the nodes can track; create rules for those listed, then check again later with --since")
 	}
 	if !slices.ContainsFunc(p.Admins(), s.canCome) {
-		reasons = append(reasons, "nobody is admin but who has a node's admin.token: create a token, and declare a rule that allows it admin")
+		reasons = append(reasons, "no subject has the admin permission except through a node's admin.token; create a token and a rule that grants it admin")
 	}
 	if len(silent) > 0 {
-		reasons = append(reasons, "these nodes do not answer: "+strings.Join(silent, ", "))
+		reasons = append(reasons, "unreachable nodes: "+strings.Join(silent, ", "))
 	}
 	if who.Identity != nil && !who.Local && !s.Judge.Admits(who.Identity, access.Admin, nil) {
-		reasons = append(reasons, "you would no longer be admin yourself ("+who.Identity.String()+"): use a token of an admin")
+		reasons = append(reasons, "you would lose admin access ("+who.Identity.String()+"); use an admin token")
 	}
 	return slices.Concat(reasons, all.Unproved, all.Obstacles)
 }
@@ -198,10 +198,10 @@ func (s *Server) CloseAccess(ctx context.Context, q *gestav1.CloseAccessRequest)
 		all, silent := s.everywhere(ctx, q.GetSince().AsDuration())
 		slices.Sort(all.Unproved)
 		if all.Unproved = slices.Compact(all.Unproved); len(all.Unproved) > 0 {
-			return nil, errs.New(errs.Conflict, "the cluster stays open, with --force too, since closing it would cut nodes off from the others: %s", strings.Join(all.Unproved, "; "))
+			return nil, errs.New(errs.Conflict, "cannot enable access control, even with --force, because nodes would be disconnected from the cluster: %s", strings.Join(all.Unproved, "; "))
 		}
 		if reasons := s.obstacles(who, &all, silent); len(reasons) > 0 && !q.GetForce() {
-			return nil, errs.New(errs.Conflict, "the cluster stays open: %s. gesta access status shows more; --force closes it all the same", strings.Join(reasons, "; "))
+			return nil, errs.New(errs.Conflict, "cannot enable access control: %s. See `gesta access status`, or pass --force to enable it anyway", strings.Join(reasons, "; "))
 		}
 	}
 	closed := true
@@ -227,10 +227,10 @@ func (s *Server) BlockSubject(ctx context.Context, q *gestav1.BlockSubjectReques
 	}
 	subject := q.GetSubject()
 	if wrong := resource.CheckSubject(subject); wrong != "" || subject == access.Anyone {
-		return nil, errs.New(errs.Invalid, "subject is %.80q, %s", subject, cmp.Or(wrong, "and nobody would be left: name one")).With("field", "subject")
+		return nil, errs.New(errs.Invalid, "subject is %.80q, %s", subject, cmp.Or(wrong, "which would block all callers; specify a single subject")).With("field", "subject")
 	}
 	if who.Identity != nil && who.Identity.Is(subject) {
-		return nil, errs.New(errs.Conflict, "%s is you: let another admin do that", subject).With("field", "subject")
+		return nil, errs.New(errs.Conflict, "cannot block your own subject %s; ask another admin", subject).With("field", "subject")
 	}
 	silent, err := s.change(ctx, access.Change{Block: &access.Block{Subject: subject, Time: s.Clock.Now().UTC(), Actor: nameOf(who)}})
 	return &gestav1.BlockSubjectResponse{SilentNodes: silent}, err

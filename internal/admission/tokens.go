@@ -23,10 +23,10 @@ func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest)
 		return nil, err
 	}
 	if err := event.CheckTopic(q.GetName()); err != nil {
-		return nil, errs.New(errs.Invalid, "a token's name follows the rules of a topic's: %w", err).With("field", "name")
+		return nil, errs.New(errs.Invalid, "invalid token name (the rules for topic names apply): %w", err).With("field", "name")
 	}
 	if l := q.GetLifetime(); l != nil && (l.CheckValid() != nil || l.AsDuration() <= 0) {
-		return nil, errs.New(errs.Invalid, "lifetime must be longer than 0; leave it out for a token that holds until it is revoked").With("field", "lifetime")
+		return nil, errs.New(errs.Invalid, "lifetime must be positive; omit it for a token that is valid until revoked").With("field", "lifetime")
 	}
 	secret := access.Token(Prefix + strings.ToLower(rand.Text()+rand.Text()))
 	now := s.Clock.Now().UTC()
@@ -77,7 +77,7 @@ func (s *Server) keepsAdmin(who admin.Caller, subject string) error {
 	if !p.Closed || who.Identity == nil || who.Identity.Subject != subject || slices.ContainsFunc(p.Admins(), another) {
 		return nil
 	}
-	return errs.New(errs.Conflict, "%s is you, and nobody else is admin: create another token first, and declare a rule that allows it admin; who can read a node's data folder may revoke it there", subject)
+	return errs.New(errs.Conflict, "cannot revoke %s: it is your own token and there is no other admin; first create another token and a rule that grants it admin, or revoke it with a node's admin.token", subject)
 }
 
 func (s *Server) tokenMessage(t *access.Issued) *gestav1.AccessToken {

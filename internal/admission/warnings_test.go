@@ -16,9 +16,9 @@ func TestRulesComeWithWarnings(t *testing.T) {
 	create(t, s, "billing", 0)
 	closed(t, s)
 	all := map[string]access.Rule{
-		"":                         {Subjects: []string{access.Anyone}, Actions: []access.Action{access.Read}},
-		"more than read to anyone": {Subjects: []string{"token:billing", access.Anyone}, Actions: []access.Action{access.Read, access.Append}},
-		"there is no token new":    {Subjects: []string{"token:new", "token:billing"}, Actions: []access.Action{access.Read}},
+		"":                              {Subjects: []string{access.Anyone}, Actions: []access.Action{access.Read}},
+		"more than read to all callers": {Subjects: []string{"token:billing", access.Anyone}, Actions: []access.Action{access.Read, access.Append}},
+		"there is no token new":         {Subjects: []string{"token:new", "token:billing"}, Actions: []access.Action{access.Read}},
 	}
 	for says, rule := range all {
 		rule.Name = "r"

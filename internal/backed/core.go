@@ -114,7 +114,7 @@ const (
 )
 
 // ErrUnknown says that a transaction may have been committed.
-var ErrUnknown = errors.New("whether the transaction was committed is not known")
+var ErrUnknown = errors.New("transaction outcome is unknown")
 
 // NewCore makes one that has nothing to do yet. At most so many bytes of appends wait in it.
 func NewCore(most int64) *Core {
@@ -125,7 +125,7 @@ func NewCore(most int64) *Core {
 func (c *Core) Add(call *event.Call) {
 	err := Check(call.Commit)
 	if c.bytes+int64(call.Commit.Bytes) > c.most && err == nil {
-		err = errs.New(errs.Busy, "%d MiB of appends wait for topic %s; nothing was written: try again later", c.most>>20, call.Commit.Streams[0].Topic)
+		err = errs.New(errs.Busy, "%d MiB of appends are queued for topic %s; nothing was written: retry later", c.most>>20, call.Commit.Streams[0].Topic)
 	}
 	if err == nil && c.stopped != nil {
 		err = c.refusal()
@@ -169,7 +169,7 @@ func (c *Core) Stop(why error) {
 }
 
 func (c *Core) refusal() error {
-	return errs.New(errs.Unavailable, "appends are refused until somebody has decided how to go on; nothing was written: %w", c.stopped)
+	return errs.New(errs.Unavailable, "appends are rejected until an operator resumes the topic; nothing was written: %w", c.stopped)
 }
 
 // Check refuses what a topic cannot take whose truth is elsewhere: there is no place there for more than an event at a time.
@@ -178,11 +178,11 @@ func Check(c *event.Commit) error {
 	topic := c.Streams[0].Topic
 	switch {
 	case len(c.Streams) > 1:
-		return errs.New(errs.Invalid, "a topic of this append has its truth in Kafka, where an append is one record: append one event to one stream at a time; nothing was written").With("field", "streams")
+		return errs.New(errs.Invalid, "multi-stream appends are not supported on Kafka-backed topics; nothing was written: append one event at a time").With("field", "streams")
 	case !one:
-		return errs.New(errs.Invalid, "topic %s has its truth in Kafka, where an append is one record: append one event at a time; nothing was written", topic).With("topic", string(topic)).With("field", "events")
+		return errs.New(errs.Invalid, "multi-event appends are not supported on Kafka-backed topic %s; nothing was written: append one event at a time", topic).With("topic", string(topic)).With("field", "events")
 	case c.BringsHistory():
-		return errs.New(errs.Invalid, "topic %s has its truth in Kafka, which counts revisions from 1: append without first_revision and states; nothing was written", topic).With("topic", string(topic))
+		return errs.New(errs.Invalid, "first_revision and states are not supported on Kafka-backed topic %s; nothing was written", topic).With("topic", string(topic))
 	}
 	return nil
 }
@@ -347,7 +347,7 @@ func (c *Core) Noted(ticket uint64, a *Append, err error) {
 	switch {
 	case a.state != noting || ticket != c.ticket || c.phase != working:
 	case err != nil:
-		c.finish(a, event.Outcome{}, errs.New(errs.Unavailable, "what the decision leaves beside its event could not be stored; the event was not written: %w", err))
+		c.finish(a, event.Outcome{}, errs.New(errs.Unavailable, "failed to store the command's reply and snapshots; the event was not written: %w", err))
 	case a.Call == nil:
 		c.remove(a)
 	default:
@@ -493,7 +493,7 @@ func (c *Core) late(a *Append) {
 		c.finish(a, event.Outcome{}, c.notYet())
 		return
 	}
-	c.answer(a.Call, errs.New(errs.UnknownOutcome, "the deadline passed before the append had come back from Kafka; it may have been written: retry with the same id"))
+	c.answer(a.Call, errs.New(errs.UnknownOutcome, "deadline exceeded before the append was read back from Kafka; it may have been written: retry with the same id"))
 	a.Call = nil
 	c.all--
 }
@@ -507,12 +507,12 @@ func (c *Core) drop(a *Append) {
 
 func (c *Core) notYet() error {
 	if c.phase == marked {
-		return errs.New(errs.Unavailable, "the topic is still being read from Kafka, and nothing is judged before that; nothing was written: `gesta topics describe` shows how far it is")
+		return errs.New(errs.Unavailable, "the topic is still catching up with Kafka and does not accept appends yet; nothing was written: see the progress with `gesta topics describe`")
 	}
 	if c.trouble != nil {
-		return errs.New(errs.Unavailable, "the deadline passed before the append could be written to Kafka; nothing was written: %w", c.trouble)
+		return errs.New(errs.Unavailable, "deadline exceeded before the append was sent to Kafka; nothing was written: %w", c.trouble)
 	}
-	return errs.New(errs.Busy, "the deadline passed before the append could be written to Kafka; nothing was written: try again later")
+	return errs.New(errs.Busy, "deadline exceeded before the append was sent to Kafka; nothing was written: retry later")
 }
 
 // End answers all who wait: this node does not lead any more, or ends.
@@ -522,9 +522,9 @@ func (c *Core) End() []*event.Call {
 			switch {
 			case a.Call == nil:
 			case a.state == written || a.unsure || a.came:
-				c.answer(a.Call, errs.New(errs.UnknownOutcome, "leadership moved before the append had come back from Kafka; it may have been written: retry with the same id"))
+				c.answer(a.Call, errs.New(errs.UnknownOutcome, "the leader changed before the append was read back from Kafka; it may have been written: retry with the same id"))
 			default:
-				c.answer(a.Call, errs.New(errs.NoLeader, "leadership moved before the append was written; nothing was written: try again"))
+				c.answer(a.Call, errs.New(errs.NoLeader, "the leader changed during the append; nothing was written: retry"))
 			}
 		}
 	}

@@ -208,7 +208,7 @@ func TestDeadlines(t *testing.T) {
 	r.now = r.now.Add(maxWait)
 	r.c.Took(r.now, r.next().Take, []capture.Mark{{Writer: 7, Epoch: 1}}, nil)
 	r.now = late.Deadline
-	if r.next(); errs.CodeOf(late.Err) != errs.Unavailable || !strings.Contains(late.Err.Error(), "still being read") {
+	if r.next(); errs.CodeOf(late.Err) != errs.Unavailable || !strings.Contains(late.Err.Error(), "still catching up") {
 		t.Errorf("%v", late.Err)
 	}
 	r.c.giveUp(r.now, nil)

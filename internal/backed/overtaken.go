@@ -40,7 +40,7 @@ func (o *overtaken) keep(c *event.Call) {
 	o.log.Submit([]*event.Call{{Commit: note, Done: func(n *event.Call) {
 		if n.Err != nil {
 			c.Outcome = event.Outcome{}
-			c.Err = errs.New(errs.UnknownOutcome, "the append was written to Kafka, and leadership moved before the answer could be given: retry with the same id (%w)", n.Err)
+			c.Err = errs.New(errs.UnknownOutcome, "the append was written to Kafka, but the leader changed before its result was stored; retry with the same id (%w)", n.Err)
 		}
 		c.Done(c)
 	}}})

@@ -311,7 +311,7 @@ func (t *Topics) start(ctx context.Context, d *resource.Resource, log Log) *runn
 func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, say *slog.Logger) {
 	truth, err := t.open(d)
 	if err != nil {
-		say.Error("a topic cannot be written to", "error", err)
+		say.Error("failed to open Kafka-backed topic for writing", "error", err)
 	}
 	w := newWorker(truth, log, t.o.Limits.UncommittedBytes, say)
 	if d.Paused {
@@ -333,7 +333,7 @@ func (t *Topics) open(d *resource.Resource) (Truth, error) {
 	case d.Paused:
 		return closed{errPaused(d.Name)}, nil
 	case t.o.Open == nil:
-		err = errs.New(errs.Unsupported, "this program writes to no Kafka")
+		err = errs.New(errs.Unsupported, "this build does not support Kafka-backed topics")
 		return closed{err}, err
 	}
 	truth, err := t.o.Open(Place{ID: d.ID, Topic: d.Name}, spec.Kafka)
@@ -350,5 +350,5 @@ type closed struct{ why error }
 func (c closed) Take(context.Context) (Writer, []capture.Mark, error) { return nil, nil, c.why }
 
 func errPaused(topic string) error {
-	return errs.New(errs.Unavailable, "topic %s is paused: `gesta sources resume %[1]s` lets it go on", topic)
+	return errs.New(errs.Unavailable, "topic %s is paused; resume it with `gesta sources resume %[1]s`", topic)
 }

@@ -234,7 +234,7 @@ func (w *worker) warn(err error) {
 	}
 	if w.failed++; w.failed >= patientFor && w.said != err.Error() {
 		w.said = err.Error()
-		w.say.Warn("appends to a topic wait: the right to write to Kafka could not be taken", "error", err)
+		w.say.Warn("appends are blocked: failed to acquire the Kafka transactional ID", "error", err)
 	}
 }
 
@@ -279,7 +279,7 @@ func (w *worker) write(ctx context.Context, writer Writer, all []*Append) {
 	}
 	over := writer.Over()
 	if over {
-		w.say.Info("the right to write to Kafka is taken anew", "error", err)
+		w.say.Info("reacquiring the Kafka transactional ID", "error", err)
 	}
 	w.post(func() { w.core.Wrote(time.Now(), err, over) })
 }
@@ -309,4 +309,4 @@ func errStopped(cause error) error {
 		"resume it with `gesta sources resume`", cause)
 }
 
-var errNotHere = errs.New(errs.NoLeader, "the topic's shard is not led here; nothing was written: try again")
+var errNotHere = errs.New(errs.NoLeader, "this node is not the leader of the topic's shard; nothing was written: retry")

@@ -144,7 +144,7 @@ func (b *builder) refuse(w *Write) []Event {
 	for i, e := range w.Events {
 		_, err := b.facts([]Event{e}, w.Renamed)
 		if err == nil && e.Type == event.Tombstone && last[stream{e.Topic, e.Key}] != i {
-			err = errs.New(errs.Invalid, "the stream goes on in the same commit")
+			err = errs.New(errs.Invalid, "the tombstone is followed by more events for its stream in the same commit")
 		}
 		if all[i] = e; err != nil {
 			all[i] = b.refused(&e, err)

@@ -18,7 +18,7 @@ func (d document) apply(patch []byte) error {
 	}
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(patch, &members); err != nil {
-		return fmt.Errorf("a change of the cursor is no JSON object: %w", err)
+		return fmt.Errorf("checkpoint update is not a JSON object: %w", err)
 	}
 	for name, value := range members {
 		switch value[0] {

@@ -22,7 +22,7 @@ type condition struct {
 	done chan error
 }
 
-var errEnded = errs.New(errs.Unavailable, "the source's worker has ended, as when its shard gets another leader: try again")
+var errEnded = errs.New(errs.Unavailable, "the source's worker stopped, probably because of a leader change; retry")
 
 // until has the loop do something, and waits until it has led to something.
 func (w *worker) until(ctx context.Context, do func() (met func() (bool, error))) error {
@@ -71,11 +71,11 @@ func (w *worker) drain(ctx context.Context, name string) error {
 	state, reason := w.stands.state(name)
 	w.mu.Unlock()
 	if feed == nil {
-		return errs.New(errs.Unavailable, "source %s is %s, and cannot bring in what is missing: %s", name, state, reason)
+		return errs.New(errs.Unavailable, "cannot drain source %s while it is %s: %s", name, state, reason)
 	}
 	can, is := feed.(Drainer)
 	if !is {
-		return errs.New(errs.Invalid, "source %s reads no other system: there is nothing to drain; pause it without that", name)
+		return errs.New(errs.Invalid, "cannot drain source %s: it has no upstream system; pause it without draining", name)
 	}
 	draining, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -85,12 +85,12 @@ func (w *worker) drain(ctx context.Context, name string) error {
 	})()
 	number, err := can.Drain(draining)
 	if err != nil {
-		return errs.New(errs.Unavailable, "source %s has lost its connection before everything was here: %w", name, err)
+		return errs.New(errs.Unavailable, "source %s lost its connection before it was drained: %w", name, err)
 	}
 	return w.until(ctx, func() func() (bool, error) {
 		return func() (bool, error) {
 			if w.feed == nil || w.feed.Feed != feed {
-				return false, errs.New(errs.Unavailable, "source %s has lost its connection before everything was here: try again", name)
+				return false, errs.New(errs.Unavailable, "source %s lost its connection before it was drained; retry", name)
 			}
 			return w.core.InLog() >= number, nil
 		}
@@ -149,9 +149,9 @@ func (m *Sources) Drain(ctx context.Context, name string) (parts int, err error)
 	for _, r := range m.led(name) {
 		w, why := r.work()
 		if r.of.paused {
-			return parts, errs.New(errs.Conflict, "source %s is paused: resume it, so that it can bring in what is missing", name)
+			return parts, errs.New(errs.Conflict, "cannot drain source %s while it is paused; resume it first", name)
 		} else if w == nil {
-			return parts, errs.New(errs.Unavailable, "source %s does not work: %w", name, cmpErr(why))
+			return parts, errs.New(errs.Unavailable, "source %s is not running: %w", name, cmpErr(why))
 		}
 		if err = r.supervisor.Guard(func() error { return w.drain(ctx, name) }); err != nil {
 			return parts, err

@@ -107,7 +107,7 @@ func (s *Server) everywhere(ctx context.Context, what, name string) error {
 	case away != nil && (missing || name == ""):
 		return away
 	case missing:
-		return errs.New(errs.NoLeader, "nobody answers for source %s: its shard has no leader at the moment; try again", name)
+		return errs.New(errs.NoLeader, "source %s is unavailable because its shard has no leader; retry", name)
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (s *Server) known(ctx context.Context, name string) error {
 		return err
 	}
 	if _, declared := find(s.store, name); !declared {
-		return errs.New(errs.NotFound, "no source %.80q is declared: see `gesta get source`", name).With("field", "name")
+		return errs.New(errs.NotFound, "source %.80q not found; see `gesta get source`", name).With("field", "name")
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (s *Server) addMissing(name string, list *gestav1.ListSourcesResponse) {
 			if slices.Contains(there[r.Name], shard) {
 				continue
 			}
-			missing := &gestav1.SourceStatus{Source: r.Name, Shard: shard, State: Starting, Reason: "nobody answers for it: its shard has no leader at the moment"}
+			missing := &gestav1.SourceStatus{Source: r.Name, Shard: shard, State: Starting, Reason: "status unavailable: the shard has no leader"}
 			if r.Paused {
 				missing.State = Paused
 			}
@@ -227,7 +227,7 @@ func (s *Server) pause(ctx context.Context, name string, on bool) error {
 
 func oneAlone(name string) error {
 	if name == "" {
-		return errs.New(errs.Invalid, "this is for one source alone: name it").With("field", "name")
+		return errs.New(errs.Invalid, "a source name is required").With("field", "name")
 	}
 	return nil
 }
@@ -263,15 +263,15 @@ func (s *Server) ResyncSource(ctx context.Context, q *gestav1.ResyncSourceReques
 	}
 	r, _ := find(s.store, q.GetName())
 	if r.Kind == resource.KindTopic {
-		return answer, errs.New(errs.Invalid, "what Kafka has dropped of topic %s cannot be read anew: `gesta sources resume %[1]s --accept-history` goes on with what there is", q.GetName()).With("field", "name")
+		return answer, errs.New(errs.Invalid, "cannot resync topic %s: records deleted from Kafka cannot be read again; continue with the remaining records using `gesta sources resume %[1]s --accept-history`", q.GetName()).With("field", "name")
 	}
 	if spec, err := r.Source(); err == nil && spec.Outbox() {
-		return answer, errs.New(errs.Invalid, "what an outbox had is gone from it, so it cannot be read anew: "+
-			"`gesta sources resume %s --accept-history` goes on with what comes", q.GetName()).With("field", "name")
+		return answer, errs.New(errs.Invalid, "cannot resync an outbox: its earlier rows have been deleted; "+
+			"continue with new rows using `gesta sources resume %s --accept-history`", q.GetName()).With("field", "name")
 	}
 	if spec, err := r.Source(); err == nil && spec.Kafka != nil {
-		return answer, errs.New(errs.Invalid, "records of Kafka come in once: `gesta sources resume %s --accept-history` goes on with what there is, and "+
-			"another source, into another topic, reads from the start", q.GetName()).With("field", "name")
+		return answer, errs.New(errs.Invalid, "cannot resync a Kafka source; continue with the remaining records using "+
+			"`gesta sources resume %s --accept-history`, or read from the start with a new source and topic", q.GetName()).With("field", "name")
 	}
 	return answer, s.everywhere(ctx, askResync, q.GetName())
 }

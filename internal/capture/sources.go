@@ -156,7 +156,7 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 		}
 		spec, truth, err := sourceOf(r)
 		if err != nil {
-			m.o.Logger.Error("a source cannot be read, and does nothing", "source", r.Name, "error", err)
+			m.o.Logger.Error("ignoring a source with an unreadable definition", "source", r.Name, "error", err)
 			continue
 		}
 		if spec == nil {
@@ -246,7 +246,7 @@ func (m *Sources) run(ctx context.Context, r *running, say *slog.Logger) {
 		if errs.Escalate(ctx, err) || ctx.Err() != nil {
 			return
 		}
-		say.Error("a source does not work; it is tried again", "error", err, "in", wait.String())
+		say.Error("source failed; retrying", "error", err, "in", wait.String())
 		r.set(nil, err)
 		if !sleep(ctx, wait) {
 			return
@@ -293,7 +293,7 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Origin, error) {
 		make = m.o.Truth
 	}
 	if make == nil {
-		return nil, errs.New(errs.Unsupported, "this program has no source %q", s.spec.Kind())
+		return nil, errs.New(errs.Unsupported, "this build does not support source type %q", s.spec.Kind())
 	}
 	return make(Place{
 		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.o.Limits, Fits: m.o.Fits, Encode: m.o.Encode, JSON: m.o.JSON, Reading: s.reading,

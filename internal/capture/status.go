@@ -62,7 +62,7 @@ func (s *coreStatus) state(name string) (state, reason string) {
 	case s.trouble != nil:
 		return Retrying, s.trouble.Error()
 	case s.why != nil:
-		return Retrying, "the log takes nothing: " + s.why.Error()
+		return Retrying, "cannot append to the log: " + s.why.Error()
 	case !s.open:
 		return Starting, ""
 	}
@@ -73,12 +73,12 @@ func (s *coreStatus) remedy(gap *Gap, name string) string {
 	if strings.Contains(gap.Words, "gesta sources") {
 		return ""
 	}
-	text := fmt.Sprintf(". `gesta sources resume %s --accept-history` says that nothing is missing", name)
+	text := fmt.Sprintf(". If no changes are missing, run `gesta sources resume %s --accept-history`", name)
 	if gap.Rereadable {
-		text = fmt.Sprintf(". `gesta sources resync %s` reads everything anew;%s", name, text[1:])
+		text = fmt.Sprintf(". To take a new snapshot, run `gesta sources resync %s`.%s", name, text[1:])
 	}
 	if s.resyncs >= mostResyncs {
-		text += fmt.Sprintf(". By itself it has read everything anew %d times within a day, and does so no more", s.resyncs)
+		text += fmt.Sprintf(". Automatic resync is suspended after %d resyncs within one day", s.resyncs)
 	}
 	return text
 }
@@ -101,7 +101,7 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 				s.State, s.Reason, s.LastError = Stopped, panicReason(name, why), why.Error()
 				return s
 			}
-			s.Warnings = append(s.Warnings, "appends wait: "+why.Error())
+			s.Warnings = append(s.Warnings, "appends are blocked: "+why.Error())
 		}
 	}
 	if w.open == nil {
@@ -137,7 +137,7 @@ func (r *running) status() *gestav1.SourceStatus {
 	}
 	switch {
 	case r.of.paused:
-		s.State, s.Reason = Paused, "`gesta sources resume "+r.of.name+"` lets it go on; until then "+r.of.waits()
+		s.State, s.Reason = Paused, "resume it with `gesta sources resume "+r.of.name+"`; until then, "+r.of.waits()
 	case errs.AsPanic(why) != nil:
 		s.State, s.Reason, s.LastError = Stopped, panicReason(r.of.name, why), why.Error()
 	case why != nil:
@@ -156,9 +156,9 @@ func panicReason(name string, cause error) string {
 // waits says what becomes of facts while the source is paused.
 func (s *source) waits() string {
 	if s.truth != nil || s.spec.Kafka != nil {
-		return "records wait in Kafka, for as long as their topic keeps them"
+		return "records remain in Kafka, subject to the topic's retention"
 	}
-	return "the other system keeps its changes"
+	return "the upstream system retains its changes"
 }
 
 // work returns the source's worker, or the reason why it has none.

@@ -35,10 +35,10 @@ func TestStates(t *testing.T) {
 		{coreStatus{open: true}, Running, ""},
 		{coreStatus{}, Starting, ""},
 		{coreStatus{trouble: errors.New("no answer")}, Retrying, "no answer"},
-		{coreStatus{open: true, why: errors.New("it is full")}, Retrying, "the log takes nothing: it is full"},
+		{coreStatus{open: true, why: errors.New("it is full")}, Retrying, "cannot append to the log: it is full"},
 		{coreStatus{trouble: &Stop{Words: "set wal_level"}}, Stopped, "set wal_level"},
 		{coreStatus{trouble: &Gap{Words: "the slot is gone", Rereadable: true}}, Stopped, "gesta sources resync shop"},
-		{coreStatus{trouble: &Gap{Words: "the slot is gone", Rereadable: true}, resyncs: mostResyncs}, Stopped, "3 times within a day"},
+		{coreStatus{trouble: &Gap{Words: "the slot is gone", Rereadable: true}, resyncs: mostResyncs}, Stopped, "3 resyncs within one day"},
 		{coreStatus{trouble: &Gap{Words: "the slot is gone"}}, Stopped, "gesta sources resume shop --accept-history"},
 		{coreStatus{trouble: &Gap{Words: "gone: gesta sources resume shop --accept-history"}}, Stopped, "gesta sources resume shop --accept-history"},
 	} {

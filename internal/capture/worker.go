@@ -223,7 +223,7 @@ func (w *worker) write(ctx context.Context, all []*Write) {
 	}
 }
 
-var errBehind = errs.New(errs.Conflict, "what comes before could not be written").With("topic", event.Cursors)
+var errBehind = errs.New(errs.Conflict, "a preceding commit failed").With("topic", event.Cursors)
 
 func (w *worker) done(c *event.Call) { w.mail.put(func() { w.mail.wrote = append(w.mail.wrote, c) }) }
 

@@ -27,7 +27,7 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 		return nil, err
 	}
 	if len(all) == 0 {
-		return nil, errs.New(errs.Invalid, "there is no declaration: one begins with kind and name")
+		return nil, errs.New(errs.Invalid, "no resources found; each resource needs a kind and a name")
 	}
 	if err := checkSize(all); err != nil {
 		return nil, err

@@ -62,7 +62,7 @@ func (s *Server) resolve(ctx context.Context, shard uint32, point event.Point) (
 		batch, err := r.Next(ctx)
 		switch {
 		case errors.Is(err, io.EOF):
-			return position.Position{}, errors.New("the shard has no end")
+			return position.Position{}, errors.New("unexpected end of read while resolving the starting position")
 		case err != nil:
 			return position.Position{}, err
 		case len(batch.Events) > 0:

@@ -32,8 +32,8 @@ func (s *Server) checkTables(effects []resource.Effect) error {
 		for name, in := range into {
 			table, itself := out.Feeds(in)
 			if itself && (changes(resource.KindSource, name) || changes(resource.KindSubscription, r.Name)) {
-				return errs.New(errs.Invalid, "subscription %s would feed itself: it fills the table %s, whose rows source %s brings "+
-					"into a topic that it reads; fill another table, or leave them out by a condition (where)", r.Name, table, name).
+				return errs.New(errs.Invalid, "subscription %s would create a loop: it writes to table %s, which source %s captures "+
+					"into a topic that the subscription reads; use another table, or exclude those events with where", r.Name, table, name).
 					With("subscription", r.Name).With("source", name)
 			}
 		}

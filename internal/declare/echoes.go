@@ -30,8 +30,8 @@ func (s *Server) noteEchoes(effects []resource.Effect, answer []*gestav1.Resourc
 			if !out.Reads(in.Topic) || !out.WritesTo(&in.Kafka.KafkaCluster, in.Kafka.Topic) {
 				continue
 			}
-			note := fmt.Sprintf("source %s reads the topic %s in Kafka, to which subscription %s writes: what others write there is written there once "+
-				"more, unless the subscription has where: '!has(metadata.kafka_offset)'", name, in.Kafka.Topic, r.Name)
+			note := fmt.Sprintf("source %s reads Kafka topic %s, which subscription %s writes to; records from other producers will be "+
+				"duplicated unless the subscription has where: '!has(metadata.kafka_offset)'", name, in.Kafka.Topic, r.Name)
 			for i := range effects {
 				now := &effects[i].Now
 				ours := now.Kind == resource.KindSource && now.Name == name || now.Kind == resource.KindSubscription && now.Name == r.Name

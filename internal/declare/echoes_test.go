@@ -37,7 +37,7 @@ func TestEchoesAreNoted(t *testing.T) {
 	} {
 		answer := []*gestav1.ResourceEffect{{}}
 		s.noteEchoes([]resource.Effect{{Action: resource.Created, Now: made(resource.KindSubscription, "out", spec)}}, answer)
-		if got := strings.Join(answer[0].GetNotes(), "\n"); strings.HasPrefix(got, "source in reads the topic shop in Kafka, to which subscription out writes") != noted {
+		if got := strings.Join(answer[0].GetNotes(), "\n"); strings.HasPrefix(got, "source in reads Kafka topic shop, which subscription out writes to") != noted {
 			t.Errorf("%s: %q", spec, got)
 		}
 	}

@@ -28,7 +28,7 @@ func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 				return
 			}
 			if err := check(field, string(x)); err != nil {
-				problems.Add(d.Problem(field, "is no expression: %s%s", strings.TrimPrefix(err.Error(), field+": "), quotesOf(x)))
+				problems.Add(d.Problem(field, "is not a valid expression: %s%s", strings.TrimPrefix(err.Error(), field+": "), quotesOf(x)))
 			}
 		})
 	}
@@ -38,7 +38,7 @@ func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 // quotesOf says of an expression that fails whether it has the quotes of a word processor.
 func quotesOf(x resource.Expression) string {
 	if strings.ContainsAny(string(x), "“”„‘’«»") {
-		return `; texts stand in straight quotes: "…"`
+		return `; use straight quotes for strings: "…"`
 	}
 	return ""
 }
@@ -92,8 +92,8 @@ func (c *expressions) where(text string, withState bool) error {
 		return err
 	}
 	if _, other := c.valuesOf(true).Condition(text, "where"); other == nil {
-		return errors.New("it names state, which is read only for the events that where has chosen: " +
-			"let the receiver decide by state, as a table does with delete")
+		return errors.New("state is not available in where, because it is loaded only for matching events; " +
+			"filter on state in the sink instead, for example with delete")
 	}
 	return err
 }

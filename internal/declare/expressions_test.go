@@ -74,7 +74,7 @@ func paid(t *testing.T) (encoded []byte, v eventwire.View) {
 func TestStateInWhere(t *testing.T) {
 	s := &resource.Subscription{Topic: "a", Where: "state.balance > 5", WithState: true}
 	err := checkExpressions(t.Context(), []*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
-	if err == nil || !strings.Contains(err.Error(), "where is no expression: it names state") {
+	if err == nil || !strings.Contains(err.Error(), "where is not a valid expression: state is not available") {
 		t.Error(err)
 	}
 }

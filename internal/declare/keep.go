@@ -33,7 +33,7 @@ func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, 
 		}
 		r, err := s.Removes(ctx, d.Name, t.Keep)
 		if err != nil {
-			return errs.New(errs.CodeOf(err), "what topic %s would lose cannot be told: %w", d.Name, err)
+			return errs.New(errs.CodeOf(err), "cannot determine which events topic %s would delete: %w", d.Name, err)
 		}
 		if note := s.otherState(d.Name, t.Keep); note != "" {
 			answer[i].Notes = append(answer[i].Notes, note)
@@ -44,9 +44,9 @@ func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, 
 }
 
 func (r *Removal) notes(k *resource.Keep, when *resource.Keeping, dry bool) (notes []string) {
-	verb := "go"
+	verb := "will be"
 	if dry {
-		verb = "would go"
+		verb = "would be"
 	}
 	replaces := replacedText(k, when, verb)
 	what := fmt.Sprintf("%d events (%s)", r.Events, sizeText(r.Bytes))
@@ -59,21 +59,21 @@ func (r *Removal) notes(k *resource.Keep, when *resource.Keeping, dry bool) (not
 	switch {
 	case !k.Limited():
 	case r.Events == 0:
-		notes = append(notes, "no event is beyond its limits now")
+		notes = append(notes, "no events currently exceed the retention limits")
 	case when != nil && when.From.After(time.Now()):
-		notes = append(notes, fmt.Sprintf("%s %s for ever from %s on; with --now, at once", what, verb, when.From.UTC().Format(time.RFC3339)))
+		notes = append(notes, fmt.Sprintf("%s %s permanently deleted starting at %s, or immediately with --now", what, verb, when.From.UTC().Format(time.RFC3339)))
 	default:
-		notes = append(notes, fmt.Sprintf("%s %s for ever at once", what, verb))
+		notes = append(notes, fmt.Sprintf("%s %s permanently deleted immediately", what, verb))
 	}
 	for _, name := range sorted(r.Forever) {
-		notes = append(notes, fmt.Sprintf("topic %s keeps everything, so nothing goes that is behind its first event on %s: put a topic with keep on a shard of its own",
+		notes = append(notes, fmt.Sprintf("topic %s has no retention policy and blocks deletion after its first event on %s; put topics with keep on a separate shard",
 			name, shardsText(r.Forever[name])))
 	}
 	if len(r.Silent) > 0 {
-		notes = append(notes, "what goes of "+shardsText(r.Silent)+" is not known: no leader answers")
+		notes = append(notes, "cannot determine the deletions on "+shardsText(r.Silent)+": no leader is reachable")
 	}
 	if k.Age > 0 && time.Duration(k.Age) < r.Least {
-		notes = append(notes, fmt.Sprintf("events stay for %s at least, as long as their ids are remembered", resource.Duration(r.Least)))
+		notes = append(notes, fmt.Sprintf("events are retained for at least %s (the deduplication window)", resource.Duration(r.Least)))
 	}
 	return notes
 }
@@ -85,10 +85,10 @@ func (s *Server) otherState(topic string, k *resource.Keep) string {
 	}
 	state, version := s.Writes(topic)
 	if state == "" {
-		return "no handler is attached that says which state it writes: entities without " + k.State + " keep everything"
+		return "no connected handler reports its snapshot type; entities without a snapshot of type " + k.State + " are not compacted"
 	}
 	if is := fmt.Sprintf("%s/%d", state, version); is != k.State {
-		return fmt.Sprintf("the handler of this kind writes the state %s, not %s: entities without the latter keep everything", is, k.State)
+		return fmt.Sprintf("the handler writes snapshots of type %s, not %s; entities without the latter are not compacted", is, k.State)
 	}
 	return ""
 }
@@ -98,19 +98,19 @@ func replacedText(k *resource.Keep, when *resource.Keeping, verb string) string 
 	by := ""
 	switch {
 	case k.Newest:
-		by = "all events but the newest of each key %s for ever, once that is %s old"
+		by = "all but the newest event of each key %s permanently deleted once the newest is %s old"
 	case k.State != "":
-		more := "another one stands"
+		more := "a newer snapshot exists"
 		if k.States > 1 {
-			more = fmt.Sprintf("%d others stand", k.States)
+			more = fmt.Sprintf("%d newer snapshots exist", k.States)
 		}
-		by = "the events before the state " + k.State + " of each entity %s for ever, once that is %s old and " + more + " behind it"
+		by = "the events before each entity's " + k.State + " snapshot %s permanently deleted once the snapshot is %s old and " + more
 	default:
 		return ""
 	}
 	text := fmt.Sprintf(by, verb, resource.Duration(k.Behind()))
 	if when != nil && when.From.After(time.Now()) {
-		text += fmt.Sprintf(", from %s on; with --now, at once", when.From.UTC().Format(time.RFC3339))
+		text += fmt.Sprintf(", starting at %s, or immediately with --now", when.From.UTC().Format(time.RFC3339))
 	}
 	return text
 }

@@ -82,25 +82,25 @@ func (s *Server) meetBoth(of *resource.EventSchema, older, newer uint32, all []*
 	if readers == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("version %d has no migrate, so these meet events of version %d and of %d: %s",
+	return []string{fmt.Sprintf("version %d has no migrate, so these readers receive both version %d and version %d: %s",
 		newer, older, newer, strings.Join(readers, ", "))}
 }
 
 // madeBefore says how to have made anew what was made of events by an earlier migration.
 func (s *Server) madeBefore(of *resource.EventSchema, version uint32, all []*resource.Declaration) []string {
-	notes := []string{fmt.Sprintf("the migration to version %d is another one: it holds for what is read from now on, "+
-		"and what was made before stays", version)}
+	notes := []string{fmt.Sprintf("the migration to version %d changed; it applies to future reads, "+
+		"and existing derived data is not updated", version)}
 	for _, d := range s.readers(of, all, false) {
 		switch b := d.Body.(type) {
 		case *resource.Subscription:
 			if b.To.Rows() != nil {
-				notes = append(notes, "  `gesta subscriptions rebuild "+d.Name+"` makes its table anew")
+				notes = append(notes, "  `gesta subscriptions rebuild "+d.Name+"` rebuilds its table")
 			}
 		case *resource.Source:
-			notes = append(notes, "  `gesta sources resync "+d.Name+"` makes everything once more in topic "+b.Topic)
+			notes = append(notes, "  `gesta sources resync "+d.Name+"` derives all events again in topic "+b.Topic)
 		}
 	}
-	return append(notes, "  a handler that serves "+of.Topic+" makes its states anew when their version is raised")
+	return append(notes, "  a handler for "+of.Topic+" rebuilds its snapshots when you increase their version")
 }
 
 // readers lists what reads events of a schema, as it will be: in their newest form, or also as they are stored.
@@ -133,8 +133,8 @@ func (s *Server) noteGone(name string, was, now *resource.EventSchema, all []*re
 	after, _ := schemas.Compile(name, now) // both were complete before
 	note := func(field string, readers []string) {
 		if len(readers) > 0 {
-			notes = append(notes, fmt.Sprintf("events have no %s any more in their newest form, and these read it: %s; "+
-				"declare them with what they have now", field, strings.Join(readers, ", ")))
+			notes = append(notes, fmt.Sprintf("the latest schema version no longer has %s, which is used by: %s; "+
+				"update these resources", field, strings.Join(readers, ", ")))
 		}
 	}
 	for _, field := range after.Gone(before) {

@@ -35,13 +35,13 @@ func (s *Server) judgeNames(
 }
 
 func withoutSchema(name, typ, example string, was, now *resource.EventSchema) error {
-	advice := "the events of topic " + was.Topic + " keep theirs when the other one gets a name of its own"
+	advice := "to keep the schema of topic " + was.Topic + ", create a schema with another name for the new topic"
 	if was.Topic == now.Topic {
 		names, _ := json.Marshal(append(slices.Clone(now.Aliases), typ))
-		advice = "if that is an older name of the type, add aliases: " + string(names)
+		advice = "if that is a former name of the type, add aliases: " + string(names)
 	}
-	return errs.New(errs.Invalid, "schema %s: events of type %s would have no schema any more, such as %s\n  %s\n"+
-		"with --force it changes all the same, and they are read as they are stored", name, typ, example, advice).
+	return errs.New(errs.Invalid, "schema %s: events of type %s would no longer have a schema, for example %s\n  %s\n"+
+		"pass --force to apply anyway; those events are then read as stored", name, typ, example, advice).
 		With("schema", name).With("field", "type")
 }
 
@@ -61,8 +61,8 @@ func (s *Server) judgeDeletion(ctx context.Context, r *resource.Resource) error 
 			return err
 		}
 		if example != "" {
-			return errs.New(errs.Invalid, "schema %s says how events are read, such as %s: without it, readers would get them as "+
-				"they are stored; with force (--force) it is deleted all the same", r.Name, example).With("schema", r.Name)
+			return errs.New(errs.Invalid, "schema %s transforms events on read, for example %s; without it, readers get them "+
+				"as stored; pass --force to delete it anyway", r.Name, example).With("schema", r.Name)
 		}
 	}
 	return nil

@@ -33,11 +33,11 @@ func (s *Server) checkNewest(ctx context.Context, all []*resource.Declaration, e
 		}
 		switch {
 		case service != "":
-			problems.Add(d.Problem("keep", "is newest, and the service %s has a handler for this kind, which needs what was before: keep a state, such as {state: order/3}", service))
+			problems.Add(d.Problem("keep", "cannot be newest: service %s has a handler for this kind, which needs earlier events; compact by snapshot instead, for example {state: order/3}", service))
 		case last != nil && event.Caused(last):
-			problems.Add(d.Problem("keep", "is newest, and a handler has decided these events, which needs what was before: keep a state, such as {state: order/3}"))
+			problems.Add(d.Problem("keep", "cannot be newest: these events were produced by a handler, which needs earlier events; compact by snapshot instead, for example {state: order/3}"))
 		case keyless != nil:
-			problems.Add(d.Problem("keep", "is newest, and the topic has events without a key, of which just one would stay: append them with keys to another topic, or give age, bytes or events"))
+			problems.Add(d.Problem("keep", "cannot be newest: the topic has events without a key, and only one of them would be retained; append them with keys to another topic, or use age, bytes or events"))
 		}
 	}
 	return problems.Err()

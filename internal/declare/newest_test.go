@@ -57,8 +57,8 @@ func TestNewestIsRefused(t *testing.T) {
 	}{
 		{newestLog{}, "", ""},
 		{newestLog{key: "a", event: plain}, "", ""},
-		{newestLog{event: plain}, "", "events without a key, of which just one would stay"},
-		{newestLog{key: "a", event: decided}, "", "a handler has decided these events"},
+		{newestLog{event: plain}, "", "events without a key, and only one of them would be retained"},
+		{newestLog{key: "a", event: decided}, "", "produced by a handler"},
 		{newestLog{key: "a", event: plain}, "shop", "the service shop has a handler for this kind"},
 	} {
 		all, err := resource.Read(resource.File{Text: []byte("kind: topic\nname: prices\nkeep: newest\n")})
@@ -80,12 +80,12 @@ func TestNewestIsRefused(t *testing.T) {
 func TestOtherStateIsNoted(t *testing.T) {
 	for state, noted := range map[string]bool{"order/4": false, "order/3": true, "ordre/4": true, "": false} {
 		s := New(Options{Writes: func(string) (string, uint32) { return "order", 4 }})
-		if got := s.otherState("orders", &resource.Keep{State: state}); strings.Contains(got, "writes the state order/4") != noted {
+		if got := s.otherState("orders", &resource.Keep{State: state}); strings.Contains(got, "writes snapshots of type order/4") != noted {
 			t.Errorf("%s: %q", state, got)
 		}
 	}
 	s := New(Options{Writes: func(string) (string, uint32) { return "", 0 }})
-	if got := s.otherState("orders", &resource.Keep{State: "order/3"}); got != "no handler is attached that says which state it writes: entities without order/3 keep everything" {
+	if got := s.otherState("orders", &resource.Keep{State: "order/3"}); got != "no connected handler reports its snapshot type; entities without a snapshot of type order/3 are not compacted" {
 		t.Errorf("without a handler: %q", got)
 	}
 }

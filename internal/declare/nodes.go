@@ -40,7 +40,7 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 	}
 	var r resource.Resource
 	if err := json.Unmarshal(body, &r); err != nil || len(r.Versions) == 0 {
-		return nil, true, errs.New(errs.Unsupported, "this node cannot read the declaration: %w", err)
+		return nil, true, errs.New(errs.Unsupported, "this node cannot parse the resource: %w", err)
 	}
 	answer, err = json.Marshal(s.tryHere(ctx, &r, nil))
 	return answer, true, err
@@ -67,7 +67,7 @@ type finding struct {
 func (f *finding) String() string {
 	switch {
 	case f.silent:
-		return "node " + strings.Join(f.nodes, ", ") + " does not answer, so whether it would work there is not known"
+		return "node " + strings.Join(f.nodes, ", ") + " is unreachable, so the resource was not checked there"
 	case len(f.nodes) == 0:
 		return f.Message
 	}

@@ -55,7 +55,7 @@ func noteReaders(rules []access.Rule, effects []resource.Effect, answer []*gesta
 			continue
 		}
 		if readers := access.ReadersOf(rules, s.Topic, s.Events.Patterns()); len(readers) > 0 {
-			answer[i].Notes = append(answer[i].Notes, "these may read "+s.Topic+", and not all that it is made of: "+strings.Join(readers, ", "))
+			answer[i].Notes = append(answer[i].Notes, "these subjects can read "+s.Topic+" but not all of its input topics: "+strings.Join(readers, ", "))
 		}
 	}
 }

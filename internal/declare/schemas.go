@@ -32,7 +32,7 @@ func complete(ctx context.Context, all []*resource.Declaration, sent []*gestav1.
 	files, size := map[string][]byte{}, 0
 	for _, f := range sent {
 		if size += len(f.GetName()) + len(f.GetText()); size > maxAttachmentBytes {
-			return nil, errs.New(errs.TooLarge, "the files that the schemas name have more than %d bytes, which is a "+
+			return nil, errs.New(errs.TooLarge, "the files referenced by the schemas exceed %d bytes, which is a "+
 				"fixed limit; apply them in parts", maxAttachmentBytes).With("limit", "apply_text_bytes")
 		}
 		files[path.Clean(strings.ReplaceAll(f.GetName(), `\`, "/"))] = f.GetText()
@@ -65,11 +65,11 @@ func (s *Server) settle(ctx context.Context, all []*resource.Declaration, effect
 	from, left := s.Enter(ctx, change)
 	for _, a := range refusing {
 		if from != "" {
-			a.Notes = append(a.Notes, "events that do not fit are refused from position "+from+" on")
+			a.Notes = append(a.Notes, "events that violate the schema are rejected starting at position "+from)
 		}
 		if len(left) > 0 {
 			a.Notes = append(a.Notes,
-				fmt.Sprintf("shards that do not answer now refuse them once they have a leader: %v", left))
+				fmt.Sprintf("these unavailable shards will enforce the schema once they have a leader: %v", left))
 		}
 	}
 }

@@ -74,19 +74,19 @@ func (s *Server) restartSource(
 	case err != nil:
 		return err
 	case was.Kind() != now.Kind():
-		return resource.Problems{d.Problem(now.Kind(), "takes the place of %s, and its place there says nothing of this one: "+
-			"declare it under another name", was.Kind())}.Err()
+		return resource.Problems{d.Problem(now.Kind(), "cannot replace %s, because the source position would not apply; "+
+			"create a source with another name", was.Kind())}.Err()
 	case now.Events == nil:
 		return nil
 	case was.Topic != now.Topic:
-		answer.Notes = append(answer.Notes, "it writes to another topic, and begins anew")
+		answer.Notes = append(answer.Notes, "the output topic changed, so the source restarts")
 		item.Anew = true
 		return s.from(ctx, d, now.Events.Reads, &item.From, answer)
 	}
 	if err := s.widen(ctx, e.Was, readerOf(was), item, d, answer); err != nil || item.Anew {
 		return err
 	}
-	answer.Notes = append(answer.Notes, "it makes events so from where it is now; what it made stays")
+	answer.Notes = append(answer.Notes, "the change applies from the current position; existing derived events are unchanged")
 	return nil
 }
 
@@ -100,25 +100,23 @@ func (s *Server) restart(
 		return err
 	}
 	if was.To.Kind() != now.To.Kind() {
-		answer.Notes = append(answer.Notes, "it delivers to another kind of receiver, and begins anew")
+		answer.Notes = append(answer.Notes, "the sink type changed, so the subscription restarts")
 		item.Anew = true
 		return s.from(ctx, d, now.Reads, &item.From, answer)
 	}
 	if was.Lanes != now.Lanes && was.From != now.From {
-		answer.Notes = append(answer.Notes, "it has other lanes, and begins anew")
+		answer.Notes = append(answer.Notes, "the number of lanes changed, so the subscription restarts")
 		item.Anew = true
 		return s.from(ctx, d, now.Reads, &item.From, answer)
 	}
 	if was.Lanes != now.Lanes {
-		return resource.Problems{d.Problem("lanes", "is %d, and was %d when the subscription was declared, which is "+
-			"fixed: each lane has a place of its own. Give another from to begin anew there, or declare it under another name", now.Lanes, was.Lanes)}.Err()
+		return resource.Problems{d.Problem("lanes", "cannot change to %d from %d, because each lane has its own checkpoint; "+
+			"also change from to restart the subscription, or use another name", now.Lanes, was.Lanes)}.Err()
 	}
 	if again := "gesta subscriptions restart " + d.Name + " --from start"; filtersDiffer(answer.Differences) {
-		answer.Notes = append(answer.Notes, "it chooses events otherwise from where it is now; to deliver earlier "+
-			"ones too: "+again)
+		answer.Notes = append(answer.Notes, "the new filter applies from the current checkpoint; to deliver earlier events too, run: "+again)
 	} else if columnsDiffer(answer.Differences) {
-		answer.Notes = append(answer.Notes, "rows that are there stay as they are until their next event; to fill "+
-			"them anew: "+again)
+		answer.Notes = append(answer.Notes, "existing rows are not updated until their next event; to update them all, run: "+again)
 	}
 	return s.widen(ctx, e.Was, was, item, d, answer)
 }
@@ -152,12 +150,12 @@ func (s *Server) widen(
 		}
 		return nil
 	case !slices.ContainsFunc(kept, func(s resource.Scope) bool { return len(s.Topics) > 0 }):
-		answer.Notes = append(answer.Notes, "it reads other topics, and begins anew")
+		answer.Notes = append(answer.Notes, "all input topics changed, so it restarts")
 		item.Anew = true
 		return s.from(ctx, d, now.Reads, &item.From, answer)
 	case len(kept) == resource.MostScopes:
-		return resource.Problems{d.Problem("topics", "were widened %d times, which is a fixed limit: "+
-			"declare the %s under another name, or with a pattern", resource.MostScopes-1, d.Kind)}.Err()
+		return resource.Problems{d.Problem("topics", "were extended %d times, which is a fixed limit; "+
+			"create the %s under another name, or use a pattern", resource.MostScopes-1, d.Kind)}.Err()
 	}
 	next := resource.Scope{Topics: added}
 	item.Scopes = append(kept, next)
@@ -165,7 +163,7 @@ func (s *Server) widen(
 	if err := s.from(ctx, d, isNew, &item.Scopes[len(kept)].From, answer); err != nil {
 		return err
 	}
-	answer.Notes = append(answer.Notes, fmt.Sprintf("%s: new to it, from %s on",
+	answer.Notes = append(answer.Notes, fmt.Sprintf("%s: added, starting from %s",
 		strings.Join(added, ", "), now.Begin()))
 	return nil
 }
@@ -178,7 +176,7 @@ func (s *Server) from(
 	*at, answer.Events, err = s.begin(ctx, readerOf(d.Body).Begin(), reads)
 	if err != nil {
 		e := *errs.As(err)
-		e.Message = fmt.Sprintf("where %s %s begins cannot be found: %s", d.Kind, d.Name, e.Message)
+		e.Message = fmt.Sprintf("cannot determine the starting position of %s %s: %s", d.Kind, d.Name, e.Message)
 		return &e
 	}
 	return nil

@@ -125,9 +125,9 @@ func (s *Server) find(ctx context.Context, kind, name string) (resource.Resource
 		}
 		hint := resource.Nearest(name, names)
 		if _, undeclared := s.topicsWith(nil)[name]; undeclared && kind == resource.KindTopic {
-			hint = ": it was made by its first event, and gesta topics shows it"
+			hint = ": the topic was created implicitly by an append; see `gesta topics`"
 		}
-		return r, errs.New(errs.NotFound, "there is no %s %s that was declared%s", kind, name, hint).With(kind, name)
+		return r, errs.New(errs.NotFound, "%s resource %s not found%s", kind, name, hint).With(kind, name)
 	}
 	return r, nil
 }
@@ -194,8 +194,8 @@ func (s *Server) clear(ctx context.Context, q *gestav1.DeleteResourceRequest) er
 		return nil
 	}
 	if err := s.RemoveSource(ctx, q.GetName()); err != nil {
-		return errs.New(errs.CodeOf(err), "source %s is paused, and not deleted: %w. With force (--force) it is deleted all the same, and what it "+
-			"has made in the other system stays there", q.GetName(), err)
+		return errs.New(errs.CodeOf(err), "source %s was paused but not deleted: %w. Pass --force to delete it anyway and leave "+
+			"its upstream objects in place", q.GetName(), err)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effe
 		}
 		for _, name := range spec.Patterns() {
 			if !strings.Contains(name, "*") && !known[name] {
-				answer[i].Notes = append(answer[i].Notes, "there is no topic "+name+" yet"+
+				answer[i].Notes = append(answer[i].Notes, "topic "+name+" does not exist yet"+
 					resource.Nearest(name, slices.Sorted(maps.Keys(known))))
 			}
 		}

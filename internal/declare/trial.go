@@ -114,7 +114,7 @@ func (s *Server) misspeltTypes(ctx context.Context, spec *resource.Subscription,
 	for _, name := range spec.Types {
 		has := slices.ContainsFunc(by.Names(nil, texts([]string{name})), func(n []byte) bool { return seen[string(n)] })
 		if nearest := resource.Nearest(name, known); !has && nearest != "" {
-			notes = append(notes, "none of the newest events is of type "+name+nearest)
+			notes = append(notes, "none of the latest events has type "+name+nearest)
 		}
 	}
 	return notes
@@ -238,20 +238,20 @@ func (t *trial) notes(dry bool) (notes []string) {
 		return nil
 	}
 	if dry || t.want == 0 {
-		notes = append(notes, fmt.Sprintf("of the newest %d events that it reads, %d match", t.read, t.want))
+		notes = append(notes, fmt.Sprintf("of the latest %d events in its topics, %d match", t.read, t.want))
 	}
 	if u := &t.unread; u.failed > 0 {
-		notes = append(notes, fmt.Sprintf("%d of them cannot be migrated, and would be held back, such as %s", u.failed, u.why))
+		notes = append(notes, fmt.Sprintf("%d of them cannot be migrated and would not be delivered, for example %s", u.failed, u.why))
 	}
 	if u := &t.unanswered; u.failed > 0 {
-		notes = append(notes, fmt.Sprintf("where has no answer for %d of them, which do not go out, such as %s", u.failed, u.why))
+		notes = append(notes, fmt.Sprintf("where cannot be evaluated for %d of them, which would be skipped, for example %s", u.failed, u.why))
 	}
 	for _, x := range t.values {
 		if x.failed > 0 {
-			notes = append(notes, fmt.Sprintf("%s has no value for %d of them, such as %s", x.Field(), x.failed, x.why))
+			notes = append(notes, fmt.Sprintf("%s cannot be evaluated for %d of them, for example %s", x.Field(), x.failed, x.why))
 		}
 		if x.absent > 0 && x.absent == x.asked {
-			notes = append(notes, fmt.Sprintf("%s is %s, which none of them has", x.Field(), x))
+			notes = append(notes, fmt.Sprintf("%s is %s, which is missing from all of them", x.Field(), x))
 		}
 	}
 	return notes

@@ -89,7 +89,7 @@ func field(body any) string {
 // judge makes problems of what stands in the way, or notes where that is accepted.
 func (a *attempt) judge(problems *resource.Problems, accepted bool) {
 	if a.err != nil {
-		problems.Add(a.of.Problem(field(a.of.Body), "cannot work: %s", a.err))
+		problems.Add(a.of.Problem(field(a.of.Body), "is invalid: %s", a.err))
 		return
 	}
 	for _, f := range a.found {
@@ -98,13 +98,13 @@ func (a *attempt) judge(problems *resource.Problems, accepted bool) {
 		}
 		switch {
 		case f.Code == errs.Invalid:
-			problems.Add(a.of.Problem(field(a.of.Body), "cannot work: %s", f))
+			problems.Add(a.of.Problem(field(a.of.Body), "is invalid: %s", f))
 		case f.Code == "" && !f.silent:
 		case accepted, f.silent && reachesOut(a.of.Body): // other nodes can do it
 			a.answer.Notes = append(a.answer.Notes, f.String())
 		default:
 			problems.Add(a.of.Problem(field(a.of.Body),
-				"does not work now: %s; declare it all the same with force (--force)", f))
+				"failed its check: %s; pass --force to apply it anyway", f))
 		}
 	}
 }

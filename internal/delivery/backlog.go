@@ -194,7 +194,7 @@ func (m *Subscriptions) placeHere(ctx context.Context, at laneOf) (c Cursor, kno
 func (m *Subscriptions) answerPlace(ctx context.Context, body []byte) ([]byte, error) {
 	var q placeQuestion
 	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, errs.New(errs.Invalid, "a question of a peer does not parse: %w", err)
+		return nil, errs.New(errs.Invalid, "malformed peer request: %w", err)
 	}
 	c, known := m.placeHere(ctx, laneOf{q.ID, q.Shard, q.Lane})
 	if !known {

@@ -47,18 +47,18 @@ func keptFrom(ctx context.Context, log Log, of *event.ReadSpec, at position.Posi
 }
 
 // missedSome begins the reason of a lane that has missed events.
-const missedSome = "trimmed: events went that it has not had"
+const missedSome = "trimmed: undelivered events were deleted"
 
 // missed says what a subscription has lost that was away for longer than events wait for it, and how it can go on.
 func missed(after uint64, err error, table bool) *Failure {
-	first := "the first that is left"
+	first := "the first retained event"
 	if offset := errs.As(err).Details["first_offset"]; offset != "" {
 		first = "offset " + offset
 	}
-	how := "`gesta subscriptions restart NAME --from start` goes on with what is left"
+	how := "`gesta subscriptions restart NAME --from start` continues with the retained events"
 	if table {
-		how = "`gesta subscriptions rebuild NAME` fills its table anew from what is left, and " + how + ", beside the rows that are there"
+		how = "`gesta subscriptions rebuild NAME` rebuilds the table from the retained events, and " + how + " and keeps the existing rows"
 	}
 	return &Failure{Fault: FaultStop, Words: fmt.Sprintf(
-		"%s, from offset %d up to %s, since it was away for longer than its hold: %s", missedSome, after+1, first, how)}
+		"%s, from offset %d up to %s, because the subscription lagged for longer than its retention hold; %s", missedSome, after+1, first, how)}
 }

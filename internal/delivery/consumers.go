@@ -130,12 +130,12 @@ func (a *attempts) takeBack(which func(*attempt) bool, lost bool) {
 		alone[t.consumer] = a.has[t.consumer] == 1
 	}
 	for _, t := range back {
-		f := &Failure{Fault: FaultPassing, Lost: true, Words: "the consumer has left"}
+		f := &Failure{Fault: FaultPassing, Lost: true, Words: "the consumer disconnected"}
 		if lost && !alone[t.consumer] {
 			a.alone.add(t)
 		}
 		if lost && alone[t.consumer] {
-			f = &Failure{Lost: true, Code: "no answer", Words: "the consumer was lost, or did not answer in time"}
+			f = &Failure{Lost: true, Code: "no answer", Words: "the consumer's connection was lost, or it did not acknowledge in time"}
 		}
 		a.end(t, f)
 	}

@@ -83,7 +83,7 @@ func (m *Subscriptions) ask(ctx context.Context, node uint64, q *question) (*ges
 func (m *Subscriptions) answerConsumers(ctx context.Context, body []byte) ([]byte, error) {
 	var q question
 	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, errs.New(errs.Invalid, "a question about consumers that does not parse: %w", err)
+		return nil, errs.New(errs.Invalid, "malformed peer request for a consumer group: %w", err)
 	}
 	a, err := m.answer(ctx, &q)
 	if err != nil {
@@ -94,7 +94,7 @@ func (m *Subscriptions) answerConsumers(ctx context.Context, body []byte) ([]byt
 
 func (m *Subscriptions) answer(ctx context.Context, q *question) (*gestav1.ConsumeResponse, error) {
 	if !m.isDeclared(q.Subscription) {
-		return nil, errs.New(errs.NotFound, "the subscription is not declared here")
+		return nil, errs.New(errs.NotFound, "subscription not found on this node")
 	}
 	h, a := m.hubOf(q.Subscription), &gestav1.ConsumeResponse{}
 	if q.Do != doLeave {
@@ -125,7 +125,7 @@ func (m *Subscriptions) answer(ctx context.Context, q *question) (*gestav1.Consu
 	case doLeave:
 		h.left(q.Consumer, q.Lost)
 	default:
-		return nil, errs.New(errs.Unsupported, "this node does not know how to %s for consumers: it may run an older version", q.Do)
+		return nil, errs.New(errs.Unsupported, "this node does not support consumer operation %s; it may run an older version", q.Do)
 	}
 	return a, nil
 }

@@ -54,7 +54,7 @@ func (h *hub) deliver(ctx context.Context, e Event, lane *share) error {
 		return err
 	case <-lane.ending:
 		if h.unwanted(t) {
-			return &Failure{Fault: FaultPassing, Words: "nobody had taken it when the worker ended"}
+			return &Failure{Fault: FaultPassing, Words: "the worker stopped before a consumer received the event"}
 		}
 	case <-ctx.Done():
 	}
@@ -220,7 +220,7 @@ func (s *share) waitsFor(now time.Time) string {
 	if now.Sub(first) < slowAfter {
 		return ""
 	}
-	return fmt.Sprintf("consumers are at work on %d events, on the first of them since %s", out, first.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("%d events are unacknowledged, the oldest since %s", out, first.UTC().Format(time.RFC3339))
 }
 
 // End takes back what no consumer has: the worker is about to end.

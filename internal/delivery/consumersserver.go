@@ -28,14 +28,14 @@ func (s *Server) shared(name string) (id string, ackTimeout time.Duration, err e
 		return "", 0, err
 	}
 	if to := spec.To.Kind(); to != "" {
-		return "", 0, errs.New(errs.Invalid, "subscription %s delivers to %s, so it has no consumers: declare another one without `to`", name, to).With("field", "name")
+		return "", 0, errs.New(errs.Invalid, "subscription %s delivers to %s and is not a consumer group; create a subscription without `to`", name, to).With("field", "name")
 	}
 	return r.ID, time.Duration(spec.To.Consumers.AckTimeout), nil
 }
 
 func checkMost(n uint32) error {
 	if n > mostAtOnce {
-		return errs.New(errs.TooLarge, "max is %d; a consumer may have %d events at a time", n, mostAtOnce).With("field", "max")
+		return errs.New(errs.TooLarge, "max is %d; a consumer can have at most %d events in flight", n, mostAtOnce).With("field", "max")
 	}
 	return nil
 }
@@ -44,7 +44,7 @@ func checkMost(n uint32) error {
 func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.PullResponse, error) {
 	wait := q.GetWait().AsDuration()
 	if wait < 0 || wait > longestPull {
-		return nil, errs.New(errs.Invalid, "wait is %v; it may be up to %v", wait, longestPull).With("field", "wait")
+		return nil, errs.New(errs.Invalid, "wait is %v; it must be between 0 and %v", wait, longestPull).With("field", "wait")
 	}
 	id, lease, err := s.shared(q.GetName())
 	if err := errors.Join(err, checkMost(q.GetMax())); err != nil {
@@ -101,17 +101,17 @@ func readVerdicts(all []*gestav1.Verdict) ([]verdict, error) {
 	for i, v := range all {
 		after := v.GetAfter().AsDuration()
 		refuse := func(field, text string) error {
-			return errs.New(errs.Invalid, "a verdict %s", text).With("field", "verdicts."+field)
+			return errs.New(errs.Invalid, "invalid verdict: %s", text).With("field", "verdicts."+field)
 		}
 		switch {
 		case v.GetAttempt() == "":
-			return nil, refuse("attempt", "has no attempt: give the one that came with the event")
+			return nil, refuse("attempt", "attempt is required; pass the value received with the event")
 		case v.GetRetry() && v.GetPark():
-			return nil, refuse("park", "says retry and park: give one of them")
+			return nil, refuse("park", "retry and park are mutually exclusive")
 		case v.GetAfter() != nil && (!v.GetRetry() || after < 0):
-			return nil, refuse("after", "has a time that says nothing: it goes with retry, and is not negative")
+			return nil, refuse("after", "after requires retry and must not be negative")
 		case v.GetReason() != "" && !v.GetRetry() && !v.GetPark():
-			return nil, refuse("reason", "has a reason, but neither retry nor park: without them the event would be done")
+			return nil, refuse("reason", "reason requires retry or park; without them, the event is acknowledged")
 		}
 		read[i].Attempt = v.GetAttempt()
 		switch {

@@ -55,7 +55,7 @@ func (s *Server) ServeConsumer(frames Frames) error {
 		return err
 	}
 	if first.Max == nil {
-		return errs.New(errs.Invalid, "max is missing: say how many events the consumer may have at a time").With("field", "max")
+		return errs.New(errs.Invalid, "max is required: set the maximum number of events in flight for the consumer").With("field", "max")
 	}
 	ctx, cancel := context.WithCancel(frames.Context())
 	defer cancel()
@@ -163,7 +163,7 @@ func (c *connected) accept(q *gestav1.ConsumeRequest) error {
 	var all []verdict
 	for ; q != nil; q = c.next() {
 		if q.GetName() != "" {
-			return errs.New(errs.Invalid, "name is given again: a stream consumes one subscription").With("field", "name")
+			return errs.New(errs.Invalid, "name is allowed only in the first request: a stream consumes one subscription").With("field", "name")
 		}
 		if q.Max != nil {
 			if err := checkMost(q.GetMax()); err != nil {

@@ -23,8 +23,8 @@ func (w *worker) withoutRow(ctx context.Context) (at Cursor, err error) {
 	}
 	var lost error
 	if found && w.src.Copied && !w.src.Refill { // a file that is removed is made anew
-		lost = &Failure{Fault: FaultStop, Words: "the receiver has no cursor of this subscription, which was at " +
-			copied.Position.String() + ": another database, or one that was restored; resumed, it begins where it was declared to"}
+		lost = &Failure{Fault: FaultStop, Words: "the sink has no checkpoint for this subscription, which was at " +
+			copied.Position.String() + "; the database may have been replaced or restored. Resuming restarts it from its configured starting point"}
 	}
 	if at.Position, err = beginning(ctx, w.log, &w.src); err != nil {
 		return at, err
@@ -68,7 +68,7 @@ func (w *worker) lastCopy(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastWait)
 	defer cancel()
 	if err := w.writeCopy(ctx, w.core.cursor.clone()); err != nil {
-		w.say.Info("the copy of the cursor could not be written at the end; it is a little behind", "error", err)
+		w.say.Info("failed to write the checkpoint copy at shutdown; the copy is slightly out of date", "error", err)
 	}
 }
 

@@ -184,7 +184,7 @@ func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
 	}
 	doubt := c.doubt
 	if c.load, c.doubt = have, nil; row.Paused {
-		c.stop("a person has paused it at the receiver: `gesta subscriptions resume` lets it go on")
+		c.stop("paused by an operator in the sink; resume it with `gesta subscriptions resume`")
 	}
 	if doubt != nil && c.known.same(&row) {
 		c.settle(doubt.delivery, doubt.failure())

@@ -110,7 +110,7 @@ func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []subsc
 			err = s.begin(r)
 		}
 		if err != nil {
-			m.o.Logger.Error("a subscription cannot be read, and does nothing", "subscription", r.Name, "error", err)
+			m.o.Logger.Error("ignoring a subscription with an unreadable definition", "subscription", r.Name, "error", err)
 			continue
 		}
 		all = append(all, s)

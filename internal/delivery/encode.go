@@ -56,7 +56,7 @@ func (c *Cursor) encode(ch change, known map[Place]Hold) []byte {
 	slices.SortFunc(ch.Held, func(a, b held) int { return comparePlaces(a.Place, b.Place) })
 	b, err := json.Marshal(ch)
 	if err != nil {
-		panic("texts and numbers have no JSON: " + err.Error())
+		panic("cannot encode checkpoint: " + err.Error())
 	}
 	return b
 }
@@ -69,11 +69,11 @@ func comparePlaces(a, b Place) int {
 func (c *Cursor) Fold(data []byte) error {
 	var ch change
 	if err := json.Unmarshal(data, &ch); err != nil {
-		return fmt.Errorf("a cursor that is no cursor: %w", err)
+		return fmt.Errorf("invalid checkpoint: %w", err)
 	}
 	at, err := position.Parse(ch.Position)
 	if err != nil {
-		return fmt.Errorf("a cursor's position: %w", err)
+		return fmt.Errorf("invalid checkpoint position: %w", err)
 	}
 	if ch.Whole {
 		*c = Cursor{}

@@ -34,7 +34,7 @@ func answerPeer[Q any, PQ interface {
 }, A proto.Message](ctx context.Context, s *Server, body []byte, serve func(context.Context, PQ) (A, error)) ([]byte, error) {
 	q := PQ(new(Q))
 	if err := proto.Unmarshal(body, q); err != nil {
-		return nil, errs.New(errs.Invalid, "a question of a peer does not parse: %w", err)
+		return nil, errs.New(errs.Invalid, "malformed peer request: %w", err)
 	}
 	led := s.here.shardsOf(q.GetName())
 	a, err := serve(ctx, q)
@@ -63,7 +63,7 @@ func cutShards(b []byte) (shards []uint32, rest []byte, err error) {
 		shards = append(shards, uint32(shard))
 	}
 	if size <= 0 {
-		return nil, nil, errs.New(errs.Unavailable, "a node's answer does not parse: it may run another version")
+		return nil, nil, errs.New(errs.Unavailable, "malformed peer response; the node may run a different version")
 	}
 	return shards, b[size:], nil
 }
@@ -134,8 +134,8 @@ func (s *Server) passedOver(q ofOne, led []uint32) error {
 	}
 	for _, shard := range s.shardsRead(q.GetName()) {
 		if !slices.Contains(led, shard) && (only == nil || *only == shard) {
-			return errs.New(errs.NoLeader, "nobody answers for shard %d, which subscription %s reads: it has no leader at the moment, or the node "+
-				"that fills the file is away; try again", shard, q.GetName())
+			return errs.New(errs.NoLeader, "shard %d, which subscription %s reads, is unavailable: it has no leader, or the node "+
+				"with the SQLite file is unreachable; retry", shard, q.GetName())
 		}
 	}
 	return nil

@@ -9,10 +9,10 @@ import (
 
 // What Ledger.Commit may say beside a *Failure.
 var (
-	ErrMoved   = errors.New("the cursor's row is not as it was known")
+	ErrMoved   = errors.New("the checkpoint was modified concurrently")
 	ErrUnknown = errors.New("the transaction may have been committed")
 	// ErrBehind is Rebuilder.Replace's, when it has held up the live table for nothing.
-	ErrBehind = errors.New("the last events did not arrive in the rebuilt table in time")
+	ErrBehind = errors.New("timed out waiting for the rebuilt table to catch up")
 )
 
 // EventFailure returns the failure of an event that cannot be converted for its sink because of err.

@@ -272,7 +272,7 @@ func TestParkedEventsAreBounded(t *testing.T) {
 		log.append("orders", "good", "Paid", 10)
 		<-time.After(time.Hour)
 		s := one(t, m)
-		if len(s.Held) != maxHolds || s.State != Retrying || !strings.Contains(s.Reason, "nothing more is parked") {
+		if len(s.Held) != maxHolds || s.State != Retrying || !strings.Contains(s.Reason, "which is the maximum") {
 			t.Errorf("%d places are held; it is %s: %s", len(s.Held), s.State, s.Reason)
 		}
 		if sink.count("good") != 10 {

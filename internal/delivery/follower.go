@@ -30,7 +30,7 @@ const (
 )
 
 // errRest ends a reader; the next one goes on where it was.
-var errRest = errors.New("the reader rests")
+var errRest = errors.New("the reader is idle")
 
 // run reads, and begins again where that fails, or somebody looks.
 func (f *follower) run(ctx context.Context) {
@@ -54,7 +54,7 @@ func (f *follower) run(ctx context.Context) {
 			f.w.post(func() { f.w.core.Stop(why) })
 			continue // there is no room until somebody resumes it
 		}
-		f.w.say.Warn("the log could not be read; it is tried again", "error", err)
+		f.w.say.Warn("failed to read the log; retrying", "error", err)
 		sleep(ctx, time.Second)
 	}
 }

@@ -22,9 +22,9 @@ func sayGone(ctx context.Context, log Log, all []Held) {
 		switch {
 		case err != nil || next == h.Revision:
 		case next == 0:
-			h.Reason = "the event is gone from the log, and nothing is left to replay; it had failed: " + h.Reason
+			h.Reason = "the event has been deleted and there is nothing to replay; original error: " + h.Reason
 		default:
-			h.Reason = fmt.Sprintf("the event is gone from the log, and a replay begins at revision %d; it had failed: %s", next, h.Reason)
+			h.Reason = fmt.Sprintf("the event has been deleted, so a replay starts at revision %d; original error: %s", next, h.Reason)
 		}
 	}
 }

@@ -207,7 +207,7 @@ func (c *Core) holdAt(p Place, it *item, f *Failure) bool {
 // full waits as for a receiver that is away: so much fails that it is no longer a matter of events.
 func (c *Core) full(f *Failure) {
 	c.failedAtAll(&Failure{Fault: FaultReceiver, Code: f.Code, Table: f.Table, Column: f.Column,
-		Words: fmt.Sprintf("%d streams or events are parked or failing, which is the most; nothing more is parked: mend the cause and replay them, or skip them", len(c.cursor.Holds))})
+		Words: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(c.cursor.Holds))})
 }
 
 // room reports whether one more place can be held.
@@ -311,7 +311,7 @@ func (c *Core) giveUp(p Place, h Hold) {
 	c.endReplay(p)
 	switch {
 	case c.set.OnError == StopAll:
-		c.stop(fmt.Sprintf("%s at revision %d has failed (tries: %d): %s%s", p, h.Revision, h.Tries, h.Reason, thenResume))
+		c.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Tries, h.Reason, thenResume))
 	case c.set.OnError == SkipEvent:
 		c.counts.Skipped++
 		c.behind(p)
@@ -387,7 +387,7 @@ func (c *Core) behind(p Place) {
 // stop lets nothing out until somebody resumes it. The reason says what to do.
 func (c *Core) stop(why string) { c.health.stopped = why }
 
-const thenResume = ": mend the cause, then `gesta subscriptions resume`"
+const thenResume = "; fix the cause, then run `gesta subscriptions resume`"
 
 // widen lets more out at once after a while without a failure.
 func (c *Core) widen() {

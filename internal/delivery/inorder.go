@@ -41,7 +41,7 @@ func (c *Core) passOver(it *item, f *Failure) bool {
 	case ParkEvent:
 		return c.leaveBehind(it, f)
 	case StopAll:
-		c.stop(fmt.Sprintf("revision %d of %s has failed (tries: %d): %s%s", it.event.View.Revision, it.stream.place, c.health.tries, f, thenResume))
+		c.stop(fmt.Sprintf("revision %d of %s failed (attempts: %d): %s%s", it.event.View.Revision, it.stream.place, c.health.tries, f, thenResume))
 	}
 	return false
 }
@@ -93,8 +93,8 @@ func (c *Core) parkInOrder(d *Delivery, f *Failure) {
 	case c.set.OnError == SkipEvent || c.set.OnError == ParkEvent:
 		c.passOver(it, f)
 	default:
-		c.stop(fmt.Sprintf("revision %d of %s was given up (%s), and nothing passes it, since the order is strict; "+
-			"%s does", it.event.View.Revision, it.stream.place, f.Kept(), c.skips(it.stream.place, it.event.View.Revision)))
+		c.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
+			"skip it with %s", it.event.View.Revision, it.stream.place, f.Kept(), c.skips(it.stream.place, it.event.View.Revision)))
 	}
 }
 
@@ -132,9 +132,9 @@ func (c *Core) SkipFailing(now time.Time) error {
 			c.behind(p)
 		}
 	case len(c.cursor.Holds) > 1 && !c.set.Strict:
-		return errs.New(errs.Invalid, "%d events or streams fail: name the one to skip, as `gesta subscriptions describe` shows it", len(c.cursor.Holds))
+		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", len(c.cursor.Holds))
 	default:
-		return errs.New(errs.NotFound, "no event fails there")
+		return errs.New(errs.NotFound, "no failing event to skip")
 	}
 	c.resume()
 	c.writes.must = true

@@ -60,7 +60,7 @@ func (s *Server) known(ctx context.Context, name string) error {
 }
 
 func errNotDeclared(name string) error {
-	return errs.New(errs.NotFound, "no subscription %.80q is declared: see `gesta get subscription`", name).With("field", "name")
+	return errs.New(errs.NotFound, "subscription %.80q not found; see `gesta get subscription`", name).With("field", "name")
 }
 
 func (s *Server) list(ctx context.Context, q *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error) {
@@ -96,7 +96,7 @@ func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse
 			for lane := range uint32(sub.lanes()) {
 				if !there[place{sub.name, shard, lane}] {
 					of := sub.in(int(lane))
-					l := missingLane(&of, Starting, "nobody answers for it: the shard has no leader at the moment, or a node is away")
+					l := missingLane(&of, Starting, "status unavailable: the shard has no leader, or a node is unreachable")
 					l.Shard, l.Lane = shard, lane
 					list.Lanes = append(list.Lanes, l)
 				}

@@ -28,7 +28,7 @@ func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint3
 	missing, skipped := m.none(name, nil), false
 	for _, r := range inLane(m.led(name, nil), &lane) {
 		if r.of.paused {
-			missing = errs.New(errs.NotFound, "lane %d of subscription %s is paused, and no event fails there", lane, name)
+			missing = errs.New(errs.NotFound, "lane %d of subscription %s is paused and has no failing event", lane, name)
 			continue
 		}
 		switch err := r.order(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) }); {
@@ -78,7 +78,7 @@ func (m *Subscriptions) none(name string, shard *uint32) error {
 	if len(m.led(name, shard)) > 0 {
 		return nil
 	}
-	return errs.New(errs.NotFound, "this node leads no shard that a subscription %s reads", name)
+	return errs.New(errs.NotFound, "this node does not lead any shard that subscription %s reads", name)
 }
 
 func (r *running) order(ctx context.Context, do func(*Core) error) error {
@@ -91,9 +91,9 @@ func (r *running) order(ctx context.Context, do func(*Core) error) error {
 
 func errIdle(r *running, why string) error {
 	if why == "" {
-		return errs.New(errs.Unavailable, "subscription %s begins in shard %d: try again in a moment", r.name(), r.lane.Shard)
+		return errs.New(errs.Unavailable, "subscription %s is starting on shard %d; retry shortly", r.name(), r.lane.Shard)
 	}
-	return errs.New(errs.Unavailable, "subscription %s does not run in shard %d (%s): mend that first", r.name(), r.lane.Shard, why)
+	return errs.New(errs.Unavailable, "subscription %s is not running on shard %d (%s); fix that first", r.name(), r.lane.Shard, why)
 }
 
 const (
@@ -131,14 +131,14 @@ func (m *Subscriptions) has(r *running) bool {
 func (m *Subscriptions) waitFor(ctx context.Context, r *running, want uint64) error {
 	for pause := firstLook; ; pause = min(2*pause, lastLook) {
 		if !m.has(r) {
-			return errs.New(errs.NoLeader, "shard %d, which subscription %s reads, has another leader from now on: try again", r.lane.Shard, r.name())
+			return errs.New(errs.NoLeader, "the leader of shard %d, which subscription %s reads, has changed; retry", r.lane.Shard, r.name())
 		}
 		now := m.status(ctx, r)
 		if done, err := now.handled(want); done || err != nil {
 			return err
 		}
 		if !sleep(ctx, pause) {
-			return errs.New(errs.Unavailable, "subscription %s has not handled everything in shard %d: %s", now.Subscription, now.Shard, now.missing(want))
+			return errs.New(errs.Unavailable, "subscription %s has not caught up on shard %d: %s", now.Subscription, now.Shard, now.missing(want))
 		}
 	}
 }
@@ -161,7 +161,7 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 func (s *Status) missing(upTo uint64) string {
 	for _, h := range s.Held {
 		if h.Offset <= upTo {
-			return fmt.Sprintf("%s fails at revision %d (%s), and is tried again", h.Place, h.Revision, h.Reason)
+			return fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.Place, h.Revision, h.Reason)
 		}
 	}
 	if s.Reason != "" {

@@ -45,7 +45,7 @@ func (c *Core) Replay(now time.Time, p Place) error {
 		c.cursor.Holds[q], found = h, true
 	}
 	if !found && p != (Place{}) {
-		return errs.New(errs.NotFound, "nothing is parked at %s: see what is with `gesta subscriptions describe`", p)
+		return errs.New(errs.NotFound, "no parked event at %s; see `gesta subscriptions describe`", p)
 	}
 	c.tryAt(now)
 	c.resume()
@@ -68,10 +68,10 @@ func (c *Core) Skip(now time.Time, p Place, revision uint64) error {
 		c.counts.Skipped++
 		c.behind(p)
 	case held:
-		return errs.New(errs.Conflict, "%s waits at revision %d, not %d: see what fails with `gesta subscriptions describe`",
+		return errs.New(errs.Conflict, "%s is blocked at revision %d, not %d; see `gesta subscriptions describe`",
 			p.Stream(), h.Revision, revision)
 	case !c.skipWaiting(p.Stream(), revision):
-		return errs.New(errs.NotFound, "nothing waits at revision %d of %s: see what fails with `gesta subscriptions describe`",
+		return errs.New(errs.NotFound, "no failing event at revision %d of %s; see `gesta subscriptions describe`",
 			revision, p.Stream())
 	}
 	c.resume()
@@ -101,7 +101,7 @@ func (c *Core) skipWaiting(p Place, revision uint64) bool {
 // undecided reports whether the cursor's row wants a decision of its own: nothing else may take it along.
 func (c *Core) undecided() bool { return c.known.Lost || c.known.Paused }
 
-var errUndecided = errs.New(errs.Conflict, "the subscription has stopped for another reason: see it with `gesta subscriptions describe`, and resume it first")
+var errUndecided = errs.New(errs.Conflict, "the subscription is stopped for another reason; check `gesta subscriptions describe` and resume it first")
 
 // Resume goes on after a stop. That a Ledger's table may be another one is noted beside it before anything else.
 func (c *Core) Resume(now time.Time) {

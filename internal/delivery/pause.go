@@ -83,8 +83,8 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 			if paused {
 				what = "paused"
 			}
-			failed = errs.New(errs.Unavailable, "subscription %s is %s here, but its receiver did not answer (%w): "+
-				"repeat this when it does", r.name(), what, err)
+			failed = errs.New(errs.Unavailable, "subscription %s is %s in Gesta, but its sink did not respond (%w); "+
+				"repeat the command when the sink is available", r.name(), what, err)
 		}
 	}
 	return failed

@@ -89,7 +89,7 @@ func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events ui
 		err = m.withLedger(r, func(ledger Ledger) (err error) {
 			of, can := ledger.(Rebuilder)
 			if !can {
-				return errs.New(errs.Invalid, "subscription %s fills no table: `gesta subscriptions restart` delivers again", name)
+				return errs.New(errs.Invalid, "subscription %s does not write to a table; use `gesta subscriptions restart` to redeliver events", name)
 			}
 			if notes, err = of.Rebuildable(ctx); err == nil {
 				return nil
@@ -98,7 +98,7 @@ func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events ui
 			if errs.CodeOf(err) == errs.Invalid {
 				code = errs.Invalid
 			}
-			return errs.New(code, "the table of subscription %s cannot be rebuilt: %w", name, err)
+			return errs.New(code, "cannot rebuild the table of subscription %s: %w", name, err)
 		})
 		if err != nil {
 			return 0, nil, err
@@ -128,16 +128,16 @@ func mayRebuild(live *resource.Resource, all []resource.Resource) error {
 	of := subscription{spec: spec}
 	switch _, is := rebuilds(live.Name); {
 	case is:
-		return refuse("is a rebuild itself")
+		return refuse("is itself a rebuild")
 	case !of.exact():
-		return refuse("fills no table: `gesta subscriptions restart` delivers again")
+		return refuse("does not write to a table; use `gesta subscriptions restart` to redeliver events")
 	case of.counts():
-		return refuse("has statements of its own, which name their tables: declare another subscription with the same statements " +
-			"for new tables, or pause this one, empty its tables, and restart it with --emptied")
+		return refuse("uses custom statements and cannot be rebuilt; create another subscription that writes " +
+			"to new tables, or pause this one, empty its tables and restart it with --emptied")
 	case live.Paused || len(live.PausedLanes) > 0:
 		return refuse("is paused: resume it first")
 	case spec.Disabled:
-		return refuse("is declared with disabled: true")
+		return refuse("is disabled (disabled: true)")
 	}
 	for i := range all {
 		other, err := all[i].Subscription()
@@ -203,7 +203,7 @@ func (m *Subscriptions) replace(ctx context.Context, r *running, w *worker) {
 		}
 		if err != nil && ctx.Err() == nil {
 			pause = min(2*pause, rebuildMaxInterval)
-			r.set(w, "the rebuilt table cannot take its place yet: "+err.Error())
+			r.set(w, "cannot switch to the rebuilt table yet: "+err.Error())
 			continue
 		}
 		pause = rebuildInterval
@@ -241,7 +241,7 @@ func (m *Subscriptions) tryReplace(ctx context.Context, r *running, w *worker) e
 	if err != nil || !done {
 		return err
 	}
-	m.o.Logger.Info("a rebuilt table has taken its place", "subscription", name)
+	m.o.Logger.Info("switched to the rebuilt table", "subscription", name)
 	return withdrawRebuild(ctx, m.o.Store, &mine)
 }
 

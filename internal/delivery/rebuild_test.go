@@ -389,9 +389,9 @@ func TestMayRebuild(t *testing.T) {
 		{live: hook("orders", 1, false, orderTable)},
 		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{hook("orders@rebuild", 2, false, orderTable), hook("mails", 3, false, mails)}},
 		{live: hook("orders", 1, true, orderTable), says: "paused"},
-		{live: hook("mails", 1, false, mails), says: "fills no table"},
+		{live: hook("mails", 1, false, mails), says: "does not write to a table"},
 		{live: hook("balances", 1, false, balances), says: "statements"},
-		{live: hook("orders@rebuild", 1, false, orderTable), says: "rebuild itself"},
+		{live: hook("orders@rebuild", 1, false, orderTable), says: "itself a rebuild"},
 		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{shared}, says: "payments"},
 	} {
 		err := mayRebuild(&c.live, append(c.others, c.live))

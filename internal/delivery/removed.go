@@ -95,7 +95,7 @@ func unknown(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &Failure{Fault: FaultPassing, Words: "the log cannot say whether the events are still there: " + err.Error()}
+	return &Failure{Fault: FaultPassing, Words: "cannot check whether the events still exist: " + err.Error()}
 }
 
 // offsetOf finds the first event of a read, as far as the log is here; 0: there is none.

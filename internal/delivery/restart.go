@@ -79,8 +79,8 @@ func (m *Subscriptions) restart(ctx context.Context, r *running, to Restarting) 
 func (r *running) restartCore(c *Core, at position.Position, to Restarting) error {
 	emptied := to.Emptied && r.of.paused
 	if r.of.counts() && at.Offset < c.cursor.Reached && !emptied {
-		return errs.New(errs.Invalid, "subscription %s has statements of its own, which would have their effect twice: pause it, "+
-			"empty the tables that they write, restart it and say so (--emptied), and resume it", r.name()).With("field", "emptied")
+		return errs.New(errs.Invalid, "subscription %s uses custom statements, which would be applied twice; pause it, "+
+			"empty its tables, restart it with --emptied, and resume it", r.name()).With("field", "emptied")
 	}
 	if to.Dry {
 		return nil
@@ -107,7 +107,7 @@ func (w *worker) runOnce(ctx context.Context, do func(*Core) error) error {
 		err = w.writeCopy(ctx, next)
 	}
 	if err != nil {
-		return errs.New(errs.Unavailable, "the cursor could not be moved (%w): look with `gesta subscriptions describe`, and try again", err)
+		return errs.New(errs.Unavailable, "failed to move the checkpoint (%w); check `gesta subscriptions describe` and retry", err)
 	}
 	return nil
 }

@@ -155,7 +155,7 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 	}
 	live, ok := s.store.Resource(resource.KindSubscription, q.GetName())
 	if !ok {
-		return nil, errs.New(errs.NotFound, "there is no subscription %s that was declared", q.GetName())
+		return nil, errs.New(errs.NotFound, "subscription %s not found", q.GetName())
 	}
 	declared, _, _ := s.store.Declared(resource.KindSubscription)
 	if err := mayRebuild(&live, declared); err != nil {
@@ -176,7 +176,7 @@ func (s *Server) cancelRebuild(ctx context.Context, q *gestav1.RebuildSubscripti
 	none := &gestav1.RebuildSubscriptionResponse{}
 	mine, under := s.store.Resource(resource.KindSubscription, q.GetName()+rebuildSuffix)
 	if !under {
-		return none, errs.New(errs.NotFound, "no table of a subscription %s is being rebuilt", q.GetName())
+		return none, errs.New(errs.NotFound, "no rebuild is in progress for subscription %s", q.GetName())
 	}
 	_, err := everywhere(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)
 	if err != nil && errs.CodeOf(err) != errs.NotFound {
@@ -207,7 +207,7 @@ func (s *Server) replay(ctx context.Context, q *gestav1.ReplaySubscriptionReques
 // SkipEvent skips one, at the node that waits for it.
 func (s *Server) SkipEvent(ctx context.Context, q *gestav1.SkipEventRequest) (*gestav1.SkipEventResponse, error) {
 	if (q.Lane != nil) == (q.GetTopic() != "" || q.GetRevision() > 0) {
-		return nil, errs.New(errs.Invalid, "say what is to be skipped: a stream and its revision, or the lane in which an event fails").With("field", "lane")
+		return nil, errs.New(errs.Invalid, "specify either a stream and revision, or the lane with the failing event").With("field", "lane")
 	}
 	if err := s.hasLane(ctx, q.GetName(), q.Lane); err != nil {
 		return nil, err
@@ -246,7 +246,7 @@ func (s *Server) wait(ctx context.Context, q *gestav1.WaitForSubscriptionRequest
 	if q.GetPosition() != "" {
 		var err error
 		if upTo, err = position.ParseList(q.GetPosition()); err != nil {
-			return nil, errs.New(errs.Invalid, "the position does not parse (%w); take one that an append or a read has given", err).With("field", "position")
+			return nil, errs.New(errs.Invalid, "cannot parse the position (%w); use one returned by an append or a read", err).With("field", "position")
 		}
 	}
 	return &gestav1.WaitForSubscriptionResponse{}, s.here.Wait(ctx, q.GetName(), upTo)

@@ -45,7 +45,7 @@ func (s *Server) declarePause(ctx context.Context, q *gestav1.PauseSubscriptionR
 }
 
 func errDisabled(name string) error {
-	return errs.New(errs.Conflict, "subscription %s is declared with disabled: true: it goes on once it is declared without that", name)
+	return errs.New(errs.Conflict, "subscription %s is disabled; apply it without disabled: true to enable it", name)
 }
 
 // lanesOf says how many lanes a subscription has in a shard. One that is asked for and is not there is invalid.
@@ -64,9 +64,9 @@ func (s *Server) lanesOf(ctx context.Context, name string, lane *uint32) (int, e
 		if all := sub.lanes(); int64(*lane) < int64(all) {
 			return all, nil
 		}
-		return 0, errs.New(errs.Invalid, "subscription %s has no lane %d: the last one is %d", name, *lane, sub.lanes()-1).With("field", "lane")
+		return 0, errs.New(errs.Invalid, "subscription %s has no lane %d; the highest lane is %d", name, *lane, sub.lanes()-1).With("field", "lane")
 	}
-	return 0, errs.New(errs.Invalid, "a lane is one of a subscription: name that too").With("field", "name")
+	return 0, errs.New(errs.Invalid, "lane requires a subscription name").With("field", "name")
 }
 
 func (s *Server) hasLane(ctx context.Context, name string, lane *uint32) error {

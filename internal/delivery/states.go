@@ -19,7 +19,7 @@ type StateOf func(ctx context.Context, kind, key string, revision uint64, carrie
 // asCarried is the StateOf of a receiver that takes states as they are stored.
 func asCarried(_ context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error) {
 	if carried == nil {
-		return nil, errs.New(errs.Invalid, "revision %d of %s/%s was appended without the state after it", revision, kind, key)
+		return nil, errs.New(errs.Invalid, "revision %d of %s/%s was appended without a snapshot", revision, kind, key)
 	}
 	return carried, nil
 }
@@ -50,7 +50,7 @@ func (w *worker) addStates(ctx context.Context, events []Event) error {
 	size := 0
 	for chunk := range slices.Chunk(events, statesAtOnce) {
 		if size > mostStates {
-			return &Failure{Fault: FaultSize, Words: "the states of the events are too much for one delivery"}
+			return &Failure{Fault: FaultSize, Words: "the entity states are too large for one delivery"}
 		}
 		if len(chunk) == 1 {
 			var err error
@@ -100,7 +100,7 @@ func (w *worker) stateAfter(ctx context.Context, v *eventwire.View) (*event.Stat
 		return nil, nil
 	case err != nil:
 		f := EntityFailure(err)
-		f.Words = "the state after the event cannot be made: " + f.Words
+		f.Words = "cannot compute the entity state after the event: " + f.Words
 		return nil, f
 	}
 	return state, nil

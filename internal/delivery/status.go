@@ -100,7 +100,7 @@ func (c *Core) Status(now time.Time) Status {
 		if stale := c.writes.stale(now); stale != "" {
 			s.State, s.Reason = Retrying, stale
 		} else if since := c.oldestOut(); !since.IsZero() && now.Sub(since) >= slowAnswer && !c.set.Shared { // consumers take their time
-			s.Reason = "the receiver has not answered since it got events at " + since.UTC().Format(time.RFC3339)
+			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
 		}
 	}
 	if len(c.window) > 0 {
@@ -127,15 +127,15 @@ func (c *Core) oldestOut() (at time.Time) {
 
 func (c *Core) waitsFor() string {
 	h := &c.health
-	text := fmt.Sprintf("nothing goes out at the moment: %s", h.last)
+	text := fmt.Sprintf("delivery is stalled: %s", h.last)
 	if h.revision > 0 && h.last.Fault != FaultReceiver && h.last.Fault != FaultPassing {
-		text += fmt.Sprintf("; the last event tried was revision %d of %s: if that is to blame, %s passes over it", h.revision, h.at, c.skips(h.at, h.revision))
+		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, c.skips(h.at, h.revision))
 	}
 	return text
 }
 
 func (c *Core) unproven() string {
-	return fmt.Sprintf("revision %d of %s fails, and no other stream has an event that would show whether it is to blame: it is tried again; %s passes over it",
+	return fmt.Sprintf("revision %d of %s is failing, and no other stream has events to show whether the event or the sink is the cause; retrying; skip it with %s",
 		c.health.revision, c.health.at, c.skips(c.health.at, c.health.revision))
 }
 
@@ -244,13 +244,13 @@ func (m *Subscriptions) status(ctx context.Context, r *running) Status {
 	case why == Paused && r.of.spec.Disabled:
 		s.State, s.Reason = Paused, errDisabled(s.Subscription).Error()
 	case why == Paused:
-		s.State, s.Reason = Paused, "a person has paused it: `gesta subscriptions resume` lets it go on"
+		s.State, s.Reason = Paused, "paused by an operator; resume it with `gesta subscriptions resume`"
 	case cause != nil:
 		s.State, s.Reason = Stopped, why
 	case why != "":
 		s.State, s.Reason = Retrying, why
 	case lost != nil && s.Reason == "":
-		s.Reason = "the log does not answer: " + lost.Error()
+		s.Reason = "the log is unavailable: " + lost.Error()
 	case s.State == Running && s.Reason == "" && w != nil:
 		if shared, is := w.src.Sink.(*share); is {
 			s.Reason = shared.waitsFor(time.Now())

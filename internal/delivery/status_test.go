@@ -237,7 +237,7 @@ func TestNoAnswer(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		<-time.After(15 * time.Second)
-		if s := one(t, m); s.Reason != "the receiver has not answered since it got events at "+began {
+		if s := one(t, m); s.Reason != "waiting for the sink to respond since "+began {
 			t.Errorf("%+v", s)
 		}
 	})
@@ -341,7 +341,7 @@ func TestNoConsumer(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if s := one(t, m); !strings.Contains(s.Reason, "on 1 events, on the first of them since 2000-01-01T00:01:00Z") {
+		if s := one(t, m); !strings.Contains(s.Reason, "1 events are unacknowledged, the oldest since 2000-01-01T00:01:00Z") {
 			t.Errorf("%+v", s)
 		}
 		leave()
@@ -457,7 +457,7 @@ func TestLagCountsEventsOfUsers(t *testing.T) {
 // TestStoppedSaysHowToGoOn: a receiver that stops a subscription says itself what to do, and nothing contradicts it.
 func TestStoppedSaysHowToGoOn(t *testing.T) {
 	const gone = "the table is gone; restart the subscription, or resume it to go on with the next event"
-	for policy, want := range map[string]string{"": gone, `,"on_error":"stop"`: "has failed (tries: 5): refused" + thenResume} {
+	for policy, want := range map[string]string{"": gone, `,"on_error":"stop"`: "(attempts: 5): refused" + thenResume} {
 		synctest.Test(t, func(t *testing.T) {
 			d, log := &declared{}, newMemLog()
 			d.set(hook("mails", 1, false, strings.TrimSuffix(mails, "}")+policy+"}"))

@@ -334,7 +334,7 @@ func (m *Subscriptions) run(ctx context.Context, r *running, say *slog.Logger) {
 		if errs.Escalate(ctx, err) || ctx.Err() != nil {
 			return
 		}
-		say.Error("a subscription does not work; it is tried again", "error", err, "in", wait.String())
+		say.Error("subscription failed; retrying", "error", err, "in", wait.String())
 		r.set(nil, err.Error())
 		if !sleep(ctx, wait) {
 			return
@@ -390,7 +390,7 @@ func (m *Subscriptions) source(s *subscription, lane Lane) (src Source, set Sett
 func (m *Subscriptions) open(s *subscription) (Receiver, error) {
 	open := m.o.Factories[s.spec.To.Kind()]
 	if open == nil {
-		return Receiver{}, errs.New(errs.Unsupported, "this program has no receiver %q", s.spec.To.Kind())
+		return Receiver{}, errs.New(errs.Unsupported, "this build does not support sink type %q", s.spec.To.Kind())
 	}
 	to, err := open(s.spec)
 	if _, is := rebuilds(s.name); is && err == nil {
@@ -413,7 +413,7 @@ func (m *Subscriptions) Take(ctx context.Context, shard uint32) error {
 			return nil
 		}
 		if !sleep(ctx, busyWait) {
-			return fmt.Errorf("ended before it went out: %w", ctx.Err())
+			return fmt.Errorf("canceled before delivery: %w", ctx.Err())
 		}
 	}
 	return nil

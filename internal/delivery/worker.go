@@ -414,7 +414,7 @@ func (w *worker) finish(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, lastWait)
 		defer cancel()
 		if err := w.kept.write(ctx, k.Cursor); err != nil {
-			w.say.Info("the cursor could not be written at the end; some events will come again", "error", err)
+			w.say.Info("failed to write the checkpoint at shutdown; some events will be redelivered", "error", err)
 		}
 	}
 }
@@ -461,16 +461,16 @@ func (w *worker) withdraw(o *order, why error) {
 	}
 	w.orders = slices.Delete(w.orders, i, i+1)
 	if o.began {
-		o.got <- errs.New(errs.UnknownOutcome, "the caller stopped waiting (%w); it may be done: look with `gesta subscriptions describe`", why)
+		o.got <- errs.New(errs.UnknownOutcome, "the request was canceled (%w) but may have taken effect; check `gesta subscriptions describe`", why)
 		return
 	}
-	o.got <- errs.New(errs.Unavailable, "nothing was changed: the subscription could not say in time where it stands (%w); see why with "+
-		"`gesta subscriptions describe`, and try again", why)
+	o.got <- errs.New(errs.Unavailable, "nothing was changed: timed out loading the subscription's checkpoint (%w); check "+
+		"`gesta subscriptions describe` and retry", why)
 }
 
-var errEnded = errs.New(errs.Unavailable, "the shard has another leader from now on; try again")
+var errEnded = errs.New(errs.Unavailable, "the shard's leader changed; retry")
 
-var errMeanwhile = errs.New(errs.Unavailable, "another worker moved the cursor meanwhile: look, and try again")
+var errMeanwhile = errs.New(errs.Unavailable, "another worker moved the checkpoint concurrently; check the status and retry")
 
 // takeOrders begins what was ordered, and answers what is settled.
 func (w *worker) takeOrders() {

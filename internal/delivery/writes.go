@@ -61,7 +61,7 @@ func (w *writes) stale(now time.Time) string {
 	if w.failing == 0 || now.Sub(w.refused) < staleAfter {
 		return ""
 	}
-	return fmt.Sprintf("the place of the subscription could not be written since %s (%v): what goes out meanwhile comes again when another node takes over",
+	return fmt.Sprintf("checkpoint writes have been failing since %s (%v); events delivered since then will be redelivered after a failover",
 		w.refused.UTC().Format(time.RFC3339), w.why)
 }
 

@@ -8,7 +8,7 @@ import (
 
 // NewClaims makes the language of expressions about what a token says. Their Scope is that of Claims.
 func NewClaims() *Language {
-	return languageOf([]variable{{"claims", cel.DynType}}, "what the token says is claims.NAME", "claims.groups")
+	return languageOf([]variable{{"claims", cel.DynType}}, "access token claims as claims.NAME", "claims.groups")
 }
 
 // Claims is what a token says, as expressions of NewClaims see it: a JSON object, which may not change meanwhile.

@@ -58,7 +58,7 @@ func TestAnswer(t *testing.T) {
 	}
 	for text, why := range map[string]string{
 		`data.total > 100`: "", `data.total > 500`: "", `data.nothing == 1 || data.paid`: "", `has(data.nothing)`: "",
-		`data.nothing == 1`: "no such key: nothing", `data.total > "1"`: "no such overload", `data.total`: "neither true nor false",
+		`data.nothing == 1`: "no such key: nothing", `data.total > "1"`: "no such overload", `data.total`: "not a boolean",
 	} {
 		x, err := language.Compile(text)
 		if err != nil {
@@ -158,16 +158,16 @@ func TestWithoutTime(t *testing.T) {
 
 func TestRefuses(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                "leave it out",
-		" \n":                             "leave it out",
+		"":                                "omit it",
+		" \n":                             "omit it",
 		"type ==":                         "line 1, column 8",
 		"type == \"a\" &&\n  foo":         "line 2, column 3 of the expression: undeclared reference to 'foo'",
 		"total > 5":                       "there are id, type",
 		"type == 5":                       "column 6 of the expression: found no matching overload",
-		"type":                            "gives a value of type string; it must be true or false",
-		"revision + 1":                    "must be true or false",
+		"type":                            "returns type string, but must return a boolean",
+		"revision + 1":                    "must return a boolean",
 		"tags.exists(t, t == 1)":          "no matching overload",
-		"key.matches(data.re)":            "must be written out in quotes",
+		"key.matches(data.re)":            "must be a string literal",
 		"key.matches(\"(\")":              "missing closing )",
 		"key.matches(\"a{900}b{900}\")":   "exceeds the limit",
 		"time > timestamp(\"yesterday\")": "invalid timestamp",

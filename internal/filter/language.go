@@ -61,7 +61,7 @@ type Language struct {
 func New() *Language { return newLanguage(`type == "OrderPlaced" && data.total > 100`) }
 
 func newLanguage(example string, more ...variable) *Language {
-	return languageOf(slices.Concat(variables, more), "a field of the payload is data.NAME", example)
+	return languageOf(slices.Concat(variables, more), "access payload fields as data.NAME", example)
 }
 
 func languageOf(all []variable, member, example string) *Language {
@@ -77,7 +77,7 @@ func languageOf(all []variable, member, example string) *Language {
 	}
 	env, err := cel.NewEnv(options...)
 	if err != nil {
-		panic(fmt.Sprintf("the filter language does not hold together: %v", err)) // it depends on nothing that could differ
+		panic(fmt.Sprintf("cannot create the CEL environment: %v", err)) // it depends on nothing that could differ
 	}
 	return &Language{env, strings.Join(names, ", "), member, example}
 }
@@ -88,7 +88,7 @@ func (l *Language) Compile(text string) (_ *Expression, err error) {
 	defer errs.Recover(&err)
 	switch {
 	case strings.TrimSpace(text) == "":
-		return nil, refuse("the expression is empty: leave it out for all events")
+		return nil, refuse("the expression is empty; omit it to match all events")
 	case len(text) > MostBytes:
 		return nil, tooLong(text)
 	}
@@ -97,7 +97,7 @@ func (l *Language) Compile(text string) (_ *Expression, err error) {
 		return nil, err
 	}
 	if out := checked.OutputType(); !out.IsExactType(cel.BoolType) && !out.IsExactType(cel.DynType) {
-		return nil, refuse(fmt.Sprintf("the expression gives a value of type %s; it must be true or false, for instance %s", out, `data.total > 100`))
+		return nil, refuse(fmt.Sprintf("the expression returns type %s, but must return a boolean, for example %s", out, `data.total > 100`))
 	}
 	program, err := l.env.Program(checked, planned()...)
 	if err != nil {
@@ -155,13 +155,13 @@ func (l *Language) explain(issues *cel.Issues) error {
 func (l *Language) advice(message string) string {
 	switch {
 	case strings.Contains(message, "undeclared reference"):
-		return "there are " + l.names + "; " + l.member + ", and texts stand in quotes"
+		return "available variables are " + l.names + "; " + l.member + ", and put strings in quotes"
 	case strings.Contains(message, "no matching overload"):
-		return "compare values of one type: texts stand in quotes, times are timestamp(\"2026-01-01T00:00:00Z\")"
+		return "compare values of the same type; put strings in quotes, and write times as timestamp(\"2026-01-01T00:00:00Z\")"
 	case strings.Contains(message, "limit"), strings.Contains(message, "exceed"):
-		return "make it shorter or flatter, and narrow the read by types, tags or a key's prefix instead"
+		return "simplify the expression, or filter by type, tag or key prefix instead"
 	}
-	return "write for instance: " + l.example
+	return "example: " + l.example
 }
 
 // loops tells whether there are any.

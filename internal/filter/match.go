@@ -53,7 +53,7 @@ func (x *Expression) answer(v *eventwire.View, timed bool) (bool, error) {
 		}
 		return result == types.True, nil
 	case stopped(err):
-		return false, errs.New(errs.TooLarge, "the expression takes more than %d steps, a fixed limit, for the event at offset %d and was stopped there: make it simpler, or narrow the read by types, tags or a key's prefix", mostSteps, v.Offset).
+		return false, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it, or filter by type, tag or key prefix", mostSteps, v.Offset).
 			With("field", "where").With("limit", "where_steps")
 	case failed(err):
 		return false, err
@@ -83,7 +83,7 @@ func stopped(err error) bool {
 }
 
 // errNoBool is the failure of an expression whose value comes from the payload and is neither true nor false.
-var errNoBool = types.WrapErr(errors.New("the value is neither true nor false")).(*types.Err)
+var errNoBool = types.WrapErr(errors.New("the value is not a boolean")).(*types.Err)
 
 // failed reports whether the expression itself has no value for the event.
 func failed(err error) bool {

@@ -59,7 +59,7 @@ func (x *Value) Name(s *Scope) (string, error) {
 	case r.Kind == None:
 		return "", x.Missing()
 	case r.Kind != Text && r.Kind != Number:
-		return "", errs.New(errs.Invalid, "%s: the expression gives neither a text nor a number", x.field).With("field", x.field)
+		return "", errs.New(errs.Invalid, "%s: the expression must return a string or a number", x.field).With("field", x.field)
 	}
 	return r.Text, nil
 }

@@ -30,7 +30,7 @@ func (literalRegex) Validate(_ *cel.Env, _ cel.ValidatorConfig, a *ast.AST, issu
 			continue
 		}
 		if pattern := args[len(args)-1]; pattern.Kind() != ast.LiteralKind {
-			issues.ReportErrorAtID(pattern.ID(), "a regular expression must be written out in quotes, not computed")
+			issues.ReportErrorAtID(pattern.ID(), "a regular expression must be a string literal")
 		} else if text, ok := pattern.AsLiteral().Value().(string); ok {
 			if parseSteps += cost.RegexpParseSteps(text); parseSteps > maxRegexParseSteps {
 				issues.ReportErrorAtID(pattern.ID(), "the regular expressions exceed the limit on Unicode classes and ranges")

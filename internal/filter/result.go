@@ -162,7 +162,7 @@ func (c choice) of(s *Scope) (Result, error) {
 	case err != nil, r.Kind == None:
 		return Result{}, err
 	case r.Kind != Bool:
-		return Result{}, errs.New(errs.Invalid, "what stands before ? is neither true nor false")
+		return Result{}, errs.New(errs.Invalid, "the condition before ? is not a boolean")
 	case r.Text == "true":
 		return c[1].of(s)
 	}
@@ -216,18 +216,18 @@ func (c *computed) of(s *Scope) (Result, error) {
 	case err == nil:
 		return resultOf(v, (maxScopeBytes-s.produced)/2)
 	case stopped(err):
-		return Result{}, errs.New(errs.TooLarge, "the expression takes more than %d steps, a fixed limit, for the event at offset %d and was stopped there: make it simpler", mostSteps, s.view.Offset).
+		return Result{}, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it", mostSteps, s.view.Offset).
 			With("limit", "where_steps")
 	case missing(err):
 		return Result{}, nil
 	}
-	return Result{}, errs.New(errs.Invalid, "the expression fails: %s%w", hint(err), err)
+	return Result{}, errs.New(errs.Invalid, "expression evaluation failed: %s%w", hint(err), err)
 }
 
 // hint says what an error of CEL means that does not say so itself.
 func hint(err error) string {
 	if strings.Contains(err.Error(), "no such overload") {
-		return "a value is of another type than it needs: "
+		return "type mismatch: "
 	}
 	return ""
 }
@@ -267,12 +267,12 @@ func resultOf(v ref.Val, limit int) (Result, error) {
 		doc, err := appendValue(nil, v, limit)
 		return Result{JSON, string(doc)}, err
 	}
-	return Result{}, errs.New(errs.Invalid, "the expression gives a %s, which is no value", v.Type().TypeName())
+	return Result{}, errs.New(errs.Invalid, "the expression returns unsupported type %s", v.Type().TypeName())
 }
 
 func double(f float64) (Result, error) {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
-		return Result{}, errs.New(errs.Invalid, "the expression gives %v, which is no number", f)
+		return Result{}, errs.New(errs.Invalid, "the expression returns %v, which is not a finite number", f)
 	}
 	digits, err := json.Marshal(f)
 	return Result{Number, string(digits)}, err

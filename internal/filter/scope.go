@@ -65,8 +65,8 @@ func (s *Scope) SetData(doc []byte) {
 }
 
 // errOpaque keeps a state that cannot be read from being taken for none, which would be a deletion.
-var errOpaque = errs.New(errs.Invalid, "the state after the event is no JSON, so that expressions cannot read it: "+
-	"have the handler write JSON, or describe its message (schema, in its hello)")
+var errOpaque = errs.New(errs.Invalid, "expressions cannot read the entity state because it is not JSON; "+
+	"make the handler write JSON, or provide the Protobuf schema in its hello")
 
 // Forget lets go of the event.
 func (s *Scope) Forget() { *s = Scope{} }

@@ -97,7 +97,7 @@ func (l *Language) Condition(text, field string) (_ *Value, err error) {
 		return nil, err
 	}
 	if out := checked.OutputType(); !out.IsExactType(cel.BoolType) && !out.IsExactType(cel.DynType) {
-		return nil, inField(refuse("the expression gives a value of type "+out.String()+`; it must be true or false, for instance type == "OrderDeleted"`), field)
+		return nil, inField(refuse("the expression returns type "+out.String()+`, but must return a boolean, for example type == "OrderDeleted"`), field)
 	}
 	return l.Value(text, field)
 }
@@ -105,7 +105,7 @@ func (l *Language) Condition(text, field string) (_ *Value, err error) {
 // checked compiles a text up to the program, for the field that it stands in.
 func (l *Language) checked(text, field string) (*cel.Ast, error) {
 	if strings.TrimSpace(text) == "" {
-		return nil, inField(refuse("the expression is empty; write for instance: "+l.example), field)
+		return nil, inField(refuse("the expression is empty; example: "+l.example), field)
 	}
 	if err := tooLong(text); err != nil {
 		return nil, inField(err, field)
@@ -186,7 +186,7 @@ func (x *Value) Holds(s *Scope) (bool, error) {
 	case result.Kind == None, result.Kind == Null:
 		return false, nil
 	}
-	return false, inField(errs.New(errs.Invalid, "the expression is neither true nor false"), x.field)
+	return false, inField(errs.New(errs.Invalid, "the expression must return a boolean"), x.field)
 }
 
 // node takes apart what needs no computing.

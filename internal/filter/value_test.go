@@ -143,7 +143,7 @@ func TestValueRefuses(t *testing.T) {
 	if _, err := NewValues(false).Value("state.x", "c"); err == nil {
 		t.Error("without states there are none")
 	}
-	if _, err := values.Condition("key", "delete"); err == nil || !strings.Contains(err.Error(), "true or false") {
+	if _, err := values.Condition("key", "delete"); err == nil || !strings.Contains(err.Error(), "must return a boolean") {
 		t.Errorf("a condition that is a text: %v", err)
 	}
 }

@@ -15,7 +15,7 @@ type Open struct {
 }
 
 func (o Open) String() string {
-	return fmt.Sprintf("partition %d stands still at offset %d, where producer %d has a transaction open; when that producer is gone: kafka-transactions.sh --bootstrap-server BROKER abort --topic %s --partition %[1]d --start-offset %[2]d",
+	return fmt.Sprintf("partition %d is blocked at offset %d by an open transaction of producer %d; if that producer no longer exists, run: kafka-transactions.sh --bootstrap-server BROKER abort --topic %s --partition %[1]d --start-offset %[2]d",
 		o.Number, o.Offset, o.Producer, o.Topic)
 }
 

@@ -34,7 +34,7 @@ type Role struct {
 func Simulated(connect func(Role) (Client, error)) *Cluster { return &Cluster{simulated: connect} }
 
 // errSimulated is for those who need the library itself.
-var errSimulated = errors.New("this cluster is simulated, and the library has no client for it")
+var errSimulated = errors.New("a simulated cluster has no Kafka client")
 
 func (c *Cluster) connect(role Role, options ...kgo.Opt) (Client, error) {
 	if c.simulated != nil {

@@ -40,7 +40,7 @@ func New(of *resource.KafkaCluster, text func(resource.Text) (string, error)) (*
 			return nil, fmt.Errorf("tls.ca: %w", err)
 		}
 		if c.tls.RootCAs = x509.NewCertPool(); !c.tls.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("tls.ca: %s has no certificate in PEM", of.TLS.CA)
+			return nil, fmt.Errorf("tls.ca: no PEM certificate found in %s", of.TLS.CA)
 		}
 	}
 	if of.TLS.Cert != "" {

@@ -44,12 +44,12 @@ func appendJSON(to []byte, v any) []byte {
 func ParseHeaders(dst []kgo.RecordHeader, list string) ([]kgo.RecordHeader, error) {
 	var all [][2]json.RawMessage
 	if err := json.Unmarshal([]byte(list), &all); err != nil {
-		return dst, fmt.Errorf("%s is no list of headers: %w", HeadersName, err)
+		return dst, fmt.Errorf("%s is not a list of headers: %w", HeadersName, err)
 	}
 	for _, one := range all {
 		h, err := parseHeader(one)
 		if err != nil {
-			return dst, fmt.Errorf("%s has an entry that is no header: %w", HeadersName, err)
+			return dst, fmt.Errorf("%s contains an invalid header: %w", HeadersName, err)
 		}
 		dst = append(dst, h)
 	}

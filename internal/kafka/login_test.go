@@ -19,7 +19,7 @@ func TestNoLogins(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := c.Reach(ctx); err == nil || !strings.Contains(err.Error(), "leave out sasl") {
+	if err := c.Reach(ctx); err == nil || !strings.Contains(err.Error(), "remove sasl") {
 		t.Error(err)
 	}
 }

@@ -13,8 +13,8 @@ import (
 type NoPartitioner struct{ Topic string }
 
 func (n *NoPartitioner) Error() string {
-	return fmt.Sprintf("the keys of topic %s lie in partitions that none of java, librdkafka and sarama chooses, so a key's next record would lie elsewhere: "+
-		"give the partitioner of its producers, if they have changed it, or use a topic that they do not write to", n.Topic)
+	return fmt.Sprintf("the keys in topic %s match none of the java, librdkafka and sarama partitioners, so new records could go to the wrong partition; "+
+		"set partitioner to the one that its producers use now, or use a separate topic", n.Topic)
 }
 
 const (

@@ -28,7 +28,7 @@ const (
 )
 
 // ErrUnknown says that a transaction may have been committed. Its Producer is of no use any more.
-var ErrUnknown = errors.New("whether Kafka has committed the transaction is not known")
+var ErrUnknown = errors.New("the outcome of the Kafka transaction is unknown")
 
 // Partition is one of a topic.
 type Partition struct {
@@ -61,8 +61,8 @@ type Producer struct {
 }
 
 // errForgotten: the library would go on by itself, with what was judged by a cursor that may be old.
-var errForgotten = fmt.Errorf("the brokers have forgotten the transactional id, which they do after a week without a transaction, "+
-	"and somebody else may have had it since: %w", kerr.InvalidProducerIDMapping)
+var errForgotten = fmt.Errorf("the transactional ID expired on the brokers (by default after a week without transactions), "+
+	"and another producer may have used it since: %w", kerr.InvalidProducerIDMapping)
 
 // who asks the library who the producer is to the brokers.
 func (p *Producer) who() (Mark, error) {
@@ -150,8 +150,8 @@ const maxBatch = 64 << 20
 
 func errTaking(id string, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("the brokers did not give the transactional id %s in time; with fewer brokers than its replicas they cannot make the topic for "+
-			"transactions: look at transaction.state.log.replication.factor and transaction.state.log.min.isr: %w", id, err)
+		return fmt.Errorf("timed out initializing transactional ID %s; if the cluster has few brokers, check "+
+			"transaction.state.log.replication.factor and transaction.state.log.min.isr: %w", id, err)
 	}
 	return err
 }
@@ -224,7 +224,7 @@ func (m *marker) begin(ctx context.Context, now Mark, all []Partition) error {
 }
 
 // errLate: the library has asked again, and the first request could still end half of the transaction that comes next.
-var errLate = errors.New("a broker did not answer when the transactional id was taken, and it must be taken anew")
+var errLate = errors.New("a broker did not respond while initializing the transactional ID; it must be initialized again")
 
 // passing are errors after which the same request may succeed.
 var passing = []error{kerr.ConcurrentTransactions, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator}
@@ -250,7 +250,7 @@ func again(ctx context.Context, ask func() error) error {
 // It ends when a request has no answer. Such a one could still take effect, until the id is taken anew.
 func (p *Producer) Commit(records []*kgo.Record) error {
 	if p.over {
-		return errors.New("the producer is of no use any more")
+		return errors.New("the producer is no longer usable")
 	}
 	if err := p.begin(); err != nil {
 		p.over = true
@@ -262,7 +262,7 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 			p.over = true // whoever takes the id aborts it
 		}
 		if err == nil {
-			err = errors.New("a broker did not answer, and the transaction was not committed")
+			err = errors.New("a broker did not respond; the transaction was not committed")
 		}
 		return err
 	}

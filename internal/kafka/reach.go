@@ -25,9 +25,9 @@ func (c *Cluster) Reach(ctx context.Context) error {
 	defer client.Close()
 	all, err := kadm.NewClient(client).BrokerMetadata(ctx)
 	if errors.Is(err, kerr.IllegalSaslState) {
-		return fmt.Errorf("the port at %s takes no logins: leave out sasl, or give the port that takes them: %w", strings.Join(c.of.Brokers, ", "), err)
+		return fmt.Errorf("the listener at %s does not support SASL; remove sasl, or use a SASL listener: %w", strings.Join(c.of.Brokers, ", "), err)
 	} else if err != nil {
-		return fmt.Errorf("no broker answers at %s: %w", strings.Join(c.of.Brokers, ", "), err)
+		return fmt.Errorf("cannot reach any broker at %s: %w", strings.Join(c.of.Brokers, ", "), err)
 	}
 	found := make([]error, len(all.Brokers))
 	var group sync.WaitGroup
@@ -43,7 +43,7 @@ func (c *Cluster) Reach(ctx context.Context) error {
 
 func reach(ctx context.Context, client *kgo.Client, b kgo.BrokerMetadata) error {
 	if _, err := client.Broker(int(b.NodeID)).Request(ctx, kmsg.NewPtrApiVersionsRequest()); err != nil {
-		return fmt.Errorf("broker %d says that it is at %s:%d, and does not answer there: its setting advertised.listeners must name an address that this node "+
+		return fmt.Errorf("cannot reach broker %d at its advertised address %s:%d; set advertised.listeners to an address that this node "+
 			"can reach: %w", b.NodeID, b.Host, b.Port, err)
 	}
 	return nil

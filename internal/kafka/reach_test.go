@@ -111,7 +111,7 @@ func TestAnnouncedElsewhere(t *testing.T) {
 	}
 	c = announce(t, nobody.Addr().String())
 	err = c.Reach(ctx)
-	if err == nil || !strings.Contains(err.Error(), "broker 1 says that it is at "+nobody.Addr().String()) ||
+	if err == nil || !strings.Contains(err.Error(), "broker 1 at its advertised address "+nobody.Addr().String()) ||
 		!strings.Contains(err.Error(), "advertised.listeners") {
 		t.Errorf("%v", err)
 	}

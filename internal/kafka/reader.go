@@ -34,9 +34,9 @@ type Missing struct {
 
 func (m *Missing) Error() string {
 	if m.Lost {
-		return fmt.Sprintf("topic %s, partition %d has lost records up to offset %d that were read before: a leader was elected who lacked them", m.Topic, m.Number, m.Next)
+		return fmt.Sprintf("topic %s, partition %d lost already consumed records up to offset %d in an unclean leader election", m.Topic, m.Number, m.Next)
 	}
-	return fmt.Sprintf("topic %s, partition %d does not have offset %d any more", m.Topic, m.Number, m.Next)
+	return fmt.Sprintf("topic %s, partition %d no longer contains offset %d", m.Topic, m.Number, m.Next)
 }
 
 const (

@@ -24,7 +24,7 @@ func (c *Cluster) Configure(ctx context.Context, name string, settings map[strin
 	said, err := kadm.NewClient(client).AlterTopicConfigs(ctx, all, name)
 	for _, of := range said {
 		if err == nil && of.Err != nil {
-			err = fmt.Errorf("the settings of topic %s: %w", name, of.Err)
+			err = fmt.Errorf("cannot alter the configuration of topic %s: %w", name, of.Err)
 		}
 	}
 	return err

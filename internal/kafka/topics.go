@@ -57,11 +57,11 @@ func (c *Cluster) Topic(ctx context.Context, name string) (*Topic, error) {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return t, nil
 	} else if err != nil {
-		return nil, fmt.Errorf("the settings of topic %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read the configuration of topic %s: %w", name, err)
 	}
 	for _, of := range settings {
 		if of.Err != nil {
-			return nil, fmt.Errorf("the settings of topic %s: %w", name, of.Err)
+			return nil, fmt.Errorf("cannot read the configuration of topic %s: %w", name, of.Err)
 		}
 		t.Settings = make(map[string]string, len(of.Configs))
 		for _, one := range of.Configs {
@@ -109,9 +109,9 @@ func (c *Cluster) create(ctx context.Context, ask creating, name string, partiti
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil
 	} else if err != nil && said.ErrMessage != "" {
-		return fmt.Errorf("topic %s cannot be made: %w: %s", name, err, said.ErrMessage)
+		return fmt.Errorf("cannot create topic %s: %w: %s", name, err, said.ErrMessage)
 	} else if err != nil {
-		return fmt.Errorf("topic %s cannot be made: %w", name, err)
+		return fmt.Errorf("cannot create topic %s: %w", name, err)
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (c *Cluster) shown(ctx context.Context, name string) error {
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("topic %s was made, and the brokers do not show it: %w", name, ctx.Err())
+			return fmt.Errorf("topic %s was created but is not in the broker metadata yet: %w", name, ctx.Err())
 		}
 	}
 }

@@ -25,7 +25,7 @@ type TooLarge struct {
 }
 
 func (l *TooLarge) Error() string {
-	return fmt.Sprintf("topic %s, partition %d has a batch at offset %d that unpacks to more than %d MiB", l.Topic, l.Number, l.From, largestBatch>>20)
+	return fmt.Sprintf("topic %s, partition %d has a batch at offset %d that decompresses to more than %d MiB", l.Topic, l.Number, l.From, largestBatch>>20)
 }
 
 // unpacker unpacks batches as long as there is room: one that is compressed well is many times as large as what was fetched.
@@ -38,7 +38,7 @@ type unpacker struct {
 }
 
 // errNoRoom ends the unpacking of what a partition has sent. The library then gives what it has, and fetches the rest again.
-var errNoRoom = errors.New("no more is unpacked before what came is taken")
+var errNoRoom = errors.New("the decompression buffer is full")
 
 func newUnpacker() (*unpacker, error) {
 	client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(largestBatch)) // it never connects
@@ -48,7 +48,7 @@ func newUnpacker() (*unpacker, error) {
 	defer client.Close()
 	inner, is := client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
 	if !is {
-		return nil, errors.New("the library shows no decompressor")
+		return nil, errors.New("the Kafka client has no decompressor")
 	}
 	return &unpacker{Decompressor: inner}, nil
 }

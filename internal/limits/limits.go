@@ -86,7 +86,7 @@ func (l *Limits) validateTogether() error {
 	case l.EventBytes > l.CommitBytes:
 		return refuse("event_bytes", "is %d, more than commit_bytes (%d): such an event could never be committed", l.EventBytes, l.CommitBytes)
 	case l.StateBytes > l.CommitBytes:
-		return refuse("state_bytes", "is %d, more than commit_bytes (%d): such a state could never be carried", l.StateBytes, l.CommitBytes)
+		return refuse("state_bytes", "is %d, more than commit_bytes (%d): such a snapshot could never be committed", l.StateBytes, l.CommitBytes)
 	case l.SegmentBytes < 4*l.LargestEntry():
 		return refuse("segment_bytes", "is %d, less than 4 × the largest entry (%d): raise it, or lower commit_bytes or commit_events", l.SegmentBytes, l.LargestEntry())
 	case l.UncommittedBytes < l.LargestEntry():

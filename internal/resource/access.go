@@ -23,30 +23,30 @@ func (a *Access) fill() {}
 
 func (a *Access) check(refuse refuseFunc) {
 	if len(a.Subjects) == 0 {
-		refuse("subjects", "has nobody in it: name who may, for instance token:billing")
+		refuse("subjects", "is empty; list at least one subject, for example token:billing")
 	}
 	for _, s := range a.Subjects {
 		if what := CheckSubject(s); what != "" {
-			refuse("subjects", "has %.80q, %s", s, what)
+			refuse("subjects", "contains %.80q, %s", s, what)
 		}
 	}
 	if len(a.Actions) == 0 {
-		refuse("actions", "has none: there are %s", strings.Join(access.Actions(), ", "))
+		refuse("actions", "is empty; valid actions are %s", strings.Join(access.Actions(), ", "))
 	}
 	r := a.Rule("")
 	topical := slices.ContainsFunc(r.Actions, access.Action.Topical)
 	const clusterWide = "; operate, observe and admin always apply to the whole cluster"
 	switch {
 	case topical && len(a.Topics) == 0:
-		refuse("topics", `is missing: name the topics, or give ["*"] for all; left out, it never means all`)
+		refuse("topics", `is missing; list the topics, or use ["*"] for all`)
 	case !topical && len(a.Topics) > 0:
-		refuse("topics", "is given, but none of the actions is about topics: it limits only read, append, execute and serve"+clusterWide)
+		refuse("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute and serve"+clusterWide)
 	}
 	switch consumes := slices.Contains(r.Actions, access.Consume); {
 	case consumes && len(a.Subscriptions) == 0:
-		refuse("subscriptions", `is missing: name those whose events may be consumed, or give ["*"] for all`)
+		refuse("subscriptions", `is missing; list the subscriptions that may be consumed, or use ["*"] for all`)
 	case !consumes && len(a.Subscriptions) > 0:
-		refuse("subscriptions", "is given, but consume is not among the actions: it limits only consume"+clusterWide)
+		refuse("subscriptions", "is set, but consume is not among the actions: it limits only consume"+clusterWide)
 	}
 	for field, patterns := range map[string][]string{"topics": a.Topics, "subscriptions": a.Subscriptions} {
 		for _, p := range patterns {
@@ -65,13 +65,13 @@ func CheckSubject(s string) string {
 	case s == access.Anyone:
 		return ""
 	case strings.Contains(s, "*"):
-		return "and subjects are compared whole: name each, or a group"
+		return "but wildcards are not supported; list each subject, or use a group"
 	case !slices.Contains([]string{"token", "cert", "user", "group"}, kind):
-		return "which is none: write token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone"
+		return "which is not a valid subject; use token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone"
 	case name == "":
 		return "which has no name"
 	case (kind == "user" || kind == "group") && (!named || issuer == "" || person == ""):
-		return "which does not say of which issuer: write " + kind + ":ISSUER/NAME"
+		return "which does not specify an issuer; use " + kind + ":ISSUER/NAME"
 	}
 	return ""
 }

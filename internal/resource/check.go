@@ -28,7 +28,7 @@ func (c *checker) value(path string, n *yaml.Node, s *shape) any {
 		return c.document(path, n)
 	}
 	if n.Style&yaml.TaggedStyle != 0 {
-		c.refuse(n.Line, path, "has a value that begins with !, which YAML takes for a tag: put the whole value in quotes, '%s…'", n.Tag)
+		c.refuse(n.Line, path, "starts with !, which YAML treats as a tag; quote the whole value: '%s…'", n.Tag)
 		return nil
 	}
 	switch {
@@ -41,7 +41,7 @@ func (c *checker) value(path string, n *yaml.Node, s *shape) any {
 	case n.Kind == yaml.MappingNode && s.each != nil:
 		return c.named(path, n, s.each)
 	case s.scalar == expression || s.scalar == text:
-		c.refuse(n.Line, path, "must be %s; one that begins with { or [ needs quotes around it: '{…}'", s)
+		c.refuse(n.Line, path, "must be %s; quote a value that starts with { or [: '{…}'", s)
 	default:
 		c.refuse(n.Line, path, "must be %s", s)
 	}
@@ -52,18 +52,18 @@ func (c *checker) scalar(path string, n *yaml.Node, s *shape) any {
 	empty := n.Tag == "!!null" || n.Value == ""
 	switch {
 	case empty && n.Value != "" && s.scalar != none:
-		c.refuse(n.Line, path, "is %s, which stands for nothing in YAML: put it in quotes if it is a text", n.Value)
+		c.refuse(n.Line, path, "is %s, which YAML treats as null; quote it if you mean a string", n.Value)
 		return nil
 	case cutOff(n):
-		c.refuse(n.Line, path, "ends at a # with a space before it, where YAML begins a comment: put the whole value in quotes")
+		c.refuse(n.Line, path, "is cut off by a #, which starts a YAML comment; quote the whole value")
 		return nil
 	case empty && s.scalar == none && s.object != nil:
 		return c.object(path, &yaml.Node{Kind: yaml.MappingNode, Line: n.Line}, s.object)
 	case empty && s.scalar == expression:
-		c.refuse(n.Line, path, "is empty: leave it out, or put the expression in quotes if it begins with #")
+		c.refuse(n.Line, path, "is empty; omit it, or quote the expression if it starts with #")
 		return nil
 	case empty:
-		c.refuse(n.Line, path, "is empty: leave it out, or give %s", s)
+		c.refuse(n.Line, path, "is empty; omit it, or specify %s", s)
 		return nil
 	}
 	value, ok, at := any(n.Value), true, n.Line
@@ -110,7 +110,7 @@ func cutOff(n *yaml.Node) bool {
 
 func (c *checker) number(path string, n *yaml.Node, s *shape) any {
 	if len(n.Value) > 1 && n.Value[0] == '0' {
-		c.refuse(n.Line, path, "is %.60q, which YAML reads in another way than people do: write it without the 0 in front", n.Value)
+		c.refuse(n.Line, path, "is %.60q, which YAML may parse as octal; remove the leading 0", n.Value)
 		return nil
 	}
 	var i int
@@ -135,7 +135,7 @@ func (c *checker) list(path string, n *yaml.Node, s *shape) any {
 		at := fmt.Sprintf("%s[%d]", path, i)
 		c.lines[at] = item.Line
 		if first, second, two := strings.Cut(item.Value, " - "); two && item.Style == 0 {
-			c.refuse(item.Line, at, "is %.60q: items of a list begin in the same column; put quotes around it if it is one", first+" - "+second)
+			c.refuse(item.Line, at, "is %.60q; align list items in the same column, or quote the value if it is a single item", first+" - "+second)
 			continue
 		}
 		all = append(all, c.value(at, item, s))
@@ -156,7 +156,7 @@ func (c *checker) object(path string, n *yaml.Node, fields []field) any {
 	for _, m := range given {
 		i := slices.IndexFunc(fields, func(f field) bool { return f.name == m.name })
 		if i < 0 {
-			c.refuse(m.line, join(path, m.name), "is not a field here%s", c.suggest(m.name, fields, empty))
+			c.refuse(m.line, join(path, m.name), "is not a known field%s", c.suggest(m.name, fields, empty))
 			continue
 		}
 		v := c.value(join(path, m.name), m.value, fields[i].shape)
@@ -166,7 +166,7 @@ func (c *checker) object(path string, n *yaml.Node, fields []field) any {
 	}
 	for _, f := range fields {
 		if f.required && !slices.ContainsFunc(given, func(m member) bool { return m.name == f.name }) {
-			c.refuse(n.Line, join(path, f.name), "is missing: give %s", f.shape)
+			c.refuse(n.Line, join(path, f.name), "is missing; specify %s", f.shape)
 		}
 	}
 	return found
@@ -175,13 +175,13 @@ func (c *checker) object(path string, n *yaml.Node, fields []field) any {
 // suggest says what a field was probably meant to be, or which there are.
 func (c *checker) suggest(name string, fields []field, empty []member) string {
 	if name == "deny" {
-		return ": rules only allow; name the topics that are allowed, and what no rule names is refused"
+		return "; rules can only allow access, and anything that no rule allows is denied"
 	}
 	if before, _, glued := strings.Cut(name, ":"); glued {
-		return "; write a space after the colon of " + before
+		return "; add a space after the colon of " + before
 	}
 	if above := openAbove(name, fields, empty); above != "" {
-		return "; indent it further than " + above + ", which it belongs to"
+		return "; indent it under " + above
 	}
 	if near := Nearest(name, names(fields)); near != "" {
 		return near
@@ -191,7 +191,7 @@ func (c *checker) suggest(name string, fields []field, empty []member) string {
 			return "; did you mean " + f.name + "." + name + "?"
 		}
 	}
-	return "; there are " + strings.Join(slices.Sorted(slices.Values(names(fields))), ", ")
+	return "; valid fields are " + strings.Join(slices.Sorted(slices.Values(names(fields))), ", ")
 }
 
 // openAbove finds a field that was left empty, and has one by that name in it.
@@ -237,14 +237,14 @@ func (c *checker) members(path string, n *yaml.Node) (all []member) {
 			merged = append(merged, value)
 			continue
 		case key.Kind != yaml.ScalarNode || key.Style&yaml.TaggedStyle != 0:
-			c.refuse(key.Line, path, "has a name that is no plain text: put it in quotes")
+			c.refuse(key.Line, path, "has a key that is not a plain string; quote it")
 			continue
 		case twice:
 			between := ""
 			if path == "" && key.Value == "kind" {
-				between = ": put a line with --- between two declarations"
+				between = "; separate resources with a --- line"
 			}
-			c.refuse(key.Line, join(path, key.Value), "is given a second time (first in line %d)%s", line, between)
+			c.refuse(key.Line, join(path, key.Value), "is duplicated (first defined on line %d)%s", line, between)
 			continue
 		}
 		seen[key.Value] = key.Line
@@ -277,7 +277,7 @@ func (c *checker) merge(path string, from *yaml.Node) (all []member) {
 			all = append(all, c.merge(path, one)...)
 		}
 	default:
-		c.refuse(from.Line, path, "has << with a value that is no mapping")
+		c.refuse(from.Line, path, "has a merge key (<<) whose value is not a mapping")
 	}
 	return all
 }

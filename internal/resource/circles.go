@@ -55,7 +55,7 @@ func (c *Circles) Check(name string) error {
 	}
 	topics = append(topics, first.Topic)
 	return errs.New(errs.Invalid,
-		"source %s would go round in a circle: its events lead from topic %s; let one of the sources %s read other topics",
+		"source %s would create a cycle from topic %s; change the input topics of one of the sources %s",
 		name, strings.Join(topics, " to "), strings.Join(way, ", ")).With("source", name).With("field", "events")
 }
 

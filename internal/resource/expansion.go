@@ -51,7 +51,7 @@ func (r *reader) checkExpansion(n *yaml.Node) (key *yaml.Node, err error) {
 	}
 	r.remaining -= e.values + (e.scalarBytes+e.pathBytes)/bytesPerValue
 	if err == nil && r.remaining < 0 {
-		err = fmt.Errorf("is too much for one apply: with aliases expanded, the declarations up to here exceed %d "+
+		err = fmt.Errorf("is too large for one apply: with aliases expanded, the resources so far exceed %d "+
 			"values, which is a fixed limit; apply them in parts", maxApplyExpansion)
 	}
 	return key, err
@@ -82,7 +82,7 @@ func (e *expansion) add(n *yaml.Node, depth, pathLength int) error {
 }
 
 func (e *expansion) check(depth int) error {
-	const tooLarge = "is too large: with its aliases expanded, the declaration has over %d %s, " +
+	const tooLarge = "is too large: with its aliases expanded, the resource has over %d %s, " +
 		"which is a fixed limit; %s"
 	switch {
 	case depth > maxDepth:

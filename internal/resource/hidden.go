@@ -71,8 +71,8 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 			return old
 		}
 		name, _, _ := strings.Cut(field, "[")
-		problems.Add(d.Problem(name, "has %s where a password was hidden, and there is none to keep for this value: "+
-			"write the password, or name a secret that has the whole value: {secret: NAME}", Hidden))
+		problems.Add(d.Problem(name, "contains the redaction marker %s, but no password is stored for this value; "+
+			"specify the password, or refer to a secret with the whole value: {secret: NAME}", Hidden))
 		return t
 	})
 	if err != nil || len(problems) > 0 {
@@ -125,7 +125,7 @@ func clusterIn(v reflect.Value) *KafkaCluster {
 func eachText(kind string, spec json.RawMessage, change func(field string, t Text) Text) (json.RawMessage, error) {
 	i := indexOf(kind)
 	if i < 0 {
-		return nil, fmt.Errorf("this version has no kind %q", kind)
+		return nil, fmt.Errorf("this version does not support resource kind %q", kind)
 	}
 	body := reflect.New(kinds[i].body)
 	if err := json.Unmarshal(spec, body.Interface()); err != nil {

@@ -61,9 +61,9 @@ func TestHiddenPasswordsStayWithTheirAddress(t *testing.T) {
 	for _, c := range []struct{ old, new, problem string }{
 		{"'2'", "'3'", ""},
 		{"topic: b", "topic: c", ""},
-		{"hook.example", "other.example", "a.yaml:6: to.http.url has ***"},
-		{"ann", "bob", "a.yaml:6: to.http.url has ***"},
-		{"['***', '***']", "['***']", "a.yaml:8: to.http.sign has ***"},
+		{"hook.example", "other.example", "a.yaml:6: to.http.url contains the redaction marker ***"},
+		{"ann", "bob", "a.yaml:6: to.http.url contains the redaction marker ***"},
+		{"['***', '***']", "['***']", "a.yaml:8: to.http.sign contains the redaction marker ***"},
 	} {
 		text := strings.Replace(shown, c.old, c.new, 1)
 		_, problems := read(t, text)[0].Reveal(full.Spec)
@@ -82,7 +82,7 @@ func TestHiddenPasswordsStayWithTheirBrokers(t *testing.T) {
 		refused  bool
 	}{{"topic: t", "topic: u", false}, {"k:9092", "other:9092", true}} {
 		_, problems := read(t, strings.NewReplacer("wOnder", "'***'", c.old, c.new).Replace(text))[0].Reveal(full.Spec)
-		if err := problems.Err(); (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "to.kafka.sasl.password has ***") {
+		if err := problems.Err(); (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "to.kafka.sasl.password contains the redaction marker ***") {
 			t.Errorf("%s for %s: %v", c.new, c.old, err)
 		}
 	}

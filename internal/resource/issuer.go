@@ -50,23 +50,23 @@ var everybody = regexp.MustCompile(`^https://(login\.microsoftonline\.com|sts\.w
 func (i *Issuer) check(refuse refuseFunc) {
 	switch at, err := url.Parse(i.Issuer); {
 	case strings.TrimSpace(i.Issuer) != i.Issuer || i.Issuer == "":
-		refuse("issuer", "is %.80q: give what the provider's tokens have as iss, without spaces around it", i.Issuer)
+		refuse("issuer", "is %.80q; it must equal the iss claim of the provider's tokens, without surrounding whitespace", i.Issuer)
 	case everybody.MatchString(i.Issuer):
-		refuse("issuer", "stands for all tenants, and tokens name theirs: write the tenant's id in its place")
+		refuse("issuer", "is a multi-tenant endpoint, but tokens name a specific tenant; use the tenant ID")
 	case i.Keys.URL == "" && (err != nil || !web(at)):
-		refuse("issuer", "is %.80q, which is no address: write it as the tokens have it, with https:// if they do, and give keys.url where they do not", i.Issuer)
+		refuse("issuer", "is %.80q, which is not a URL; use the exact iss claim of the tokens, and set keys.url if that is not a URL", i.Issuer)
 	}
 	if len(i.Audiences) == 0 || slices.Contains(i.Audiences, "") {
-		refuse("audiences", "must name for whom tokens are made, such as this cluster's client id: without it, a token for any other application would count")
+		refuse("audiences", "must list the accepted aud values, such as this cluster's client ID; otherwise tokens for other applications would be accepted")
 	}
 	if i.Keys.URL != "" {
 		if at, err := url.Parse(i.Keys.URL); err != nil || !web(at) {
-			refuse("keys.url", "is no address of a web server without a user or password: https://HOST/PATH")
+			refuse("keys.url", "must be an HTTP or HTTPS URL without credentials: https://HOST/PATH")
 		}
 	}
 	for field, file := range map[string]string{"keys.ca": i.Keys.CA, "keys.token_file": i.Keys.TokenFile} {
 		if file != "" && !path.IsAbs(file) && !windowsPath.MatchString(file) {
-			refuse(field, "is %.80q: give the file's whole path, which is the same on each node", file)
+			refuse(field, "is %.80q; it must be an absolute path that is valid on every node", file)
 		}
 	}
 }

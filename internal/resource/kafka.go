@@ -79,7 +79,7 @@ func (k *Kafka) check(s *Subscription, refuse refuseFunc) {
 	}
 	checkKafkaTopic(refuse, at+"cursors", k.Cursors)
 	if plain && name == k.Cursors {
-		refuse(at+"cursors", "is the topic that events are written to: the place of the subscription needs one of its own")
+		refuse(at+"cursors", "must differ from the topic that events are written to")
 	}
 }
 
@@ -131,20 +131,20 @@ func CheckKafkaTopic(name string) error {
 	if topicOfKafka.MatchString(name) && name != "." && name != ".." {
 		return nil
 	}
-	return fmt.Errorf("is %.80q, which is no name of a topic in Kafka: it has a-z, A-Z, 0-9, dot, dash and underscore", name)
+	return fmt.Errorf("is %.80q, which is not a valid Kafka topic name; use a-z, A-Z, 0-9, dot, dash and underscore", name)
 }
 
 func (c *KafkaCluster) check(at string, refuse refuseFunc) {
 	if len(c.Brokers) == 0 {
-		refuse(at+"brokers", "is empty: name a broker, as host:port")
+		refuse(at+"brokers", "is empty; list at least one broker as host:port")
 	}
 	for _, b := range c.Brokers {
 		if host, port, err := net.SplitHostPort(b); err != nil || host == "" || port == "" || strings.Contains(b, "/") {
-			refuse(at+"brokers", "has %.80q: write host:port, for instance kafka:9092", b)
+			refuse(at+"brokers", "contains %.80q; use host:port, for example kafka:9092", b)
 		}
 	}
 	if t := c.TLS; t != nil && (t.Cert == "") != (t.Key == "") {
-		refuse(at+"tls", "has one of cert and key: give both, or neither")
+		refuse(at+"tls", "must have both cert and key, or neither")
 	}
 	if c.SASL != nil {
 		c.SASL.check(at+"sasl.", refuse)
@@ -155,13 +155,13 @@ func (s *KafkaSASL) check(at string, refuse refuseFunc) {
 	token, password := s.Token != Text{}, s.Password != Text{}
 	switch byToken := s.Mechanism == "OAUTHBEARER"; {
 	case byToken && !token:
-		refuse(at+"token", "is missing: OAUTHBEARER proves by a token who connects; name a secret that has it")
+		refuse(at+"token", "is missing; OAUTHBEARER requires a token, for example {secret: NAME}")
 	case byToken && (password || s.User != ""):
-		refuse(at+"mechanism", "is OAUTHBEARER, which has a token alone: leave out user and password")
+		refuse(at+"mechanism", "is OAUTHBEARER, which uses only a token; remove user and password")
 	case !byToken && (s.User == "" || !password):
 		refuse(at+"mechanism", "is %s, which needs user and password", s.Mechanism)
 	case !byToken && token:
-		refuse(at+"token", "is for OAUTHBEARER")
+		refuse(at+"token", "is supported only with OAUTHBEARER")
 	}
 }
 
@@ -183,6 +183,6 @@ func (k *KafkaTopic) check(t *Topic, refuse refuseFunc) {
 	k.KafkaCluster.check("kafka.", refuse)
 	checkKafkaTopic(refuse, "kafka.topic", k.Topic)
 	if t.Partitions > 1 || len(t.Shards) > 1 {
-		refuse("kafka", "has the topic's truth, which then lies on one shard: leave out partitions, and give one of shards or none; kafka.partitions is how many the topic gets in Kafka")
+		refuse("kafka", "requires a single shard; remove partitions and list at most one shard; use kafka.partitions to set the number of Kafka partitions")
 	}
 }

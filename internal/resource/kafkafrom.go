@@ -21,8 +21,8 @@ type KafkaFrom struct {
 	Offsets map[int32]int64
 }
 
-var errKafkaFrom = errors.New("it is start, end, time:2006-01-02T15:04:05Z, time:2006-01-02, -2h, or the offset at which each partition begins: 0:1200, " +
-	"or 0:1200,1:990")
+var errKafkaFrom = errors.New("expected start, end, time:2006-01-02T15:04:05Z, time:2006-01-02, -2h, or a starting offset for each partition, " +
+	"such as 0:1200,1:990")
 
 // ParseKafkaFrom reads what a source of Kafka has as `from`.
 func ParseKafkaFrom(text string) (f KafkaFrom, err error) {

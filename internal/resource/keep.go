@@ -88,19 +88,19 @@ func (k *Keep) check(refuse refuseFunc) {
 	name, version := k.StateType()
 	switch {
 	case *k == Keep{} || k.After != nil && *k == Keep{After: k.After}:
-		refuse("keep", "names no limit, and everything would stay: give age, bytes, events, newest or state, or leave keep out")
+		refuse("keep", "has no limit; set age, bytes, events, newest or state, or omit keep to retain all events")
 	case k.Age > 0 && k.Age < leastAge:
-		refuse("keep.age", "is %s, after which nobody could have read the events: give %s or more, such as 30d", k.Age, leastAge)
+		refuse("keep.age", "is %s; it must be at least %s, for example 30d", k.Age, leastAge)
 	case k.Bytes > 0 && k.Bytes < leastBytes:
-		refuse("keep.bytes", "is %s, which is less than files take: give %s or more, such as 10GiB", k.Bytes, leastBytes)
+		refuse("keep.bytes", "is %s; it must be at least %s, for example 10GiB", k.Bytes, leastBytes)
 	case k.State != "" && (name == "" || !strings.HasSuffix(k.State, "/"+strconv.Itoa(int(version)))):
-		refuse("keep.state", "is %.60q: give the state's type and its version, such as order/3", k.State)
+		refuse("keep.state", "is %.60q; it must be a snapshot type and version, for example order/3", k.State)
 	case k.Newest && k.State != "":
-		refuse("keep.newest", "is given beside state: what an entity's state replaces is known by the state, so leave newest out")
+		refuse("keep.newest", "cannot be combined with state; remove newest")
 	case k.States > 0 && k.State == "":
-		refuse("keep.states", "is for state: give that as well, such as order/3")
+		refuse("keep.states", "requires state, for example order/3")
 	case k.After != nil && !k.Newest && k.State == "":
-		refuse("keep.after", "is for newest and state, which replace events: leave it out")
+		refuse("keep.after", "requires newest or state")
 	}
 }
 

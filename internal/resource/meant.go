@@ -70,5 +70,5 @@ func meantNumber(text string) string {
 	if err != nil || f != math.Trunc(f) || math.Abs(f) > 1<<53 {
 		return ""
 	}
-	return fmt.Sprintf(": write %.0f", f)
+	return fmt.Sprintf("; use %.0f", f)
 }

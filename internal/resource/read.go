@@ -78,12 +78,12 @@ func (r *reader) file(f File) {
 		return
 	}
 	if i := bytes.IndexByte(text, 0); i >= 0 {
-		refuse(1+bytes.Count(text[:i], []byte("\n")), "has a zero byte: save it as UTF-8 text")
+		refuse(1+bytes.Count(text[:i], []byte("\n")), "contains a NUL byte; save the file as UTF-8")
 		return
 	}
 	text = marks.ReplaceAll(text, nil)
 	if line := findUnseen(text); line > 0 {
-		refuse(line, "begins a line or a value with a sign that looks like a space and is none, as copied from a page: type a space")
+		refuse(line, "a line or value starts with a non-ASCII space or invisible character, often copied from a web page; replace it with a regular space")
 		return
 	}
 	text = plain(text)
@@ -154,10 +154,10 @@ func (r *reader) document(file string, n *yaml.Node) {
 	switch n.Kind {
 	case yaml.MappingNode:
 	case yaml.SequenceNode:
-		c.refuse(n.Line, "", "a declaration is a mapping that begins with kind and name, and this is a list: write one after the other, with --- between them")
+		c.refuse(n.Line, "", "a resource must be a mapping with kind and name, not a list; separate resources with a --- line")
 		return
 	default:
-		c.refuse(n.Line, "", "a declaration is a mapping that begins with kind and name, each with a colon and a space: kind: topic")
+		c.refuse(n.Line, "", "a resource must be a mapping with kind and name, each followed by a colon and a space, as in kind: topic")
 		return
 	}
 	k, ok := c.kind(n)
@@ -191,18 +191,18 @@ func (c *checker) kind(n *yaml.Node) (*kind, bool) {
 		name := n.Content[i+1].Value
 		at := indexOf(name)
 		if at < 0 {
-			c.refuse(n.Content[i+1].Line, "kind", "is %.60q; there are %s%s", name, strings.Join(Kinds(), ", "), Nearest(name, Kinds()))
+			c.refuse(n.Content[i+1].Line, "kind", "is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), Nearest(name, Kinds()))
 			return nil, false
 		}
 		return &kinds[at], true
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if name := n.Content[i]; strings.EqualFold(name.Value, "kind") {
-			c.refuse(name.Line, name.Value, "is written in small letters: kind")
+			c.refuse(name.Line, name.Value, "must be lowercase: kind")
 			return nil, false
 		}
 	}
-	c.refuse(n.Line, "kind", "is missing: there are %s", strings.Join(Kinds(), ", "))
+	c.refuse(n.Line, "kind", "is missing; valid kinds are %s", strings.Join(Kinds(), ", "))
 	return nil, false
 }
 
@@ -214,13 +214,13 @@ func (r *reader) take(d *Declaration) {
 		refuse("name", "%s", strings.TrimPrefix(err.Error(), "topic "))
 	}
 	if len(d.Spec) > MostBytes {
-		refuse("", "the declaration has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), MostBytes)
+		refuse("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), MostBytes)
 	}
 	if d.Was == d.Name {
-		refuse("was", "is the name itself: give the one that the %s had before, or leave it out", d.Kind)
+		refuse("was", "equals name; specify the previous name of the %s, or omit it", d.Kind)
 	}
 	if first := r.first[d.Kind+"/"+d.Name]; first != nil {
-		refuse("name", "is that of another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.of("name"), What: "here"})
+		refuse("name", "is already used by another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.of("name"), What: "here"})
 	}
 	d.Body.(body).check(refuse)
 	if len(r.problems) == before {
@@ -272,7 +272,7 @@ func indexOf(name string) int {
 // CheckKind refuses what is no kind.
 func CheckKind(name string) error {
 	if indexOf(name) < 0 {
-		return errs.New(errs.Invalid, "kind is %.60q; there are %s%s", name, strings.Join(Kinds(), ", "), Nearest(name, Kinds())).With("field", "kind")
+		return errs.New(errs.Invalid, "kind is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), Nearest(name, Kinds())).With("field", "kind")
 	}
 	return nil
 }
@@ -328,7 +328,7 @@ func Again(kind, name string, spec []byte) (*Declaration, error) {
 func Parse(name string, spec []byte) (any, error) {
 	i := indexOf(name)
 	if i < 0 {
-		return nil, fmt.Errorf("this version has no kind %q", name)
+		return nil, fmt.Errorf("this version does not support resource kind %q", name)
 	}
 	b := reflect.New(kinds[i].body)
 	if err := json.Unmarshal(spec, b.Interface()); err != nil {

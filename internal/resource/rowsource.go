@@ -58,7 +58,7 @@ func (r *rowSource) checkFrom(s *Source, refuse refuseFunc) {
 	case s.From != FromStart && s.From != FromEnd && s.From != "":
 		refuse("from", "is %.60q; it must be start or end", s.From)
 	case s.From == FromStart && r.outbox != "" && r.orderBy == "":
-		refuse("order_by", "is missing: what stands in an outbox already is read in the order of a column; name it in %s.order_by, or begin at the end", r.system)
+		refuse("order_by", "is missing; set %s.order_by to the column that orders existing outbox rows, or use from: end", r.system)
 	}
 }
 
@@ -66,15 +66,15 @@ func (r *rowSource) check(s *Source, refuse refuseFunc) {
 	checkURL(refuse, r.system+".url", r.url, r.schemes...)
 	switch outbox := r.outbox != ""; {
 	case outbox && len(r.tables) > 0:
-		refuse(r.system+".outbox", "is given beside tables: declare a source for each")
+		refuse(r.system+".outbox", "cannot be combined with tables; create a separate source for each")
 	case !outbox && len(r.tables) == 0:
-		refuse(r.system+".tables", "is missing: name the tables whose rows are captured, or an outbox")
+		refuse(r.system+".tables", "is missing; list the tables to capture, or set outbox")
 	case outbox && r.onGap == Resync:
-		refuse(r.system+".on_gap", "is resync, and what an outbox had is gone from it: leave it out, and decide when there is a gap")
+		refuse(r.system+".on_gap", "cannot be resync for an outbox, whose earlier rows are deleted; remove on_gap")
 	case outbox && len(r.excluded) > 0:
-		refuse(r.system+".exclude_columns", "is for tables: an outbox's event has the columns that make it")
+		refuse(r.system+".exclude_columns", "is not supported with outbox")
 	case !outbox && r.orderBy != "":
-		refuse(r.system+".order_by", "is for an outbox: tables are read by their keys")
+		refuse(r.system+".order_by", "is supported only with outbox; tables are read in key order")
 	}
 	r.checkTables(s, refuse)
 }
@@ -88,20 +88,20 @@ func (r *rowSource) checkTables(s *Source, refuse refuseFunc) {
 		field := r.system + ".tables[" + strconv.Itoa(i) + "]"
 		switch {
 		case table == "" || strings.HasPrefix(name, ".") || schema == "" && strings.Contains(s.Topic, "{"+NameSchema+"}"):
-			refuse(field, "is %.80q: write %s", name, r.table)
+			refuse(field, "is %.80q; expected %s", name, r.table)
 		case slices.Contains(r.tables[:i], name):
-			refuse(field, "is %.80q, which is listed before", name)
+			refuse(field, "is %.80q, which is a duplicate", name)
 		case s.Single() == "" && topics[topic] != "":
-			refuse(field, "goes to topic %s, as %s does: let {schema} stand in the topic's name too, or declare two sources", topic, topics[topic])
+			refuse(field, "maps to topic %s, as does %s; add {schema} to the topic name, or create two sources", topic, topics[topic])
 		case s.Single() == "" && event.CheckTopic(topic) != nil:
-			refuse(field, "would go to topic %.160q, which is no name of one: give topic another pattern", topic)
+			refuse(field, "maps to the invalid topic name %.160q; change the topic template", topic)
 		}
 		topics[topic] = name
 	}
 	for i, name := range r.excluded {
 		at := strings.LastIndexByte(name, '.')
 		if at < 0 || !slices.ContainsFunc(r.tables, func(t string) bool { return r.same(t, name[:at]) }) {
-			refuse(r.system+".exclude_columns["+strconv.Itoa(i)+"]", "is %.80q: write %s.column, of one of the tables", name, r.table)
+			refuse(r.system+".exclude_columns["+strconv.Itoa(i)+"]", "is %.80q; expected %s.column for one of the captured tables", name, r.table)
 		}
 	}
 }

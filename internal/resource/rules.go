@@ -20,7 +20,7 @@ func (t *Topic) check(refuse refuseFunc) {
 		}
 	}
 	if given > 1 {
-		refuse("partitions", "says where the topic lies a second time: give one of partitions, shards and colocate")
+		refuse("partitions", "conflicts with another placement field; set only one of partitions, shards and colocate")
 	}
 	if t.Colocate != "" {
 		checkTopic(refuse, "colocate", t.Colocate)
@@ -36,7 +36,7 @@ func (s *Subscription) check(refuse refuseFunc) {
 	s.checkScope(refuse)
 	s.checkOrder(refuse)
 	if s.To.receivers() > 1 {
-		refuse("to", "names several receivers: declare a subscription for each")
+		refuse("to", "has more than one sink; create a subscription for each")
 	}
 	for _, one := range []checked{s.To.Postgres, s.To.MySQL, s.To.SQLite, s.To.Kafka, s.To.HTTP, s.To.Entity, s.To.ChiefOfState} {
 		one.check(s, refuse)
@@ -50,7 +50,7 @@ func checkTexts(body any, refuse refuseFunc) {
 		switch v := v.(type) {
 		case Text:
 			if v.Secret != "" && !secretName.MatchString(v.Secret) {
-				refuse(field, "is the secret %.60q: names of secrets have a-z, 0-9 and dashes", v.Secret)
+				refuse(field, "refers to the secret %.60q; secret names may contain only a-z, 0-9 and dashes", v.Secret)
 			}
 		case Template:
 			if _, err := v.Parts(); err != nil {
@@ -90,9 +90,9 @@ func (s *Subscription) Reads(topic string) bool {
 func (s *Subscription) checkScope(refuse refuseFunc) {
 	switch {
 	case s.Topic != "" && len(s.Topics) > 0:
-		refuse("topics", "is given beside topic: give one of them")
+		refuse("topics", "cannot be combined with topic")
 	case len(s.Patterns()) == 0:
-		refuse("topic", `is missing: name the topic that is read, or topics: ["*"] for all`)
+		refuse("topic", `is missing; specify the topic to read, or topics: ["*"] for all`)
 	}
 	for _, pattern := range s.Patterns() {
 		name := strings.ReplaceAll(pattern, "*", "")
@@ -109,23 +109,23 @@ func (s *Subscription) checkScope(refuse refuseFunc) {
 	case err != nil:
 		refuse("from", "%s", strings.TrimPrefix(err.Error(), "from "))
 	case point.Kind == event.Number || point.Kind == event.AtID:
-		refuse("from", "is of one stream, and a subscription reads many: give start, end, pos:TOKEN, a time or -2h")
+		refuse("from", "cannot be a revision or event ID, because a subscription reads many streams; use start, end, pos:TOKEN, a time or -2h")
 	}
 }
 
 func (s *Subscription) checkOrder(refuse refuseFunc) {
 	strict := s.Order == Strict
 	if strict && s.Concurrency > 1 {
-		refuse("concurrency", "is %d, and order: strict sends one event at a time: leave one of them out", s.Concurrency)
+		refuse("concurrency", "is %d, but order: strict delivers one event at a time; remove one of the two", s.Concurrency)
 	}
 	if s.Concurrency > mostConcurrency && s.To.Consumers == nil {
-		refuse("concurrency", "is %d, and one receiver takes up to %d deliveries at a time", s.Concurrency, mostConcurrency)
+		refuse("concurrency", "is %d; the maximum for a sink is %d", s.Concurrency, mostConcurrency)
 	}
 	if strict && s.OnError == Park {
-		refuse("on_error", "is park, which lets a stream wait and others pass: with order: strict it is wait, park_event, skip or stop")
+		refuse("on_error", "cannot be park with order: strict; use wait, park_event, skip or stop")
 	}
 	if !strict && s.OnError == Wait {
-		refuse("on_error", "is wait, which is for order: strict; otherwise it is park, park_event, skip or stop")
+		refuse("on_error", "can be wait only with order: strict; use park, park_event, skip or stop")
 	}
 }
 
@@ -194,11 +194,11 @@ func (l *SQLite) check(s *Subscription, refuse refuseFunc) {
 		return
 	}
 	if l.File != filepath.Base(l.File) || strings.ContainsAny(l.File, `/\:`) || strings.HasPrefix(l.File, ".") {
-		refuse("to.sqlite.file", "is %.80q: give a file's name without a folder; it is made in the folder of the setting sqlite", l.File)
+		refuse("to.sqlite.file", "is %.80q; it must be a file name without a directory (the sqlite setting specifies the directory)", l.File)
 	}
 	for _, part := range []string{"-wal", "-shm", "-journal"} {
 		if strings.HasSuffix(strings.ToLower(l.File), part) {
-			refuse("to.sqlite.file", "is %.80q: SQLite keeps files of its own that end with %s; give another name", l.File, part)
+			refuse("to.sqlite.file", "is %.80q; SQLite reserves the suffix %s, so choose another name", l.File, part)
 		}
 	}
 	l.Table.check("to.sqlite.", refuse)
@@ -210,12 +210,12 @@ func checkURL(refuse refuseFunc, field string, t Text, schemes ...string) {
 		return
 	}
 	if strings.HasPrefix(t.Value, "$") || strings.Contains(t.Value, "${") {
-		refuse(field, "has a variable, which nobody fills in here: give the address, or name a secret that has it: {secret: NAME}")
+		refuse(field, "contains a variable, but variables are not expanded; specify the URL, or refer to a secret: {secret: NAME}")
 		return
 	}
 	u, err := url.Parse(t.Value)
 	if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
-		refuse(field, "is no address: it begins with %s://, then the host; what is special in a password is written as %%40 for @", schemes[0])
+		refuse(field, "is not a valid URL; it must start with %s:// and a host, and special characters in a password must be percent-encoded (%%40 for @)", schemes[0])
 	}
 }
 
@@ -223,21 +223,21 @@ func (t *Table) check(at string, refuse refuseFunc) {
 	mapped := t.Upsert != nil || t.Columns.Members != "" || t.Columns.Each != nil || t.Delete != "" || t.Version != ""
 	switch {
 	case len(t.Statements) > 0 && (t.Table != "" || mapped || t.NoCreate):
-		refuse(at+"statements", "are given beside a table: your own statements name their tables themselves")
+		refuse(at+"statements", "cannot be combined with table or its options; custom statements name their own tables")
 	case len(t.Statements) == 0 && t.Table == "":
-		refuse(at+"table", "is missing: name a table, or give statements")
+		refuse(at+"table", "is missing; specify a table or statements")
 	case mapped && len(t.Upsert) == 0:
-		refuse(at+"upsert", "is missing: it gives the columns that name a row, for instance {id: key}")
+		refuse(at+"upsert", "is missing; specify the key columns, for example {id: key}")
 	case t.OnLoss == "refill" && len(t.Upsert) == 0:
-		refuse(at+"on_loss", "is refill, which is for tables with upsert: others could get rows a second time")
+		refuse(at+"on_loss", "can be refill only with upsert; other tables could get duplicate rows")
 	}
 	for name := range t.Columns.Each {
 		if _, twice := t.Upsert[name]; twice {
-			refuse(at+"columns."+name, "is a column of upsert already")
+			refuse(at+"columns."+name, "is already listed in upsert")
 		}
 	}
 	if _, known := t.Columns.Each[t.Version]; t.Version != "" && t.Columns.Members == "" && !known && !Grows(t.Version) {
-		refuse(at+"version", "is %.60q, which is none of the columns: add it there%s", t.Version, Nearest(t.Version, keys(t.Columns.Each)))
+		refuse(at+"version", "is %.60q, which is not listed in columns%s", t.Version, Nearest(t.Version, keys(t.Columns.Each)))
 	}
 	for kind, list := range t.Statements {
 		if len(list) == 0 {
@@ -267,11 +267,11 @@ func (h *HTTP) check(s *Subscription, refuse refuseFunc) {
 	checkURL(refuse, "to.http.url", h.URL, "http", "https")
 	for name := range h.Headers {
 		if !headerName.MatchString(name) {
-			refuse("to.http.headers."+name, "is no name of a header")
+			refuse("to.http.headers."+name, "is not a valid header name")
 		}
 	}
 	if h.Timeout == 0 {
-		refuse("to.http.timeout", "is 0: give a duration such as 30s")
+		refuse("to.http.timeout", "is 0; it must be a positive duration such as 30s")
 	}
 }
 
@@ -285,12 +285,12 @@ func (e *Entity) check(s *Subscription, refuse refuseFunc) {
 		checkTopic(refuse, "to.entity.kind", e.Kind)
 	}
 	if len(s.Types) == 0 && (s.Reads(e.Kind) || strings.Contains(e.Kind, "{")) {
-		refuse("types", "is missing: the subscription commands the kind that it reads, and would answer its own events for ever")
+		refuse("types", "is missing; the subscription sends commands to a kind that it reads, and would loop on its own events")
 	}
 }
 
 func (c *ChiefOfState) check(s *Subscription, refuse refuseFunc) {
 	if c != nil && !s.WithState {
-		refuse("with_state", "is missing: a read handler of Chief of State is given the state after each event")
+		refuse("with_state", "must be true for a Chief of State read handler")
 	}
 }

@@ -22,12 +22,12 @@ func (s *EventSchema) check(refuse refuseFunc) {
 	checkTopic(refuse, "topic", s.Topic)
 	switch {
 	case s.Type == "":
-		refuse("type", "is empty: name the type of the events")
+		refuse("type", "is empty; specify the event type")
 	case strings.HasPrefix(s.Type, ownTypes):
-		refuse("type", "begins with %s, which only the server's own events do", ownTypes)
+		refuse("type", "starts with %s, which is reserved for system events", ownTypes)
 	}
 	if len(s.Versions) == 0 {
-		refuse("versions", "is empty: say what events look like, for instance 0: {json: {type: object}}")
+		refuse("versions", "is empty; define at least one version, for example 0: {json: {type: object}}")
 	}
 	s.checkAliases(refuse)
 	first := s.Numbers()
@@ -35,12 +35,12 @@ func (s *EventSchema) check(refuse refuseFunc) {
 		field := join("versions", name)
 		if n, err := strconv.ParseUint(name, 10, 32); err != nil || strconv.FormatUint(n, 10) != name {
 			refuse(field,
-				"is no version: they are the numbers that events have as schema_version, 0 for those without one")
+				"is not a valid version; use the events' schema_version number, or 0 for events without one")
 		}
 		v := s.Versions[name]
 		v.check(field, refuse)
 		if v.Migrate != nil && len(first) > 0 && name == strconv.FormatUint(uint64(first[0]), 10) {
-			refuse(join(field, "migrate"), "has nothing to begin with: there is no version below %s", name)
+			refuse(join(field, "migrate"), "is not allowed on the lowest version, %s", name)
 		}
 	}
 }
@@ -50,11 +50,11 @@ func (s *EventSchema) checkAliases(refuse refuseFunc) {
 		field := "aliases[" + strconv.Itoa(i) + "]"
 		switch {
 		case name == "":
-			refuse(field, "is empty: name an older type of the events")
+			refuse(field, "is empty; specify a former name of the event type")
 		case strings.HasPrefix(name, ownTypes):
-			refuse(field, "begins with %s, which only the server's own events do", ownTypes)
+			refuse(field, "starts with %s, which is reserved for system events", ownTypes)
 		case name == s.Type, slices.Contains(s.Aliases[:i], name):
-			refuse(field, "names %.80q a second time", name)
+			refuse(field, "is a duplicate of %.80q", name)
 		}
 	}
 }
@@ -71,19 +71,19 @@ func (v *SchemaVersion) check(field string, refuse refuseFunc) {
 	}
 	switch {
 	case given == 0:
-		refuse(field, "has no form: give json, proto or descriptors")
+		refuse(field, "has no definition; set json, proto or descriptors")
 	case given > 1:
-		refuse(field, "has several forms: give one of json, proto and descriptors")
+		refuse(field, "has several definitions; set only one of json, proto and descriptors")
 	case len(v.JSON) == 0 && v.Message == "":
 		refuse(join(field, "message"),
-			"is missing: give the full name of the Protobuf message, such as shop.OrderPlaced")
+			"is missing; specify the fully qualified Protobuf message name, such as shop.OrderPlaced")
 	case len(v.JSON) > 0 && v.Message != "":
-		refuse(join(field, "message"), "belongs to proto or descriptors, and not to json")
+		refuse(join(field, "message"), "is supported only with proto or descriptors")
 	case len(v.Refs) > 0 && len(v.JSON) == 0:
-		refuse(join(field, "refs"), "belongs to json, and not to proto or descriptors")
+		refuse(join(field, "refs"), "is supported only with json")
 	}
 	if m := v.Migrate; m != nil && m.Data != "" && (len(m.Set) > 0 || len(m.Drop) > 0) {
-		refuse(join(field, "migrate"), "has data, which makes all anew, and set or drop: give one or the other")
+		refuse(join(field, "migrate"), "cannot combine data with set or drop")
 	}
 }
 
@@ -129,7 +129,7 @@ func (d *Declaration) With(body any) (*Declaration, error) {
 	}
 	if len(spec) > MostBytes {
 		return nil, Problems{d.Problem("",
-			"has %d bytes with the files that it names; it can have at most %d, which is a fixed limit", len(spec), MostBytes)}.Err()
+			"has %d bytes including referenced files; it can have at most %d, which is a fixed limit", len(spec), MostBytes)}.Err()
 	}
 	return &full, nil
 }

@@ -123,11 +123,11 @@ func (s *shape) String() string {
 	var forms []string
 	switch s.scalar {
 	case text:
-		forms = append(forms, "a text")
+		forms = append(forms, "a string")
 	case expression:
 		forms = append(forms, "an expression")
 	case integer:
-		forms = append(forms, "a whole number")
+		forms = append(forms, "an integer")
 	case boolean:
 		forms = append(forms, "true or false")
 	case duration:
@@ -135,7 +135,7 @@ func (s *shape) String() string {
 	case size:
 		forms = append(forms, "a size such as 512MiB or 10GiB")
 	case document:
-		forms = append(forms, "any value, or @ and the name of a file")
+		forms = append(forms, "any value, or @ followed by a file name")
 	}
 	if len(s.enum) > 0 {
 		forms = []string{strings.Join(s.enum, ", ")}

@@ -13,7 +13,7 @@ const (
 // CheckSize refuses an application that is too large.
 func (a *Application) CheckSize() error {
 	if n := len(a.Items); n > MostAtOnce {
-		return errs.New(errs.TooLarge, "there are %d declarations; at most %d can be declared at once, which is a fixed limit: do it in parts", n, MostAtOnce).
+		return errs.New(errs.TooLarge, "the request has %d resources; at most %d can be applied at once, which is a fixed limit; apply them in parts", n, MostAtOnce).
 			With("limit", "apply_resources")
 	}
 	size, places := 0, 0
@@ -26,11 +26,11 @@ func (a *Application) CheckSize() error {
 		}
 	}
 	if size > MostAtOnceBytes {
-		return errs.New(errs.TooLarge, "the declarations have %d bytes; at most %d can be declared at once, which is a fixed limit: do it in parts", size, MostAtOnceBytes).
+		return errs.New(errs.TooLarge, "the resources have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", size, MostAtOnceBytes).
 			With("limit", "apply_bytes")
 	}
 	if places > MostAtOnceBytes {
-		return errs.New(errs.TooLarge, "the places where the subscriptions begin take %d bytes; at most %d can be declared at once, which is a fixed limit: do it in parts", places, MostAtOnceBytes).
+		return errs.New(errs.TooLarge, "the starting positions of the subscriptions have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", places, MostAtOnceBytes).
 			With("limit", "apply_bytes")
 	}
 	return nil
@@ -44,7 +44,7 @@ func checkText(files []File) error {
 		indicators += countIndicators(f.Text)
 	}
 	if total > mostText {
-		return errs.New(errs.TooLarge, "the files have %d bytes, and may have %d together, which is a fixed limit: apply them in parts", total, mostText).
+		return errs.New(errs.TooLarge, "the files have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", total, mostText).
 			With("limit", "apply_text_bytes")
 	}
 	if indicators > maxIndicators {

@@ -31,11 +31,11 @@ func syntax(text []byte, err error) (line int, what string) {
 			continue
 		}
 		if advice := cmp.Or(slipIn(lines[at-1], what), steps(lines, at)); advice != "" {
-			return at, "is no YAML here (" + what + "): " + advice
+			return at, "invalid YAML (" + what + "): " + advice
 		}
 	}
-	return line, "is no YAML here, or a line before (" + what + `): a value with ": ", " #" or a quote in it, ` +
-		"or that begins with one of ! & * { [ % @, needs quotes around it"
+	return line, "invalid YAML on or before this line (" + what + `): quote values that contain ": ", " #" or a quote, ` +
+		"or that start with one of ! & * { [ % @"
 }
 
 func numbered(lines []string) (all []int) {
@@ -61,14 +61,14 @@ var slips = []struct {
 	only    string // a part of the parser's words
 	advice  string
 }{
-	{regexp.MustCompile("^\\s*(```|~~~)"), "", "leave out the line %s, which belongs to the page that this comes from"},
-	{regexp.MustCompile(`(\{\{)`), "", "%s begins a template that nobody has filled in"},
-	{regexp.MustCompile(`^(--|----+)\s*$`), "", "%s stands where declarations are parted by three dashes, ---"},
-	{regexp.MustCompile(`^ *\t`), "", "indent with spaces alone, not with tabs%.0s"},
-	{regexp.MustCompile(`^\s*(?:- )?([a-z_]+):[^\s/]`), "", "write a space after the colon of %s"},
-	{regexp.MustCompile(`: *("[^"]*\\[^"]*")`), "", "in double quotes a backslash begins a sign of its own: use single quotes for %s"},
-	{regexp.MustCompile(`^(\{|kind:)`), "document start", "put a line with --- between two declarations%.0s"},
-	{regexp.MustCompile(`: *(\*.*)`), "anchor", "a value that begins with * needs quotes around it: '%s'"},
+	{regexp.MustCompile("^\\s*(```|~~~)"), "", "remove the Markdown code fence %s"},
+	{regexp.MustCompile(`(\{\{)`), "", "%s starts an unexpanded template"},
+	{regexp.MustCompile(`^(--|----+)\s*$`), "", "%s is not a document separator; use exactly three dashes, ---"},
+	{regexp.MustCompile(`^ *\t`), "", "indent with spaces, not tabs%.0s"},
+	{regexp.MustCompile(`^\s*(?:- )?([a-z_]+):[^\s/]`), "", "add a space after the colon of %s"},
+	{regexp.MustCompile(`: *("[^"]*\\[^"]*")`), "", "a backslash starts an escape sequence in double quotes; use single quotes for %s"},
+	{regexp.MustCompile(`^(\{|kind:)`), "document start", "separate resources with a --- line%.0s"},
+	{regexp.MustCompile(`: *(\*.*)`), "anchor", "quote a value that starts with *: '%s'"},
 }
 
 // steps finds a line that is indented further than the one before it, which has a value already.
@@ -77,7 +77,7 @@ func steps(lines []string, at int) string {
 		return ""
 	}
 	if before, now := indent(lines[at-2]), indent(lines[at-1]); now != before {
-		return fmt.Sprintf("let it begin in the same column as line %d, or in that of a field further up", at-1)
+		return fmt.Sprintf("align it with line %d, or with an enclosing field", at-1)
 	}
 	return ""
 }

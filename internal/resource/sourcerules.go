@@ -103,7 +103,7 @@ func (s *Source) check(refuse refuseFunc) {
 		}
 	}
 	if systems != 1 {
-		refuse("", "a source has one system that it reads: give postgres, mysql, kafka or events")
+		refuse("", "a source must have exactly one of postgres, mysql, kafka and events")
 		return
 	}
 	s.checkTopicName(refuse)
@@ -132,9 +132,9 @@ func (s *Source) checkTopicName(refuse refuseFunc) {
 			continue
 		}
 		if len(known) == 0 {
-			refuse("topic", "has {%.40s}: what this source brings goes to one topic", found[1])
+			refuse("topic", "contains {%.40s}, but this source type does not support placeholders", found[1])
 		} else {
-			refuse("topic", "has {%.40s}; there is {%s}%s", found[1], strings.Join(known, "} and {"), Nearest(found[1], known))
+			refuse("topic", "contains unknown placeholder {%.40s}; use {%s}%s", found[1], strings.Join(known, "} or {"), Nearest(found[1], known))
 		}
 		return
 	}
@@ -163,6 +163,6 @@ func (e *EventsSource) check(s *Source, refuse refuseFunc) {
 		refuse(field, format, args...)
 	})
 	if e.Reads(s.Topic) {
-		refuse("events.topic", "has the topic that the events go to: it would be made of itself for ever")
+		refuse("events.topic", "includes the output topic, which would create an infinite loop")
 	}
 }

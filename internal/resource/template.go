@@ -30,7 +30,7 @@ func (t Template) Parts() (parts []Part, err error) {
 		}
 		end := closing(rest[i:])
 		if rest[i] == '}' || end < 0 {
-			return nil, errors.New("has a single brace: an expression stands in { and }, and a brace alone is written twice")
+			return nil, errors.New("has an unmatched brace; enclose expressions in { and }, and double a literal brace")
 		}
 		if plain != "" {
 			parts = append(parts, Part{Text: plain})

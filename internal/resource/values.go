@@ -41,7 +41,7 @@ func ParseDuration(text string) (Duration, error) {
 	if number, after, ok := strings.Cut(text, "d"); ok {
 		n, err := strconv.ParseUint(number, 10, 16)
 		if errors.Is(err, strconv.ErrRange) {
-			return 0, fmt.Errorf("is %.40q, which is too long: write %dd or less", text, math.MaxUint16)
+			return 0, fmt.Errorf("is %.40q; the maximum is %dd", text, math.MaxUint16)
 		}
 		if err != nil {
 			return 0, errDuration(text)
@@ -58,7 +58,7 @@ func ParseDuration(text string) (Duration, error) {
 }
 
 func errDuration(text string) error {
-	return fmt.Errorf("is %.40q, which is no duration: write %s", text, meantDuration(text))
+	return fmt.Errorf("is %.40q, which is not a valid duration; use %s", text, meantDuration(text))
 }
 
 // String is what ParseDuration reads, as short as it can be.
@@ -102,7 +102,7 @@ func ParseSize(text string) (Size, error) {
 			return Size(n << (10 * (len(sizeUnits) - i))), nil
 		}
 	}
-	return 0, fmt.Errorf("is %.40q, which is no size: write %s", text, meantSize(text))
+	return 0, fmt.Errorf("is %.40q, which is not a valid size; use %s", text, meantSize(text))
 }
 
 var sizeUnits = []string{"TiB", "GiB", "MiB", "KiB"}

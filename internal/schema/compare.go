@@ -38,7 +38,7 @@ type comparison struct {
 const maxCompareSteps = 20_000_000
 
 // tooComplexToCompare is reported in place of the differences if a comparison exceeds maxCompareSteps.
-var tooComplexToCompare = Change{Field: root, Was: "a schema", Now: "too complex to compare with it, so it may be incompatible"}
+var tooComplexToCompare = Change{Field: root, Was: "a schema", Now: "too complex to compare, so it may be incompatible"}
 
 // pairSteps is the cost of comparing a pair of subschemas. Its path stays in memory meanwhile, so each byte counts.
 func pairSteps(place string) int { return 50 + len(place) }
@@ -287,14 +287,14 @@ func (c *comparison) fields(place string, a, b map[string]any) {
 		}
 		text := describeField(c.was.follow(was[name]), requires(a, name))
 		if as := c.renamed(name, a, b); as != "" && !c.plain {
-			change := Change{Field: below(place, name), Was: text, Now: "gone; " + below(place, as) +
+			change := Change{Field: below(place, name), Was: text, Now: "removed; " + below(place, as) +
 				" is new and of the same type", Renamed: true}
 			if c.only(name, as, a, b) {
 				change.As = below(place, as)
 			}
 			c.changes = append(c.changes, change)
 		} else if closed && other == false {
-			c.add(below(place, name), text, "gone, and no other fields are allowed")
+			c.add(below(place, name), text, "removed, and additional fields are not allowed")
 		} else if closed {
 			c.schemas(below(place, name), was[name], other)
 		}

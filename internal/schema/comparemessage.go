@@ -126,7 +126,7 @@ func (c *messageComparison) messages(place string, was, now protoreflect.Message
 		case next != nil:
 			c.fields(at, f, next)
 		case !c.values && !now.ReservedRanges().Has(f.Number()):
-			c.add(at, kindOf(f), fmt.Sprintf("gone; write reserved %d; so that no other field takes its number",
+			c.add(at, kindOf(f), fmt.Sprintf("removed; add `reserved %d;` so that its number is not reused",
 				f.Number()))
 		}
 	}
@@ -155,7 +155,7 @@ func (c *messageComparison) fields(place string, was, now protoreflect.FieldDesc
 		for i := range was.Enum().Values().Len() {
 			v := was.Enum().Values().Get(i)
 			if now.Enum().Values().ByNumber(v.Number()) == nil && !now.Enum().ReservedRanges().Has(v.Number()) {
-				c.add(place, "has "+string(v.Name()), "has no value of number "+fmt.Sprint(v.Number()))
+				c.add(place, "has "+string(v.Name()), "has no value with number "+fmt.Sprint(v.Number()))
 			}
 		}
 	}

@@ -77,11 +77,11 @@ func misfit(place string, k jsonschema.ErrorKind) *Misfit {
 	case *kind.Required:
 		return &Misfit{Field: below(place, k.Missing[0]), Rule: "is missing"}
 	case *kind.Dependency:
-		return &Misfit{Field: below(place, k.Missing[0]), Rule: "is missing, and needed where there is " + k.Prop}
+		return &Misfit{Field: below(place, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
 	case *kind.DependentRequired:
-		return &Misfit{Field: below(place, k.Missing[0]), Rule: "is missing, and needed where there is " + k.Prop}
+		return &Misfit{Field: below(place, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
 	case *kind.AdditionalProperties:
-		return &Misfit{Field: below(place, slices.Min(k.Properties)), Rule: "is no field that the schema has"}
+		return &Misfit{Field: below(place, slices.Min(k.Properties)), Rule: "is not a field in the schema"}
 	}
 	return &Misfit{Field: place, Rule: rule(k)}
 }
@@ -90,7 +90,7 @@ func misfit(place string, k jsonschema.ErrorKind) *Misfit {
 func rule(k jsonschema.ErrorKind) string {
 	switch k := k.(type) {
 	case *kind.Type:
-		return "is " + article(k.Got) + ", and must be " + article(strings.Join(k.Want, " or "))
+		return "is " + article(k.Got) + ", but must be " + article(strings.Join(k.Want, " or "))
 	case *kind.FalseSchema:
 		return "is not allowed"
 	case *kind.Enum:
@@ -98,13 +98,13 @@ func rule(k jsonschema.ErrorKind) string {
 	case *kind.Const:
 		return "must be " + texts([]any{k.Want})
 	case *kind.Format:
-		return "is no valid " + k.Want
+		return "is not a valid " + k.Want
 	case *kind.Minimum:
 		return "must be at least " + number(k.Want)
 	case *kind.Maximum:
 		return "must be at most " + number(k.Want)
 	case *kind.ExclusiveMinimum:
-		return "must be more than " + number(k.Want)
+		return "must be greater than " + number(k.Want)
 	case *kind.ExclusiveMaximum:
 		return "must be less than " + number(k.Want)
 	case *kind.MultipleOf:
@@ -113,19 +113,19 @@ func rule(k jsonschema.ErrorKind) string {
 		return "must match the pattern " + k.Want
 	case *kind.OneOf:
 		if len(k.Subschemas) > 0 {
-			return "fits several forms, of which only one may fit"
+			return "matches more than one oneOf alternative"
 		}
-		return "fits none of the forms that it may have"
+		return "matches none of the allowed alternatives"
 	case *kind.AnyOf:
-		return "fits none of the forms that it may have"
+		return "matches none of the allowed alternatives"
 	case *kind.Not:
-		return "has a form that is ruled out"
+		return "matches a schema excluded by not"
 	case *kind.UniqueItems:
-		return "has an item twice"
+		return "has duplicate items"
 	case *kind.PropertyNames:
 		return "has a field whose name is not allowed"
 	}
-	return "breaks the rule " + sizes(k)
+	return "violates " + sizes(k)
 }
 
 // sizes are the rules about how much there is.
@@ -183,7 +183,7 @@ func texts(values []any) string {
 	}
 	text := strings.Join(all, ", ")
 	if len(text) > mostShown {
-		text = strings.ToValidUTF8(text[:mostShown], "") + fmt.Sprintf("… (%d in all)", len(values))
+		text = strings.ToValidUTF8(text[:mostShown], "") + fmt.Sprintf("… (%d total)", len(values))
 	}
 	return text
 }

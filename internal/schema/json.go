@@ -71,7 +71,7 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 		all.draft = draftOf(doc)
 		all.schema(place, doc)
 		if err := c.AddResource(addressOf(name), doc); err != nil {
-			return nil, []Misfit{{Field: place, Rule: "cannot be a name of a document"}}
+			return nil, []Misfit{{Field: place, Rule: "is not a valid document name"}}
 		}
 	}
 	if len(all.wrong) > 0 {
@@ -93,7 +93,9 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 type nowhere struct{}
 
 // Load reads nothing.
-func (nowhere) Load(string) (any, error) { return nil, errors.New("nothing is read from addresses") }
+func (nowhere) Load(string) (any, error) {
+	return nil, errors.New("loading schemas from URLs is not supported")
+}
 
 func addressOf(name string) string {
 	if name == itself {
@@ -104,12 +106,12 @@ func addressOf(name string) string {
 
 func document(place string, text []byte) (any, *Misfit) {
 	if i := longNumber(text); i >= 0 {
-		return nil, &Misfit{Field: place, Rule: fmt.Sprintf("has a number of over %d digits, or with such an exponent",
+		return nil, &Misfit{Field: place, Rule: fmt.Sprintf("contains a number whose length or exponent exceeds %d digits",
 			mostDigits)}
 	}
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
 	if err != nil {
-		return nil, &Misfit{Field: place, Rule: "is no JSON: " + err.Error()}
+		return nil, &Misfit{Field: place, Rule: "is not valid JSON: " + err.Error()}
 	}
 	return doc, nil
 }
@@ -118,7 +120,7 @@ func document(place string, text []byte) (any, *Misfit) {
 func (s *JSON) endless() *Misfit {
 	for _, v := range []any{nil, true, "", []any{}, map[string]any{}} {
 		if o, ok := s.graph.validate(v, 0, true); ok && o.cyclic {
-			return &Misfit{Rule: "refers to itself without a step into the data"}
+			return &Misfit{Rule: "has a reference cycle that does not descend into the data"}
 		}
 	}
 	return nil
@@ -144,19 +146,19 @@ func (r *reading) explain(err error) Misfit {
 		return Misfit{Field: placeAt(regex.URL), Rule: fmt.Sprintf("cannot use %.80q as a pattern", regex.Regex) + ofGo}
 	case errors.As(err, &load):
 		return Misfit{Field: r.placeOf(load.URL),
-			Rule: "refers to what is not here: the server reads no files and no addresses; `gesta apply` sends files that a reference names relative to the schema"}
+			Rule: "has an unresolved reference; the server does not load files or URLs, but `gesta apply` uploads files referenced by relative path"}
 	}
 	text := err.Error()
 	for _, ref := range r.refs {
 		if _, fragment, _ := strings.Cut(ref.to, "#"); fragment != "" && strings.Contains(text, fragment) {
-			return Misfit{Field: ref.place, Rule: "refers to a place that is not there"}
+			return Misfit{Field: ref.place, Rule: "refers to a location that does not exist"}
 		}
 	}
 	return Misfit{Rule: strings.ReplaceAll(text, base, "")}
 }
 
 // ofGo says which patterns there are.
-const ofGo = ": patterns are those of Go, without lookahead and back-references"
+const ofGo = ": patterns use Go (RE2) syntax, without lookahead or backreferences"
 
 // placeOf finds who refers to an address.
 func (r *reading) placeOf(address string) string {
@@ -200,12 +202,12 @@ func (s *JSON) ask(data []byte) *Misfit {
 	}
 	if i := longNumber(data); i >= 0 {
 		return &Misfit{Field: placeBehind(data[:i]),
-			Rule: fmt.Sprintf("is a number of over %d digits, or with such an exponent, which fits no schema",
+			Rule: fmt.Sprintf("is a number whose length or exponent exceeds %d digits, which is not supported",
 				mostDigits)}
 	}
 	v, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
 	if err != nil {
-		return &Misfit{Field: root, Rule: "is no JSON"}
+		return &Misfit{Field: root, Rule: "is not valid JSON"}
 	}
 	return s.graph.check(v, len(data))
 }

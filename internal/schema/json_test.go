@@ -29,19 +29,19 @@ func TestMisfitsNameFieldAndRule(t *testing.T) {
 	for data, want := range map[string]string{
 		`{"buyer": "ann", "total": 1.5, "items": [{"price": 2}], "at": "2026-01-01T00:00:00Z", "pay": null}`: "",
 		`{"total": 1}`:                                  "data.buyer is missing",
-		`{"buyer": 4111111111111111}`:                   "data.buyer is a number, and must be a string",
-		`{"buyer": "a", "totl": 1}`:                     "data.totl is no field that the schema has",
+		`{"buyer": 4111111111111111}`:                   "data.buyer is a number, but must be a string",
+		`{"buyer": "a", "totl": 1}`:                     "data.totl is not a field in the schema",
 		`{"buyer": "a", "total": -4111}`:                "data.total must be at least 0",
 		`{"buyer": "a", "state": "4111"}`:               `data.state must be one of "open", "paid"`,
-		`{"buyer": "a", "at": "blah"}`:                  "data.at is no valid date-time",
+		`{"buyer": "a", "at": "blah"}`:                  "data.at is not a valid date-time",
 		`{"buyer": "a", "mail": "4111"}`:                "data.mail must match the pattern ^[^@]+@[^@]+$",
-		`{"buyer": "a", "items": [{}, {"price": "x"}]}`: "data.items[1].price is a string, and must be an integer",
-		`{"buyer": "a", "pay": {"card": 4111}}`:         "data.pay.card is a number, and must be a string",
-		`{"buyer": "a", "pay": 4111}`:                   "data.pay fits none of the forms that it may have",
-		`{"buyer": "4111111111111111111111111111"}`:     "data.buyer breaks the rule maxLength: 20",
-		`[]`:   "data is an array, and must be an object",
-		`{"a`:  "data is no JSON",
-		`null`: "data is null, and must be an object",
+		`{"buyer": "a", "items": [{}, {"price": "x"}]}`: "data.items[1].price is a string, but must be an integer",
+		`{"buyer": "a", "pay": {"card": 4111}}`:         "data.pay.card is a number, but must be a string",
+		`{"buyer": "a", "pay": 4111}`:                   "data.pay matches none of the allowed alternatives",
+		`{"buyer": "4111111111111111111111111111"}`:     "data.buyer violates maxLength: 20",
+		`[]`:   "data is an array, but must be an object",
+		`{"a`:  "data is not valid JSON",
+		`null`: "data is null, but must be an object",
 	} {
 		got := ""
 		if m := s.Check([]byte(data)); m != nil {
@@ -59,8 +59,8 @@ func TestMisfitsNameFieldAndRule(t *testing.T) {
 func TestJSONIsCheckedAsFilesHaveIt(t *testing.T) {
 	s := parsed(t, `{"type": "object", "properties": {"a": {"type": "integer"}}}`)
 	for data, want := range map[string]string{
-		"\ufeff{\"a\": 1}\r\n": "", "\xff\xfe{\x00}\x00": "", "\ufeff{\"a\": \"1\"}": "data.a is a string, and must be an integer",
-		"{\"b\": \"\xe4\"}": "data is no JSON", "": "data is no JSON",
+		"\ufeff{\"a\": 1}\r\n": "", "\xff\xfe{\x00}\x00": "", "\ufeff{\"a\": \"1\"}": "data.a is a string, but must be an integer",
+		"{\"b\": \"\xe4\"}": "data is not valid JSON", "": "data is not valid JSON",
 	} {
 		if got := s.Check([]byte(data)); got == nil && want != "" || got != nil && got.Error() != want {
 			t.Errorf("%q: %v, want %q", data, got, want)
@@ -99,20 +99,20 @@ func TestLongNumbersFitNothing(t *testing.T) {
 
 func TestWhatWouldCheckNothingIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"requried": ["a"]}`:                                     "requried is no keyword of JSON Schema; one of your own begins with x-",
-		`{"properties": {"a": {"min": 1}}}`:                       "properties.a.min is no keyword of JSON Schema; one of your own begins with x-",
+		`{"requried": ["a"]}`:                                     "requried is not a JSON Schema keyword; prefix custom keywords with x-",
+		`{"properties": {"a": {"min": 1}}}`:                       "properties.a.min is not a JSON Schema keyword; prefix custom keywords with x-",
 		`{"properties": {"a": {"type": "nmber"}}}`:                "properties.a.type must be one of",
 		`{"properties": {"a": {"format": "datetime"}}}`:           "properties.a.format is \"datetime\", which is not known",
-		`{"properties": {"a": {"$ref": "file:///etc/passwd"}}}`:   "properties.a.$ref refers to what is not here",
-		`{"properties": {"a": {"$ref": "http://127.0.0.1:1/a"}}}`: "properties.a.$ref refers to what is not here",
-		`{"properties": {"a": {"$ref": "#/$defs/b"}}}`:            "properties.a.$ref refers to a place that is not there",
-		`{"properties": {"a": {"pattern": "a(?=b)"}}}`:            "properties.a.pattern cannot be used as a pattern: patterns are those of Go, without lookahead",
-		`{"then": {"type": "string"}}`:                            "then stands without if",
-		`{"items": {}, "additionalItems": false}`:                 "additionalItems is no keyword of the draft",
-		`{"$ref": "#"}`: "refers to itself",
-		`{"properties": {"n": {"minimum": 1e10000000}}}`: "has a number of over 400 digits",
-		`{"$schema": "http://json-schema.org/draft-07/schema#", "$ref": "#/definitions/a", "type": "object", "definitions": {"a": {}}}`: "type stands beside $ref",
-		`{"a": `: "is no JSON",
+		`{"properties": {"a": {"$ref": "file:///etc/passwd"}}}`:   "properties.a.$ref has an unresolved reference",
+		`{"properties": {"a": {"$ref": "http://127.0.0.1:1/a"}}}`: "properties.a.$ref has an unresolved reference",
+		`{"properties": {"a": {"$ref": "#/$defs/b"}}}`:            "properties.a.$ref refers to a location that does not exist",
+		`{"properties": {"a": {"pattern": "a(?=b)"}}}`:            "properties.a.pattern cannot be used as a pattern: patterns use Go (RE2) syntax, without lookahead",
+		`{"then": {"type": "string"}}`:                            "then has no effect without if",
+		`{"items": {}, "additionalItems": false}`:                 "additionalItems is not a keyword in this draft",
+		`{"$ref": "#"}`: "has a reference cycle",
+		`{"properties": {"n": {"minimum": 1e10000000}}}`: "contains a number whose length or exponent exceeds 400 digits",
+		`{"$schema": "http://json-schema.org/draft-07/schema#", "$ref": "#/definitions/a", "type": "object", "definitions": {"a": {}}}`: "type is ignored next to $ref",
+		`{"a": `: "is not valid JSON",
 	} {
 		s, wrong := ParseJSON([]byte(text), nil)
 		if len(wrong) == 0 || s != nil || !strings.Contains(wrong[0].Error(), want) {

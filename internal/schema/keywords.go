@@ -94,9 +94,9 @@ func (r *reading) schema(place string, v any) {
 		switch at := below(place, name); {
 		case strings.HasPrefix(name, "x-"):
 		case !known:
-			r.refuse(at, "is no keyword of JSON Schema; one of your own begins with x-").Known = slices.Sorted(maps.Keys(keywords))
+			r.refuse(at, "is not a JSON Schema keyword; prefix custom keywords with x-").Known = slices.Sorted(maps.Keys(keywords))
 		case !k.in(r.draft):
-			r.refuse(at, "is no keyword of the draft that $schema names, or of 2020-12 without one, and would check nothing")
+			r.refuse(at, "is not a keyword in this draft ($schema, default 2020-12) and would have no effect")
 		default:
 			r.below(at, k.has, object[name])
 		}
@@ -112,12 +112,12 @@ func (r *reading) ineffective(place string, object map[string]any) {
 	if _, conditional := object["if"]; !conditional {
 		for _, name := range []string{"then", "else"} {
 			if _, there := object[name]; there {
-				r.refuse(below(place, name), "stands without if, and would check nothing")
+				r.refuse(below(place, name), "has no effect without if")
 			}
 		}
 	}
 	if format, is := object["format"].(string); is && !slices.Contains(r.formats, format) {
-		r.refuse(below(place, "format"), "is %.60q, which is not known, and would check nothing",
+		r.refuse(below(place, "format"), "is %.60q, which is an unknown format and would have no effect",
 			format).Known = r.formats
 	}
 	if _, refers := object["$ref"]; !refers || r.draft >= 2019 {
@@ -125,7 +125,7 @@ func (r *reading) ineffective(place string, object map[string]any) {
 	}
 	for name := range object {
 		if !slices.Contains(aside, name) && !strings.HasPrefix(name, "x-") {
-			r.refuse(below(place, name), "stands beside $ref, where this draft passes it over: put both into allOf")
+			r.refuse(below(place, name), "is ignored next to $ref in this draft; put both in allOf")
 		}
 	}
 }

@@ -135,7 +135,7 @@ func (m *Message) validate(data []byte) *Misfit {
 	return nil
 }
 
-var errCut = &Misfit{Rule: "is no Protobuf message: it ends within a field"}
+var errCut = &Misfit{Rule: "is not a valid Protobuf message: a field is truncated"}
 
 // Unknown gives the fields of such a message that it does not know, as they stand in its bytes.
 func (m *Message) Unknown(data []byte) (fields []byte) {
@@ -154,7 +154,7 @@ func (m *Message) Unknown(data []byte) (fields []byte) {
 
 func (l *layout) check(b []byte, deep int) *Misfit {
 	if deep == 0 {
-		return &Misfit{Rule: fmt.Sprintf("has over %d messages in each other", deepestMessage)}
+		return &Misfit{Rule: fmt.Sprintf("has more than %d levels of nested messages", deepestMessage)}
 	}
 	for len(b) > 0 {
 		number, wire, n := protowire.ConsumeTag(b)
@@ -185,7 +185,7 @@ func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte,
 		value, _ = protowire.ConsumeBytes(value)
 		return s.pack(value)
 	case wire != s.wire:
-		return &Misfit{Rule: fmt.Sprintf("has the number %d, under which the schema has another type", number)}
+		return &Misfit{Rule: fmt.Sprintf("(field number %d) has a wire type that does not match the schema", number)}
 	case wire == protowire.StartGroupType:
 		value, _ = protowire.ConsumeGroup(number, value)
 		return s.in.check(value, deep-1)
@@ -197,7 +197,7 @@ func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte,
 		return s.in.check(value, deep-1)
 	}
 	if s.text && !utf8.Valid(value) {
-		return &Misfit{Rule: "is no valid UTF-8"}
+		return &Misfit{Rule: "is not valid UTF-8"}
 	}
 	return nil
 }
@@ -207,7 +207,7 @@ func (s *slot) pack(b []byte) *Misfit {
 	for len(b) > 0 {
 		n := protowire.ConsumeFieldValue(1, s.wire, b)
 		if n < 0 {
-			return &Misfit{Rule: "ends within a number"}
+			return &Misfit{Rule: "has a truncated packed value"}
 		}
 		b = b[n:]
 	}
@@ -219,7 +219,7 @@ func (s *slot) pack(b []byte) *Misfit {
 func (s *Set) Only(name string) ([]byte, error) {
 	m, ok := s.message(name)
 	if !ok {
-		return nil, fmt.Errorf("has no message %.80q; there are %s", name, strings.Join(s.messages(), ", "))
+		return nil, fmt.Errorf("has no message %.80q; available messages: %s", name, strings.Join(s.messages(), ", "))
 	}
 	return describe(m.Descriptor().ParentFile())
 }

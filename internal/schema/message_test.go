@@ -65,12 +65,12 @@ func TestMessageMisfits(t *testing.T) {
 		return protowire.AppendString(protowire.AppendTag(nil, number, protowire.BytesType), value)
 	}
 	for want, data := range map[string][]byte{
-		"data.weight has the number 7, under which the schema has another type":       text(7, "4111"),
-		"data.buyer is no valid UTF-8":                                                text(1, "\xff"),
-		"data.total.amount has the number 1, under which the schema has another type": text(2, string(text(1, "4111"))),
-		"data.counts ends within a number":                                            text(3, "\x80"),
-		"data.within.buyer is no valid UTF-8":                                         text(6, string(text(1, "\xff"))),
-		"data is no Protobuf message: it ends within a field":                         data[:len(data)-1],
+		"data.weight (field number 7) has a wire type that does not match the schema":       text(7, "4111"),
+		"data.buyer is not valid UTF-8":                                                     text(1, "\xff"),
+		"data.total.amount (field number 1) has a wire type that does not match the schema": text(2, string(text(1, "4111"))),
+		"data.counts has a truncated packed value":                                          text(3, "\x80"),
+		"data.within.buyer is not valid UTF-8":                                              text(6, string(text(1, "\xff"))),
+		"data is not a valid Protobuf message: a field is truncated":                        data[:len(data)-1],
 	} {
 		if got := m.Check(data); got == nil || got.Error() != want {
 			t.Errorf("got %v, want %s", got, want)

@@ -101,9 +101,9 @@ func (m *Message) FromJSON(text []byte) (data []byte, wrong *Misfit) {
 	case errs.Internal:
 		return nil, &Misfit{Field: root, Rule: "cannot be converted: " + e.Message, Panic: err}
 	}
-	wrong = &Misfit{Field: e.Details["field"], Rule: "has a value that " + m.name + " cannot have there"}
+	wrong = &Misfit{Field: e.Details["field"], Rule: "has a value that is invalid for " + m.name + ""}
 	if strings.Contains(e.Message, "unknown field") { // the library's words also quote values, and are not shown
-		wrong.Rule = "is no field of " + m.name
+		wrong.Rule = "is not a field of " + m.name
 		wrong.Known = m.Fields()
 	}
 	return nil, wrong

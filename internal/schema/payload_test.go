@@ -56,8 +56,8 @@ func TestAMessageAsJSON(t *testing.T) {
 func TestJSONThatIsNoMessage(t *testing.T) {
 	m := paidMessage(t)
 	for text, want := range map[string]string{
-		`{"buyr": "4111"}`:                 "data.buyr is no field of shop.Paid",
-		`{"buyer": "a", "cents": "4111x"}`: "data.cents has a value that shop.Paid cannot have there",
+		`{"buyr": "4111"}`:                 "data.buyr is not a field of shop.Paid",
+		`{"buyer": "a", "cents": "4111x"}`: "data.cents has a value that is invalid for shop.Paid",
 	} {
 		_, wrong := m.FromJSON([]byte(text))
 		if wrong == nil || wrong.Field+" "+wrong.Rule != want || strings.Contains(wrong.Rule, "4111") {

@@ -95,7 +95,7 @@ func (s *Set) add(f *descriptorpb.FileDescriptorProto, all map[string]*descripto
 		return nil
 	}
 	if depth > deepest {
-		return errs.New(errs.Invalid, "has files that import each other, %q among them", f.GetName())
+		return errs.New(errs.Invalid, "has an import cycle involving %q", f.GetName())
 	}
 	for _, name := range f.GetDependency() {
 		if d := all[name]; d != nil {
@@ -109,7 +109,7 @@ func (s *Set) add(f *descriptorpb.FileDescriptorProto, all map[string]*descripto
 		err = s.files.RegisterFile(made)
 	}
 	if err != nil {
-		return errs.New(errs.Invalid, "has a file %q that cannot be read: %w; describe it with all files that it imports", f.GetName(), err)
+		return errs.New(errs.Invalid, "contains an invalid file %q: %w; include all of its imports", f.GetName(), err)
 	}
 	return nil
 }
@@ -215,7 +215,7 @@ var named = regexp.MustCompile(`field "?([\w.]+)"?`)
 // notParsed says what of a message was wrong.
 func notParsed(name string, err error) error {
 	text := strings.TrimLeft(strings.TrimPrefix(err.Error(), "proto:"), " \u00a0")
-	e := errs.New(errs.Invalid, "the data is no %s: %s", name, text)
+	e := errs.New(errs.Invalid, "the data is not a valid %s: %s", name, text)
 	if field := named.FindStringSubmatch(text); field != nil {
 		return e.With("field", "data."+field[1])
 	}

@@ -79,6 +79,6 @@ func (b *Book) contract(name string) (*Contract, error) {
 			return c, nil
 		}
 	}
-	return nil, errs.New(errs.NotFound, "no schema %.80q is declared: see `gesta get schema`", name).With("field",
+	return nil, errs.New(errs.NotFound, "schema %.80q not found; see `gesta get schema`", name).With("field",
 		"name")
 }

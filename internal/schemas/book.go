@@ -117,7 +117,7 @@ func (b *Book) edit(was *edition) *edition {
 			if c == nil || c.change != r.Version().Change || c.Name != r.Name {
 				var err error
 				if c, err = of(r); err != nil {
-					b.logger.Error("a schema cannot be used by this version, and is passed over: upgrade the node",
+					b.logger.Error("ignoring a schema that this version does not support; upgrade the node",
 						"schema", r.Name, "error", err)
 					continue
 				}
@@ -204,7 +204,7 @@ func formOf(v *resource.SchemaVersion) (Form, []schema.Misfit) {
 	}
 	text, err := base64.StdEncoding.DecodeString(v.Descriptors)
 	if err != nil {
-		return nil, wrong("descriptors", errs.New(errs.Invalid, "are not in base64: give @ and the name of the file"))
+		return nil, wrong("descriptors", errs.New(errs.Invalid, "is not valid base64; use @ followed by the file name"))
 	}
 	set, err := schema.Parse(text)
 	if err != nil {
@@ -261,7 +261,7 @@ func (b *Book) atLeast(change uint64) (*edition, error) {
 	defer cancel()
 	if err := b.store.Refresh(ctx); err != nil {
 		return nil, errs.New(errs.NoLeader,
-			"this node does not have the schemas yet that hold in the shard; nothing was written: try again (%w)", err)
+			"this node has not loaded the shard's current schemas yet; nothing was written: retry (%w)", err)
 	}
 	return b.current(), nil
 }

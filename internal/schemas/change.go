@@ -68,8 +68,8 @@ func (e *Edit) refuseGap(from, next, was uint32, example string) error {
 	if v, _ := e.Was.Spec.Version(was); next == was {
 		text, _ = json.Marshal(v.Migrate)
 	}
-	return errs.New(errs.Invalid, "schema %s: version %d has no migrate, and older events would stay at version %d, such as %s\n"+
-		"  add to it migrate: %s\nwith --force it changes all the same, and readers meet both versions", e.Now.Name, next, from,
+	return errs.New(errs.Invalid, "schema %s: version %d has no migrate, so older events would stay at version %d, for example %s\n"+
+		"  add migrate: %s\npass --force to apply anyway; readers then receive both versions", e.Now.Name, next, from,
 		example, text).With("schema", e.Now.Name).With("field", join(placeOf(next), "migrate"))
 }
 
@@ -83,7 +83,7 @@ func (e *Edit) changes(version uint32) []schema.Change {
 	was, now := e.Was.versions[version], e.Now.versions[version]
 	if now == nil {
 		return []schema.Change{{Field: "the version", Was: "declared",
-			Now: "gone, and events that have it could no longer be read by it"}}
+			Now: "removed, so its events would have no schema"}}
 	}
 	full := e.Now.Spec.Compatibility == resource.Full
 	switch was := was.(type) {
@@ -129,7 +129,7 @@ func (e *Edit) events(ctx context.Context, log Events, version uint32, changes *
 		_, contentType, data := eventwire.ViewPayload(v.Event)
 		if m := misfit(now, string(contentType), data); m != nil && misfit(was, string(contentType), data) == nil {
 			*changes = append(*changes, schema.Change{Field: m.Field, Was: "anything",
-				Now: "another type, and there are events in which it " + m.Rule})
+				Now: "a different type, and in existing events it " + m.Rule})
 			example = placeIn(e.Was, v)
 		}
 	}
@@ -143,9 +143,9 @@ func (e *Edit) events(ctx context.Context, log Events, version uint32, changes *
 
 // refuse says which field, before and now, and how to go on.
 func (e *Edit) refuse(version uint32, changes []schema.Change, example string) error {
-	lines := []string{fmt.Sprintf("schema %s: version %d would no longer take what it took", e.Now.Name, version)}
+	lines := []string{fmt.Sprintf("schema %s: the change to version %d is not backward compatible", e.Now.Name, version)}
 	if example != "" {
-		lines[0] += ", and there are events of it, such as " + example
+		lines[0] += ", and events of this version exist, for example " + example
 	}
 	for i, c := range changes {
 		if i == mostNoted {
@@ -157,10 +157,10 @@ func (e *Edit) refuse(version uint32, changes []schema.Change, example string) e
 	lines = append(lines, e.advice(version, changes)...)
 	for _, c := range changes {
 		if readers := e.Readers(c.Field); len(readers) > 0 {
-			lines = append(lines, "these read "+c.Field+": "+strings.Join(readers, ", "))
+			lines = append(lines, "resources that use "+c.Field+": "+strings.Join(readers, ", "))
 		}
 	}
-	lines = append(lines, "with --force it changes all the same, and events that do not fit stay as they are")
+	lines = append(lines, "pass --force to apply anyway; stored events that violate the schema are not changed")
 	return errs.New(errs.Invalid, "%s", strings.Join(lines, "\n")).With("schema", e.Now.Name).With("field",
 		changes[0].Field)
 }
@@ -174,11 +174,11 @@ func (e *Edit) advice(version uint32, changes []schema.Change) []string {
 	was, _ := e.Was.Spec.Version(version)
 	old, err := json.Marshal(was)
 	if err != nil || len(old) > mostPasted {
-		old = []byte("as `gesta get schema " + e.Was.Name + "` shows it")
+		old = []byte("as shown by `gesta get schema " + e.Was.Name + "`")
 	}
 	written, there := e.Written[name]
 	if !there {
-		return []string{"keep it as it was:", "  " + name + ": " + string(old)}
+		return []string{"keep the existing version:", "  " + name + ": " + string(old)}
 	}
 	next := max(slices.Max(e.Was.Versions()), slices.Max(e.Now.Versions())) + 1
 	var more []string
@@ -187,10 +187,10 @@ func (e *Edit) advice(version uint32, changes []schema.Change) []string {
 	}
 	text, err := json.Marshal(written)
 	if err != nil || len(text) > mostPasted {
-		text = []byte("the new text")
+		text = []byte("the new definition")
 	}
 	return append([]string{
-		"keep it as it was, and give the new form a version of its own, which those send as schema_version who append it:",
+		"keep the existing version and add a new one, which writers send as schema_version:",
 		"  " + name + ": " + string(old), fmt.Sprintf("  %d: %s", next, text),
 	}, more...)
 }
@@ -206,7 +206,7 @@ func renames(changes []schema.Change) (m *resource.Migration, more []string) {
 		from, to := inData(c.Field), inData(c.As)
 		names, err := namesIn(from)
 		if _, wrong := namesIn(to); err != nil || wrong != nil {
-			more = []string{"where a field has a new name, add for instance migrate: {set: {NEW: data.OLD}, drop: [OLD]}"}
+			more = []string{"for a renamed field, add a migration such as migrate: {set: {NEW: data.OLD}, drop: [OLD]}"}
 			continue
 		}
 		m.Set[to], m.Drop = pathTo(names), append(m.Drop, from)

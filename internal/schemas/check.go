@@ -79,7 +79,7 @@ func (t *topic) fault(name string, p *event.Prepared) *Fault {
 			return nil
 		}
 		f := &Fault{Topic: name, Type: string(p.Type), Enforced: true}
-		f.Misfit = schema.Misfit{Field: "type", Rule: fmt.Sprintf("is %.80q, which no schema of topic %s describes",
+		f.Misfit = schema.Misfit{Field: "type", Rule: fmt.Sprintf("is %.80q, which has no schema in topic %s",
 			p.Type, name)}
 		f.Known = slices.Sorted(maps.Keys(t.types))
 		return f
@@ -106,7 +106,7 @@ func (c *Contract) misfit(version uint32, contentType string, data []byte) *sche
 	}
 	form := c.versions[version]
 	if form == nil {
-		return &schema.Misfit{Field: "schema_version", Rule: fmt.Sprintf("is %d, and the schema has %s", version,
+		return &schema.Misfit{Field: "schema_version", Rule: fmt.Sprintf("is %d, but the schema defines only %s", version,
 			numbers(c.Versions()))}
 	}
 	return misfit(form, contentType, data)
@@ -120,7 +120,7 @@ func (c *Contract) other(than uint32, contentType string, data []byte) string {
 	versions := c.Versions()
 	for _, number := range slices.Backward(versions[max(len(versions)-maxTried, 0):]) {
 		if number != than && misfit(c.versions[number], contentType, data) == nil {
-			return fmt.Sprintf("; it fits version %d: send schema_version %[1]d", number)
+			return fmt.Sprintf("; the data matches version %d: send schema_version %[1]d", number)
 		}
 	}
 	return ""

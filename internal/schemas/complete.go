@@ -33,7 +33,7 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 		v := c.version("versions."+name, full.Versions[name])
 		full.Versions[name] = v
 		if size += sizeOf(v); size > resource.MostBytes {
-			c.refuse("", "has more than %d bytes with the files that it names, which is a fixed limit; "+
+			c.refuse("", "has more than %d bytes including referenced files, which is a fixed limit; "+
 				"remove descriptions or old versions", resource.MostBytes)
 			break
 		}
@@ -100,7 +100,7 @@ func (c *completion) file(field, name string) ([]byte, bool) {
 	text, ok := c.sent[path.Join(c.dir, name)]
 	if !ok {
 		c.refuse(field,
-			"names the file %.200q, which did not come with the declaration: `gesta apply` sends it, and by other ways its text stands here", name)
+			"refers to the file %.200q, which was not uploaded; use `gesta apply`, or put its content inline", name)
 	}
 	return text, ok
 }
@@ -126,7 +126,7 @@ func (c *completion) json(field, name string, v *resource.SchemaVersion) {
 	}
 	var err error
 	if v.JSON, err = canonical(text); err != nil {
-		c.refuse(field, "names %s, which cannot be read as JSON: %s", name, err)
+		c.refuse(field, "refers to %s, which is not valid JSON: %s", name, err)
 		return
 	}
 	v.Refs = maps.Clone(v.Refs)
@@ -144,7 +144,7 @@ func (c *completion) refs(at, as string, doc resource.Document, v *resource.Sche
 		}
 		other, err := canonical(text)
 		if err != nil {
-			c.refuse("", "refers to %s, which cannot be read as JSON: %s", file, err)
+			c.refuse("", "refers to %s, which is not valid JSON: %s", file, err)
 			continue
 		}
 		if v.Refs == nil {
@@ -206,7 +206,7 @@ func (c *completion) descriptors(field string, v *resource.SchemaVersion) {
 			return
 		}
 	} else if err != nil {
-		c.refuse(field, "are not in base64: give @ and the name of the file")
+		c.refuse(field, "is not valid base64; use @ followed by the file name")
 		return
 	}
 	c.keep(field, set, v)

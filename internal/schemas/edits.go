@@ -25,7 +25,7 @@ type edit struct {
 type edits []*edit
 
 // errTwice refuses a field with two edits.
-var errTwice = errors.New("is named twice, or lies in a field that is named too")
+var errTwice = errors.New("is listed twice, or is nested in another listed field")
 
 // at gives room for the edit of a place, which no other may hold or lie in.
 func (all *edits) at(names []string) (*edit, error) {
@@ -137,7 +137,7 @@ func (e *edit) inside(value []byte, s *filter.Scope) ([]byte, error) {
 	case object == nil:
 		return value, nil
 	case value[0] != 'n':
-		return nil, errs.New(errs.Invalid, "%.80s is no object, and cannot get fields", e.name)
+		return nil, errs.New(errs.Invalid, "cannot set fields on %.80s: it is not an object", e.name)
 	}
 	return object, nil
 }
@@ -169,14 +169,14 @@ func namesIn(place string) (names []string, err error) {
 			}
 		}
 		if names = append(names, name); name == "" {
-			return nil, errors.New("has an empty name in it")
+			return nil, errors.New("contains an empty field name")
 		}
 		if after == "" {
 			return names, nil
 		}
 		rest = strings.TrimPrefix(after, ".")
 		if rest == "" || strings.HasPrefix(after, ".[") {
-			return nil, errors.New(`is no place of a field: write for instance address.city or address["a.b"]`)
+			return nil, errors.New(`is not a valid field path, such as address.city or address["a.b"]`)
 		}
 	}
 }
@@ -184,10 +184,10 @@ func namesIn(place string) (names []string, err error) {
 func quotedName(text string) (name, after string, err error) {
 	quoted, err := strconv.QuotedPrefix(text[1:])
 	if err != nil || !strings.HasPrefix(text[1+len(quoted):], "]") {
-		return "", "", errors.New("goes into a list: set the whole list, for instance items: data.items.map(i, i.sku)")
+		return "", "", errors.New("indexes into a list; set the whole list instead, for example items: data.items.map(i, i.sku)")
 	}
 	if name, err = strconv.Unquote(quoted); err != nil {
-		return "", "", fmt.Errorf("has a name that cannot be read: %w", err)
+		return "", "", fmt.Errorf("has an invalid quoted name: %w", err)
 	}
 	return name, text[len(quoted)+2:], nil
 }

@@ -87,7 +87,7 @@ func (c *Contract) misfitLater(version uint32, v *eventwire.View) *schema.Misfit
 				strings.TrimPrefix(err.Error(), placeOf(version)+".migrate: ")}
 		}
 		if m := misfit(c.versions[version], e.ContentType, e.Data); m != nil {
-			return &schema.Misfit{Field: m.Field, Known: m.Known, Rule: fmt.Sprintf("%s, once migrated to version %d", m.Rule,
+			return &schema.Misfit{Field: m.Field, Known: m.Known, Rule: fmt.Sprintf("%s after migration to version %d", m.Rule,
 				version)}
 		}
 	}
@@ -175,9 +175,9 @@ func (f *Findings) Notes(c *Contract) []string {
 		if f.Events == 0 {
 			return nil
 		}
-		return []string{fmt.Sprintf("all events that were tried (%d) fit", f.Events)}
+		return []string{fmt.Sprintf("all sampled events (%d) match the schema", f.Events)}
 	}
-	notes := []string{fmt.Sprintf("of %d events that were tried, %d do not fit; `gesta schemas check %s` asks all",
+	notes := []string{fmt.Sprintf("of %d sampled events, %d violate the schema; check all events with `gesta schemas check %s`",
 		f.Events, f.Unfit, c.Name)}
 	for i, one := range f.Sorted() {
 		if i == mostNoted {
@@ -200,7 +200,7 @@ func (c *Contract) Costs() (notes []string) {
 			if len(slow) > mostNoted {
 				more = fmt.Sprintf(" and %d more", len(slow)-mostNoted)
 			}
-			notes = append(notes, fmt.Sprintf("version %d: to check an event takes some twenty times as long for %s%s", version,
+			notes = append(notes, fmt.Sprintf("version %d: validation is about 20 times slower because of %s%s", version,
 				strings.Join(slow[:min(len(slow), mostNoted)], ", "), more))
 		}
 	}
@@ -209,6 +209,6 @@ func (c *Contract) Costs() (notes []string) {
 
 func (f *Finding) note(c *Contract) string {
 	what := strings.TrimSpace(f.Field + " " + f.Rule)
-	return fmt.Sprintf("version %d: %s (%d, such as %s/%s revision %d)", f.Version, what, f.Count, c.Spec.Topic, f.Key,
+	return fmt.Sprintf("version %d: %s (%d, for example %s/%s revision %d)", f.Version, what, f.Count, c.Spec.Topic, f.Key,
 		f.Revision)
 }

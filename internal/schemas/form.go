@@ -23,15 +23,15 @@ func validate(f Form, contentType string, data []byte) *schema.Misfit {
 	switch _, text := f.(asJSON); {
 	case contentType == "":
 	case text && !jsondata.IsType(contentType):
-		return &schema.Misfit{Field: "content_type", Rule: "is not that of JSON, which the schema describes"}
+		return &schema.Misfit{Field: "content_type", Rule: "must be a JSON media type, because the schema is a JSON Schema"}
 	case !text && isObject(contentType, data):
 		if _, wrong := f.(asMessage).FromJSON(data); wrong != nil {
 			return wrong
 		}
-		return &schema.Misfit{Field: "data", Rule: "is JSON, and the schema describes a Protobuf message: write its bytes as " +
-			"application/protobuf, or describe the type by a JSON Schema"}
+		return &schema.Misfit{Field: "data", Rule: "is JSON, but the schema describes a Protobuf message; send it as " +
+			"application/protobuf, or use a JSON Schema for this type"}
 	case !text && !isProtobuf(contentType):
-		return &schema.Misfit{Field: "content_type", Rule: "is not application/protobuf, which the schema describes"}
+		return &schema.Misfit{Field: "content_type", Rule: "must be application/protobuf, because the schema describes a Protobuf message"}
 	}
 	return f.Check(data)
 }

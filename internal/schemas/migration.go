@@ -75,19 +75,19 @@ func (m *migration) apply(s *filter.Scope) (doc []byte, err error) {
 	switch {
 	case m.data != nil:
 		if r, err = m.data.Of(s); err == nil && r.Kind == filter.None {
-			err = errs.New(errs.Invalid, "data: the expression has no value, since a field is missing")
+			err = errs.New(errs.Invalid, "data: the expression reads a field that the event does not have")
 		}
 		doc = r.AppendJSON(nil)
 	case len(m.edits) == 0:
 		return s.Payload().AppendJSON(nil), nil
 	default:
 		if r = s.Payload(); !r.IsObject() {
-			return nil, errs.New(errs.Invalid, "the data are no JSON object, of which fields could be set or dropped")
+			return nil, errs.New(errs.Invalid, "cannot set or drop fields: the data is not a JSON object")
 		}
 		doc, err = m.edits.apply([]byte(r.Text), s)
 	}
 	if err == nil && len(doc) > mostMigrated {
-		err = errs.New(errs.TooLarge, "the data would have %d bytes; %d is a fixed limit", len(doc), mostMigrated)
+		err = errs.New(errs.TooLarge, "the migrated data would have %d bytes; the fixed limit is %d", len(doc), mostMigrated)
 	}
 	return doc, err
 }

@@ -49,7 +49,7 @@ func TestJSONThatIsNoMessageIsRefused(t *testing.T) {
 	c := commit(t, "orders", "Paid", `{"buyr": "4111"}`)
 	b.Encode(c)
 	checked, err := b.Check(c, 0)
-	const want = "streams[0].events[0].data.buyr is no field of shop.Paid; did you mean buyer? (schema paid, version 0)"
+	const want = "streams[0].events[0].data.buyr is not a field of shop.Paid; did you mean buyer? (schema paid, version 0)"
 	if err != nil || errs.CodeOf(checked.Refusal) != errs.Invalid || checked.Refusal.Error() != want {
 		t.Errorf("%v, %v; want %s", checked.Refusal, err, want)
 	}
@@ -59,8 +59,8 @@ func TestJSONThatIsNoMessageIsRefused(t *testing.T) {
 func TestJSONOfHandlers(t *testing.T) {
 	b, _ := newBook(t, paid)
 	checked, err := b.Check(commit(t, "orders", "Paid", `{"buyer": "Ann"}`), 0)
-	const want = "streams[0].events[0].data is JSON, and the schema describes a Protobuf message: write its bytes as application/protobuf, " +
-		"or describe the type by a JSON Schema (schema paid, version 0)"
+	const want = "streams[0].events[0].data is JSON, but the schema describes a Protobuf message; send it as application/protobuf, " +
+		"or use a JSON Schema for this type (schema paid, version 0)"
 	if err != nil || errs.CodeOf(checked.Refusal) != errs.Invalid || checked.Refusal.Error() != want {
 		t.Errorf("%v, %v; want %s", checked.Refusal, err, want)
 	}

@@ -98,7 +98,7 @@ func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) err
 	if f, is := c.versions[from].(asMessage); is && !jsondata.IsType(e.ContentType) {
 		doc, ok := f.JSON(e.Data, true)
 		if !ok {
-			return errs.New(errs.Invalid, "the data are no such Protobuf message as version %d has", from)
+			return errs.New(errs.Invalid, "the data is not a valid Protobuf message for version %d", from)
 		}
 		s.SetData(doc)
 		unknown = f.Unknown(e.Data)
@@ -129,7 +129,7 @@ func (c *Contract) encode(e *eventwire.Event, doc, unknown []byte) error {
 	if f, is := c.versions[e.SchemaVersion].(asMessage); is {
 		data, wrong := f.FromJSON(doc)
 		if wrong != nil {
-			return errs.New(wrong.Code(), "what its migrations make is no such Protobuf message as version %d has: %w",
+			return errs.New(wrong.Code(), "the migration result is not a valid Protobuf message for version %d: %w",
 				e.SchemaVersion, wrong)
 		}
 		e.Data, e.ContentType = append(unknown, data...), typeProtobuf
@@ -148,19 +148,19 @@ func isMessage(f Form) bool {
 
 // withoutValues gives the text of an expression's failure without what the library says, which quotes values.
 func withoutValues(err error) string {
-	const fails = "the expression fails"
+	const fails = "expression evaluation failed"
 	before, after, cut := strings.Cut(err.Error(), fails)
 	switch {
 	case !cut:
 		return before
-	case strings.Contains(after, "is of another type"):
-		return before + fails + ": a value is of another type than it needs"
+	case strings.Contains(after, "type mismatch"):
+		return before + fails + ": type mismatch"
 	}
 	return before + fails
 }
 
 // failure says which event cannot be migrated.
 func (c *Contract) failure(v *eventwire.View, to uint32, err error) error {
-	return errs.New(errs.CodeOf(err), "schema %s cannot give the event %s/%s revision %d the form of version %d: %w", c.Name,
+	return errs.New(errs.CodeOf(err), "schema %s cannot migrate event %s/%s revision %d to version %d: %w", c.Name,
 		v.Topic, v.Key, v.Revision, to, err).With("schema", c.Name)
 }

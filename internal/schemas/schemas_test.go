@@ -156,7 +156,7 @@ func TestRequiredSchemas(t *testing.T) {
 		1)+"---\nkind: topic\nname: orders\nschemas: required\n")
 	for typ, want := range map[string]string{
 		"Placed": "", "gesta.refused": "",
-		"Plcaed": `streams[0].events[0].type is "Plcaed", which no schema of topic orders describes; did you mean Placed?`,
+		"Plcaed": `streams[0].events[0].type is "Plcaed", which has no schema in topic orders; did you mean Placed?`,
 	} {
 		checked, err := b.Check(commit(t, "orders", typ, `{"buyer": "a"}`), 0)
 		if got := ""; err != nil || checked.Refusal != nil && checked.Refusal.Error() != want ||

@@ -110,7 +110,7 @@ func (s *Server) ListSchemas(ctx context.Context, q *gestav1.ListSchemasRequest)
 		}
 	}
 	if q.GetName() != "" && len(list.GetSchemas()) == 0 {
-		return nil, errs.New(errs.NotFound, "no schema %.80q is declared: see `gesta get schema`",
+		return nil, errs.New(errs.NotFound, "schema %.80q not found; see `gesta get schema`",
 			q.GetName()).With("field", "name")
 	}
 	for _, c := range counted {

@@ -19,16 +19,16 @@ func (i *issuer) judge(s *shown, now time.Time) (*Proof, error) {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch {
 	case string(s.Issuer) != i.spec.Issuer:
-		return nil, refuse("issuer", "the token says that it is of %q (iss), and issuer %s is declared as %q: one of them must change, letter by letter", s.Issuer, i.name, i.spec.Issuer)
+		return nil, refuse("issuer", "the token's iss claim is %q, but issuer %s is configured as %q; they must match exactly", s.Issuer, i.name, i.spec.Issuer)
 	case !i.isFor(s):
-		return nil, refuse("audience", "the token is made for %q (aud), and issuer %s is declared with the audiences %q: ask for a token for one of them, or add it there",
+		return nil, refuse("audience", "the token's audience (aud) is %q, but issuer %s accepts only %q; request a token for one of these, or add the audience to the issuer",
 			[]string(s.Audience), i.name, i.spec.Audiences)
 	case s.Expires == nil:
-		return nil, refuse("malformed", "the token never ends: it has no exp, which issuer %s must write into its tokens", i.name)
+		return nil, refuse("malformed", "the token has no exp claim; issuer %s must set an expiration time", i.name)
 	case !now.Before(s.Expires.Add(room)):
-		return nil, refuse("expired", "the token ended at %s, and it is %s: get a new one, and go on where you were", at(s.Expires.Time), at(now))
+		return nil, refuse("expired", "the token expired at %s (now %s); get a new token and resume", at(s.Expires.Time), at(now))
 	case s.Since != nil && now.Add(room).Before(s.Since.Time):
-		return nil, refuse("early", "the token counts from %s on (nbf), and it is %s here: one of the clocks is wrong", at(s.Since.Time), at(now))
+		return nil, refuse("early", "the token is not valid before %s (nbf; now %s); check the clocks of the issuer and this node", at(s.Since.Time), at(now))
 	}
 	p := &Proof{Issuer: i.name, ID: i.id, Until: s.Expires.Add(room)}
 	err := i.person(s.claims, p)
@@ -47,19 +47,19 @@ const mostName = 512
 func (i *issuer) person(claims []byte, p *Proof) error {
 	claims, unverified, err := proved(claims)
 	if err != nil {
-		return refuse("malformed", "the token's claims cannot be read")
+		return refuse("malformed", "cannot parse the token's claims")
 	}
 	scope := filter.Claims(claims)
 	user, err := i.user.Of(scope)
 	switch {
 	case err != nil:
-		return refuse("user", "issuer %s: what user says (%s) fails for this token: %s", i.name, i.user, errs.As(err).Message)
+		return refuse("user", "issuer %s: the user expression (%s) failed for this token: %s", i.name, i.user, errs.As(err).Message)
 	case unverified && user.Text == "" && strings.Contains(i.user.String(), "email"):
-		return refuse("user", "issuer %s names users by %s, and the token has no email_verified: true beside email: have the address verified, or use another claim", i.name, i.user)
+		return refuse("user", "issuer %s identifies users by %s, but the token does not have email_verified: true; verify the address or use another claim", i.name, i.user)
 	case user.Kind != filter.Text && user.Kind != filter.Number || user.Text == "":
-		return refuse("user", "issuer %s names users by %s, which the token does not have: have the issuer write it into its tokens, or declare another user", i.name, i.user)
+		return refuse("user", "issuer %s identifies users by %s, which is missing from the token; configure the provider to include it, or change the user expression", i.name, i.user)
 	case !isName(user.Text):
-		return refuse("user", "issuer %s: what %s gives is no name: it has over %d bytes, or signs that are not printed", i.name, i.user, mostName)
+		return refuse("user", "issuer %s: %s is not a valid user name: it exceeds %d bytes or contains non-printable characters", i.name, i.user, mostName)
 	}
 	p.Subject = "user:" + i.name + "/" + user.Text
 	return i.inGroups(claims, scope, p)
@@ -71,11 +71,11 @@ func (i *issuer) inGroups(claims []byte, scope *filter.Scope, p *Proof) error {
 		return nil
 	}
 	if strings.Contains(i.groups.String(), "groups") && leftOut(claims) {
-		return refuse("groups", "%s is in too many groups, so that the issuer has left their list out of the token: give rules to app roles (groups: claims.roles), or have the issuer name only the groups that are assigned to this application", p.Subject)
+		return refuse("groups", "the provider omitted the groups claim because %s is in too many groups; use app roles (groups: claims.roles), or configure the provider to include only groups assigned to this application", p.Subject)
 	}
 	groups, err := i.groups.Of(scope)
 	if err != nil {
-		return refuse("groups", "issuer %s: what groups says (%s) fails for this token: %s", i.name, i.groups, errs.As(err).Message)
+		return refuse("groups", "issuer %s: the groups expression (%s) failed for this token: %s", i.name, i.groups, errs.As(err).Message)
 	}
 	all := []filter.Result{groups}
 	switch {
@@ -89,7 +89,7 @@ func (i *issuer) inGroups(claims []byte, scope *filter.Scope, p *Proof) error {
 	}
 	for _, g := range all {
 		if g.Kind != filter.Text && g.Kind != filter.Number || !isName(g.Text) {
-			return refuse("groups", "issuer %s: what %s gives for this token is no list of names", i.name, i.groups)
+			return refuse("groups", "issuer %s: %s does not evaluate to a list of names for this token", i.name, i.groups)
 		}
 		p.Groups = append(p.Groups, "group:"+i.name+"/"+g.Text)
 	}

@@ -53,7 +53,7 @@ func openWay(spec *resource.Issuer) (*way, error) {
 	}
 	var err error
 	if w.home, err = url.Parse(at); err != nil {
-		return nil, errs.New(errs.Invalid, "the address of its keys cannot be read")
+		return nil, errs.New(errs.Invalid, "invalid URL for the issuer's keys")
 	}
 	trust := &tls.Config{MinVersion: tls.VersionTLS12}
 	if spec.Keys.CA != "" {
@@ -62,7 +62,7 @@ func openWay(spec *resource.Issuer) (*way, error) {
 			return nil, err
 		}
 		if trust.RootCAs = x509.NewCertPool(); !trust.RootCAs.AppendCertsFromPEM(text) {
-			return nil, errs.New(errs.Unavailable, "keys.ca: there is no certificate in %s", spec.Keys.CA)
+			return nil, errs.New(errs.Unavailable, "keys.ca: no certificate found in %s", spec.Keys.CA)
 		}
 	}
 	if w.token, err = readToken(spec.Keys.TokenFile); err != nil {
@@ -91,7 +91,7 @@ func readToken(name string) (string, error) {
 		return r == '-' || r == '_' || r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z'
 	}
 	if len(parts) != 3 || !strings.HasPrefix(token, "ey") || strings.ContainsFunc(strings.Join(parts, ""), func(r rune) bool { return !letters(r) }) {
-		return "", errs.New(errs.Unavailable, "keys.token_file: there is no JSON Web Token in %s", name)
+		return "", errs.New(errs.Unavailable, "keys.token_file: %s does not contain a JSON Web Token", name)
 	}
 	return token, nil
 }
@@ -99,17 +99,17 @@ func readToken(name string) (string, error) {
 func readFile(field, name string) ([]byte, error) {
 	info, err := os.Stat(name)
 	if err == nil && !info.Mode().IsRegular() {
-		err = errors.New("it is no file")
+		err = errors.New("not a regular file")
 	}
 	var text []byte
 	if err == nil && info.Size() > mostAnswer {
-		err = errors.New("it is too large")
+		err = errors.New("file is too large")
 	}
 	if err == nil {
 		text, err = os.ReadFile(name)
 	}
 	if err != nil {
-		return nil, errs.New(errs.Unavailable, "%s cannot be read: %w", field, err)
+		return nil, errs.New(errs.Unavailable, "cannot read %s: %w", field, err)
 	}
 	return text, nil
 }
@@ -126,14 +126,14 @@ func (w *way) discover(ctx context.Context, name string) (string, error) {
 		Keys   string `json:"jwks_uri"`
 	}
 	if err := json.Unmarshal(text, &about); err != nil || about.Issuer == "" {
-		return "", errs.New(errs.Unavailable, "%s is no description of an OpenID Connect provider: give the place of its keys (keys.url)", at)
+		return "", errs.New(errs.Unavailable, "%s is not an OpenID Connect discovery document; set keys.url to the JWKS URL", at)
 	}
 	if about.Issuer != name {
-		return "", errs.New(errs.Invalid, "it calls itself %q, and its tokens name it so: write issuer: %[1]s", about.Issuer)
+		return "", errs.New(errs.Invalid, "the provider identifies itself as %q; set issuer: %[1]s", about.Issuer)
 	}
 	keys, err := url.Parse(about.Keys)
 	if err != nil || keys.Host == "" || keys.User != nil || keys.Scheme != "https" && keys.Scheme != w.home.Scheme {
-		return "", errs.New(errs.Unavailable, "%s names no place of keys that can be used: give it yourself (keys.url)", at)
+		return "", errs.New(errs.Unavailable, "%s has no usable jwks_uri; set keys.url to the JWKS URL", at)
 	}
 	return about.Keys, nil
 }
@@ -142,7 +142,7 @@ func (w *way) discover(ctx context.Context, name string) (string, error) {
 func (w *way) get(ctx context.Context, at string) ([]byte, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
 	if err != nil {
-		return nil, errs.New(errs.Unavailable, "the address %s cannot be used", at)
+		return nil, errs.New(errs.Unavailable, "invalid URL %s", at)
 	}
 	q.Header.Set("Accept", "application/json")
 	if w.token != "" && q.URL.Scheme == w.home.Scheme && q.URL.Host == w.home.Host {
@@ -150,23 +150,23 @@ func (w *way) get(ctx context.Context, at string) ([]byte, error) {
 	}
 	a, err := w.client.Do(q)
 	if err != nil {
-		return nil, errs.New(errs.Unavailable, "it does not answer: %w", err)
+		return nil, errs.New(errs.Unavailable, "cannot reach the provider: %w", err)
 	}
 	defer a.Body.Close()
 	switch {
 	case a.StatusCode >= 300 && a.StatusCode < 400:
-		return nil, errs.New(errs.Unavailable, "%s leads elsewhere (%s): give the place itself (keys.url)", at, a.Header.Get("Location"))
+		return nil, errs.New(errs.Unavailable, "%s redirects to %s; set keys.url to the final JWKS URL", at, a.Header.Get("Location"))
 	case a.StatusCode == http.StatusUnauthorized || a.StatusCode == http.StatusForbidden:
-		return nil, errs.New(errs.Unavailable, "%s answers %s: it may want a token (keys.token_file)", at, a.Status)
+		return nil, errs.New(errs.Unavailable, "%s returned %s; it may require a token (keys.token_file)", at, a.Status)
 	case a.StatusCode != http.StatusOK:
-		return nil, errs.New(errs.Unavailable, "%s answers %s", at, a.Status)
+		return nil, errs.New(errs.Unavailable, "%s returned %s", at, a.Status)
 	}
 	text, err := io.ReadAll(io.LimitReader(a.Body, mostAnswer+1))
 	if err == nil && len(text) > mostAnswer {
-		err = fmt.Errorf("it has more than %d bytes", mostAnswer)
+		err = fmt.Errorf("response exceeds %d bytes", mostAnswer)
 	}
 	if err != nil {
-		return nil, errs.New(errs.Unavailable, "%s cannot be read: %w", at, err)
+		return nil, errs.New(errs.Unavailable, "cannot read %s: %w", at, err)
 	}
 	return text, nil
 }

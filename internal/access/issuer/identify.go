@@ -11,11 +11,11 @@ import (
 // was judged; it is no secret. The error is that of Find, or unauthenticated for what is no such token.
 func (s *Issuers) Identify(ctx context.Context, t access.Token, wait bool) (who *access.Identity, id string, err error) {
 	if !Is(t) || len(s.declared()) == 0 {
-		return nil, "", errs.New(errs.Unauthenticated, "the token is none of this cluster, since those begin with gesta_, and of no issuer that is declared in it").With("reason", "unknown_token")
+		return nil, "", errs.New(errs.Unauthenticated, "unrecognized token: it is neither a Gesta token (prefix gesta_) nor a JWT from a configured issuer").With("reason", "unknown_token")
 	}
 	p, err := s.Find(ctx, t, wait)
 	if err != nil {
 		return nil, "", err
 	}
-	return &access.Identity{Subject: p.Subject, Groups: p.Groups, By: "a token of the issuer " + p.Issuer, TokenID: p.ID, Until: p.Until}, p.ID + " " + p.Token, nil
+	return &access.Identity{Subject: p.Subject, Groups: p.Groups, By: "a token from issuer " + p.Issuer, TokenID: p.ID, Until: p.Until}, p.ID + " " + p.Token, nil
 }

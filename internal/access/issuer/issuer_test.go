@@ -29,17 +29,17 @@ func TestWhatTokensProve(t *testing.T) {
 	}{
 		"one audience":            {"", with{}, "user:corp/u1"},
 		"several audiences":       {"", with{"aud": []string{"other", "gesta"}}, "user:corp/u1"},
-		"another audience":        {"", with{"aud": "other"}, `made for ["other"] (aud), and issuer corp is declared with the audiences ["gesta"]`},
+		"another audience":        {"", with{"aud": "other"}, `(aud) is ["other"], but issuer corp accepts only ["gesta"]`},
 		"a part of the audience":  {"", with{"aud": "gest"}, "(aud)"},
 		"no audience":             {"", with{"aud": nil}, "(aud)"},
-		"no sub":                  {"", with{"sub": nil}, "issuer corp names users by claims.sub, which the token does not have"},
+		"no sub":                  {"", with{"sub": nil}, "issuer corp identifies users by claims.sub, which is missing from the token"},
 		"an empty sub":            {"", with{"sub": ""}, "claims.sub"},
-		"a sub of two lines":      {"", with{"sub": "a\nb"}, "is no name"},
+		"a sub of two lines":      {"", with{"sub": "a\nb"}, "is not a valid user name"},
 		"a number for a name":     {"user: claims.uid", with{"uid": 17}, "user:corp/17"},
 		"groups":                  {"groups: claims.groups", with{"groups": []string{"admins", "b"}}, "user:corp/u1 group:corp/admins group:corp/b"},
 		"one group as a text":     {"groups: claims.groups", with{"groups": "admins"}, "user:corp/u1 group:corp/admins"},
 		"no groups":               {"groups: claims.groups", with{}, "user:corp/u1"},
-		"groups that are none":    {"groups: claims.groups", with{"groups": map[string]int{"a": 1}}, "no list of names"},
+		"groups that are none":    {"groups: claims.groups", with{"groups": map[string]int{"a": 1}}, "a list of names"},
 		"groups nobody asked for": {"", with{"groups": []string{"admins"}}, "user:corp/u1"},
 		"roles of a client": {`groups: claims.resource_access["my.app"].roles`, with{"resource_access": with{"my.app": with{"roles": []string{"r"}}}},
 			"user:corp/u1 group:corp/r"},
@@ -52,12 +52,12 @@ func TestWhatTokensProve(t *testing.T) {
 		"too many groups, but roles": {"groups: claims.roles", with{"hasgroups": true, "roles": []string{"r"}}, "user:corp/u1 group:corp/r"},
 		"used before it was made":    {"", with{"iat": start.Add(time.Hour).Unix()}, "user:corp/u1"},
 		"begins in a moment":         {"", with{"nbf": start.Add(50 * time.Second).Unix()}, "user:corp/u1"},
-		"begins later":               {"", with{"nbf": start.Add(2 * time.Minute).Unix()}, "counts from 2026-03-01T12:02:00Z on (nbf), and it is 2026-03-01T12:00:00Z"},
+		"begins later":               {"", with{"nbf": start.Add(2 * time.Minute).Unix()}, "not valid before 2026-03-01T12:02:00Z (nbf; now 2026-03-01T12:00:00Z"},
 		"ended a moment ago":         {"", with{"exp": start.Add(-50 * time.Second).Unix()}, "user:corp/u1"},
 		"ended":                      {"", with{"exp": start.Add(-time.Minute).Unix()}, "ended at 2026-03-01T11:59:00Z, and it is 2026-03-01T12:00:00Z"},
 		"never ends":                 {"", with{"exp": nil}, "has no exp"},
 		"of another name": {"", with{"iss": strings.TrimSuffix(p.name, "/")},
-			fmt.Sprintf("is of %q (iss), and issuer corp is declared as %q", strings.TrimSuffix(p.name, "/"), p.name)},
+			fmt.Sprintf("iss claim is %q, but issuer corp is configured as %q", strings.TrimSuffix(p.name, "/"), p.name)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b.Set([]resource.Resource{declared(t, "corp", of(p, c.spec))})
@@ -291,7 +291,7 @@ func TestTry(t *testing.T) {
 		t.Error(err)
 	}
 	slashless := strings.TrimSuffix(p.name, "/")
-	if err := try("issuer: " + slashless + "\naudiences: [a]"); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "write issuer: "+p.name) {
+	if err := try("issuer: " + slashless + "\naudiences: [a]"); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "set issuer: "+p.name) {
 		t.Error(err)
 	}
 	if err := try("issuer: accounts.example.com\naudiences: [a]\nkeys: {url: '" + p.URL + "/keys'}"); err != nil {

@@ -91,7 +91,7 @@ func (s *Issuers) replace(declared []resource.Resource) (gone []string) {
 		}
 		one, err := s.open(r)
 		if err != nil { // of a newer version
-			s.Logger.Warn("an issuer cannot be used by this version", "issuer", r.Name, "error", err)
+			s.Logger.Warn("ignoring an issuer that this version does not support", "issuer", r.Name, "error", err)
 			continue
 		}
 		one.due()
@@ -137,10 +137,10 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 		},
 		notify: func(err error) {
 			if err == nil {
-				s.Logger.Info("the keys of an issuer can be fetched again", "issuer", i.name)
+				s.Logger.Info("fetching issuer keys succeeded again", "issuer", i.name)
 				return
 			}
-			s.Logger.Warn("the keys of an issuer cannot be fetched; those that are there hold for a day", "issuer", i.name, "error", err)
+			s.Logger.Warn("failed to fetch issuer keys; cached keys remain valid for one day", "issuer", i.name, "error", err)
 		},
 	}
 	i.recall(s.Load(i.name))
@@ -204,10 +204,10 @@ func Try(ctx context.Context, spec *resource.Issuer) (notes []string, err error)
 		return nil, errs.New(errs.Unavailable, "%w", err)
 	}
 	if from := cmp.Or(spec.Keys.URL, spec.Issuer); unsafe(from) {
-		notes = append(notes, "its keys come in plain text from "+from+": whoever can change them on their way can be anybody; use https")
+		notes = append(notes, "keys are fetched without TLS from "+from+", so an attacker on the network could impersonate any user; use https")
 	}
 	if passed > 0 {
-		notes = append(notes, fmt.Sprintf("%d of its keys are for something else, or of a sort that is not understood, and are passed over", passed))
+		notes = append(notes, fmt.Sprintf("skipped %d keys that are not signing keys or have an unsupported type", passed))
 	}
 	return notes, nil
 }
@@ -255,7 +255,7 @@ func (s *Issuers) signer(ctx context.Context, t *shown, wait bool) (*issuer, err
 			return i, nil
 		}
 	}
-	return nil, refuse("issuer", "the token is of %.200q (iss), which is no issuer that is declared in this cluster", t.Issuer)
+	return nil, refuse("issuer", "the token's issuer (iss) %.200q is not configured in this cluster", t.Issuer)
 }
 
 // named finds the issuer that a token names. Several declarations may be of the same one, for other audiences.
@@ -285,7 +285,7 @@ func (i *issuer) signed(ctx context.Context, t *shown, wait bool) error {
 	if signed {
 		return nil
 	}
-	wrong := refuse("signature", "the token is not signed as it says: no key of %.200q (iss) fits", t.Issuer)
+	wrong := refuse("signature", "invalid token signature: no key of issuer %.200q matches", t.Issuer)
 	if named && t.key != "" {
 		return wrong
 	}
@@ -299,11 +299,11 @@ func (i *issuer) signed(ctx context.Context, t *shown, wait bool) error {
 	case signed:
 		return nil
 	case keys == nil:
-		return errs.New(errs.Unavailable, "the keys of %.200q (iss) cannot be fetched now, so that its tokens cannot be judged; the node's log says why", t.Issuer)
+		return errs.New(errs.Unavailable, "cannot validate the token: the keys of issuer %.200q are unavailable; see the node's log", t.Issuer)
 	case named:
 		return wrong
 	case asked && i.problem() == "":
-		return refuse("signature", "the token names the key %.80q, which %.200q (iss) does not have", t.key, t.Issuer)
+		return refuse("signature", "the token is signed with key %.80q, which issuer %.200q does not have", t.key, t.Issuer)
 	}
-	return errs.New(errs.Unavailable, "the token names the key %.80q, which is not known yet; keys are asked for once a minute: try again", t.key)
+	return errs.New(errs.Unavailable, "the token is signed with unknown key %.80q; keys are refreshed at most once a minute, retry later", t.key)
 }

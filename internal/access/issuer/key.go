@@ -31,7 +31,7 @@ func readKeys(set []byte) (all []key, passed int, err error) {
 		Keys []json.RawMessage `json:"keys"`
 	}
 	if err := json.Unmarshal(set, &doc); err != nil {
-		return nil, 0, fmt.Errorf("what is there is no JSON Web Key Set: %w", err)
+		return nil, 0, fmt.Errorf("invalid JSON Web Key Set: %w", err)
 	}
 	for _, one := range doc.Keys {
 		k, err := readKey(one)
@@ -42,7 +42,7 @@ func readKeys(set []byte) (all []key, passed int, err error) {
 		all = append(all, k)
 	}
 	if len(all) == 0 {
-		return nil, passed, fmt.Errorf("there is no key that signatures can be checked by (%d of other sorts)", passed)
+		return nil, passed, fmt.Errorf("no usable signing key found (%d keys skipped)", passed)
 	}
 	return all, passed, nil
 }
@@ -58,7 +58,7 @@ type webKey struct {
 	N, E, X, Y string
 }
 
-var errSort = errors.New("the key is of a sort that is not understood")
+var errSort = errors.New("unsupported key type")
 
 func readKey(text []byte) (k key, err error) {
 	var w webKey

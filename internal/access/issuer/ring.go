@@ -76,7 +76,7 @@ func (r *ring) more(ctx context.Context, wait bool) (fetched bool, err error) {
 	case <-running:
 		return true, nil
 	case <-ctx.Done():
-		return false, errs.New(errs.Unavailable, "the keys of the token's issuer are being fetched: try again")
+		return false, errs.New(errs.Unavailable, "the keys of the token's issuer are being fetched; retry")
 	}
 }
 
@@ -137,7 +137,7 @@ func (r *ring) problem() string {
 	case r.err == nil:
 		return ""
 	case r.holding() == nil:
-		return "has no keys, so that none of its tokens can be judged: " + r.err.Error()
+		return "has no keys, so its tokens cannot be validated: " + r.err.Error()
 	}
-	return "gives no keys; those of " + r.fetched.UTC().Format(time.RFC3339) + " hold for a day: " + r.err.Error()
+	return "failed to provide keys; the keys fetched at " + r.fetched.UTC().Format(time.RFC3339) + " remain valid for one day: " + r.err.Error()
 }

@@ -79,7 +79,7 @@ func Is(t access.Token) bool {
 // read takes a token apart.
 func read(t access.Token) (*shown, error) {
 	if len(t) > mostBytes {
-		return nil, refuse("malformed", "the token has %d bytes, and none has more than %d: have the issuer leave out claims that nobody needs", len(t), mostBytes)
+		return nil, refuse("malformed", "the token has %d bytes, which exceeds the maximum of %d; configure the issuer to omit unneeded claims", len(t), mostBytes)
 	}
 	parts := strings.Split(string(t), ".")
 	var header struct {
@@ -100,11 +100,11 @@ func read(t access.Token) (*shown, error) {
 	}
 	switch {
 	case err != nil:
-		return nil, refuse("malformed", "the token cannot be read: it must be a JSON Web Token, as the issuer gave it")
+		return nil, refuse("malformed", "malformed token: expected an unmodified JSON Web Token")
 	case header.Critical != nil:
-		return nil, refuse("malformed", "the token's header has crit, of which nothing is understood here")
+		return nil, refuse("malformed", "the token has a crit header, which is not supported")
 	case !slices.Contains(algorithms, header.Algorithm):
-		return nil, refuse("algorithm", "the token is signed by %.40q, and what counts is one of %s", header.Algorithm, strings.Join(algorithms, ", "))
+		return nil, refuse("algorithm", "unsupported token signing algorithm %.40q; supported algorithms are %s", header.Algorithm, strings.Join(algorithms, ", "))
 	}
 	s.key, s.algorithm = string(header.Key), header.Algorithm
 	return s, nil

@@ -44,7 +44,7 @@ func (o *origin) Check(ctx context.Context) ([]string, error) {
 			return nil, err
 		}
 		if err != nil && ctx.Err() == nil {
-			t.unread = append(t.unread, fmt.Sprintf("the events of shard %d could not be tried: %s", shard, err))
+			t.unread = append(t.unread, fmt.Sprintf("cannot sample the events of shard %d: %s", shard, err))
 		}
 	}
 	return append(t.notes(), t.unread...), nil
@@ -111,16 +111,16 @@ func (t *trial) notes() []string {
 	if t.read == 0 {
 		return nil
 	}
-	all := []string{fmt.Sprintf("tried on the newest events (%d), it makes %d", t.read, t.made)}
+	all := []string{fmt.Sprintf("tested on the latest events (%d): produces %d", t.read, t.made)}
 	if t.example != "" {
 		all[0] += ", such as " + t.example
 	}
 	if f := &t.refused; f.events > 0 {
-		all = append(all, fmt.Sprintf("events of which nothing can be made (%d) leave one of type %s, such as %s", f.events, refused, f.why))
+		all = append(all, fmt.Sprintf("events that fail the mapping (%d) produce an event of type %s, for example %s", f.events, refused, f.why))
 	}
 	if f := &t.unanswered; f.events > 0 {
 		all = append(all, fmt.Sprintf(
-			"events without a field that where or split reads (%d) are left out, such as %s", f.events, f.why))
+			"events that lack a field used by where or split (%d) are skipped, for example %s", f.events, f.why))
 	}
 	return all
 }

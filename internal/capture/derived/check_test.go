@@ -31,10 +31,10 @@ func TestCheckTriesTheNewestEvents(t *testing.T) {
 	log.append(1, placed("3", `{}`))
 	log.append(1, placed("4", `{"items": [{"sku": "ü", "price": 80, "n": "`+strings.Repeat("ü", mostShown)+`"}]}`))
 	want := []string{
-		`tried on the newest events (4), it makes 3, such as made/ü ItemOrdered {"order":"4","n":"` + strings.Repeat("ü", 41) + `…`,
-		`events of which nothing can be made (1) leave one of type gesta.refused, ` +
-			`such as OrderPlaced at offset 1: events.split: the expression gives no list`,
-		`events without a field that where or split reads (1) are left out, such as OrderPlaced at offset 2: ` +
+		`tested on the latest events (4): produces 3, such as made/ü ItemOrdered {"order":"4","n":"` + strings.Repeat("ü", 41) + `…`,
+		`events that fail the mapping (1) produce an event of type gesta.refused, ` +
+			`for example OrderPlaced at offset 1: events.split: the expression must return a list`,
+		`events that lack a field used by where or split (1) are skipped, for example OrderPlaced at offset 2: ` +
 			`events.split: the expression reads a field that the event does not have`,
 	}
 	if diff := cmp.Diff(want, notes(largeItems)); diff != "" {
@@ -45,7 +45,7 @@ func TestCheckTriesTheNewestEvents(t *testing.T) {
 // TestItemsNeedAList names what is missing where an expression reads an item and nothing is split.
 func TestItemsNeedAList(t *testing.T) {
 	w := derive(t, newMemLog(1), "topic: made\nevents: {topic: orders, data: item.price}\n", 0, 1)
-	if err := w.open(); err == nil || !strings.Contains(err.Error(), "where events.split gives a list") {
+	if err := w.open(); err == nil || !strings.Contains(err.Error(), "only when events.split is set") {
 		t.Error(err)
 	}
 }

@@ -104,7 +104,7 @@ type moved struct {
 func (m moved) patch() json.RawMessage {
 	b, err := json.Marshal(m)
 	if err != nil {
-		panic(fmt.Sprintf("a cursor cannot be written: %v", err)) // it has numbers and tokens alone
+		panic(fmt.Sprintf("cannot encode checkpoint: %v", err)) // it has numbers and tokens alone
 	}
 	return b
 }

@@ -136,7 +136,7 @@ func (f *feed) run(r *follower, s *state) error {
 }
 
 // errAnew ends a reader after a while: the next one says how far the shard is, though nothing came that is wanted.
-var errAnew = errors.New("the shard is read anew")
+var errAnew = errors.New("restarting the shard reader")
 
 func (f *feed) read(r *follower) error {
 	ctx, cancel := context.WithTimeoutCause(f.ctx, dueAfter, errAnew)
@@ -155,8 +155,8 @@ func (f *feed) read(r *follower) error {
 // missing says that a shard has no longer what follows a position.
 func (f *feed) missing(at position.Position, err error) error {
 	return &capture.Gap{Words: fmt.Sprintf(
-		"shard %d no longer has what follows offset %d, up to where topic %s was made (%s): "+
-			"gesta sources resume %s --accept-history goes on with what there is",
+		"shard %d no longer has the events after offset %d, the checkpoint of topic %s (%s); "+
+			"continue with the remaining events using `gesta sources resume %s --accept-history`",
 		at.Shard, at.Offset, f.mapping.topic, err, f.mapping.place.Name)}
 }
 
@@ -217,7 +217,7 @@ func (f *feed) Status() capture.FeedStatus {
 			}
 		}
 		if state.err != nil {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("shard %d cannot be read at the moment: %s", p.shard, state.err))
+			s.Warnings = append(s.Warnings, fmt.Sprintf("cannot read shard %d: %s", p.shard, state.err))
 		}
 	}
 	if s.Phase == "reading" {
@@ -228,15 +228,15 @@ func (f *feed) Status() capture.FeedStatus {
 
 func (f *feed) failures(s capture.FeedStatus) capture.FeedStatus {
 	if len(f.followers) == 0 {
-		s.Warnings = append(s.Warnings, "no topic that it reads exists yet")
+		s.Warnings = append(s.Warnings, "none of its input topics exists yet")
 	}
 	if n := f.cursor.Refused; n > 0 {
 		s.Warnings = append(s.Warnings, fmt.Sprintf(
-			"%d events could not be made: topic %s has one of type %s for each%s", n, f.mapping.topic, refused, f.failed.refused.reason()))
+			"%d events failed the mapping; topic %s has an event of type %s for each%s", n, f.mapping.topic, refused, f.failed.refused.reason()))
 	}
 	if n := f.cursor.Unanswered; n > 0 {
 		s.Warnings = append(s.Warnings, fmt.Sprintf(
-			"%d events lack a field that where or split reads, and were left out%s", n, f.failed.unanswered.reason()))
+			"%d events were skipped because they lack a field used by where or split%s", n, f.failed.unanswered.reason()))
 	}
 	return s
 }
@@ -246,5 +246,5 @@ func (f *fault) reason() string {
 	if f.why == "" {
 		return ""
 	}
-	return "; the last reason: " + f.why
+	return "; last error: " + f.why
 }

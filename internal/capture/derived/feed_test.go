@@ -160,7 +160,7 @@ func shardsThatComeLater(t *testing.T) {
 	one := derive(t, log, everything, 0, 1)
 	w.mustOpen()
 	one.mustOpen()
-	if s := one.feed.Status(); len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "no topic that it reads exists") {
+	if s := one.feed.Status(); len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "none of its input topics exists") {
 		t.Errorf("%q", s.Warnings)
 	}
 	log.topic("orders", 2)
@@ -230,8 +230,8 @@ func TestStatusSaysWhatFailed(t *testing.T) {
 	w.until(2)
 	w.mustOpen()
 	s := w.feed.Status()
-	if all := strings.Join(s.Warnings, "\n"); !strings.Contains(all, "1 events could not be made: topic made has one of type gesta.refused") ||
-		!strings.Contains(all, "1 events lack a field") {
+	if all := strings.Join(s.Warnings, "\n"); !strings.Contains(all, "1 events failed the mapping; topic made has an event of type gesta.refused") ||
+		!strings.Contains(all, "1 events were skipped") {
 		t.Errorf("%+v", s)
 	}
 }

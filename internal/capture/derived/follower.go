@@ -63,7 +63,7 @@ func (r *follower) take(ctx context.Context, b *event.Batch) error {
 	for _, recorded := range b.Events {
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(recorded, &v); err != nil {
-			return errs.New(errs.Corrupt, "shard %d has an event that cannot be read: %w", r.shard, err)
+			return errs.New(errs.Corrupt, "cannot decode an event in shard %d: %w", r.shard, err)
 		}
 		here := position.Position{Shard: r.shard, History: b.Position.History, Offset: v.Offset}
 		if err := r.look(ctx, recorded, &v, here); err != nil {

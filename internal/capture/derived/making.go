@@ -86,7 +86,7 @@ func (w *making) items(id string) {
 	case list.Kind == filter.None:
 		w.unanswer(w.split)
 	case list.Kind != filter.Null && (list.Kind != filter.JSON || list.IsObject()):
-		err = errs.New(errs.Invalid, "events.split: the expression gives no list")
+		err = errs.New(errs.Invalid, "events.split: the expression must return a list")
 	}
 	if err != nil {
 		w.refuseEvent(id, err)
@@ -151,7 +151,7 @@ func (w *making) wanted() (bool, error) {
 	case answer.Kind == filter.None && w.of.Type != event.Tombstone:
 		w.unanswer(w.where)
 	case answer.Kind != filter.None && answer.Kind != filter.Null:
-		return false, errs.New(errs.Invalid, "events.where: the expression is neither true nor false")
+		return false, errs.New(errs.Invalid, "events.where: the expression must return a boolean")
 	}
 	return false, nil
 }

@@ -50,15 +50,15 @@ func TestWhatBecomesOfEvents(t *testing.T) {
 			`made/7 OrderPlaced 1101`, reason("8", 1, "e-1-2", "events.data: the expression reads a field that the event does not have"),
 		}},
 		"failing key": {`{topic: orders, key: data.items}`, []string{
-			reason("7", 1, "e-1-1", "events.key: the expression gives neither a text nor a number"),
+			reason("7", 1, "e-1-1", "events.key: the expression must return a string or a number"),
 			reason("8", 1, "e-1-2", "events.key: the expression reads a field that the event does not have"),
 			reason("9", 1, "e-1-4", "events.key: the expression reads a field that the event does not have"),
 		}},
 		"failing split": {`{topic: orders, split: data.total}`, []string{
-			reason("7", 1, "e-1-1", "events.split: the expression gives no list"), reason("8", 1, "e-1-2", "events.split: the expression gives no list"),
+			reason("7", 1, "e-1-1", "events.split: the expression must return a list"), reason("8", 1, "e-1-2", "events.split: the expression must return a list"),
 		}},
 		"failing where": {`{topic: orders, types: [OrderPlaced], where: data.total}`, []string{
-			reason("7", 1, "e-1-1", "events.where: the expression is neither true nor false"), reason("8", 1, "e-1-2", "events.where: the expression is neither true nor false"),
+			reason("7", 1, "e-1-1", "events.where: the expression must return a boolean"), reason("8", 1, "e-1-2", "events.where: the expression must return a boolean"),
 		}},
 		"a type without a name": {`{topic: orders, types: [OrderPlaced], type: '{data.total > 100.0 ? "" : type}'}`, []string{
 			`made/7 OrderPlaced {"total": 12.50, "items": [{"sku": "a", "price": 1100}, {"sku": "b", "price": 3}]}`,

@@ -38,7 +38,7 @@ func (f *feed) resume(ctx context.Context) error {
 			m.At[p] = &at
 		}
 	default:
-		return fmt.Errorf("this version cannot resume a derived topic by %q", f.cursor.Resume)
+		return fmt.Errorf("this version does not support resume mode %q for derived topics", f.cursor.Resume)
 	}
 	f.cursor.Resume = ""
 	f.first = &capture.Batch{Moved: m.patch(), Due: true}

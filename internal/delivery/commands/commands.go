@@ -66,7 +66,7 @@ func (o *Sink) Deliver(ctx context.Context, events []delivery.Event) error {
 		}
 		c, err := o.call(&events[i])
 		if err != nil {
-			reason := "no command can be made of the event"
+			reason := "cannot build a command from the event"
 			if field := errs.As(err).Details["field"]; field != "" {
 				reason += ": " + field
 			}

@@ -64,8 +64,8 @@ func unknown(message string, number, kind int) error {
 	case message == "decision" && protowire.Type(kind) != protowire.BytesType:
 		return wire.ErrOutcomes
 	}
-	const text = "%s has the field %d, which this version does not know: " +
-		"use a newer server, or speak the protocol version of welcome"
+	const text = "%s has unknown field %d; " +
+		"upgrade the server, or use the protocol version from the welcome frame"
 	return errs.New(errs.Unsupported, text, message, number).With("field", message)
 }
 
@@ -79,7 +79,7 @@ func refused(err error) error {
 	case errors.As(err, &many):
 		return errs.New(errs.TooLarge, "%w", many)
 	case errors.Is(err, wire.ErrOutcomes):
-		return errs.New(errs.Invalid, "a decision has several outcomes, or none that is known").With("field", "decision")
+		return errs.New(errs.Invalid, "a decision must have exactly one known outcome").With("field", "decision")
 	case errors.Is(err, wire.ErrMalformed):
 		return malformed()
 	}

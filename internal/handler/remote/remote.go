@@ -80,13 +80,13 @@ func Serve(stream Stream, attach Attach) error {
 		err = stream.Send(&first)
 	}
 	if err != nil {
-		a.Detach("it did not take the welcome")
+		a.Detach("failed to send the welcome frame")
 		return err
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- p.takeIn(a) }()
 	if err = p.sendOut(a, ended); err == nil {
-		a.Detach("it said goodbye")
+		a.Detach("the handler disconnected gracefully")
 	} else {
 		a.Lost(err.Error())
 	}
@@ -99,7 +99,7 @@ func readHello(b []byte) (*gestav1.Hello, error) {
 		return nil, err
 	}
 	if f.Hello == nil {
-		return nil, errs.New(errs.Invalid, "the first frame has no hello: say who you are before anything else").With("field", "hello")
+		return nil, errs.New(errs.Invalid, "the first frame must contain hello").With("field", "hello")
 	}
 	m := &gestav1.Hello{}
 	if err := cost.CheckProto(f.Hello, m.ProtoReflect().Descriptor(), cost.MaxMessage, nil); err != nil {
@@ -127,7 +127,7 @@ func (p *process) takeIn(a *entity.Attached) error {
 			return err
 		}
 		if f.Hello != nil {
-			return errs.New(errs.Invalid, "hello came twice: attach again with another stream").With("field", "hello")
+			return errs.New(errs.Invalid, "duplicate hello; open a new stream to attach again").With("field", "hello")
 		}
 		a.Results(f.Results, int(f.Credit))
 		if f.Drain != nil {

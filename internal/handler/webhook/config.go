@@ -72,10 +72,10 @@ func Parse(text []byte, lim *limits.Limits) ([]Config, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&f); err != nil {
-		return nil, refuse("webhooks", "is not JSON of the form that is wanted: %w", err)
+		return nil, refuse("webhooks", "is not a valid webhook configuration: %w", err)
 	}
 	if len(f.Handlers) > mostHandlers {
-		return nil, refuse("handlers", "has %d webhooks; at most %d", len(f.Handlers), mostHandlers)
+		return nil, refuse("handlers", "has %d webhooks; the maximum is %d", len(f.Handlers), mostHandlers)
 	}
 	var all []Config
 	for i := range f.Handlers {
@@ -96,7 +96,7 @@ func refuse(field, format string, args ...any) error {
 func (h *handler) config(in string, lim *limits.Limits) (c Config, err error) {
 	c = Config{URL: h.URL, Authorization: h.Authorization, InFlight: cmp.Or(h.InFlight, defaultInFlight), Timeout: defaultTimeout, RequestBytes: cmp.Or(h.RequestBytes, defaultRequest), Hello: &gestav1.Hello{}}
 	if u, err := url.Parse(c.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return c, refuse(in+"url", "is %q, which is no URL of http or https", c.URL)
+		return c, refuse(in+"url", "is %q; it must be an http or https URL", c.URL)
 	}
 	if c.InFlight < 0 || c.InFlight > mostInFlight {
 		return c, refuse(in+"in_flight", "is %d; it must be between 1 and %d", c.InFlight, mostInFlight)
@@ -106,12 +106,12 @@ func (h *handler) config(in string, lim *limits.Limits) (c Config, err error) {
 	}
 	if h.Timeout != "" {
 		if c.Timeout, err = time.ParseDuration(h.Timeout); err != nil || c.Timeout <= 0 {
-			return c, refuse(in+"timeout", "is %q; it must be a time like 10s", h.Timeout)
+			return c, refuse(in+"timeout", "is %q; it must be a duration such as 10s", h.Timeout)
 		}
 	}
 	if len(h.Kinds) > 0 {
 		if err := protojson.Unmarshal([]byte(`{"kinds":`+string(h.Kinds)+`}`), c.Hello); err != nil {
-			return c, refuse(in+"kinds", "cannot be read: %w", err)
+			return c, refuse(in+"kinds", "cannot be parsed: %w", err)
 		}
 	}
 	c.Hello.Service, c.Hello.Build, c.Hello.Protocol, c.Hello.Credit = h.Service, h.Build, entity.Protocol, uint32(c.InFlight)

@@ -81,7 +81,7 @@ func (h *hook) foldPart(t *entity.Task, events [][]byte) error {
 	case r.Failed:
 		return &partFailed{r}
 	case r.State == nil:
-		return errs.New(errs.TooLarge, "the events of %s/%s are more than the %d bytes that a request to its webhook may have, and the webhook gives no `state` when `want_state` asks for it, so that they cannot be folded in parts: let it do so, or raise request_bytes in the file of webhooks", t.Kind, t.Key, h.config.RequestBytes).
+		return errs.New(errs.TooLarge, "the events of %s/%s exceed the webhook's request limit of %d bytes and cannot be folded in parts, because the webhook did not return `state` for `want_state`; return it, or raise request_bytes in the webhook configuration", t.Kind, t.Key, h.config.RequestBytes).
 			With("limit", "request_bytes")
 	}
 	t.Carried, t.CarriedAt = r.State, last.Revision

@@ -42,7 +42,7 @@ func Serve(ctx context.Context, c Config, attach Attach, log *slog.Logger) {
 	for ctx.Err() == nil {
 		h := &hook{config: c, client: client, log: log, ended: make(chan error, 1), loads: map[uint64]*load{}, attached: make(chan struct{})}
 		if err := h.serve(ctx, attach); err != nil && ctx.Err() == nil {
-			log.Warn("the webhook attaches again", "reason", err)
+			log.Warn("reattaching webhook handler", "reason", err)
 		}
 		pause := time.NewTimer(again)
 		select {
@@ -100,14 +100,14 @@ func (h *hook) serve(ctx context.Context, attach Attach) error {
 	h.over = true
 	h.mu.Unlock()
 	h.running.Wait()
-	out.Detach("its attachment ends")
+	out.Detach("the webhook handler was detached")
 	return err
 }
 
 // Send takes a frame; its tasks are done beside each other.
 func (h *hook) Send(f entity.Frame) {
 	for _, fault := range f.Faults {
-		h.log.Error("the answer was refused", "kind", fault.Kind, "key", fault.Key, "error", fault.Err)
+		h.log.Error("rejected an invalid webhook response", "kind", fault.Kind, "key", fault.Key, "error", fault.Err)
 	}
 	h.forget(f.Evicts)
 	var parts []*load
@@ -246,10 +246,10 @@ func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
 	}
 	response, err := h.client.Do(post)
 	if err != nil {
-		h.log.Warn("the webhook cannot be asked", "kind", t.Kind, "error", err)
-		r := away(t.ID, "the webhook cannot be reached, or did not answer in time")
+		h.log.Warn("webhook request failed", "kind", t.Kind, "error", err)
+		r := away(t.ID, "the webhook is unreachable or timed out")
 		if r.Lost = reached; reached && !os.IsTimeout(err) { // it has crashed over this
-			r.Away, r.Failure = false, "the webhook broke the connection off without an answer"
+			r.Away, r.Failure = false, "the webhook closed the connection without a response"
 		}
 		return r
 	}
@@ -257,10 +257,10 @@ func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
 	text, err := io.ReadAll(io.LimitReader(response.Body, mostAnswer+1))
 	switch {
 	case err != nil:
-		h.log.Warn("the webhook's answer broke off", "kind", t.Kind, "error", err)
-		return &entity.Result{TaskID: t.ID, Failed: true, Lost: true, Failure: "the webhook's answer broke off"}
+		h.log.Warn("the webhook response was truncated", "kind", t.Kind, "error", err)
+		return &entity.Result{TaskID: t.ID, Failed: true, Lost: true, Failure: "the webhook response was truncated"}
 	case len(text) > mostAnswer:
-		return failed(t.ID, errs.New(errs.TooLarge, "the webhook's answer has more than %d bytes", int(mostAnswer)))
+		return failed(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes", int(mostAnswer)))
 	}
 	r := understand(t, response, text)
 	if r.Failed { // callers are not told what an inner service says
@@ -273,7 +273,7 @@ func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
 // are a gateway's that did not reach the webhook, anything else is a failure.
 func understand(t *entity.Task, response *http.Response, text []byte) *entity.Result {
 	var a answer
-	says := fmt.Sprintf("the webhook answers %d %s", response.StatusCode, http.StatusText(response.StatusCode))
+	says := fmt.Sprintf("the webhook returned %d %s", response.StatusCode, http.StatusText(response.StatusCode))
 	switch response.StatusCode {
 	case http.StatusOK:
 		if err := decode(text, &a); err != nil {
@@ -285,7 +285,7 @@ func understand(t *entity.Task, response *http.Response, text []byte) *entity.Re
 		if err := decode(text, no); errs.CodeOf(err) == errs.TooLarge {
 			return unreadable(t.ID, err)
 		} else if err != nil || no.Code == "" {
-			return failed(t.ID, errors.New("the webhook answers 422 without a code in JSON"))
+			return failed(t.ID, errors.New("the webhook returned 422 without a rejection code in its JSON body"))
 		}
 		return same(t, decision{Reject: no})
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
@@ -308,13 +308,13 @@ func decode(text []byte, into any) error {
 }
 
 func unreadable(id uint64, err error) *entity.Result {
-	return failed(id, fmt.Errorf("the webhook's answer cannot be read: %w", err))
+	return failed(id, fmt.Errorf("cannot parse the webhook response: %w", err))
 }
 
 // same decides all commands of a task in one way. A question for a state has none, and fails.
 func same(t *entity.Task, d decision) *entity.Result {
 	if len(t.Commands) == 0 {
-		return failed(t.ID, errors.New("the webhook does not make the state"))
+		return failed(t.ID, errors.New("the webhook did not return the state"))
 	}
 	a := answer{}
 	for range t.Commands {

@@ -297,21 +297,21 @@ func (w *World) others() bool {
 		w.foreign = nil
 		how := w.Random.IntN(2) == 0
 		_, err := w.end(h, how)
-		w.say("somebody else ends his transaction, commit %t: %v", how, err)
+		w.say("another producer ends its transaction, commit %t: %v", how, err)
 	case w.Calm || w.Foreign == nil:
 		return false
 	default:
 		p, r := w.Foreign()
 		h, err := w.Take(foreignID)
 		if w.Random.IntN(2) == 0 || err != nil {
-			w.say("somebody else writes to %v", p)
+			w.say("another producer writes to %v", p)
 			w.Write(p, r)
 			return true
 		}
 		if _, err := w.Produce(h, p, 0, []Record{r}); err != nil {
-			panic(fmt.Sprint("somebody else cannot write: ", err))
+			panic(fmt.Sprint("another producer cannot write: ", err))
 		}
-		w.say("somebody else writes to %v in a transaction", p)
+		w.say("another producer writes to %v in a transaction", p)
 		w.foreign = &h
 	}
 	return true

@@ -61,7 +61,7 @@ func (f *Facts) prepare(ctx context.Context) error {
 	}
 	if limited(found) {
 		if err := f.cluster.Configure(ctx, f.of.Topic, map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}); err != nil {
-			return stop(fmt.Errorf("%w (whoever connects may not change it: %w)", Keeps(f.of.Topic, found), err))
+			return stop(fmt.Errorf("%w (failed to alter the topic configuration: %w)", Keeps(f.of.Topic, found), err))
 		}
 		return nil
 	}
@@ -91,9 +91,9 @@ func (f *Facts) Check(ctx context.Context) (notes []string, err error) {
 	case err != nil:
 		return nil, err
 	case found == nil:
-		return []string{"topic " + f.of.Topic + " is made in Kafka, and keeps everything"}, nil
+		return []string{"topic " + f.of.Topic + " will be created in Kafka with unlimited retention"}, nil
 	case limited(found):
-		return []string{fmt.Sprintf("topic %s in Kafka drops old records (retention.ms=%s, retention.bytes=%s): both are set to -1, so that it keeps everything",
+		return []string{fmt.Sprintf("Kafka topic %s has limited retention (retention.ms=%s, retention.bytes=%s); both will be set to -1 (unlimited)",
 			f.of.Topic, found.Settings["retention.ms"], found.Settings["retention.bytes"])}, nil
 	}
 	if err := Keeps(f.of.Topic, found); err != nil {
@@ -101,7 +101,7 @@ func (f *Facts) Check(ctx context.Context) (notes []string, err error) {
 	}
 	place, err := f.cluster.Places(ctx, f.of.Topic, found.Partitions)
 	if err == nil && f.of.Partitioner == "" {
-		notes = append(notes, "keys are placed as "+place+" places them")
+		notes = append(notes, "keys are assigned with the "+place+" partitioner")
 	}
 	var none *kafka.NoPartitioner
 	if errors.As(err, &none) && f.of.Partitioner == "" {

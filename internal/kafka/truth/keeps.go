@@ -18,12 +18,12 @@ func limited(t *kafka.Topic) bool {
 // Keeps refuses a topic from which records go: revisions would be others then.
 func Keeps(name string, t *kafka.Topic) error {
 	if policy := t.Settings["cleanup.policy"]; strings.Contains(policy, "compact") {
-		return errs.New(errs.Conflict, "topic %s in Kafka is compacted (cleanup.policy=%s): it forgets events, and revisions would change; use another topic, or a source that copies this one", name, policy).
+		return errs.New(errs.Conflict, "Kafka topic %s is compacted (cleanup.policy=%s), which would delete events and change revisions; use another topic, or copy this one with a source", name, policy).
 			With("setting", "cleanup.policy")
 	}
 	for _, limit := range []string{"retention.ms", "retention.bytes"} {
 		if value := t.Settings[limit]; value != keepsAll[limit] {
-			return errs.New(errs.Conflict, "topic %s in Kafka drops old records (%s=%s), and revisions would change: run kafka-configs.sh --bootstrap-server BROKER --alter --entity-type topics --entity-name %[1]s --add-config retention.ms=-1,retention.bytes=-1", name, limit, value).
+			return errs.New(errs.Conflict, "Kafka topic %s has limited retention (%s=%s), which would change revisions; run kafka-configs.sh --bootstrap-server BROKER --alter --entity-type topics --entity-name %[1]s --add-config retention.ms=-1,retention.bytes=-1", name, limit, value).
 				With("setting", limit)
 		}
 	}

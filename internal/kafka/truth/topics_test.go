@@ -60,7 +60,7 @@ func TestExistingTopics(t *testing.T) {
 	}
 	must(t, k.ProduceSync(within(t), &kgo.Record{Topic: k.topic, Key: []byte("key0")}).FirstErr())
 	notes, err := k.declare(c, "")
-	if must(t, err); !strings.Contains(strings.Join(notes, "\n"), "both are set to -1") {
+	if must(t, err); !strings.Contains(strings.Join(notes, "\n"), "both will be set to -1") {
 		t.Errorf("notes: %q", notes)
 	}
 	for i := range 50 {
@@ -146,7 +146,7 @@ func TestOpenTransaction(t *testing.T) {
 	until(t, "the status says who blocks", func() bool {
 		all, err := c.Sources(within(t), k.topic)
 		must(t, err)
-		return len(all) == 1 && strings.Contains(strings.Join(all[0].Warnings, "\n"), "has a transaction open")
+		return len(all) == 1 && strings.Contains(strings.Join(all[0].Warnings, "\n"), "an open transaction")
 	})
 	must(t, other.EndTransaction(within(t), kgo.TryAbort))
 	if r, err := k.append(c, "1", "b", client.Revision(1)); err != nil || r.Streams[0].FirstRevision != 2 {
@@ -172,7 +172,7 @@ func TestTopicIsGone(t *testing.T) {
 		if err == nil {
 			t.Fatal("it was written")
 		}
-		return client.CodeOf(err) == client.CodeUnavailable && strings.Contains(err.Error(), "until somebody has decided")
+		return client.CodeOf(err) == client.CodeUnavailable && strings.Contains(err.Error(), "until an operator resumes")
 	})
 	if here := k.read(c, client.ReadOptions{}); len(here) != 1 {
 		t.Errorf("%q", here)

@@ -83,7 +83,7 @@ func (t *Truth) look(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	if found == nil {
-		return 0, errs.New(errs.Unavailable, "there is no topic %s in Kafka", t.of.Topic)
+		return 0, errs.New(errs.Unavailable, "Kafka topic %s not found", t.of.Topic)
 	}
 	return found.Partitions, Keeps(t.of.Topic, found)
 }
@@ -146,9 +146,9 @@ func (w *writer) Write(all []*event.Commit) error {
 	case errs.CodeOf(err) == errs.Invalid:
 		return err
 	case tooLarge(err):
-		return errs.New(errs.TooLarge, "topic %s in Kafka takes no record as large as this event; nothing was written: raise its max.message.bytes", w.of.of.Topic).With("limit", "max.message.bytes")
+		return errs.New(errs.TooLarge, "the event is too large for Kafka topic %s; nothing was written: raise the topic's max.message.bytes", w.of.of.Topic).With("limit", "max.message.bytes")
 	}
-	return errs.New(errs.Unavailable, "Kafka did not take the event; nothing was written: %w", err)
+	return errs.New(errs.Unavailable, "failed to write the event to Kafka; nothing was written: %w", err)
 }
 
 // brokersTake is a little less than what a topic takes at once by default. That counts after compression, so more is tried until it is refused.
@@ -163,7 +163,7 @@ func (w *writer) write(all []*event.Commit) error {
 	store := make([]kgo.Record, len(all))
 	for i, c := range all {
 		if err := w.record(&store[i], &c.Streams[0]); err != nil {
-			return errs.New(errs.Invalid, "the event cannot be a record of Kafka; nothing was written: %w", err)
+			return errs.New(errs.Invalid, "cannot convert the event to a Kafka record; nothing was written: %w", err)
 		}
 		records[i] = &store[i]
 	}
@@ -196,7 +196,7 @@ func (w *writer) record(r *kgo.Record, s *event.Append) error {
 // nobody would know for the one that was appended.
 func headersOf(of *eventwire.Recorded) ([]kgo.RecordHeader, error) {
 	if _, taken := of.Metadata[kafka.ExpectsName]; taken {
-		return nil, fmt.Errorf("the metadata %s are the server's own: leave them out", kafka.ExpectsName)
+		return nil, fmt.Errorf("metadata key %s is reserved; remove it", kafka.ExpectsName)
 	}
 	headers, err := kafka.Headers(make([]kgo.RecordHeader, 0, 16), of)
 	list := of.Metadata[kafka.HeadersName]

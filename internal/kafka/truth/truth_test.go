@@ -244,7 +244,7 @@ func TestAppendsAreRecords(t *testing.T) {
 	n, c := start(t, folder)
 	notes, err := k.declare(c, ", partitions: 3")
 	must(t, err)
-	if !slices.ContainsFunc(notes, func(s string) bool { return strings.Contains(s, "is made in Kafka") }) {
+	if !slices.ContainsFunc(notes, func(s string) bool { return strings.Contains(s, "will be created in Kafka") }) {
 		t.Errorf("notes: %q", notes)
 	}
 	first, err := k.append(c, "7", "a", client.None())
@@ -304,7 +304,7 @@ func TestHeadersOfItsOwn(t *testing.T) {
 		_, err := c.Append(ctx, client.Append{Topic: k.topic, Key: name, Events: []client.Event{e}})
 		return err
 	}
-	if err := add(kafka.ExpectsName, "5"); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "leave them out") {
+	if err := add(kafka.ExpectsName, "5"); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "is reserved") {
 		t.Errorf("%v", err)
 	}
 	must(t, add(kafka.HeadersName, `[["ce_id","other"],["Content-Type","text/plain"],["order","3"]]`))

@@ -32,9 +32,9 @@ func (o *Sink) refused(answer *http.Response, said []byte, events int) error {
 	switch {
 	case answer.StatusCode/100 == 3:
 		f.Fault = delivery.FaultStop
-		words += ": the receiver is at " + answer.Header.Get("Location") + " and redirects are not followed: change the URL, then resume the subscription"
+		words += ": the webhook redirects to " + answer.Header.Get("Location") + ", and redirects are not followed; change the URL, then resume the subscription"
 	case answer.StatusCode == http.StatusGone:
-		words += ": the receiver wants no more events; resume the subscription to go on where it stands"
+		words += ": the webhook no longer accepts events; resume the subscription to continue from its checkpoint"
 	case slow(answer.StatusCode) && events > 1:
 		f.Fault = delivery.FaultSize
 	case f.RetryAfter > 0 && f.Fault == delivery.FaultUnclear:

@@ -163,7 +163,7 @@ func newSigner(key string) (signer, error) {
 	case key == "":
 		return nil, refuse("to.http.sign", "is an empty secret")
 	case err != nil && marked:
-		return nil, refuse("to.http.sign", "begins with whsec_, and base64 does not follow")
+		return nil, refuse("to.http.sign", "starts with whsec_, but the rest is not valid base64")
 	case err != nil:
 		return signer(key), nil
 	}

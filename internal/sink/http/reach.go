@@ -14,7 +14,7 @@ import (
 func (o *Sink) Reach(ctx context.Context) error {
 	to, err := url.Parse(o.url)
 	if err != nil {
-		return refuse("to.http.url", "is no address")
+		return refuse("to.http.url", "is not a valid URL")
 	}
 	if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: to}); err == nil && proxy != nil {
 		to = proxy

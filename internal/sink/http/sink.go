@@ -97,7 +97,7 @@ func refuse(field, format string, args ...any) error {
 func checkURL(address string) error {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return refuse("to.http.url", "is no address that begins with http:// or https:// and names a host")
+		return refuse("to.http.url", "must be an http:// or https:// URL with a host")
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (o *Sink) readHeaders(from map[string]resource.Text, text func(resource.Tex
 			return err
 		}
 		if !headerName.MatchString(name) || !headerValue.MatchString(value) {
-			return refuse("to.http.headers."+name, "cannot be sent: a header has no line breaks; look for one at the end of the secret")
+			return refuse("to.http.headers."+name, "is not a valid header; check for line breaks, for example at the end of the secret")
 		}
 		if http.CanonicalHeaderKey(name) == "Host" {
 			o.host = value

@@ -49,7 +49,7 @@ func (c *common) check(ctx context.Context, at declared) (notes []string, err er
 		return nil, err
 	}
 	if c.to.Exact() {
-		notes = append(notes, "who reads from Kafka sees each event once with isolation.level=read_committed")
+		notes = append(notes, "Kafka consumers must use isolation.level=read_committed to see each event exactly once")
 	}
 	return notes, nil
 }
@@ -73,9 +73,9 @@ func checkTransactions(ctx context.Context, at declared) error {
 		return nil
 	}
 	if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return fmt.Errorf("the user may not write with transactional ids: allow Write on those that begin with gesta-: %w", err)
+		return fmt.Errorf("the Kafka user cannot use transactional IDs; grant Write on the transactional ID prefix gesta-: %w", err)
 	}
-	return fmt.Errorf("the brokers have no transactions, or give none now; where they have none, declare exactly_once: false: %w", err)
+	return fmt.Errorf("Kafka transactions are unavailable; if the brokers do not support them, set exactly_once: false: %w", err)
 }
 
 // checkTopic names the rights that are missing on a topic, or what keeps it from being made.
@@ -88,7 +88,7 @@ func checkTopic(ctx context.Context, at declared, name string, partitions int, s
 		return at.MayCreate(ctx, name, partitions, settings)
 	}
 	if missing := found.Lacks(rights...); len(missing) > 0 {
-		return &delivery.Failure{Fault: delivery.FaultReceiver, Words: fmt.Sprintf("the user lacks rights on the topic %s: %s", name, strings.Join(missing, ", "))}
+		return &delivery.Failure{Fault: delivery.FaultReceiver, Words: fmt.Sprintf("the Kafka user lacks permissions on topic %s: %s", name, strings.Join(missing, ", "))}
 	}
 	if settings != nil {
 		return checkCursors(name, found)
@@ -104,17 +104,17 @@ func (m *maker) suits(t *kafka.Topic) (notes []string, err error) {
 	if strings.Contains(t.Settings["cleanup.policy"], "compact") {
 		if m.key != nil {
 			if kind, _ := m.key.Kind(); kind == filter.None || kind == filter.Null {
-				return nil, &delivery.Failure{Fault: delivery.FaultReceiver, Words: fmt.Sprintf("the topic %s is compacted and takes no record without a key, "+
-					"and to.kafka.key may give null: write string(%s)", m.topic, m.key)}
+				return nil, &delivery.Failure{Fault: delivery.FaultReceiver, Words: fmt.Sprintf("topic %s is compacted and requires a key, "+
+					"but to.kafka.key may return null; use string(%s)", m.topic, m.key)}
 			}
 		}
-		notes = append(notes, fmt.Sprintf("the topic %s is compacted: it keeps the last event of each key alone", m.topic))
+		notes = append(notes, fmt.Sprintf("topic %s is compacted and retains only the latest event of each key", m.topic))
 	}
 	if most, err := strconv.Atoi(t.Settings["max.message.bytes"]); err == nil && most < largestEvent {
-		notes = append(notes, fmt.Sprintf("the topic %s takes no record over %d bytes: a larger event has its stream parked", m.topic, most))
+		notes = append(notes, fmt.Sprintf("topic %s limits records to %d bytes; a larger event parks its stream", m.topic, most))
 	}
 	if ms, err := strconv.ParseInt(t.Settings["retention.ms"], 10, 64); err == nil && ms > 0 && m.timestamp != nil && strings.Contains(t.Settings["cleanup.policy"], "delete") {
-		notes = append(notes, fmt.Sprintf("the topic %s drops records %s after the time that to.kafka.timestamp gives: old events may be gone at once",
+		notes = append(notes, fmt.Sprintf("topic %s deletes records %s after their to.kafka.timestamp; old events may be deleted immediately",
 			m.topic, time.Duration(ms)*time.Millisecond))
 	}
 	return notes, nil

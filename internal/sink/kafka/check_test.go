@@ -47,11 +47,11 @@ func TestCheck(t *testing.T) {
 		{"topic: " + topic, "isolation.level=read_committed", ""},
 		{"topic: " + topic + ", exactly_once: false", "", ""},
 		{"topic: " + topic + ", cursors: " + small, "", "cleanup.policy=delete"},
-		{"topic: " + compacted, "keeps the last event of each key", ""},
-		{"topic: " + compacted + ", key: data.id", "", "write string(data.id)"},
-		{"topic: " + compacted + ", key: string(data.id)", "keeps the last event of each key", ""},
-		{"topic: " + small, "takes no record over 1000 bytes", ""},
-		{"topic: " + small + ", timestamp: time", "drops records 1h0m0s after the time", ""},
+		{"topic: " + compacted, "the latest event of each key", ""},
+		{"topic: " + compacted + ", key: data.id", "", "use string(data.id)"},
+		{"topic: " + compacted + ", key: string(data.id)", "the latest event of each key", ""},
+		{"topic: " + small, "limits records to 1000 bytes", ""},
+		{"topic: " + small + ", timestamp: time", "deletes records 1h0m0s after", ""},
 	} {
 		notes, err := k.check(c.declared, plainText)
 		if !strings.Contains(strings.Join(notes, "\n"), c.notes) || (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
@@ -103,14 +103,14 @@ func TestRights(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	try("transactional ids: allow Write on those that begin with gesta-")
+	try("grant Write on the transactional ID prefix gesta-")
 	allow(kadm.NewACLs().TransactionalIDs("gesta-").ResourcePatternType(kadm.ACLPatternPrefixed), kadm.OpWrite, kadm.OpDescribe)
 	try("gesta-cursors")
 	if _, err := admin.CreateTopic(t.Context(), 8, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, "gesta-cursors"); err != nil {
 		t.Fatal(err)
 	}
 	allow(kadm.NewACLs().Topics("gesta-cursors").ResourcePatternType(kadm.ACLPatternLiteral), kadm.OpWrite, kadm.OpDescribe)
-	try("lacks rights on the topic gesta-cursors: READ, DESCRIBE_CONFIGS")
+	try("lacks permissions on topic gesta-cursors: READ, DESCRIBE_CONFIGS")
 	allow(kadm.NewACLs().Topics("gesta-cursors").ResourcePatternType(kadm.ACLPatternLiteral), kadm.OpRead, kadm.OpDescribeConfigs)
 	try("topic t")
 	allow(kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral), kadm.OpWrite, kadm.OpDescribe, kadm.OpCreate)

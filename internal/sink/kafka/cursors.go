@@ -43,15 +43,15 @@ func checkCursors(name string, t *kafka.Topic) error {
 	f := &delivery.Failure{Fault: delivery.FaultReceiver}
 	switch {
 	case t == nil:
-		f.Fault, f.Words = delivery.FaultPassing, fmt.Sprintf("the brokers have made the topic %s, and do not show it yet", name)
+		f.Fault, f.Words = delivery.FaultPassing, fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)
 	case t.Settings == nil:
-		f.Words = fmt.Sprintf("nobody knows whether the topic %s would forget how far the subscription is: "+
-			"the user lacks the right DESCRIBE_CONFIGS on it", name)
+		f.Words = fmt.Sprintf("cannot verify the cleanup policy of checkpoint topic %s: "+
+			"the Kafka user lacks the DESCRIBE_CONFIGS permission on it", name)
 	case t.Settings["cleanup.policy"] != "compact":
-		f.Words = fmt.Sprintf("the topic %s would forget how far the subscription is: it has cleanup.policy=%s; set it to compact, or name another "+
+		f.Words = fmt.Sprintf("checkpoint topic %s has cleanup.policy=%s and would lose checkpoints; set it to compact, or specify another "+
 			"topic in to.kafka.cursors", name, t.Settings["cleanup.policy"])
 	case t.Partitions < partitions:
-		f.Words = fmt.Sprintf("the topic %s has %d partitions, and cursors lie in %d: let it be made anew, or name another topic in to.kafka.cursors",
+		f.Words = fmt.Sprintf("checkpoint topic %s has %d partitions, but %d are required; delete it so that Gesta recreates it, or specify another topic in to.kafka.cursors",
 			name, t.Partitions, partitions)
 	default:
 		return nil
@@ -94,8 +94,8 @@ func (l *Ledger) readTo(ctx context.Context, at kafka.Partition, mark kafka.Mark
 	for {
 		records, err := r.Next(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
-			return nil, &delivery.Failure{Fault: delivery.FaultReceiver, Words: fmt.Sprintf("somebody has a transaction open in partition %d of the topic %s, "+
-				"behind offset %d, and nobody can read on there: `kafka-transactions.sh find-hanging` names it, and `abort` ends it", at.Number, at.Topic, last)}
+			return nil, &delivery.Failure{Fault: delivery.FaultReceiver, Words: fmt.Sprintf("an open transaction blocks partition %d of topic %s "+
+				"after offset %d; find it with `kafka-transactions.sh find-hanging` and end it with `abort`", at.Number, at.Topic, last)}
 		} else if err != nil {
 			return nil, err
 		}

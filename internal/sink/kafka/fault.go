@@ -17,20 +17,20 @@ type meaning struct {
 }
 
 const (
-	hintCompression = "the brokers may not know this compression: try to.kafka.compression: none"
-	hintTopic       = "the topic is missing, or was deleted"
-	hintRights      = "the user needs the rights Write and Describe on the topic, Read on the one of cursors, and Write on transactional ids that begin with gesta-"
+	hintCompression = "the brokers may not support this compression codec; try to.kafka.compression: none"
+	hintTopic       = "the topic does not exist or was deleted"
+	hintRights      = "the Kafka user needs Write and Describe on the topic, Read on the checkpoint topic, and Write on the transactional ID prefix gesta-"
 )
 
 // meanings are those of codes that no other attempt will change, or that name who is at fault. All others are the
 // brokers' own trouble.
 var meanings = map[int16]meaning{
-	kerr.MessageTooLarge.Code:    {delivery.FaultSize, "it is larger than the topic takes: see max.message.bytes"},
-	kerr.RecordListTooLarge.Code: {delivery.FaultSize, "it is larger than a segment of the topic"},
-	kerr.InvalidRecord.Code:      {delivery.FaultEvent, "a compacted topic takes no record without a key"},
-	kerr.CorruptMessage.Code:     {delivery.FaultEvent, "a compacted topic takes no record without a key"},
+	kerr.MessageTooLarge.Code:    {delivery.FaultSize, "the record exceeds the topic's max.message.bytes"},
+	kerr.RecordListTooLarge.Code: {delivery.FaultSize, "the batch exceeds the topic's segment size"},
+	kerr.InvalidRecord.Code:      {delivery.FaultEvent, "a compacted topic requires a record key"},
+	kerr.CorruptMessage.Code:     {delivery.FaultEvent, "a compacted topic requires a record key"},
 
-	kerr.InvalidTimestamp.Code:            {delivery.FaultReceiver, "the clock of this node, or of the brokers, is wrong"},
+	kerr.InvalidTimestamp.Code:            {delivery.FaultReceiver, "check the clocks of this node and the brokers"},
 	kerr.UnsupportedForMessageFormat.Code: {delivery.FaultReceiver, hintCompression},
 	kerr.UnsupportedCompressionType.Code:  {delivery.FaultReceiver, hintCompression},
 	kerr.UnknownTopicOrPartition.Code:     {delivery.FaultReceiver, hintTopic},

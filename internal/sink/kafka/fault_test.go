@@ -22,7 +22,7 @@ func TestFaults(t *testing.T) {
 		words    string
 	}{
 		{"", kerr.MessageTooLarge, delivery.FaultSize, "max.message.bytes"},
-		{"", kerr.InvalidRecord, delivery.FaultEvent, "without a key"},
+		{"", kerr.InvalidRecord, delivery.FaultEvent, "requires a record key"},
 		{"", kerr.InvalidTimestamp, delivery.FaultReceiver, "clock"},
 		{", timestamp: time", kerr.InvalidTimestamp, delivery.FaultEvent, ""},
 		{"", kerr.UnsupportedForMessageFormat, delivery.FaultReceiver, "compression: none"},

@@ -113,8 +113,8 @@ func (l *Ledger) compare(p *place, now *kafka.Topic) error {
 		return nil
 	}
 	p.topic = now.ID // from the next transaction on, which a person wants
-	return &delivery.Failure{Fault: delivery.FaultStop, Words: fmt.Sprintf("the topic %s in Kafka was deleted and made again: it does not have the events "+
-		"up to here; restart the subscription to write them again, or resume it to go on with the next event", l.maker.topic)}
+	return &delivery.Failure{Fault: delivery.FaultStop, Words: fmt.Sprintf("Kafka topic %s was deleted and recreated, so it lacks the events delivered "+
+		"so far; restart the subscription to write them again, or resume it to continue with the next event", l.maker.topic)}
 }
 
 // Commit writes the records of events and the next cursor in one transaction.
@@ -187,7 +187,7 @@ func (l *Ledger) refused(h *held, err error, took time.Duration, events int) err
 	case !over:
 		return err
 	case took > tooLong && events > 1:
-		return &delivery.Failure{Fault: delivery.FaultSize, Words: "the brokers needed " + took.Round(time.Second).String() + " for it: " + err.Error()}
+		return &delivery.Failure{Fault: delivery.FaultSize, Words: "the Kafka transaction failed after " + took.Round(time.Second).String() + ": " + err.Error()}
 	case fenced(err):
 		h.rivals.fenced = true
 		return delivery.ErrMoved

@@ -85,7 +85,7 @@ func TestMadeAnew(t *testing.T) {
 	}
 	row, err := s.Load(t.Context(), s.lane)
 	f := stopped(t, err)
-	if !strings.Contains(f.Words, "topic "+topic+" in Kafka was deleted and made again") || string(row.Cursor) != "1" {
+	if !strings.Contains(f.Words, "topic "+topic+" was deleted and recreated") || string(row.Cursor) != "1" {
 		t.Errorf("%s; %s", f.Words, row.Cursor)
 	}
 	s.row = row
@@ -168,7 +168,7 @@ func TestRivals(t *testing.T) {
 		}
 	}
 	_, err := s.Load(t.Context(), s.lane)
-	if f := stopped(t, err); !strings.Contains(f.Words, "somebody else uses the transactional id "+idOf(s.lane)) {
+	if f := stopped(t, err); !strings.Contains(f.Words, "another producer is using transactional ID "+idOf(s.lane)) {
 		t.Error(f.Words)
 	}
 }
@@ -353,7 +353,7 @@ func TestCompacted(t *testing.T) {
 	events := []delivery.Event{made(t, 1, eventwire.Event{Type: "KafkaRecord"}, `\N0`)}
 	err := s.Commit(t.Context(), s.lane, s.row, []byte("1"), events)
 	var f *delivery.Failure
-	if !errors.As(err, &f) || f.Fault != delivery.FaultEvent || !strings.Contains(f.Words, "without a key") {
+	if !errors.As(err, &f) || f.Fault != delivery.FaultEvent || !strings.Contains(f.Words, "requires a record key") {
 		t.Errorf("%v", err)
 	}
 	s.commit(fact{"A", "a", "1"})

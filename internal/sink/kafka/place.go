@@ -88,7 +88,7 @@ func (p *place) take(key string, r *kgo.Record) error {
 			p.Paused = true
 		case headerTopic:
 			if n, broken := hex.Decode(p.topic[:], h.Value[:min(len(h.Value), 2*len(p.topic))]); broken != nil || n < len(p.topic) {
-				err = fmt.Errorf("%q is no topic's id", value)
+				err = fmt.Errorf("invalid topic ID %q", value)
 			}
 		case headerBy:
 			p.by = value
@@ -96,7 +96,7 @@ func (p *place) take(key string, r *kgo.Record) error {
 			p.isApart = true
 		}
 		if err != nil {
-			return fmt.Errorf("the record of the cursor %s at offset %d of partition %d cannot be read: %w", key, r.Offset, r.Partition, err)
+			return fmt.Errorf("cannot parse checkpoint record %s at offset %d of partition %d: %w", key, r.Offset, r.Partition, err)
 		}
 	}
 	return nil
@@ -115,7 +115,7 @@ func (p *place) row() (delivery.Row, error) {
 	for key, value := range p.apart {
 		var h hold
 		if err := json.Unmarshal(value, &h); err != nil {
-			return row, fmt.Errorf("the record %s of a stream that waits cannot be read: %w", key, err)
+			return row, fmt.Errorf("cannot parse record %s for a parked or failing stream: %w", key, err)
 		}
 		c.Holds[h.Place] = h.Hold
 	}

@@ -237,7 +237,7 @@ func timeOf(x *filter.Value, scope *filter.Scope) (time.Time, error) {
 			return time.UnixMilli(ms), nil
 		}
 	}
-	return time.Time{}, errors.New(x.Field() + ": " + strconv.Quote(result.Text) + " is no time: give RFC 3339, or milliseconds since 1970")
+	return time.Time{}, errors.New(x.Field() + ": " + strconv.Quote(result.Text) + " is not a valid time; use RFC 3339 or Unix milliseconds")
 }
 
 // fillHeaders says what event the record is, in the attributes of CloudEvents; then come the headers that it had in

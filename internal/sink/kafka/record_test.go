@@ -158,7 +158,7 @@ func TestExpressions(t *testing.T) {
 		`topic: t, key: data.missing`:                    `to.kafka.key: the expression reads a field that the event does not have`,
 		`topic: t, data: data.missing`:                   `to.kafka.data: the expression reads a field that the event does not have`,
 		`topic: "a{data.missing}"`:                       `to.kafka.topic: the expression reads a field that the event does not have`,
-		`topic: "{data.at}"`:                             `to.kafka.topic is "2026-01-02T03:04:05Z", which is no name of a topic in Kafka`,
+		`topic: "{data.at}"`:                             `to.kafka.topic is "2026-01-02T03:04:05Z", which is not a valid Kafka topic name`,
 	} {
 		r, err := record(t, declared, e)
 		if err != nil {

@@ -51,8 +51,8 @@ func (r *rivals) judge(id string, stranger bool) error {
 		return nil
 	}
 	*r = rivals{}
-	return &delivery.Failure{Fault: delivery.FaultStop, Words: fmt.Sprintf("somebody else uses the transactional id %s, and writes for this subscription: a copy "+
-		"of this cluster, or a process that was left over; end it, then resume the subscription", id)}
+	return &delivery.Failure{Fault: delivery.FaultStop, Words: fmt.Sprintf("another producer is using transactional ID %s, such as a copy "+
+		"of this cluster or a stale process; stop it, then resume the subscription", id)}
 }
 
 // passed notes a transaction of ours.

@@ -61,7 +61,7 @@ func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error
 		return nil, err
 	}
 	if found == nil {
-		return nil, &delivery.Failure{Fault: delivery.FaultPassing, Words: fmt.Sprintf("the brokers have made the topic %s, and do not show it yet", name)}
+		return nil, &delivery.Failure{Fault: delivery.FaultPassing, Words: fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

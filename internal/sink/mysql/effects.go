@@ -46,8 +46,8 @@ func checkMembers(names []string) error {
 	for _, name := range names {
 		folded := strings.ToLower(name)
 		if !isName(name) || seen[folded] {
-			return rows.Refuse(name, fmt.Errorf("the member %.80q can be no column: "+
-				"names in MySQL have 1 to %d characters, and are the same in capitals", name, mostName))
+			return rows.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: "+
+				"MySQL column names have 1 to %d characters and are case-insensitive", name, mostName))
 		}
 		seen[folded] = true
 	}

@@ -80,7 +80,7 @@ func (l *Ledger) failure(err error) error {
 func (l *Ledger) hint(number uint16) string {
 	switch number {
 	case 1044, 1142:
-		const grant = "; allow it by: GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON %s.* TO %s"
+		const grant = "; to grant access, run: GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON %s.* TO %s"
 		return fmt.Sprintf(grant, quote(l.database), text(l.pool.user))
 	case 1665:
 		return "; set the server's binlog_format to ROW or MIXED"

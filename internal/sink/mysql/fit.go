@@ -18,29 +18,29 @@ func (l *Ledger) fit(ctx context.Context, s session, t *table) error {
 	case !t.there:
 		return nil
 	case t.view:
-		return l.refuse("%s is a view: name the table behind it", l.target())
+		return l.refuse("%s is a view; specify the underlying table", l.target())
 	case t.engine != engine:
-		return l.refuse("%s has the engine %s, which keeps rows that were taken back: ALTER TABLE %[1]s ENGINE=InnoDB",
+		return l.refuse("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB",
 			l.target(), t.engine)
 	}
 	var keys []string
 	for _, k := range l.plan.Keys {
 		keys = append(keys, strings.ToLower(k.Name))
 		if c := t.find(k.Name); c != nil && (c.class == float || strings.HasPrefix(c.declared, "bit")) {
-			return l.refuse("the column %s names the row and has the type %s, which compares no values as they are: "+
-				"choose another", quote(k.Name), c.declared)
+			return l.refuse("key column %s has type %s, which does not compare values exactly; "+
+				"use another column or type", quote(k.Name), c.declared)
 		}
 	}
 	t.first = sameNames(t.unique["PRIMARY"], keys)
 	found := func(index []string) bool { return sameNames(index, keys) }
 	if !slices.ContainsFunc(slices.Collect(maps.Values(t.unique)), found) {
-		return l.refuse("%s has no unique index on %s alone, by which a row is found: "+
+		return l.refuse("%s has no unique index on exactly the key columns %s; run: "+
 			"ALTER TABLE %[1]s ADD PRIMARY KEY (%[2]s)",
 			l.target(), strings.Join(keys, ", "))
 	}
 	t.clashes = len(t.unique) > 1
 	for name, trigger := range t.triggers {
-		if err := l.transactional(ctx, s, "the trigger "+quote(name), trigger); err != nil {
+		if err := l.transactional(ctx, s, "trigger "+quote(name), trigger); err != nil {
 			return err
 		}
 	}
@@ -79,7 +79,7 @@ func (l *Ledger) transactional(ctx context.Context, s session, who, statement st
 		name := row[0].String
 		alone := regexp.MustCompile(`(?i)(^|[^\pL\pN_$])` + regexp.QuoteMeta(name) + `($|[^\pL\pN_$])`)
 		if alone.MatchString(statement) {
-			return l.refuse("%s names the table %s, whose engine %s keeps rows that were taken back: "+
+			return l.refuse("%s refers to table %s, which uses the non-transactional engine %s; run: "+
 				"ALTER TABLE %[2]s ENGINE=InnoDB",
 				who, l.qualified(name), row[1].String)
 		}

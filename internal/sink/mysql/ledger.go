@@ -53,7 +53,7 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 	if l.database == "" {
 		l.Close()
 		const field = at + ".url"
-		return nil, errs.New(errs.Invalid, field+" names no database: write mysql://user@host/database").
+		return nil, errs.New(errs.Invalid, field+" does not specify a database; use mysql://user@host/database").
 			With("field", field)
 	}
 	return l, nil

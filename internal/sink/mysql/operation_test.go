@@ -259,7 +259,7 @@ func TestAProcedureThatCommits(t *testing.T) {
 			second, words string
 			counted       int
 			cursor        string
-		}{{"", "has ended the transaction", 2, "at 2"}, {"Bad", "has ended the transaction", 3, "at 2"}} {
+		}{{"", "ended the transaction", 2, "at 2"}, {"Bad", "ended the transaction", 3, "at 2"}} {
 			f := failure(t, s.try(event{"", "a", `{}`}, event{of.second, "a", `{}`}), delivery.FaultStop, "")
 			if !strings.Contains(f.Words, of.words) || !strings.Contains(f.Words, "ended the transaction") {
 				t.Error(f.Words)

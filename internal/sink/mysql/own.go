@@ -75,7 +75,7 @@ func (l *Ledger) prepareCalls(ctx context.Context, s session) ([]call, error) {
 	for _, statement := range l.plan.Statements() {
 		c := apart(statement.SQL)
 		if len(c) == 1 && statement.Args() > 0 && strings.Contains(statement.SQL, "$1") {
-			return nil, l.inStatement(statement, l.refuse("MySQL knows no $1: write a ? for each of the args, in their order"))
+			return nil, l.inStatement(statement, l.refuse("MySQL does not support $1 placeholders; use one ? for each of the args, in order"))
 		}
 		takes, err := s.parameters(ctx, strings.Join(c, "?"))
 		if err != nil {
@@ -83,7 +83,7 @@ func (l *Ledger) prepareCalls(ctx context.Context, s session) ([]call, error) {
 		}
 		if takes != statement.Args() || len(c) != takes+1 {
 			return nil, l.inStatement(statement, l.refuse(
-				"the statement has %d parameters, and its args are %d: give an expression for each ?", takes, statement.Args()))
+				"the statement has %d parameters but %d args; specify one expression for each ?", takes, statement.Args()))
 		}
 		if err := l.transactional(ctx, s, statement.Field, statement.SQL); err != nil {
 			return nil, err
@@ -180,7 +180,7 @@ func (e *effects) ended(ctx context.Context, s session, err error) error {
 	if !errors.As(s.run(ctx, release), &said) || said.Number != missing {
 		return err
 	}
-	return &delivery.Failure{Fault: delivery.FaultStop, Words: "one of the statements has ended the transaction, " +
-		"as COMMIT and definitions do: what it did stays, and may be done again; " +
-		"take that out of it, look at the tables, then resume the subscription"}
+	return &delivery.Failure{Fault: delivery.FaultStop, Words: "a statement ended the transaction, " +
+		"as COMMIT and DDL do, so its changes are committed and may be applied again; " +
+		"fix the statement, check the tables, then resume the subscription"}
 }

@@ -75,7 +75,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	}
 	address, err := base.Parse(url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "the address of the database cannot be used: %w", err)
+		return nil, errs.New(errs.Invalid, "invalid database URL: %w", err)
 	}
 	config := address.Config()
 	config.MultiStatements, config.ClientFoundRows, config.ConnectionAttributes = true, true, "program_name:gesta"
@@ -84,7 +84,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	}
 	connector, err := driver.NewConnector(config)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "the address of the database cannot be used: %w", err)
+		return nil, errs.New(errs.Invalid, "invalid database URL: %w", err)
 	}
 	words := secret.Of(secret.Passwords(url)...)
 	if hidden {
@@ -160,7 +160,7 @@ func (p *pool) ask(ctx context.Context, s session) (*server, error) {
 	}
 	if least := oldest[about.maria]; older(said, least) {
 		return nil, &delivery.Failure{Fault: delivery.FaultReceiver,
-			Words: "the server has version " + said + ": MySQL 8.0.17 or MariaDB 10.5, or a newer one, is needed"}
+			Words: "unsupported server version " + said + "; MySQL 8.0.17 or MariaDB 10.5 or later is required"}
 	}
 	p.about = about
 	return about, nil

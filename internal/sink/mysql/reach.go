@@ -46,7 +46,7 @@ func (l *Ledger) check(ctx context.Context, s session) error {
 		return err
 	}
 	if len(found[0]) == 0 {
-		return l.refuse("there is no database %s that %s may use", quote(l.database), text(l.pool.user))
+		return l.refuse("database %s does not exist, or user %s cannot access it", quote(l.database), text(l.pool.user))
 	}
 	names, wants := []string(nil), map[string]*wanted{}
 	for _, c := range append(l.plan.Keys[:len(l.plan.Keys):len(l.plan.Keys)], l.plan.Columns...) {

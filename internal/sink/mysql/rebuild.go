@@ -44,14 +44,14 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 	case err != nil:
 		return nil, l.failure(err)
 	case !t.there:
-		const how = "there is no table %s; restart the subscription to fill it from the start"
+		const how = "table %s does not exist; restart the subscription to populate it from the start"
 		return nil, errs.New(errs.Invalid, how, l.target())
 	case t.view:
-		return nil, errs.New(errs.Invalid, "%s is no table of its own", l.target())
+		return nil, errs.New(errs.Invalid, "%s is not a base table", l.target())
 	}
 	if len(t.triggers) > 0 {
 		names := strings.Join(slices.Sorted(maps.Keys(t.triggers)), ", ")
-		notes = append(notes, fmt.Sprintf("triggers of %s run for the rows that change: %s", l.target(), names))
+		notes = append(notes, fmt.Sprintf("triggers on %s will fire for changed rows: %s", l.target(), names))
 	}
 	answers, err := s.query(ctx, fmt.Sprintf(`select distinct table_schema, table_name
 		from information_schema.key_column_usage
@@ -61,7 +61,7 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 		return nil, l.failure(err)
 	}
 	for _, row := range answers[0] {
-		notes = append(notes, "a row that no event makes any more holds up the rebuild while others refer to it: see "+
+		notes = append(notes, "the rebuild is blocked if it must delete a row that a foreign key references; see "+
 			quote(row[0].String)+"."+quote(row[1].String))
 	}
 	trial := Ledger{pool: l.pool, plan: l.plan, to: l.to, database: l.database}

@@ -102,7 +102,7 @@ func checkNames(p *rows.Plan, at string) error {
 		case len([]rune(c.Name)) > mostName:
 			return refuse("columns."+c.Name, "has %d characters; names in MySQL have at most %d", len([]rune(c.Name)), mostName)
 		case seen[folded]:
-			return refuse("columns."+c.Name, "is given twice: names of columns in MySQL are the same in capitals")
+			return refuse("columns."+c.Name, "is a duplicate; MySQL column names are case-insensitive")
 		}
 		seen[folded] = true
 	}

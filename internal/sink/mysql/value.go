@@ -39,9 +39,9 @@ var classes = map[string]class{
 }
 
 var (
-	errHalf    = errors.New("the text has half of a character, which this column cannot keep; a column of the type json can")
-	errWhole   = errors.New("the value is no whole number, and the column keeps no others")
-	errNoTime  = errors.New("the key is no time, and the column keeps no others")
+	errHalf    = errors.New("the string contains an unpaired surrogate, which this column cannot store; use a json column")
+	errWhole   = errors.New("the column requires an integer value")
+	errNoTime  = errors.New("the key column requires a time value")
 	wholeDigit = regexp.MustCompile(`^-?[0-9]+$`)
 	anyDigits  = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`)
 )

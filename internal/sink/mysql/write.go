@@ -132,7 +132,7 @@ func (w *writer) fits(bytes int) error {
 		return nil
 	}
 	return &delivery.Failure{Fault: delivery.FaultEvent, Code: "1153", Words: fmt.Sprintf(
-		"the row has %d bytes, and the server's max_allowed_packet is %d", bytes, w.about.packet)}
+		"the row has %d bytes, but the server's max_allowed_packet is %d", bytes, w.about.packet)}
 }
 
 // upsert writes rows, many by one statement.
@@ -340,7 +340,7 @@ func (w *writer) apart(changes []*rows.Change) error {
 	}
 	for _, c := range written {
 		if !there[rows.Name(c.Key)] {
-			const why = "the key %.200q is another row's to the column's collation: let the column have %s"
+			const why = "key %.200q collides with another row's key under the column's collation; change the collation to %s"
 			return rows.Refuse(w.keys[0].name, fmt.Errorf(why, c.Key, exact[w.about.maria]))
 		}
 	}

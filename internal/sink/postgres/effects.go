@@ -45,7 +45,7 @@ func (l *Ledger) effects(lane delivery.Lane, events []delivery.Event) (e *effect
 func checkMembers(names []string) error {
 	for _, name := range names {
 		if name == "" || len(name) > mostName || strings.Contains(name, "\x00") || slices.Contains(taken, name) {
-			return rows.Refuse(name, fmt.Errorf("the member %.80q can be no column: names in PostgreSQL have 1 to %d bytes, and are none of the server's own", name, mostName))
+			return rows.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, mostName))
 		}
 	}
 	return nil

@@ -37,7 +37,7 @@ func classOf(base string, isArray bool) class {
 // inUTC names the zone, since a column without one leaves it out.
 const inUTC = "2006-01-02T15:04:05.999999Z07:00"
 
-var errZero = errors.New("the text has U+0000, or half of a character, which this column cannot keep; a column of the type json can")
+var errZero = errors.New("the string contains U+0000 or an unpaired surrogate, which this column cannot store; use a json column")
 
 // write gives a value as the server reads it for a column. null is for what is null.
 func (c *column) write(v filter.Result) (s string, null bool, err error) {

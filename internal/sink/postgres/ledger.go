@@ -160,7 +160,7 @@ func (l *Ledger) finish(ctx context.Context, s session, all []query) error {
 		return err
 	}
 	if tag := answers[len(answers)-1].CommandTag.String(); tag != "COMMIT" {
-		return fmt.Errorf("the transaction was not committed: the server answered %s", tag)
+		return fmt.Errorf("the transaction was not committed: the server returned %s", tag)
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func (l *Ledger) explain(err error) error {
 		if schema == "" {
 			schema = "public"
 		}
-		said.Hint = fmt.Sprintf("allow it by: GRANT USAGE, CREATE ON SCHEMA %s TO %s", quote(schema), quote(l.pool.user))
+		said.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", quote(schema), quote(l.pool.user))
 	}
 	return err
 }

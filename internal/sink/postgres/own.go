@@ -20,7 +20,7 @@ func (l *Ledger) parameters(ctx context.Context, s session) (*[][]column, error)
 			return nil, &failedQuery{err, i + 1}
 		}
 		if len(of.ParamOIDs) != statement.Args() {
-			return nil, &failedQuery{&pgconn.PgError{Code: "08P01", Message: "the statement and its args differ in number: give an expression for each of $1, $2 …"}, i + 1}
+			return nil, &failedQuery{&pgconn.PgError{Code: "08P01", Message: "the number of args does not match the statement; specify one expression for each of $1, $2, …"}, i + 1}
 		}
 		all = append(all, of.ParamOIDs)
 	}

@@ -45,7 +45,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	}
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "the address of the database cannot be read: %s", words.Cut(err.Error()))
+		return nil, errs.New(errs.Invalid, "cannot parse the database URL: %s", words.Cut(err.Error()))
 	}
 	if !strings.Contains(url, "pool_max_conns") {
 		config.MaxConns = usualConnections
@@ -61,7 +61,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	}
 	opened, err := pgxpool.NewWithConfig(context.Background(), config)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "the address of the database cannot be used: %s", words.Cut(err.Error()))
+		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
 	}
 	of := &pool{Pool: opened, user: config.ConnConfig.User, words: words, users: 1}
 	if p.pools == nil {

@@ -57,16 +57,16 @@ from pg_class c where c.oid = to_regclass($1)`})...)
 	}
 	found := answers[len(answers)-1].Rows
 	if len(found) == 0 {
-		return nil, errs.New(errs.Invalid, "there is no table %s; restart the subscription to fill it from the start", l.target())
+		return nil, errs.New(errs.Invalid, "table %s does not exist; restart the subscription to populate it from the start", l.target())
 	}
 	if string(found[0][0]) != "t" {
-		return nil, errs.New(errs.Invalid, "%s is no table of its own", l.target())
+		return nil, errs.New(errs.Invalid, "%s is not a base table", l.target())
 	}
 	if triggers := found[0][1]; triggers != nil {
-		notes = append(notes, fmt.Sprintf("triggers of %s run for the rows that change: %s", l.target(), triggers))
+		notes = append(notes, fmt.Sprintf("triggers on %s will fire for changed rows: %s", l.target(), triggers))
 	}
 	if others := found[0][2]; others != nil {
-		notes = append(notes, fmt.Sprintf("a row that no event makes any more holds up the rebuild while others refer to it: see %s", others))
+		notes = append(notes, fmt.Sprintf("the rebuild is blocked if it must delete a row that a foreign key references; see %s", others))
 	}
 	trial := Ledger{pool: l.pool, plan: l.plan, to: l.to}
 	trial.Shadow("gesta_rebuild_trial")

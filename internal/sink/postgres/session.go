@@ -126,7 +126,7 @@ func collect(pipeline *pgconn.Pipeline, all []query) ([]*pgconn.Result, error) {
 		}
 		reader, ok := answer.(*pgconn.ResultReader)
 		if !ok {
-			return nil, errors.New("the server's answers end early")
+			return nil, errors.New("the server returned fewer results than expected")
 		}
 		if results[i] = reader.Read(); results[i].Err != nil {
 			return nil, &failedQuery{results[i].Err, q.own}

@@ -119,14 +119,14 @@ func (c *compiler) columns(field string, from map[string]resource.Column) []Colu
 func (c *compiler) column(field, name string, from resource.Column) Column {
 	column := Column{Name: name, Type: from.Type}
 	if from.Type != "" && !typeName.MatchString(from.Type) {
-		c.refuse(field+"."+name+".type", "is %.60q, which is no name of a type; write for instance numeric(12,2)", from.Type)
+		c.refuse(field+"."+name+".type", "is %.60q, which is not a valid SQL type such as numeric(12,2)", from.Type)
 	}
 	switch v := c.value(field+"."+name, from.Value); {
 	case v != nil:
 		column.Kind, column.Whole = v.Kind()
 		column.value, column.Document = expression{v}, strings.TrimSpace(v.String()) == "data"
 	case c.err == nil:
-		c.refuse(field+"."+name, "has no expression: give one, for instance data.%s", name)
+		c.refuse(field+"."+name, "has no expression; specify one, for example data.%s", name)
 	}
 	return column
 }
@@ -148,7 +148,7 @@ func (c *compiler) version(p *Plan) {
 		return
 	}
 	if !resource.Grows(p.Version) {
-		c.refuse("version", "is %.60q, which is none of the columns: add it there", p.Version)
+		c.refuse("version", "is %.60q, which is not listed in columns", p.Version)
 		return
 	}
 	p.Columns = append(p.Columns, c.column("version", p.Version, resource.Column{Value: resource.Expression(p.Version)}))

@@ -149,7 +149,7 @@ func TestCompileRefuses(t *testing.T) {
 	for declared, want := range map[string]string{
 		`{"table": "t", "upsert": {"id": "kee"}}`:                                                    "to.postgres.upsert.id: line 1",
 		`{"table": "t", "upsert": {"id": "key"}, "columns": {"c": {"value": ""}}}`:                   "to.postgres.columns.c has no expression",
-		`{"table": "t", "upsert": {"id": "key"}, "delete": "key"}`:                                   "to.postgres.delete: the expression gives",
+		`{"table": "t", "upsert": {"id": "key"}, "delete": "key"}`:                                   "to.postgres.delete: the expression returns",
 		`{"table": "t", "upsert": {"id": "key"}, "version": "v"}`:                                    `to.postgres.version is "v"`,
 		`{"table": "t", "upsert": {"id": {"value": "key", "type": "text); drop table x"}}}`:          "to.postgres.upsert.id.type is",
 		`{"statements": {"A": {"sql": "drop table t"}}}`:                                             `to.postgres.statements.A begins with "drop"`,

@@ -59,7 +59,7 @@ func WholeKey(column, s string) error {
 	return Refuse(column, errNotWhole)
 }
 
-var errNotWhole = fmt.Errorf("the key is no whole number as the column keeps it: 007 would be the row of 7")
+var errNotWhole = fmt.Errorf("the key is not an integer in canonical form (for example, 007 would collide with 7)")
 
 // ShortDecimal leaves out the zeros at the end of a fraction: 1.50 and 1.5 are one key.
 func ShortDecimal(s string) string {
@@ -72,17 +72,17 @@ func ShortDecimal(s string) string {
 
 // Lost is the failure of a cursor whose table is gone, or another one. target is the declared table, for people.
 func Lost(table, target string, gone bool) *delivery.Failure {
-	what := "is not the one that was filled up to here"
+	what := "was replaced"
 	if gone {
-		what = "is gone"
+		what = "no longer exists"
 	}
-	const words = "the table for which the cursor stands %s; restart the subscription to fill %s from the start, " +
-		"or resume it to go on with the next event"
+	const words = "the table that the checkpoint belongs to %s; restart the subscription to populate %s from the start, " +
+		"or resume it to continue with the next event"
 	return &delivery.Failure{Fault: delivery.FaultStop, Table: table, Words: fmt.Sprintf(words, what, target)}
 }
 
 // Missing is the failure of a declaration whose table is not there, and is not to be made.
 func Missing(table, target string) *delivery.Failure {
 	return &delivery.Failure{Fault: delivery.FaultReceiver, Table: table,
-		Words: "there is no table " + target + "; make it, or leave out no_create"}
+		Words: "table " + target + " does not exist; create it, or remove no_create"}
 }

@@ -38,7 +38,7 @@ func (c *compiler) statements(p *Plan, from map[string]resource.Statements) {
 			field := "statements." + kind
 			if text := beforeStatement.ReplaceAllString(s.SQL, ""); !changesRows.MatchString(text) {
 				word, _, _ := strings.Cut(strings.TrimSpace(text), " ")
-				c.refuse(field, "begins with %.40q: only rows can be changed, by insert, update, delete, merge or a select that calls a function", word)
+				c.refuse(field, "starts with %.40q; only insert, update, delete, merge, or a select that calls a function is allowed", word)
 			}
 			ready := &Statement{number: len(p.all), Field: c.at + "." + field, SQL: s.SQL}
 			for _, arg := range s.Args {

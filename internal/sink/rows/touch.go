@@ -61,7 +61,7 @@ type payload struct{}
 
 func (payload) of(m *mapping) (filter.Result, error) { return m.scope.Payload(), nil }
 
-var errNoVersion = errors.New("the event has no version for its row: it must be a number or a time")
+var errNoVersion = errors.New("the row version must be a number or a time")
 
 // Touches maps events. An error is a *delivery.Failure.
 func (p *Plan) Touches(lane delivery.Lane, events []delivery.Event) (*Batch, error) {
@@ -205,7 +205,7 @@ func (m *mapping) touch() (t Touch, err error) {
 			return t, Refuse(c.Name, err)
 		}
 		if t.Key[i].Kind <= filter.Null {
-			return t, Refuse(c.Name, errors.New("the event has no value for this column, which names the row"))
+			return t, Refuse(c.Name, errors.New("the event has no value for this key column"))
 		}
 	}
 	if m.delete != nil {
@@ -243,7 +243,7 @@ func (m *mapping) open(values []filter.Result) ([]filter.Result, error) {
 	case object.Kind <= filter.Null:
 		return values, nil
 	case !object.IsObject():
-		return nil, Refuse("", errors.New(m.members.Field()+": the expression gives no object, whose members could be the columns"))
+		return nil, Refuse("", errors.New(m.members.Field()+": the expression must return an object whose fields are the columns"))
 	}
 	for name, value := range object.Members() {
 		if slices.ContainsFunc(m.Keys, func(c Column) bool { return c.Name == name }) {

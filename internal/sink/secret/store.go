@@ -34,17 +34,17 @@ func (s Store) Get(name string) (string, error) {
 		case err == nil:
 			return s.clean(name, text)
 		case !errors.Is(err, fs.ErrNotExist):
-			return "", errs.New(errs.Unavailable, "the secret %s cannot be read: %w", name, err).With("secret", name)
+			return "", errs.New(errs.Unavailable, "cannot read secret %s: %w", name, err).With("secret", name)
 		}
 	}
 	if value, ok := s.Env(Variable(name)); ok {
 		return s.clean(name, []byte(value))
 	}
-	place := "set the variable " + Variable(name) + " there and start it again, or name a folder with secrets by the setting secrets"
+	place := "set the environment variable " + Variable(name) + " and restart the node, or configure a secrets directory with the secrets setting"
 	if s.Folder != "" {
-		place = "write it into the file " + filepath.Join(s.Folder, name)
+		place = "write it to the file " + filepath.Join(s.Folder, name)
 	}
-	return "", errs.New(errs.NotFound, "the secret %s is not on this node: %s", name, place).With("secret", name)
+	return "", errs.New(errs.NotFound, "secret %s not found on this node; %s", name, place).With("secret", name)
 }
 
 func (s Store) clean(name string, text []byte) (string, error) {

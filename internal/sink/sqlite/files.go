@@ -75,18 +75,18 @@ func (f *Files) acquire(name string) (*file, error) {
 		return of, nil
 	}
 	if f.Folder == "" {
-		return nil, errs.New(errs.Invalid, "no folder for SQLite files is set: give one by the setting sqlite").With("field", "to.sqlite.file")
+		return nil, errs.New(errs.Invalid, "no directory is configured for SQLite files; use the sqlite setting").With("field", "to.sqlite.file")
 	}
 	if name == "" || name != filepath.Base(name) || name == "." || name == ".." {
-		return nil, errs.New(errs.Invalid, "to.sqlite.file is %.80q: give a file's name without a folder", name).With("field", "to.sqlite.file")
+		return nil, errs.New(errs.Invalid, "to.sqlite.file is %.80q; it must be a file name without a directory", name).With("field", "to.sqlite.file")
 	}
 	if err := os.MkdirAll(f.Folder, 0o750); err != nil {
-		return nil, errs.New(errs.Unavailable, "the folder for SQLite files cannot be made: %w", err)
+		return nil, errs.New(errs.Unavailable, "cannot create the directory for SQLite files: %w", err)
 	}
 	of := &file{path: filepath.Join(f.Folder, name), users: 1}
 	var err error
 	if of.DB, err = sql.Open("sqlite", address(of.path, settings)); err != nil {
-		return nil, errs.New(errs.Unavailable, "%s cannot be opened: %w", of.path, err)
+		return nil, errs.New(errs.Unavailable, "cannot open %s: %w", of.path, err)
 	}
 	of.SetMaxOpenConns(1)
 	of.idle = time.AfterFunc(idleAfter, of.rest)

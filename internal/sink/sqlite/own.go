@@ -15,7 +15,7 @@ var quoted = regexp.MustCompile(`'(?:[^']|'')*'|"(?:[^"]|"")*"|` + "`[^`]*`" + `
 // single refuses a text with several statements, all of which the driver would run.
 func single(s *rows.Statement) error {
 	if _, more, _ := strings.Cut(quoted.ReplaceAllString(s.SQL, " "), ";"); strings.TrimSpace(more) != "" {
-		return errs.New(errs.Invalid, "%s has several statements: give a list of them", s.Field).With("field", s.Field)
+		return errs.New(errs.Invalid, "%s contains multiple statements; use a list instead", s.Field).With("field", s.Field)
 	}
 	return nil
 }

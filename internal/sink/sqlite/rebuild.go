@@ -33,7 +33,7 @@ func (l *Ledger) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 		return nil, err
 	}
 	if !live.there {
-		return nil, &delivery.Failure{Fault: delivery.FaultReceiver, Table: l.live, Words: "there is no table " + quote(l.live)}
+		return nil, &delivery.Failure{Fault: delivery.FaultReceiver, Table: l.live, Words: "no such table: " + quote(l.live)}
 	}
 	var strict bool
 	const ofTable = "select strict from pragma_table_list where schema = 'main' and name = ? collate nocase"
@@ -84,15 +84,15 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 			from sqlite_schema s where type in ('table', 'view') and name = ? collate nocase`, l.plan.Table).Scan(&kind, &triggers)
 		switch {
 		case err == sql.ErrNoRows:
-			unfit = errs.New(errs.Invalid, "there is no table %s; restart the subscription to fill it from the start", quote(l.plan.Table))
+			unfit = errs.New(errs.Invalid, "table %s does not exist; restart the subscription to populate it from the start", quote(l.plan.Table))
 			return nil
 		case err != nil:
 			return err
 		case kind != "table":
-			unfit = errs.New(errs.Invalid, "%s is no table of its own", quote(l.plan.Table))
+			unfit = errs.New(errs.Invalid, "%s is not a base table", quote(l.plan.Table))
 			return nil
 		case triggers.Valid:
-			notes = append(notes, fmt.Sprintf("triggers of %s run for the rows that change: %s", quote(l.plan.Table), triggers.String))
+			notes = append(notes, fmt.Sprintf("triggers on %s will fire for changed rows: %s", quote(l.plan.Table), triggers.String))
 		}
 		trial := Ledger{files: l.files, file: l.file, to: l.to, plan: l.plan}
 		trial.Shadow("gesta_rebuild_trial")

@@ -219,7 +219,7 @@ func TestTablesOfOthers(t *testing.T) {
 		`{"table": "whole", "upsert": {"id": {"value": "key", "type": "integer"}}}`:                      "",
 		`{"table": "plain", "upsert": {"id": "key"}}`:                                                    "ON CONFLICT",
 		`{"table": "whole", "upsert": {"id": {"value": "key", "type": "int"}}, "columns": {"w": "key"}}`: "w",
-		`{"table": "none", "no_create": true}`:                                                           "make it",
+		`{"table": "none", "no_create": true}`:                                                           "create it",
 		`{"table": "made"}`:                                                                              "",
 		`{"statements": {"A": {"sql": "insert into plain values ($1, ?2)", "args": ["key", "data.v"]}}}`: "",
 		`{"statements": {"A": {"sql": "insert into plain values ($1, ?2)", "args": ["key"]}}}`:           "to.sqlite.statements.A",
@@ -233,7 +233,7 @@ func TestTablesOfOthers(t *testing.T) {
 			t.Errorf("%s: %v, want %s", declared, err, want)
 		}
 	}
-	if _, err := try(t, files, `{"statements": {"A": {"sql": "insert into plain values (';', 1); drop table plain"}}}`); err == nil || !strings.Contains(err.Error(), "several") {
+	if _, err := try(t, files, `{"statements": {"A": {"sql": "insert into plain values (';', 1); drop table plain"}}}`); err == nil || !strings.Contains(err.Error(), "multiple statements") {
 		t.Error(err)
 	}
 	if got := s.rows("select name from sqlite_schema where name = 'made'"); got != "" {
@@ -394,7 +394,7 @@ func TestFilesThatCannotBe(t *testing.T) {
 			t.Errorf("%q is a file's name", name)
 		}
 	}
-	if _, err := new(Files).acquire("x.db"); err == nil || !strings.Contains(err.Error(), "setting sqlite") {
+	if _, err := new(Files).acquire("x.db"); err == nil || !strings.Contains(err.Error(), "sqlite setting") {
 		t.Error(err)
 	}
 }

@@ -155,7 +155,7 @@ func apart(names []string) error {
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
 		if folded := strings.ToLower(name); seen[folded] || name == "" || strings.Contains(name, "\x00") {
-			return rows.Refuse(name, fmt.Errorf("the member %.80q can be no column: it has no name, or another one's name in capitals", name))
+			return rows.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: its name is invalid or differs from another only in case", name))
 		} else {
 			seen[folded] = true
 		}
@@ -186,7 +186,7 @@ func (l *Ledger) checkKeys(t *table) error {
 			continue
 		}
 		return &delivery.Failure{Fault: delivery.FaultReceiver, Table: l.plan.Table, Column: k.Name, Words: fmt.Sprintf(
-			"the column %s names the row and is no text: SQLite would take 007 for 7; make it text, or declare whole numbers by {value: …, type: integer}", quote(k.Name))}
+			"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", quote(k.Name))}
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ var strict = map[affinity]string{anything: "any", integer: "integer", float: "re
 // sortable has all digits, so that times sort as text, and SQLite's functions read them.
 const sortable = "2006-01-02T15:04:05.000000Z"
 
-var errHalf = errors.New("the text has half of a character, which no column can keep")
+var errHalf = errors.New("the string contains an unpaired surrogate, which SQLite cannot store")
 
 // write gives a value as a column keeps it.
 func (c *column) write(v filter.Result) (any, error) {
@@ -131,5 +131,5 @@ func (c *column) key(v filter.Result) (string, error) {
 			return strconv.FormatInt(whole, 10), nil
 		}
 	}
-	return "", rows.Refuse(c.name, errors.New("the key is no whole number as the column keeps it: 007 would be the row of 7"))
+	return "", rows.Refuse(c.name, errors.New("the key is not an integer in canonical form (for example, 007 would collide with 7)"))
 }
