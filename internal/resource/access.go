@@ -7,15 +7,19 @@ import (
 	"github.com/gesta-db/gesta/internal/access"
 )
 
-// Access allows callers to do something. Nothing forbids: what no rule allows is refused, once the cluster is closed.
+// Access is an access control (RBAC) rule that grants actions to subjects. There are no deny rules: in enforced
+// mode, every request that no rule allows is denied.
 type Access struct {
-	// Subjects are who may: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME, or anyone, with and without credentials.
+	// Subjects lists who is granted access: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME, or anyone,
+	// which includes anonymous callers.
 	Subjects []string `json:"subjects"`
-	// Actions are what the subjects may do. The actions operate, observe and admin always apply to the whole cluster, and admin includes all others.
+	// Actions lists the granted actions. The actions operate, observe and admin always apply to the whole cluster, and
+	// admin includes all others.
 	Actions []string `json:"actions" enum:"read,append,execute,serve,consume,operate,observe,admin"`
-	// Topics are where they may read, append, execute and serve: names of topics and kinds of entities, in which * stands for any text.
+	// Topics lists the topics and entity kinds for read, append, execute and serve, and is required with those actions.
+	// Use * as a wildcard.
 	Topics []string `json:"topics,omitempty"`
-	// Subscriptions are those whose events they may consume: names, in which * stands for any text.
+	// Subscriptions lists the subscriptions for consume, and is required with that action. Use * as a wildcard.
 	Subscriptions []string `json:"subscriptions,omitempty"`
 }
 

@@ -1,44 +1,51 @@
 package resource
 
-// EventSchema says what the events of one type in a topic look like. A type has one, with all of its versions.
+// EventSchema defines the payload structure of one event type in a topic, with all its versions and the migrations
+// between them.
 type EventSchema struct {
-	// Topic is the topic whose events are meant.
+	// Topic is the topic that the schema applies to.
 	Topic string `json:"topic"`
-	// Type is the type of the events.
+	// Type is the event type.
 	Type string `json:"type"`
-	// Aliases are older names of the type: events that have one are of this type too.
+	// Aliases lists former names of the type. Events with one of these names are treated as this type.
 	Aliases []string `json:"aliases,omitempty"`
-	// Mode is observe, which counts events that do not fit, or enforce, which refuses them.
+	// Mode is the validation mode: observe counts schema violations, and enforce rejects them.
 	Mode string `json:"mode,omitempty" enum:"observe,enforce" default:"observe"`
-	// Compatibility says which edits of a version's text are allowed while events have it: backward, all by which it takes what it took; full, only
-	// those after which nothing comes that programs written for the old text do not expect.
+	// Compatibility restricts edits to a version that already has events. With backward, the new definition must accept
+	// all data that the old one accepted. With full, it must also accept nothing that readers of the old one do not
+	// expect.
 	Compatibility string `json:"compatibility,omitempty" enum:"backward,full" default:"backward"`
-	// Versions are the forms that events have, by their schema_version. 0 is that of events without one.
+	// Versions maps each schema_version number to its definition. Version 0 applies to events without a schema_version.
+	// Each version needs exactly one of json, proto and descriptors.
 	Versions map[string]SchemaVersion `json:"versions"`
 }
 
-// SchemaVersion is one form: a JSON Schema, or a Protobuf message.
+// SchemaVersion defines one version of a schema, as a JSON Schema or a Protobuf message.
 type SchemaVersion struct {
-	// JSON is a JSON Schema, or @ and the name of a file that has one: "@order.json".
+	// JSON is an inline JSON Schema, or @ followed by a file name, such as "@order.json".
 	JSON Document `json:"json,omitempty"`
-	// Refs are the documents that JSON refers to, by the names that it gives them. `gesta apply` fills them in.
+	// Refs maps the names of referenced documents to their content. `gesta apply` fills it in.
 	Refs map[string]Document `json:"refs,omitempty"`
-	// Proto is the text of a .proto file, or @ and its name: "@shop/orders.proto". It is kept as Descriptors.
+	// Proto is the content of a .proto file, or @ followed by its name, such as "@shop/orders.proto". It is stored as
+	// descriptors.
 	Proto string `json:"proto,omitempty"`
-	// Descriptors are a google.protobuf.FileDescriptorSet in base64, or @ and the name of a file that has one.
+	// Descriptors is a base64-encoded google.protobuf.FileDescriptorSet, or @ followed by the name of a file that
+	// contains one.
 	Descriptors string `json:"descriptors,omitempty"`
-	// Message is the full name of the Protobuf message.
+	// Message is the fully qualified Protobuf message name. It is required with proto or descriptors.
 	Message string `json:"message,omitempty"`
-	// Migrate makes data of this version of those of the one before. Events stay as they are: it holds where they are read.
+	// Migrate converts data from the previous version to this one on read (upcasting). Stored events do not change.
 	Migrate *Migration `json:"migrate,omitempty"`
 }
 
-// Migration makes data of one version of those of the version before. Its expressions see the event with these.
+// Migration converts data from the previous version of a schema. Its expressions see the event with the previous
+// version's data.
 type Migration struct {
-	// Set gives fields a value, by their places: {buyer: data.customer}. Without a value a field stays as it is.
+	// Set maps field paths to expressions, such as {buyer: data.customer}. A field is unchanged if its expression has
+	// no value.
 	Set map[string]Expression `json:"set,omitempty"`
-	// Drop lists the fields that go, by their places. All others stay.
+	// Drop lists the paths of the fields to remove.
 	Drop []string `json:"drop,omitempty"`
-	// Data makes all data anew, in the place of Set and Drop.
+	// Data is an expression that computes the whole new payload. It cannot be combined with set or drop.
 	Data Expression `json:"data,omitempty"`
 }

@@ -9,29 +9,30 @@ import (
 	"strings"
 )
 
-// Issuer is an OpenID Connect provider. Its tokens prove who callers are: user:NAME/… and group:NAME/…, with the name of this resource. They give
-// no right by themselves: rules of the kind access do.
+// Issuer is an OpenID Connect (OIDC) provider. Its tokens authenticate callers as user:NAME/USER and
+// group:NAME/GROUP, where NAME is the name of this resource. Permissions come from access rules.
 type Issuer struct {
-	// Issuer is what the provider calls itself in its tokens (iss), compared letter by letter: https://login.example.com/app/
+	// Issuer is the exact iss claim of the provider's tokens, such as https://login.example.com/app/.
 	Issuer string `json:"issuer"`
-	// Audiences are those of which a token must name one (aud), such as the client id that this cluster has at the provider.
+	// Audiences lists the accepted values of the aud claim, such as this cluster's client ID at the provider.
 	Audiences []string `json:"audiences"`
-	// Keys says where the keys are by which tokens are checked. Left out, the provider's own description says it
-	// (/.well-known/openid-configuration).
+	// Keys configures how the signing keys are fetched. Default: OIDC discovery.
 	Keys *IssuerKeys `json:"keys,omitempty"`
-	// User is a CEL expression over claims that gives the user's name. Claims.email is there only beside email_verified: true.
+	// User is a CEL expression over claims that returns the user name. The email claim is available only with
+	// email_verified: true.
 	User Expression `json:"user,omitempty" default:"claims.sub"`
-	// Groups is a CEL expression over claims that gives the names of the user's groups, such as claims.groups. Left out, there are none.
+	// Groups is a CEL expression over claims that returns the user's groups, such as claims.groups. Default: no groups.
 	Groups Expression `json:"groups,omitempty"`
 }
 
-// IssuerKeys is where an issuer's keys are, and how the nodes reach them.
+// IssuerKeys configures how nodes fetch an issuer's signing keys.
 type IssuerKeys struct {
-	// URL is that of the keys (a JSON Web Key Set).
+	// URL is the URL of the JSON Web Key Set (JWKS). Default: OIDC discovery.
 	URL string `json:"url,omitempty"`
-	// CA is a file on each node with the certificates that the server of the keys is trusted by; left out, the machine's own are.
+	// CA is the absolute path, on each node, of the CA certificates for the key server. Default: the system roots.
 	CA string `json:"ca,omitempty"`
-	// TokenFile is a file on each node with a JSON Web Token that is sent along, to this server alone. It is read again each time.
+	// TokenFile is the absolute path, on each node, of a JSON Web Token to send to the key server only. It is read
+	// again for every fetch.
 	TokenFile string `json:"token_file,omitempty"`
 }
 

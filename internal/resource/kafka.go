@@ -8,59 +8,64 @@ import (
 	"strings"
 )
 
-// KafkaCluster is how a cluster of Kafka is reached.
+// KafkaCluster holds the connection settings for a Kafka cluster.
 type KafkaCluster struct {
-	// Brokers are addresses to begin with: host:port. The cluster names the others itself.
+	// Brokers lists the bootstrap servers, as host:port.
 	Brokers []string `json:"brokers"`
-	// TLS encrypts the connections; {} holds the brokers' certificates against the system's roots.
+	// TLS enables TLS. Use {} to verify the brokers against the system roots. Default: plaintext.
 	TLS *KafkaTLS `json:"tls,omitempty"`
-	// SASL says who connects.
+	// SASL enables SASL authentication.
 	SASL *KafkaSASL `json:"sasl,omitempty"`
 }
 
-// KafkaTLS is how connections are encrypted.
+// KafkaTLS holds the TLS settings for Kafka connections.
 type KafkaTLS struct {
-	// CA is a file on the nodes with the authorities that sign the brokers' certificates. Without it, the system's.
+	// CA is the path, on each node, of the CA certificates that sign the brokers' certificates. Default: the system
+	// roots.
 	CA string `json:"ca,omitempty"`
-	// Cert is a file on the nodes with a certificate that says who connects.
+	// Cert is the path, on each node, of a client certificate. It requires key.
 	Cert string `json:"cert,omitempty"`
-	// Key is the file with the certificate's key.
+	// Key is the path, on each node, of the client certificate's private key.
 	Key string `json:"key,omitempty"`
 }
 
-// KafkaSASL is who connects.
+// KafkaSASL holds the SASL credentials for Kafka connections.
 type KafkaSASL struct {
-	// Mechanism is how that is proved.
+	// Mechanism is the SASL mechanism.
 	Mechanism string `json:"mechanism" enum:"PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER"`
-	// User is the name; OAUTHBEARER has none.
+	// User is the user name. It is required except with OAUTHBEARER.
 	User string `json:"user,omitempty"`
-	// Password belongs in a secret. It is read at every login.
+	// Password is the password, preferably as a secret. It is read on every login and is required except with
+	// OAUTHBEARER.
 	Password Text `json:"password,omitzero"`
-	// Token is that of OAUTHBEARER. It is read at every login, so that a file may have a new one.
+	// Token is the token, required with OAUTHBEARER. It is read on every login, so a secret file can be rotated.
 	Token Text `json:"token,omitzero"`
 }
 
-// Kafka writes events to a topic of Kafka.
+// Kafka configures a Kafka sink.
 type Kafka struct {
 	KafkaCluster
-	// Topic is the topic's name in Kafka; an expression may stand in it in braces. It is made when it is missing.
+	// Topic is the Kafka topic, which is created if it does not exist. The name can contain expressions in braces.
 	Topic string `json:"topic" template:"true"`
-	// Key gives the record's key. Without it, that of the event's stream.
+	// Key is an expression that computes the record key. Default: the stream's key.
 	Key Expression `json:"key,omitempty"`
-	// Data gives the record's value; null deletes the key in a compacted topic. Without it, the event's payload as it is.
+	// Data is an expression that computes the record value. A null result deletes the key in a compacted topic.
+	// Default: the event's payload.
 	Data Expression `json:"data,omitempty"`
-	// Timestamp gives the record's time, by which Kafka counts its age. Without it, when it is sent.
+	// Timestamp is an expression that computes the record timestamp, which Kafka uses for retention. Default: the time
+	// of sending.
 	Timestamp Expression `json:"timestamp,omitempty"`
-	// Partitioner is how other producers to the topic choose the partition of a key.
+	// Partitioner is the algorithm that maps keys to partitions. It should match that of the topic's other producers.
 	Partitioner string `json:"partitioner,omitempty" enum:"java,librdkafka,sarama" default:"java"`
-	// Compression is that of batches.
+	// Compression is the compression codec for record batches.
 	Compression string `json:"compression,omitempty" enum:"none,gzip,snappy,lz4,zstd" default:"lz4"`
-	// Partitions is how many a topic gets that is made. Without it, what the brokers are set to.
+	// Partitions is the number of partitions if Gesta creates the topic. Default: the broker setting.
 	Partitions int `json:"partitions,omitempty" min:"1" max:"10000"`
-	// ExactlyOnce writes records and place in one transaction: whoever reads only what is committed gets each event once. It is true unless
-	// it is declared false, for brokers without transactions.
+	// ExactlyOnce writes the records and the checkpoint in one Kafka transaction, so that read_committed consumers see
+	// each event once. Set it to false for brokers without transactions. Default: true.
 	ExactlyOnce *bool `json:"exactly_once,omitempty"`
-	// Cursors is the compacted topic in Kafka that has the subscription's place. It is made when it is missing, and many can share it.
+	// Cursors is the compacted Kafka topic that stores checkpoints. It is created if it does not exist, and
+	// subscriptions can share it.
 	Cursors string `json:"cursors,omitempty" default:"gesta-cursors"`
 }
 
@@ -94,26 +99,28 @@ func (k *Kafka) Name() (name string, plain bool) {
 	return name, true
 }
 
-// KafkaSource is a topic of Kafka whose records are captured.
+// KafkaSource configures ingestion from a Kafka topic.
 type KafkaSource struct {
 	KafkaCluster
-	// Topic is the topic's name in Kafka.
+	// Topic is the Kafka topic to read.
 	Topic string `json:"topic"`
-	// OnGap is what happens when records are missing: the source stops, or writes an event that names them and goes on.
+	// OnGap is the action if unread records were lost: stop the source, or append an event that describes the gap and
+	// continue.
 	OnGap string `json:"on_gap,omitempty" enum:"stop,continue" default:"stop"`
 }
 
-// KafkaTopic is a topic of Kafka that has the truth of one here.
+// KafkaTopic identifies the Kafka topic that is the source of truth for a Kafka-backed topic.
 type KafkaTopic struct {
 	KafkaCluster
-	// Topic is the topic's name in Kafka. It is made when it is missing.
+	// Topic is the Kafka topic, which is created if it does not exist.
 	Topic string `json:"topic"`
-	// Partitions is how many a topic gets that is made. Without it, what the brokers are set to.
+	// Partitions is the number of partitions if Gesta creates the topic. Default: the broker setting.
 	Partitions int `json:"partitions,omitempty" min:"1" max:"10000"`
-	// Partitioner is how other producers to the topic choose the partition of a key. Without it, the records say.
+	// Partitioner is the algorithm that the topic's other producers use to map keys to partitions. Default: detected
+	// from existing records.
 	Partitioner string `json:"partitioner,omitempty" enum:"java,librdkafka,sarama"`
-	// TransactionalID is the name by which Kafka knows who may write. Two clusters that give the same one take turns: who is asked to append
-	// shuts the other out, and has read everything by then. Without it each cluster has its own.
+	// TransactionalID is the Kafka transactional ID. Gesta clusters that share one take turns: the cluster that
+	// receives an append fences the other and catches up before it writes. Default: unique per cluster.
 	TransactionalID string `json:"transactional_id,omitempty"`
 }
 

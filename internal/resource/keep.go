@@ -7,21 +7,26 @@ import (
 	"time"
 )
 
-// Keep says how much of a topic is kept. The oldest events go when one of the limits is passed; without any, all of them stay.
+// Keep is a topic's retention and compaction policy. The oldest events are deleted when any limit is exceeded.
 type Keep struct {
-	// Age is how long events are kept, by the time at which they were recorded: 30d.
+	// Age is how long events are retained, measured from their recorded time, such as 30d. The minimum is 1m. Default:
+	// no limit.
 	Age Duration `json:"age,omitempty"`
-	// Bytes is how much of the newest events is kept at least: 10GiB. Of a topic with partitions, each has its part.
+	// Bytes is the minimum size of the newest events to retain, such as 10GiB, divided among the partitions. It must be
+	// at least 1MiB. Default: no limit.
 	Bytes Size `json:"bytes,omitempty"`
-	// Events is how many of the newest events are kept at least. Of a topic with partitions, each has its part.
+	// Events is the minimum number of newest events to retain, divided among the partitions. Default: no limit.
 	Events int `json:"events,omitempty" min:"1"`
-	// Newest keeps the newest event of each key: what it has replaced goes. `keep: newest` is the same.
+	// Newest enables compaction by key: only the newest event of each key is retained.
 	Newest bool `json:"newest,omitempty"`
-	// State keeps the newest state of each entity, and all events that follow it: TYPE/VERSION, such as order/3.
+	// State enables compaction by snapshot: each entity's events before a snapshot of this TYPE/VERSION, such as
+	// order/3, are deleted.
 	State string `json:"state,omitempty"`
-	// States is how many newer states stand behind that one at least. Without it, 1.
+	// States is the number of newer snapshots that must exist before the events that precede a snapshot are deleted.
+	// Default: 1.
 	States int `json:"states,omitempty" min:"1"`
-	// After is how old the event or state must be that replaces others. Without it, 7d.
+	// After is the minimum age of an event or snapshot before compaction deletes the events that it supersedes.
+	// Default: 7d.
 	After *Duration `json:"after,omitempty"`
 }
 

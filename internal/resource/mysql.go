@@ -1,8 +1,8 @@
 package resource
 
-// MySQL is a database of MySQL or MariaDB.
+// MySQL configures a MySQL or MariaDB sink.
 type MySQL struct {
-	// URL is the database's address: mysql://user:password@host:3306/name. With a password in it, it belongs in a secret.
+	// URL is the connection URL: mysql://user:password@host:3306/name. Use a secret if it contains a password.
 	URL Text `json:"url"`
 	Table
 }
@@ -15,21 +15,24 @@ func (m *MySQL) check(s *Subscription, refuse refuseFunc) {
 	m.Table.check("to.mysql.", refuse)
 }
 
-// MySQLSource is a MySQL or MariaDB server whose changes are captured.
+// MySQLSource configures change data capture from MySQL or MariaDB.
 type MySQLSource struct {
-	// URL is the server's own address, not a proxy's: mysql://user:password@host:3306/name. With a password in it, it belongs in a secret.
+	// URL is the connection URL of the server itself, not of a proxy: mysql://user:password@host:3306/name. Use a
+	// secret if it contains a password.
 	URL Text `json:"url"`
-	// Tables are those whose rows are captured: database.table, or the table alone where it is in the address's database.
+	// Tables lists the tables to capture, as database.table, or as table for the URL's database. Either tables or
+	// outbox is required.
 	Tables []string `json:"tables,omitempty"`
-	// ExcludeColumns are columns that stay out: database.table.column, with the table as it is written in tables.
+	// ExcludeColumns lists columns to omit, as database.table.column. Write the table as it appears in tables.
 	ExcludeColumns []string `json:"exclude_columns,omitempty"`
-	// Outbox is a table whose rows are the events.
+	// Outbox is the outbox table. Each inserted row becomes an event.
 	Outbox string `json:"outbox,omitempty"`
-	// OrderBy is a column that gives the order of an outbox's rows. With it, those that are there already are read first.
+	// OrderBy is the column that orders the outbox's rows. If it is set, existing rows are read first.
 	OrderBy string `json:"order_by,omitempty"`
-	// CascadesEvery is how often tables are read anew whose rows go or change with others by a foreign key, since a binlog says nothing of that
-	// before MySQL 9.6. Without it, such tables are refused.
+	// CascadesEvery is the resync interval for tables changed by cascading foreign keys, which the binlog omits before
+	// MySQL 9.6. Default: such tables are rejected.
 	CascadesEvery Duration `json:"cascades_every,omitempty"`
-	// OnGap is what happens when changes are missing: the source stops, or reads the tables anew.
+	// OnGap is the action if upstream changes were lost: stop the source, or resync the tables. An outbox cannot be
+	// resynced.
 	OnGap string `json:"on_gap,omitempty" enum:"stop,resync" default:"stop"`
 }

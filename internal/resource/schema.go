@@ -6,17 +6,22 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"reflect"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 )
 
-// The types' own text, for what their comments say.
+// source holds the files whose comments become the descriptions in the JSON Schema and in
+// docs/reference/resources.md. A field comment can end with "Default: ..." if no struct tag gives the default.
 //
 //go:embed topic.go keep.go subscription.go source.go kafka.go mysql.go access.go issuer.go values.go eventschema.go
 var source embed.FS
+
+// Descriptions of the fields that every kind has.
+const (
+	nameDescription = "The resource name: 1 to 128 characters from a-z, 0-9, dot, dash and underscore."
+	wasDescription  = "The previous name of the resource. Set it to rename the resource."
+)
 
 const draft = "https://json-schema.org/draft/2020-12/schema"
 
@@ -45,8 +50,8 @@ func (k *kind) schema() map[string]any {
 	s := objectSchema(k.shape().object)
 	members := s["properties"].(map[string]any)
 	members["kind"] = map[string]any{"const": k.name}
-	members["name"] = map[string]any{"type": "string", "pattern": "^[a-z0-9._-]{1,128}$", "description": "The name, of a-z, 0-9, dot, dash and underscore."}
-	members["was"] = map[string]any{"type": "string", "description": "The name that it had before: it is renamed."}
+	members["name"] = map[string]any{"type": "string", "pattern": "^[a-z0-9._-]{1,128}$", "description": nameDescription}
+	members["was"] = map[string]any{"type": "string", "description": wasDescription}
 	required, _ := s["required"].([]string)
 	s["required"] = append([]string{"kind", "name"}, required...)
 	s["title"], s["description"] = k.name, comments()[k.body.Name()]
@@ -126,59 +131,48 @@ func (s *shape) scalarSchema() map[string]any {
 	return one
 }
 
-// comments gives what the types' comments say, by the names of the types, and of their fields as Type.Field. Go's names in them become those
-// that people write.
+// comments returns the descriptions of the embedded types and their fields, keyed by Type and Type.Field.
 var comments = sync.OnceValue(func() map[string]string {
-	about, written := map[string]string{}, map[string]string{}
+	about := map[string]string{}
 	files, _ := source.ReadDir(".")
 	for _, f := range files {
 		text, _ := source.ReadFile(f.Name())
 		parsed, err := parser.ParseFile(token.NewFileSet(), f.Name(), text, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
-			panic(err) // it was compiled
+			panic(err) // unreachable: the same files are compiled into this package
 		}
 		for _, d := range parsed.Decls {
 			if types, is := d.(*ast.GenDecl); is && types.Tok == token.TYPE {
-				gather(types, about, written)
+				gather(types, about)
 			}
 		}
-	}
-	for name, text := range about {
-		about[name] = goName.ReplaceAllStringFunc(text, func(word string) string {
-			_, field, _ := strings.Cut(name, ".")
-			if as := written[word]; as != "" && (word == field || humps.MatchString(word)) {
-				return as
-			}
-			return word
-		})
 	}
 	return about
 })
 
-// humps are what no word of a sentence has.
-var humps = regexp.MustCompile(`[a-z][A-Z.]`)
-
-var goName = regexp.MustCompile(`\b[A-Z][A-Za-z.]*[A-Za-z]\b`)
-
-func gather(types *ast.GenDecl, about, written map[string]string) {
+func gather(types *ast.GenDecl, about map[string]string) {
 	for _, spec := range types.Specs {
 		t := spec.(*ast.TypeSpec)
-		about[t.Name.Name] = oneLine(types.Doc)
+		about[t.Name.Name] = description(t.Name.Name, types.Doc)
 		s, is := t.Type.(*ast.StructType)
 		if !is {
 			continue
 		}
 		for _, f := range s.Fields.List {
-			if len(f.Names) == 0 || f.Tag == nil {
-				continue
+			if len(f.Names) > 0 {
+				about[t.Name.Name+"."+f.Names[0].Name] = description(f.Names[0].Name, f.Doc)
 			}
-			tag, _ := strconv.Unquote(f.Tag.Value)
-			name, _, _ := strings.Cut(reflect.StructTag(tag).Get("json"), ",")
-			about[t.Name.Name+"."+f.Names[0].Name] = oneLine(f.Doc)
-			written[f.Names[0].Name] = name
-			written[t.Name.Name+"."+f.Names[0].Name] = name
 		}
 	}
 }
 
-func oneLine(c *ast.CommentGroup) string { return strings.Join(strings.Fields(c.Text()), " ") }
+// description converts a doc comment to one line without the leading Go name: "Age is the limit" becomes "The limit".
+func description(name string, doc *ast.CommentGroup) string {
+	text := strings.Join(strings.Fields(doc.Text()), " ")
+	rest, named := strings.CutPrefix(text, name+" ")
+	if !named {
+		return text
+	}
+	rest = strings.TrimPrefix(rest, "is ")
+	return strings.ToUpper(rest[:1]) + rest[1:]
+}

@@ -1,62 +1,68 @@
 package resource
 
-// Source is the kind by which facts of other systems come in, each once and in order.
+// Source ingests database changes (change data capture, CDC) or Kafka records as events, or derives a topic from
+// other topics. Set exactly one of postgres, mysql, kafka and events.
 type Source struct {
-	// Topic is where the events go. In its name {schema} and {table}, or an outbox's {aggregatetype}, stand for those of the row.
+	// Topic is the destination topic. A database source can use the placeholders {schema} and {table}, or
+	// {aggregatetype} for an outbox.
 	Topic string `json:"topic"`
-	// From is start, which also brings what is there already, or end: only what happens from now on. Derived topics take any starting
-	// point of `gesta read --from`. Of Kafka it is also time:2026-12-24, -2h, or each partition's first offset: 0:1200,1:990.
+	// From is the starting point: start includes existing data, and end ingests only new changes. A derived topic
+	// accepts the same values as a subscription. A Kafka source also accepts time:2026-12-24, -2h, or an offset per
+	// partition, such as 0:1200,1:990. Default: start, or end for an outbox without order_by.
 	From string `json:"from,omitempty"`
 
-	// Postgres brings rows of a PostgreSQL database, or the events of an outbox.
+	// Postgres captures PostgreSQL tables or a transactional outbox.
 	Postgres *PostgresSource `json:"postgres,omitempty"`
-	// Kafka brings the records of a topic of Kafka.
+	// Kafka ingests the records of a Kafka topic.
 	Kafka *KafkaSource `json:"kafka,omitempty"`
-	// MySQL brings rows of a MySQL or MariaDB database, or the events of an outbox.
+	// MySQL captures MySQL or MariaDB tables or a transactional outbox.
 	MySQL *MySQLSource `json:"mysql,omitempty"`
-	// Events derives a topic from others.
+	// Events derives a topic by filtering, mapping or rekeying other topics.
 	Events *EventsSource `json:"events,omitempty"`
 }
 
-// PostgresSource is a PostgreSQL database whose changes are captured.
+// PostgresSource configures change data capture from PostgreSQL.
 type PostgresSource struct {
-	// URL is the database's own address, not a pooler's: postgres://user:password@host:5432/name. With a password in it, it belongs in a
-	// secret.
+	// URL is the connection URL of the database itself, not of a pooler: postgres://user:password@host:5432/name. Use a
+	// secret if it contains a password.
 	URL Text `json:"url"`
-	// Tables are those whose rows are captured: schema.table.
+	// Tables lists the tables to capture, as schema.table. Either tables or outbox is required.
 	Tables []string `json:"tables,omitempty"`
-	// ExcludeColumns are columns that stay out: schema.table.column.
+	// ExcludeColumns lists columns to omit, as schema.table.column.
 	ExcludeColumns []string `json:"exclude_columns,omitempty"`
-	// Outbox is a table whose rows are the events.
+	// Outbox is the outbox table. Each inserted row becomes an event.
 	Outbox string `json:"outbox,omitempty"`
-	// OrderBy is a column that gives the order of an outbox's rows. With it, those that are there already are read first.
+	// OrderBy is the column that orders the outbox's rows. If it is set, existing rows are read first.
 	OrderBy string `json:"order_by,omitempty"`
-	// Publication is one that somebody else has made; otherwise the server makes its own.
+	// Publication is the name of an existing publication to use. Default: Gesta creates one.
 	Publication string `json:"publication,omitempty"`
-	// WALLimit is how much WAL the database may keep for the source. Past it the source gives up its place, and reads the tables anew.
+	// WALLimit is the maximum WAL that the database may retain for the source. Above it, the source drops its
+	// replication slot and needs a resync. Default: no limit.
 	WALLimit Size `json:"wal_limit,omitempty"`
-	// OnGap is what happens when changes are missing: the source stops, or reads the tables anew.
+	// OnGap is the action if upstream changes were lost: stop the source, or resync the tables. An outbox cannot be
+	// resynced.
 	OnGap string `json:"on_gap,omitempty" enum:"stop,resync" default:"stop"`
 }
 
-// EventsSource makes events of those of other topics.
+// EventsSource configures a derived topic.
 type EventsSource struct {
-	// Topic is what is read: a name, or a pattern like invoices-*.
+	// Topic is the input topic: a name, or a pattern such as invoices-*. Either topic or topics is required.
 	Topic string `json:"topic,omitempty"`
-	// Topics are several names or patterns.
+	// Topics lists several input topic names or patterns.
 	Topics []string `json:"topics,omitempty"`
-	// Types are the types of event that are wanted.
+	// Types lists the event types to read. Default: all types.
 	Types []string `json:"types,omitempty"`
-	// Schema says how events are read that schemas have migrations for: in the latest version, or as they are stored.
+	// Schema selects whether input events are migrated to the latest schema version or read as stored.
 	Schema string `json:"schema,omitempty" enum:"latest,stored" default:"latest"`
-	// Split gives a list, each item of which becomes an event. The other expressions know it as item.
+	// Split is an expression that returns a list. Each element becomes an event and is available to the other
+	// expressions as item.
 	Split Expression `json:"split,omitempty"`
-	// Where is a condition on events, or on items.
+	// Where is a condition that events, or the items of split, must match.
 	Where Expression `json:"where,omitempty"`
-	// Key gives the key of the new event. Without it, that of the event.
+	// Key is an expression that computes the output event's key. Default: the input event's key.
 	Key Expression `json:"key,omitempty"`
-	// Type is the type of the new event; an expression may stand in it in braces. Without it, that of the event.
+	// Type is the output event's type. It can contain expressions in braces. Default: the input event's type.
 	Type string `json:"type,omitempty" template:"true"`
-	// Data gives the payload. Without it, that of the event, or the item.
+	// Data is an expression that computes the output payload. Default: the input payload, or the item with split.
 	Data Expression `json:"data,omitempty"`
 }

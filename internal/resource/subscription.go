@@ -1,115 +1,129 @@
 package resource
 
-// Subscription is the kind by which events go out: the server delivers them, or clients that dial in share them.
+// Subscription delivers events to a sink (a SQL table, a Kafka topic, a webhook or an entity) or to a consumer
+// group, and stores its checkpoint.
 type Subscription struct {
-	// Topic is what is read: a name, or a pattern like invoices-*; * is every topic.
+	// Topic is the topic to read: a name, a pattern such as invoices-*, or * for all topics. Either topic or topics is
+	// required.
 	Topic string `json:"topic,omitempty"`
-	// Topics are several names or patterns.
+	// Topics lists several topic names or patterns to read.
 	Topics []string `json:"topics,omitempty"`
-	// From is a starting point as `gesta read --from` takes it. Without one, tables and whatever has WithState begin at the start, the
-	// others at the end.
+	// From is the starting point: start, end, pos:TOKEN, a time, or a relative time such as -2h. Default: start for SQL
+	// and Kafka sinks and with with_state, otherwise end.
 	From string `json:"from,omitempty"`
 
-	// Types are the types of event that are wanted.
+	// Types lists the event types to deliver. Default: all types.
 	Types []string `json:"types,omitempty"`
-	// Tags are tags that an event must have, all of them.
+	// Tags lists tags that an event must all have to be delivered.
 	Tags []string `json:"tags,omitempty"`
-	// KeyPrefix is how the keys of the streams begin that are wanted.
+	// KeyPrefix restricts delivery to streams whose key starts with this prefix.
 	KeyPrefix string `json:"key_prefix,omitempty"`
-	// Where is a condition on events, as `gesta read --where` takes it.
+	// Where is a CEL condition that events must match, as in `gesta read --where`.
 	Where Expression `json:"where,omitempty"`
-	// Schema says how events go out that schemas have migrations for: in the latest version, or as they are stored.
+	// Schema selects whether events are migrated to the latest schema version or delivered as stored.
 	Schema string `json:"schema,omitempty" enum:"latest,stored" default:"latest"`
 
-	// Lanes part the streams of each shard by their keys; every lane has its own cursor, order and failures.
+	// Lanes is the number of lanes per shard. Streams are assigned to lanes by key, and each lane has its own
+	// checkpoint, order and failures.
 	Lanes int `json:"lanes,omitempty" min:"1" max:"10000" default:"1"`
-	// Order is stream, where streams go out in parallel, or strict: one event at a time, in the log's order.
+	// Order is the ordering guarantee. With stream, each stream is delivered in order and streams are delivered in
+	// parallel. With strict, each lane delivers one event at a time in log order.
 	Order string `json:"order,omitempty" enum:"stream,strict" default:"stream"`
-	// Concurrency is how many deliveries may be under way at once in each lane: up to 256, by default 8. Without a receiver it is how many
-	// events all consumers together may have: up to 4,096, by default 1,000.
+	// Concurrency is the maximum number of in-flight deliveries per lane, up to 256. For a consumer group, it limits
+	// the unacknowledged events of all consumers together. Default: 8 for a sink, 1000 for a consumer group, 1 with
+	// strict order.
 	Concurrency int `json:"concurrency,omitempty" min:"1" max:"4096"`
-	// Retry is when an event that alone fails is given up.
+	// Retry controls how long a failing event is retried before on_error applies. It does not apply to an outage of the
+	// sink.
 	Retry *Retry `json:"retry,omitempty" default:"{}"`
-	// OnError is what becomes of an event that cannot be delivered: its stream is parked, it alone is parked, it is skipped, or everything
-	// stops. With a strict order the subscription waits, unless this says park_event, skip or stop.
+	// OnError is the action for an event whose retries are exhausted: park its stream (park), park only the event
+	// (park_event), skip it (skip), stop the subscription (stop), or keep retrying (wait). Strict order excludes park,
+	// and wait requires strict order. Default: park, or wait with strict order.
 	OnError string `json:"on_error,omitempty" enum:"park,park_event,skip,stop,wait"`
-	// WithState gives the state after each event too.
+	// WithState includes the entity's state after each event.
 	WithState bool `json:"with_state,omitempty"`
-	// StartPaused has a new subscription wait until somebody resumes it. It means nothing for one that is there.
+	// StartPaused creates the subscription in the paused state. It has no effect on an existing subscription.
 	StartPaused bool `json:"start_paused,omitempty"`
-	// Disabled has nothing go out, whatever is resumed. The subscription keeps its place.
+	// Disabled stops all delivery, even if the subscription is resumed. The checkpoint is kept.
 	Disabled bool `json:"disabled,omitempty"`
-	// Hold is how long retention waits for the subscription.
+	// Hold is the retention hold: how long retention delays the deletion of events that this subscription has not
+	// received.
 	Hold Duration `json:"hold,omitempty" default:"7d"`
 
-	// To is what the server delivers to.
+	// To is the destination. Set exactly one of its fields. Default: a consumer group.
 	To *To `json:"to,omitempty"`
 }
 
-// Retry is when an event that alone fails is given up.
+// Retry controls how long a failing event is retried.
 type Retry struct {
-	// Attempts is how often it is tried.
+	// Attempts is the minimum number of delivery attempts.
 	Attempts int `json:"attempts,omitempty" min:"1" max:"1000" default:"5"`
-	// AtLeast is for how long it is tried.
+	// AtLeast is the minimum time for which the event is retried.
 	AtLeast Duration `json:"at_least,omitempty" default:"1m"`
-	// Every is the pause between two tries. With it, attempts alone decide; without it, each pause is longer than the one before.
+	// Every is a fixed interval between attempts. If it is set, at_least is ignored. Default: increasing backoff.
 	Every Duration `json:"every,omitempty"`
 }
 
-// To is what a subscription delivers to: one of these.
+// To is the destination of a subscription. At most one field is set.
 type To struct {
-	// Postgres writes to a PostgreSQL database, with an effect for each event exactly once.
+	// Postgres writes to a PostgreSQL database, with exactly-once delivery.
 	Postgres *Postgres `json:"postgres,omitempty"`
-	// MySQL writes to a database of MySQL or MariaDB, with an effect for each event exactly once.
+	// MySQL writes to a MySQL or MariaDB database, with exactly-once delivery.
 	MySQL *MySQL `json:"mysql,omitempty"`
-	// SQLite writes to a file on a node, with an effect for each event exactly once. It needs nothing installed.
+	// SQLite writes to a SQLite file on a node, with exactly-once delivery. SQLite is built in.
 	SQLite *SQLite `json:"sqlite,omitempty"`
-	// Kafka writes records to a topic of Kafka, each exactly once for whoever reads what is committed.
+	// Kafka writes records to a Kafka topic, exactly once for read_committed consumers.
 	Kafka *Kafka `json:"kafka,omitempty"`
-	// HTTP calls a webhook.
+	// HTTP sends events to a webhook.
 	HTTP *HTTP `json:"http,omitempty"`
 	// Entity sends each event as a command to an entity.
 	Entity *Entity `json:"entity,omitempty"`
-	// Consumers are clients that dial in and share the subscription.
+	// Consumers makes the subscription a consumer group: clients pull its events, share them and acknowledge them.
 	Consumers *Consumers `json:"consumers,omitempty"`
-	// ChiefOfState calls a read handler that was written for Chief of State.
+	// ChiefOfState calls a Chief of State read handler. It requires with_state.
 	ChiefOfState *ChiefOfState `json:"chief_of_state,omitempty"`
 }
 
-// Postgres is a PostgreSQL database.
+// Postgres configures a PostgreSQL sink.
 type Postgres struct {
-	// URL is the database's address: postgres://user:password@host:5432/name. With a password in it, it belongs in a secret.
+	// URL is the connection URL: postgres://user:password@host:5432/name. Use a secret if it contains a password.
 	URL Text `json:"url"`
 	Table
 }
 
-// SQLite is a file in the folder of the setting sqlite, of one node.
+// SQLite configures a SQLite sink.
 type SQLite struct {
-	// File is the file's name.
+	// File is the name of the database file, in the directory given by the sqlite setting.
 	File string `json:"file"`
-	// NodeID is the node that has the file; it may be left out with one node.
+	// NodeID is the ID of the node that stores the file. It is optional in a single-node cluster.
 	NodeID string `json:"node_id,omitempty"`
 	Table
 }
 
-// Table says how events become rows, in three depths: a row for each event (a table's name alone), a row for each key (Upsert), or the
-// user's own statements.
+// Table maps events to rows in one of three ways: one row per event (Table alone), one row per key (Upsert), or
+// custom statements.
 type Table struct {
-	// Table is the table's name, with its schema or without.
+	// Table is the table name, optionally qualified. Without upsert, each event becomes one row. Either table or
+	// statements is required.
 	Table string `json:"table,omitempty"`
-	// NoCreate expects the table to be there; otherwise it is made.
+	// NoCreate requires the table to exist instead of creating it.
 	NoCreate bool `json:"no_create,omitempty"`
-	// Upsert gives the columns that name a row: column: expression.
+	// Upsert maps the key columns to expressions, such as {id: key}. Each event inserts or updates the row with that
+	// key.
 	Upsert map[string]Column `json:"upsert,omitempty"`
-	// Columns gives the others; or an expression whose result is an object: its members are the columns.
+	// Columns maps the other columns to expressions, or is one expression that returns an object whose fields are the
+	// columns. It requires upsert.
 	Columns Columns `json:"columns,omitzero"`
-	// Delete removes the row when it is true.
+	// Delete is a condition. If it is true for an event, the row is deleted. It requires upsert.
 	Delete Expression `json:"delete,omitempty"`
-	// Version names a column that only grows, where several streams feed a row.
+	// Version names a column whose value only increases. It keeps older events from overwriting a row that several
+	// streams update. It requires upsert.
 	Version string `json:"version,omitempty"`
-	// OnLoss is what happens when the table is another one, or gone.
+	// OnLoss is the action if the table is dropped or replaced: stop the subscription, or refill the table. Refilling
+	// requires upsert.
 	OnLoss string `json:"on_loss,omitempty" enum:"stop,refill" default:"stop"`
-	// Statements are the user's own, by the type of event.
+	// Statements maps event types to custom SQL: one statement, or a list that runs in order. It cannot be combined
+	// with table.
 	Statements map[string]Statements `json:"statements,omitempty"`
 }
 
@@ -119,71 +133,72 @@ type Columns struct {
 	Members Expression
 }
 
-// Column is a column's value, and its type in a table that is made. A plain text is the value.
+// Column is a column's value and SQL type. A plain string is short for the value alone.
 type Column struct {
-	// Value is the expression that gives the value.
+	// Value is the expression that computes the column's value.
 	Value Expression `json:"value"`
-	// Type is the column's type in a table that is made.
+	// Type is the SQL type to use when Gesta creates the column. Default: inferred.
 	Type string `json:"type,omitempty"`
 }
 
 // Statements are run in their order. A single one may stand alone.
 type Statements []Statement
 
-// Statement is SQL with parameters.
+// Statement is a parameterized SQL statement.
 type Statement struct {
-	// SQL is the statement, with $1, $2, … for its parameters; in MySQL and MariaDB with a ? for each.
+	// SQL is the statement. Parameters are $1, $2 and so on, or ? in MySQL and MariaDB.
 	SQL string `json:"sql"`
-	// Args are the expressions that give the parameters.
+	// Args lists one expression for each parameter.
 	Args []Expression `json:"args,omitempty"`
 }
 
-// HTTP is a webhook.
+// HTTP configures a webhook sink.
 type HTTP struct {
-	// URL is where requests are sent: http:// or https://.
+	// URL is the webhook's http:// or https:// URL.
 	URL Text `json:"url"`
-	// Batch is the most events of one request. Without it each has one CloudEvent.
+	// Batch is the maximum number of events per request. Default: one CloudEvent per request.
 	Batch int `json:"batch,omitempty" min:"1" max:"4096"`
-	// Timeout is how long an answer may take.
+	// Timeout is the maximum time to wait for a response.
 	Timeout Duration `json:"timeout,omitempty" default:"30s"`
-	// Headers are sent with every request.
+	// Headers maps the names of headers to send with every request to their values.
 	Headers map[string]Text `json:"headers,omitempty"`
-	// Sign signs requests as Standard Webhooks do; several secrets while they are changed.
+	// Sign is the key for Standard Webhooks signatures. List several keys during a rotation. Default: unsigned.
 	Sign Texts `json:"sign,omitempty"`
-	// Body makes the request's body. Without it, CloudEvents.
+	// Body is an expression that computes the request body. Default: CloudEvents.
 	Body Expression `json:"body,omitempty"`
 }
 
-// Entity sends each event as a command to an entity.
+// Entity configures a sink that sends each event as a command to an entity.
 type Entity struct {
-	// Kind is the entity's kind; an expression may stand in it in braces.
+	// Kind is the target entity kind. It can contain expressions in braces.
 	Kind string `json:"kind" template:"true"`
-	// Key gives the entity's key.
+	// Key is an expression that computes the target entity's key.
 	Key Expression `json:"key"`
-	// Command is the command's name; an expression may stand in it in braces.
+	// Command is the command name. It can contain expressions in braces.
 	Command string `json:"command" template:"true"`
-	// Data gives the command's payload. Without it, that of the event.
+	// Data is an expression that computes the command's payload. Default: the event's payload.
 	Data Expression `json:"data,omitempty"`
 }
 
-// ChiefOfState is a read handler that was written for Chief of State. It gets the events of entities that are kept as Chief of State keeps them.
+// ChiefOfState configures a Chief of State read handler, which receives the events of entities stored in that
+// format.
 type ChiefOfState struct {
-	// ReadSide is the id that the handler is given.
+	// ReadSide is the read-side ID passed to the handler.
 	ReadSide string `json:"read_side"`
-	// Host is where the handler listens. It is called directly, whatever proxy the environment names.
+	// Host is the handler's host. Proxy environment variables are ignored.
 	Host string `json:"host"`
-	// Port is that of the handler.
+	// Port is the handler's port.
 	Port int `json:"port" min:"1" max:"65535"`
-	// Protocol is grpc, or http with JSON.
+	// Protocol is the handler's protocol: gRPC, or HTTP with JSON.
 	Protocol string `json:"protocol,omitempty" enum:"grpc,http" default:"grpc"`
-	// TLS: the connection is encrypted, and the handler's certificate is held against the system's roots.
+	// TLS enables TLS and verifies the handler's certificate against the system roots.
 	TLS bool `json:"tls,omitempty"`
-	// Timeout is how long an answer may take; without one, as long as it takes.
+	// Timeout is the maximum time to wait for a response. Default: no timeout.
 	Timeout Duration `json:"timeout,omitempty"`
 }
 
-// Consumers are clients that dial in and share the subscription.
+// Consumers configures a consumer group.
 type Consumers struct {
-	// AckTimeout is how long a client has for an event that it took by HTTP.
+	// AckTimeout is how long a consumer has to acknowledge an event pulled over HTTP before it is redelivered.
 	AckTimeout Duration `json:"ack_timeout,omitempty" default:"30s"`
 }

@@ -1,21 +1,25 @@
 package resource
 
-// Topic is a named set of streams. It is made if it does not exist. Where it lies is fixed then; the rest can be changed.
+// Topic is a named set of streams. Applying the resource creates the topic if it does not exist. Its placement
+// (partitions, shards or colocate) is fixed at creation; the other fields can be changed.
 type Topic struct {
-	// Partitions is over how many shards the keys are spread. The cluster chooses those with the fewest topics.
+	// Partitions is the number of shards over which keys are distributed. The cluster chooses the shards with the
+	// fewest topics. Set at most one of partitions, shards and colocate. Default: 1.
 	Partitions int `json:"partitions,omitempty" min:"1" max:"64"`
-	// Shards are the numbers of the shards that the topic lies on.
+	// Shards lists the numbers of the shards that store the topic. Default: chosen by the cluster.
 	Shards []uint32 `json:"shards,omitempty" min:"1"`
-	// Colocate names a topic whose shards this one has too, so that streams with the same key share a shard.
+	// Colocate names a topic whose shards this topic also uses, so that streams with the same key share a shard.
 	Colocate string `json:"colocate,omitempty"`
-	// Writers says who appends: any, or only the handler of the topic's entities.
+	// Writers controls who can append: any client, or only the handler of the topic's entities.
 	Writers string `json:"writers,omitempty" enum:"any,handler" default:"any"`
-	// Schemas says whether events may be of a type that no schema describes: optional, or required, which refuses them.
+	// Schemas controls whether every event type needs a schema. With required, events of a type without a schema are
+	// rejected.
 	Schemas string `json:"schemas,omitempty" enum:"optional,required" default:"optional"`
-	// Kafka has the topic's truth: every record of a topic there is an event here, whoever wrote it, and appends are written there first.
-	// Such a topic lies on one shard, and an append to it has one event.
+	// Kafka makes this a Kafka-backed topic. Every record in the Kafka topic becomes an event, and appends are written
+	// to Kafka first. The topic has one shard, and each append has one event.
 	Kafka *KafkaTopic `json:"kafka,omitempty"`
-	// Keep says how much of the topic is kept. Without it, everything is.
+	// Keep is the retention and compaction policy. The string newest is short for {newest: true}. Default: retain all
+	// events.
 	Keep *Keep `json:"keep,omitempty"`
 }
 

@@ -29,8 +29,10 @@ type Duration time.Duration
 // Size is a number of bytes, written like 512MiB or 10GiB.
 type Size int64
 
+// secret refers to a secret by name.
 type secret struct {
-	// Secret is the name of a secret on the nodes: a file in the secrets folder, or a variable GESTA_SECRET_NAME.
+	// Secret is the name of a secret on each node: a file in the secrets directory, or the environment variable
+	// GESTA_SECRET_NAME.
 	Secret string `json:"secret"`
 }
 
