@@ -30,16 +30,16 @@ type listener struct {
 	closed chan struct{}
 
 	mu      sync.Mutex
-	waiting map[net.Conn]struct{} // for their first byte; nil: closed
+	pending map[net.Conn]struct{} // for their first byte; nil: closed
 }
 
 func newListener(l net.Listener, c *tls.Config) *listener {
-	own := &listener{Listener: l, config: c, ready: make(chan net.Conn), failed: make(chan error, 1), closed: make(chan struct{}), waiting: map[net.Conn]struct{}{}}
-	go own.run()
-	return own
+	mux := &listener{Listener: l, config: c, ready: make(chan net.Conn), failed: make(chan error, 1), closed: make(chan struct{}), pending: map[net.Conn]struct{}{}}
+	go mux.acceptLoop()
+	return mux
 }
 
-func (l *listener) run() {
+func (l *listener) acceptLoop() {
 	for {
 		c, err := l.Listener.Accept()
 		if temporary, ok := err.(interface{ Temporary() bool }); ok && temporary.Temporary() {
@@ -50,36 +50,36 @@ func (l *listener) run() {
 			l.failed <- err
 			return
 		}
-		if !l.wait(c) {
+		if !l.addPending(c) {
 			_ = c.Close()
 			continue
 		}
-		go l.begin(c)
+		go l.classify(c)
 	}
 }
 
-// wait notes that a connection has not begun; it reports whether the listener is open.
-func (l *listener) wait(c net.Conn) bool {
+// addPending notes that a connection has not begun; it reports whether the listener is open.
+func (l *listener) addPending(c net.Conn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.waiting != nil {
-		l.waiting[c] = struct{}{}
+	if l.pending != nil {
+		l.pending[c] = struct{}{}
 	}
-	return l.waiting != nil
+	return l.pending != nil
 }
 
-func (l *listener) begin(raw net.Conn) {
-	_ = raw.SetReadDeadline(time.Now().Add(beginWithin))
-	c, byTLS, err := Look(raw)
+func (l *listener) classify(raw net.Conn) {
+	_ = raw.SetReadDeadline(time.Now().Add(firstByteTimeout))
+	c, isTLS, err := Look(raw)
 	l.mu.Lock()
-	delete(l.waiting, raw)
+	delete(l.pending, raw)
 	l.mu.Unlock()
 	if err != nil {
 		_ = raw.Close()
 		return
 	}
 	_ = raw.SetReadDeadline(time.Time{})
-	if byTLS {
+	if isTLS {
 		c = tls.Server(c, l.config)
 	}
 	select {
@@ -104,13 +104,13 @@ func (l *listener) Accept() (net.Conn, error) {
 func (l *listener) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.waiting == nil {
+	if l.pending == nil {
 		return nil
 	}
-	for c := range l.waiting {
+	for c := range l.pending {
 		_ = c.Close()
 	}
-	l.waiting = nil
+	l.pending = nil
 	close(l.closed)
 	return l.Listener.Close()
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // serve answers with the protocol by which a request came.
-func serve(t *testing.T, plain bool) (addr string, byTLS *http.Client) {
+func serve(t *testing.T, plain bool) (addr string, tlsClient *http.Client) {
 	t.Helper()
 	pattern := httptest.NewTLSServer(nil) // for its certificate
 	t.Cleanup(pattern.Close)
@@ -50,14 +50,14 @@ func get(c *http.Client, url string) string {
 	return string(text)
 }
 
-func TestBothAtOneAddress(t *testing.T) {
-	addr, byTLS := serve(t, true)
+func TestServesTLSAndPlaintextOnOneAddress(t *testing.T) {
+	addr, tlsClient := serve(t, true)
 	silent, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	if got := get(byTLS, "https://"+addr); got != "tls HTTP/2.0" {
+	if got := get(tlsClient, "https://"+addr); got != "tls HTTP/2.0" {
 		t.Error(got)
 	}
 	if got := get(http.DefaultClient, "http://"+addr); got != "plain HTTP/1.1" {
@@ -65,9 +65,9 @@ func TestBothAtOneAddress(t *testing.T) {
 	}
 }
 
-func TestTLSAlone(t *testing.T) {
-	addr, byTLS := serve(t, false)
-	if got := get(byTLS, "https://"+addr); got != "tls HTTP/2.0" {
+func TestRejectsPlaintextUnlessAllowed(t *testing.T) {
+	addr, tlsClient := serve(t, false)
+	if got := get(tlsClient, "https://"+addr); got != "tls HTTP/2.0" {
 		t.Error(got)
 	}
 	if got := get(http.DefaultClient, "http://"+addr); got == "plain HTTP/1.1" {
