@@ -1,3 +1,6 @@
-// Package secured takes connections by TLS and in plain text at one address, for clusters that are on their way from one to the other. The
-// first byte of a connection says which it is: that of TLS begins no request.
+// Package secured serves TLS and plaintext connections on one address, so that a cluster can switch from one to the
+// other without downtime. It tells them apart by the first byte: no plaintext request starts with a TLS handshake
+// record.
+//
+// The HTTP servers use [ServeHTTP], and the gRPC servers call [Detect] from their transport credentials.
 package secured

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// ServeHTTP serves by TLS when the server has a configuration for it; with plain, also who comes in plain text. It returns as Serve does.
+// ServeHTTP serves s on l, using TLS if s has a TLS configuration. If plain is set, it also accepts plaintext
+// connections. Like http.Server.Serve, it always returns a non-nil error.
 func ServeHTTP(s *http.Server, l net.Listener, plain bool) error {
 	switch {
 	case s.TLSConfig == nil:
@@ -21,16 +22,17 @@ func ServeHTTP(s *http.Server, l net.Listener, plain bool) error {
 	return s.Serve(newListener(l, s.TLSConfig))
 }
 
-// listener gives connections by TLS as *tls.Conn, and others as they are. Who has not begun holds nobody else up.
+// listener returns TLS connections as *tls.Conn and plaintext connections unwrapped. It classifies each connection in
+// its own goroutine, so a client that sends nothing does not block the others.
 type listener struct {
 	net.Listener
 	config *tls.Config
 	ready  chan net.Conn
-	failed chan error // has why nothing more comes
+	failed chan error // holds the error that ended acceptLoop
 	closed chan struct{}
 
 	mu      sync.Mutex
-	pending map[net.Conn]struct{} // for their first byte; nil: closed
+	pending map[net.Conn]struct{} // connections that have not sent a byte yet; nil after Close
 }
 
 func newListener(l net.Listener, c *tls.Config) *listener {
@@ -43,7 +45,7 @@ func (l *listener) acceptLoop() {
 	for {
 		c, err := l.Listener.Accept()
 		if temporary, ok := err.(interface{ Temporary() bool }); ok && temporary.Temporary() {
-			time.Sleep(5 * time.Millisecond) // as net/http does when there are too many files
+			time.Sleep(5 * time.Millisecond) // back off when out of file descriptors, as net/http does
 			continue
 		}
 		if err != nil {
@@ -58,7 +60,7 @@ func (l *listener) acceptLoop() {
 	}
 }
 
-// addPending notes that a connection has not begun; it reports whether the listener is open.
+// addPending registers a connection that has not sent a byte yet. It returns false if the listener is closed.
 func (l *listener) addPending(c net.Conn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,7 +91,7 @@ func (l *listener) classify(raw net.Conn) {
 	}
 }
 
-// Accept is that of net.Listener.
+// Accept implements net.Listener.
 func (l *listener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.ready:
@@ -100,7 +102,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close is that of net.Listener. Connections that have not begun end.
+// Close implements net.Listener. It also closes the connections that have not been classified yet.
 func (l *listener) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
