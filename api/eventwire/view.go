@@ -13,6 +13,7 @@ type View struct {
 	// Begins: the stream begins with this event, although Revision is above 1.
 	Begins bool
 	// JSON, which ViewRecorded leaves nil, gives the event's data as JSON where they are of another form; nil: they are not.
+	// An empty, non-nil result means that the data is too large to convert.
 	JSON func(*View) []byte
 }
 

@@ -52,6 +52,8 @@ func (x *Expression) answer(v *eventwire.View, timed bool) (bool, error) {
 			return false, errNoBool
 		}
 		return result == types.True, nil
+	case stopped(err) && x.vars.oversized:
+		return false, errOversized(v)
 	case stopped(err):
 		return false, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it, or filter by type, tag or key prefix", mostSteps, v.Offset).
 			With("field", "where").With("limit", "where_steps")
@@ -100,6 +102,8 @@ type vars struct {
 	parsed  bool
 	instead []byte // other data than the event's, as JSON
 	err     error
+	// oversized is set once the payload has turned out to be too large to convert to JSON.
+	oversized bool
 }
 
 // forget lets go of the event: its memory is its reader's.
@@ -164,12 +168,14 @@ func (a *vars) decode() *eventwire.Event {
 
 func (a *vars) payload(e *eventwire.Event) any {
 	if !a.parsed {
-		a.parsed = true
-		if doc := a.translated(e); doc != nil {
+		if doc := a.translated(e); a.oversized {
+			abort("the payload is too large to convert")
+		} else if doc != nil {
 			a.data = parse(&eventwire.Event{Data: doc})
 		} else {
 			a.data = parse(e)
 		}
+		a.parsed = true // not before: an aborted evaluation must not leave the next one with a null payload
 	}
 	return a.data
 }
@@ -179,8 +185,18 @@ func (a *vars) translated(e *eventwire.Event) []byte {
 	if a.instead != nil {
 		return a.instead
 	}
-	if a.view.JSON == nil || jsondata.IsType(e.ContentType) {
+	if a.oversized || a.view.JSON == nil || jsondata.IsType(e.ContentType) {
 		return nil
 	}
-	return a.view.JSON(a.view)
+	doc := a.view.JSON(a.view)
+	if a.oversized = doc != nil && len(doc) == 0; a.oversized {
+		return nil
+	}
+	return doc
+}
+
+// errOversized returns the error of an expression that reads a payload which is too large to convert to JSON.
+func errOversized(v *eventwire.View) error {
+	return errs.New(errs.TooLarge, "the Protobuf payload of the event at offset %d is too large for expressions to "+
+		"decode, which is a fixed limit; exclude the event by its type or key", v.Offset).With("limit", "decoded_bytes")
 }

@@ -65,7 +65,11 @@ func isVariable(name string) bool {
 func (p path) of(s *Scope) (Result, error) {
 	switch p.variable {
 	case "data":
-		return walk(s.payload(), p.steps), nil
+		doc := s.payload()
+		if s.oversized {
+			return Result{}, errOversized(s.view)
+		}
+		return walk(doc, p.steps), nil
 	case "state":
 		if s.opaque {
 			return Result{}, errOpaque

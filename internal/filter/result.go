@@ -215,6 +215,8 @@ func (c *computed) of(s *Scope) (Result, error) {
 			"offset %d, which is a fixed limit; simplify them", maxScopeSteps, s.view.Offset).With("limit", "where_steps")
 	case err == nil:
 		return resultOf(v, (maxScopeBytes-s.produced)/2)
+	case stopped(err) && s.oversized:
+		return Result{}, errOversized(s.view)
 	case stopped(err):
 		return Result{}, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it", mostSteps, s.view.Offset).
 			With("limit", "where_steps")

@@ -60,7 +60,7 @@ func (s *Scope) SetItem(doc []byte) { s.item, s.steps = tree{doc: doc}, 0 }
 
 // SetData gives the same event other data: a JSON document, which may not change until the next Set, SetData or Forget.
 func (s *Scope) SetData(doc []byte) {
-	s.rawRead, s.parsed, s.data, s.instead = false, false, nil, doc
+	s.rawRead, s.parsed, s.oversized, s.data, s.instead = false, false, false, nil, doc
 	s.steps, s.produced = 0, 0
 }
 

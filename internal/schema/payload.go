@@ -108,3 +108,6 @@ func (m *Message) FromJSON(text []byte) (data []byte, wrong *Misfit) {
 	}
 	return nil, wrong
 }
+
+// TooLarge reports whether data exceeds the limits on a decoded message, in which case JSON does not convert it.
+func (m *Message) TooLarge(data []byte) bool { return m.set.checkSize(data, m.kind) != nil }

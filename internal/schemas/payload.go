@@ -28,6 +28,7 @@ func (e *edition) message(topic, typ []byte, version uint32) *schema.Message {
 
 // Data gives an event's data as JSON for expressions, where they are a Protobuf message; nil: they are none, or no
 // schema describes it.
+// The result is empty but not nil if the message is too large to convert.
 func (b *Book) Data(v *eventwire.View) []byte { return b.current().text(v, true) }
 
 func (e *edition) text(v *eventwire.View, numbers bool) []byte {
@@ -42,7 +43,10 @@ func (e *edition) text(v *eventwire.View, numbers bool) []byte {
 	if m == nil {
 		return nil
 	}
-	text, _ := m.JSON(data, numbers)
+	text, ok := m.JSON(data, numbers)
+	if !ok && m.TooLarge(data) {
+		return []byte{} // see eventwire.View.JSON
+	}
 	return text
 }
 
@@ -58,7 +62,7 @@ func (b *Book) AsJSON(recorded []byte) []byte {
 		b.logger.Error("failed to convert an event to JSON; returning it as Protobuf",
 			"topic", string(v.Topic), "offset", v.Offset, "error", err)
 	}
-	if text == nil {
+	if len(text) == 0 {
 		return recorded
 	}
 	return rewritten(recorded, &v, func(e *eventwire.Event) { e.Data, e.ContentType = text, typeJSON })

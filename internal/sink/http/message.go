@@ -65,7 +65,7 @@ func inJSON(of *eventwire.Recorded, v *eventwire.View) {
 	if v.JSON == nil || jsondata.IsType(of.ContentType) {
 		return
 	}
-	if doc := v.JSON(v); doc != nil {
+	if doc := v.JSON(v); len(doc) > 0 {
 		of.Data, of.ContentType = doc, jsondata.TypeJSON
 	}
 }
