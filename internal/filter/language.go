@@ -29,6 +29,8 @@ const (
 	// maxScopeSteps and maxScopeBytes bound the work and the output of all values that are computed from one event.
 	maxScopeSteps = 20 * mostSteps
 	maxScopeBytes = 128 << 20
+	// itemSteps is added to maxScopeSteps for each item of an event that is split.
+	itemSteps = 200
 	// maxRegexParseSteps bounds the work of parsing the regular expressions of one expression.
 	maxRegexParseSteps = 200_000
 	// mostTime is a backstop for the filter of a read. It does not apply to results that are stored or delivered,

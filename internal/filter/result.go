@@ -203,16 +203,20 @@ type computed struct {
 }
 
 func (c *computed) of(s *Scope) (Result, error) {
+	if err := s.checkSteps(); err != nil {
+		return Result{}, err
+	}
 	v, details, err := evaluate(c.program, s, false)
-	if steps := details.ActualCost(); steps != nil {
+	if stopped(err) {
+		s.steps += mostSteps // an aborted evaluation does not report all of its work
+	} else if steps := details.ActualCost(); steps != nil {
 		s.steps += *steps
 	}
-	switch {
+	switch exhausted := s.checkSteps(); {
 	case errs.AsPanic(err) != nil:
 		return Result{}, err
-	case s.steps > maxScopeSteps:
-		return Result{}, errs.New(errs.TooLarge, "the expressions together take more than %d steps for the event at "+
-			"offset %d, which is a fixed limit; simplify them", maxScopeSteps, s.view.Offset).With("limit", "where_steps")
+	case exhausted != nil:
+		return Result{}, exhausted
 	case err == nil:
 		return resultOf(v, (maxScopeBytes-s.produced)/2)
 	case stopped(err) && s.oversized:

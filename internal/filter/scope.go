@@ -19,9 +19,23 @@ type Scope struct {
 	opaque  bool // there is a state that is no JSON
 	raw     []byte
 	rawRead bool
-	// steps and produced are the work and the output of the expressions evaluated so far.
+	items   uint64 // the number of SetItem calls for this event
+	Usage
+}
+
+// Usage is the work and the output of the expressions evaluated so far, which count towards the limits per event.
+type Usage struct {
 	steps    uint64
 	produced int
+}
+
+// checkSteps fails if the expressions have used up the steps for the event and its items so far.
+func (s *Scope) checkSteps() error {
+	if limit := maxScopeSteps + s.items*itemSteps; s.steps > limit {
+		return errs.New(errs.TooLarge, "the expressions together take more than %d steps for the event at "+
+			"offset %d, which is a fixed limit; simplify them", limit, s.view.Offset).With("limit", "where_steps")
+	}
+	return nil
 }
 
 // produce accounts for n bytes of output, and fails if the total for the event exceeds maxScopeBytes.
@@ -56,12 +70,12 @@ func (s *Scope) Set(v *eventwire.View, state []byte) {
 }
 
 // SetItem makes it that of another item of the same event: a JSON document, which may not change until the next one.
-func (s *Scope) SetItem(doc []byte) { s.item, s.steps = tree{doc: doc}, 0 }
+func (s *Scope) SetItem(doc []byte) { s.item, s.items = tree{doc: doc}, s.items+1 }
 
 // SetData gives the same event other data: a JSON document, which may not change until the next Set, SetData or Forget.
 func (s *Scope) SetData(doc []byte) {
 	s.rawRead, s.parsed, s.oversized, s.data, s.instead = false, false, false, nil, doc
-	s.steps, s.produced = 0, 0
+	s.Usage = Usage{}
 }
 
 // errOpaque keeps a state that cannot be read from being taken for none, which would be a deletion.

@@ -67,7 +67,7 @@ func (t *trial) shard(ctx context.Context, o *origin, shard uint32) error {
 			return err
 		}
 		for _, recorded := range batch.Events {
-			if err := t.event(recorded); err != nil {
+			if err := t.event(ctx, recorded); err != nil {
 				return err
 			}
 		}
@@ -75,13 +75,13 @@ func (t *trial) shard(ctx context.Context, o *origin, shard uint32) error {
 	return nil
 }
 
-func (t *trial) event(recorded []byte) error {
+func (t *trial) event(ctx context.Context, recorded []byte) error {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == mostTried || !t.wants(&v) {
 		return err
 	}
 	t.read++
-	r, err := t.derive(recorded, &v, "trial")
+	r, err := t.derive(ctx, recorded, &v, "trial")
 	if err != nil {
 		return err
 	}

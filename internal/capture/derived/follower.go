@@ -105,7 +105,7 @@ func (r *follower) look(ctx context.Context, recorded []byte, v *eventwire.View,
 	if !r.has(r.scope, string(v.Topic)) || !r.wants(v) {
 		return nil
 	}
-	made, err := r.derive(recorded, v, r.name(here))
+	made, err := r.derive(ctx, recorded, v, r.name(here))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package derived
 
 import (
+	"context"
 	"encoding/json"
 	"maps"
 	"strconv"
@@ -49,12 +50,15 @@ type making struct {
 	results
 	of    eventwire.Recorded
 	scope filter.Scope
+	// fillUsage accounts for the type and data of items. Every worker evaluates where and key for all items, but type
+	// and data only for its own. With a shared budget, a worker could drop an item that no other worker reports.
+	fillUsage filter.Usage
 
 	panicked error // set if an expression, a migration or a schema check panicked
 }
 
 // derive makes the results of an event that is wanted. Their ids begin with id.
-func (m *mapping) derive(recorded []byte, v *eventwire.View, id string) (results, error) {
+func (m *mapping) derive(ctx context.Context, recorded []byte, v *eventwire.View, id string) (results, error) {
 	w := &making{mapping: m}
 	v.JSON = m.place.JSON
 	var unread error
@@ -71,15 +75,17 @@ func (m *mapping) derive(recorded []byte, v *eventwire.View, id string) (results
 	case w.of.Type == event.Tombstone && (m.split != nil || m.key != nil):
 		// A stream ends, and no stream here is that one alone.
 	case m.split != nil:
-		w.items(id)
+		if err := w.items(ctx, id); err != nil {
+			return results{}, err
+		}
 	default:
 		w.one(id, nil)
 	}
 	return w.results, w.panicked
 }
 
-// items makes an event of each item of a list.
-func (w *making) items(id string) {
+// items derives an event from each item of a list. It fails only if ctx is cancelled.
+func (w *making) items(ctx context.Context, id string) error {
 	list, err := w.split.Of(&w.scope)
 	switch {
 	case err != nil:
@@ -90,15 +96,19 @@ func (w *making) items(id string) {
 	}
 	if err != nil {
 		w.refuseEvent(id, err)
-		return
+		return nil
 	}
 	n := 0
 	for _, item := range list.Members() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		n++
 		doc := item.AppendJSON(nil)
 		w.scope.SetItem(doc)
 		w.one(id+"-"+strconv.Itoa(n), doc)
 	}
+	return nil
 }
 
 // one makes an event of the event, or of an item.
@@ -177,6 +187,11 @@ func (w *making) keyOf() (string, error) {
 // fill gives the event its type and payload. Without expressions for them they are those of the event that it comes
 // from.
 func (w *making) fill(e *capture.Event, item []byte) (err error) {
+	if item != nil {
+		routing := w.scope.Usage
+		w.scope.Usage = w.fillUsage
+		defer func() { w.fillUsage, w.scope.Usage = w.scope.Usage, routing }()
+	}
 	if e.Type = w.of.Type; w.kind != nil && e.Type != event.Tombstone {
 		if e.Type, err = w.kind.Of(&w.scope); err != nil {
 			return err
