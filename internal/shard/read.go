@@ -3,6 +3,7 @@ package shard
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -127,7 +128,14 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 		}
 		r.batch = event.Batch{Events: r.batch.Events[:0]}
 		r.arena, r.bytes = r.arena[:0], 0
+		next, left, resolves, resolved := r.next, r.left, r.resolves, r.resolved
 		caughtUp, err := r.fillOpen()
+		if errors.Is(err, errAbandoned) {
+			// The batch may end inside a commit, so discard it. Another call reads it again.
+			r.dropPostings()
+			r.next, r.left, r.resolves, r.resolved, r.taken = next, left, resolves, resolved, 0
+			return event.Batch{}, ctx.Err()
+		}
 		if err != nil {
 			r.failed = r.s.damaged(err)
 			if len(r.batch.Events) > 0 {
@@ -225,6 +233,9 @@ func (r *reader) fill() (caughtUp bool, err error) {
 
 // offer looks at an event and takes it if it is wanted. The reader goes on behind it.
 func (r *reader) offer(payload []byte, v *eventwire.View, copied bool) error {
+	if r.abandoned() {
+		return errAbandoned
+	}
 	r.looked++
 	var wanted []byte
 	if !r.s.lost.load().gone(v.Offset) {
@@ -275,8 +286,14 @@ func (r *reader) full() bool {
 	return r.limited() || r.bytes >= batchBytes || len(r.batch.Events) >= batchEvents || r.far() || r.abandoned()
 }
 
+// errAbandoned interrupts a batch whose caller has stopped waiting. Next returns the context's error instead.
+var errAbandoned = errors.New("read abandoned")
+
 // abandoned reports whether the caller has stopped waiting for a read that evaluates expressions, which can be slow.
 func (r *reader) abandoned() bool {
+	if r.cancelled == nil {
+		return false
+	}
 	select {
 	case <-r.cancelled:
 		return true

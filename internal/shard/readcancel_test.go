@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -37,5 +38,41 @@ func TestFilteredReadStopsWhenTheCallerLeaves(t *testing.T) {
 	}
 	if events, _, err := drain(t.Context(), reader); len(events) != commits-1 || err != nil {
 		t.Errorf("resumed with %d events, error %v", len(events), err)
+	}
+}
+
+func TestFilteredReadStopsInsideACommit(t *testing.T) {
+	r := newRig(t).open()
+	defer r.close()
+	ids := []string{"0", "1", "2", "3"}
+	r.mustAppend(one("a", "1", event.Expect{}, ids...))
+	for _, scope := range []event.ReadSpec{
+		{Scope: event.ScopeAll},
+		{Scope: event.ScopeTopic, Topic: []byte("a")},
+		{Scope: event.ScopeStream, Topic: []byte("a"), Key: []byte("1")},
+	} {
+		for _, backwards := range []bool{false, true} {
+			ctx, cancel := context.WithCancel(t.Context())
+			spec, want, evaluated := scope, slices.Clone(ids), 0
+			spec.Limit, spec.Where = uint64(len(ids)), cancelling{func() { evaluated++; cancel() }}
+			if spec.Backwards = backwards; backwards {
+				spec.From.Kind = event.End
+				slices.Reverse(want)
+			}
+			reader, err := r.s.Read(ctx, spec)
+			if err != nil {
+				t.Fatal(err)
+			}
+			before, _, err := drain(ctx, reader)
+			if evaluated != 1 || !errors.Is(err, context.Canceled) || !backwards && len(before) > 0 {
+				t.Errorf("%+v: evaluated %d events and returned %d, error %v", spec, evaluated, len(before), err)
+			}
+			after, _, err := drain(t.Context(), reader)
+			if got := idsOf(t, append(before, after...)); !slices.Equal(got, want) || err != nil {
+				t.Errorf("%+v: resumed with %v, error %v", spec, got, err)
+			}
+			reader.Close()
+			cancel()
+		}
 	}
 }
