@@ -98,6 +98,8 @@ func (m *mark) missed(now *mark) string {
 	switch {
 	case m.OID != now.OID:
 		return "was recreated"
+	case m.Published == interrupted && now.Published != interrupted:
+		return "had changes that were not captured"
 	case m.Published == now.Published || strings.HasSuffix(now.Published, insertsAlone) && !strings.HasSuffix(m.Published, insertsAlone):
 		return ""
 	case now.Published == "":

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -106,5 +107,16 @@ func TestUnpublishedColumnStaysOutAfterASwap(t *testing.T) {
 	exclusionScenarios["during_snapshot"](r)
 	if !strings.Contains(strings.Join(r.lines(), "\n"), `"password":"bob"`) {
 		t.Fatal("the published column was not captured under its new name")
+	}
+}
+
+func TestOutboxRowsUnderATemporaryNameAreAGap(t *testing.T) {
+	j, sql := items(t, func(s *settings) { s.outbox = true })
+	run(t, sql, "alter table items rename to tmp; insert into tmp values (1, 'one'); alter table tmp rename to items")
+	run(t, sql, "insert into items values (2, 'two')")
+	j.until("I items >2,two")
+	j.close()
+	if err, gap := j.open(), (*capture.Gap)(nil); !errors.As(err, &gap) {
+		t.Fatalf("got %v, want a gap", err)
 	}
 }
