@@ -49,7 +49,9 @@ func (s *selection) filter(ctx context.Context, of *Relation, at place) (selecte
 	if m := s.feed.at.Tables[d.lost]; m.Unread && m.After == nil && at.lsn < s.feed.server.end && !s.feed.origin.outbox {
 		return nil, "", nil // this feed's snapshot includes the change
 	}
-	s.feed.lost.Store(&d.lost)
+	if !slices.Contains(s.feed.absent, d.lost) { // the watcher reconnects when an absent table returns
+		s.feed.lost.Store(&d.lost)
+	}
 	return nil, d.lost, nil
 }
 

@@ -120,3 +120,20 @@ func TestOutboxRowsUnderATemporaryNameAreAGap(t *testing.T) {
 		t.Fatalf("got %v, want a gap", err)
 	}
 }
+
+func TestWritesToARenamedTableDoNotReconnect(t *testing.T) {
+	r := newPrivacyRig(t, "p", publishAll, "create table people(id int primary key, name text)")
+	r.others = []string{"people"}
+	r.configure("password")
+	r.mustCatchUp()
+	r.close()
+	r.exec("alter table people rename to former", "insert into former values (1, 'skipped')")
+	r.mustCatchUp()
+	if name := r.feed.(*feed).lost.Load(); name != nil {
+		t.Fatalf("the feed is about to reconnect because of %s", *name)
+	}
+	r.close()
+	r.exec("alter table former rename to people")
+	r.mustCatchUp()
+	r.expectCaptured(`"name":"skipped"`)
+}
