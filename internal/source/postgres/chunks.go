@@ -60,12 +60,20 @@ func (f *feed) unread() (all []*table) {
 
 // Append is the translator of the stream.
 func (c *chunks) Append(to []capture.Event, change *Change, at tables.Place) []capture.Event {
-	c.mu.Lock()
-	if c.active {
-		c.beside.note(at.(*place).xid, change)
-	}
-	c.mu.Unlock()
+	c.locked(func() {
+		if c.active {
+			c.beside.note(at.(*place).xid, change)
+		}
+	})
 	return c.translator.Append(to, change, at)
+}
+
+// locked calls f with mu held. It releases mu if f panics, because the feed waits for the snapshot goroutine before it
+// reports a panic.
+func (c *chunks) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
 }
 
 // run reads the tables, one after another.
@@ -142,9 +150,8 @@ func (c *chunks) read(ctx context.Context, t *table) error {
 
 // mark hands a chunk over, and sets its mark.
 func (c *chunks) mark(ctx context.Context, found *chunk) error {
-	c.mu.Lock()
-	number := c.beside.read(found)
-	c.mu.Unlock()
+	var number int
+	c.locked(func() { number = c.beside.read(found) })
 	_, err := c.sql.ask(ctx, "select pg_logical_emit_message(true, $1, $2)", markPrefix, fmt.Sprint(c.session, " ", number))
 	return err
 }
@@ -181,9 +188,7 @@ func (c *chunks) look(ctx context.Context, set bool) error {
 		if err != nil {
 			return err
 		}
-		c.mu.Lock()
-		c.beside.setFence(xid)
-		c.mu.Unlock()
+		c.locked(func() { c.beside.setFence(xid) })
 	}
 	all, err := c.sql.run(ctx, "select pg_current_snapshot()")
 	if err != nil {
@@ -191,9 +196,7 @@ func (c *chunks) look(ctx context.Context, set bool) error {
 	}
 	now, err := readSnapshot(all[0][0])
 	if err == nil {
-		c.mu.Lock()
-		c.beside.ready(&now)
-		c.mu.Unlock()
+		c.locked(func() { c.beside.ready(&now) })
 	}
 	return err
 }
@@ -343,9 +346,8 @@ func (c *chunks) came(ctx context.Context, prefix, text []byte) error {
 	if err != nil {
 		return err
 	}
-	c.mu.Lock()
-	found := c.beside.merge(number)
-	c.mu.Unlock()
+	var found *chunk
+	c.locked(func() { found = c.beside.merge(number) })
 	if found != nil {
 		err = c.write(ctx, found)
 	}
