@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/source/tables"
@@ -18,6 +19,8 @@ type exclusions struct {
 
 	mu       sync.Mutex
 	lineages map[string]*lineage // by table OID
+	// renamed holds the current warnings. The watcher must not wait for mu, which is held while the queue is full.
+	renamed atomic.Pointer[[]string]
 }
 
 // open brings the checkpoint's lineages up to date with the catalog and with exclude_columns. before is the checkpoint
@@ -64,6 +67,7 @@ func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 	if len(changes) > 0 {
 		f.noted["lineages"] = changes
 	}
+	e.updateWarnings()
 	return nil
 }
 
@@ -215,6 +219,7 @@ func (e *exclusions) store(ctx context.Context, oid string, l *lineage) error {
 		return nil
 	}
 	e.lineages[oid] = l
+	e.updateWarnings()
 	_, err := e.feed.queue.Put(ctx, capture.Batch{Due: true, Moved: moved}, 0)
 	return err
 }
@@ -277,9 +282,11 @@ func (e *exclusions) flag(ctx context.Context, of *Relation, numbers []int) (*Re
 }
 
 // warnings lists the columns that are excluded only because of an earlier name.
-func (e *exclusions) warnings() (warnings []string) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
+func (e *exclusions) warnings() []string { return *e.renamed.Load() }
+
+// updateWarnings recomputes the warnings from the lineages. Once the feed runs, the caller holds mu.
+func (e *exclusions) updateWarnings() {
+	var warnings []string
 	for _, l := range e.lineages {
 		for _, a := range l.Columns {
 			if l.Retired == 0 && !a.Dropped && a.excluded() && !slices.Contains(l.Entries, a.Name) {
@@ -288,7 +295,7 @@ func (e *exclusions) warnings() (warnings []string) {
 		}
 	}
 	slices.Sort(warnings)
-	return warnings
+	e.renamed.Store(&warnings)
 }
 
 func oidOf(of *Relation) string { return strconv.FormatUint(uint64(of.ID), 10) }
