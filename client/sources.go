@@ -75,6 +75,17 @@ func (c *Client) ResumeSource(ctx context.Context, name string, acceptHistory bo
 	return err
 }
 
+// ConfirmSourceExclusions resumes a source that stopped because it could not determine which columns hold excluded
+// data. It confirms that exclude_columns is correct for the tables as they are now, and does not accept a gap.
+// Errors: CodeNotFound, CodeInvalid, CodeNoLeader.
+func (c *Client) ConfirmSourceExclusions(ctx context.Context, name string) error {
+	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ResumeSourceResponse, error) {
+		request := &gestav1.ResumeSourceRequest{Name: name, ConfirmExclusions: true}
+		return gestav1.NewSourcesClient(conn).ResumeSource(ctx, request)
+	})
+	return err
+}
+
 // ResyncSource has a source read everything anew. Errors: CodeNotFound, CodeInvalid, CodeNoLeader.
 func (c *Client) ResyncSource(ctx context.Context, name string) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ResyncSourceResponse, error) {

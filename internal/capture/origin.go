@@ -78,6 +78,9 @@ const (
 	Resync = `{"resume":"resync"}`
 	// Accept goes on in the history that is there, since a person knows that nothing is missing.
 	Accept = `{"resume":"accept"}`
+	// ConfirmExclusions confirms exclude_columns for the current tables. It is a separate member, so that it neither
+	// implies nor replaces Resync or Accept.
+	ConfirmExclusions = `{"confirm_exclusions":true}`
 )
 
 // Feed is an open connection that gives what happened, in the other system's order.

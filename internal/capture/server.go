@@ -44,12 +44,13 @@ func NewServer(here *Sources, s Store, others func(ctx context.Context, method s
 // What a node asks the others to do with the parts of a source that they lead. The question is the source's name, the answer the number
 // of the parts.
 const (
-	askRetry  = "sources/retry"
-	askAccept = "sources/accept"
-	askResync = "sources/resync"
-	askDrain  = "sources/drain"
-	askRest   = "sources/rest"
-	askRemove = "sources/remove"
+	askRetry   = "sources/retry"
+	askAccept  = "sources/accept"
+	askConfirm = "sources/confirm-exclusions"
+	askResync  = "sources/resync"
+	askDrain   = "sources/drain"
+	askRest    = "sources/rest"
+	askRemove  = "sources/remove"
 )
 
 // do does here what a node may ask for; known is false for anything else.
@@ -59,6 +60,8 @@ func (s *Server) do(ctx context.Context, what, name string) (parts int, known bo
 		parts, err = s.here.Resume(ctx, name, "")
 	case askAccept:
 		parts, err = s.here.Resume(ctx, name, Accept)
+	case askConfirm:
+		parts, err = s.here.Resume(ctx, name, ConfirmExclusions)
 	case askResync:
 		parts, err = s.here.Resume(ctx, name, Resync)
 	case askDrain:
@@ -238,6 +241,11 @@ func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceReques
 	if err := s.known(ctx, q.GetName()); err != nil {
 		return answer, err
 	}
+	if q.GetConfirmExclusions() {
+		if err := s.confirmExclusions(ctx, q.GetName()); err != nil {
+			return answer, err
+		}
+	}
 	if q.GetAcceptHistory() {
 		if err := oneAlone(q.GetName()); err != nil {
 			return answer, err
@@ -253,6 +261,19 @@ func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceReques
 		return answer, err
 	}
 	return answer, nil // who is away tries by itself
+}
+
+// confirmExclusions records in a source's checkpoint that the operator has confirmed exclude_columns.
+func (s *Server) confirmExclusions(ctx context.Context, name string) error {
+	if err := oneAlone(name); err != nil {
+		return err
+	}
+	r, _ := find(s.store, name)
+	if spec, _, err := sourceOf(&r); err != nil || spec.Postgres == nil && spec.MySQL == nil {
+		return errs.New(errs.Invalid, "%s is not a PostgreSQL or MySQL source, so it has no exclude_columns to confirm",
+			name).With("field", "confirm_exclusions")
+	}
+	return s.everywhere(ctx, askConfirm, name)
 }
 
 // ResyncSource reads everything anew. A source that is paused does so when it is resumed.

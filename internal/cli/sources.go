@@ -41,8 +41,9 @@ func (sourcesPauseCmd) Help() string {
 }
 
 type sourcesResumeCmd struct {
-	AcceptHistory bool `name:"accept-history" help:"Confirm that no changes were lost although the upstream has a new history (timeline) or replication slot, for example after an upgrade."`
-	namedSource   `embed:""`
+	AcceptHistory     bool `name:"accept-history" xor:"confirmation" help:"Confirm that no changes were lost although the upstream has a new history (timeline) or replication slot, for example after an upgrade."`
+	ConfirmExclusions bool `name:"confirm-exclusions" xor:"confirmation" help:"Confirm that exclude_columns is correct for the tables as they are now. Does not accept a gap or skip a snapshot."`
+	namedSource       `embed:""`
 }
 
 type sourcesResyncCmd struct {
@@ -125,6 +126,9 @@ func (c *sourcesPauseCmd) Run(a *app) error {
 }
 
 func (c *sourcesResumeCmd) Run(a *app) error {
+	if c.ConfirmExclusions {
+		return c.with(a, "resumed", func(s *client.Client) error { return s.ConfirmSourceExclusions(a.ctx, c.Name) })
+	}
 	return c.with(a, "resumed", func(s *client.Client) error { return s.ResumeSource(a.ctx, c.Name, c.AcceptHistory) })
 }
 

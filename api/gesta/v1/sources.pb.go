@@ -398,8 +398,11 @@ type ResumeSourceRequest struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Accept the upstream's current history and continue, confirming that no changes are missing. Requires a name.
 	AcceptHistory bool `protobuf:"varint,2,opt,name=accept_history,json=acceptHistory,proto3" json:"accept_history,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Confirm that exclude_columns is correct for the tables as they are now. It does not accept a gap or skip a
+	// snapshot. Requires the name of a PostgreSQL or MySQL source.
+	ConfirmExclusions bool `protobuf:"varint,3,opt,name=confirm_exclusions,json=confirmExclusions,proto3" json:"confirm_exclusions,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ResumeSourceRequest) Reset() {
@@ -442,6 +445,13 @@ func (x *ResumeSourceRequest) GetName() string {
 func (x *ResumeSourceRequest) GetAcceptHistory() bool {
 	if x != nil {
 		return x.AcceptHistory
+	}
+	return false
+}
+
+func (x *ResumeSourceRequest) GetConfirmExclusions() bool {
+	if x != nil {
+		return x.ConfirmExclusions
 	}
 	return false
 }
@@ -598,10 +608,11 @@ const file_gesta_v1_sources_proto_rawDesc = "" +
 	"\x12PauseSourceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05drain\x18\x02 \x01(\bR\x05drain\"\x15\n" +
-	"\x13PauseSourceResponse\"P\n" +
+	"\x13PauseSourceResponse\"\x7f\n" +
 	"\x13ResumeSourceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12%\n" +
-	"\x0eaccept_history\x18\x02 \x01(\bR\racceptHistory\"\x16\n" +
+	"\x0eaccept_history\x18\x02 \x01(\bR\racceptHistory\x12-\n" +
+	"\x12confirm_exclusions\x18\x03 \x01(\bR\x11confirmExclusions\"\x16\n" +
 	"\x14ResumeSourceResponse\")\n" +
 	"\x13ResyncSourceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x16\n" +

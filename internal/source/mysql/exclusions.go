@@ -17,6 +17,10 @@ func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, e
 		changes[name] = nil
 	}
 	f.at.Lineages = map[string]*lineage{}
+	confirmed := f.at.ConfirmExclusions
+	if confirmed {
+		f.noted["confirm_exclusions"] = nil
+	}
 	for name, t := range catalog {
 		entries, columns := f.origin.rows.ExcludedNames(t.schema, t.name), columnNames(queryOf(t).of)
 		l := stored[name]
@@ -25,11 +29,11 @@ func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, e
 		}
 		f.finishEdit(l, f.position)
 		edited := !slices.Equal(l.Entries, entries)
-		if edited || f.accepted || f.skipped && l.EditedAt != "" {
+		if edited || confirmed || f.skipped && l.EditedAt != "" {
 			if l.edit(entries, executed.String()) && !f.origin.fromEnd {
 				f.scheduleSnapshot(name)
 			}
-			if f.accepted || edited && tables.ContainsAll(columns, entries) {
+			if confirmed || edited && tables.ContainsAll(columns, entries) {
 				l.Approved = columns
 			}
 		}
@@ -142,7 +146,7 @@ func (f *feed) followDDL(effects []effect) (patch, error) {
 // which those columns are not excluded.
 func (f *feed) checkTableRename(e effect) error {
 	from, to := f.at.Lineages[f.declared(e.from.String())], f.at.Lineages[e.table.String()]
-	if from == nil || f.accepted {
+	if from == nil || f.at.ConfirmExclusions {
 		return nil
 	}
 	for _, name := range from.Columns {

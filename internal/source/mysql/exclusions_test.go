@@ -141,7 +141,7 @@ func (r *privacyRig) mustCatchUp() {
 	}
 }
 
-// resume restarts the source with capture.Resync or capture.Accept.
+// resume restarts the source with capture.Resync, Accept or ConfirmExclusions.
 func (r *privacyRig) resume(how string) {
 	r.close()
 	var p map[string]any
@@ -292,14 +292,37 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.exec(touchRows, renamePassword, touchRows)
 		r.mustCatchUp()
 	},
-	"accept": func(r *privacyRig) {
+	"confirm": func(r *privacyRig) {
 		r.exec(replaceTable("name text, note text", "name, 'copied'")...)
 		if r.catchUp() == nil {
 			r.t.Fatal("the source did not stop")
 		}
-		r.resume(capture.Accept)
+		r.resume(capture.ConfirmExclusions)
 		r.mustCatchUp()
 		r.expectCaptured(`"note":"copied"`)
+		if r.cursor["confirm_exclusions"] != nil {
+			r.t.Fatal("the confirmation is still in the checkpoint")
+		}
+	},
+	"accepting_history_does_not_confirm": func(r *privacyRig) {
+		r.close()
+		r.exec(replaceTable("name text, hash text, note text", "name, password, note")...)
+		r.resume(capture.Accept)
+		if r.catchUp() == nil {
+			r.t.Fatal("the source did not stop")
+		}
+	},
+	"confirming_keeps_pending_snapshots": func(r *privacyRig) {
+		r.exec("create table people(id int primary key)", "insert into people values (1)")
+		r.others = []string{"people"}
+		r.configure("password")
+		r.mustCatchUp()
+		r.close()
+		r.exec("alter table people add status varchar(9) default 'active'")
+		r.exec(replaceTable("name text, note text", "name, note")...)
+		r.resume(capture.ConfirmExclusions)
+		r.mustCatchUp()
+		r.expectCaptured(`"status":"active"`)
 	},
 	"during_snapshot": func(r *privacyRig) {
 		r.exec(`insert into users(id, name, password) with recursive s(n) as (select 0 union all select n + 1 from s where n < 54)

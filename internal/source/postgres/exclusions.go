@@ -49,9 +49,12 @@ func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 		}
 	}
 	for _, t := range f.tables {
-		if err := e.openTable(ctx, t, before.Resume == resumeAccept); err != nil {
+		if err := e.openTable(ctx, t, before.ConfirmExclusions); err != nil {
 			return err
 		}
+	}
+	if before.ConfirmExclusions {
+		f.noted["confirm_exclusions"] = nil
 	}
 	changes := patch{}
 	for oid := range before.Lineages {
@@ -114,7 +117,7 @@ func (e *exclusions) tracks(oid string, name tableName) bool {
 }
 
 // openTable updates the lineage of a table that has a selected name now.
-func (e *exclusions) openTable(ctx context.Context, t *table, accepted bool) error {
+func (e *exclusions) openTable(ctx context.Context, t *table, confirmed bool) error {
 	f, name := e.feed, tableName{t.schema, t.name}
 	previous, entries := e.current(name), e.entries(name)
 	if previous == nil && !e.tracks(t.oid, name) {
@@ -127,12 +130,11 @@ func (e *exclusions) openTable(ctx context.Context, t *table, accepted bool) err
 	l, suspicion := e.updated(t.oid, name, catalog, now)
 	if suspicion != "" {
 		edited := previous != nil && !slices.Equal(previous.Entries, entries) && tables.ContainsAll(l.names(), entries)
-		if !edited && !accepted {
+		if !edited && !confirmed {
 			return tables.UncertainExclusion(t.String(), suspicion, l.names())
 		}
 	}
-	// Accepting the history suppresses the snapshot of a replaced table, but here it only confirms exclude_columns.
-	if l.release(entries, f.at.At) && !f.origin.fromEnd || suspicion != "" && previous != e.lineages[t.oid] {
+	if l.release(entries, f.at.At) && !f.origin.fromEnd {
 		f.scheduleSnapshot(t.String())
 	}
 	if previous != nil {

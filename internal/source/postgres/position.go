@@ -56,6 +56,8 @@ type position struct {
 	Began map[string]uint64 `json:"began,omitempty"`
 	// Resume is how to go on after a gap.
 	Resume string `json:"resume,omitempty"`
+	// ConfirmExclusions is set by capture.ConfirmExclusions, and removed by the next feed.
+	ConfirmExclusions bool `json:"confirm_exclusions,omitempty"`
 }
 
 // The values of Resume: see capture.Resync and capture.Accept.

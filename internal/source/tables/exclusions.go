@@ -107,7 +107,7 @@ func ContainsAll(columns, names []string) bool {
 func UncertainExclusion(table, reason string, columns []string) error {
 	return &capture.Stop{Words: fmt.Sprintf("cannot tell which columns of %s hold excluded data: %s (columns: %s). "+
 		"Update exclude_columns to the table's current column names, or, if it is already correct, resume the source "+
-		"with --accept-history. If the table has changed again since, also resync the source",
+		"with --confirm-exclusions. If the table has changed again since, also resync the source",
 		table, reason, strings.Join(columns, ", "))}
 }
 
