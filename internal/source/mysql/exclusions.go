@@ -33,6 +33,7 @@ func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, e
 			if l.edit(entries, executed.String()) && !f.origin.fromEnd {
 				f.scheduleSnapshot(name)
 			}
+			l.Confirmed = confirmed
 			if confirmed || edited && tables.ContainsAll(columns, entries) {
 				l.Approved = columns
 			}
@@ -81,12 +82,15 @@ func (f *feed) scheduleSnapshot(name string) {
 
 // finishEdit completes a pending edit if the stream has passed it.
 func (f *feed) finishEdit(l *lineage, passed gtids) {
-	if l.EditedAt == "" {
-		return
-	}
-	if at, err := readGTIDs(l.EditedAt, f.server.mariadb); err == nil && at.within(passed) {
+	if l.EditedAt != "" && f.passedEdit(l, passed) {
 		l.finishEdit()
 	}
+}
+
+// passedEdit reports whether the stream has passed the position of a lineage's pending edit.
+func (f *feed) passedEdit(l *lineage, passed gtids) bool {
+	at, err := readGTIDs(l.EditedAt, f.server.mariadb)
+	return err == nil && at.within(passed)
 }
 
 func columnNames(of *tables.Relation) []string {
@@ -143,10 +147,10 @@ func (f *feed) followDDL(effects []effect) (patch, error) {
 }
 
 // checkTableRename stops the source if a table with excluded columns takes the name of another selected table, for
-// which those columns are not excluded.
+// which those columns are not excluded. A confirmation covers only the renames that precede it.
 func (f *feed) checkTableRename(e effect) error {
 	from, to := f.at.Lineages[f.declared(e.from.String())], f.at.Lineages[e.table.String()]
-	if from == nil || f.at.ConfirmExclusions {
+	if from == nil || from.Confirmed && !f.passedEdit(from, f.beside.passed) {
 		return nil
 	}
 	for _, name := range from.Columns {

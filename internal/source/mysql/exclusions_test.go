@@ -286,6 +286,22 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 			r.t.Fatal("the source did not stop")
 		}
 	},
+	"confirmation_covers_only_earlier_renames": func(r *privacyRig) {
+		const swap = "rename table people to tmp, users to people, tmp to users"
+		r.exec("create table people(id int primary key, name text, password text, note text)",
+			"update users set password = 'harmless'")
+		r.others = []string{"people"}
+		r.configure("password")
+		r.mustCatchUp()
+		r.close()
+		r.exec(swap)
+		r.resume(capture.ConfirmExclusions)
+		r.mustCatchUp()
+		r.exec("update users set password = 'secret'", swap, "update people set note = 'changed'")
+		if r.catchUp() == nil {
+			r.t.Fatal("the source did not stop")
+		}
+	},
 	"old_checkpoint": func(r *privacyRig) {
 		r.close()
 		delete(r.cursor, "lineages")

@@ -27,6 +27,9 @@ type lineage struct {
 	EditedAt string `json:"edited_at"`
 	// Approved is the layout that the operator confirmed at EditedAt, if any.
 	Approved []string `json:"approved"`
+	// Confirmed reports that the operator explicitly confirmed exclude_columns at EditedAt, which also covers table
+	// renames up to that position.
+	Confirmed bool `json:"confirmed"`
 }
 
 // alias is a name that is excluded because of an entry in exclude_columns.
@@ -78,7 +81,7 @@ func (l *lineage) finishEdit() {
 	if l.Approved != nil {
 		l.Columns, l.Altered, l.Replaced = l.Approved, false, false
 	}
-	l.EditedAt, l.Approved = "", nil
+	l.EditedAt, l.Approved, l.Confirmed = "", nil, false
 }
 
 // alter applies the result of statement.columnRenames.
