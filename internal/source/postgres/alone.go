@@ -31,11 +31,17 @@ func (f *feed) complete(ctx context.Context, c *Change, at place) error {
 	}
 	t := f.tables[i]
 	if !f.origin.publications.foreign && !f.excluded.applies(c.Relation) {
-		return f.fetch(ctx, t, c, missing)
+		_, err := f.fetch(ctx, t, c, missing, nil)
+		return err
 	}
-	missing, err := f.lockCaptured(ctx, t, missing)
-	if err == nil && len(missing) > 0 {
-		err = f.fetch(ctx, t, c, missing)
+	if known := f.layouts[t.oid]; known != nil {
+		if found, err := f.fetchCaptured(ctx, t, c, missing, known); found || err != nil {
+			return err
+		}
+	}
+	current, err := f.lockLayout(ctx, t)
+	if err == nil {
+		_, err = f.fetchCaptured(ctx, t, c, missing, current)
 	}
 	if err != nil && code(err) != "42P01" {
 		return err
@@ -44,26 +50,62 @@ func (f *feed) complete(ctx context.Context, c *Change, at place) error {
 	return err
 }
 
-// lockCaptured begins a transaction and returns those of the names that refer to captured columns in it. The table
-// can be ahead of the stream, so a name may by now belong to a column that is excluded or not published.
-func (f *feed) lockCaptured(ctx context.Context, t *table, names []string) ([]string, error) {
+// layout caches the published columns of a table.
+type layout struct {
+	of          *Relation
+	numbers     []int
+	fingerprint string // the value of fingerprintSQL when the columns were read
+}
+
+// fingerprintSQL returns an expression whose value changes when a table is replaced, a column is added, dropped or
+// renamed, or the table's entry in a publication changes. A statement that reads the table locks it before it takes
+// its snapshot, so the value agrees with how that statement resolves column names.
+func fingerprintSQL(t *table) string {
+	return fmt.Sprintf(`concat(%[1]s::oid,
+		array(select attname from pg_catalog.pg_attribute where attrelid = %[1]s and attnum > 0 order by attnum),
+		array(select r.oid from pg_catalog.pg_publication_rel r where r.prrelid = %[1]s order by 1))`,
+		literal(t.quoted())+"::regclass")
+}
+
+// lockLayout begins a transaction in which a table cannot be altered, and reads and caches its layout.
+func (f *feed) lockLayout(ctx context.Context, t *table) (*layout, error) {
 	if _, err := f.sql.run(ctx, beginLocked(t)); err != nil {
 		return nil, err
 	}
 	of, numbers, _, err := f.readable(ctx, f.sql, t)
-	if err == nil {
-		of, err = f.excluded.flag(ctx, of, numbers)
-	}
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(names, func(name string) bool {
-		return !slices.ContainsFunc(of.Columns, func(c Column) bool { return c.Name == name && !c.Excluded })
-	}), nil
+	found, err := f.sql.run(ctx, "select "+fingerprintSQL(t))
+	if err != nil {
+		return nil, err
+	}
+	if f.layouts == nil {
+		f.layouts = map[string]*layout{}
+	}
+	f.layouts[t.oid] = &layout{of, numbers, found[0][0]}
+	return f.layouts[t.oid], nil
 }
 
-// fetch reads the missing columns of a changed row from its table.
-func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string) error {
+// fetchCaptured fetches those of the missing columns that are captured according to a layout. The table can be ahead
+// of the stream, so a name may by now belong to a column that is excluded or not published.
+func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing []string, l *layout) (bool, error) {
+	of, err := f.excluded.flag(ctx, l.of, l.numbers)
+	if err != nil {
+		return false, err
+	}
+	captured := slices.DeleteFunc(slices.Clone(missing), func(name string) bool {
+		return !slices.ContainsFunc(of.Columns, func(c Column) bool { return c.Name == name && !c.Excluded })
+	})
+	if len(captured) == 0 {
+		return false, nil
+	}
+	return f.fetch(ctx, t, c, captured, l)
+}
+
+// fetch reads the missing columns of a changed row from its table, and reports whether it found the row. If l is not
+// nil, it finds the row only if the table still has that layout.
+func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string, l *layout) (bool, error) {
 	from := t.quoted()
 	if t.kind != "p" {
 		from = "only " + from // a table that inherits from it can have a row with the same key
@@ -79,7 +121,11 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string)
 		}
 	}
 	if len(where) == 0 {
-		return nil
+		return false, nil
+	}
+	if l != nil {
+		params = append(params, l.fingerprint)
+		where = append(where, fmt.Sprintf("%s = $%d", fingerprintSQL(t), len(params)))
 	}
 	values := make([][]byte, len(params))
 	for i, p := range params {
@@ -88,13 +134,13 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string)
 	result := f.sql.ExecParams(ctx, "select "+strings.Join(names, ", ")+" from "+from+" where "+
 		strings.Join(where, " and "), values, nil, nil, nil).Read()
 	if code(result.Err) == "42703" || code(result.Err) == "42P01" {
-		return nil // the stream is behind a change of the table, after which it is read again
+		return false, nil // the stream is behind a change of the table, after which it is read again
 	}
 	if result.Err != nil || len(result.Rows) != 1 {
-		return result.Err
+		return false, result.Err
 	}
 	c.Fill(missing, result.Rows[0])
-	return nil
+	return true, nil
 }
 
 // awaitSeen waits until others see what a transaction has written. The stream can be ahead of that.

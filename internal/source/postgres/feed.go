@@ -24,6 +24,7 @@ type feed struct {
 	absent      []string // declared tables that are not there
 
 	excluded exclusions
+	layouts  map[string]*layout     // by table OID; used only by the stream
 	lost     atomic.Pointer[string] // a selected table whose changes arrived under another name and were skipped
 
 	kinds  kinds

@@ -137,3 +137,17 @@ func TestWritesToARenamedTableDoNotReconnect(t *testing.T) {
 	r.mustCatchUp()
 	r.expectCaptured(`"name":"skipped"`)
 }
+
+// Changing a key makes the source fetch unchanged TOAST values from the table, which is ahead of the stream.
+func TestCachedLayoutIsVerified(t *testing.T) {
+	r := newPrivacyRig(t, "p", publishAll)
+	r.exec("update users set note = repeat('x', 5000) where id = 1", "update users set id = 2 where id = 1")
+	r.mustCatchUp()
+	r.commits = nil
+	r.exec("update users set id = 3 where id = 2")
+	r.mustCatchUp()
+	r.expectCaptured(`"note":"xxx`)
+	r.exec(`update users set id = 4 where id = 3;
+		alter table users rename note to remark; alter table users rename password to note`)
+	r.mustCatchUp()
+}
