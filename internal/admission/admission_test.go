@@ -269,7 +269,7 @@ func TestClosingAfterARestart(t *testing.T) {
 	create(t, s, "ops", 0)
 	s.Ran = true
 	at.Advance(time.Minute)
-	if _, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "was started 1m0s ago") {
+	if _, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "started 1m0s ago") {
 		t.Error(err)
 	}
 	if _, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Since: durationpb.New(time.Minute)}); err != nil {

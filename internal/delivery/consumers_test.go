@@ -199,7 +199,7 @@ func TestGivenUpInOrder(t *testing.T) {
 			log.append("orders", "bad", "Paid", 1)
 			log.append("orders", "good", "Paid", 1)
 			<-time.After(time.Second)
-			if s := one(t, m); s.State != want || want == Stopped && !strings.Contains(s.Reason, "revision 1 of orders/bad was given up (no such customer)") {
+			if s := one(t, m); s.State != want || want == Stopped && !strings.Contains(s.Reason, "revision 1 of orders/bad failed permanently (no such customer)") {
 				t.Errorf("%s: %+v", onError, s)
 			}
 			if err := m.Skip(t.Context(), "mails", Place{Topic: "orders", Key: "bad"}, 1); err != nil && want == Stopped {

@@ -27,7 +27,7 @@ func TestItems(t *testing.T) {
 			t.Errorf("%s of %s: %s %v, want %s", c.expression, c.item, got.Text, err, c.want)
 		}
 	}
-	if _, err := NewValues(false).Value("item.sku", "key"); err == nil || !strings.Contains(err.Error(), "there are id, type") {
+	if _, err := NewValues(false).Value("item.sku", "key"); err == nil || !strings.Contains(err.Error(), "available variables are id, type") {
 		t.Errorf("item without a list: %v", err)
 	}
 }
