@@ -7,29 +7,30 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Raft elects by how long a log is and how new its last entry. That does not tell whether it holds what is committed
-// here once an older copy of a member's folder has been at work. So before this replica votes for a log that goes on
-// where its own ends, or takes the segments that a leader offers in place of its own, it asks whether the other has the
-// newest entry that is committed here: then it has all before it.
+// Raft elects a leader by log length and last term. Once a member has run from a stale copy of its directory, those no
+// longer prove that a candidate has every entry committed here. So before this replica votes for a log that extends
+// beyond its own, or accepts a leader's snapshot, it asks whether the peer has the newest locally committed entry. A
+// peer that has that entry also has all earlier ones.
 
-// Questions and answers of replicas are pre-votes that are not for Raft: their context begins with one of these, and an
-// index or number follows. They go only to those whose messages have a stamp. An answer about an entry ends with how it
-// is there, and its mark.
+// Side-channel requests and responses are pre-vote messages that never reach Raft. Their context is one of these
+// prefixes followed by an index or number. They are sent only to peers whose messages carry a stamp. A response about
+// an entry ends with the entry's fingerprint and its status in the responder's log.
 var asksEntry, answersEntry = []byte("ent?"), []byte("ent!")
 
-// How an entry is in another's log.
+// The status of an entry in a peer's log.
 const (
-	unreadable = iota // or not kept any more
+	unreadable = iota // or no longer retained
 	present
 	absent
 )
 
-// agreement is what is known of another replica's log, in this term.
+// agreement records how far a peer's log is known to match this one in the current term.
 type agreement struct {
-	upTo uint64 // committed here, and in the other's log
-	// needed is what was committed here when it was asked first, asked the entry that the question under way is about.
+	upTo uint64 // highest locally committed index that the peer is known to have
+	// needed is the local commit index at the first request. asked is the index in the outstanding request.
 	needed, asked uint64
-	// held waits for the answer, and so does what this replica was said to have forgotten; see older.go.
+	// held is the message that waits for the response. forgotten is an opening that the peer remembers and this replica
+	// does not; it also waits for the response (see stale.go).
 	held      *pb.Message
 	forgotten uint64
 	differs   bool
@@ -45,8 +46,8 @@ func (r *Replica) agreement(id uint64) *agreement {
 	return a
 }
 
-// agrees reports whether the sender of a message is known to have what is committed here. Otherwise it is asked, and
-// the message held.
+// agrees reports whether the sender of m is known to have every locally committed entry. If not, it queries the sender
+// and holds m until the response arrives.
 func (r *Replica) agrees(m *pb.Message) bool {
 	a := r.agreement(m.GetFrom())
 	_, stamped := stampOf(m)
@@ -58,12 +59,12 @@ func (r *Replica) agrees(m *pb.Message) bool {
 	return false
 }
 
-// mostTries is how often a node is asked whose message has no stamp: it may run an older version by now. One with a stamp
-// knows the question, and only the answers are lost.
+// maxUnstampedTries limits the queries to a peer whose message has no stamp, because it may have been downgraded. A
+// peer that sends stamps understands the query, so it is retried without limit.
 const mostTries = 10
 
-// mayLead reports whether a leader may be heard that this replica has not compared its log with in its term. Once it
-// has, it follows.
+// mayLead reports whether to accept a message from a leader whose log has not yet been compared with this one in the
+// leader's term. After the comparison, the replica follows that leader.
 func (r *Replica) mayLead(m *pb.Message) bool {
 	compared := r.matched.leader == m.GetFrom() && r.matched.term == m.GetTerm()
 	return m.GetTerm() < r.term || compared || r.agreement(m.GetFrom()).upTo > 0 || r.agrees(m)
@@ -81,7 +82,7 @@ func (r *Replica) askEntry(id, index uint64) {
 	r.note(id, binary.LittleEndian.AppendUint64(bytes.Clone(asksEntry), index))
 }
 
-// note sends what is not for Raft.
+// sendControl queues a side-channel message, which the receiver does not pass to Raft.
 func (r *Replica) note(to uint64, context []byte) {
 	r.outbox = append(r.outbox, r.noteTo(to, context))
 }
@@ -90,21 +91,22 @@ func (r *Replica) noteTo(to uint64, context []byte) *pb.Message {
 	return &pb.Message{Type: pb.MsgPreVote.Enum(), To: new(to), From: new(r.cfg.ID), Term: new(r.term + 1), Context: context}
 }
 
-// mayElect reports whether a candidate may have this replica's vote, as far as Raft does not see to it.
+// mayElect reports whether a candidate passes the checks that this package adds to Raft's own voting rules.
 func (r *Replica) mayElect(m *pb.Message) bool {
 	if m.GetTerm() <= r.openings.voted {
 		return false
 	}
 	s, stamped := stampOf(m)
 	if term, ok := r.termAt(r.last); !stamped || !ok || (logEnd{m.GetLogTerm(), m.GetIndex()}).less(logEnd{term, r.last}) {
-		return true // Raft refuses an older log, and a leader has chosen who has no stamp
+		// Raft itself rejects an older log, and a candidate without a stamp was chosen by a leadership transfer.
+		return true
 	} else if m.GetIndex() == r.last && m.GetLogTerm() == term && !unlike(s.mark, r.mark(r.last)) {
 		return true
 	}
 	return r.agrees(m)
 }
 
-// exchangesEntries takes questions and answers about entries.
+// handleEntryQuery handles requests and responses about entries, and reports whether m was one.
 func (r *Replica) exchangesEntries(m *pb.Message) (taken bool) {
 	if b, ok := bytes.CutPrefix(m.GetContext(), asksEntry); ok && len(b) >= 8 {
 		r.reportEntry(m.GetFrom(), binary.LittleEndian.Uint64(b))
@@ -118,7 +120,7 @@ func (r *Replica) exchangesEntries(m *pb.Message) (taken bool) {
 	return ok
 }
 
-// entryReport is what another replica says of an entry, and what is committed there.
+// entryReport is a peer's response about one entry, together with the peer's commit index.
 type entryReport struct {
 	index, committed uint64
 	mark             uint32
@@ -138,13 +140,14 @@ func (r *Replica) reportEntry(to, index uint64) {
 	r.note(to, append(binary.LittleEndian.AppendUint32(b, t.mark), t.how))
 }
 
-// entryReported takes an answer, and then what has waited for it.
+// entryReported handles a response and then processes the message that was held for it.
 func (r *Replica) entryReported(from uint64, t entryReport) {
 	a := r.agreement(from)
 	if t.index == 0 || t.index != a.asked {
 		return
 	}
-	if t.how == absent && t.committed > 0 && t.committed < t.index { // has it the same, as far as it goes?
+	// check that the peer's shorter log is a prefix of this one
+	if t.how == absent && t.committed > 0 && t.committed < t.index {
 		r.askEntry(from, t.committed)
 		return
 	}
@@ -169,7 +172,7 @@ func (r *Replica) entryReported(from uint64, t entryReport) {
 	}
 }
 
-// leads reports whether a message is a leader's.
+// isFromLeader reports whether m is a heartbeat or a snapshot, which only a leader sends.
 func leads(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat || m.GetType() == pb.MsgSnap
 }

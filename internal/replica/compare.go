@@ -10,17 +10,16 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// matched is how far this replica's log has been found to be the same as a leader's in its term.
+// matched records how far this log has been verified to equal a leader's log in that leader's term.
 type matched struct {
 	leader, term, upTo uint64
 }
 
-// compare holds what a leader sends against this log, and reports whether Raft may hear it. Where both hold something
-// else under one number, Raft would take one for the other, say that it has stored what it has not, or stop the
-// process.
+// compare checks a leader's message against this log and reports whether it may be passed to Raft. If the two logs had
+// different entries at one index, Raft would confuse them, acknowledge an entry that it has not stored, or panic.
 func (r *Replica) compare(m *pb.Message) (hear bool) {
 	if m.GetTerm() < r.term {
-		return true // Raft turns it away
+		return true // Raft rejects it
 	}
 	switch m.GetType() {
 	case pb.MsgApp:
@@ -54,27 +53,28 @@ func (r *Replica) compareEntries(m *pb.Message) (hear bool) {
 		}
 		r.matched = matched{leader: m.GetFrom(), term: m.GetTerm()}
 	}
-	// What comes in a row is not in the log yet. What comes behind a gap is not compared: Raft refuses it.
+	// Entries from consecutive messages may not be in the log yet. Entries after a gap are not compared, because Raft
+	// rejects them.
 	if prev <= max(r.matched.upTo, r.commit) || ok && mine == m.GetLogTerm() {
 		r.matched.upTo = max(r.matched.upTo, prev+uint64(len(m.GetEntries())))
 	}
 	return true
 }
 
-// knownBefore is what was committed here for certain before a leader sent a message: the leader has it, or should not
-// lead.
+// knownBefore returns an index that was certainly committed here before the leader sent m. A legitimate leader has that
+// entry.
 func (r *Replica) knownBefore(m *pb.Message, said stamp) uint64 {
 	switch {
 	case m.GetTerm() > r.term:
 		return r.commit
-	case said.counts != 0 && said.counts == r.opened(): // it has heard from this opening
+	case said.counts != 0 && said.counts == r.opened(): // the leader has had a response from this opening
 		return max(r.before, r.cfg.Disk.commit)
 	}
-	return r.before // what came since may be of this leader, and newer than the message
+	return r.before // later entries may come from this leader and be newer than m
 }
 
-// compareAnswer does the same for what a leader answers to Confirm: an entry that is committed there. It knows at least
-// as much as was committed here when it was asked.
+// compareReadIndex is like compareEntries for a leader's response to Confirm, which names an entry that the leader has
+// committed. That index must be at least the local commit index at the time of the request.
 func (r *Replica) compareAnswer(m *pb.Message) (hear bool) {
 	if len(m.GetEntries()) != 1 {
 		return true
@@ -88,8 +88,9 @@ func (r *Replica) compareAnswer(m *pb.Message) (hear bool) {
 	return !ok || m.GetIndex() >= known || r.conflicts(m, known)
 }
 
-// overlaps compares entries with those that the log has at their indexes, up to where another term begins: from there
-// on Raft replaces what is not committed. It returns the first that conflicts, 0 for none.
+// firstConflict compares the entries of m with the local entries at the same indexes and returns the first index that
+// conflicts, or 0. It stops where the terms differ in the uncommitted part of the log, because Raft replaces those
+// entries.
 func (r *Replica) overlaps(m *pb.Message) uint64 {
 	for _, e := range m.GetEntries() {
 		term, ok := r.termAt(e.GetIndex())
@@ -108,11 +109,11 @@ func (r *Replica) overlaps(m *pb.Message) uint64 {
 	return 0
 }
 
-// unlike reports whether two marks are known and not the same.
+// fingerprintsDiffer reports whether both fingerprints are known and differ.
 func unlike(a, b uint32) bool { return a != 0 && b != 0 && a != b }
 
-// honest keeps an acknowledgement from saying more than was compared. Raft answers a leader that asks about an old
-// entry with all that is committed here, which the leader counts as its own.
+// clampAck limits an acknowledgement to the entries that were compared. When a leader probes an old entry, Raft
+// responds with the local commit index, and the leader would count those entries as matching its own.
 func (r *Replica) honest(m *pb.Message) {
 	if m.GetType() != pb.MsgAppResp || m.GetReject() || m.GetTo() != r.matched.leader || m.GetTerm() != r.matched.term {
 		return
@@ -122,8 +123,8 @@ func (r *Replica) honest(m *pb.Message) {
 	}
 }
 
-// counts takes an acknowledgement that this leader may count. One of more than its own log has comes from a replica
-// whose log is another; a node that does not compare says so.
+// acceptAck reports whether this leader may count an acknowledgement. An acknowledgement beyond the end of the leader's
+// log comes from a replica that has diverged and that runs a version without log comparison.
 func (r *Replica) counts(m *pb.Message) bool {
 	if m.GetReject() || m.GetTerm() != r.term || r.role != Leader {
 		return true
@@ -137,9 +138,9 @@ func (r *Replica) counts(m *pb.Message) bool {
 	return !r.agreement(m.GetFrom()).differs
 }
 
-// conflicts judges an entry that a leader has otherwise, or not at all. Once it has committed its own, there are two
-// histories, and this replica ends; until then it does not hear the leader, which may lose its place to one that has
-// the entry.
+// conflicts handles a local entry that is different or missing in the leader's log. If the leader has committed that
+// index, the histories have diverged and this replica stops. Until then the replica only ignores the leader, which may
+// still be replaced by one that has the entry.
 func (r *Replica) conflicts(m *pb.Message, at uint64) (hear bool) {
 	committed := m.GetCommit()
 	if m.GetType() == pb.MsgReadIndexResp {
@@ -151,7 +152,7 @@ func (r *Replica) conflicts(m *pb.Message, at uint64) (hear bool) {
 	return false
 }
 
-// warnOf notes, once in a term, that another replica's log differs from this one.
+// warnDiverged records that a peer's log differs from this one, and logs it once per term.
 func (r *Replica) warnOf(id, at uint64) {
 	a := r.agreement(id)
 	if !a.differs {
@@ -160,8 +161,8 @@ func (r *Replica) warnOf(id, at uint64) {
 	a.differs = true
 }
 
-// Differs is the detail of an error by which a replica ends whose log differs from its group's: the first number that
-// is known to differ.
+// Differs is the error detail that is set when a replica stops because its log has diverged from the group's. Its value
+// is the first index known to differ.
 const Differs = "differs_at"
 
 func (r *Replica) differs(leader, at uint64) error {
@@ -171,7 +172,7 @@ func (r *Replica) differs(leader, at uint64) error {
 		"remove the node (gesta cluster remove) and restart it with an empty one", r.name(leader), at).With(Differs, strconv.FormatUint(at, 10))
 }
 
-// name is how people know a replica.
+// name returns a replica's display name.
 func (r *Replica) name(id uint64) string {
 	if r.cfg.Name != nil {
 		return r.cfg.Name(id)

@@ -5,17 +5,17 @@ import (
 	"encoding/binary"
 )
 
-// confirms numbers the questions "who leads?" of one open replica. The nonce keeps an answer that was on its way while
-// the replica was restarted from posing as the answer to a newer question of the same number.
+// confirms tracks the ReadIndex requests of one open replica. The nonce prevents a response that was in flight during a
+// restart from being mistaken for the response to a newer request with the same number.
 type confirms struct {
 	nonce [8]byte
-	// committed is what was here when each question that waits was asked.
+	// committed maps each pending request to the local commit index at the time it was sent.
 	committed map[uint64]uint64
 }
 
 func newConfirms() (c confirms) {
 	c.committed = map[uint64]uint64{}
-	_, _ = rand.Read(c.nonce[:]) // never fails: it ends the program rather
+	_, _ = rand.Read(c.nonce[:]) // never returns an error; it crashes the program instead
 	return c
 }
 
@@ -23,7 +23,7 @@ func (c *confirms) context(n uint64) []byte {
 	return binary.LittleEndian.AppendUint64(c.nonce[:len(c.nonce):len(c.nonce)], n)
 }
 
-// number gives the question that a context belongs to; false for one of another life.
+// number returns the request number in context b, or false if the request was sent before the replica was opened.
 func (c *confirms) number(b []byte) (uint64, bool) {
 	if len(b) != 16 || [8]byte(b[:8]) != c.nonce {
 		return 0, false
@@ -31,12 +31,12 @@ func (c *confirms) number(b []byte) (uint64, bool) {
 	return binary.LittleEndian.Uint64(b[8:]), true
 }
 
-// mostConfirms bounds the questions that are remembered: answers may be lost.
+// maxConfirms limits the number of pending requests that are tracked, because responses can be lost.
 const mostConfirms = 1000
 
-// Confirm asks who leads; Machine.Confirmed answers n when a leader has answered that it still is one, and what was
-// committed then. A follower's question goes to the leader that it knows, and may be lost on the way: ask again with
-// another number.
+// Confirm starts a ReadIndex request. Machine.Confirmed is called with n and the leader's commit index once the leader
+// has confirmed its leadership. A follower forwards the request to its current leader, and the request can be lost; the
+// caller then retries with a new number.
 func (r *Replica) Confirm(n uint64) {
 	defer r.guard(nil)
 	if !r.ended() {

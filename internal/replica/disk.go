@@ -15,11 +15,11 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Disk is where one replica stores: its log and its hard state. Store and Mark are called by one goroutine, the owner's.
+// Disk is the storage of one replica: its log and its hard state. Only the owner's goroutine may call Store and Mark.
 type Disk struct {
 	Log   *seglog.Log
 	State *StateFile
-	// Cut is the doubtful last batch that was cut at open, if any.
+	// Cut describes the possibly torn last batch that was truncated when the log was opened, if any.
 	Cut *seglog.Cut
 
 	fs  vfs.FS
@@ -29,9 +29,9 @@ type Disk struct {
 	loadable uint64
 }
 
-// OpenDisk opens the folder of a replica. A new replica becomes a member of a group with these voters; without any it is not new, and a
-// folder that has lost it is refused. A log is salvaged, if the options say so, only in a group of several voters: one that decides alone
-// would lose for good what it has acknowledged.
+// OpenDisk opens a replica's directory. A new replica starts with the given voters. With no voters the replica must
+// already exist, and an empty directory is an error. The Salvage option applies only in a group with several voters,
+// because a sole voter would permanently lose acknowledged entries.
 func OpenDisk(o seglog.Options, voters []uint64) (*Disk, error) {
 	if err := isThere(o.FS, o.Dir, len(voters) > 0); err != nil {
 		return nil, err
@@ -54,23 +54,24 @@ func OpenDisk(o seglog.Options, voters []uint64) (*Disk, error) {
 	return d, nil
 }
 
-// hasPeers tells that the hard state knows several voters, before and after a change that is under way.
+// hasPeers reports whether the hard state lists several voters, both before and after any change in progress.
 func hasPeers(fsys vfs.FS, dir string) bool {
 	c, err := ReadConf(fsys, dir)
 	return err == nil && c.Several()
 }
 
-// Remedy says what to do about a replica that has forgotten what it promised. A copy has forgotten, too, what was acknowledged and voted for
-// since it was made: alone, that loses those events; among others it lets the group lose what it counts as stored here.
+// Remedy tells an operator how to recover a replica that has lost its durable state. A copy of the directory also lacks
+// the acknowledgements and votes since it was made. On a single node that loses those events. In a cluster it can make
+// the group lose entries that it counts as stored here.
 const Remedy = "on a single node, restore the data directory from the latest intact backup; in a cluster, remove the node " +
 	"(gesta cluster remove) and restart it with an empty data directory, never with a copy"
 
-// isThere refuses to begin anew where a replica was: one that is not new, or whose hard state is there, for the log's first segment was
-// durable before that was made.
+// checkNotLost returns an error if dir has no log although it once held a replica. That is the case if the replica is
+// not new, or if a hard state exists, because the first segment is durable before the hard state is created.
 func isThere(fsys vfs.FS, dir string, isNew bool) error {
 	names, err := fsys.List(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil // it is met again when the log is opened
+		return nil // opening the log reports the same error
 	}
 	state, log := slices.Contains(names, stateName), slices.ContainsFunc(names, func(n string) bool { return filepath.Ext(n) == ".seg" })
 	if log || !state && isNew {
@@ -83,25 +84,26 @@ func isThere(fsys vfs.FS, dir string, isNew bool) error {
 	return errs.New(errs.Corrupt, "%s %s; %s", dir, what, Remedy).With("file", dir).With("offset", "0")
 }
 
-// settle keeps the doubt of a cut, and finds how far the machine may load. When the log ends with a cut, an earlier open may
-// have been stopped before it kept the doubt.
+// recoverState persists the doubt caused by a truncation and computes the commit and loadable indexes. If the log ends
+// at a truncation, an earlier open may have crashed before it persisted the doubt.
 func (d *Disk) settle(doubt uint64, cut bool) error {
 	st := d.State.Load()
-	// One voter that it knows of may be another replica: whether this one votes by now may stand in what it has not applied, or lost.
+	// Record the doubt even if the configuration has one voter. That voter may be another replica, and this replica's
+	// promotion may be in an entry that it has not applied or has lost.
 	if doubt > st.Doubt || doubt > 0 && cut {
 		if err := d.State.Update(func(h *HardState) { h.doubts(doubt, d.end()) }); err != nil {
 			return err
 		}
 	}
-	// Only what was applied is trimmed, and the headers that are left may not say so yet.
+	// Only applied entries are trimmed, and the remaining batch headers may not record that commit index yet.
 	d.commit = max(d.commit, d.Log.First()-1)
 	for _, s := range d.Log.Segments() {
 		if s.Sealed {
-			// Only what is committed is sealed, and the newest headers may not say so yet.
+			// Only committed entries are sealed, and the newest batch headers may not record that commit index yet.
 			d.commit = max(d.commit, s.Last)
 		}
 	}
-	// A configuration is kept when its entry is applied.
+	// A configuration is saved when its entry is applied, so that entry is committed.
 	d.commit = max(d.commit, min(st.ConfIndex, d.Log.Last()))
 	d.loadable = d.commit
 	for i := max(st.ConfIndex+1, d.firstUnsealed()); i <= d.commit; i++ {
@@ -117,15 +119,15 @@ func (d *Disk) settle(doubt uint64, cut bool) error {
 	return nil
 }
 
-// end is how new the log is.
+// end returns the term and index of the last entry.
 func (d *Disk) end() logEnd {
 	last := d.Log.Last()
-	term, _ := d.Log.Term(last) // it is known up to the entry before the first
+	term, _ := d.Log.Term(last) // the term is known back to the entry before the first
 	return logEnd{term, last}
 }
 
-// firstUnsealed is where configuration changes that the hard state misses can be: it is saved as they are applied, and a
-// segment is sealed only when it is applied.
+// firstUnsealed returns the lowest index that can hold a configuration change missing from the hard state. Changes are
+// saved when they are applied, and a segment is sealed only after it is applied.
 func (d *Disk) firstUnsealed() uint64 {
 	for _, s := range d.Log.Segments() {
 		if !s.Sealed {
@@ -143,13 +145,13 @@ func (d *Disk) isConf(i uint64) (bool, error) {
 	return es[0].Type != seglog.TypeRecords, nil
 }
 
-// Loadable is the index up to which a machine loads by itself before it opens the replica.
+// Loadable returns the index up to which the state machine must load the log itself before it opens the replica.
 func (d *Disk) Loadable() uint64 { return d.loadable }
 
 // Close closes the log and the hard state.
 func (d *Disk) Close() error { return errors.Join(d.Log.Close(), d.State.close()) }
 
-// Write is what one step wants stored: entries, and the hard state when it changed. It is opaque.
+// Write is the opaque result of one Raft step that must be stored: entries, and the hard state if it changed.
 type Write struct {
 	entries   []*pb.Entry
 	hard      bool
@@ -157,16 +159,16 @@ type Write struct {
 	vote      uint64
 	commit    uint64
 	responses []*pb.Message
-	openings  *openings // nil: as they were
+	openings  *openings // nil if unchanged
 }
 
-// Empty tells that nothing needs to be stored: the write only keeps its place in the order.
+// Empty reports whether the write has nothing to store and exists only to preserve ordering.
 func (w *Write) Empty() bool { return len(w.entries) == 0 && !w.hard && w.openings == nil }
 
 func (r *Replica) newWrite(m *pb.Message) *Write {
 	w := &Write{entries: m.Entries, responses: m.Responses, commit: r.commit}
 	if !raft.IsEmptySnap(m.Snapshot) {
-		panic("replica: unexpected Raft snapshot") // see offered
+		panic("replica: unexpected Raft snapshot") // see Replica.offer
 	}
 	if m.Term != nil && (m.GetTerm() != r.savedTerm || m.GetVote() != r.savedVote) {
 		w.hard, w.term, w.vote = true, m.GetTerm(), m.GetVote()
@@ -175,15 +177,15 @@ func (r *Replica) newWrite(m *pb.Message) *Write {
 	return w
 }
 
-// Store makes writes durable, in order, with as few batches as they allow. After errs.NoSpace, as long as the log is Usable, the same
-// writes may be stored again: what was stored of them is passed over. After any other error the disk is to be closed: what it holds
-// is known again after the next open.
+// Store makes writes durable in order, in as few batches as possible. After errs.NoSpace the caller may retry the same
+// writes as long as the log is Usable; parts that were already stored are skipped. After any other error the caller
+// must close the disk, whose contents are unknown until the next open.
 func (d *Disk) Store(ws []*Write) error {
 	var run []seglog.Entry
 	var commit uint64
 	for _, w := range ws {
 		if w.hard {
-			// The hard state goes before the entries of its term; earlier entries may wait for neither.
+			// Save the hard state before the entries of its term, and after all earlier entries.
 			if err := d.flush(&run, commit); err != nil {
 				return err
 			}
@@ -219,12 +221,13 @@ func (d *Disk) Store(ws []*Write) error {
 	return d.flush(&run, commit)
 }
 
-// waits tells that an error of Store or Mark is about space alone: the log is as it was and takes the same writes later.
+// isRetryable reports whether an error from Store or Mark only means that the disk is full. The log is then unchanged
+// and accepts the same writes later.
 func (d *Disk) waits(err error) bool {
 	return errs.CodeOf(err) == errs.NoSpace && d.Log.Usable() == nil
 }
 
-// missing leaves out the entries that are stored already: one index and term name one entry, and a whole prefix of the log.
+// missing drops the entries that are already stored. An index and a term identify an entry and the whole log before it.
 func (d *Disk) missing(es []*pb.Entry) []*pb.Entry {
 	for len(es) > 0 && es[0].GetIndex() <= d.Log.Last() {
 		if term, err := d.Log.Term(es[0].GetIndex()); err != nil || term != es[0].GetTerm() {
@@ -239,7 +242,7 @@ func (d *Disk) flush(run *[]seglog.Entry, commit uint64) error {
 	if len(*run) == 0 {
 		return nil
 	}
-	// A batch may not claim a commit beyond the entries it ends with.
+	// A batch must not record a commit index beyond its last entry.
 	last := (*run)[len(*run)-1].Index
 	err := d.Log.Append(*run, min(commit, last))
 	*run = (*run)[:0]
@@ -267,12 +270,15 @@ func (r *Replica) applyConf(e *pb.Entry) {
 		cc = v2
 	}
 	if e.GetIndex() <= r.cfg.Disk.State.Load().ConfIndex {
-		return // the hard state had it when the log was opened, which has lost its end, or whose headers did not know the commit
+		// Already in the hard state when the log was opened: the log lost its tail, or its headers had an older commit
+		// index.
+		return
 	}
 	r.rebase(v2.GetContext())
 	conf, sealed := confOf(r.node.ApplyConfChange(cc)), r.cfg.Disk.sealed()
 	if err := r.cfg.Disk.State.Update(func(h *HardState) { h.change(conf, e.GetIndex(), sealed) }); err != nil {
-		// The next open applies the entry again; see Disk.settle. Until then the group here is not the one that the hard state knows.
+		// The next open applies the entry again (see Disk.recoverState). Until then Raft's configuration differs from
+		// the hard state, so the replica must stop.
 		r.store.failed = fmt.Errorf("save Raft configuration: %w", err)
 	}
 	r.doubt.voters, r.sole = conf.asked(), conf.sole(r.cfg.ID)

@@ -1,155 +1,169 @@
-// Package replica is one member of a Raft group whose log is a segment log: the entries of Raft are the entries of the
-// log, and there is no second copy.
+// Package replica implements one member of a Raft group on top of etcd's raft library. Raft entries are stored directly
+// in a segment log (package seglog); there is no separate write-ahead log. Each shard and the meta group run one
+// [Replica] per node.
 //
-// # What it promises
+// Start with replica.go (the step loop) and disk.go (storage). The rest of this comment explains the safety rules that
+// the package adds to Raft, which assumes that a disk never loses data.
 //
-// An entry is acknowledged to the group only after it is on stable storage here (Write, then Wrote). Committed entries
-// are applied once per open, in order, without gaps. Proposals are never forwarded: Propose either gives the entry the
-// index Next() in the current term, or leaves nothing behind.
+// # Guarantees
 //
-// # What it does not know
+// An entry is acknowledged to the group only after it is on stable storage (Write, then Wrote). Committed entries are
+// applied once per open, in order and without gaps. Proposals are never forwarded: Propose either assigns the entry the
+// index Next() in the current term, or has no effect.
 //
-// Time (Tick is told), the network (messages are values it returns and takes), the disk's schedule (a Write is a value
-// that the owner stores when and where it likes, in order), and what is in the entries.
+// # Responsibilities of the caller
 //
-// # What is stored where
+// The package is a deterministic state machine. The caller supplies time (Tick), sends and delivers messages, and
+// stores each Write in order whenever it chooses. The contents of entries are opaque.
 //
-// Entries and the commit index go into the log. Term, vote, configuration and doubt go into the file hardstate, written
-// twice, and only when one of them changes; openings go into a file of their own. The hard state is written before the
-// entries that came with it, so the log never holds an entry of a term that the hard state has not seen. The commit
-// index is not written for its own sake: it rides in the next batch, and at open it is the highest one found, clamped
-// to the last index. Losing a newer one costs a repeat of the commit, never an entry.
+// # Storage
 //
-// # One leader of a term, once
+// Entries and the commit index are stored in the log. The term, vote, configuration and doubt are stored in two copies
+// in the file "hardstate", which is written only when one of them changes. Openings have their own file. The hard state
+// is written before the entries of the same step, so the log never has an entry from a term that the hard state has not
+// seen. The commit index is never written by itself but is included in the next batch. On open it is the highest value
+// found, clamped to the last index. Losing a newer value means that entries are committed again; it never loses an
+// entry.
 //
-// A replica asks for votes only when its new term, and its vote for itself, are durable. Raft would let it ask at once,
-// as its own vote counts only when it is stored; but the votes of others may do without it. A replica elected so that
-// crashes before its term is stored would begin the same term again, be granted the votes it had already been granted,
-// and lead it twice, with other entries at the same index and term as it had sent before. The simulator found it.
+// # At most one leadership per term
+//
+// A replica requests votes only after its new term and its vote for itself are durable. Raft would let it request them
+// immediately, because its own vote counts only once stored, but the other votes can form a majority without it. If a
+// replica elected that way crashed before storing its term, it would start the same term again, receive the same votes,
+// and lead the term twice, with different entries at the same index and term.
 //
 // # The doubt rule
 //
-// When the log is opened and its one unmarked last batch is damaged, that batch is cut (see seglog). It may never have
-// been acknowledged (a torn write at a power cut), or it may have been (damage afterwards); the two look alike. Among
-// several voters, a replica that cut therefore keeps the highest index and term that the batch may have held as its
-// doubt, durably. While its log has not caught up with that it neither grants a vote to a log that is older than it, in
-// Raft's order of term and index, nor asks for real votes, except when every other voter has told its log since the
-// restart, when asked, and the candidate's log is at least as new as all of them: then nobody has what was lost. What
-// it is granted in pre-votes it does not hear until then either, or it would vote for itself in newer and newer terms
-// and refuse the one that can lead. Nor does it listen to a leader that already led before the restart: that one may
-// count the cut entries as stored here, and Raft never counts down. It asks it to hand over to another voter; failing
-// that, its silence costs the leader its quorum; one that can hand over to nobody is told of a newer term. A leader of
-// a later term counts anew. When it has caught up, Raft's own rule protects again and the doubt is void.
+// If the last, unmarked batch is corrupt when the log is opened, that batch is truncated (see seglog). It may never
+// have been acknowledged (a torn write during a power failure), or it may have been acknowledged and corrupted later.
+// The two cases are indistinguishable. In a group with several voters, the replica therefore persists the highest index
+// and term that the batch could have held. This bound is its doubt. Until its log has caught up with the doubt:
 //
-// It has caught up when its log has grown past the doubt, or when it has an entry of a later term than the doubt's. That
-// entry came after the cut, from a leader whose log had everything that was committed before its term, and two logs
-// that share an entry are the same up to it. The index alone would not do: it is a bound, and where the header of the
-// cut batch was damaged it is as far away as the largest batch is long.
+//   - It neither votes for a log that is older than the doubt (by term, then index) nor requests real votes. The
+//     exception is when every other voter has reported its log, on request, since the restart, and the candidate's log
+//     is at least as new as all of them. Then no voter has the lost entries.
+//   - Under the same condition it ignores granted pre-votes. Otherwise it would vote for itself in ever higher terms
+//     and reject the candidate that can win.
+//   - It ignores a leader that was elected before the restart. That leader may count the truncated entries as stored
+//     here, and Raft never lowers a match index. The replica asks the leader to transfer leadership to another voter.
+//     Failing that, its silence costs the leader its quorum. A leader with no other voter to transfer to is sent a
+//     newer term. A leader of a later term starts with fresh match indexes.
 //
-// The voters that are asked are those of the newest configuration K that is applied here, in both its halves while it
-// is joint. Every change of the voters, also a removal alone, passes through a joint configuration. Why nothing is lost
-// then: let e be an entry that was acknowledged here, committed, and lost here alone.
+// Once the replica has caught up, Raft's own rules suffice and the doubt is void. It has caught up when its log has
+// grown past the doubt, or when it has an entry from a later term than the doubt. Such an entry arrived after the
+// truncation, from a leader that had everything committed before its term, and two logs that share an entry are
+// identical up to it. The index alone would not be enough: it is only an upper bound, and if the batch header was
+// corrupt it lies a maximum-size batch ahead.
 //
-//   - It was committed under K, or under the one after K: a leader proposes a change only when it has applied the one before, says with its
-//     entries that that is committed, and an acknowledgement leaves here only after it was applied, and saved. A majority of a half of K has
-//     e then: of K itself, of the joint configuration that K is the old half of, or, when K is joint, of the half that is left of it.
-//   - It was committed under an earlier one. Then so was what made K, behind e in the log, and under the one just before K: the old half of
-//     K when K is joint, and otherwise both halves of a joint one whose new half is K, or the same voters. A majority of them has both.
+// The replica queries the voters of K, the newest configuration it has applied, including both halves if K is joint.
+// Every change of voters, even a single removal, goes through a joint configuration. To see that this is safe, let e be
+// an entry that was acknowledged here, committed, and lost only here.
 //
-// In each case, if that majority is of more than this replica, another voter that is asked has e: it tells a log that
-// holds e, and no older one is voted for. Nothing is proven when several have lost something, or when this replica
-// decided alone (next paragraph).
+//   - Suppose e was committed under K or its successor. (It cannot be a later one: a leader proposes a change only
+//     after
+//     applying the previous one, its messages mark that one as committed, and this replica acknowledges only after
+//     applying and saving it.) Then a majority of one half of K has e: of K itself, of the old half of the joint
+//     configuration that follows K, or, if K is joint, of the half that remains.
+//   - Suppose e was committed under an earlier configuration. The entry that created K follows e in the log and was
+//     committed under K's predecessor. That is the old half of K if K is joint, and otherwise a joint configuration whose
+//     new half is K, or one with the same voters. A majority of those voters has both entries.
 //
-// A log is told when all that it held at the question is durable. Others of that majority may get e only after they
-// have told theirs; but the leader, which counts e as stored here, has had it since it sent it, and tells of it
-// therefore, also when its own disk is the slower one.
+// In both cases, if that majority includes more than this replica, another queried voter has e and reports a log that
+// contains it, so no older log gets the vote. The argument does not cover losses on several replicas, or a sole voter
+// (see below).
 //
-// The question and its answer carry a number drawn when this replica was opened: an answer from before, which says less
-// than what its sender got later, does not count. A voter that is asked need not know that it is one: it may have
-// missed the change. A voter that is gone keeps the doubtful one waiting, and with it a group that has no majority
-// without it. There is no safe way on: the two together may be the majority that had e. The replica says what it waits
-// for (Doubt), and an operator decides.
+// A voter reports its log only when everything it held at the time of the request is durable. Other members of the
+// majority may receive e only after they have reported. But the leader that counts e as stored here has had e since it
+// sent it, so its report includes e even if its own disk is slower.
 //
-// # An older copy
+// The request and the response carry a nonce that is generated when this replica is opened, so an outdated response
+// from before the restart is ignored. A queried voter responds even if it has missed the change that made it a voter. A
+// voter that is permanently gone blocks the replica in doubt, and with it any group that needs that replica for a
+// majority. There is no safe way to continue, because the two may be the majority that had e. The replica reports which
+// voters it is waiting for (Doubt), and an operator must decide.
 //
-// An older copy of the folder looks sound and has forgotten entries and votes. It is found by the openings that it
-// lacks (openings.go, older.go), or when a leader counts more as committed here than there is. From then on it is in
-// doubt without a bound: the rule above holds for any log, and two things besides. The vote may have been given before
-// in any term that another voter has been in, so it votes in a later one than all of them told. And a leader may count
-// what was acknowledged before, whatever its term: it names the opening whose acknowledgements it counts, and is heard
-// when that is one since the copy was found, or when it counts none. The doubt ends with the first entry of such a
-// leader's term, which has everything committed before it.
+// # Stale copies
 //
-// What is lost then is lost for good only when nobody remembers: the copy is younger than the last opening that the
-// others know. A majority that it is part of goes on without what it acknowledged, and the terms and indexes of the new
-// entries are those of entries elsewhere. So Raft is not asked whether two entries are the same (evidence.go,
-// compare.go, agree.go): a leader sends a mark of the content of the entry before those that it sends, and a follower
-// compares it, and what overlaps. Two logs that share an entry by content are the same up to it, for whoever took it
-// had the same before it. A leader that lacks what is committed here is not heard, a candidate that does gets no vote,
-// and where both have committed something else the replica that follows ends (Differs).
+// A stale copy of the directory looks intact but lacks entries and votes. It is detected when a peer remembers an
+// opening that the directory does not record (openings.go, stale.go), or when a leader counts more entries as committed
+// here than the log has. From then on the replica has an unbounded doubt. The rule above applies to every log, with two
+// additions. First, the replica may already have voted in any term that another voter has reached, so it votes only in
+// a term later than all reported terms. Second, a leader of any term may be counting forgotten acknowledgements. Each
+// leader therefore names the opening whose acknowledgements it counts, and the replica accepts the leader only if it
+// names none, or one since the copy was detected. The doubt ends with the first entry of that leader's term, which
+// follows all committed entries.
 //
-// # A replica that has left
+// Entries are lost permanently only if the copy goes undetected, which happens when it is newer than the last opening
+// that the peers know. A majority that includes it continues without the forgotten entries, and new entries reuse the
+// terms and indexes of entries stored elsewhere. The package therefore does not rely on Raft to decide whether two
+// entries are equal (stamp.go, compare.go, agreement.go). A leader sends a fingerprint of the entry that precedes the
+// ones in its message, and the follower compares it and any overlapping entries. Two logs that share an entry by
+// content are identical up to it, because every replica that accepted the entry had the same predecessors. A leader
+// that lacks a locally committed entry is ignored, and such a candidate gets no vote. If both sides have committed
+// different entries, the follower stops (Differs).
 //
-// When a group does without a replica, its log may be given up for its space (Leave). It may have been the one that
-// kept an entry for the group, and may still be asked for its vote: by one that missed the change. So its hard state
-// stays, with a doubt about all that the log had, and the rule above holds. It is silent besides: it tells nobody how
-// far its log goes, until it has all of that again. Others of its group may have given up theirs as well, and what is
-// left of them would end each other's doubt. It comes back like one that is far behind.
+// # Removed replicas
 //
-// # One voter that decides alone
+// When a group no longer uses a replica, its log can be deleted to reclaim space (Leave). The replica may have been
+// part of the majority for an entry, and a voter that missed the change may still request its vote. So its hard state
+// is kept, with a doubt that covers the whole log, and the rule above applies. It also does not report its log until it
+// has caught up again: other members may have deleted their logs too, and their reports would end each other's doubt.
+// It rejoins like any lagging replica.
 //
-// It has nobody to ask, and this holds until the joint configuration in which others join it is left: in its old half
-// it still decides alone. After a cut of the one doubtful batch it goes on and reports the cut; a log that lost more is
-// not opened. It sends entries to others only when they are durable here, or learners might have more than it has:
-// promoted at that moment, they would neither vote for it nor, not knowing that they vote, for each other. If damage
-// leaves it with less than they have, in that moment and in what looks like a torn batch, that is so: what it alone had
-// acknowledged may be lost, and an operator decides.
+// # A sole voter
 //
-// # A replica that is far behind
+// A sole voter has no peer to query. This remains true until the group leaves the joint configuration that adds other
+// voters, because it still decides alone in the old half. After truncating the last batch it continues and reports the
+// truncation. A log that has lost more does not open. A sole voter sends entries only after they are durable locally.
+// Otherwise learners could be ahead of it, and if they were promoted at that moment they would vote neither for it nor,
+// unaware of their promotion, for each other. If corruption that looks like a torn batch leaves it behind them at that
+// moment anyway, entries that only it acknowledged may be lost, and an operator must decide.
 //
-// To Raft the log begins a few segments before the active one (Config.Behind), never above what is sealed, so committed
-// and applied; what is before stays readable for readers. A leader offers a replica that is below that a snapshot: the
-// machine's own data (Config.Snapshot), with the configuration as of its last entry. The hard state keeps the
-// configurations back to the newest sealed segment, so that adding a replica, which is itself an entry behind it, never
-// has to wait for a segment to fill.
+// # Lagging replicas
 //
-// Raft never sees the offer here: it would throw the log away at once. It is stepped the empty append of the same entry
-// instead, which says the same: that entry is committed. If the log has it, Raft answers so and nothing is missing.
-// Otherwise the offer leaves by Output.Offers, and the replica goes on as it is: it votes, and appends what it is sent.
-// Its owner fetches the data, closes the replica, does Install, opens it again, and has the leader's ReportSnapshot
-// called. Nothing rests on that call, nor on the offer's arriving: a leader that hears nothing for some election
-// timeouts offers again, and the answer tells where the replica is.
+// For Raft, the log begins a few segments before the active one (Config.Behind). Everything earlier is sealed, and
+// therefore committed and applied, and remains available to readers. A leader offers a snapshot to a replica that is
+// further behind. The snapshot consists of the state machine's data (Config.Snapshot) and the configuration as of its
+// last entry. The hard state retains configurations back to the newest sealed segment, so adding a replica, which is
+// itself a later entry, never has to wait for a segment to fill.
 //
-// Install drops what the log has beyond the place where it parts from the offered one. Let (i, t) be the offered entry,
-// which is committed and which the log lacks; the owner asks by Disk.Holds when the replica is closed, for the log may
-// have caught up meanwhile. Suppose that an entry above i in this log was committed, now or later, by a leader that
-// counted this replica's acknowledgement. The logs of that leader and of all later ones hold it, and hold (i, t) or
-// will; two logs that share an entry are the same up to it; so this log would have (i, t). It has not, so no such entry
-// is needed, and an append of the leader would replace it as well. Term and vote are kept; the term is raised to t when
-// it is lower, without a vote. A doubt is kept too: it is void when the log reaches it, by entries or by what is
-// installed, and until then the rule below holds.
+// The receiver does not pass the offer to Raft, which would discard the log immediately. It passes an empty append at
+// the same entry, which also implies that the entry is committed. If the log has the entry, Raft acknowledges it and
+// nothing is missing. Otherwise the offer is returned in Output.Offers, and the replica keeps voting and appending. Its
+// owner fetches the data, closes the replica, calls Install, reopens it, and has ReportSnapshot called on the leader.
+// Correctness depends neither on that call nor on the offer's delivery: a leader that gets no response for a few
+// election timeouts offers again, and the response reveals the replica's position.
 //
-// A replica that is not in its configuration never campaigns: it is opened with the group's first configuration, takes
-// entries from 1 or an offer, and learns from them who is in the group.
+// Install discards the part of the log that diverges from the offered one. Let (i, t) be the offered entry, which is
+// committed and missing from the log. (The owner checks this with Disk.Holds after closing the replica, because the log
+// may have caught up.) Suppose that an entry above i in this log is committed, now or later, by a leader that counted
+// this replica's acknowledgement. That leader and all later ones have the entry, and have or will have (i, t). Two logs
+// that share an entry are identical up to it, so this log would have (i, t). It does not, so no such entry is needed,
+// and an append from the leader would replace it too. The term and vote are kept, except that a term below t is raised
+// to t with no vote. A doubt is also kept until the log reaches it, through appends or the installation.
 //
-// # Damage
+// A replica that is not in its own configuration never campaigns. It is opened with the group's initial configuration,
+// receives entries from index 1 or a snapshot, and learns the membership from them.
 //
-// Damage in a sealed segment that a peer wants entries of makes the log begin behind it for peers, who are offered a
-// snapshot. Damage in what this replica itself must read ends it (Output.Damage).
+// # Corruption
 //
-// A last segment that is damaged beyond the one doubtful batch is not opened, or, among several voters and when the
-// options say so (seglog.Options.Salvage), cut at the damage. What was cut may have been acknowledged and committed, as
-// in a doubtful batch that rotted; there is only more of it, so the doubt rule holds for it as it stands: the doubt is
-// the highest index that the segment can have held, in the term of the hard state, which no entry of the log exceeds.
-// The replica catches up as one that never had the entries.
+// If a peer needs entries from a corrupt sealed segment, the log is treated as beginning after that segment, and the
+// peer is offered a snapshot. Corruption in entries that this replica needs itself stops the replica (Output.Damage).
 //
-// A hard state with no whole copy is not opened: what was voted is not known, and nothing bounds it. Such a replica
-// comes back as another one, with an empty folder and a new number, and its group removes the old one.
+// If the last segment is corrupt before its last batch, the log does not open, unless the group has several voters and
+// seglog.Options.Salvage is set. Then the log is truncated at the corruption. The truncated entries may have been
+// acknowledged and committed, just like a corrupt last batch, so the doubt rule applies unchanged. The doubt is the
+// highest index that the segment could have held, with the term of the hard state, which no entry exceeds. The replica
+// catches up as if it had never had the entries.
 //
-// A folder that is gone as a whole looks like one that never was, so its owner remembers elsewhere which replicas there
-// have been, and opens those without first voters (OpenDisk): then nothing begins anew. It notes a replica when the new
-// folder is durable and before anything is sent. If the power goes before the note, the folder is there, has promised
-// nothing, and is opened as new or as it is; if it goes after, it is there as well. So only a replica that was lost is
-// noted and has no folder. It is the same with the folder of a replica that its group has removed: a voter that missed
-// the removal may ask it for its vote, and with one from an empty log would lead beside the others.
+// A hard state with no intact copy does not open, because the vote is unknown and cannot be bounded. Such a replica
+// must rejoin with an empty directory and a new ID, and the group removes the old ID.
+//
+// A directory that has been lost entirely looks like one that never existed. The owner therefore records elsewhere
+// which replicas have existed and opens those without initial voters (OpenDisk), which never creates a replica. It
+// records a replica after the new directory is durable and before any message is sent. After a power failure before
+// that point, the directory exists, has promised nothing, and can be opened either way. After that point it also
+// exists. So only a lost replica is recorded and has no directory. The same applies to the directory of a removed
+// replica: a voter that missed the removal may request its vote, and a vote based on an empty log could elect a second
+// leader.
 package replica

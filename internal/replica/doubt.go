@@ -8,40 +8,40 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// doubt holds back votes after a cut; the package document gives the rule and its reason.
+// doubt restricts voting after the log may have lost acknowledged entries. See "The doubt rule" in the package comment.
 type doubt struct {
 	id     uint64
-	upTo   logEnd // what a cut batch may have held at most; zero: nothing was cut
+	upTo   logEnd // upper bound of the truncated entries; zero if none
 	voters []uint64
-	left   bool              // it has given up its log
-	logs   map[uint64]logEnd // what other voters have announced since this open
-	// committed is the newest entry that any of them knew to be. A log that ends before it is of leaders that should
-	// not have been, whatever their terms: an older copy of a folder has voted for them.
+	left   bool              // the log was deleted; see Leave
+	logs   map[uint64]logEnd // log ends that other voters have reported since this open
+	// committed is the highest commit index that any voter reported. A log that ends before it, whatever its term, was
+	// written by illegitimate leaders that a stale copy voted for.
 	committed uint64
-	// openTerm is the term at open: a leader of it, or of an earlier one, may count on entries that were cut.
+	// openTerm is the term at open. A leader of this or an earlier term may count truncated entries as stored here.
 	openTerm uint64
-	logTicks int    // until the others are asked for their logs
-	own      logEnd // what this replica announced last
-	asked    int    // ticks until a leader is asked again to hand over
-	turn     int    // in whose favour it is asked
-	// older is on while the folder is an older copy: then nothing bounds what was lost.
+	logTicks int    // ticks until the next request for the voters' logs
+	own      logEnd // the log end in this replica's latest pre-vote
+	asked    int    // ticks until the next leadership transfer request
+	turn     int    // rotates the target of the transfer
+	// stale is enabled while the directory is a stale copy, in which case the loss has no upper bound.
 	older older
 }
 
-// askEvery is how many ticks, for each voter, a leader has to hand over before it is asked again. Being asked restarts
-// the clock by which a leader counts its quorum: if all other voters were to ask within every election timeout, it
-// would never notice that it has none.
+// transferRetryTicks is the number of ticks, per voter, between leadership transfer requests. A request counts as
+// activity in the leader's quorum check, so a leader that got one from every voter in each election timeout would never
+// notice that it has lost its quorum.
 const askEvery = 20
 
-// logEnd is how new a log is, in Raft's order.
+// logEnd is the term and index of a log's last entry. Raft orders logs by it.
 type logEnd struct{ term, index uint64 }
 
 func (a logEnd) less(b logEnd) bool {
 	return a.term < b.term || a.term == b.term && a.index < b.index
 }
 
-// within reports whether a log that ends there has all that was committed of what a cut has lost up to a: it has grown
-// past that, or it has an entry of a later term, which has everything committed before it in front of it.
+// within reports whether a log that ends at end has recovered every committed entry that was lost up to a. That is so
+// if it has grown past a, or has an entry from a later term, which follows all previously committed entries.
 func (a logEnd) within(end logEnd) bool {
 	return a.term == 0 || end.index >= a.index || end.term > a.term
 }
@@ -54,15 +54,16 @@ func isVote(m *pb.Message) bool {
 	return m.GetType() == pb.MsgVote || m.GetType() == pb.MsgPreVote
 }
 
-// heard notes a log that a peer announces.
+// recordReport records the log end that a peer reported.
 func (d *doubt) heard(m *pb.Message) {
 	d.logs[m.GetFrom()] = logEnd{m.GetLogTerm(), m.GetIndex()}
 	d.committed = max(d.committed, m.GetCommit())
-	d.older.others = max(d.older.others, m.GetTerm()-1) // a log is told in the next term, as a pre-vote is
+	d.older.others = max(d.older.others, m.GetTerm()-1) // like a pre-vote, a report carries the next term
 }
 
-// mayHear tells whether a message may reach Raft. A request for a vote may not while it could elect a log that misses
-// what this replica may have acknowledged and lost; nor may a leader that may count on what was lost.
+// mayAccept reports whether m may be passed to Raft. It rejects a vote request that could elect a log without the
+// entries this replica may have acknowledged and lost, and messages from a leader that may count those entries as
+// stored here.
 func (d *doubt) mayHear(m *pb.Message, own logEnd) bool {
 	switch {
 	case d.settled(own):
@@ -71,15 +72,15 @@ func (d *doubt) mayHear(m *pb.Message, own logEnd) bool {
 		end := logEnd{m.GetLogTerm(), m.GetIndex()}
 		return !d.older.on && !end.less(d.upTo) || d.newest(end) && d.older.mayVoteIn(m.GetTerm())
 	case m.GetType() == pb.MsgPreVoteResp && !m.GetReject():
-		// It would ask for votes that it withholds, and refuse those of the term to another.
+		// The replica would start an election without sending vote requests, and deny its vote in that term to others.
 		return d.newest(d.own)
 	}
 	return !d.remembers(m)
 }
 
-// remembers tells that a message comes from a leader that was one before this replica was opened: it may have counted
-// entries here that were cut, and Raft has no way to make it count again. Another leader, or the same one in a new
-// term, starts afresh.
+// mayCountLost reports whether m comes from a leader that was elected before this replica was opened. Such a leader may
+// count truncated entries as stored here, and Raft cannot reset its match index. Another leader, or the same one in a
+// new term, starts from scratch.
 func (d *doubt) remembers(m *pb.Message) bool {
 	if d.older.on {
 		return d.older.remembers(m)
@@ -91,10 +92,10 @@ func (d *doubt) remembers(m *pb.Message) bool {
 	return false
 }
 
-// handOver asks such a leader to let another voter lead, a different one each time: this replica may know voters that
-// are none any more, or cannot lead. Failing that, its silence ends the leader's quorum, and an election gives the new
-// term. A leader that can hand over to nobody and misses nobody is told of a newer term, and leads again in one after
-// that.
+// requestTransfer returns a message that asks such a leader to transfer leadership, or nil. It names a different voter
+// each time, because this replica may know voters that were removed or cannot lead. If no transfer succeeds, this
+// replica's silence costs the leader its quorum and an election starts a new term. A leader that has no transfer target
+// and still has a quorum is sent a newer term, after which it can be elected again.
 func (d *doubt) handOver(m *pb.Message) *pb.Message {
 	if !d.remembers(m) || d.asked > 0 {
 		return nil
@@ -108,7 +109,7 @@ func (d *doubt) handOver(m *pb.Message) *pb.Message {
 	return &pb.Message{Type: pb.MsgAppResp.Enum(), To: new(m.GetFrom()), From: new(d.id), Term: new(m.GetTerm() + 1), Reject: new(true)}
 }
 
-// maySend tells whether a message may leave: a doubtful replica asks for pre-votes, but for no votes.
+// maySend reports whether m may be sent. A replica in doubt requests pre-votes but no real votes.
 func (d *doubt) maySend(m *pb.Message, own logEnd) bool {
 	if m.GetType() == pb.MsgPreVote {
 		d.own = logEnd{m.GetLogTerm(), m.GetIndex()}
@@ -118,10 +119,10 @@ func (d *doubt) maySend(m *pb.Message, own logEnd) bool {
 
 func (d *doubt) settled(own logEnd) bool { return !d.older.on && d.complete(own) }
 
-// complete reports whether the log has what it may have lost.
+// complete reports whether the log has recovered every entry that it may have lost.
 func (d *doubt) complete(own logEnd) bool { return d.upTo.within(own) }
 
-// unheard are the other voters that have not announced their logs yet.
+// unheard returns the other voters that have not reported their logs yet.
 func (d *doubt) unheard() (ids []uint64) {
 	for _, v := range d.voters {
 		if _, ok := d.logs[v]; !ok && v != d.id {
@@ -131,25 +132,25 @@ func (d *doubt) unheard() (ids []uint64) {
 	return ids
 }
 
-// silent tells that the replica has given up its log, and has not caught up since: nobody hears how far it goes now.
+// silent reports whether the replica has deleted its log and not caught up since. It must not report its log end until
+// it has.
 func (d *doubt) silent(own logEnd) bool { return d.left && !d.complete(own) }
 
-// newest tells that every other voter has announced its log, and none is newer than this one.
+// newest reports whether every other voter has reported its log and none is newer than end.
 func (d *doubt) newest(end logEnd) bool {
 	return len(d.unheard()) == 0 && end.index >= d.committed && !slices.ContainsFunc(d.voters, func(v uint64) bool {
 		return v != d.id && end.less(d.logs[v]) && d.logs[v].index >= d.committed
 	})
 }
 
-// A doubtful replica asks for logs, and is answered, by pre-votes that are not for Raft: their context begins with one
-// of these, and ends with the nonce of who asks, so that an answer cannot have been on its way since before it was
-// opened.
+// Log requests and reports are pre-vote messages that never reach Raft. Their context is one of these prefixes followed
+// by the requester's nonce, so that a report sent before the requester was opened is ignored.
 var asksLog, tellsLog = []byte("log?"), []byte("log!")
 
-// askLogsEvery is how many ticks a voter has to tell its log before it is asked again.
+// logQueryTicks is the number of ticks before a log request is repeated.
 const askLogsEvery = 5
 
-// askLogs asks the voters that have not told their logs since this replica was opened.
+// queryLogs sends a log request to each voter that has not reported since this replica was opened.
 func (r *Replica) askLogs() {
 	if r.doubt.settled(r.end()) || r.doubt.logTicks > 0 {
 		r.doubt.logTicks--
@@ -161,8 +162,8 @@ func (r *Replica) askLogs() {
 	}
 }
 
-// exchangesLogs takes what is asked and told about logs. Any replica tells: one that does not know yet that it votes
-// does not ask for votes, and may be waited for.
+// handleLogQuery handles log requests and reports, and reports whether m was one. Non-voters respond too, because the
+// requester may be waiting for a replica that has not learned of its promotion yet.
 func (r *Replica) exchangesLogs(m *pb.Message) (taken bool) {
 	if m.GetType() != pb.MsgPreVote {
 		return false
@@ -182,15 +183,15 @@ func (r *Replica) exchangesLogs(m *pb.Message) (taken bool) {
 	return ok
 }
 
-// question is what a doubtful replica asked, and where the log ended here then, stable or not.
+// logQuery is a pending request from a replica in doubt. upTo is the last local index, durable or not, when it arrived.
 type question struct {
 	from  uint64
 	nonce []byte
 	upTo  uint64
 }
 
-// question notes what is asked. Asked again, it stays the first one: where entries come all the time, a newer one would
-// wait for newer ones.
+// addLogQuery records a request. A repeated request keeps the original upTo; otherwise a steady stream of entries could
+// delay the response forever.
 func (r *Replica) question(from uint64, nonce []byte) {
 	r.questions = slices.DeleteFunc(r.questions, func(q question) bool { return q.from == from && !bytes.Equal(q.nonce, nonce) })
 	if !slices.ContainsFunc(r.questions, func(q question) bool { return q.from == from }) {
@@ -198,9 +199,9 @@ func (r *Replica) question(from uint64, nonce []byte) {
 	}
 }
 
-// tellLogs answers the questions whose entries have become durable. A leader sends entries beside its own write: what
-// the doubtful one has stored, acknowledged and lost may not be stored here yet, and would be committed when it is. The
-// leader itself tells of it therefore.
+// answerLogQueries responds to the requests whose entries have become durable. A leader sends entries concurrently with
+// its own write, so an entry that the requester stored, acknowledged and lost may not be durable here yet, and will be
+// committed once it is. Waiting ensures that the leader's report includes it.
 func (r *Replica) tellLogs() (out []*pb.Message) {
 	r.questions = slices.DeleteFunc(r.questions, func(q question) bool {
 		if r.store.last < min(q.upTo, r.last) {
@@ -220,19 +221,19 @@ func (r *Replica) logMessage(to uint64, what, nonce []byte, end logEnd) *pb.Mess
 	}
 }
 
-// Doubt tells what a replica may have acknowledged and lost.
+// Doubt describes the entries that a replica may have acknowledged and lost.
 type Doubt struct {
-	// UpTo is the highest entry that may have been lost; 0: nothing, or it has caught up.
+	// UpTo is the highest index that may have been lost. It is 0 if there is none or the replica has caught up.
 	UpTo uint64
-	// Unheard are the voters whose logs it waits to hear before it votes for one that ends before that.
+	// Unheard lists the voters that must report their logs before the replica votes for a log that ends before UpTo.
 	Unheard []uint64
-	// Older: the folder is an older copy, and nothing bounds what it lacks.
+	// Older is set if the directory is a stale copy, so that the loss has no upper bound.
 	Older bool
-	// Differ are the replicas whose logs were found, in this term, to differ from this one in what is committed.
+	// Differ lists the replicas whose committed entries were found to differ from this one's in the current term.
 	Differ []uint64
 }
 
-// Doubt tells what this replica may have acknowledged and lost.
+// Doubt describes the entries that this replica may have acknowledged and lost.
 func (r *Replica) Doubt() (d Doubt) {
 	for id, a := range r.agreements {
 		if a.differs {

@@ -9,20 +9,19 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Raft takes two entries for the same when their index and term are. That holds as long as no replica forgets what it
-// has voted and stored: with an older copy of a member's folder, one term can have two leaders, and one index two
-// entries. So messages say more of an entry: its mark, a sum over its content. They also name the opening of the
-// replica that sends; see openings.
+// Raft treats two entries as equal if their index and term are equal. That is correct only as long as no replica
+// forgets its votes and entries. With a stale copy of a member's directory, one term can have two leaders and one index
+// two entries. Messages therefore also carry a fingerprint, which is a checksum of an entry's content, and the sender's
+// opening (see openings.go).
 
-// stamp is what a message says beside Raft's own fields. Nodes that do not know it pass over it, and their messages
-// have none.
+// stamp is the data that this package adds to a Raft message. Versions without stamps ignore it and send none.
 type stamp struct {
 	opening uint64
-	// last is where the sender's log ends, and mark the mark of the entry at the message's index; 0: not known.
+	// last is the sender's last index. fingerprint identifies the entry at the message's index, and is 0 if unknown.
 	last uint64
 	mark uint32
-	// counts is, in what a leader sends, the first opening of the addressee whose acknowledgements it counts in its
-	// term; 0: none yet.
+	// counts is set by a leader to the first opening of the recipient whose acknowledgements it has counted in its
+	// term, or 0 if there is none yet.
 	counts uint64
 }
 
@@ -38,7 +37,7 @@ func (s stamp) bytes() []byte {
 	return binary.LittleEndian.AppendUint64(b, s.counts)
 }
 
-// stampOf reads a message's stamp. Later versions may say more behind it.
+// stampOf decodes the stamp of m. It ignores trailing bytes, which later versions may add.
 func stampOf(m *pb.Message) (s stamp, ok bool) {
 	b, ok := bytes.CutPrefix(m.GetContext(), stampPrefix)
 	if !ok || len(b) < stampBytes-len(stampPrefix) {
@@ -48,8 +47,8 @@ func stampOf(m *pb.Message) (s stamp, ok bool) {
 	return stamp{opening: u64(b), last: u64(b[8:]), mark: binary.LittleEndian.Uint32(b[16:]), counts: u64(b[20:])}, true
 }
 
-// stamp puts this replica's stamp on a message of Raft. Heartbeats, and a candidate that its leader has chosen, use the
-// place themselves.
+// stamp adds this replica's stamp to a Raft message. Heartbeats and the vote requests of a leadership transfer use the
+// context field themselves and get no stamp.
 func (r *Replica) stamp(m *pb.Message) {
 	if len(m.GetContext()) > 0 || r.opened() == 0 {
 		return
@@ -69,8 +68,7 @@ func (r *Replica) stamp(m *pb.Message) {
 	m.Context = s.bytes()
 }
 
-// sign makes a message of Raft say no more than is true, and more than Raft does; so, too, those that wait until what
-// they rest on is stored.
+// prepareOutgoing clamps and stamps a Raft message, including the responses that wait for a write to become durable.
 func (r *Replica) sign(m *pb.Message) {
 	if m.GetTo() == raft.LocalAppendThread {
 		for _, response := range m.Responses {
@@ -84,7 +82,7 @@ func (r *Replica) sign(m *pb.Message) {
 	}
 }
 
-// entry returns an entry of the log, durable or not yet; nil when it cannot be read.
+// entry returns the entry at index i, durable or not, or nil if it cannot be read.
 func (r *Replica) entry(i uint64) *pb.Entry {
 	if len(r.recent) > 0 && i >= r.recent[0].GetIndex() {
 		if k := i - r.recent[0].GetIndex(); k < uint64(len(r.recent)) {
@@ -95,7 +93,7 @@ func (r *Replica) entry(i uint64) *pb.Entry {
 	return r.store.entry(i)
 }
 
-// termAt returns the term of an entry of the log; false when it is not known.
+// termAt returns the term of the entry at index i, or false if it is unknown.
 func (r *Replica) termAt(i uint64) (uint64, bool) {
 	if len(r.recent) > 0 && i >= r.recent[0].GetIndex() {
 		e := r.entry(i)
@@ -108,7 +106,7 @@ func (r *Replica) termAt(i uint64) (uint64, bool) {
 	return term, err == nil
 }
 
-// took notes entries that Raft has given to the log: they replace what was at their indexes.
+// addUnstable records entries that Raft has handed over for storage. They replace any entries at the same indexes.
 func (r *Replica) took(es []*pb.Entry) {
 	first := es[0].GetIndex()
 	if n := len(r.recent); n > 0 && first <= r.recent[n-1].GetIndex() {
@@ -118,27 +116,28 @@ func (r *Replica) took(es []*pb.Entry) {
 	r.last, r.taken = es[len(es)-1].GetIndex(), es[len(es)-1].GetTerm()
 }
 
-// stored forgets entries that are durable: the log gives them. Those that were replaced meanwhile are not among the
-// recent ones any more.
+// dropStable removes entries that are now durable from r.recent. Entries that were replaced in the meantime are already
+// gone from it.
 func (r *Replica) stored(es []*pb.Entry) {
 	for _, e := range es {
 		if len(r.recent) > 0 && r.recent[0].GetIndex() == e.GetIndex() && r.recent[0].GetTerm() == e.GetTerm() {
-			r.recent[0], r.recent = nil, r.recent[1:] // what is behind it in the array would be held in memory
+			r.recent[0], r.recent = nil, r.recent[1:] // the backing array would keep the entry alive
 		}
 	}
 }
 
-// markDepth bounds the entries without content that a mark reaches back over.
+// fingerprintDepth limits how many preceding entries the fingerprint of an empty entry covers.
 const markDepth = 64
 
-// marked is the entry whose mark was asked for last: a leader needs it for each follower.
+// fingerprintCache holds the most recent fingerprint, which a leader needs once per follower.
 type marked struct {
 	entry *pb.Entry
 	mark  uint32
 }
 
-// mark sums up an entry so that no other leader's at the same index has the same mark: records hold times and ids. An
-// entry without any, such as each leader's first, is summed up with those before it. 0: it is not known.
+// fingerprint returns a checksum that distinguishes entry i from another leader's entry at the same index, or 0 if it
+// is unknown. Records are distinct because they contain times and IDs. An entry without records, such as a leader's
+// first, is summed together with its predecessors.
 func (r *Replica) mark(i uint64) uint32 {
 	e := r.entry(i)
 	if e == nil {
@@ -169,7 +168,8 @@ func addEntry(sum uint32, e *pb.Entry) uint32 {
 	return crc32.Update(sum, castagnoli, e.GetData())
 }
 
-// entry returns a durable entry; nil when it cannot be read, or something may have been removed from it. Who needs it in earnest meets the damage.
+// entry returns a durable entry, or nil if it cannot be read or may have been compacted. Corruption is not reported
+// here but by the read that needs the entry's data.
 func (s *storage) entry(i uint64) *pb.Entry {
 	if e, ok := s.cache.get(i); ok {
 		return e

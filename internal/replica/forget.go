@@ -8,13 +8,15 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// HasPeers tells that a replica's folder has a whole hard state, which knows several voters: then others hold what the group has committed.
+// HasPeers reports whether dir has an intact hard state with several voters, so that other replicas have the committed
+// entries.
 func HasPeers(fsys vfs.FS, dir string) bool { return hasPeers(fsys, dir) }
 
-// Forget prepares a replica among several voters, whose log does not open and whose folder nobody has open, to begin its log anew: the
-// hard state, which it gives, stays, with a doubt about everything that the log can have held. What is committed comes from the others, and until the replica
-// has caught up past the doubt it is careful with its vote as one that cut a batch is. Errors: errs.Corrupt when the log is gone as a
-// whole, so that nothing bounds what it held.
+// Forget prepares a replica whose log does not open to restart with an empty log. The group must have several voters,
+// and the directory must not be open. Forget keeps and returns the hard state, with a doubt that covers everything the
+// log could have held. The replica then fetches the committed entries from its peers and follows the doubt rule until
+// it has caught up. Forget returns errs.Corrupt if the log is missing entirely, because then the loss cannot be
+// bounded.
 func Forget(o seglog.Options) (HardState, error) {
 	upTo, err := seglog.Highest(o)
 	if err != nil {
@@ -28,9 +30,10 @@ func Forget(o seglog.Options) (HardState, error) {
 	return s.Load(), errors.Join(err, s.close())
 }
 
-// Leave prepares a replica to give up its log, whose group does without it and whose folder nobody has open: the hard state, which it gives,
-// stays. Until its log has all of that again, the replica is in doubt and silent; see the package document. Held is false when nothing is to be given
-// up, or the replica decides alone, as far as it knows: then its folder stays as it is.
+// Leave prepares a replica that its group no longer uses for the deletion of its log. The directory must not be open.
+// Leave keeps and returns the hard state. Until the log has caught up again, the replica is in doubt and does not
+// report its log; see the package comment. held is false, and the directory is unchanged, if the log is empty or the
+// replica believes that it is the sole voter.
 func Leave(o seglog.Options, id uint64) (h HardState, held bool, err error) {
 	if c, err := ReadConf(o.FS, o.Dir); err != nil || c.sole(id) {
 		return h, false, err

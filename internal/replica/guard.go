@@ -8,9 +8,9 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// guard ends a call in which Raft gave up: it panics when storage could not read, and when its own state is impossible. What it holds then is
-// not to be trusted, so it is not asked again (see ended), and the next Ready tells why. Other groups of the process go on. An error of the
-// program, which may have broken more than this group, is passed on.
+// guard recovers from a panic in Raft, which panics when storage cannot be read or its own state is inconsistent. Raft
+// is not called again afterwards (see stopped), and the next Ready returns the error. Other groups in the process keep
+// running. A runtime error is re-raised, because it may affect more than this group.
 func (r *Replica) guard(err *error) {
 	if p := recover(); p != nil && r.store.failed == nil {
 		if _, ok := p.(runtime.Error); ok {
@@ -24,11 +24,11 @@ func (r *Replica) guard(err *error) {
 	}
 }
 
-// gaveUp says what to do about a reason that Raft gave.
+// panicError converts the reason for a Raft panic into an error that includes the remedy.
 func gaveUp(reason string) error {
 	return errs.New(errs.Internal, "replica stopped because its state is inconsistent (%s); restart the node and report this. If it recurs, "+
 		"remove the node (gesta cluster remove) and restart it with an empty data directory", reason)
 }
 
-// ended tells that Raft has given up.
+// stopped reports whether the replica has failed permanently.
 func (r *Replica) ended() bool { return r.store.failed != nil }

@@ -5,7 +5,8 @@ import (
 	"log/slog"
 )
 
-// raftLogger gives Raft's own notes to slog: its chatter at debug level, its alarms as they are.
+// raftLogger adapts slog to Raft's logger. Info messages are logged at debug level; warnings and errors keep their
+// level.
 type raftLogger struct{ log *slog.Logger }
 
 func (l raftLogger) Debug(v ...any)                 { l.log.Debug(fmt.Sprint(v...)) }

@@ -12,18 +12,19 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Member is what a leader knows of one replica of its group.
+// Member is a leader's view of one replica in its group.
 type Member struct {
 	ID      uint64
 	Learner bool
-	// Match is the newest index known to be stored there. Active tells that it was heard of within the last election timeout.
+	// Match is the highest index known to be stored on the replica. Active is set if the replica responded within the
+	// last election timeout.
 	Match  uint64
 	Active bool
-	// Snapshot tells that it is too far behind for entries, and takes segments.
+	// Snapshot is set if the replica is too far behind for entries and is receiving segments instead.
 	Snapshot bool
 }
 
-// Members lists the group as its leader sees it, in the order of their numbers; nil when this replica does not lead.
+// Members returns the leader's view of the group, sorted by ID. It returns nil if this replica is not the leader.
 func (r *Replica) Members() []Member {
 	if r.role != Leader {
 		return nil
@@ -43,32 +44,33 @@ func (r *Replica) Members() []Member {
 	return ms
 }
 
-// sole tells that one replica alone decides what is committed, or what was until a moment ago: between two configurations both decide.
+// sole reports whether id is the only voter of the configuration, or of either half of a joint configuration.
 func (c *Conf) sole(id uint64) bool {
 	return slices.Equal(c.Voters, []uint64{id}) || slices.Equal(c.VotersOutgoing, []uint64{id})
 }
 
-// asked are all voters of a configuration, those that are on their way out as well.
+// allVoters returns the voters of the configuration, including outgoing ones.
 func (c *Conf) asked() []uint64 {
 	all := slices.Concat(c.Voters, c.VotersOutgoing)
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-// Counts tells whether a replica is in the group: one that is on its way out still decides with the others.
+// Counts reports whether a replica is a member of the group. An outgoing voter is still a member.
 func (c *Conf) Counts(id uint64) bool {
 	return slices.Contains(c.asked(), id) || slices.Contains(c.Learners, id) || slices.Contains(c.LearnersNext, id)
 }
 
-// early tells that a message carries entries which are not durable here yet, while nothing is committed without this replica. Elsewhere
-// they may go before: should they be lost here, another voter that has them leads. Here nobody else can, and learners who had more than
-// their only voter would, promoted at that moment, elect neither it nor, not knowing that they vote, each other.
+// mustHold reports whether m carries entries that are not yet durable here while this replica is the sole voter. With
+// several voters, entries can be sent early: if they are lost here, another voter that has them becomes leader. But
+// learners that are ahead of a sole voter and are promoted at that moment would vote neither for it nor, unaware of
+// their promotion, for each other.
 func (r *Replica) early(m *pb.Message) bool {
 	es := m.GetEntries()
 	return r.sole && m.GetType() == pb.MsgApp && len(es) > 0 && es[len(es)-1].GetIndex() > r.store.last
 }
 
-// due takes the messages out of those that were held whose entries are durable.
+// releaseHeld removes and returns the held messages whose entries are now durable.
 func (r *Replica) due() (out []*pb.Message) {
 	r.held = slices.DeleteFunc(r.held, func(m *pb.Message) bool {
 		if r.early(m) {
@@ -80,27 +82,27 @@ func (r *Replica) due() (out []*pb.Message) {
 	return out
 }
 
-// Conf is the group's configuration as far as it is applied here.
+// Conf returns the newest configuration that this replica has applied.
 func (r *Replica) Conf() Conf { return r.cfg.Disk.State.Load().Conf }
 
-// Change is what becomes of one replica.
+// Change is a kind of membership change.
 type Change uint8
 
-// The changes.
+// The kinds of membership change.
 const (
 	AddLearner Change = iota + 1
 	AddVoter          // also promotes a learner
 	Remove
 )
 
-// ConfChange changes one replica's place in the group.
+// ConfChange changes the membership of one replica.
 type ConfChange struct {
 	Change Change
 	ID     uint64
 }
 
-// ChangeConf proposes a change of the configuration; several at once pass through a joint configuration, which Raft leaves by itself.
-// One change must be applied before the next is proposed: busy until then.
+// ChangeConf proposes a configuration change. Several changes at once go through a joint configuration, which Raft
+// leaves automatically. It returns errs.Busy until the previous change has been applied.
 func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	defer r.guard(&err)
 	if r.ended() {
@@ -114,8 +116,8 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	}
 	cc := &pb.ConfChangeV2{Context: contextOf(r.Conf())}
 	if slices.ContainsFunc(changes, r.changesVoters) {
-		// A single voter, too: while a replica may count without knowing its group, or knows it and lost the rest (see the doubt rule), those
-		// before and those after decide together.
+		// Use a joint configuration even for a single voter. The doubt rule requires the old and new voters to decide
+		// together while a replica may be counted without knowing its configuration, or may have lost later entries.
 		cc.Transition = pb.ConfChangeTransitionJointImplicit.Enum()
 	}
 	for _, c := range changes {
@@ -139,8 +141,8 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	return nil
 }
 
-// Settled lists the members while nobody changes them: busy while a change is under way, no_leader where this replica does not lead, or does
-// not know yet what was committed before its term.
+// Settled returns the members if the membership is stable. It returns errs.Busy during a change, and errs.NoLeader if
+// this replica is not the leader or has not yet applied an entry of its own term.
 func (r *Replica) Settled() ([]Member, error) {
 	switch {
 	case r.ended():
@@ -153,8 +155,8 @@ func (r *Replica) Settled() ([]Member, error) {
 	return r.Members(), nil
 }
 
-// changes tells whether a change makes any. Who asks may have looked at a configuration that has passed, and to Raft a voter that is added
-// as a learner is one that is to vote no more.
+// hasEffect reports whether c would change the configuration. The caller may have seen an outdated configuration, and
+// Raft would demote a voter that is added as a learner.
 func (r *Replica) changes(c ConfChange) bool {
 	conf := r.Conf()
 	votes, learns := slices.Contains(conf.Voters, c.ID), slices.Contains(conf.Learners, c.ID)
@@ -167,18 +169,18 @@ func (r *Replica) changes(c ConfChange) bool {
 	return votes || learns
 }
 
-// changesVoters tells whether a change makes another set of voters.
+// changesVoters reports whether c changes the set of voters.
 func (r *Replica) changesVoters(c ConfChange) bool {
 	return c.Change == AddVoter || c.Change == Remove && slices.Contains(r.Conf().Voters, c.ID)
 }
 
-// changing tells that a change is proposed and not applied, or that the group is between two configurations.
+// changing reports whether a change is proposed but not applied, or the group is in a joint configuration.
 func (r *Replica) changing() bool {
 	return r.changed > r.applied || len(r.Conf().VotersOutgoing) > 0
 }
 
-// leaveJoint ends a joint configuration that Raft did not leave by itself: while the leadership is moving it proposes nothing, and it tries
-// again only when another entry is applied, which in a group at rest may never be.
+// leaveJoint leaves a joint configuration that Raft failed to leave automatically. Raft proposes nothing during a
+// leadership transfer and retries only when another entry is applied, which may never happen in an idle group.
 func (r *Replica) leaveJoint() {
 	if r.role != Leader || r.applied < r.last || r.node.BasicStatus().LeadTransferee != raft.None || len(r.Conf().VotersOutgoing) == 0 {
 		return
@@ -189,8 +191,8 @@ func (r *Replica) leaveJoint() {
 	}
 }
 
-// Transfer asks the leader, when it is this replica, to let another voter lead. It is a wish: the voter must catch up within an election
-// timeout, and meanwhile nothing can be proposed.
+// Transfer starts a leadership transfer if this replica is the leader. It is best effort: the target must catch up
+// within an election timeout. Proposals are rejected in the meantime.
 func (r *Replica) Transfer(to uint64) {
 	defer r.guard(nil)
 	if r.role == Leader && !r.ended() {
@@ -198,7 +200,7 @@ func (r *Replica) Transfer(to uint64) {
 	}
 }
 
-// Unreachable tells a leader that what it sent to a replica may be lost.
+// Unreachable notifies a leader that messages to a replica may have been lost.
 func (r *Replica) Unreachable(id uint64) {
 	defer r.guard(nil)
 	if !r.ended() {

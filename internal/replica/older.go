@@ -12,55 +12,57 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// An older copy of a replica's folder looks sound, and has forgotten what was acknowledged and voted since it was made.
-// It is recognised by the openings that it lacks (openings.go), or by a leader that counts on more than its log has.
-// From then on it is in doubt, see doubt.go, without a bound: it votes only when all other voters have reported their
-// logs, and for one that is as new as any. It hears a leader that counts no acknowledgement of the forgotten time, and
-// takes part again when it has an entry of that leader's term: everything committed before is in front of it.
+// A stale copy of a replica's directory looks intact but lacks the acknowledgements and votes since it was made. It is
+// detected by a missing opening (openings.go), or when a leader counts more entries than the log has. The replica then
+// has an unbounded doubt (doubt.go): it votes only after all other voters have reported their logs, and only for a log
+// that is at least as new as all of them. It accepts only a leader that counts no forgotten acknowledgement, and
+// participates normally again once it has an entry of that leader's term, which follows all committed entries.
 
-// A replica that is asked about an opening of its own answers that it knows it, and which one is open now. Both are
-// notes as in agree.go: the question has the opening, and the newest entry that is committed at who asks, with its
-// mark.
+// A replica that is asked about one of its openings confirms that it knows it and names its current opening. Both are
+// side-channel messages, as in agreement.go. The request carries the opening, the requester's commit index and that
+// entry's fingerprint.
 var asksOpening, answersOpening = []byte("opn?"), []byte("opn!")
 
-// A replica that was opened greets the other voters with its opening until they answer that they remember it: one that
-// only follows sends nothing else to those that do not lead. Who is greeted by one that has not answered greets it
-// again.
+// After it is opened, a replica announces its opening to the other voters until they confirm that they have stored it,
+// because a follower sends nothing else to other followers. A replica that is greeted by a peer that has not yet
+// confirmed greets that peer again.
 var greets, greetsBack = []byte("hey?"), []byte("hey!")
 
-// greetEvery is after how many ticks, and mostGreetings how often, it does so. Nodes of versions that do not know it
-// never answer.
+// greetIntervalTicks is the interval between greetings and maxGreetings their maximum number. Versions without
+// greetings never respond.
 const (
 	greetEvery    = 5
 	mostGreetings = 20
 )
 
-// greetings are what one opening does about that.
+// greetings tracks the greetings of the current opening.
 type greetings struct {
 	sent, ticks int
 	answered    map[uint64]bool
 }
 
-// mostForgotten bounds the openings that a replica takes in while it is open. One more means that another process runs
-// with a copy of its folder, and takes turns with it.
+// maxForgotten limits the unknown openings that a replica adopts while it is open. Exceeding it means that another
+// process is running from a copy of the directory and alternating with this one.
 const mostForgotten = 16
 
-// older is what a replica knows that is open with an older copy of its folder.
+// staleCopy is the state of a replica that is running from a stale copy of its directory.
 type older struct {
 	on bool
-	// recent are its openings since that was found.
+	// recent lists the openings since the copy was detected.
 	recent []uint64
-	// leader was accepted in term. None is of a term up to floor, nor one up to term that does not say what it counts.
+	// leader is the leader that was accepted in term. A leader is rejected if its term is at most floor, or if its term
+	// is at most term and its messages have no stamp.
 	leader, term, floor uint64
-	// others is the highest term in which another voter was when it reported its log. If this replica has forgotten a
-	// vote that counted, it was given in a term up to that.
+	// others is the highest term in which another voter reported its log. Any forgotten vote that counted was cast in
+	// this term or an earlier one.
 	others uint64
 }
 
-// mayVoteIn reports whether no vote in a term can have been forgotten, once all other voters have reported their logs.
+// mayVoteIn reports whether the replica cannot have a forgotten vote in term. All other voters must have reported their
+// logs.
 func (o *older) mayVoteIn(term uint64) bool { return !o.on || term > o.others }
 
-// opened is the number of this opening; 0 when it could not be kept.
+// opened returns the ID of the current opening, or 0 if it could not be saved.
 func (r *Replica) opened() uint64 {
 	if n := len(r.openings.past); n > 0 {
 		return r.openings.past[n-1]
@@ -68,7 +70,7 @@ func (r *Replica) opened() uint64 {
 	return 0
 }
 
-// Openings are the number of this opening, and of the newest one of each other replica that this one remembers durably.
+// Openings returns the ID of the current opening and the newest durably recorded opening of each peer.
 func (r *Replica) Openings() (own uint64, peers map[uint64]uint64) {
 	if r.unsaved || r.saving > 0 {
 		return r.opened(), nil
@@ -76,8 +78,8 @@ func (r *Replica) Openings() (own uint64, peers map[uint64]uint64) {
 	return r.opened(), r.openings.peers
 }
 
-// begin notes that the folder is opened. On a disk that has no room for that, the replica goes on as one of a version
-// that keeps no openings: it notes none until it is opened again, so that those of before stay known.
+// recordOpening records a new opening. If the disk is full, the replica behaves like a version without openings: it
+// records none until it is reopened, so that the earlier ones remain on disk.
 func (r *Replica) begin() error {
 	d := r.cfg.Disk
 	o, err := loadOpenings(d.fs, d.dir)
@@ -100,7 +102,7 @@ func (r *Replica) begin() error {
 	return nil
 }
 
-// withOpenings has a write carry what is remembered of openings.
+// withOpenings attaches the current openings to w, creating a write if w is nil.
 func (r *Replica) withOpenings(w *Write) *Write {
 	if w == nil {
 		w = &Write{commit: r.commit}
@@ -114,8 +116,8 @@ func (r *Replica) withOpenings(w *Write) *Write {
 	return w
 }
 
-// recognises reports whether a message is from the opening of its sender that this replica knows. A new one must know
-// the last: until it says so, its message is held.
+// recognizes reports whether m comes from the sender's last known opening. A message from a new opening is held until
+// the sender confirms that it knows the previous one.
 func (r *Replica) recognises(m *pb.Message) bool {
 	s, stamped := stampOf(m)
 	if !stamped || s.opening == 0 {
@@ -128,8 +130,8 @@ func (r *Replica) recognises(m *pb.Message) bool {
 	return true
 }
 
-// knows reports whether this replica remembers an opening as the newest of another, and takes in the first that it
-// hears of. Otherwise it asks for the one that it remembers.
+// knows reports whether opening is the newest known opening of a peer. It accepts the first opening that it sees. For
+// any other unknown opening, it asks the peer about the one on record.
 func (r *Replica) knows(from, opening uint64) bool {
 	known, met := r.openings.peers[from]
 	switch {
@@ -145,7 +147,7 @@ func (r *Replica) knows(from, opening uint64) bool {
 	return false
 }
 
-// greet greets those who have not answered.
+// greet announces the current opening to the voters that have not confirmed it.
 func (r *Replica) greet() {
 	if r.greetings.ticks--; r.greetings.ticks > 0 || r.greetings.sent == mostGreetings || r.opened() == 0 {
 		return
@@ -159,14 +161,15 @@ func (r *Replica) greet() {
 	}
 }
 
-// exchangesGreetings takes greetings and answers.
+// handleGreeting handles greetings and their responses, and reports whether m was one.
 func (r *Replica) exchangesGreetings(m *pb.Message) (taken bool) {
 	from := m.GetFrom()
 	if b, ok := bytes.CutPrefix(m.GetContext(), greets); ok && len(b) >= 8 {
 		if r.knows(from, binary.LittleEndian.Uint64(b)) && r.saving == 0 && !r.unsaved && r.opened() != 0 {
 			r.note(from, append(bytes.Clone(greetsBack), b[:8]...))
 		}
-		r.greetings.sent = min(r.greetings.sent, mostGreetings-1) // it is there, and may have missed the last
+		// the peer is up and may have missed the last greeting
+		r.greetings.sent = min(r.greetings.sent, mostGreetings-1)
 		return true
 	}
 	b, ok := bytes.CutPrefix(m.GetContext(), greetsBack)
@@ -176,8 +179,8 @@ func (r *Replica) exchangesGreetings(m *pb.Message) (taken bool) {
 	return ok
 }
 
-// meet remembers a peer's opening. What an earlier one was offered is over: most likely it was installed, and this is the
-// one that goes on with it. Raft finds out where it is by the entry behind the offer.
+// recordPeer records a peer's opening. A snapshot offered to the peer's previous opening is treated as installed, since
+// installing one reopens the replica. Raft then finds the peer's position by probing the entry after the snapshot.
 func (r *Replica) meet(id, number uint64) {
 	if _, waits := r.offered[id]; waits {
 		r.ReportSnapshot(id, true)
@@ -188,7 +191,7 @@ func (r *Replica) meet(id, number uint64) {
 	delete(r.agreements, id)
 }
 
-// exchangesOpenings takes questions and answers about openings.
+// handleOpeningQuery handles requests and responses about openings, and reports whether m was one.
 func (r *Replica) exchangesOpenings(m *pb.Message) (taken bool) {
 	if b, ok := bytes.CutPrefix(m.GetContext(), asksOpening); ok && len(b) >= 20 {
 		r.remember(m.GetFrom(), binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), binary.LittleEndian.Uint32(b[16:]))
@@ -213,17 +216,17 @@ func (r *Replica) exchangesOpenings(m *pb.Message) (taken bool) {
 	return true
 }
 
-// remember looks for an opening that another replica remembers of this one. If the folder does not know it, it is an
-// older copy; but not when the other's log is not this group's any more.
+// checkOwnOpening looks up an opening of this replica that a peer remembers. If the directory does not record it, the
+// directory is a stale copy, unless the peer's log has diverged from the group's.
 func (r *Replica) remember(from, number, committed uint64, mark uint32) {
 	switch {
-	case r.opened() == 0 || r.saving > 0 || r.unsaved: // what is known here must be durable first; it is asked again
+	case r.opened() == 0 || r.saving > 0 || r.unsaved: // the openings must be durable first; the peer will retry
 	case slices.Contains(r.openings.past, number):
 		r.note(from, r.answerAbout(number))
 	case committed <= r.last && unlike(mark, r.mark(committed)):
 	case committed <= r.last || r.commit == 0:
 		r.forgot(from, number)
-	default: // it has more than this one: has it the same?
+	default: // the peer is ahead; check that the logs match
 		r.agreement(from).forgotten = number
 		r.askCommitted(from)
 	}
@@ -233,7 +236,7 @@ func (r *Replica) answerAbout(number uint64) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(bytes.Clone(answersOpening), number), r.opened())
 }
 
-// forgot takes in an opening that this folder does not know. Who asked is answered when that is durable.
+// forgot adopts an opening that the directory does not record. The peer gets its response once that is durable.
 func (r *Replica) forgot(from, number uint64) {
 	if r.forgotten++; r.forgotten > mostForgotten {
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy, or another process is running with a copy of it: "+
@@ -247,8 +250,8 @@ func (r *Replica) forgot(from, number uint64) {
 	r.becomeOlder()
 }
 
-// lacksWhatCounts reports whether a leader counts entries as stored here that the log does not have, though it may be
-// heard: what a cut has lost does not explain it.
+// lacksCountedEntries reports whether an otherwise acceptable leader counts entries as stored here that the log does
+// not have. A truncated batch cannot explain that.
 func (r *Replica) lacksWhatCounts(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat && m.GetCommit() > r.last && m.GetTerm() >= r.term
 }
@@ -256,9 +259,9 @@ func (r *Replica) lacksWhatCounts(m *pb.Message) bool {
 const olderCopy = "replica directory is a stale copy that lacks previously stored entries; until it catches up with a leader, " +
 	"the replica votes only when all other voters are reachable"
 
-// becomeOlder begins the doubt without a bound.
+// becomeStale starts an unbounded doubt.
 func (r *Replica) becomeOlder() {
-	if r.sole { // it would go on alone
+	if r.sole { // it would continue alone
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy from when this was the group's only replica; "+
 			"remove the node (gesta cluster remove) and restart it with an empty data directory")
 		return
@@ -279,7 +282,8 @@ func (r *Replica) becomeOlder() {
 	r.unsaved = true
 }
 
-// catchesUp ends it, with the first entry of the term of a leader that counts on nothing that was forgotten.
+// maybeCatchUp ends the unbounded doubt at the first entry of the term of a leader that counts no forgotten
+// acknowledgement.
 func (r *Replica) catchesUp(e *pb.Entry) {
 	o := &r.doubt.older
 	if !o.on || e.GetTerm() != r.term || r.role != Leader && (o.leader == 0 || o.term != e.GetTerm()) {
@@ -291,7 +295,7 @@ func (r *Replica) catchesUp(e *pb.Entry) {
 	r.openings.since, r.openings.voted, r.unsaved = 0, r.term, true
 }
 
-// remembers reports whether a message comes from a leader that may count on what was forgotten.
+// mayCountLost reports whether m comes from a leader that may count forgotten acknowledgements.
 func (o *older) remembers(m *pb.Message) bool {
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgSnap:

@@ -14,34 +14,33 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Every opening of a replica has a number of its own, drawn at random. The folder keeps those that it has had, and each
-// replica remembers the newest of every other. A folder that lacks one that somebody remembers is an older copy: see
-// older.go.
+// An opening is one incarnation of a replica, from Open to Close, and has a random ID. The directory records its own
+// openings, and each replica records the newest opening of every peer. A directory that lacks an opening that a peer
+// remembers is a stale copy; see stale.go.
 //
-//	openings = two slots, written in turn, each of slotOpenings bytes:
-//	crc32c of what follows u32 | seq u64 | voted u64 | since u32 |
+//	openings = two slots, written alternately, each of slotOpenings bytes:
+//	crc32c of the rest u32 | seq u64 | voted u64 | since u32 |
 //	past: count u32, number u64 … | peers: count u32, (replica u64, number u64) …
 const (
 	openingsName = "openings"
 	slotOpenings = 8192
-	// mostPast and mostPeers keep a slot within its bytes. A peer that was away for more openings than that is taken at
-	// its word: this replica then catches up as an older copy does.
+	// maxPastOpenings and maxPeers keep the data within a slot. If a peer was away for more openings than that, its
+	// claim is trusted, and this replica catches up like a stale copy.
 	mostPast  = 700
 	mostPeers = 128
 )
 
-// openings is what a replica remembers. It is a value: who changes it clones it before.
+// openings is the content of the openings file. It is shared by value, so clone it before modifying it.
 type openings struct {
 	seq uint64
-	// past are the openings of this folder, the newest, which is the one that is open, last.
+	// past lists the openings of this directory, oldest first. The last is the current one.
 	past []uint64
-	// since counts the newest of them, from the one in which the folder was found to be an older copy; 0: it is none,
-	// or has caught up.
+	// since is the number of openings since, and including, the one that detected a stale copy. It is 0 if the
+	// directory is not stale or has caught up.
 	since int
-	// voted is the last term in which it may have given a vote that it has forgotten: it gives none in a term up to
-	// that.
+	// voted is the last term in which the replica may have cast a forgotten vote. It votes only in later terms.
 	voted uint64
-	// peers are the newest openings of the others.
+	// peers maps each peer to its newest opening.
 	peers map[uint64]uint64
 }
 
@@ -50,7 +49,7 @@ func (o openings) clone() openings {
 	return o
 }
 
-// recent are the openings since the folder was found to be an older copy: what was acknowledged in them is stored.
+// recent returns the openings since the stale copy was detected. Everything acknowledged in them is stored.
 func (o *openings) recent() []uint64 { return o.past[len(o.past)-o.since:] }
 
 // begin adds an opening.
@@ -65,7 +64,8 @@ func (o *openings) begin(number uint64) {
 	}
 }
 
-// forgot takes in an opening of which this folder knows nothing: it is an older copy as of the one that is open.
+// forgot adds an opening that the directory did not record, and marks the directory as stale from the current opening
+// on.
 func (o *openings) forgot(number uint64) {
 	o.since = max(o.since, 1)
 	o.past = slices.Insert(o.past, len(o.past)-o.since, number)
@@ -73,7 +73,7 @@ func (o *openings) forgot(number uint64) {
 
 func (o *openings) meet(peer, number uint64) {
 	if _, ok := o.peers[peer]; !ok && len(o.peers) >= mostPeers {
-		clear(o.peers) // of groups whose members come and go; it costs a chance to notice
+		clear(o.peers) // only with heavy membership churn; a stale copy may go undetected
 	}
 	o.peers[peer] = number
 }
@@ -119,8 +119,8 @@ func decodeOpenings(p []byte) (o openings, ok bool) {
 	return o, true
 }
 
-// loadOpenings reads what a folder remembers: nothing, when it was last open under a version that kept none, or both
-// slots are damaged. Then it has forgotten what others may remember, and is an older copy to them.
+// loadOpenings reads the openings file. The result is empty if the directory was last used by a version without the
+// file, or if both slots are corrupt. Peers that remember an opening then treat the directory as a stale copy.
 func loadOpenings(fsys vfs.FS, dir string) (o openings, err error) {
 	o.peers = map[uint64]uint64{}
 	f, err := fsys.Open(filepath.Join(dir, openingsName))
@@ -141,7 +141,7 @@ func loadOpenings(fsys vfs.FS, dir string) (o openings, err error) {
 	return o, nil
 }
 
-// saveOpenings makes what a folder remembers durable. A crash on the way leaves what it remembered before.
+// saveOpenings durably writes the openings file. A crash during the write leaves the previous content.
 func saveOpenings(fsys vfs.FS, dir string, o openings) error {
 	name := filepath.Join(dir, openingsName)
 	f, err := fsys.Open(name)
@@ -152,7 +152,7 @@ func saveOpenings(fsys vfs.FS, dir string, o openings) error {
 	if err != nil {
 		return err
 	}
-	if made { // room for both at once: later a full disk is no matter
+	if made { // allocate both slots now, so that later writes succeed on a full disk
 		_, err = f.WriteAt(make([]byte, 2*slotOpenings), 0)
 	}
 	if err == nil {
@@ -167,8 +167,8 @@ func saveOpenings(fsys vfs.FS, dir string, o openings) error {
 	return err
 }
 
-// VerifyOpenings checks both slots of what a folder remembers. A folder that was last open under a version that kept none has no
-// such file.
+// VerifyOpenings checks both slots of the openings file. A missing file is not an error, because earlier versions did
+// not write one.
 func VerifyOpenings(fsys vfs.FS, dir string) error {
 	name := filepath.Join(dir, openingsName)
 	f, err := fsys.Open(name)

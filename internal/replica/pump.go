@@ -6,19 +6,21 @@ import (
 	"time"
 )
 
-// spaceAgain is how long a full disk is left alone before what did not fit is written again.
+// noSpaceRetryInterval is the delay before a write is retried on a full disk.
 const spaceAgain = 250 * time.Millisecond
 
-// idleMark is how long the log rests before a durable mark says that everything in it was acknowledged as stored.
+// idleMarkDelay is how long the log must be idle before a durable mark records that all of it was acknowledged as
+// stored.
 const idleMark = 10 * time.Millisecond
 
-// Pump stores writes on its own goroutine: whatever has gathered while one was synced goes into the next batch.
+// Pump stores writes on its own goroutine. Writes that arrive during an fsync form the next batch (group commit).
 type Pump struct {
 	disk  *Disk
 	wrote func([]*Write, error)
-	// Turns, which may be nil and is set before Run, says when this group may store.
+	// Turns schedules this group's writes among the groups of the node. It is optional and must be set before Run.
 	Turns *Turns
-	// Full, which may be nil and is set before Run, hears that writes wait for space on the disk, and by nil that they wait no more.
+	// Full is called with the error when writes start waiting for disk space, and with nil when they resume. It is
+	// optional and must be set before Run.
 	Full func(error)
 
 	pace pace
@@ -31,12 +33,13 @@ type Pump struct {
 	once   sync.Once
 }
 
-// NewPump makes a pump that tells wrote of each write that is durable, in order, or of the failure that ends it.
+// NewPump returns a pump that calls wrote with the writes that have become durable, in order, or with the error that
+// stops the pump.
 func NewPump(d *Disk, wrote func([]*Write, error)) *Pump {
 	return &Pump{disk: d, wrote: wrote, wake: make(chan struct{}, 1), stop: make(chan struct{})}
 }
 
-// Add queues writes. It does not block: what is queued is bounded by what the group may leave uncommitted.
+// Add queues writes without blocking. The queue is bounded by the group's limit on uncommitted entries.
 func (p *Pump) Add(ws []*Write) {
 	if len(ws) == 0 {
 		return
@@ -64,7 +67,7 @@ func (p *Pump) take() []*Write {
 	return ws
 }
 
-// Close ends Run; what is queued is not stored.
+// Close stops Run and discards the queued writes.
 func (p *Pump) Close() {
 	p.once.Do(func() {
 		close(p.stop)
@@ -72,7 +75,7 @@ func (p *Pump) Close() {
 	})
 }
 
-// Run stores until Close, or until the first failure.
+// Run stores writes until Close is called or a write fails.
 func (p *Pump) Run() {
 	idle := time.NewTimer(idleMark)
 	defer idle.Stop()
@@ -98,17 +101,17 @@ func (p *Pump) Run() {
 	}
 }
 
-// drain stores until nothing waits. A failed write or sync leaves the log poisoned: nothing more is stored.
+// drain stores writes until the queue is empty. A failed write or fsync poisons the log, and nothing more is stored.
 func (p *Pump) drain() error {
 	for p.waits() {
 		turn := p.Turns.take()
 		ws := p.take()
-		if len(ws) == 0 { // closed meanwhile
+		if len(ws) == 0 { // closed concurrently
 			p.Turns.give(turn)
 			return nil
 		}
 		began, stores := time.Now(), slices.ContainsFunc(ws, func(w *Write) bool { return !w.Empty() })
-		if stores { // a commit alone is told to the disk with what comes next
+		if stores { // a commit index alone is stored with the next batch
 			p.pace.begin(began)
 		}
 		err := p.store(ws)
@@ -126,7 +129,7 @@ func (p *Pump) drain() error {
 	return nil
 }
 
-// store stores writes. When the disk is full it waits for space: nothing is lost, and what is in flight stays undecided.
+// store stores writes. If the disk is full it waits for space: nothing is lost, and in-flight proposals stay pending.
 func (p *Pump) store(ws []*Write) error {
 	err := p.disk.Store(ws)
 	if err == nil || !p.disk.waits(err) {
@@ -153,22 +156,22 @@ func (p *Pump) tellFull(err error) {
 	}
 }
 
-// recent is for how long after the newest write its disk counts as that slow: a group that is idle, or is not led here any more, would
-// otherwise be held against its node for ever because of one write that hung.
+// latencyExpiry is how long the latency estimate remains valid after the last write. Without it, one hung write in a
+// group that is now idle or led elsewhere would mark the node as slow forever.
 const recent = time.Minute
 
-// stall is after how long a write counts although it has not ended.
+// stallThreshold is the duration after which an unfinished write counts toward the latency.
 const stall = time.Second
 
-// Pace tells what a write takes: the newest ones, or the one under way once that is longer than any good disk takes. 0 before the
-// first, and when there was none for a while.
+// Pace returns the typical latency of recent writes, or the duration of the current write if it has stalled. It returns
+// 0 if there has been no recent write.
 func (p *Pump) Pace() time.Duration { return p.pace.now(time.Now()) }
 
-// pace is how fast a disk is.
+// writeLatency estimates a disk's write latency.
 type pace struct {
 	mu      sync.Mutex
-	began   time.Time // of the write that is being stored; zero: none is
-	ended   time.Time // of the newest one
+	began   time.Time // start of the current write; zero if there is none
+	ended   time.Time // end of the last write
 	typical time.Duration
 }
 
@@ -181,7 +184,7 @@ func (p *pace) begin(at time.Time) {
 	p.began = at
 }
 
-// end counts a write in: a quarter of what is typical is what the newest took, so that one hiccup among many is soon forgotten.
+// end adds a write to the moving average with a weight of one quarter, so that a single outlier fades quickly.
 func (p *pace) end(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

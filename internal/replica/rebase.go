@@ -7,9 +7,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A change of members says in its context which configuration it changes. Every replica has that one when it comes to the entry, but for
-// those that read the log of a group that was made Alone: the log says nothing of that, and without it they would count, for ever, voters
-// that are gone.
+// contextOf encodes the base configuration that a membership change carries in its context. A replica normally has that
+// configuration when it applies the entry. The exception is a replica that replays the log of a group that was
+// recovered with Alone. The log does not record the recovery, so without the context it would count the lost voters
+// forever.
 
 func contextOf(c Conf) []byte {
 	b, err := proto.Marshal(c.toPB())
@@ -19,11 +20,11 @@ func contextOf(c Conf) []byte {
 	return b
 }
 
-// rebase brings this replica to the configuration that a change is of. What the steps on the way would mean for a vote does not matter: they
-// are taken in one go, and whoever differs has not counted in the group yet.
+// rebase moves this replica to the base configuration of a change. The intermediate configurations cannot affect a
+// vote: they are applied in one step, and a replica whose configuration differs has not yet been counted in the group.
 func (r *Replica) rebase(context []byte) {
 	if len(context) == 0 {
-		return // Raft's own, which ends a joint configuration
+		return // Raft's own change, which leaves a joint configuration
 	}
 	var cs pb.ConfState
 	unmarshal(context, &cs)
@@ -38,7 +39,7 @@ func (r *Replica) rebase(context []byte) {
 	step := func(kind pb.ConfChangeType, id uint64) {
 		r.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{{Type: kind.Enum(), NodeId: new(id)}}})
 	}
-	for _, id := range base.Voters { // first, for a group never has none
+	for _, id := range base.Voters { // add first, because a group must always have a voter
 		step(pb.ConfChangeAddNode, id)
 	}
 	for _, id := range base.Learners {
@@ -51,7 +52,7 @@ func (r *Replica) rebase(context []byte) {
 	}
 }
 
-// alike tells whether two lists name the same replicas.
+// sameIDs reports whether two lists contain the same replicas.
 func alike(a, b []uint64) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(id uint64) bool { return !slices.Contains(b, id) })
 }

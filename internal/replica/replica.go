@@ -12,30 +12,32 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Config is what a replica is opened with.
+// Config configures a replica.
 type Config struct {
-	// ID is this replica's number in the group, never 0.
+	// ID identifies this replica in the group. It must not be 0.
 	ID uint64
 	// Disk holds the log and the hard state; see OpenDisk.
 	Disk *Disk
 	// ElectionTicks and HeartbeatTicks are counted in calls of Tick.
 	ElectionTicks, HeartbeatTicks int
-	// EntryBytes bounds what one message to a peer carries; UncommittedBytes what a leader may have proposed and not committed.
+	// EntryBytes limits the entries in one message to a peer. UncommittedBytes limits a leader's uncommitted proposals.
 	EntryBytes, UncommittedBytes uint64
-	// CacheBytes bounds the newest entries kept in memory for peers, for applying and for readers at the tail.
+	// CacheBytes limits the newest entries that are cached for peers, for applying and for readers at the tail.
 	CacheBytes int
-	// Behind is how many segments before the active one peers get as entries; who is further behind is offered a snapshot. 0: 4.
+	// Behind is the number of segments before the active one that peers can receive as entries. A peer that is further
+	// behind is offered a snapshot. The default is 4.
 	Behind int
-	// Snapshot gives what such a peer is offered, without reading the disk; nil, or an error: the peer waits, and it is asked again.
+	// Snapshot returns the snapshot to offer, without reading the disk. If it is nil or fails, the peer waits and the
+	// call is retried.
 	Snapshot func() (Snapshot, error)
-	// Name is how people know a replica; nil: by its number.
+	// Name returns a replica's display name. If it is nil, the ID is used.
 	Name func(uint64) string
-	// Damaged, which may be nil, hears of damage that reading for a peer has met.
+	// Damaged, if not nil, is called when a read for a peer finds corruption.
 	Damaged func(error)
 	Logger  *slog.Logger
 }
 
-// Role is what a replica is in its group.
+// Role is a replica's Raft role.
 type Role uint8
 
 // The roles.
@@ -49,52 +51,55 @@ func (r Role) String() string {
 	return [...]string{"follower", "candidate", "leader"}[r]
 }
 
-// Entry is a committed entry: what a state machine folds. Data must not be changed.
+// Entry is a committed entry, the input of a state machine. Data must not be modified.
 type Entry = seglog.Entry
 
-// Machine is the fold over the committed entries.
+// Machine is the replicated state machine.
 type Machine interface {
-	// Apply folds the next committed entry; empty entries and configuration changes come too, with their type.
+	// Apply applies the next committed entry. It also receives empty entries and configuration changes, with their
+	// type.
 	Apply(e Entry)
-	// RoleChanged tells that this replica's term, role or leader is another.
+	// RoleChanged is called when this replica's term, role or leader changes.
 	RoleChanged(term uint64, role Role, leader uint64)
-	// Confirmed answers Confirm(n): index was committed, and who said so was still the leader, at a moment after the call.
+	// Confirmed completes Confirm(n). At some time after that call, the leader was still the leader and its commit
+	// index was index.
 	Confirmed(n, index uint64)
 }
 
-// Output is what must happen outside after a step.
+// Output is the work that the caller must perform after a step.
 type Output struct {
-	// Write is nil or the next thing to store. Writes are stored in order, and each is handed back by Wrote, in order.
+	// Write, if not nil, is the next write. The caller stores writes in order and passes each to Wrote in order.
 	Write *Write
-	// Messages may be sent at once.
+	// Messages can be sent immediately.
 	Messages []*pb.Message
-	// Offers are snapshots that leaders offer, because this replica is too far behind for entries; see the package document.
+	// Offers are snapshots that leaders offer because this replica is too far behind; see the package comment.
 	Offers []Snapshot
-	// Damage ends the replica: what it needs of its own log cannot be read, or Raft finds its state impossible. Nothing that it has brought
-	// since may be stored or sent.
+	// Damage is set when the replica has stopped because it cannot read entries that it needs or Raft's state is
+	// inconsistent. No output produced since then may be stored or sent.
 	Damage error
 }
 
-// Replica is one member of a Raft group over a segment log. It is stepped by one goroutine and has none of its own.
+// Replica is one member of a Raft group. It is not safe for concurrent use and starts no goroutines.
 type Replica struct {
 	cfg   Config
 	node  *raft.RawNode
 	store *storage
 	m     Machine
 	doubt doubt
-	// outbox holds what is sent beside Raft's own messages.
+	// outbox holds outgoing messages that do not come from Raft.
 	outbox []*pb.Message
-	// questions are those about the log that wait for an answer; see tellLogs.
+	// logQueries are the log requests that await a response; see answerLogQueries.
 	questions []question
-	// held are entries for others that are not durable here yet; see sole.
+	// held are outgoing messages whose entries are not yet durable here; see mustHold.
 	held     []*pb.Message
 	sole     bool
 	confirms confirms
-	// See evidence.go, compare.go, agree.go and older.go. What is unsaved of openings goes with the next write, and with it answers that rest on it.
+	// These fields detect diverged logs and stale copies; see stamp.go, compare.go, agreement.go and stale.go. Unsaved
+	// openings are stored with the next write, which also releases the answers that depend on them.
 	recent     []*pb.Entry
 	marked     marked
 	matched    matched
-	counted    map[uint64]uint64 // by replica, the opening whose acknowledgements this leader counts since its term began
+	counted    map[uint64]uint64 // per replica, the first opening whose acks this leader counted in its term
 	agreements map[uint64]*agreement
 	openings   openings
 	unsaved    bool
@@ -104,27 +109,27 @@ type Replica struct {
 	greetings  greetings
 	forgotten  int
 
-	offers  []Snapshot     // that came in
-	offered map[uint64]int // to whom, and how many ticks ago
+	offers  []Snapshot     // received snapshot offers
+	offered map[uint64]int // per replica, ticks since it was offered a snapshot
 
 	term    uint64
 	role    Role
 	leader  uint64
-	last    uint64 // the newest index given to an entry, stable or not
-	taken   uint64 // the term of the newest entry that Raft has given to the log
+	last    uint64 // the highest index assigned to an entry, durable or not
+	taken   uint64 // the term of the last entry that Raft handed over for storage
 	commit  uint64
-	before  uint64 // what was committed when the term rose, since the open
+	before  uint64 // the commit index at the last term change since the open
 	applied uint64
-	newest  uint64 // the term of the newest entry applied since the open
+	newest  uint64 // the term of the last entry applied since the open
 	follows bool   // see Follows
-	changed uint64 // the newest change of the configuration that this leader proposed
-	quiet   int    // ticks until damage on the way is warned of again
-	// what the newest write with a hard state carried
+	changed uint64 // the index of this leader's last proposed configuration change
+	quiet   int    // ticks until the next warning about corruption in transit
+	// The term and vote in the last write that had a hard state.
 	savedTerm, savedVote uint64
 }
 
-// Open makes a replica of what its disk holds. Entries up to Applied are for the machine to load by itself; Apply begins
-// after them.
+// Open creates a replica from the contents of its disk. The state machine must load the entries up to Disk.Loadable
+// itself; Apply starts after them.
 func Open(cfg Config, m Machine) (_ *Replica, err error) {
 	s := newStorage(cfg)
 	applied := cfg.Disk.Loadable()
@@ -166,7 +171,7 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 		cfg.Logger.Warn("end of the log was lost, possibly including acknowledged entries; this replica cannot lead, and votes only after reaching the other voters or catching up", "up_to_index", d.UpTo, "waits_for", d.Unheard)
 	}
 	if len(hs.Conf.Voters) == 1 && hs.Conf.Voters[0] == cfg.ID {
-		// Alone there is nobody to wait for.
+		// A sole voter does not need to wait for an election timeout.
 		if err := node.Campaign(); err != nil {
 			return nil, fmt.Errorf("replica: campaign: %w", err)
 		}
@@ -174,7 +179,7 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 	return r, nil
 }
 
-// Tick tells that one tick of time has passed.
+// Tick advances the replica's logical clock by one tick.
 func (r *Replica) Tick() {
 	defer r.guard(nil)
 	if r.ended() {
@@ -189,7 +194,8 @@ func (r *Replica) Tick() {
 	r.quiet = max(0, r.quiet-1)
 }
 
-// Step takes a message of a peer. One that this replica must not hear is dropped (see the doubt rule), and so is one with damaged entries.
+// Step processes a message from a peer. It drops messages that the doubt rule forbids and messages with corrupt
+// entries.
 func (r *Replica) Step(m *pb.Message) {
 	defer r.guard(nil)
 	if r.ended() || r.exchanges(m) {
@@ -229,7 +235,8 @@ func (r *Replica) Step(m *pb.Message) {
 		return
 	case pb.MsgReadIndex:
 		if r.newest != r.term {
-			// Raft makes a question wait until the leader knows what was committed before its term; but not when it is the only voter.
+			// Raft delays a ReadIndex request until the leader has committed an entry of its term, except when it is
+			// the sole voter.
 			return
 		}
 	case pb.MsgAppResp:
@@ -237,16 +244,16 @@ func (r *Replica) Step(m *pb.Message) {
 			return
 		}
 	}
-	// What remains are stale or foreign messages, which Raft rejects by design.
+	// The remaining errors are for stale or foreign messages, which Raft rejects by design.
 	_ = r.node.Step(m)
 }
 
-// exchanges takes what replicas say to each other beside Raft.
+// handleControl handles side-channel messages, and reports whether m was one.
 func (r *Replica) exchanges(m *pb.Message) (taken bool) {
 	return m.GetType() == pb.MsgPreVote && (r.exchangesLogs(m) || r.exchangesEntries(m) || r.exchangesOpenings(m) || r.exchangesGreetings(m))
 }
 
-// verify holds the entries that a leader sends against their checksums: what is acknowledged here must be what was proposed.
+// verify checks the checksums of a leader's entries, so that this replica acknowledges exactly the proposed data.
 func (r *Replica) verify(m *pb.Message) error {
 	if m.GetType() != pb.MsgApp {
 		return nil
@@ -262,10 +269,10 @@ func (r *Replica) verify(m *pb.Message) error {
 	return nil
 }
 
-// quietTicks is how long damage on the way is not warned of again: half a minute.
+// corruptionWarnTicks is the minimum interval between warnings about corruption in transit: 30 seconds.
 const quietTicks = 600
 
-// damagedOnTheWay tells people of entries that were dropped. To Raft they are lost: it sends them again.
+// warnCorruptMessage logs that entries were dropped. Raft treats them as lost and resends them.
 func (r *Replica) damagedOnTheWay(m *pb.Message, err error) {
 	if r.quiet == 0 {
 		r.quiet = quietTicks
@@ -273,7 +280,7 @@ func (r *Replica) damagedOnTheWay(m *pb.Message, err error) {
 	}
 }
 
-// errNotLeader tells that a proposal was refused and left nothing behind.
+// errNotLeader means that a proposal was rejected and had no effect.
 var errNotLeader = errs.New(errs.NoLeader, "this replica is not the leader; nothing was written, retry")
 
 // Propose appends an entry at index Next() in the current term. An error means that nothing was proposed.
@@ -298,14 +305,14 @@ func (r *Replica) Propose(data []byte) (index, term uint64, err error) {
 	return r.last, r.term, nil
 }
 
-// end is how new this replica's log is.
+// end returns the term and index of the last entry, durable or not.
 func (r *Replica) end() logEnd { return logEnd{r.taken, r.last} }
 
-// Next is the index that the next proposal gets.
+// Next returns the index of the next proposal.
 func (r *Replica) Next() uint64 { return r.last + 1 }
 
-// Ready performs everything that is due: it applies what is committed through the machine, and returns what must be written
-// and sent. Call it until it reports false.
+// Ready applies committed entries to the state machine and returns the data to store and send. Call it until it returns
+// false.
 func (r *Replica) Ready() (out Output, more bool) {
 	defer r.guard(&out.Damage)
 	if r.ended() {
@@ -343,7 +350,7 @@ func (r *Replica) Ready() (out Output, more bool) {
 			}
 		}
 	}
-	if out.Write != nil { // the step that asks for votes begins a term, so it has one
+	if out.Write != nil { // a step that requests votes starts a term, so it has a write
 		out.Write.responses = append(out.Write.responses, asked...)
 	}
 	if r.unsaved {
@@ -360,15 +367,16 @@ func (r *Replica) Ready() (out Output, more bool) {
 	return out, true
 }
 
-// Follows tells whether more is about to be proposed; see notice.
+// Follows declares whether more proposals are imminent; see isRedundantCommit.
 func (r *Replica) Follows(more bool) { r.follows = more }
 
-// notice tells whether a message of a step in which more became committed says nothing but that, while entries are under way or about to
-// be: then it need not be sent, for the entries that are proposed next say so as well, and if there are none, the commit of those under way
-// is told, or the next heartbeat tells it. It is half of the messages of a busy group, and each is answered. What tells a leader of lost
-// entries is sent in steps that commit nothing.
+// isRedundantCommit reports whether m only announces a new commit index while more entries are in flight or imminent.
+// Such a message can be dropped, because the next entries, the commit of the in-flight ones or the next heartbeat carry
+// the index too. These messages are half of a busy group's traffic, and each gets a response. Probes for lost entries
+// are unaffected, since they are sent in steps that commit nothing.
 //
-// A change of members is always told at once, also one of an earlier leader: who is removed by it hears nothing more, no heartbeat either.
+// The commit of a membership change, even one from an earlier leader, is always sent immediately, because a removed
+// replica gets no further messages, not even heartbeats.
 func (r *Replica) notice(m *pb.Message) bool {
 	return r.role == Leader && m.GetType() == pb.MsgApp && len(m.Entries) == 0 && m.GetIndex() == r.last &&
 		(r.follows || r.commit < r.last) && r.newest == r.term && !r.changing()
@@ -389,7 +397,7 @@ func (r *Replica) observe(rd raft.Ready) {
 		r.role, r.leader = roleOf(rd.SoftState.RaftState), rd.SoftState.Lead
 	}
 	if termChanged {
-		r.changed = 0 // what was proposed in another term may be lost; Raft itself looks after what is in the log
+		r.changed = 0 // a proposal from another term may be lost; Raft tracks changes that are in the log
 		clear(r.counted)
 		clear(r.agreements)
 	}
@@ -426,7 +434,7 @@ func (r *Replica) apply(m *pb.Message) {
 	r.store.release(r.applied)
 }
 
-// Wrote tells that a write is durable.
+// Wrote notifies the replica that w is durable and returns the messages that can now be sent.
 func (r *Replica) Wrote(w *Write) (out []*pb.Message) {
 	defer r.guard(nil)
 	if r.ended() {
@@ -447,13 +455,13 @@ func (r *Replica) Wrote(w *Write) (out []*pb.Message) {
 	return append(append(out, r.due()...), r.tellLogs()...)
 }
 
-// Status is what a replica knows of itself.
+// Status is a replica's Raft state.
 type Status struct {
 	Term, Last, Commit, Applied, Leader uint64
 	Role                                Role
 }
 
-// Status tells where the replica is.
+// Status returns the replica's current state.
 func (r *Replica) Status() Status {
 	return Status{Term: r.term, Last: r.last, Commit: r.commit, Applied: r.applied, Leader: r.leader, Role: r.role}
 }

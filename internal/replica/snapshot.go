@@ -11,25 +11,26 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Snapshot is what a leader offers instead of entries: the state up to an entry, in the machine's own words.
+// Snapshot is the state up to an entry, in the state machine's own encoding. A leader offers it instead of entries.
 type Snapshot struct {
 	// From is the leader that offers it.
 	From uint64
-	// Index and Term are of the last entry that it holds.
+	// Index and Term identify the last entry that it covers.
 	Index, Term uint64
 	Data        []byte
 }
 
-// segmentsBehind is how many segments before the active one are given to peers as entries: some for a peer that takes a snapshot, so that
-// what was written meanwhile is still there as entries when it is done.
+// segmentsBehind is the default for Config.Behind. It leaves some room so that entries written during a snapshot
+// transfer are still available when the transfer ends.
 const segmentsBehind = 4
 
-// offerEvery is after how many election timeouts a snapshot is offered again to a replica from which nothing was heard about it: the
-// offer, or the word that it is done, may be lost.
+// offerRetryTimeouts is the number of election timeouts after which an unanswered snapshot is offered again. Both the
+// offer and its completion report can be lost.
 const offerEvery = 5
 
-// first is where the log begins for peers. What is before it is sealed, so committed and applied, and stays readable for readers. What was compacted is
-// never given as entries: they would be others under the same index and term.
+// first returns the first index that is available to peers. Earlier entries are sealed, and therefore committed and
+// applied, and remain available to readers. Compacted entries are never sent, because their content differs from the
+// original with the same index and term.
 func (s *storage) first() uint64 {
 	n := s.cfg.Behind
 	if n == 0 {
@@ -38,7 +39,7 @@ func (s *storage) first() uint64 {
 	return max(s.log.First(), s.log.Behind(n), s.log.Compacted()+1, s.broken)
 }
 
-// Snapshot gives Raft what the machine offers, with the configuration as of its last entry.
+// Snapshot returns the state machine's snapshot with the configuration as of its last entry.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	if s.cfg.Snapshot == nil {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
@@ -56,9 +57,10 @@ func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	return &pb.Snapshot{Data: snap.Data, Metadata: &pb.SnapshotMetadata{ConfState: conf.toPB(), Index: new(snap.Index), Term: new(snap.Term)}}, nil
 }
 
-// unreadable decides what damage means to Raft, which wants entries from lo on. In a sealed segment it means that entries begin behind it:
-// all in it are committed and applied, so only peers can want them, and those are offered a snapshot. Elsewhere this replica itself may
-// need them, and ends. A disk that cannot read a sector does not say which of the entries it is: then it is the segment of the first.
+// unreadable converts a failure to read entries from lo into an error for Raft. Entries in a sealed segment are
+// committed and applied, so only peers can need them: the log then begins after that segment, and the peers are offered
+// a snapshot. This replica may need any other entry itself, so it stops. An I/O error does not identify the entry, so
+// it is attributed to the segment that contains lo.
 func (s *storage) unreadable(lo uint64, err error) error {
 	name, corrupt := filepath.Base(errs.As(err).Details["file"]), errs.CodeOf(err) == errs.Corrupt
 	if corrupt && s.cfg.Damaged != nil {
@@ -74,16 +76,16 @@ func (s *storage) unreadable(lo uint64, err error) error {
 	return err
 }
 
-// offer takes a leader's offer. Raft itself never sees it: it would throw the log away at once. It hears the same news as an empty append
-// at that entry, which is what the leader would have sent if it still had the entry, and decides by it whether this replica has the entry
-// or has it committed; then it answers so, and nothing is missing here.
+// offer handles a leader's snapshot offer. Raft would discard the log immediately, so it gets an empty append at the
+// snapshot's entry instead, which the leader would have sent if it still had the entry. If this replica has or has
+// committed the entry, Raft acknowledges it and no snapshot is needed.
 func (r *Replica) offer(m *pb.Message) {
 	meta := m.GetSnapshot().GetMetadata()
 	app := &pb.Message{
 		Type: pb.MsgApp.Enum(), From: new(m.GetFrom()), To: new(m.GetTo()), Term: new(m.GetTerm()),
 		Index: new(meta.GetIndex()), LogTerm: new(meta.GetTerm()), Commit: new(meta.GetIndex()), Context: m.GetContext(),
 	}
-	if !r.compare(app) { // without it, the answer would say no more than an older comparison
+	if !r.compare(app) { // otherwise the response would be clamped to an older comparison
 		return
 	}
 	_ = r.node.Step(app)
@@ -92,8 +94,8 @@ func (r *Replica) offer(m *pb.Message) {
 	}
 }
 
-// ReportSnapshot tells a leader how a replica fared with what it was offered: it has it, and is given the entries behind it, or it needs
-// another offer.
+// ReportSnapshot notifies a leader of the result of an offer. If the snapshot was installed, the replica gets the
+// entries after it. Otherwise it needs another offer.
 func (r *Replica) ReportSnapshot(id uint64, installed bool) {
 	defer r.guard(nil)
 	if r.ended() {
@@ -107,8 +109,8 @@ func (r *Replica) ReportSnapshot(id uint64, installed bool) {
 	r.node.ReportSnapshot(id, status)
 }
 
-// offerAgain gives up waiting for replicas that were offered a snapshot long ago: the next answer to a heartbeat brings them a new offer,
-// or entries.
+// expireOffers stops waiting for replicas that have not answered an offer in time. Their next heartbeat response
+// triggers a new offer or entries.
 func (r *Replica) offerAgain() {
 	for id := range r.offered {
 		if r.offered[id]++; r.offered[id] >= offerEvery*r.cfg.ElectionTicks {
@@ -117,13 +119,13 @@ func (r *Replica) offerAgain() {
 	}
 }
 
-// ConfAt is the configuration as of an entry, and the entry that made it; false when that is no longer known.
+// ConfAt returns the configuration as of entry i and the index that created it, or false if it is no longer known.
 func (d *Disk) ConfAt(i uint64) (Conf, uint64, bool) {
 	st := d.State.Load()
 	return st.ConfAt(i)
 }
 
-// Holds tells whether the log has this very entry; then it has everything before it as well, for ever.
+// Holds reports whether the log has the entry with this index and term, and therefore all entries before it.
 func (d *Disk) Holds(index, term uint64) bool {
 	if index < d.Log.First() {
 		return index > 0 && index <= d.commit
@@ -132,7 +134,8 @@ func (d *Disk) Holds(index, term uint64) bool {
 	return err == nil && t == term
 }
 
-// Doubt is the highest index that a cut batch may have held, while the log is below it; see the package document.
+// Doubt returns the highest index that a truncated batch may have held, or 0 once the log has reached it; see the
+// package comment.
 func (d *Disk) Doubt() uint64 {
 	if st := d.State.Load(); st.Doubt > d.Log.Last() && st.DoubtTerm != 0 {
 		return st.Doubt
@@ -140,7 +143,7 @@ func (d *Disk) Doubt() uint64 {
 	return 0
 }
 
-// sealed is the last entry of the newest sealed segment, 0 when none is sealed.
+// sealed returns the last index of the newest sealed segment, or 0 if there is none.
 func (d *Disk) sealed() uint64 {
 	if first := d.Log.Behind(0); first > d.Log.First() {
 		return first - 1
@@ -148,17 +151,17 @@ func (d *Disk) sealed() uint64 {
 	return 0
 }
 
-// Installation says what Install makes of a replica's folder.
+// Installation describes the log and configuration that Install creates.
 type Installation struct {
 	seglog.Assembly
-	// Conf is the configuration as of the last entry, and ConfIndex the entry that made it.
+	// Conf is the configuration as of the last entry, and ConfIndex is the entry that created it.
 	Conf      Conf
 	ConfIndex uint64
 }
 
-// Install makes a replica's folder, which nobody has open, hold the log up to an entry that is committed. It may be done again after a
-// crash, and must be: see seglog.Assemble. The caller has made sure by Holds that the log lacks that entry; see the package document for
-// why what it has instead is not needed.
+// Install replaces a replica's log with one that ends at a committed entry. The directory must not be open. Install is
+// idempotent and must be repeated after a crash; see seglog.Assemble. The caller must have checked with Holds that the
+// log lacks that entry. The package comment explains why the replaced entries are not needed.
 func Install(o seglog.Options, in Installation) error {
 	if err := seglog.Assemble(o, in.Assembly); err != nil {
 		return err
@@ -170,9 +173,9 @@ func Install(o seglog.Options, in Installation) error {
 	err = s.Update(func(h *HardState) {
 		if h.ConfIndex < in.ConfIndex || h.ConfIndex == 0 {
 			h.Conf, h.ConfIndex, h.Past = in.Conf, in.ConfIndex, nil
-		} // otherwise a newer one was applied here before the log lost its end
+		} // otherwise a newer configuration was applied before the log lost its tail
 		if h.Term < in.Term {
-			// The log never holds an entry of a term that the hard state has not seen.
+			// The log must never have an entry from a term that the hard state has not seen.
 			h.Term, h.Vote = in.Term, 0
 		}
 	})

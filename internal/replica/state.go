@@ -20,40 +20,42 @@ import (
 const (
 	stateName  = "hardstate"
 	stateMagic = 0x54535447 // "GTST"
-	// stateFormat 2 added the past configurations; format 1 is read as having none.
+	// stateFormat 2 added the past configurations. Format 1 is read as having none.
 	stateFormat = 2
-	// slotBytes is a sector of any disk, so that the two copies share none.
+	// slotBytes is at least one sector on any disk, so the two copies never share a sector.
 	slotBytes = 4096
 )
 
-// Conf is who is in the group.
+// Conf is the membership of a group.
 type Conf struct {
 	Voters, Learners, VotersOutgoing, LearnersNext []uint64
 	AutoLeave                                      bool
 }
 
-// Several tells that no voter decides alone, be it in one half of a change that is under way: whatever was acknowledged, two have it.
+// Several reports whether no voter decides alone, even in one half of a joint configuration. Every committed entry is
+// then on at least two replicas.
 func (c *Conf) Several() bool { return len(c.Voters) > 1 && len(c.VotersOutgoing) != 1 }
 
-// HardState is what must survive beside the log.
+// HardState is the durable state that is stored outside the log.
 type HardState struct {
 	Term, Vote uint64
-	// Doubt is the highest index that a cut batch may have held, and DoubtTerm the highest term; see the package document.
+	// Doubt and DoubtTerm are the highest index and term that a truncated batch may have held; see the package comment.
 	Doubt, DoubtTerm uint64
-	// ConfIndex is the entry that made Conf; 0 for the first configuration.
+	// ConfIndex is the entry that created Conf, or 0 for the initial configuration.
 	ConfIndex uint64
 	Conf      Conf
-	// Past are the configurations before Conf, oldest first, as far back as a snapshot may need them; see ConfAt.
+	// Past lists the configurations before Conf, oldest first, as far back as a snapshot may need them; see ConfAt.
 	Past []PastConf
 }
 
-// PastConf is a configuration, and the entry that made it. One without voters stands for configurations that are not known any more.
+// PastConf is a configuration and the index that created it. One without voters is a placeholder for discarded
+// configurations.
 type PastConf struct {
 	Index uint64
 	Conf  Conf
 }
 
-// ConfAt is the configuration as of an entry, and the entry that made it; false when that is no longer known.
+// ConfAt returns the configuration as of entry i and the index that created it, or false if it is no longer known.
 func (h *HardState) ConfAt(i uint64) (Conf, uint64, bool) {
 	if h.ConfIndex <= i {
 		return h.Conf, h.ConfIndex, true
@@ -66,29 +68,30 @@ func (h *HardState) ConfAt(i uint64) (Conf, uint64, bool) {
 	return Conf{}, 0, false
 }
 
-// silenced is the DoubtTerm of a replica that has given up its log, and tells nobody of what is left; see the package document.
+// silenced is a flag in DoubtTerm. It marks a replica that has deleted its log and must not report it; see the package
+// comment.
 const silenced = 1 << 63
 
-// lost is what the log may have held at most that it has lost.
+// lost returns the upper bound of the entries that the log may have lost.
 func (h *HardState) lost() logEnd { return logEnd{h.DoubtTerm &^ silenced, h.Doubt} }
 
-// doubts notes that the log, which has this end now, may have held entries up to an index which it has lost. None is of
-// a later term: the hard state is saved before the entries of its term.
+// addDoubt records that the log, which now ends at end, may have lost entries up to upTo. None of them has a later term
+// than the hard state, which is saved before the entries of its term.
 func (h *HardState) doubts(upTo uint64, end logEnd) {
-	silent := h.DoubtTerm & silenced // one that is silent stays it until it has caught up
+	silent := h.DoubtTerm & silenced // a silenced replica stays silenced until it has caught up
 	if h.lost().within(end) {
 		silent = 0
 	}
-	h.DoubtTerm = max(h.Term, 1) | silent // 0: the doubt is void, see Alone
+	h.DoubtTerm = max(h.Term, 1) | silent // 0 would void the doubt; see Alone
 	h.Doubt = max(upTo, h.Doubt)
 }
 
-// maxPast bounds the past configurations, so that with any number of members that is allowed the state fits in its place.
+// maxPast limits the past configurations, so that the state fits in a slot with any allowed number of members.
 const maxPast = 8
 
-// change takes a new configuration, and keeps of the past what a snapshot at an index from sealed on may need. When there are too many,
-// those in the middle go: the oldest is that of the newest sealed segment, which is offered until another is sealed, however many changes
-// come before that; and the segment that is sealed next ends behind the newest.
+// change sets a new configuration and retains the past ones that a snapshot at or after index sealed may need. If there
+// are too many, it drops those in the middle. The oldest belongs to the newest sealed segment, which is offered until
+// another is sealed, and the next segment to be sealed ends after the newest.
 func (h *HardState) change(c Conf, index, sealed uint64) {
 	h.Past = append(slices.Clone(h.Past), PastConf{h.ConfIndex, h.Conf})
 	h.Conf, h.ConfIndex = c, index
@@ -104,15 +107,17 @@ func (h *HardState) change(c Conf, index, sealed uint64) {
 	}
 }
 
-// StateFile is a hard state on disk in two copies.
+// StateFile stores a hard state on disk in two copies.
 //
 //	slot = magic u32 | format u32 | seq u64 | length u32 | crc32c u32 | payload (protobuf-free, little endian)
 //
-// Update writes and syncs the first copy, then the second. At any moment one of them is whole: a crash in the first leaves the
-// second with the old state, which was never acknowledged to be replaced; a crash in the second leaves the first with the new.
+// Update writes and syncs the first copy, then the second, so one is always intact. A crash during the first write
+// leaves the old state in the second, and the update was never acknowledged. A crash during the second leaves the new
+// state in the first.
 //
-// What is read at open may be in the system's memory alone: the process before was killed, or a sync has failed. So it is written again, in the
-// same order and with the same bytes, before anybody acts on it. After a failure only the next open knows what the disk has.
+// The data read on open may exist only in the page cache, if the previous process was killed or an fsync failed. It is
+// therefore rewritten, with the same bytes and in the same order, before it is used. After a failure, the contents of
+// the disk are unknown until the next open.
 type StateFile struct {
 	mu   sync.Mutex
 	file vfs.File
@@ -120,7 +125,7 @@ type StateFile struct {
 	seq  uint64
 	now  HardState
 	shut bool
-	dead error // the failure of a write or a sync
+	dead error // set after a failed write or fsync
 }
 
 func openState(fsys vfs.FS, name string, fresh bool, voters []uint64) (*StateFile, error) {
@@ -144,7 +149,7 @@ func openState(fsys vfs.FS, name string, fresh bool, voters []uint64) (*StateFil
 	}
 	_ = f.Close()
 	if fresh && errs.CodeOf(err) == errs.Corrupt {
-		// A crash while the folder was made: nothing was ever promised.
+		// The process crashed while creating the directory, before the replica promised anything.
 		if err := fsys.Remove(name); err != nil {
 			return nil, err
 		}
@@ -153,7 +158,7 @@ func openState(fsys vfs.FS, name string, fresh bool, voters []uint64) (*StateFil
 	return nil, err
 }
 
-// ReadConf gives the configuration that a replica's folder holds, without opening the replica.
+// ReadConf returns the configuration in a replica's directory without opening the replica.
 func ReadConf(fsys vfs.FS, dir string) (Conf, error) {
 	name := filepath.Join(dir, stateName)
 	f, err := fsys.Open(name)
@@ -183,7 +188,7 @@ func createState(fsys vfs.FS, name string, voters []uint64) (*StateFile, error) 
 	return s, nil
 }
 
-// Load gives the newest state saved.
+// Load returns the last saved state.
 func (s *StateFile) Load() HardState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -200,8 +205,8 @@ func (s *StateFile) close() error {
 	return s.file.Close()
 }
 
-// Update changes the state and makes it durable in both copies. The loop that applies configurations and the pump that stores votes both
-// do it: what change does not touch stays what the other has saved last.
+// Update applies change and makes the result durable in both copies. It is called concurrently by the loop that applies
+// configurations and the pump that stores votes; fields that change does not touch keep their last saved value.
 func (s *StateFile) Update(change func(*HardState)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -225,7 +230,7 @@ func (s *StateFile) write(slot []byte) error {
 	return s.dead
 }
 
-// read takes the newest whole copy, and names the places of those that are not whole.
+// read loads the newest intact copy and returns the offsets of the corrupt ones.
 func (s *StateFile) read() (damaged []int64, err error) {
 	b := make([]byte, slotBytes)
 	for at := int64(0); at < 2*slotBytes; at += slotBytes {
@@ -265,7 +270,7 @@ func encodeState(h HardState) []byte {
 	return p
 }
 
-// Append appends the configuration as the hard state and a manifest hold it: four lists of numbers, each with its length, and a byte.
+// Append appends the encoding that the hard state and manifests use: four length-prefixed lists of IDs and one byte.
 func (c *Conf) Append(p []byte) []byte {
 	for _, ids := range [][]uint64{c.Voters, c.Learners, c.VotersOutgoing, c.LearnersNext} {
 		p = binary.LittleEndian.AppendUint32(p, uint32(len(ids)))
@@ -276,7 +281,7 @@ func (c *Conf) Append(p []byte) []byte {
 	return append(p, b2u(c.AutoLeave))
 }
 
-// TakeConf takes a configuration from the beginning of p, and gives what follows it; false when there is none.
+// TakeConf decodes a configuration from the start of p and returns the remaining bytes, or false if p is invalid.
 func TakeConf(p []byte) (c Conf, rest []byte, ok bool) {
 	for _, ids := range []*[]uint64{&c.Voters, &c.Learners, &c.VotersOutgoing, &c.LearnersNext} {
 		if len(p) < 4 || uint64(len(p)-4) < 8*uint64(binary.LittleEndian.Uint32(p)) {
@@ -308,7 +313,7 @@ func encodeSlot(seq uint64, h HardState) []byte {
 	return b
 }
 
-// slotSum covers the header but for the sum itself, and the payload.
+// slotSum returns the checksum of the header, without the checksum field, and the payload.
 func slotSum(b []byte, n int) uint32 {
 	return crc32.Update(crc32.Checksum(b[:20], castagnoli), castagnoli, b[slotHeader:slotHeader+n])
 }
@@ -389,15 +394,16 @@ func confOf(cs *pb.ConfState) Conf {
 	return Conf{Voters: cs.GetVoters(), Learners: cs.GetLearners(), VotersOutgoing: cs.GetVotersOutgoing(), LearnersNext: cs.GetLearnersNext(), AutoLeave: cs.GetAutoLeave()}
 }
 
-// unmarshal decodes what Raft itself has encoded; a failure means that a checksummed entry is not what was proposed.
+// unmarshal decodes data that Raft encoded. A failure means that a checksummed entry differs from the proposal.
 func unmarshal(b []byte, m proto.Message) {
 	if err := proto.Unmarshal(b, m); err != nil {
 		panic("replica: cannot decode committed configuration change: " + err.Error())
 	}
 }
 
-// VerifyState checks the hard state in a folder that nobody has open, and changes nothing. One damaged copy is an error too, though
-// a replica opens with the other and then writes both anew: only a power cut during a save leaves that without damage.
+// VerifyState checks the hard state without modifying it. The directory must not be open. One corrupt copy is an error
+// too, although a replica would open with the other and rewrite both: apart from corruption, only a power failure
+// during a save causes it.
 func VerifyState(fsys vfs.FS, dir string) error {
 	name := filepath.Join(dir, stateName)
 	f, err := fsys.Open(name)

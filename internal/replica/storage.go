@@ -7,14 +7,14 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// storage is the log as Raft reads it: durable entries only, the newest of them from memory.
+// storage implements raft.Storage. It serves only durable entries, the newest of them from memory.
 type storage struct {
 	cfg   Config
 	log   *seglog.Log
 	last  uint64
 	cache cache
-	// broken is where the log begins for peers because what is before it is sealed and damaged, and failed is damage for which
-	// there is no such way out.
+	// broken is the first index after a corrupt sealed segment, where the log begins for peers. failed is an
+	// unrecoverable error.
 	broken uint64
 	failed error
 }
@@ -67,7 +67,7 @@ func (s *storage) Term(i uint64) (uint64, error) {
 func (s *storage) LastIndex() (uint64, error)  { return s.last, nil }
 func (s *storage) FirstIndex() (uint64, error) { return s.first(), nil }
 
-// append takes entries that have become durable; they replace what was at their indexes.
+// append adds entries that have become durable. They replace any entries at the same indexes.
 func (s *storage) append(entries []*pb.Entry) {
 	if len(entries) == 0 {
 		return
@@ -76,10 +76,10 @@ func (s *storage) append(entries []*pb.Entry) {
 	s.last = entries[len(entries)-1].GetIndex()
 }
 
-// release lets the cache drop what is applied and beyond its budget.
+// release evicts applied entries while the cache is over its limit.
 func (s *storage) release(applied uint64) { s.cache.release(applied) }
 
-// cache keeps the newest entries; entries[k] has index first+k.
+// cache holds the newest entries. entries[k] has index first+k.
 type cache struct {
 	limit, bytes int
 	first        uint64
@@ -105,7 +105,7 @@ func (c *cache) slice(lo, hi, maxBytes uint64) []*pb.Entry {
 			break
 		}
 	}
-	// Full slice expression: Raft may append to what it was given.
+	// Limit the capacity, because Raft may append to the result.
 	return es[:len(es):len(es)]
 }
 
@@ -118,7 +118,7 @@ func (c *cache) append(entries []*pb.Entry) {
 		for _, e := range c.entries[at-c.first:] {
 			c.bytes -= len(e.GetData())
 		}
-		// A new array: readers and Raft may hold the old one.
+		// Copy, because readers and Raft may still hold the old array.
 		c.entries = append([]*pb.Entry(nil), c.entries[:at-c.first]...)
 	}
 	for _, e := range entries {

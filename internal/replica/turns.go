@@ -7,33 +7,35 @@ import (
 )
 
 const (
-	// turnWait is how long a group waits for its turn at most: where a sync takes longer, the disk is better off with many at once.
+	// turnWait is the longest that a group waits for its turn. A disk with slower fsyncs performs better with many in
+	// parallel.
 	turnWait = time.Millisecond
-	// sharedFor is how long two groups that stored at the same time count as sharing the disk.
+	// sharedFor is how long the disk counts as shared after two groups wrote concurrently.
 	sharedFor = 100 * time.Millisecond
 )
 
-// Turns lets the groups of one node store in turn, as many at once as there are processors: more would only take the processor from each
-// other, and while a group waits, what it stores next gathers. A nil one lets all go at once.
+// Turns limits the groups of a node that write concurrently to the number of processors. More would only compete for
+// CPU, and a waiting group accumulates a larger batch. A nil *Turns imposes no limit.
 type Turns struct {
 	slots   chan struct{}
 	epoch   time.Time
 	phase   atomic.Int64
-	storing atomic.Int32 // those that wait included
-	shared  atomic.Int64 // when two stored at once, since epoch; 0: never
+	storing atomic.Int32 // groups that are writing or waiting to
+	shared  atomic.Int64 // time since epoch of the last concurrent write; 0 if none
 }
 
-// NewTurns makes the turns of a node.
+// NewTurns returns the write scheduler for a node.
 func NewTurns() *Turns {
 	now := time.Now()
 	return &Turns{slots: make(chan struct{}, max(2, runtime.GOMAXPROCS(0))), epoch: now.Add(-time.Duration(now.UnixNano() % int64(time.Hour)))}
 }
 
-// Shift lets this node tick so much earlier than the clock's full periods. Nodes with different shifts, and clocks that agree, never tick at the
-// same moment: two replicas whose patience ends with the same tick would ask for votes together, and neither be elected.
+// Shift makes this node tick earlier than the clock's period boundaries by the given duration. Nodes with different
+// shifts and synchronized clocks never tick together. Otherwise two replicas could time out on the same tick and split
+// the vote.
 func (t *Turns) Shift(by time.Duration) { t.phase.Store(int64(by)) }
 
-// Shared tells whether several groups have stored at the same time a moment ago.
+// Shared reports whether several groups have recently written concurrently.
 func (t *Turns) Shared() bool {
 	if t == nil {
 		return false
@@ -42,8 +44,8 @@ func (t *Turns) Shared() bool {
 	return at != 0 && time.Since(t.epoch)-time.Duration(at) < sharedFor
 }
 
-// Until is how long it is to the next tick, of which there is one in each period: all groups of the node tick together, so that their
-// heartbeats share frames and the processor is woken once for all. Nil: a period from now.
+// Until returns the time until the next tick of the given period. All groups of a node tick together, so that their
+// heartbeats share frames and the process wakes once. For a nil *Turns it returns period.
 func (t *Turns) Until(period time.Duration) time.Duration {
 	if t == nil {
 		return period
@@ -51,7 +53,7 @@ func (t *Turns) Until(period time.Duration) time.Duration {
 	return period - (time.Since(t.epoch)+time.Duration(t.phase.Load()))%period
 }
 
-// take waits for a turn, and tells whether it is one that must be given back.
+// acquire waits for a turn and reports whether it got a slot. The result must be passed to release.
 func (t *Turns) take() (taken bool) {
 	if t == nil {
 		return false
@@ -74,7 +76,7 @@ func (t *Turns) take() (taken bool) {
 	}
 }
 
-// give ends a turn.
+// release ends a turn.
 func (t *Turns) give(taken bool) {
 	if t == nil {
 		return
