@@ -32,17 +32,17 @@ func (c *confirms) number(b []byte) (uint64, bool) {
 }
 
 // maxConfirms limits the number of pending requests that are tracked, because responses can be lost.
-const mostConfirms = 1000
+const maxConfirms = 1000
 
 // Confirm starts a ReadIndex request. Machine.Confirmed is called with n and the leader's commit index once the leader
 // has confirmed its leadership. A follower forwards the request to its current leader, and the request can be lost; the
 // caller then retries with a new number.
 func (r *Replica) Confirm(n uint64) {
 	defer r.guard(nil)
-	if !r.ended() {
+	if !r.stopped() {
 		if r.role != Leader {
 			r.confirms.committed[n] = r.commit
-			delete(r.confirms.committed, n-mostConfirms)
+			delete(r.confirms.committed, n-maxConfirms)
 		}
 		r.node.ReadIndex(r.confirms.context(n))
 	}

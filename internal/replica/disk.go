@@ -33,7 +33,7 @@ type Disk struct {
 // already exist, and an empty directory is an error. The Salvage option applies only in a group with several voters,
 // because a sole voter would permanently lose acknowledged entries.
 func OpenDisk(o seglog.Options, voters []uint64) (*Disk, error) {
-	if err := isThere(o.FS, o.Dir, len(voters) > 0); err != nil {
+	if err := checkNotLost(o.FS, o.Dir, len(voters) > 0); err != nil {
 		return nil, err
 	}
 	o.Salvage = o.Salvage && hasPeers(o.FS, o.Dir)
@@ -47,7 +47,7 @@ func OpenDisk(o seglog.Options, voters []uint64) (*Disk, error) {
 		return nil, err
 	}
 	d := &Disk{Log: log, State: state, Cut: rec.Cut, fs: o.FS, dir: o.Dir, commit: rec.Commit}
-	if err := d.settle(rec.Doubt, rec.AtCut); err != nil {
+	if err := d.recoverState(rec.Doubt, rec.AtCut); err != nil {
 		_ = d.Close()
 		return nil, err
 	}
@@ -68,7 +68,7 @@ const Remedy = "on a single node, restore the data directory from the latest int
 
 // checkNotLost returns an error if dir has no log although it once held a replica. That is the case if the replica is
 // not new, or if a hard state exists, because the first segment is durable before the hard state is created.
-func isThere(fsys vfs.FS, dir string, isNew bool) error {
+func checkNotLost(fsys vfs.FS, dir string, isNew bool) error {
 	names, err := fsys.List(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil // opening the log reports the same error
@@ -77,21 +77,21 @@ func isThere(fsys vfs.FS, dir string, isNew bool) error {
 	if log || !state && isNew {
 		return nil
 	}
-	what := "is missing or empty, but previously held a replica"
+	problem := "is missing or empty, but previously held a replica"
 	if state {
-		what = "has Raft hard state but no log segments"
+		problem = "has Raft hard state but no log segments"
 	}
-	return errs.New(errs.Corrupt, "%s %s; %s", dir, what, Remedy).With("file", dir).With("offset", "0")
+	return errs.New(errs.Corrupt, "%s %s; %s", dir, problem, Remedy).With("file", dir).With("offset", "0")
 }
 
 // recoverState persists the doubt caused by a truncation and computes the commit and loadable indexes. If the log ends
 // at a truncation, an earlier open may have crashed before it persisted the doubt.
-func (d *Disk) settle(doubt uint64, cut bool) error {
+func (d *Disk) recoverState(doubt uint64, cut bool) error {
 	st := d.State.Load()
 	// Record the doubt even if the configuration has one voter. That voter may be another replica, and this replica's
 	// promotion may be in an entry that it has not applied or has lost.
 	if doubt > st.Doubt || doubt > 0 && cut {
-		if err := d.State.Update(func(h *HardState) { h.doubts(doubt, d.end()) }); err != nil {
+		if err := d.State.Update(func(h *HardState) { h.addDoubt(doubt, d.end()) }); err != nil {
 			return err
 		}
 	}
@@ -223,7 +223,7 @@ func (d *Disk) Store(ws []*Write) error {
 
 // isRetryable reports whether an error from Store or Mark only means that the disk is full. The log is then unchanged
 // and accepts the same writes later.
-func (d *Disk) waits(err error) bool {
+func (d *Disk) isRetryable(err error) bool {
 	return errs.CodeOf(err) == errs.NoSpace && d.Log.Usable() == nil
 }
 
@@ -281,5 +281,5 @@ func (r *Replica) applyConf(e *pb.Entry) {
 		// the hard state, so the replica must stop.
 		r.store.failed = fmt.Errorf("save Raft configuration: %w", err)
 	}
-	r.doubt.voters, r.sole = conf.asked(), conf.sole(r.cfg.ID)
+	r.doubt.voters, r.sole = conf.allVoters(), conf.sole(r.cfg.ID)
 }

@@ -19,19 +19,19 @@ type doubt struct {
 	// written by illegitimate leaders that a stale copy voted for.
 	committed uint64
 	// openTerm is the term at open. A leader of this or an earlier term may count truncated entries as stored here.
-	openTerm uint64
-	logTicks int    // ticks until the next request for the voters' logs
-	own      logEnd // the log end in this replica's latest pre-vote
-	asked    int    // ticks until the next leadership transfer request
-	turn     int    // rotates the target of the transfer
+	openTerm      uint64
+	logTicks      int    // ticks until the next request for the voters' logs
+	own           logEnd // the log end in this replica's latest pre-vote
+	transferTicks int    // ticks until the next leadership transfer request
+	turn          int    // rotates the target of the transfer
 	// stale is enabled while the directory is a stale copy, in which case the loss has no upper bound.
-	older older
+	stale staleCopy
 }
 
 // transferRetryTicks is the number of ticks, per voter, between leadership transfer requests. A request counts as
 // activity in the leader's quorum check, so a leader that got one from every voter in each election timeout would never
 // notice that it has lost its quorum.
-const askEvery = 20
+const transferRetryTicks = 20
 
 // logEnd is the term and index of a log's last entry. Raft orders logs by it.
 type logEnd struct{ term, index uint64 }
@@ -47,7 +47,7 @@ func (a logEnd) within(end logEnd) bool {
 }
 
 func newDoubt(id uint64, h HardState) doubt {
-	return doubt{id: id, upTo: h.lost(), left: h.DoubtTerm&silenced != 0, voters: h.Conf.asked(), logs: map[uint64]logEnd{}, openTerm: h.Term}
+	return doubt{id: id, upTo: h.lost(), left: h.DoubtTerm&silenced != 0, voters: h.Conf.allVoters(), logs: map[uint64]logEnd{}, openTerm: h.Term}
 }
 
 func isVote(m *pb.Message) bool {
@@ -55,35 +55,35 @@ func isVote(m *pb.Message) bool {
 }
 
 // recordReport records the log end that a peer reported.
-func (d *doubt) heard(m *pb.Message) {
+func (d *doubt) recordReport(m *pb.Message) {
 	d.logs[m.GetFrom()] = logEnd{m.GetLogTerm(), m.GetIndex()}
 	d.committed = max(d.committed, m.GetCommit())
-	d.older.others = max(d.older.others, m.GetTerm()-1) // like a pre-vote, a report carries the next term
+	d.stale.others = max(d.stale.others, m.GetTerm()-1) // like a pre-vote, a report carries the next term
 }
 
 // mayAccept reports whether m may be passed to Raft. It rejects a vote request that could elect a log without the
 // entries this replica may have acknowledged and lost, and messages from a leader that may count those entries as
 // stored here.
-func (d *doubt) mayHear(m *pb.Message, own logEnd) bool {
+func (d *doubt) mayAccept(m *pb.Message, own logEnd) bool {
 	switch {
 	case d.settled(own):
 		return true
 	case isVote(m):
 		end := logEnd{m.GetLogTerm(), m.GetIndex()}
-		return !d.older.on && !end.less(d.upTo) || d.newest(end) && d.older.mayVoteIn(m.GetTerm())
+		return !d.stale.on && !end.less(d.upTo) || d.newest(end) && d.stale.mayVoteIn(m.GetTerm())
 	case m.GetType() == pb.MsgPreVoteResp && !m.GetReject():
 		// The replica would start an election without sending vote requests, and deny its vote in that term to others.
 		return d.newest(d.own)
 	}
-	return !d.remembers(m)
+	return !d.mayCountLost(m)
 }
 
 // mayCountLost reports whether m comes from a leader that was elected before this replica was opened. Such a leader may
 // count truncated entries as stored here, and Raft cannot reset its match index. Another leader, or the same one in a
 // new term, starts from scratch.
-func (d *doubt) remembers(m *pb.Message) bool {
-	if d.older.on {
-		return d.older.remembers(m)
+func (d *doubt) mayCountLost(m *pb.Message) bool {
+	if d.stale.on {
+		return d.stale.mayCountLost(m)
 	}
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap, pb.MsgTimeoutNow:
@@ -96,15 +96,15 @@ func (d *doubt) remembers(m *pb.Message) bool {
 // each time, because this replica may know voters that were removed or cannot lead. If no transfer succeeds, this
 // replica's silence costs the leader its quorum and an election starts a new term. A leader that has no transfer target
 // and still has a quorum is sent a newer term, after which it can be elected again.
-func (d *doubt) handOver(m *pb.Message) *pb.Message {
-	if !d.remembers(m) || d.asked > 0 {
+func (d *doubt) requestTransfer(m *pb.Message) *pb.Message {
+	if !d.mayCountLost(m) || d.transferTicks > 0 {
 		return nil
 	}
-	d.asked = askEvery * max(1, len(d.voters))
-	heirs := slices.DeleteFunc(slices.Clone(d.voters), func(v uint64) bool { return v == d.id || v == m.GetFrom() })
+	d.transferTicks = transferRetryTicks * max(1, len(d.voters))
+	targets := slices.DeleteFunc(slices.Clone(d.voters), func(v uint64) bool { return v == d.id || v == m.GetFrom() })
 	d.turn++
-	if i := d.turn % (len(heirs) + 1); i > 0 {
-		return &pb.Message{Type: pb.MsgTransferLeader.Enum(), To: new(m.GetFrom()), From: new(heirs[i-1]), Term: new(m.GetTerm())}
+	if i := d.turn % (len(targets) + 1); i > 0 {
+		return &pb.Message{Type: pb.MsgTransferLeader.Enum(), To: new(m.GetFrom()), From: new(targets[i-1]), Term: new(m.GetTerm())}
 	}
 	return &pb.Message{Type: pb.MsgAppResp.Enum(), To: new(m.GetFrom()), From: new(d.id), Term: new(m.GetTerm() + 1), Reject: new(true)}
 }
@@ -114,10 +114,10 @@ func (d *doubt) maySend(m *pb.Message, own logEnd) bool {
 	if m.GetType() == pb.MsgPreVote {
 		d.own = logEnd{m.GetLogTerm(), m.GetIndex()}
 	}
-	return m.GetType() != pb.MsgVote || d.settled(own) || d.newest(logEnd{m.GetLogTerm(), m.GetIndex()}) && d.older.mayVoteIn(m.GetTerm())
+	return m.GetType() != pb.MsgVote || d.settled(own) || d.newest(logEnd{m.GetLogTerm(), m.GetIndex()}) && d.stale.mayVoteIn(m.GetTerm())
 }
 
-func (d *doubt) settled(own logEnd) bool { return !d.older.on && d.complete(own) }
+func (d *doubt) settled(own logEnd) bool { return !d.stale.on && d.complete(own) }
 
 // complete reports whether the log has recovered every entry that it may have lost.
 func (d *doubt) complete(own logEnd) bool { return d.upTo.within(own) }
@@ -145,46 +145,46 @@ func (d *doubt) newest(end logEnd) bool {
 
 // Log requests and reports are pre-vote messages that never reach Raft. Their context is one of these prefixes followed
 // by the requester's nonce, so that a report sent before the requester was opened is ignored.
-var asksLog, tellsLog = []byte("log?"), []byte("log!")
+var logRequestPrefix, logResponsePrefix = []byte("log?"), []byte("log!")
 
 // logQueryTicks is the number of ticks before a log request is repeated.
-const askLogsEvery = 5
+const logQueryTicks = 5
 
 // queryLogs sends a log request to each voter that has not reported since this replica was opened.
-func (r *Replica) askLogs() {
+func (r *Replica) queryLogs() {
 	if r.doubt.settled(r.end()) || r.doubt.logTicks > 0 {
 		r.doubt.logTicks--
 		return
 	}
-	r.doubt.logTicks = askLogsEvery
+	r.doubt.logTicks = logQueryTicks
 	for _, v := range r.doubt.unheard() {
-		r.outbox = append(r.outbox, r.logMessage(v, asksLog, r.confirms.nonce[:], logEnd{}))
+		r.outbox = append(r.outbox, r.logMessage(v, logRequestPrefix, r.confirms.nonce[:], logEnd{}))
 	}
 }
 
 // handleLogQuery handles log requests and reports, and reports whether m was one. Non-voters respond too, because the
 // requester may be waiting for a replica that has not learned of its promotion yet.
-func (r *Replica) exchangesLogs(m *pb.Message) (taken bool) {
+func (r *Replica) handleLogQuery(m *pb.Message) (taken bool) {
 	if m.GetType() != pb.MsgPreVote {
 		return false
 	}
-	if nonce, ok := bytes.CutPrefix(m.GetContext(), asksLog); ok {
+	if nonce, ok := bytes.CutPrefix(m.GetContext(), logRequestPrefix); ok {
 		if r.doubt.silent(r.end()) {
 			return true
 		}
-		r.question(m.GetFrom(), nonce)
-		r.outbox = append(r.outbox, r.tellLogs()...)
+		r.addLogQuery(m.GetFrom(), nonce)
+		r.outbox = append(r.outbox, r.answerLogQueries()...)
 		return true
 	}
-	nonce, ok := bytes.CutPrefix(m.GetContext(), tellsLog)
+	nonce, ok := bytes.CutPrefix(m.GetContext(), logResponsePrefix)
 	if ok && bytes.Equal(nonce, r.confirms.nonce[:]) {
-		r.doubt.heard(m)
+		r.doubt.recordReport(m)
 	}
 	return ok
 }
 
 // logQuery is a pending request from a replica in doubt. upTo is the last local index, durable or not, when it arrived.
-type question struct {
+type logQuery struct {
 	from  uint64
 	nonce []byte
 	upTo  uint64
@@ -192,32 +192,32 @@ type question struct {
 
 // addLogQuery records a request. A repeated request keeps the original upTo; otherwise a steady stream of entries could
 // delay the response forever.
-func (r *Replica) question(from uint64, nonce []byte) {
-	r.questions = slices.DeleteFunc(r.questions, func(q question) bool { return q.from == from && !bytes.Equal(q.nonce, nonce) })
-	if !slices.ContainsFunc(r.questions, func(q question) bool { return q.from == from }) {
-		r.questions = append(r.questions, question{from, bytes.Clone(nonce), r.last})
+func (r *Replica) addLogQuery(from uint64, nonce []byte) {
+	r.logQueries = slices.DeleteFunc(r.logQueries, func(q logQuery) bool { return q.from == from && !bytes.Equal(q.nonce, nonce) })
+	if !slices.ContainsFunc(r.logQueries, func(q logQuery) bool { return q.from == from }) {
+		r.logQueries = append(r.logQueries, logQuery{from, bytes.Clone(nonce), r.last})
 	}
 }
 
 // answerLogQueries responds to the requests whose entries have become durable. A leader sends entries concurrently with
 // its own write, so an entry that the requester stored, acknowledged and lost may not be durable here yet, and will be
 // committed once it is. Waiting ensures that the leader's report includes it.
-func (r *Replica) tellLogs() (out []*pb.Message) {
-	r.questions = slices.DeleteFunc(r.questions, func(q question) bool {
+func (r *Replica) answerLogQueries() (out []*pb.Message) {
+	r.logQueries = slices.DeleteFunc(r.logQueries, func(q logQuery) bool {
 		if r.store.last < min(q.upTo, r.last) {
 			return false
 		}
 		if term, err := r.store.Term(r.store.last); err == nil {
-			out = append(out, r.logMessage(q.from, tellsLog, q.nonce, logEnd{term, r.store.last}))
+			out = append(out, r.logMessage(q.from, logResponsePrefix, q.nonce, logEnd{term, r.store.last}))
 		}
 		return true
 	})
 	return out
 }
 
-func (r *Replica) logMessage(to uint64, what, nonce []byte, end logEnd) *pb.Message {
+func (r *Replica) logMessage(to uint64, prefix, nonce []byte, end logEnd) *pb.Message {
 	return &pb.Message{
-		Type: pb.MsgPreVote.Enum(), To: new(to), From: new(r.cfg.ID), Term: new(r.term + 1), LogTerm: new(end.term), Index: new(end.index), Commit: new(min(r.commit, end.index)), Context: slices.Concat(what, nonce),
+		Type: pb.MsgPreVote.Enum(), To: new(to), From: new(r.cfg.ID), Term: new(r.term + 1), LogTerm: new(end.term), Index: new(end.index), Commit: new(min(r.commit, end.index)), Context: slices.Concat(prefix, nonce),
 	}
 }
 
@@ -244,7 +244,7 @@ func (r *Replica) Doubt() (d Doubt) {
 	if r.doubt.settled(r.end()) {
 		return d
 	}
-	d.UpTo, d.Unheard, d.Older = r.doubt.upTo.index, r.doubt.unheard(), r.doubt.older.on
+	d.UpTo, d.Unheard, d.Older = r.doubt.upTo.index, r.doubt.unheard(), r.doubt.stale.on
 	if d.Older {
 		d.UpTo = math.MaxUint64
 	}

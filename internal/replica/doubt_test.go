@@ -17,8 +17,8 @@ func TestDoubtWithholdsVotes(t *testing.T) {
 	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	ask := func(kind pb.MessageType, from, term, index uint64) bool {
 		m := vote(kind, from, term, index)
-		d.heard(m)
-		return d.mayHear(m, logEnd{3, 7})
+		d.recordReport(m)
+		return d.mayAccept(m, logEnd{3, 7})
 	}
 	if ask(pb.MsgPreVote, 2, 3, 9) {
 		t.Fatal("a log that ends at 9 may miss what was acknowledged up to 10, and voter 3 has not been heard")
@@ -48,12 +48,12 @@ func TestDoubtWithholdsVotes(t *testing.T) {
 func TestDoubtAmongTheDoubtful(t *testing.T) {
 	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	for _, m := range []*pb.Message{vote(pb.MsgPreVote, 2, 3, 8), vote(pb.MsgPreVote, 3, 2, 9)} {
-		d.heard(m)
+		d.recordReport(m)
 	}
-	if !d.mayHear(vote(pb.MsgVote, 2, 3, 8), logEnd{3, 7}) {
+	if !d.mayAccept(vote(pb.MsgVote, 2, 3, 8), logEnd{3, 7}) {
 		t.Fatal("term 3, index 8 is the newest of all logs")
 	}
-	if d.mayHear(vote(pb.MsgVote, 3, 2, 9), logEnd{3, 7}) {
+	if d.mayAccept(vote(pb.MsgVote, 3, 2, 9), logEnd{3, 7}) {
 		t.Fatal("term 2, index 9 is older than term 3, index 8")
 	}
 }
@@ -62,7 +62,7 @@ func TestDoubtAmongTheDoubtful(t *testing.T) {
 func TestNoDoubtNoFilter(t *testing.T) {
 	fresh := newDoubt(1, HardState{Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	settled := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
-	if !fresh.mayHear(vote(pb.MsgVote, 2, 1, 1), logEnd{}) || !settled.mayHear(vote(pb.MsgVote, 2, 1, 1), logEnd{3, 10}) {
+	if !fresh.mayAccept(vote(pb.MsgVote, 2, 1, 1), logEnd{}) || !settled.mayAccept(vote(pb.MsgVote, 2, 1, 1), logEnd{3, 10}) {
 		t.Fatal("a vote was withheld without a doubt")
 	}
 }
@@ -72,13 +72,13 @@ func TestNoDoubtNoFilter(t *testing.T) {
 func TestDoubtAsksBothHalves(t *testing.T) {
 	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 4, 5}, VotersOutgoing: []uint64{1, 2, 3}}})
 	for _, from := range []uint64{3, 4, 5} {
-		d.heard(vote(pb.MsgPreVote, from, 3, 7))
+		d.recordReport(vote(pb.MsgPreVote, from, 3, 7))
 	}
-	if d.mayHear(vote(pb.MsgVote, 3, 3, 7), logEnd{3, 5}) {
+	if d.mayAccept(vote(pb.MsgVote, 3, 3, 7), logEnd{3, 5}) {
 		t.Fatal("voter 2, who may have what was lost, has not been heard")
 	}
-	d.heard(vote(pb.MsgPreVote, 2, 3, 9))
-	if d.mayHear(vote(pb.MsgVote, 3, 3, 7), logEnd{3, 5}) || !d.mayHear(vote(pb.MsgVote, 2, 3, 9), logEnd{3, 5}) {
+	d.recordReport(vote(pb.MsgPreVote, 2, 3, 9))
+	if d.mayAccept(vote(pb.MsgVote, 3, 3, 7), logEnd{3, 5}) || !d.mayAccept(vote(pb.MsgVote, 2, 3, 9), logEnd{3, 5}) {
 		t.Fatal("voter 2 has the newest log")
 	}
 }
@@ -89,14 +89,14 @@ func TestLeaderIsAskedInTurn(t *testing.T) {
 	beat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(3))}
 	var asked []uint64
 	for range 4 {
-		m := d.handOver(beat)
-		if m == nil || d.handOver(beat) != nil {
+		m := d.requestTransfer(beat)
+		if m == nil || d.requestTransfer(beat) != nil {
 			t.Fatal("it is asked once, and then left alone for a while")
 		}
-		if d.asked < askEvery*len(d.voters) {
-			t.Fatalf("it is asked again after %d ticks: all voters together would keep it from missing its quorum", d.asked)
+		if d.transferTicks < transferRetryTicks*len(d.voters) {
+			t.Fatalf("it is asked again after %d ticks: all voters together would keep it from missing its quorum", d.transferTicks)
 		}
-		d.asked = 0
+		d.transferTicks = 0
 		if m.GetType() == pb.MsgAppResp && m.GetTerm() != 4 {
 			t.Fatal("that is no newer term")
 		}
@@ -121,7 +121,7 @@ func TestLogsAreAskedFor(t *testing.T) {
 		one.open()
 		one.r.Tick()
 		for _, m := range one.ready() {
-			if bytes.HasPrefix(m.GetContext(), asksLog) {
+			if bytes.HasPrefix(m.GetContext(), logRequestPrefix) {
 				question = m
 			}
 		}
@@ -173,7 +173,7 @@ func TestDoubtfulStaysInItsTerm(t *testing.T) {
 		t.Fatalf("it went on to term %d", one.r.Status().Term)
 	}
 	for _, from := range []uint64{2, 3} {
-		one.r.doubt.heard(vote(pb.MsgPreVote, from, 0, 0))
+		one.r.doubt.recordReport(vote(pb.MsgPreVote, from, 0, 0))
 	}
 	if grant(); one.r.Status().Term == 0 {
 		t.Fatal("nobody has more than it, and it does not ask for votes")
@@ -187,7 +187,7 @@ func TestLeaderTellsWhatItHasSent(t *testing.T) {
 	two.elect(one, two)
 	tells := func(ms []*pb.Message) (last uint64) {
 		for _, m := range ms {
-			if bytes.HasPrefix(m.GetContext(), tellsLog) {
+			if bytes.HasPrefix(m.GetContext(), logResponsePrefix) {
 				last = m.GetIndex()
 			}
 		}
@@ -197,7 +197,7 @@ func TestLeaderTellsWhatItHasSent(t *testing.T) {
 	if n := entries(two.ready()); n != 1 {
 		t.Fatalf("%d entries were sent", n)
 	}
-	question := one.r.logMessage(2, asksLog, one.r.confirms.nonce[:], logEnd{})
+	question := one.r.logMessage(2, logRequestPrefix, one.r.confirms.nonce[:], logEnd{})
 	two.r.Step(question)
 	if last := tells(two.ready()); last != 0 {
 		t.Fatalf("it tells a log up to %d, and has sent up to %d", last, two.r.Status().Last)
@@ -225,7 +225,7 @@ func TestDoubtEndsInALaterTerm(t *testing.T) {
 	one.elect(one, two, three)
 	one.propose()
 	settle(one, two, three)
-	two.reopen(func(h *HardState) { h.doubts(h.Doubt+1000, two.disk.end()) })
+	two.reopen(func(h *HardState) { h.addDoubt(h.Doubt+1000, two.disk.end()) })
 	if d := two.r.Doubt(); d.UpTo != 1000 || len(d.Unheard) != 2 {
 		t.Fatalf("it has lost something, and doubts %+v", d)
 	}

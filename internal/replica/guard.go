@@ -16,7 +16,7 @@ func (r *Replica) guard(err *error) {
 		if _, ok := p.(runtime.Error); ok {
 			panic(p)
 		}
-		r.store.failed = gaveUp(fmt.Sprint(p))
+		r.store.failed = panicError(fmt.Sprint(p))
 		r.cfg.Logger.Error("Raft panicked; stopping this replica", "reason", p, "stack", string(debug.Stack()))
 	}
 	if r.store.failed != nil && err != nil && *err == nil {
@@ -25,10 +25,10 @@ func (r *Replica) guard(err *error) {
 }
 
 // panicError converts the reason for a Raft panic into an error that includes the remedy.
-func gaveUp(reason string) error {
+func panicError(reason string) error {
 	return errs.New(errs.Internal, "replica stopped because its state is inconsistent (%s); restart the node and report this. If it recurs, "+
 		"remove the node (gesta cluster remove) and restart it with an empty data directory", reason)
 }
 
 // stopped reports whether the replica has failed permanently.
-func (r *Replica) ended() bool { return r.store.failed != nil }
+func (r *Replica) stopped() bool { return r.store.failed != nil }

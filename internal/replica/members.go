@@ -50,7 +50,7 @@ func (c *Conf) sole(id uint64) bool {
 }
 
 // allVoters returns the voters of the configuration, including outgoing ones.
-func (c *Conf) asked() []uint64 {
+func (c *Conf) allVoters() []uint64 {
 	all := slices.Concat(c.Voters, c.VotersOutgoing)
 	slices.Sort(all)
 	return slices.Compact(all)
@@ -58,22 +58,22 @@ func (c *Conf) asked() []uint64 {
 
 // Counts reports whether a replica is a member of the group. An outgoing voter is still a member.
 func (c *Conf) Counts(id uint64) bool {
-	return slices.Contains(c.asked(), id) || slices.Contains(c.Learners, id) || slices.Contains(c.LearnersNext, id)
+	return slices.Contains(c.allVoters(), id) || slices.Contains(c.Learners, id) || slices.Contains(c.LearnersNext, id)
 }
 
 // mustHold reports whether m carries entries that are not yet durable here while this replica is the sole voter. With
 // several voters, entries can be sent early: if they are lost here, another voter that has them becomes leader. But
 // learners that are ahead of a sole voter and are promoted at that moment would vote neither for it nor, unaware of
 // their promotion, for each other.
-func (r *Replica) early(m *pb.Message) bool {
+func (r *Replica) mustHold(m *pb.Message) bool {
 	es := m.GetEntries()
 	return r.sole && m.GetType() == pb.MsgApp && len(es) > 0 && es[len(es)-1].GetIndex() > r.store.last
 }
 
 // releaseHeld removes and returns the held messages whose entries are now durable.
-func (r *Replica) due() (out []*pb.Message) {
+func (r *Replica) releaseHeld() (out []*pb.Message) {
 	r.held = slices.DeleteFunc(r.held, func(m *pb.Message) bool {
-		if r.early(m) {
+		if r.mustHold(m) {
 			return false
 		}
 		out = append(out, m)
@@ -105,7 +105,7 @@ type ConfChange struct {
 // leaves automatically. It returns errs.Busy until the previous change has been applied.
 func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	defer r.guard(&err)
-	if r.ended() {
+	if r.stopped() {
 		return r.store.failed
 	}
 	if r.role != Leader {
@@ -121,7 +121,7 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 		cc.Transition = pb.ConfChangeTransitionJointImplicit.Enum()
 	}
 	for _, c := range changes {
-		if !r.changes(c) {
+		if !r.hasEffect(c) {
 			continue
 		}
 		kind := [...]pb.ConfChangeType{AddLearner: pb.ConfChangeAddLearnerNode, AddVoter: pb.ConfChangeAddNode, Remove: pb.ConfChangeRemoveNode}[c.Change]
@@ -137,7 +137,7 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 		return fmt.Errorf("replica: propose membership change: %w", err)
 	}
 	r.last++
-	r.changed = r.last
+	r.pendingConfIndex = r.last
 	return nil
 }
 
@@ -145,9 +145,9 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 // this replica is not the leader or has not yet applied an entry of its own term.
 func (r *Replica) Settled() ([]Member, error) {
 	switch {
-	case r.ended():
+	case r.stopped():
 		return nil, r.store.failed
-	case r.role != Leader || r.newest != r.term:
+	case r.role != Leader || r.appliedTerm != r.term:
 		return nil, errNotLeader
 	case r.changing():
 		return nil, errs.New(errs.Busy, "a membership change is in progress; retry when it completes")
@@ -157,7 +157,7 @@ func (r *Replica) Settled() ([]Member, error) {
 
 // hasEffect reports whether c would change the configuration. The caller may have seen an outdated configuration, and
 // Raft would demote a voter that is added as a learner.
-func (r *Replica) changes(c ConfChange) bool {
+func (r *Replica) hasEffect(c ConfChange) bool {
 	conf := r.Conf()
 	votes, learns := slices.Contains(conf.Voters, c.ID), slices.Contains(conf.Learners, c.ID)
 	switch c.Change {
@@ -176,7 +176,7 @@ func (r *Replica) changesVoters(c ConfChange) bool {
 
 // changing reports whether a change is proposed but not applied, or the group is in a joint configuration.
 func (r *Replica) changing() bool {
-	return r.changed > r.applied || len(r.Conf().VotersOutgoing) > 0
+	return r.pendingConfIndex > r.applied || len(r.Conf().VotersOutgoing) > 0
 }
 
 // leaveJoint leaves a joint configuration that Raft failed to leave automatically. Raft proposes nothing during a
@@ -187,7 +187,7 @@ func (r *Replica) leaveJoint() {
 	}
 	if r.node.ProposeConfChange(&pb.ConfChangeV2{}) == nil {
 		r.last++
-		r.changed = r.last
+		r.pendingConfIndex = r.last
 	}
 }
 
@@ -195,7 +195,7 @@ func (r *Replica) leaveJoint() {
 // within an election timeout. Proposals are rejected in the meantime.
 func (r *Replica) Transfer(to uint64) {
 	defer r.guard(nil)
-	if r.role == Leader && !r.ended() {
+	if r.role == Leader && !r.stopped() {
 		r.node.TransferLeader(to)
 	}
 }
@@ -203,7 +203,7 @@ func (r *Replica) Transfer(to uint64) {
 // Unreachable notifies a leader that messages to a replica may have been lost.
 func (r *Replica) Unreachable(id uint64) {
 	defer r.guard(nil)
-	if !r.ended() {
+	if !r.stopped() {
 		r.node.ReportUnreachable(id)
 	}
 }

@@ -26,8 +26,8 @@ const (
 	slotOpenings = 8192
 	// maxPastOpenings and maxPeers keep the data within a slot. If a peer was away for more openings than that, its
 	// claim is trusted, and this replica catches up like a stale copy.
-	mostPast  = 700
-	mostPeers = 128
+	maxPastOpenings = 700
+	maxPeers        = 128
 )
 
 // openings is the content of the openings file. It is shared by value, so clone it before modifying it.
@@ -58,9 +58,9 @@ func (o *openings) begin(number uint64) {
 	if o.since > 0 {
 		o.since++
 	}
-	if n := len(o.past); n > mostPast {
-		o.past = slices.Delete(o.past, 0, n-mostPast)
-		o.since = min(o.since, mostPast)
+	if n := len(o.past); n > maxPastOpenings {
+		o.past = slices.Delete(o.past, 0, n-maxPastOpenings)
+		o.since = min(o.since, maxPastOpenings)
 	}
 }
 
@@ -71,8 +71,8 @@ func (o *openings) forgot(number uint64) {
 	o.past = slices.Insert(o.past, len(o.past)-o.since, number)
 }
 
-func (o *openings) meet(peer, number uint64) {
-	if _, ok := o.peers[peer]; !ok && len(o.peers) >= mostPeers {
+func (o *openings) recordPeer(peer, number uint64) {
+	if _, ok := o.peers[peer]; !ok && len(o.peers) >= maxPeers {
 		clear(o.peers) // only with heavy membership churn; a stale copy may go undetected
 	}
 	o.peers[peer] = number
@@ -102,14 +102,14 @@ func decodeOpenings(p []byte) (o openings, ok bool) {
 	o.seq, o.voted = binary.LittleEndian.Uint64(p[4:]), binary.LittleEndian.Uint64(p[12:])
 	o.since, p = int(binary.LittleEndian.Uint32(p[20:])), p[24:]
 	past := int(binary.LittleEndian.Uint32(p))
-	if p = p[4:]; past > mostPast || o.since > past {
+	if p = p[4:]; past > maxPastOpenings || o.since > past {
 		return o, false
 	}
 	for range past {
 		o.past, p = append(o.past, binary.LittleEndian.Uint64(p)), p[8:]
 	}
 	peers := int(binary.LittleEndian.Uint32(p))
-	if p = p[4:]; peers > mostPeers {
+	if p = p[4:]; peers > maxPeers {
 		return o, false
 	}
 	o.peers = make(map[uint64]uint64, peers)

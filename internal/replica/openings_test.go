@@ -19,7 +19,7 @@ func TestNoRoomForAnOpening(t *testing.T) {
 				m.r.Tick()
 			}
 			settle(all...)
-			if a.r.forgotten > 0 || a.r.ended() {
+			if a.r.forgotten > 0 || a.r.stopped() {
 				t.Fatalf("the folder is taken for an older copy: %v", a.r.store.failed)
 			}
 		}

@@ -7,11 +7,11 @@ import (
 )
 
 // noSpaceRetryInterval is the delay before a write is retried on a full disk.
-const spaceAgain = 250 * time.Millisecond
+const noSpaceRetryInterval = 250 * time.Millisecond
 
 // idleMarkDelay is how long the log must be idle before a durable mark records that all of it was acknowledged as
 // stored.
-const idleMark = 10 * time.Millisecond
+const idleMarkDelay = 10 * time.Millisecond
 
 // Pump stores writes on its own goroutine. Writes that arrive during an fsync form the next batch (group commit).
 type Pump struct {
@@ -23,7 +23,7 @@ type Pump struct {
 	// optional and must be set before Run.
 	Full func(error)
 
-	pace pace
+	latency writeLatency
 
 	mu     sync.Mutex
 	queue  []*Write
@@ -53,7 +53,7 @@ func (p *Pump) Add(ws []*Write) {
 	}
 }
 
-func (p *Pump) waits() bool {
+func (p *Pump) hasQueued() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.queue) > 0
@@ -77,7 +77,7 @@ func (p *Pump) Close() {
 
 // Run stores writes until Close is called or a write fails.
 func (p *Pump) Run() {
-	idle := time.NewTimer(idleMark)
+	idle := time.NewTimer(idleMarkDelay)
 	defer idle.Stop()
 	for {
 		select {
@@ -87,15 +87,15 @@ func (p *Pump) Run() {
 			if p.drain() != nil {
 				return
 			}
-			idle.Reset(idleMark)
+			idle.Reset(idleMarkDelay)
 		case <-idle.C:
 			err := p.disk.Mark(p.commit)
-			if err != nil && !p.disk.waits(err) {
+			if err != nil && !p.disk.isRetryable(err) {
 				p.wrote(nil, err)
 				return
 			}
 			if err != nil {
-				idle.Reset(spaceAgain)
+				idle.Reset(noSpaceRetryInterval)
 			}
 		}
 	}
@@ -103,22 +103,22 @@ func (p *Pump) Run() {
 
 // drain stores writes until the queue is empty. A failed write or fsync poisons the log, and nothing more is stored.
 func (p *Pump) drain() error {
-	for p.waits() {
-		turn := p.Turns.take()
+	for p.hasQueued() {
+		turn := p.Turns.acquire()
 		ws := p.take()
 		if len(ws) == 0 { // closed concurrently
-			p.Turns.give(turn)
+			p.Turns.release(turn)
 			return nil
 		}
 		began, stores := time.Now(), slices.ContainsFunc(ws, func(w *Write) bool { return !w.Empty() })
 		if stores { // a commit index alone is stored with the next batch
-			p.pace.begin(began)
+			p.latency.begin(began)
 		}
 		err := p.store(ws)
 		if stores {
-			p.pace.end(time.Since(began))
+			p.latency.end(time.Since(began))
 		}
-		p.Turns.give(turn)
+		p.Turns.release(turn)
 		if err != nil {
 			p.wrote(nil, err)
 			return err
@@ -132,25 +132,25 @@ func (p *Pump) drain() error {
 // store stores writes. If the disk is full it waits for space: nothing is lost, and in-flight proposals stay pending.
 func (p *Pump) store(ws []*Write) error {
 	err := p.disk.Store(ws)
-	if err == nil || !p.disk.waits(err) {
+	if err == nil || !p.disk.isRetryable(err) {
 		return err
 	}
-	p.tellFull(err)
-	for err != nil && p.disk.waits(err) {
+	p.notifyFull(err)
+	for err != nil && p.disk.isRetryable(err) {
 		select {
 		case <-p.stop:
 			return err
-		case <-time.After(spaceAgain):
+		case <-time.After(noSpaceRetryInterval):
 		}
 		err = p.disk.Store(ws)
 	}
 	if err == nil {
-		p.tellFull(nil)
+		p.notifyFull(nil)
 	}
 	return err
 }
 
-func (p *Pump) tellFull(err error) {
+func (p *Pump) notifyFull(err error) {
 	if p.Full != nil {
 		p.Full(err)
 	}
@@ -158,47 +158,47 @@ func (p *Pump) tellFull(err error) {
 
 // latencyExpiry is how long the latency estimate remains valid after the last write. Without it, one hung write in a
 // group that is now idle or led elsewhere would mark the node as slow forever.
-const recent = time.Minute
+const latencyExpiry = time.Minute
 
 // stallThreshold is the duration after which an unfinished write counts toward the latency.
-const stall = time.Second
+const stallThreshold = time.Second
 
 // Pace returns the typical latency of recent writes, or the duration of the current write if it has stalled. It returns
 // 0 if there has been no recent write.
-func (p *Pump) Pace() time.Duration { return p.pace.now(time.Now()) }
+func (p *Pump) Pace() time.Duration { return p.latency.now(time.Now()) }
 
 // writeLatency estimates a disk's write latency.
-type pace struct {
+type writeLatency struct {
 	mu      sync.Mutex
 	began   time.Time // start of the current write; zero if there is none
 	ended   time.Time // end of the last write
 	typical time.Duration
 }
 
-func (p *pace) begin(at time.Time) {
+func (p *writeLatency) begin(at time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if at.Sub(p.ended) > recent {
+	if at.Sub(p.ended) > latencyExpiry {
 		p.typical = 0
 	}
 	p.began = at
 }
 
 // end adds a write to the moving average with a weight of one quarter, so that a single outlier fades quickly.
-func (p *pace) end(took time.Duration) {
+func (p *writeLatency) end(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.began, p.ended = time.Time{}, p.began.Add(took)
 	p.typical += (took - p.typical) / 4
 }
 
-func (p *pace) now(at time.Time) time.Duration {
+func (p *writeLatency) now(at time.Time) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if took := at.Sub(p.began); !p.began.IsZero() && took > stall {
+	if took := at.Sub(p.began); !p.began.IsZero() && took > stallThreshold {
 		return max(p.typical, took)
 	}
-	if at.Sub(p.ended) > recent {
+	if at.Sub(p.ended) > latencyExpiry {
 		return 0
 	}
 	return p.typical

@@ -29,7 +29,7 @@ func (r *Replica) rebase(context []byte) {
 	var cs pb.ConfState
 	unmarshal(context, &cs)
 	base, own := confOf(&cs), r.Conf()
-	if alike(own.Voters, base.Voters) && alike(own.Learners, base.Learners) && len(own.VotersOutgoing) == 0 {
+	if sameIDs(own.Voters, base.Voters) && sameIDs(own.Learners, base.Learners) && len(own.VotersOutgoing) == 0 {
 		return
 	}
 	r.cfg.Logger.Info("Raft group was recreated earlier; adopting its new configuration", "voters", len(base.Voters), "counted_before", len(own.Voters))
@@ -53,6 +53,6 @@ func (r *Replica) rebase(context []byte) {
 }
 
 // sameIDs reports whether two lists contain the same replicas.
-func alike(a, b []uint64) bool {
+func sameIDs(a, b []uint64) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(id uint64) bool { return !slices.Contains(b, id) })
 }

@@ -89,41 +89,41 @@ type Replica struct {
 	// outbox holds outgoing messages that do not come from Raft.
 	outbox []*pb.Message
 	// logQueries are the log requests that await a response; see answerLogQueries.
-	questions []question
+	logQueries []logQuery
 	// held are outgoing messages whose entries are not yet durable here; see mustHold.
 	held     []*pb.Message
 	sole     bool
 	confirms confirms
 	// These fields detect diverged logs and stale copies; see stamp.go, compare.go, agreement.go and stale.go. Unsaved
 	// openings are stored with the next write, which also releases the answers that depend on them.
-	recent     []*pb.Entry
-	marked     marked
-	matched    matched
-	counted    map[uint64]uint64 // per replica, the first opening whose acks this leader counted in its term
-	agreements map[uint64]*agreement
-	openings   openings
-	unsaved    bool
-	saving     int
-	answers    []*pb.Message
-	strangers  map[uint64]*pb.Message
-	greetings  greetings
-	forgotten  int
+	recent          []*pb.Entry
+	lastFingerprint fingerprintCache
+	matched         matched
+	counted         map[uint64]uint64 // per replica, the first opening whose acks this leader counted in its term
+	agreements      map[uint64]*agreement
+	openings        openings
+	unsaved         bool
+	saving          int
+	answers         []*pb.Message
+	unrecognized    map[uint64]*pb.Message
+	greetings       greetings
+	forgotten       int
 
 	offers  []Snapshot     // received snapshot offers
 	offered map[uint64]int // per replica, ticks since it was offered a snapshot
 
-	term    uint64
-	role    Role
-	leader  uint64
-	last    uint64 // the highest index assigned to an entry, durable or not
-	taken   uint64 // the term of the last entry that Raft handed over for storage
-	commit  uint64
-	before  uint64 // the commit index at the last term change since the open
-	applied uint64
-	newest  uint64 // the term of the last entry applied since the open
-	follows bool   // see Follows
-	changed uint64 // the index of this leader's last proposed configuration change
-	quiet   int    // ticks until the next warning about corruption in transit
+	term               uint64
+	role               Role
+	leader             uint64
+	last               uint64 // the highest index assigned to an entry, durable or not
+	lastTerm           uint64 // the term of the last entry that Raft handed over for storage
+	commit             uint64
+	commitAtTermChange uint64 // the commit index at the last term change since the open
+	applied            uint64
+	appliedTerm        uint64 // the term of the last entry applied since the open
+	follows            bool   // see Follows
+	pendingConfIndex   uint64 // the index of this leader's last proposed configuration change
+	warnTicks          int    // ticks until the next warning about corruption in transit
 	// The term and vote in the last write that had a hard state.
 	savedTerm, savedVote uint64
 }
@@ -134,12 +134,12 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 	s := newStorage(cfg)
 	applied := cfg.Disk.Loadable()
 	r := &Replica{cfg: cfg, store: s, m: m, confirms: newConfirms(), offered: map[uint64]int{}, counted: map[uint64]uint64{}, agreements: map[uint64]*agreement{},
-		strangers: map[uint64]*pb.Message{}, greetings: greetings{answered: map[uint64]bool{}}, applied: applied, commit: cfg.Disk.commit, last: cfg.Disk.Log.Last(), taken: cfg.Disk.end().term}
+		unrecognized: map[uint64]*pb.Message{}, greetings: greetings{answered: map[uint64]bool{}}, applied: applied, commit: cfg.Disk.commit, last: cfg.Disk.Log.Last(), lastTerm: cfg.Disk.end().term}
 	defer r.guard(&err)
 	hs := cfg.Disk.State.Load()
 	r.term, r.savedTerm, r.savedVote = hs.Term, hs.Term, hs.Vote
 	r.doubt, r.sole = newDoubt(cfg.ID, hs), hs.Conf.sole(cfg.ID)
-	if err := r.begin(); err != nil {
+	if err := r.recordOpening(); err != nil {
 		return nil, err
 	}
 	node, err := raft.NewRawNode(&raft.Config{
@@ -166,7 +166,7 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 	}
 	r.node = node
 	if d := r.Doubt(); d.Older {
-		cfg.Logger.Error(olderCopy, "waits_for", d.Unheard)
+		cfg.Logger.Error(staleCopyMessage, "waits_for", d.Unheard)
 	} else if d.UpTo > 0 && hs.Conf.Several() {
 		cfg.Logger.Warn("end of the log was lost, possibly including acknowledged entries; this replica cannot lead, and votes only after reaching the other voters or catching up", "up_to_index", d.UpTo, "waits_for", d.Unheard)
 	}
@@ -182,39 +182,39 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 // Tick advances the replica's logical clock by one tick.
 func (r *Replica) Tick() {
 	defer r.guard(nil)
-	if r.ended() {
+	if r.stopped() {
 		return
 	}
-	r.offerAgain()
+	r.expireOffers()
 	r.node.Tick()
 	r.leaveJoint()
-	r.askLogs()
+	r.queryLogs()
 	r.greet()
-	r.doubt.asked = max(0, r.doubt.asked-1)
-	r.quiet = max(0, r.quiet-1)
+	r.doubt.transferTicks = max(0, r.doubt.transferTicks-1)
+	r.warnTicks = max(0, r.warnTicks-1)
 }
 
 // Step processes a message from a peer. It drops messages that the doubt rule forbids and messages with corrupt
 // entries.
 func (r *Replica) Step(m *pb.Message) {
 	defer r.guard(nil)
-	if r.ended() || r.exchanges(m) {
+	if r.stopped() || r.handleControl(m) {
 		return
 	}
 	if err := r.verify(m); err != nil {
-		r.damagedOnTheWay(m, err)
+		r.warnCorruptMessage(m, err)
 		return
 	}
-	if !r.compare(m) || !r.recognises(m) {
+	if !r.compare(m) || !r.recognizes(m) {
 		return
 	}
-	heard := r.doubt.mayHear(m, r.end())
-	if heard && r.lacksWhatCounts(m) {
-		r.becomeOlder()
-		r.doubt.older.floor, heard = m.GetTerm(), false
+	accepted := r.doubt.mayAccept(m, r.end())
+	if accepted && r.lacksCountedEntries(m) {
+		r.becomeStale()
+		r.doubt.stale.floor, accepted = m.GetTerm(), false
 	}
-	if !heard {
-		if other := r.doubt.handOver(m); other != nil {
+	if !accepted {
+		if other := r.doubt.requestTransfer(m); other != nil {
 			r.outbox = append(r.outbox, other)
 		}
 		return
@@ -234,13 +234,13 @@ func (r *Replica) Step(m *pb.Message) {
 		}
 		return
 	case pb.MsgReadIndex:
-		if r.newest != r.term {
+		if r.appliedTerm != r.term {
 			// Raft delays a ReadIndex request until the leader has committed an entry of its term, except when it is
 			// the sole voter.
 			return
 		}
 	case pb.MsgAppResp:
-		if !r.counts(m) {
+		if !r.acceptAck(m) {
 			return
 		}
 	}
@@ -249,8 +249,8 @@ func (r *Replica) Step(m *pb.Message) {
 }
 
 // handleControl handles side-channel messages, and reports whether m was one.
-func (r *Replica) exchanges(m *pb.Message) (taken bool) {
-	return m.GetType() == pb.MsgPreVote && (r.exchangesLogs(m) || r.exchangesEntries(m) || r.exchangesOpenings(m) || r.exchangesGreetings(m))
+func (r *Replica) handleControl(m *pb.Message) (taken bool) {
+	return m.GetType() == pb.MsgPreVote && (r.handleLogQuery(m) || r.handleEntryQuery(m) || r.handleOpeningQuery(m) || r.handleGreeting(m))
 }
 
 // verify checks the checksums of a leader's entries, so that this replica acknowledges exactly the proposed data.
@@ -270,12 +270,12 @@ func (r *Replica) verify(m *pb.Message) error {
 }
 
 // corruptionWarnTicks is the minimum interval between warnings about corruption in transit: 30 seconds.
-const quietTicks = 600
+const corruptionWarnTicks = 600
 
 // warnCorruptMessage logs that entries were dropped. Raft treats them as lost and resends them.
-func (r *Replica) damagedOnTheWay(m *pb.Message, err error) {
-	if r.quiet == 0 {
-		r.quiet = quietTicks
+func (r *Replica) warnCorruptMessage(m *pb.Message, err error) {
+	if r.warnTicks == 0 {
+		r.warnTicks = corruptionWarnTicks
 		r.cfg.Logger.Warn("received corrupt entries from a peer; requesting them again. Check the network and both nodes' memory", "from", m.GetFrom(), "error", err)
 	}
 }
@@ -286,7 +286,7 @@ var errNotLeader = errs.New(errs.NoLeader, "this replica is not the leader; noth
 // Propose appends an entry at index Next() in the current term. An error means that nothing was proposed.
 func (r *Replica) Propose(data []byte) (index, term uint64, err error) {
 	defer r.guard(&err)
-	if r.ended() {
+	if r.stopped() {
 		return 0, 0, r.store.failed
 	}
 	if r.role != Leader {
@@ -306,7 +306,7 @@ func (r *Replica) Propose(data []byte) (index, term uint64, err error) {
 }
 
 // end returns the term and index of the last entry, durable or not.
-func (r *Replica) end() logEnd { return logEnd{r.taken, r.last} }
+func (r *Replica) end() logEnd { return logEnd{r.lastTerm, r.last} }
 
 // Next returns the index of the next proposal.
 func (r *Replica) Next() uint64 { return r.last + 1 }
@@ -315,7 +315,7 @@ func (r *Replica) Next() uint64 { return r.last + 1 }
 // false.
 func (r *Replica) Ready() (out Output, more bool) {
 	defer r.guard(&out.Damage)
-	if r.ended() {
+	if r.stopped() {
 		return Output{Damage: r.store.failed}, false
 	}
 	if !r.node.HasReady() && len(r.outbox) == 0 && len(r.offers) == 0 && !r.unsaved {
@@ -329,7 +329,7 @@ func (r *Replica) Ready() (out Output, more bool) {
 	var apply *pb.Message
 	var asked []*pb.Message
 	for _, m := range rd.Messages {
-		r.sign(m)
+		r.prepareOutgoing(m)
 		switch m.GetTo() {
 		case raft.LocalAppendThread:
 			out.Write = r.newWrite(m)
@@ -340,10 +340,10 @@ func (r *Replica) Ready() (out Output, more bool) {
 				r.offered[m.GetTo()] = 0
 			}
 			switch {
-			case r.commit > was && r.notice(m):
+			case r.commit > was && r.isRedundantCommit(m):
 			case m.GetType() == pb.MsgVote:
 				asked = append(asked, m)
-			case r.early(m):
+			case r.mustHold(m):
 				r.held = append(r.held, m)
 			case r.doubt.maySend(m, r.end()):
 				out.Messages = append(out.Messages, m)
@@ -377,19 +377,19 @@ func (r *Replica) Follows(more bool) { r.follows = more }
 //
 // The commit of a membership change, even one from an earlier leader, is always sent immediately, because a removed
 // replica gets no further messages, not even heartbeats.
-func (r *Replica) notice(m *pb.Message) bool {
+func (r *Replica) isRedundantCommit(m *pb.Message) bool {
 	return r.role == Leader && m.GetType() == pb.MsgApp && len(m.Entries) == 0 && m.GetIndex() == r.last &&
-		(r.follows || r.commit < r.last) && r.newest == r.term && !r.changing()
+		(r.follows || r.commit < r.last) && r.appliedTerm == r.term && !r.changing()
 }
 
 func (r *Replica) observe(rd raft.Ready) {
 	if len(rd.Entries) > 0 {
-		r.took(rd.Entries)
+		r.addUnstable(rd.Entries)
 	}
 	termChanged := false
 	if rd.HardState != nil {
 		if termChanged = r.term != rd.HardState.GetTerm(); termChanged {
-			r.before = r.commit
+			r.commitAtTermChange = r.commit
 		}
 		r.term, r.commit = rd.HardState.GetTerm(), max(r.commit, rd.HardState.GetCommit())
 	}
@@ -397,7 +397,7 @@ func (r *Replica) observe(rd raft.Ready) {
 		r.role, r.leader = roleOf(rd.SoftState.RaftState), rd.SoftState.Lead
 	}
 	if termChanged {
-		r.changed = 0 // a proposal from another term may be lost; Raft tracks changes that are in the log
+		r.pendingConfIndex = 0 // a proposal from another term may be lost; Raft tracks changes that are in the log
 		clear(r.counted)
 		clear(r.agreements)
 	}
@@ -420,12 +420,12 @@ func (r *Replica) apply(m *pb.Message) {
 	for _, e := range m.Entries {
 		entry := entryOf(e)
 		if entry.Type != seglog.TypeRecords {
-			if r.applyConf(e); r.ended() {
+			if r.applyConf(e); r.stopped() {
 				return
 			}
 		}
-		r.applied, r.newest = entry.Index, entry.Term
-		r.catchesUp(e)
+		r.applied, r.appliedTerm = entry.Index, entry.Term
+		r.maybeCatchUp(e)
 		r.m.Apply(entry)
 	}
 	for _, resp := range m.Responses {
@@ -437,11 +437,11 @@ func (r *Replica) apply(m *pb.Message) {
 // Wrote notifies the replica that w is durable and returns the messages that can now be sent.
 func (r *Replica) Wrote(w *Write) (out []*pb.Message) {
 	defer r.guard(nil)
-	if r.ended() {
+	if r.stopped() {
 		return nil
 	}
 	r.store.append(w.entries)
-	r.stored(w.entries)
+	r.dropStable(w.entries)
 	if w.openings != nil {
 		r.saving--
 	}
@@ -452,7 +452,7 @@ func (r *Replica) Wrote(w *Write) (out []*pb.Message) {
 			out = append(out, m)
 		}
 	}
-	return append(append(out, r.due()...), r.tellLogs()...)
+	return append(append(out, r.releaseHeld()...), r.answerLogQueries()...)
 }
 
 // Status is a replica's Raft state.

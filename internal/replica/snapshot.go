@@ -26,7 +26,7 @@ const segmentsBehind = 4
 
 // offerRetryTimeouts is the number of election timeouts after which an unanswered snapshot is offered again. Both the
 // offer and its completion report can be lost.
-const offerEvery = 5
+const offerRetryTimeouts = 5
 
 // first returns the first index that is available to peers. Earlier entries are sealed, and therefore committed and
 // applied, and remain available to readers. Compacted entries are never sent, because their content differs from the
@@ -98,7 +98,7 @@ func (r *Replica) offer(m *pb.Message) {
 // entries after it. Otherwise it needs another offer.
 func (r *Replica) ReportSnapshot(id uint64, installed bool) {
 	defer r.guard(nil)
-	if r.ended() {
+	if r.stopped() {
 		return
 	}
 	delete(r.offered, id)
@@ -111,9 +111,9 @@ func (r *Replica) ReportSnapshot(id uint64, installed bool) {
 
 // expireOffers stops waiting for replicas that have not answered an offer in time. Their next heartbeat response
 // triggers a new offer or entries.
-func (r *Replica) offerAgain() {
+func (r *Replica) expireOffers() {
 	for id := range r.offered {
-		if r.offered[id]++; r.offered[id] >= offerEvery*r.cfg.ElectionTicks {
+		if r.offered[id]++; r.offered[id] >= offerRetryTimeouts*r.cfg.ElectionTicks {
 			r.ReportSnapshot(id, false)
 		}
 	}

@@ -88,7 +88,7 @@ func TestOfferThatIsNotNeeded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	offer := func(term, index uint64) (offers []Snapshot, said *pb.Message) {
+	offer := func(term, index uint64) (offers []Snapshot, peerStamp *pb.Message) {
 		r.Step(&pb.Message{
 			Type: pb.MsgSnap.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(4)),
 			Snapshot: &pb.Snapshot{Data: []byte("data"), Metadata: &pb.SnapshotMetadata{Index: new(index), Term: new(term), ConfState: &pb.ConfState{}}},
@@ -96,7 +96,7 @@ func TestOfferThatIsNotNeeded(t *testing.T) {
 		for {
 			out, more := r.Ready()
 			if !more {
-				return offers, said
+				return offers, peerStamp
 			}
 			offers = append(offers, out.Offers...)
 			if out.Write != nil {
@@ -105,22 +105,22 @@ func TestOfferThatIsNotNeeded(t *testing.T) {
 				}
 				for _, m := range append(out.Messages, r.Wrote(out.Write)...) {
 					if m.GetType() == pb.MsgAppResp {
-						said = m
+						peerStamp = m
 					}
 				}
 			}
 		}
 	}
-	if got, said := offer(1, 4); len(got) != 0 || said.GetIndex() != 4 || said.GetReject() || m.applied != 4 {
-		t.Fatalf("%d offers, %v, applied %d", len(got), said, m.applied)
+	if got, peerStamp := offer(1, 4); len(got) != 0 || peerStamp.GetIndex() != 4 || peerStamp.GetReject() || m.applied != 4 {
+		t.Fatalf("%d offers, %v, applied %d", len(got), peerStamp, m.applied)
 	}
-	if got, said := offer(1, 3); len(got) != 0 || said.GetIndex() != 4 {
-		t.Fatalf("what is committed already: %d offers, %v", len(got), said)
+	if got, peerStamp := offer(1, 3); len(got) != 0 || peerStamp.GetIndex() != 4 {
+		t.Fatalf("what is committed already: %d offers, %v", len(got), peerStamp)
 	}
 	for _, end := range [][2]uint64{{2, 5}, {3, 9}} { // another entry, and one beyond the end
-		got, said := offer(end[0], end[1])
-		if len(got) != 1 || got[0].Index != end[1] || got[0].From != 2 || string(got[0].Data) != "data" || !said.GetReject() {
-			t.Fatalf("%d offers, %v", len(got), said)
+		got, peerStamp := offer(end[0], end[1])
+		if len(got) != 1 || got[0].Index != end[1] || got[0].From != 2 || string(got[0].Data) != "data" || !peerStamp.GetReject() {
+			t.Fatalf("%d offers, %v", len(got), peerStamp)
 		}
 	}
 	if s := r.Status(); s.Last != 5 || s.Commit != 4 {

@@ -77,7 +77,7 @@ func (h *HardState) lost() logEnd { return logEnd{h.DoubtTerm &^ silenced, h.Dou
 
 // addDoubt records that the log, which now ends at end, may have lost entries up to upTo. None of them has a later term
 // than the hard state, which is saved before the entries of its term.
-func (h *HardState) doubts(upTo uint64, end logEnd) {
+func (h *HardState) addDoubt(upTo uint64, end logEnd) {
 	silent := h.DoubtTerm & silenced // a silenced replica stays silenced until it has caught up
 	if h.lost().within(end) {
 		silent = 0
@@ -119,13 +119,13 @@ func (h *HardState) change(c Conf, index, sealed uint64) {
 // therefore rewritten, with the same bytes and in the same order, before it is used. After a failure, the contents of
 // the disk are unknown until the next open.
 type StateFile struct {
-	mu   sync.Mutex
-	file vfs.File
-	name string
-	seq  uint64
-	now  HardState
-	shut bool
-	dead error // set after a failed write or fsync
+	mu      sync.Mutex
+	file    vfs.File
+	name    string
+	seq     uint64
+	current HardState
+	closed  bool
+	failed  error // set after a failed write or fsync
 }
 
 func openState(fsys vfs.FS, name string, fresh bool, voters []uint64) (*StateFile, error) {
@@ -142,7 +142,7 @@ func openState(fsys vfs.FS, name string, fresh bool, voters []uint64) (*StateFil
 	s := &StateFile{file: f, name: name}
 	_, err = s.read()
 	if err == nil {
-		err = s.write(encodeSlot(s.seq, s.now))
+		err = s.write(encodeSlot(s.seq, s.current))
 	}
 	if err == nil {
 		return s, nil
@@ -168,7 +168,7 @@ func ReadConf(fsys vfs.FS, dir string) (Conf, error) {
 	defer f.Close()
 	s := StateFile{file: f, name: name}
 	_, err = s.read()
-	return s.now.Conf, err
+	return s.current.Conf, err
 }
 
 func createState(fsys vfs.FS, name string, voters []uint64) (*StateFile, error) {
@@ -192,16 +192,16 @@ func createState(fsys vfs.FS, name string, voters []uint64) (*StateFile, error) 
 func (s *StateFile) Load() HardState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.now
+	return s.current
 }
 
 func (s *StateFile) close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.shut {
+	if s.closed {
 		return nil
 	}
-	s.shut = true
+	s.closed = true
 	return s.file.Close()
 }
 
@@ -210,24 +210,24 @@ func (s *StateFile) close() error {
 func (s *StateFile) Update(change func(*HardState)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.now
+	h := s.current
 	change(&h)
 	if err := s.write(encodeSlot(s.seq+1, h)); err != nil {
 		return err
 	}
 	s.seq++
-	s.now = h
+	s.current = h
 	return nil
 }
 
 // write makes both copies durable, one after the other.
 func (s *StateFile) write(slot []byte) error {
-	for at := int64(0); at < 2*slotBytes && s.dead == nil; at += slotBytes {
-		if _, s.dead = s.file.WriteAt(slot, at); s.dead == nil {
-			s.dead = s.file.SyncData()
+	for at := int64(0); at < 2*slotBytes && s.failed == nil; at += slotBytes {
+		if _, s.failed = s.file.WriteAt(slot, at); s.failed == nil {
+			s.failed = s.file.SyncData()
 		}
 	}
-	return s.dead
+	return s.failed
 }
 
 // read loads the newest intact copy and returns the offsets of the corrupt ones.
@@ -242,7 +242,7 @@ func (s *StateFile) read() (damaged []int64, err error) {
 		if err != nil {
 			damaged = append(damaged, at)
 		} else if seq >= s.seq {
-			s.seq, s.now = seq, h
+			s.seq, s.current = seq, h
 		}
 	}
 	if len(damaged) == 2 {

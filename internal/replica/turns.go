@@ -54,7 +54,7 @@ func (t *Turns) Until(period time.Duration) time.Duration {
 }
 
 // acquire waits for a turn and reports whether it got a slot. The result must be passed to release.
-func (t *Turns) take() (taken bool) {
+func (t *Turns) acquire() (taken bool) {
 	if t == nil {
 		return false
 	}
@@ -77,7 +77,7 @@ func (t *Turns) take() (taken bool) {
 }
 
 // release ends a turn.
-func (t *Turns) give(taken bool) {
+func (t *Turns) release(taken bool) {
 	if t == nil {
 		return
 	}

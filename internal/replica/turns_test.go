@@ -33,12 +33,12 @@ func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := NewTurns()
 		n := cap(turns.slots)
-		turns.give(turns.take())
+		turns.release(turns.acquire())
 		if turns.Shared() {
 			t.Error("one group alone shares the disk")
 		}
 		for range n {
-			if !turns.take() {
+			if !turns.acquire() {
 				t.Fatal("a free turn is not given")
 			}
 		}
@@ -46,17 +46,17 @@ func TestTurns(t *testing.T) {
 			t.Error("several store at once, and nobody knows")
 		}
 		began := time.Now()
-		late := turns.take()
+		late := turns.acquire()
 		if took := time.Since(began); late || took != turnWait {
 			t.Errorf("turn %v after %v, want none after %v", late, took, turnWait)
 		}
-		turns.give(late)
-		time.AfterFunc(turnWait/2, func() { turns.give(true) })
-		if !turns.take() {
+		turns.release(late)
+		time.AfterFunc(turnWait/2, func() { turns.release(true) })
+		if !turns.acquire() {
 			t.Error("a turn that was given back is not taken")
 		}
 		for range n {
-			turns.give(true)
+			turns.release(true)
 		}
 		<-time.After(sharedFor)
 		if turns.Shared() {

@@ -21,18 +21,18 @@ import (
 // A replica that is asked about one of its openings confirms that it knows it and names its current opening. Both are
 // side-channel messages, as in agreement.go. The request carries the opening, the requester's commit index and that
 // entry's fingerprint.
-var asksOpening, answersOpening = []byte("opn?"), []byte("opn!")
+var openingRequestPrefix, openingResponsePrefix = []byte("opn?"), []byte("opn!")
 
 // After it is opened, a replica announces its opening to the other voters until they confirm that they have stored it,
 // because a follower sends nothing else to other followers. A replica that is greeted by a peer that has not yet
 // confirmed greets that peer again.
-var greets, greetsBack = []byte("hey?"), []byte("hey!")
+var greetingPrefix, greetingResponsePrefix = []byte("hey?"), []byte("hey!")
 
 // greetIntervalTicks is the interval between greetings and maxGreetings their maximum number. Versions without
 // greetings never respond.
 const (
-	greetEvery    = 5
-	mostGreetings = 20
+	greetIntervalTicks = 5
+	maxGreetings       = 20
 )
 
 // greetings tracks the greetings of the current opening.
@@ -43,10 +43,10 @@ type greetings struct {
 
 // maxForgotten limits the unknown openings that a replica adopts while it is open. Exceeding it means that another
 // process is running from a copy of the directory and alternating with this one.
-const mostForgotten = 16
+const maxForgotten = 16
 
 // staleCopy is the state of a replica that is running from a stale copy of its directory.
-type older struct {
+type staleCopy struct {
 	on bool
 	// recent lists the openings since the copy was detected.
 	recent []uint64
@@ -60,7 +60,7 @@ type older struct {
 
 // mayVoteIn reports whether the replica cannot have a forgotten vote in term. All other voters must have reported their
 // logs.
-func (o *older) mayVoteIn(term uint64) bool { return !o.on || term > o.others }
+func (o *staleCopy) mayVoteIn(term uint64) bool { return !o.on || term > o.others }
 
 // opened returns the ID of the current opening, or 0 if it could not be saved.
 func (r *Replica) opened() uint64 {
@@ -80,7 +80,7 @@ func (r *Replica) Openings() (own uint64, peers map[uint64]uint64) {
 
 // recordOpening records a new opening. If the disk is full, the replica behaves like a version without openings: it
 // records none until it is reopened, so that the earlier ones remain on disk.
-func (r *Replica) begin() error {
+func (r *Replica) recordOpening() error {
 	d := r.cfg.Disk
 	o, err := loadOpenings(d.fs, d.dir)
 	if err != nil {
@@ -97,7 +97,7 @@ func (r *Replica) begin() error {
 		return fmt.Errorf("replica: save openings: %w", err)
 	}
 	if r.openings = o; o.since > 0 {
-		r.doubt.older = older{on: true, recent: o.recent(), term: r.term}
+		r.doubt.stale = staleCopy{on: true, recent: o.recent(), term: r.term}
 	}
 	return nil
 }
@@ -118,13 +118,13 @@ func (r *Replica) withOpenings(w *Write) *Write {
 
 // recognizes reports whether m comes from the sender's last known opening. A message from a new opening is held until
 // the sender confirms that it knows the previous one.
-func (r *Replica) recognises(m *pb.Message) bool {
+func (r *Replica) recognizes(m *pb.Message) bool {
 	s, stamped := stampOf(m)
 	if !stamped || s.opening == 0 {
 		return true
 	}
 	if !r.knows(m.GetFrom(), s.opening) {
-		r.strangers[m.GetFrom()] = m
+		r.unrecognized[m.GetFrom()] = m
 		return false
 	}
 	return true
@@ -138,41 +138,41 @@ func (r *Replica) knows(from, opening uint64) bool {
 	case known == opening:
 		return true
 	case !met:
-		r.meet(from, opening)
+		r.recordPeer(from, opening)
 		return true
 	}
-	b := binary.LittleEndian.AppendUint64(bytes.Clone(asksOpening), known)
+	b := binary.LittleEndian.AppendUint64(bytes.Clone(openingRequestPrefix), known)
 	b = binary.LittleEndian.AppendUint64(b, r.commit)
-	r.note(from, binary.LittleEndian.AppendUint32(b, r.mark(r.commit)))
+	r.sendControl(from, binary.LittleEndian.AppendUint32(b, r.fingerprint(r.commit)))
 	return false
 }
 
 // greet announces the current opening to the voters that have not confirmed it.
 func (r *Replica) greet() {
-	if r.greetings.ticks--; r.greetings.ticks > 0 || r.greetings.sent == mostGreetings || r.opened() == 0 {
+	if r.greetings.ticks--; r.greetings.ticks > 0 || r.greetings.sent == maxGreetings || r.opened() == 0 {
 		return
 	}
-	r.greetings.ticks = greetEvery
+	r.greetings.ticks = greetIntervalTicks
 	r.greetings.sent++
 	for _, id := range r.doubt.voters {
 		if id != r.cfg.ID && !r.greetings.answered[id] {
-			r.note(id, binary.LittleEndian.AppendUint64(bytes.Clone(greets), r.opened()))
+			r.sendControl(id, binary.LittleEndian.AppendUint64(bytes.Clone(greetingPrefix), r.opened()))
 		}
 	}
 }
 
 // handleGreeting handles greetings and their responses, and reports whether m was one.
-func (r *Replica) exchangesGreetings(m *pb.Message) (taken bool) {
+func (r *Replica) handleGreeting(m *pb.Message) (taken bool) {
 	from := m.GetFrom()
-	if b, ok := bytes.CutPrefix(m.GetContext(), greets); ok && len(b) >= 8 {
+	if b, ok := bytes.CutPrefix(m.GetContext(), greetingPrefix); ok && len(b) >= 8 {
 		if r.knows(from, binary.LittleEndian.Uint64(b)) && r.saving == 0 && !r.unsaved && r.opened() != 0 {
-			r.note(from, append(bytes.Clone(greetsBack), b[:8]...))
+			r.sendControl(from, append(bytes.Clone(greetingResponsePrefix), b[:8]...))
 		}
 		// the peer is up and may have missed the last greeting
-		r.greetings.sent = min(r.greetings.sent, mostGreetings-1)
+		r.greetings.sent = min(r.greetings.sent, maxGreetings-1)
 		return true
 	}
-	b, ok := bytes.CutPrefix(m.GetContext(), greetsBack)
+	b, ok := bytes.CutPrefix(m.GetContext(), greetingResponsePrefix)
 	if ok && len(b) >= 8 && binary.LittleEndian.Uint64(b) == r.opened() {
 		r.greetings.answered[from] = true
 	}
@@ -181,23 +181,23 @@ func (r *Replica) exchangesGreetings(m *pb.Message) (taken bool) {
 
 // recordPeer records a peer's opening. A snapshot offered to the peer's previous opening is treated as installed, since
 // installing one reopens the replica. Raft then finds the peer's position by probing the entry after the snapshot.
-func (r *Replica) meet(id, number uint64) {
+func (r *Replica) recordPeer(id, number uint64) {
 	if _, waits := r.offered[id]; waits {
 		r.ReportSnapshot(id, true)
 	}
 	r.openings = r.openings.clone()
-	r.openings.meet(id, number)
+	r.openings.recordPeer(id, number)
 	r.unsaved = r.opened() != 0
 	delete(r.agreements, id)
 }
 
 // handleOpeningQuery handles requests and responses about openings, and reports whether m was one.
-func (r *Replica) exchangesOpenings(m *pb.Message) (taken bool) {
-	if b, ok := bytes.CutPrefix(m.GetContext(), asksOpening); ok && len(b) >= 20 {
-		r.remember(m.GetFrom(), binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), binary.LittleEndian.Uint32(b[16:]))
+func (r *Replica) handleOpeningQuery(m *pb.Message) (taken bool) {
+	if b, ok := bytes.CutPrefix(m.GetContext(), openingRequestPrefix); ok && len(b) >= 20 {
+		r.checkOwnOpening(m.GetFrom(), binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), binary.LittleEndian.Uint32(b[16:]))
 		return true
 	}
-	b, ok := bytes.CutPrefix(m.GetContext(), answersOpening)
+	b, ok := bytes.CutPrefix(m.GetContext(), openingResponsePrefix)
 	if !ok || len(b) < 16 {
 		return ok
 	}
@@ -206,10 +206,10 @@ func (r *Replica) exchangesOpenings(m *pb.Message) (taken bool) {
 		return true
 	}
 	if r.openings.peers[from] != now {
-		r.meet(from, now)
+		r.recordPeer(from, now)
 	}
-	held := r.strangers[from]
-	delete(r.strangers, from)
+	held := r.unrecognized[from]
+	delete(r.unrecognized, from)
 	if s, _ := stampOf(held); s.opening == now {
 		r.Step(held)
 	}
@@ -218,12 +218,12 @@ func (r *Replica) exchangesOpenings(m *pb.Message) (taken bool) {
 
 // checkOwnOpening looks up an opening of this replica that a peer remembers. If the directory does not record it, the
 // directory is a stale copy, unless the peer's log has diverged from the group's.
-func (r *Replica) remember(from, number, committed uint64, mark uint32) {
+func (r *Replica) checkOwnOpening(from, number, committed uint64, fingerprint uint32) {
 	switch {
 	case r.opened() == 0 || r.saving > 0 || r.unsaved: // the openings must be durable first; the peer will retry
 	case slices.Contains(r.openings.past, number):
-		r.note(from, r.answerAbout(number))
-	case committed <= r.last && unlike(mark, r.mark(committed)):
+		r.sendControl(from, r.answerAbout(number))
+	case committed <= r.last && fingerprintsDiffer(fingerprint, r.fingerprint(committed)):
 	case committed <= r.last || r.commit == 0:
 		r.forgot(from, number)
 	default: // the peer is ahead; check that the logs match
@@ -233,12 +233,12 @@ func (r *Replica) remember(from, number, committed uint64, mark uint32) {
 }
 
 func (r *Replica) answerAbout(number uint64) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(bytes.Clone(answersOpening), number), r.opened())
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(bytes.Clone(openingResponsePrefix), number), r.opened())
 }
 
 // forgot adopts an opening that the directory does not record. The peer gets its response once that is durable.
 func (r *Replica) forgot(from, number uint64) {
-	if r.forgotten++; r.forgotten > mostForgotten {
+	if r.forgotten++; r.forgotten > maxForgotten {
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy, or another process is running with a copy of it: "+
 			"%s has seen a startup that it does not record. Make sure that only one process uses it; if the error "+
 			"persists, remove the node (gesta cluster remove) and restart it with an empty data directory", r.name(from))
@@ -246,21 +246,21 @@ func (r *Replica) forgot(from, number uint64) {
 	}
 	r.openings = r.openings.clone()
 	r.openings.forgot(number)
-	r.answers = append(r.answers, r.noteTo(from, r.answerAbout(number)))
-	r.becomeOlder()
+	r.answers = append(r.answers, r.controlMessage(from, r.answerAbout(number)))
+	r.becomeStale()
 }
 
 // lacksCountedEntries reports whether an otherwise acceptable leader counts entries as stored here that the log does
 // not have. A truncated batch cannot explain that.
-func (r *Replica) lacksWhatCounts(m *pb.Message) bool {
+func (r *Replica) lacksCountedEntries(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat && m.GetCommit() > r.last && m.GetTerm() >= r.term
 }
 
-const olderCopy = "replica directory is a stale copy that lacks previously stored entries; until it catches up with a leader, " +
+const staleCopyMessage = "replica directory is a stale copy that lacks previously stored entries; until it catches up with a leader, " +
 	"the replica votes only when all other voters are reachable"
 
 // becomeStale starts an unbounded doubt.
-func (r *Replica) becomeOlder() {
+func (r *Replica) becomeStale() {
 	if r.sole { // it would continue alone
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy from when this was the group's only replica; "+
 			"remove the node (gesta cluster remove) and restart it with an empty data directory")
@@ -274,29 +274,29 @@ func (r *Replica) becomeOlder() {
 		r.openings = r.openings.clone()
 		r.openings.since = 1
 	}
-	if !r.doubt.older.on {
-		r.cfg.Logger.Error(olderCopy)
+	if !r.doubt.stale.on {
+		r.cfg.Logger.Error(staleCopyMessage)
 	}
-	o := &r.doubt.older
+	o := &r.doubt.stale
 	o.on, o.recent, o.leader, o.term = true, r.openings.recent(), 0, r.term
 	r.unsaved = true
 }
 
 // maybeCatchUp ends the unbounded doubt at the first entry of the term of a leader that counts no forgotten
 // acknowledgement.
-func (r *Replica) catchesUp(e *pb.Entry) {
-	o := &r.doubt.older
+func (r *Replica) maybeCatchUp(e *pb.Entry) {
+	o := &r.doubt.stale
 	if !o.on || e.GetTerm() != r.term || r.role != Leader && (o.leader == 0 || o.term != e.GetTerm()) {
 		return
 	}
 	r.cfg.Logger.Info("replica caught up and rejoined the quorum")
-	r.doubt.older = older{}
+	r.doubt.stale = staleCopy{}
 	r.openings = r.openings.clone()
 	r.openings.since, r.openings.voted, r.unsaved = 0, r.term, true
 }
 
 // mayCountLost reports whether m comes from a leader that may count forgotten acknowledgements.
-func (o *older) remembers(m *pb.Message) bool {
+func (o *staleCopy) mayCountLost(m *pb.Message) bool {
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgSnap:
 	case pb.MsgHeartbeat, pb.MsgTimeoutNow:

@@ -18,8 +18,8 @@ import (
 type stamp struct {
 	opening uint64
 	// last is the sender's last index. fingerprint identifies the entry at the message's index, and is 0 if unknown.
-	last uint64
-	mark uint32
+	last        uint64
+	fingerprint uint32
 	// counts is set by a leader to the first opening of the recipient whose acknowledgements it has counted in its
 	// term, or 0 if there is none yet.
 	counts uint64
@@ -33,7 +33,7 @@ func (s stamp) bytes() []byte {
 	b := append(make([]byte, 0, stampBytes), stampPrefix...)
 	b = binary.LittleEndian.AppendUint64(b, s.opening)
 	b = binary.LittleEndian.AppendUint64(b, s.last)
-	b = binary.LittleEndian.AppendUint32(b, s.mark)
+	b = binary.LittleEndian.AppendUint32(b, s.fingerprint)
 	return binary.LittleEndian.AppendUint64(b, s.counts)
 }
 
@@ -44,7 +44,7 @@ func stampOf(m *pb.Message) (s stamp, ok bool) {
 		return s, false
 	}
 	u64 := binary.LittleEndian.Uint64
-	return stamp{opening: u64(b), last: u64(b[8:]), mark: binary.LittleEndian.Uint32(b[16:]), counts: u64(b[20:])}, true
+	return stamp{opening: u64(b), last: u64(b[8:]), fingerprint: binary.LittleEndian.Uint32(b[16:]), counts: u64(b[20:])}, true
 }
 
 // stamp adds this replica's stamp to a Raft message. Heartbeats and the vote requests of a leadership transfer use the
@@ -56,11 +56,11 @@ func (r *Replica) stamp(m *pb.Message) {
 	s := stamp{opening: r.opened(), last: r.last}
 	switch m.GetType() {
 	case pb.MsgApp:
-		s.mark, s.counts = r.mark(m.GetIndex()), r.counted[m.GetTo()]
+		s.fingerprint, s.counts = r.fingerprint(m.GetIndex()), r.counted[m.GetTo()]
 	case pb.MsgSnap:
-		s.mark, s.counts = r.mark(m.GetSnapshot().GetMetadata().GetIndex()), r.counted[m.GetTo()]
+		s.fingerprint, s.counts = r.fingerprint(m.GetSnapshot().GetMetadata().GetIndex()), r.counted[m.GetTo()]
 	case pb.MsgPreVote, pb.MsgVote, pb.MsgReadIndexResp:
-		s.mark = r.mark(m.GetIndex())
+		s.fingerprint = r.fingerprint(m.GetIndex())
 	case pb.MsgAppResp, pb.MsgPreVoteResp, pb.MsgVoteResp:
 	default:
 		return
@@ -69,15 +69,15 @@ func (r *Replica) stamp(m *pb.Message) {
 }
 
 // prepareOutgoing clamps and stamps a Raft message, including the responses that wait for a write to become durable.
-func (r *Replica) sign(m *pb.Message) {
+func (r *Replica) prepareOutgoing(m *pb.Message) {
 	if m.GetTo() == raft.LocalAppendThread {
 		for _, response := range m.Responses {
-			r.sign(response)
+			r.prepareOutgoing(response)
 		}
 		return
 	}
 	if m.GetTo() != r.cfg.ID && m.GetTo() != raft.LocalApplyThread {
-		r.honest(m)
+		r.clampAck(m)
 		r.stamp(m)
 	}
 }
@@ -107,18 +107,18 @@ func (r *Replica) termAt(i uint64) (uint64, bool) {
 }
 
 // addUnstable records entries that Raft has handed over for storage. They replace any entries at the same indexes.
-func (r *Replica) took(es []*pb.Entry) {
+func (r *Replica) addUnstable(es []*pb.Entry) {
 	first := es[0].GetIndex()
 	if n := len(r.recent); n > 0 && first <= r.recent[n-1].GetIndex() {
 		r.recent = r.recent[:max(first, r.recent[0].GetIndex())-r.recent[0].GetIndex()]
 	}
 	r.recent = append(r.recent, es...)
-	r.last, r.taken = es[len(es)-1].GetIndex(), es[len(es)-1].GetTerm()
+	r.last, r.lastTerm = es[len(es)-1].GetIndex(), es[len(es)-1].GetTerm()
 }
 
 // dropStable removes entries that are now durable from r.recent. Entries that were replaced in the meantime are already
 // gone from it.
-func (r *Replica) stored(es []*pb.Entry) {
+func (r *Replica) dropStable(es []*pb.Entry) {
 	for _, e := range es {
 		if len(r.recent) > 0 && r.recent[0].GetIndex() == e.GetIndex() && r.recent[0].GetTerm() == e.GetTerm() {
 			r.recent[0], r.recent = nil, r.recent[1:] // the backing array would keep the entry alive
@@ -127,31 +127,31 @@ func (r *Replica) stored(es []*pb.Entry) {
 }
 
 // fingerprintDepth limits how many preceding entries the fingerprint of an empty entry covers.
-const markDepth = 64
+const fingerprintDepth = 64
 
 // fingerprintCache holds the most recent fingerprint, which a leader needs once per follower.
-type marked struct {
-	entry *pb.Entry
-	mark  uint32
+type fingerprintCache struct {
+	entry       *pb.Entry
+	fingerprint uint32
 }
 
 // fingerprint returns a checksum that distinguishes entry i from another leader's entry at the same index, or 0 if it
 // is unknown. Records are distinct because they contain times and IDs. An entry without records, such as a leader's
 // first, is summed together with its predecessors.
-func (r *Replica) mark(i uint64) uint32 {
+func (r *Replica) fingerprint(i uint64) uint32 {
 	e := r.entry(i)
 	if e == nil {
 		return 0
 	}
-	if r.marked.entry != e {
-		r.marked = marked{e, r.sum(e)}
+	if r.lastFingerprint.entry != e {
+		r.lastFingerprint = fingerprintCache{e, r.sum(e)}
 	}
-	return r.marked.mark
+	return r.lastFingerprint.fingerprint
 }
 
 func (r *Replica) sum(e *pb.Entry) uint32 {
 	sum := addEntry(0, e)
-	for n := 1; !hasRecords(e) && n < markDepth && e.GetIndex() > 1; n++ {
+	for n := 1; !hasRecords(e) && n < fingerprintDepth && e.GetIndex() > 1; n++ {
 		if e = r.entry(e.GetIndex() - 1); e == nil {
 			return 0
 		}

@@ -8,7 +8,7 @@ import (
 // TestPaceCountsWhatIsTypicalAndWhatHangs: one hiccup is forgotten, a disk that stays slow is noticed, and one that hangs before it
 // has ended anything.
 func TestPaceCountsWhatIsTypicalAndWhatHangs(t *testing.T) {
-	var p pace
+	var p writeLatency
 	now := time.Now()
 	write := func(took time.Duration, times int) {
 		for range times {
@@ -31,7 +31,7 @@ func TestPaceCountsWhatIsTypicalAndWhatHangs(t *testing.T) {
 	}
 	write(time.Millisecond, 20)
 	p.begin(now)
-	if got := p.now(now.Add(stall)); got > 10*time.Millisecond {
+	if got := p.now(now.Add(stallThreshold)); got > 10*time.Millisecond {
 		t.Errorf("a write under way: %v", got)
 	}
 	if got := p.now(now.Add(5 * time.Second)); got != 5*time.Second {

@@ -15,7 +15,7 @@ import (
 // Side-channel requests and responses are pre-vote messages that never reach Raft. Their context is one of these
 // prefixes followed by an index or number. They are sent only to peers whose messages carry a stamp. A response about
 // an entry ends with the entry's fingerprint and its status in the responder's log.
-var asksEntry, answersEntry = []byte("ent?"), []byte("ent!")
+var entryRequestPrefix, entryResponsePrefix = []byte("ent?"), []byte("ent!")
 
 // The status of an entry in a peer's log.
 const (
@@ -51,7 +51,7 @@ func (r *Replica) agreement(id uint64) *agreement {
 func (r *Replica) agrees(m *pb.Message) bool {
 	a := r.agreement(m.GetFrom())
 	_, stamped := stampOf(m)
-	if a.upTo >= r.commit || r.openings.peers[m.GetFrom()] == 0 || a.tries >= mostTries && !stamped {
+	if a.upTo >= r.commit || r.openings.peers[m.GetFrom()] == 0 || a.tries >= maxUnstampedTries && !stamped {
 		return true
 	}
 	a.held = m
@@ -61,7 +61,7 @@ func (r *Replica) agrees(m *pb.Message) bool {
 
 // maxUnstampedTries limits the queries to a peer whose message has no stamp, because it may have been downgraded. A
 // peer that sends stamps understands the query, so it is retried without limit.
-const mostTries = 10
+const maxUnstampedTries = 10
 
 // mayLead reports whether to accept a message from a leader whose log has not yet been compared with this one in the
 // leader's term. After the comparison, the replica follows that leader.
@@ -79,15 +79,15 @@ func (r *Replica) askEntry(id, index uint64) {
 	a := r.agreement(id)
 	a.asked = index
 	a.tries++
-	r.note(id, binary.LittleEndian.AppendUint64(bytes.Clone(asksEntry), index))
+	r.sendControl(id, binary.LittleEndian.AppendUint64(bytes.Clone(entryRequestPrefix), index))
 }
 
 // sendControl queues a side-channel message, which the receiver does not pass to Raft.
-func (r *Replica) note(to uint64, context []byte) {
-	r.outbox = append(r.outbox, r.noteTo(to, context))
+func (r *Replica) sendControl(to uint64, context []byte) {
+	r.outbox = append(r.outbox, r.controlMessage(to, context))
 }
 
-func (r *Replica) noteTo(to uint64, context []byte) *pb.Message {
+func (r *Replica) controlMessage(to uint64, context []byte) *pb.Message {
 	return &pb.Message{Type: pb.MsgPreVote.Enum(), To: new(to), From: new(r.cfg.ID), Term: new(r.term + 1), Context: context}
 }
 
@@ -100,19 +100,19 @@ func (r *Replica) mayElect(m *pb.Message) bool {
 	if term, ok := r.termAt(r.last); !stamped || !ok || (logEnd{m.GetLogTerm(), m.GetIndex()}).less(logEnd{term, r.last}) {
 		// Raft itself rejects an older log, and a candidate without a stamp was chosen by a leadership transfer.
 		return true
-	} else if m.GetIndex() == r.last && m.GetLogTerm() == term && !unlike(s.mark, r.mark(r.last)) {
+	} else if m.GetIndex() == r.last && m.GetLogTerm() == term && !fingerprintsDiffer(s.fingerprint, r.fingerprint(r.last)) {
 		return true
 	}
 	return r.agrees(m)
 }
 
 // handleEntryQuery handles requests and responses about entries, and reports whether m was one.
-func (r *Replica) exchangesEntries(m *pb.Message) (taken bool) {
-	if b, ok := bytes.CutPrefix(m.GetContext(), asksEntry); ok && len(b) >= 8 {
+func (r *Replica) handleEntryQuery(m *pb.Message) (taken bool) {
+	if b, ok := bytes.CutPrefix(m.GetContext(), entryRequestPrefix); ok && len(b) >= 8 {
 		r.reportEntry(m.GetFrom(), binary.LittleEndian.Uint64(b))
 		return true
 	}
-	b, ok := bytes.CutPrefix(m.GetContext(), answersEntry)
+	b, ok := bytes.CutPrefix(m.GetContext(), entryResponsePrefix)
 	if ok && len(b) >= 21 {
 		index, committed := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])
 		r.entryReported(m.GetFrom(), entryReport{index, committed, binary.LittleEndian.Uint32(b[16:]), b[20]})
@@ -123,21 +123,21 @@ func (r *Replica) exchangesEntries(m *pb.Message) (taken bool) {
 // entryReport is a peer's response about one entry, together with the peer's commit index.
 type entryReport struct {
 	index, committed uint64
-	mark             uint32
-	how              byte
+	fingerprint      uint32
+	status           byte
 }
 
 func (r *Replica) reportEntry(to, index uint64) {
-	t := entryReport{index, r.commit, r.mark(index), present}
+	t := entryReport{index, r.commit, r.fingerprint(index), present}
 	switch {
 	case index > r.last:
-		t.how = absent
-	case t.mark == 0:
-		t.how = unreadable
+		t.status = absent
+	case t.fingerprint == 0:
+		t.status = unreadable
 	}
-	b := binary.LittleEndian.AppendUint64(bytes.Clone(answersEntry), t.index)
+	b := binary.LittleEndian.AppendUint64(bytes.Clone(entryResponsePrefix), t.index)
 	b = binary.LittleEndian.AppendUint64(b, t.committed)
-	r.note(to, append(binary.LittleEndian.AppendUint32(b, t.mark), t.how))
+	r.sendControl(to, append(binary.LittleEndian.AppendUint32(b, t.fingerprint), t.status))
 }
 
 // entryReported handles a response and then processes the message that was held for it.
@@ -147,15 +147,15 @@ func (r *Replica) entryReported(from uint64, t entryReport) {
 		return
 	}
 	// check that the peer's shorter log is a prefix of this one
-	if t.how == absent && t.committed > 0 && t.committed < t.index {
+	if t.status == absent && t.committed > 0 && t.committed < t.index {
 		r.askEntry(from, t.committed)
 		return
 	}
-	held, forgotten, whole := a.held, a.forgotten, t.index == a.needed && t.how != absent
+	held, forgotten, whole := a.held, a.forgotten, t.index == a.needed && t.status != absent
 	a.asked, a.tries, a.held, a.forgotten = 0, 0, nil, 0
-	if t.how == present && unlike(t.mark, r.mark(t.index)) {
-		if r.warnOf(from, t.index); t.committed >= t.index && leads(held) {
-			r.store.failed = r.differs(from, t.index)
+	if t.status == present && fingerprintsDiffer(t.fingerprint, r.fingerprint(t.index)) {
+		if r.warnDiverged(from, t.index); t.committed >= t.index && isFromLeader(held) {
+			r.store.failed = r.divergedError(from, t.index)
 		}
 		return
 	}
@@ -163,7 +163,7 @@ func (r *Replica) entryReported(from uint64, t entryReport) {
 		r.forgot(from, forgotten)
 	}
 	if !whole {
-		r.warnOf(from, t.index+1)
+		r.warnDiverged(from, t.index+1)
 		return
 	}
 	a.upTo, a.differs = max(a.upTo, t.index), false
@@ -173,6 +173,6 @@ func (r *Replica) entryReported(from uint64, t entryReport) {
 }
 
 // isFromLeader reports whether m is a heartbeat or a snapshot, which only a leader sends.
-func leads(m *pb.Message) bool {
+func isFromLeader(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat || m.GetType() == pb.MsgSnap
 }
