@@ -18,11 +18,12 @@ export CGO_ENABLED := 0
 TEST = go run -trimpath ./internal/testrun -trimpath -vet=off -count=1 -timeout 30m
 
 # Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
-CHAOS := /cmd/gesta$$|/internal/hostile
+CHAOS := /cmd/gesta$$|/test/chaos
 
 # Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
 # minutes to compile for it.
-NO_RACE := /api/|/examples/|/internal/(cli|cli/scripts|demo|docs|errs|event|examples|floors|inspect|limits|released|sim|sim/whole|sink/sqlite|testrun|vfs/crashfs)$$
+NO_RACE := /api/|/examples/|/internal/(cli|cli/demo|cli/scripts|errs|event|inspect|limits|sim|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
+NO_RACE := $(NO_RACE)|/test/(arch|compat|doctest|sdk)$$
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
@@ -114,10 +115,10 @@ generate: $(TOOLS) ## generate Go code from the .proto files
 
 baseline: $(TOOLS) ## record a release for the compatibility tests (RELEASE=TAG)
 	$(BUF) build api --exclude-source-info -o api/baseline.binpb
-	go test -count=1 -timeout 30m ./internal/released -run '^TestRecord$$' -record '$(RELEASE)'
+	go test -count=1 -timeout 30m ./test/compat -run '^TestRecord$$' -record '$(RELEASE)'
 
 soak-hostile: ## run chaos tests for DURATION (10m) from SEED; needs root
-	go test -count=1 -v -timeout 0 -run TestSoak ./internal/hostile -soak $(DURATION) -seed $(SEED)
+	go test -count=1 -v -timeout 0 -run TestSoak ./test/chaos -soak $(DURATION) -seed $(SEED)
 
 release: ## build archives, packages, images, checksums and the SBOM in dist/ (PUSH=registry/name pushes the image)
 	rm -rf dist

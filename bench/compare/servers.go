@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/fleet"
+	"github.com/gesta-db/gesta/internal/cli/localcluster"
 )
 
 // sampleTimeout keeps a build that hangs from using the whole budget.
@@ -16,7 +16,7 @@ type target struct {
 	binary, scratch string
 	short           bool
 
-	servers *fleet.Fleet // nil while stopped
+	servers *localcluster.Fleet // nil while stopped
 	dir     string
 	addrs   []string
 	samples int             // taken so far
@@ -42,7 +42,7 @@ func (t *target) start(ctx context.Context, p *path) (err error) {
 		return err
 	}
 	const anyPort = "127.0.0.1:0"
-	servers, err := fleet.New(fleet.Options{Program: t.binary, Args: []string{"--log-level", "error"}, Dir: t.dir, Nodes: p.nodes,
+	servers, err := localcluster.New(localcluster.Options{Program: t.binary, Args: []string{"--log-level", "error"}, Dir: t.dir, Nodes: p.nodes,
 		GRPC: anyPort, HTTP: anyPort, Peer: anyPort})
 	if err != nil {
 		return err

@@ -19,8 +19,8 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal/journaltest"
-	"github.com/gesta-db/gesta/internal/servers"
 	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // TestKilledImportOfAJournal kills the import of Chief of State's journal, and the server that it writes to, by

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/servers"
 	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 const clicksSource = `

@@ -12,8 +12,8 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/gesta-db/gesta/internal/mysql"
-	"github.com/gesta-db/gesta/internal/servers"
 	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 const mysqlSource = `

@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/servers"
 	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 const shopSource = `

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 

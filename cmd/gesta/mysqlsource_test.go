@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // TestManagedMySQLSource has people pause, resume, resync and delete a source of MySQL, and holds the log against what they say. Rows that went

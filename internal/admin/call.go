@@ -10,13 +10,13 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // Call is a call of the admin API.
 type Call struct {
-	RPC    string        // as gRPC names it: /gesta.v1.Cluster/ListShards
-	Needs  access.Action // what the caller must be allowed
+	RPC    string       // as gRPC names it: /gesta.v1.Cluster/ListShards
+	Needs  authz.Action // what the caller must be allowed
 	Method protoreflect.MethodDescriptor
 
 	// Where HTTP has it, empty if it does not, and the fields of the request that its path, its query and its body give.

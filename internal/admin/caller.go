@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // Caller is who asks.
@@ -14,7 +14,7 @@ type Caller struct {
 	// Addr is where the call comes from.
 	Addr string
 	// Identity is who was found at the door; nil: nobody in particular.
-	Identity *access.Identity
+	Identity *authz.Identity
 
 	// What the doors say of callers of the admin API alone:
 
@@ -27,7 +27,7 @@ type Caller struct {
 }
 
 // Token is a secret that is not printed.
-type Token = access.Token
+type Token = authz.Token
 
 // Evidence adds what a call's headers say of its caller. Get returns the first value of a header.
 func (c *Caller) Evidence(get func(name string) string) {

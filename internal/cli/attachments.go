@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
-	"github.com/gesta-db/gesta/internal/schemas"
+	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
 // attachments are the files that declarations name with an @, and those that these refer to.
@@ -38,7 +38,7 @@ func attach(texts []client.Declarations) (attachments, error) {
 }
 
 func (a *attachments) of(d *resource.Declaration, dir string) error {
-	documents, protos, others := schemas.Files(d)
+	documents, protos, others := registry.Files(d)
 	for _, name := range documents {
 		if err := a.document(d, filepath.Join(dir, name)); err != nil {
 			return err

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/bench"
+	"github.com/gesta-db/gesta/internal/cli/bench"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/bench"
+	"github.com/gesta-db/gesta/internal/cli/bench"
 )
 
 type benchGrowCmd struct {

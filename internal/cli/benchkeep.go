@@ -3,7 +3,7 @@ package cli
 import (
 	"fmt"
 
-	"github.com/gesta-db/gesta/internal/bench"
+	"github.com/gesta-db/gesta/internal/cli/bench"
 )
 
 type benchKeepCmd struct {

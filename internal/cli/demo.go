@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/demo"
+	"github.com/gesta-db/gesta/internal/cli/demo"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/sink/secret"
+	"github.com/gesta-db/gesta/internal/redact"
 )
 
 type demoCmd struct {
@@ -114,7 +114,7 @@ func startDemoNode(a *app, folder, tables string) (*node.Node, error) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP, c.LogLevel = folder, usualPort(c.GRPC), usualPort(c.HTTP), "warn"
 	c.TuneMemory()
-	with := append(withReceivers(secret.Store{}, tables), node.WithVersion(a.Version), node.WithLogger(c.NewLogger(a.Err)))
+	with := append(withReceivers(redact.Store{}, tables), node.WithVersion(a.Version), node.WithLogger(c.NewLogger(a.Err)))
 	return node.Start(a.ctx, c, with...)
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/demo"
+	"github.com/gesta-db/gesta/internal/cli/demo"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 

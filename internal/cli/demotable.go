@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/demo"
+	"github.com/gesta-db/gesta/internal/cli/demo"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
 // The demo's third act: a table that the server keeps up to date.

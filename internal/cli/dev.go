@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/cli/localcluster"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/fleet"
 )
 
 type devCmd struct {
@@ -47,7 +47,7 @@ const readyPatience = time.Minute
 // devShow is one run of gesta dev.
 type devShow struct {
 	*app
-	fleet *fleet.Fleet
+	fleet *localcluster.Fleet
 
 	mu     sync.Mutex // held for each line
 	asking bool       // the prompt stands in the last line
@@ -58,7 +58,7 @@ func (c *devCmd) Run(a *app) error {
 		return errs.New(errs.Invalid, "--nodes is %d; it must be at least 1", c.Nodes).With("field", "nodes")
 	}
 	d := &devShow{app: a}
-	o := fleet.Options{
+	o := localcluster.Options{
 		Program: a.Program, Args: []string{"--log-format", "text"}, Dir: c.Data, Nodes: c.Nodes, GRPC: c.GRPC, HTTP: c.HTTP, Peer: c.Peer, Proved: true,
 		Ended: func(fault error) { d.say("%v", fault) },
 	}
@@ -66,7 +66,7 @@ func (c *devCmd) Run(a *app) error {
 		o.Log = func(node string) io.Writer { return &prefixed{show: d, prefix: node + " | "} }
 	}
 	var err error
-	if d.fleet, err = fleet.New(o); err != nil {
+	if d.fleet, err = localcluster.New(o); err != nil {
 		return devError(err)
 	}
 	defer d.close()
@@ -208,7 +208,7 @@ func (d *devShow) do(words []string) error {
 	return err
 }
 
-func (d *devShow) start(n *fleet.Node) error {
+func (d *devShow) start(n *localcluster.Node) error {
 	if err := d.fleet.Start(n); err != nil {
 		return err
 	}

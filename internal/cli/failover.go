@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/gesta-db/gesta/internal/bench"
+	"github.com/gesta-db/gesta/internal/cli/bench"
+	"github.com/gesta-db/gesta/internal/cli/localcluster"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/fleet"
 )
 
 type benchFailoverCmd struct {
@@ -18,7 +18,7 @@ type benchFailoverCmd struct {
 }
 
 // benchNodes lets a run kill and start the servers of a fleet.
-type benchNodes struct{ *fleet.Fleet }
+type benchNodes struct{ *localcluster.Fleet }
 
 func (b benchNodes) Kill(node string) error {
 	n, err := b.Find(node)
@@ -54,7 +54,7 @@ func (c *benchFailoverCmd) Run(a *app) error {
 		defer os.RemoveAll(dir)
 	}
 	const anyPort = "127.0.0.1:0"
-	f, err := fleet.New(fleet.Options{Program: a.Program, Args: []string{"--log-level", "error"}, Dir: dir, Nodes: 3, GRPC: anyPort, HTTP: anyPort, Peer: anyPort})
+	f, err := localcluster.New(localcluster.Options{Program: a.Program, Args: []string{"--log-level", "error"}, Dir: dir, Nodes: 3, GRPC: anyPort, HTTP: anyPort, Peer: anyPort})
 	if err != nil {
 		return errs.New(errs.Invalid, "%w", err)
 	}

@@ -21,7 +21,7 @@ import (
 type importer struct {
 	app      *app
 	server   *client.Client
-	source   *source
+	source   *lineSource
 	topic    string
 	key      keyFrom
 	keyPath  []string // in the data, if the key comes from there

@@ -29,7 +29,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal/journaltest"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // old is a journal of Chief of State, and how commands are told of it.

@@ -1,28 +1,28 @@
 package cli
 
 import (
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/redact"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/sink/secret"
+	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/kafka"
 	"github.com/gesta-db/gesta/internal/source/mysql"
 	"github.com/gesta-db/gesta/internal/source/postgres"
 )
 
 // origins are the systems that sources can read.
-func origins(secrets secret.Store) map[string]capture.Factory {
-	return map[string]capture.Factory{
-		"postgres": func(at capture.Place, s *resource.Source) (capture.Origin, error) {
+func origins(secrets redact.Store) map[string]source.Factory {
+	return map[string]source.Factory{
+		"postgres": func(at source.Place, s *resource.Source) (source.Origin, error) {
 			url, err := secretText(secrets, s.Postgres.URL)
 			if err != nil {
 				return nil, err
 			}
 			return postgres.New(at, s, url)
 		},
-		"kafka": func(at capture.Place, s *resource.Source) (capture.Origin, error) {
+		"kafka": func(at source.Place, s *resource.Source) (source.Origin, error) {
 			return kafka.New(at, s, func(t resource.Text) (string, error) { return secretText(secrets, t) })
 		},
-		"mysql": func(at capture.Place, s *resource.Source) (capture.Origin, error) {
+		"mysql": func(at source.Place, s *resource.Source) (source.Origin, error) {
 			url, err := secretText(secrets, s.MySQL.URL)
 			if err != nil {
 				return nil, err
@@ -33,7 +33,7 @@ func origins(secrets secret.Store) map[string]capture.Factory {
 }
 
 // secretText is what a declaration says, or the secret that it names.
-func secretText(secrets secret.Store, t resource.Text) (string, error) {
+func secretText(secrets redact.Store, t resource.Text) (string, error) {
 	if t.Secret == "" {
 		return t.Value, nil
 	}

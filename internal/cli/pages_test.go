@@ -19,7 +19,7 @@ var (
 	argWord = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`)
 )
 
-// The commands that pages name or show exist, with these arguments and flags. Those in blocks for the console are left to internal/docs, which
+// The commands that pages name or show exist, with these arguments and flags. Those in blocks for the console are left to test/doctest, which
 // runs them.
 func TestPagesNameCommands(t *testing.T) {
 	var grammar commands

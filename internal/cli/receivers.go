@@ -3,60 +3,60 @@ package cli
 import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/readside"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/redact"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/sink/http"
-	"github.com/gesta-db/gesta/internal/sink/kafka"
-	"github.com/gesta-db/gesta/internal/sink/mysql"
-	"github.com/gesta-db/gesta/internal/sink/postgres"
-	"github.com/gesta-db/gesta/internal/sink/secret"
-	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/http"
+	"github.com/gesta-db/gesta/internal/subscription/sink/kafka"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mysql"
+	"github.com/gesta-db/gesta/internal/subscription/sink/postgres"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
 // withReceivers gives a node what subscriptions can deliver to. SQLite files lie in a folder.
-func withReceivers(secrets secret.Store, folder string) []node.Option {
+func withReceivers(secrets redact.Store, folder string) []node.Option {
 	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
 	var databases postgres.Pools
 	var others mysql.Pools
 	files := sqlite.Files{Folder: folder}
-	factories := map[string]delivery.Factory{
-		"postgres": func(s *resource.Subscription) (delivery.Receiver, error) {
+	factories := map[string]subscription.Factory{
+		"postgres": func(s *resource.Subscription) (subscription.Receiver, error) {
 			url, err := text(s.To.Postgres.URL)
 			if err != nil {
-				return delivery.Receiver{}, err
+				return subscription.Receiver{}, err
 			}
 			l, err := databases.Open(s, url)
 			if err != nil {
-				return delivery.Receiver{}, err
+				return subscription.Receiver{}, err
 			}
-			return delivery.Receiver{Ledger: l}, nil
+			return subscription.Receiver{Ledger: l}, nil
 		},
-		"mysql": func(s *resource.Subscription) (delivery.Receiver, error) {
+		"mysql": func(s *resource.Subscription) (subscription.Receiver, error) {
 			url, err := text(s.To.MySQL.URL)
 			if err != nil {
-				return delivery.Receiver{}, err
+				return subscription.Receiver{}, err
 			}
 			l, err := others.Open(s, url)
 			if err != nil {
-				return delivery.Receiver{}, err
+				return subscription.Receiver{}, err
 			}
-			return delivery.Receiver{Ledger: l}, nil
+			return subscription.Receiver{Ledger: l}, nil
 		},
-		"sqlite": func(s *resource.Subscription) (delivery.Receiver, error) {
+		"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
 			l, err := files.Open(s)
 			if err != nil {
-				return delivery.Receiver{}, err
+				return subscription.Receiver{}, err
 			}
-			return delivery.Receiver{Ledger: l}, nil
+			return subscription.Receiver{Ledger: l}, nil
 		},
-		"kafka": func(s *resource.Subscription) (delivery.Receiver, error) { return kafka.Open(s, text) },
-		"http": func(s *resource.Subscription) (delivery.Receiver, error) {
+		"kafka": func(s *resource.Subscription) (subscription.Receiver, error) { return kafka.Open(s, text) },
+		"http": func(s *resource.Subscription) (subscription.Receiver, error) {
 			o, err := http.Open(s, text)
 			if err != nil {
-				return delivery.Receiver{}, err
+				return subscription.Receiver{}, err
 			}
-			return delivery.Receiver{Sink: o}, nil
+			return subscription.Receiver{Sink: o}, nil
 		},
 	}
 	factories["chief_of_state"] = readside.Open(chiefofstate.Keepalive{})

@@ -16,7 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/sink/secret"
+	"github.com/gesta-db/gesta/internal/redact"
 )
 
 type serveCmd struct {
@@ -125,7 +125,7 @@ func (c *serveCmd) loadIn(a *app, defaults map[string]string, folder string) (no
 func (a *app) serve(config node.Config, log *slog.Logger, more ...node.Option) error {
 	signal.Ignore(syscall.SIGPIPE) // a server outlives whoever reads its log
 	folder := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
-	secrets := secret.Store{Folder: config.Secrets, Env: os.LookupEnv}
+	secrets := redact.Store{Folder: config.Secrets, Env: os.LookupEnv}
 	with := append(withReceivers(secrets, folder),
 		node.WithVersion(a.Version), node.WithLogger(log), node.WithOrigins(origins(secrets)), withTruths(secrets))
 	with = append(with, more...)

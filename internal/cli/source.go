@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// source is a file or a pipe of lines, unzipped if it is zipped.
-type source struct {
+// lineSource is a file or a pipe of lines, unzipped if it is zipped.
+type lineSource struct {
 	name  string
 	size  int64 // bytes as stored; 0: unknown
 	read  atomic.Int64
@@ -34,7 +34,7 @@ type source struct {
 }
 
 // openSource opens a file, or standard input for "-".
-func (a *app) openSource(name string) (*source, error) {
+func (a *app) openSource(name string) (*lineSource, error) {
 	if name == "-" {
 		return newSource(standardInput, a.In, 0)
 	}
@@ -72,8 +72,8 @@ var (
 var unzippers = map[string]string{"\x28\xb5\x2f\xfd": "zstd -dc", "BZh": "bzip2 -dc", "\xfd7zX": "xz -dc", "PK\x03\x04": "unzip -p"}
 
 // newSource looks at the first bytes, not at the name, to see what is zipped, and in which encoding. It waits for them.
-func newSource(name string, r io.Reader, size int64) (*source, error) {
-	s := &source{name: name, size: size, prefix: sha256.New(), close: func() error { return nil }}
+func newSource(name string, r io.Reader, size int64) (*lineSource, error) {
+	s := &lineSource{name: name, size: size, prefix: sha256.New(), close: func() error { return nil }}
 	s.lines = bufio.NewReaderSize(counting{r, &s.read}, readAhead)
 	if first, _ := s.lines.Peek(len(gzipMagic)); bytes.Equal(first, gzipMagic) {
 		unzipped, err := gzip.NewReader(s.lines)
@@ -121,7 +121,7 @@ func (c counting) Read(p []byte) (int, error) {
 }
 
 // share is how much of the source was read; below 0 when its size is unknown.
-func (s *source) share() float64 {
+func (s *lineSource) share() float64 {
 	if s.size <= 0 {
 		return -1
 	}

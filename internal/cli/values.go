@@ -32,7 +32,7 @@ type line struct {
 // next gives the next value that is not blank; it is the caller's to keep. A value stands on a line of its own, or on
 // several; values may follow each other on a line, with commas between, and in a list. What does not begin like an
 // object is given up to the line's end. The error is io.EOF, a wrongValue, or what ended the source.
-func (s *source) next() ([]byte, error) {
+func (s *lineSource) next() ([]byte, error) {
 	for {
 		rest, err := s.rest()
 		if err != nil {
@@ -59,7 +59,7 @@ func (s *source) next() ([]byte, error) {
 }
 
 // rest is what is left of the first line ahead, without blanks around it.
-func (s *source) rest() ([]byte, error) {
+func (s *lineSource) rest() ([]byte, error) {
 	if len(s.ahead) == 0 {
 		err := s.readLine()
 		if errors.Is(err, io.EOF) && s.inside {
@@ -90,7 +90,7 @@ func beginsList(rest []byte) bool {
 
 // value gives the value that begins at the present place. Of one on several lines only the parts stay, without the
 // blanks between them.
-func (s *source) value() ([]byte, error) {
+func (s *lineSource) value() ([]byte, error) {
 	first := s.ahead[0].text
 	if first[s.at] != '{' {
 		return s.give(0, len(first)), nil
@@ -123,7 +123,7 @@ func mayFollow(rest []byte) bool {
 // span finds the line in which the present value ends, and where in it; the end is 0 when the value is found to be
 // broken before. It reads on until then, and looks at what it has each time that this has doubled, so that a value
 // without end does not take in the rest of the file.
-func (s *source) span() (last, end int, err error) {
+func (s *lineSource) span() (last, end int, err error) {
 	var b braces
 	size, looked := 0, 0
 	for ; ; last++ {
@@ -188,7 +188,7 @@ func (b *braces) scan(part []byte) int {
 }
 
 // joined is the text from the present place up to an end in the last line; 0: the line's.
-func (s *source) joined(last, end int) []byte {
+func (s *lineSource) joined(last, end int) []byte {
 	var text []byte
 	for i := range s.ahead[:last+1] {
 		part := s.ahead[i].text
@@ -207,7 +207,7 @@ func (s *source) joined(last, end int) []byte {
 
 // broken passes over the first line of a value on several that is no JSON. The next value is looked for on the lines
 // that begin as this one did, since a line that was cut off may have taken in whole ones.
-func (s *source) broken(text []byte) ([]byte, error) {
+func (s *lineSource) broken(text []byte) ([]byte, error) {
 	first := s.ahead[0].text
 	s.indent = append(bytes.Clone(first[:len(first)-len(bytes.TrimLeft(first, " \t"))]), '{')
 	if bytes.HasPrefix(s.ahead[1].text, s.indent) {
@@ -224,7 +224,7 @@ func (s *source) broken(text []byte) ([]byte, error) {
 }
 
 // give takes the text up to an end in one of the lines ahead, and gives what the first line has of it.
-func (s *source) give(last, end int) []byte {
+func (s *lineSource) give(last, end int) []byte {
 	text := s.ahead[0].text[s.at:]
 	if last == 0 {
 		text = s.ahead[0].text[s.at:end:end]
@@ -239,14 +239,14 @@ func (s *source) give(last, end int) []byte {
 }
 
 // pass is done with the first line ahead.
-func (s *source) pass() {
+func (s *lineSource) pass() {
 	s.hash()
 	s.ahead = s.ahead[1:]
 	s.done++
 	s.at, s.nth = 0, 0
 }
 
-func (s *source) hash() {
+func (s *lineSource) hash() {
 	if l := &s.ahead[0]; !l.hashed {
 		l.hashed = true
 		s.prefix.Write(l.text)
@@ -255,7 +255,7 @@ func (s *source) hash() {
 }
 
 // readLine reads one more line: up to its end, and past it when it is too long.
-func (s *source) readLine() error {
+func (s *lineSource) readLine() error {
 	var l line
 	for {
 		part, err := s.lines.ReadSlice('\n')
@@ -282,7 +282,7 @@ func (s *source) readLine() error {
 // source up to and including the value's last line: the same in every run, from a file or a pipe, zipped or not, also
 // when lines were added at the end since; another one for an equal line elsewhere in the file, or behind other lines in
 // another file.
-func (s *source) lineID() string {
+func (s *lineSource) lineID() string {
 	id := fmt.Sprintf("line-%d-%x", s.line, s.prefix.Sum(nil)[:16])
 	if s.nth > 1 {
 		id += fmt.Sprintf("-%d", s.nth)

@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // Admin takes the servers of the admin API, before the first call comes: gestav1.RegisterClusterServer(g.Admin(), …). Their calls are
@@ -47,9 +47,9 @@ func (g *Gateway) Call(ctx context.Context, who Caller, c *admin.Call, request p
 }
 
 // Identify finds out who a caller is by what it has shown at a door.
-func (g *Gateway) Identify(ctx context.Context, c access.Credential) (*access.Identity, error) {
+func (g *Gateway) Identify(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
 	if g.who == nil {
-		return &access.Identity{Addr: c.Addr, Program: c.Program}, nil
+		return &authz.Identity{Addr: c.Addr, Program: c.Program}, nil
 	}
 	return g.who.Identify(ctx, c)
 }
@@ -65,7 +65,7 @@ func (g *Gateway) Sees(who Caller, action Action, topic []byte) bool {
 }
 
 // Grant is Allow for a call that stays open: it ends when the grant does, and releases it.
-func (g *Gateway) Grant(who Caller, action Action, topic []byte) (*access.Grant, error) {
+func (g *Gateway) Grant(who Caller, action Action, topic []byte) (*authz.Grant, error) {
 	return g.auth.Grant(who, action, topic)
 }
 

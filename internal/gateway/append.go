@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
@@ -166,7 +166,7 @@ func (g *Gateway) check(who Caller, commit *event.Commit) error {
 	}
 	for i := range commit.Streams {
 		topic := commit.Streams[i].Topic
-		if err := g.auth.Authorize(who, access.Append, topic); err != nil {
+		if err := g.auth.Authorize(who, authz.Append, topic); err != nil {
 			return err
 		}
 		if g.reserved != nil && g.reserved(topic) {

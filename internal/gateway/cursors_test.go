@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -166,7 +166,7 @@ func TestCursorsAreRefused(t *testing.T) {
 func TestCursorsAreAuthorised(t *testing.T) {
 	who := gateway.Caller{Name: "eve"}
 	for action, calls := range map[gateway.Action][]func(context.Context, fixture) error{
-		access.Bookmark: {
+		authz.Bookmark: {
 			func(ctx context.Context, f fixture) error { _, err := f.GetCursor(ctx, who, "c"); return err },
 			func(_ context.Context, f fixture) error { _, _, err := f.ListCursors(who, "", "", 0); return err },
 			func(ctx context.Context, f fixture) error {

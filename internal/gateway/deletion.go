@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -25,7 +25,7 @@ func (g *Gateway) DeleteEntity(ctx context.Context, who Caller, d *Deletion) (o 
 	if g.entities == nil {
 		return o, errNoEntities()
 	}
-	if err := g.auth.Authorize(who, access.Execute, []byte(d.Kind)); err != nil {
+	if err := g.auth.Authorize(who, authz.Execute, []byte(d.Kind)); err != nil {
 		return o, err
 	}
 	if err := g.checkNames(d.Kind, d.Key); err != nil {
@@ -97,7 +97,7 @@ func (g *Gateway) deleteOnce(ctx context.Context, d *Deletion) (o event.Outcome,
 	if err != nil {
 		return o, err
 	}
-	o, _, err = g.Append(ctx, Caller{Identity: access.Server()}, commit) // who may execute was asked, and need not be allowed to append
+	o, _, err = g.Append(ctx, Caller{Identity: authz.Server()}, commit) // who may execute was asked, and need not be allowed to append
 	return o, err
 }
 

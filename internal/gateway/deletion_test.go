@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -58,11 +58,11 @@ func (alive) Load(context.Context, event.LoadSpec) (event.Loaded, error) { retur
 // Who may send commands to entities may delete them, without the right to append.
 func TestADeletionNeedsTheRightToExecute(t *testing.T) {
 	l, topics, log := limits.Default(), gatewaytest.NewTopics("a"), alive{gatewaytest.NewShard()}
-	guard := gatewaytest.Closed(access.Rule{Name: "commands", Subjects: []string{"token:commands"}, Actions: []access.Action{access.Execute}, Topics: []string{"a"}},
-		access.Rule{Name: "appends", Subjects: []string{"token:appends"}, Actions: []access.Action{access.Append}, Topics: []string{"a"}})
+	guard := gatewaytest.Closed(authz.Rule{Name: "commands", Subjects: []string{"token:commands"}, Actions: []authz.Action{authz.Execute}, Topics: []string{"a"}},
+		authz.Rule{Name: "appends", Subjects: []string{"token:appends"}, Actions: []authz.Action{authz.Append}, Topics: []string{"a"}})
 	f := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, log), Topics: topics, Limits: &l, Authorizer: guard, Entities: &gateway.EntityOptions{}})
 	defer f.CloseEntities()
-	as := func(name string) gateway.Caller { return gateway.Caller{Identity: access.Named("token:" + name)} }
+	as := func(name string) gateway.Caller { return gateway.Caller{Identity: authz.Named("token:" + name)} }
 	if _, _, err := f.Append(t.Context(), as("appends"), gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})); err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -139,7 +139,7 @@ func (g *Gateway) checkCall(who Caller, c *entity.Call) error {
 	if err := g.admitAppend(); err != nil {
 		return err
 	}
-	if err := g.auth.Authorize(who, access.Execute, []byte(c.Kind)); err != nil {
+	if err := g.auth.Authorize(who, authz.Execute, []byte(c.Kind)); err != nil {
 		return err
 	}
 	if err := event.CheckTopic(c.Kind); err != nil {
@@ -243,7 +243,7 @@ func (g *Gateway) State(ctx context.Context, who Caller, q *Question) (o entity.
 	if err := g.admit(); err != nil {
 		return o, err
 	}
-	if err := g.auth.Authorize(who, access.Read, []byte(q.Kind)); err != nil {
+	if err := g.auth.Authorize(who, authz.Read, []byte(q.Kind)); err != nil {
 		return o, err
 	}
 	if err := g.checkNames(q.Kind, q.Key); err != nil {

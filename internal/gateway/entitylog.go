@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
@@ -62,7 +62,7 @@ func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
 func (l *entityLog) remake(c *event.Call, done func(*event.Call)) {
 	ctx, cancel := context.WithTimeout(context.Background(), DefaultTimeout)
 	defer cancel()
-	o, _, err := l.g.append(ctx, Caller{Identity: access.Server()}, c.Commit)
+	o, _, err := l.g.append(ctx, Caller{Identity: authz.Server()}, c.Commit)
 	c.Outcome, c.Err = o, err
 	done(c)
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -36,7 +36,7 @@ type Options struct {
 	Cluster    Cluster    // nil: the server has none
 	Authorizer Authorizer // nil: AllowAll
 	// Authenticator finds out who callers are; nil: they are nobody in particular.
-	Authenticator access.Authenticator
+	Authenticator authz.Authenticator
 	Limits        *limits.Limits
 	Clock         clock.Clock // nil: the system's
 	Listener      *Listener   // nil: nobody listens
@@ -66,7 +66,7 @@ type Gateway struct {
 	// histories is Options.Histories; nil: the cluster takes them, which it does for ever then.
 	histories atomic.Pointer[func(ctx context.Context) error]
 	auth      Authorizer
-	who       access.Authenticator // nil: callers are nobody in particular
+	who       authz.Authenticator // nil: callers are nobody in particular
 	limits    *limits.Limits
 	clock     clock.Clock
 	listener  Listener

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -223,26 +223,26 @@ func (d denier) Authorize(who gateway.Caller, action gateway.Action, topic []byt
 	return nil
 }
 
-func (d denier) Grant(who gateway.Caller, action gateway.Action, topic []byte) (*access.Grant, error) {
-	return &access.Grant{}, d.Authorize(who, action, topic)
+func (d denier) Grant(who gateway.Caller, action gateway.Action, topic []byte) (*authz.Grant, error) {
+	return &authz.Grant{}, d.Authorize(who, action, topic)
 }
 
 func TestEverythingIsAuthorised(t *testing.T) {
 	who := gateway.Caller{Name: "eve"}
 	for action, do := range map[gateway.Action][]func(fixture) error{
-		access.Append: {func(f fixture) error {
+		authz.Append: {func(f fixture) error {
 			_, _, err := f.Append(t.Context(), who, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
 			return err
 		}, func(f fixture) error { _, err := f.CreateTopic(t.Context(), who, "b", gateway.Layout{}); return err }},
-		access.Read: {func(f fixture) error {
+		authz.Read: {func(f fixture) error {
 			_, err := f.Read(t.Context(), who, 1, event.ReadSpec{Scope: event.ScopeAll})
 			return err
 		}, func(f fixture) error { _, _, err := f.Head(t.Context(), who, []byte("a"), nil); return err },
 			func(f fixture) error { _, _, err := f.ListStreams(who, "a", "", "", false, 0); return err }},
-		access.Admin:    {func(f fixture) error { return f.DeleteTopic(t.Context(), who, "a") }},
-		access.Greet:    {func(f fixture) error { _, err := status(f, who); return err }},
-		access.Find:     {func(f fixture) error { _, _, err := f.ListTopics(who, "", "", 0); return err }},
-		access.Describe: {func(f fixture) error { _, err := f.DescribeTopic(who, "a"); return err }},
+		authz.Admin:    {func(f fixture) error { return f.DeleteTopic(t.Context(), who, "a") }},
+		authz.Greet:    {func(f fixture) error { _, err := status(f, who); return err }},
+		authz.Find:     {func(f fixture) error { _, _, err := f.ListTopics(who, "", "", 0); return err }},
+		authz.Describe: {func(f fixture) error { _, err := f.DescribeTopic(who, "a"); return err }},
 	} {
 		for i, act := range do {
 			if err := act(open(t, gateway.Options{Authorizer: denier{action: action}}, "a")); errs.CodeOf(err) != errs.Forbidden {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -12,7 +12,7 @@ import (
 // grantedReader ends when its reader may not read any more.
 type grantedReader struct {
 	event.Reader
-	grant  *access.Grant
+	grant  *authz.Grant
 	follow bool // it may wait for long
 
 	asked context.Context // the one that Next was last called with, mostly always the same
@@ -65,7 +65,7 @@ const (
 // serveWhile ends an attachment when its caller may not serve one of the kinds any more: it gets no more tasks, may finish what it has, and is told
 // why. A little before its credential ends, it is asked to attach again with a newer one, so that no command has to wait. It returns when
 // the handler has left, which ends ctx.
-func (g *Gateway) serveWhile(ctx context.Context, who Caller, kinds []*access.Grant, a *entity.Attached, h entity.Handler) {
+func (g *Gateway) serveWhile(ctx context.Context, who Caller, kinds []*authz.Grant, a *entity.Attached, h entity.Handler) {
 	while := ctx
 	for _, k := range kinds {
 		defer k.Release()
@@ -94,9 +94,9 @@ func (g *Gateway) serveWhile(ctx context.Context, who Caller, kinds []*access.Gr
 }
 
 // grantKinds gives the right to serve kinds, or the error of the first that the caller may not serve.
-func (g *Gateway) grantKinds(who Caller, kinds []entity.KindConfig) (grants []*access.Grant, err error) {
+func (g *Gateway) grantKinds(who Caller, kinds []entity.KindConfig) (grants []*authz.Grant, err error) {
 	for i := range kinds {
-		one, err := g.auth.Grant(who, access.Serve, []byte(kinds[i].Name))
+		one, err := g.auth.Grant(who, authz.Serve, []byte(kinds[i].Name))
 		if err != nil {
 			releaseAll(grants)
 			return nil, err
@@ -106,7 +106,7 @@ func (g *Gateway) grantKinds(who Caller, kinds []entity.KindConfig) (grants []*a
 	return grants, nil
 }
 
-func releaseAll(grants []*access.Grant) {
+func releaseAll(grants []*authz.Grant) {
 	for _, g := range grants {
 		g.Release()
 	}

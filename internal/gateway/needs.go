@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -43,7 +43,7 @@ type Layout struct {
 // Caller is who asks, Action what for.
 type (
 	Caller = admin.Caller
-	Action = access.Action
+	Action = authz.Action
 )
 
 // Authorizer decides who may do what. Topic is a topic, a kind of entities or a subscription; empty where the action concerns all, or the
@@ -54,7 +54,7 @@ type Authorizer interface {
 	// Sees is Authorize for what an answer leaves out when the caller may not see it.
 	Sees(who Caller, action Action, topic []byte) bool
 	// Grant is Authorize for an open call, which ends when its right does.
-	Grant(who Caller, action Action, topic []byte) (*access.Grant, error)
+	Grant(who Caller, action Action, topic []byte) (*authz.Grant, error)
 }
 
 // AllowAll lets everybody do everything.
@@ -67,7 +67,7 @@ func (AllowAll) Authorize(Caller, Action, []byte) error { return nil }
 func (AllowAll) Sees(Caller, Action, []byte) bool { return true }
 
 // Grant allows it for ever.
-func (AllowAll) Grant(Caller, Action, []byte) (*access.Grant, error) { return &access.Grant{}, nil }
+func (AllowAll) Grant(Caller, Action, []byte) (*authz.Grant, error) { return &authz.Grant{}, nil }
 
 // Listener is told what happens, for metrics and logs. Every field may be nil; none may block.
 type Listener struct {

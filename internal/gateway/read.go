@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -26,7 +26,7 @@ func (g *Gateway) read(ctx context.Context, who Caller, spec event.ReadSpec) (ev
 	if err := g.admit(); err != nil {
 		return nil, err
 	}
-	grant, err := g.auth.Grant(who, access.Read, spec.Topic)
+	grant, err := g.auth.Grant(who, authz.Read, spec.Topic)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (g *Gateway) Head(ctx context.Context, who Caller, topic, key []byte) (even
 	if err := g.admit(); err != nil {
 		return event.Head{}, position.Position{}, err
 	}
-	if err := g.auth.Authorize(who, access.Read, topic); err != nil {
+	if err := g.auth.Authorize(who, authz.Read, topic); err != nil {
 		return event.Head{}, position.Position{}, err
 	}
 	return g.log.Head(ctx, topic, key)
@@ -62,7 +62,7 @@ func (g *Gateway) StateAfter(ctx context.Context, who Caller, topic, key []byte,
 	if err := g.admit(); err != nil {
 		return nil, err
 	}
-	if err := g.auth.Authorize(who, access.Read, topic); err != nil {
+	if err := g.auth.Authorize(who, authz.Read, topic); err != nil {
 		return nil, err
 	}
 	return g.carried(ctx, topic, key, revision)

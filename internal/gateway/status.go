@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
@@ -92,7 +92,7 @@ func (n nodeServer) Status(ctx context.Context, _ *gestav1.StatusRequest) (*gest
 		NodeId: g.identity.NodeID, ClusterId: g.identity.ClusterID, Version: g.identity.Version,
 		Ready: ready,
 	}
-	if !g.auth.Sees(admin.CallerOf(ctx), access.Observe, nil) {
+	if !g.auth.Sees(admin.CallerOf(ctx), authz.Observe, nil) {
 		return s, nil
 	}
 	s.Uptime, s.Reasons, s.Topics = durationpb.New(g.clock.Now().Sub(g.identity.Started)), reasons(checks), uint32(g.topics.Count())

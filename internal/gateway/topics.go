@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -133,7 +133,7 @@ func (t topicsServer) ListTopics(ctx context.Context, q *gestav1.ListTopicsReque
 	list := &gestav1.ListTopicsResponse{More: more}
 	who := admin.CallerOf(ctx)
 	for _, one := range found {
-		if !t.gate.auth.Sees(who, access.Describe, []byte(one.Name)) {
+		if !t.gate.auth.Sees(who, authz.Describe, []byte(one.Name)) {
 			continue
 		}
 		events, err := t.gate.log.TopicEvents(&one)

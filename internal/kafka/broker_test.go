@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // broker is one for all tests here, who use topics and ids of their own.

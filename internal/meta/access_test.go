@@ -3,7 +3,7 @@ package meta
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
@@ -15,14 +15,14 @@ func TestAccessSurvives(t *testing.T) {
 	member(t, m)
 	_, _, changed := m.Declared("")
 	yes := true
-	for _, c := range []access.Change{{Close: &yes}, {Issue: &access.Issued{ID: "1", Name: "billing", Hash: "h"}}} {
+	for _, c := range []authz.Change{{Close: &yes}, {Issue: &authz.Issued{ID: "1", Name: "billing", Hash: "h"}}} {
 		if err := m.ChangeAccess(t.Context(), c); err != nil {
 			t.Fatal(err)
 		}
 		<-changed
 		_, _, changed = m.Declared("")
 	}
-	if err := m.ChangeAccess(t.Context(), access.Change{Issue: &access.Issued{ID: "2", Name: "billing"}}); errs.CodeOf(err) != errs.Exists {
+	if err := m.ChangeAccess(t.Context(), authz.Change{Issue: &authz.Issued{ID: "2", Name: "billing"}}); errs.CodeOf(err) != errs.Exists {
 		t.Errorf("a second token of a name: %v", err)
 	}
 	cut := disk.CrashKeepSynced()
@@ -46,7 +46,7 @@ func TestAClusterBeginsClosed(t *testing.T) {
 	member(t, m)
 	for _, begin := range []func() error{
 		func() error { return m.BeginClosed(t.Context()) },
-		func() error { no := false; return m.ChangeAccess(t.Context(), access.Change{Close: &no}) },
+		func() error { no := false; return m.ChangeAccess(t.Context(), authz.Change{Close: &no}) },
 		func() error { return m.BeginClosed(t.Context()) },
 	} {
 		if err := begin(); err != nil {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -70,7 +70,7 @@ type command struct {
 	Declare  *resource.Application `json:"declare,omitempty"`
 	Withdraw *withdrawal           `json:"withdraw,omitempty"`
 	Pause    *pause                `json:"pause,omitempty"`
-	Access   *access.Change        `json:"access,omitempty"`
+	Access   *authz.Change         `json:"access,omitempty"`
 }
 
 // state is the fold of the commands. It is not changed in place: apply gives a new one, so readers need no lock.
@@ -94,7 +94,7 @@ type state struct {
 	// Placed is the entry that made a topic last, or deleted one.
 	Placed uint64 `json:"placed,omitempty"`
 	// Access is who may do what, beside the rules among the resources.
-	Access access.State `json:"access,omitzero"`
+	Access authz.State `json:"access,omitzero"`
 }
 
 func newState() *state { return &state{Topics: map[string]Topic{}, Cursors: map[string]Cursor{}} }

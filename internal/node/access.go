@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/vfs"
@@ -88,7 +88,7 @@ func writePrivate(fsys vfs.FS, name string, text []byte) error {
 func (a *ownKeys) isAdmin(who gateway.Caller) bool { return a.own(who.Token) != "" }
 
 // own says by what a token is that of the node's admin; empty: it is not.
-func (a *ownKeys) own(shown access.Token) string {
+func (a *ownKeys) own(shown authz.Token) string {
 	switch {
 	case shown == "":
 		return ""

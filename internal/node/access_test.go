@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -105,9 +105,9 @@ func TestTheAdminsTokenIsNewAndPrivate(t *testing.T) {
 func TestTrustedCallers(t *testing.T) {
 	now := time.Unix(1000, 0)
 	ops := func(until time.Time) gateway.Caller {
-		return gateway.Caller{Addr: "192.0.2.1:9", Identity: &access.Identity{Subject: "token:ops", Until: until}}
+		return gateway.Caller{Addr: "192.0.2.1:9", Identity: &authz.Identity{Subject: "token:ops", Until: until}}
 	}
-	here := gateway.Caller{Addr: "127.0.0.1:9", Identity: &access.Identity{}}
+	here := gateway.Caller{Addr: "127.0.0.1:9", Identity: &authz.Identity{}}
 	for name, c := range map[string]struct {
 		who          gateway.Caller
 		open, closed bool
@@ -120,7 +120,7 @@ func TestTrustedCallers(t *testing.T) {
 		for _, closed := range []bool{false, true} {
 			n := &Node{ownKeys: ownKeys{alone: true}}
 			n.judge.Tick(now)
-			n.judge.Set(access.NewPolicy(access.Facts{Closed: closed, Rules: []access.Rule{{Name: "admins", Subjects: []string{"token:ops"}, Actions: []access.Action{access.Admin}}}}))
+			n.judge.Set(authz.NewPolicy(authz.Facts{Closed: closed, Rules: []authz.Rule{{Name: "admins", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Admin}}}}))
 			if got := n.trusts(c.who); got != (closed && c.closed || !closed && c.open) {
 				t.Errorf("%s, closed %v: %v", name, closed, got)
 			}

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -104,9 +104,9 @@ func (d *profileDoor) forAdmins(next http.Handler) http.Handler {
 }
 
 func mayProfile(gate *gateway.Gateway, r *http.Request) error {
-	who, err := gate.Identify(r.Context(), access.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
+	who, err := gate.Identify(r.Context(), authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
 	if err != nil {
 		return err
 	}
-	return gate.Allow(gateway.Caller{Addr: r.RemoteAddr, Identity: who}, access.Admin, nil)
+	return gate.Allow(gateway.Caller{Addr: r.RemoteAddr, Identity: who}, authz.Admin, nil)
 }

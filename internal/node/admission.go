@@ -7,8 +7,8 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
-	"github.com/gesta-db/gesta/internal/admission"
+	"github.com/gesta-db/gesta/internal/authn"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -16,7 +16,7 @@ import (
 )
 
 // authorizer holds the gateway's callers to the rules.
-type authorizer struct{ judge *access.Judge }
+type authorizer struct{ judge *authz.Judge }
 
 // Authorize refuses who may not do something.
 func (a authorizer) Authorize(who gateway.Caller, action gateway.Action, topic []byte) error {
@@ -29,14 +29,14 @@ func (a authorizer) Sees(who gateway.Caller, action gateway.Action, topic []byte
 }
 
 // Grant gives an open call its right.
-func (a authorizer) Grant(who gateway.Caller, action gateway.Action, topic []byte) (*access.Grant, error) {
+func (a authorizer) Grant(who gateway.Caller, action gateway.Action, topic []byte) (*authz.Grant, error) {
 	return a.judge.Grant(identityOf(who), action, topic)
 }
 
 // identityOf is who was found at the door. The program around the node is no caller.
-func identityOf(who gateway.Caller) *access.Identity {
+func identityOf(who gateway.Caller) *authz.Identity {
 	if who.Identity == nil && who.Local {
-		return access.Server()
+		return authz.Server()
 	}
 	return who.Identity
 }
@@ -45,11 +45,11 @@ func identityOf(who gateway.Caller) *access.Identity {
 func (n *Node) openAdmission(o *options) {
 	group := n.engine.host.Meta()
 	n.issuers = n.newIssuers(o)
-	n.admission = admission.New(admission.Options{
+	n.admission = authn.New(authn.Options{
 		Store: group, Known: n.knowsAccess, Judge: &n.judge, Clock: o.clock, Own: n.ownKeys.own, Self: n.ID(), Ran: !n.folder.fresh, Issuers: n.issuers,
 		Others: n.askMembers, MayChange: n.mayChangeAccess, Logger: n.log.With("part", "access"),
 		Obstacles: func() []string { return n.obstacles(o) }, Unproved: func() string { return n.unproved(o) },
-		Refused: func(r access.Refusal) {
+		Refused: func(r authz.Refusal) {
 			n.metrics.refused.WithLabelValues(r.Action).Add(float64(r.Count))
 			n.log.Warn("refused", "caller", r.Subject, "addr", r.Addr, "program", r.Program, "action", r.Action, "topic", r.Topic, "reason", r.Reason, "times", r.Count)
 		},
@@ -105,7 +105,7 @@ func (n *Node) obstacles(o *options) (all []string) {
 }
 
 // askMembers asks all other members at once.
-func (n *Node) askMembers(ctx context.Context, method string, body []byte) (answers []admission.Answer) {
+func (n *Node) askMembers(ctx context.Context, method string, body []byte) (answers []authn.Answer) {
 	nodes := otherNodes{n.engine}
 	var others []meta.Member
 	for _, m := range nodes.host.Meta().Members() {
@@ -113,7 +113,7 @@ func (n *Node) askMembers(ctx context.Context, method string, body []byte) (answ
 			others = append(others, m)
 		}
 	}
-	answers = make([]admission.Answer, len(others))
+	answers = make([]authn.Answer, len(others))
 	var asked sync.WaitGroup
 	for i, m := range others {
 		asked.Go(func() {
@@ -148,7 +148,7 @@ func (n *Node) mayReach(who gateway.Caller) error {
 // trusts reports whether a caller is an admin. It asks again what the gateway has asked: the cluster may have been closed since.
 func (n *Node) trusts(who gateway.Caller) bool {
 	closed, one := n.judge.Policy().Closed, identityOf(who)
-	if (closed || one != nil && one.Subject != "") && n.judge.Admits(one, access.Admin, nil) {
+	if (closed || one != nil && one.Subject != "") && n.judge.Admits(one, authz.Admin, nil) {
 		return true
 	}
 	return !closed && n.ownKeys.reaches(who) == nil

@@ -12,10 +12,10 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/backed"
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/backed"
 )
 
 // elsewhere is another system that has the truth of a topic, in memory: a log of records, and who may write to it by way of Gesta.
@@ -31,7 +31,7 @@ type elsewhere struct {
 
 // fact is a record, or a mark.
 type fact struct {
-	capture.Event
+	source.Event
 	mark int16
 }
 
@@ -40,7 +40,7 @@ func newElsewhere() *elsewhere { return &elsewhere{topic: "orders", more: make(c
 func (s *elsewhere) option() Option {
 	return WithTruths(
 		func(backed.Place, *resource.KafkaTopic) (backed.Truth, error) { return s, nil },
-		func(capture.Place, *resource.Source) (capture.Origin, error) { return s, nil },
+		func(source.Place, *resource.Source) (source.Origin, error) { return s, nil },
 	)
 }
 
@@ -54,7 +54,7 @@ func (s *elsewhere) put(all ...fact) {
 func (s *elsewhere) foreign(key, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.put(fact{Event: capture.Event{Topic: s.topic, Key: key, ID: id, Type: "Deposited", Data: []byte(`{"N":0}`)}})
+	s.put(fact{Event: source.Event{Topic: s.topic, Key: key, ID: id, Type: "Deposited", Data: []byte(`{"N":0}`)}})
 }
 
 // ids are those of all events, in their order.
@@ -69,12 +69,12 @@ func (s *elsewhere) ids() (all []string) {
 	return all
 }
 
-func (s *elsewhere) Take(context.Context) (backed.Writer, []capture.Mark, error) {
+func (s *elsewhere) Take(context.Context) (backed.Writer, []source.Mark, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.holder++
 	s.put(fact{mark: s.holder})
-	return &truthWriter{elsewhere: s, epoch: s.holder}, []capture.Mark{{Epoch: s.holder}}, nil
+	return &truthWriter{elsewhere: s, epoch: s.holder}, []source.Mark{{Epoch: s.holder}}, nil
 }
 
 type truthWriter struct {
@@ -103,7 +103,7 @@ func (w *truthWriter) Write(all []*event.Commit) error {
 		if err := eventwire.DecodeEvent(s.Events[0].Bytes, &e); err != nil {
 			return err
 		}
-		facts = append(facts, fact{Event: capture.Event{
+		facts = append(facts, fact{Event: source.Event{
 			Topic: w.topic, Key: string(s.Key), ID: e.ID, Source: e.Source, Type: e.Type, Data: e.Data, ContentType: e.ContentType,
 			Time: e.Time, Metadata: e.Metadata, Tags: e.Tags, SchemaVersion: e.SchemaVersion,
 		}})
@@ -118,7 +118,7 @@ func (w *truthWriter) Write(all []*event.Commit) error {
 func (w *truthWriter) Over() bool { return w.over }
 func (w *truthWriter) Close()     {}
 
-func (s *elsewhere) Open(_ context.Context, at capture.Cursor) (capture.Feed, error) {
+func (s *elsewhere) Open(_ context.Context, at source.Cursor) (source.Feed, error) {
 	var c factsCursor
 	if len(at) > 0 {
 		if err := json.Unmarshal(at, &c); err != nil {
@@ -128,7 +128,7 @@ func (s *elsewhere) Open(_ context.Context, at capture.Cursor) (capture.Feed, er
 	return &truthFeed{elsewhere: s, at: c.At}, nil
 }
 
-func (s *elsewhere) Remove(context.Context, capture.Cursor) error { return nil }
+func (s *elsewhere) Remove(context.Context, source.Cursor) error { return nil }
 
 type truthFeed struct {
 	*elsewhere
@@ -136,13 +136,13 @@ type truthFeed struct {
 	number uint64
 }
 
-func (f *truthFeed) Next(ctx context.Context) (b capture.Batch, err error) {
+func (f *truthFeed) Next(ctx context.Context) (b source.Batch, err error) {
 	for {
 		f.mu.Lock()
 		more := f.more
 		for ; f.at < len(f.log) && len(b.Events) < 30; f.at++ {
 			if one := f.log[f.at]; one.mark > 0 {
-				b.Marks, b.Due = append(b.Marks, capture.Mark{Epoch: one.mark}), true
+				b.Marks, b.Due = append(b.Marks, source.Mark{Epoch: one.mark}), true
 			} else {
 				b.Events = append(b.Events, one.Event)
 			}
@@ -162,9 +162,9 @@ func (f *truthFeed) Next(ctx context.Context) (b capture.Batch, err error) {
 	}
 }
 
-func (f *truthFeed) Confirm(uint64)             {}
-func (f *truthFeed) Status() capture.FeedStatus { return capture.FeedStatus{Phase: "streaming"} }
-func (f *truthFeed) Close()                     {}
+func (f *truthFeed) Confirm(uint64)            {}
+func (f *truthFeed) Status() source.FeedStatus { return source.FeedStatus{Phase: "streaming"} }
+func (f *truthFeed) Close()                    {}
 
 const backedTopic = `
 kind: topic

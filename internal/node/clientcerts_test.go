@@ -9,7 +9,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/clock"
 )
 
@@ -63,7 +63,7 @@ func TestClientsMayShowCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 		state := server.ConnectionState()
-		if name := access.Shown(func(string) string { return "" }, &state, "").Certificate; (name != "") != one.known {
+		if name := authz.Shown(func(string) string { return "" }, &state, "").Certificate; (name != "") != one.known {
 			t.Errorf("asked %v: %q", one.asks, name)
 		}
 		if one.asks && state.NegotiatedProtocol != "h2" {

@@ -12,7 +12,7 @@ import (
 func TestWorkersGoOnInAClosedCluster(t *testing.T) {
 	table := &ledgerTable{rows: map[string]int{}}
 	n := start(t, testConfig(t, t.TempDir()), table.receivers())
-	apply(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x","table":"orders"}}}`)
+	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x","table":"orders"}}}`)
 	declarations := "kind: source\nname: paid\ntopic: payments\nfrom: start\nevents:\n  topic: orders\n"
 	resources := gestav1.NewResourcesClient(n.gate.As(server))
 	if _, err := resources.ApplyResources(t.Context(), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(declarations)}}}); err != nil {

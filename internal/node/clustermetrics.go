@@ -9,9 +9,9 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/door/peer"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/transport"
 )
 
 // clusterMetrics count what passes between nodes, and what becomes of the groups. Nodes are labels: a cluster has few.
@@ -28,7 +28,7 @@ type clusterMetrics struct {
 // wayKey is a connection for a class of messages to or from a peer.
 type wayKey struct {
 	replica uint64
-	class   peer.Class
+	class   transport.Class
 }
 
 type way struct {
@@ -62,7 +62,7 @@ func (m *metrics) clusterMetrics() {
 }
 
 // way finds the counters of a connection, by the node's name once that is known.
-func (c *clusterMetrics) way(replica uint64, class peer.Class, name func(uint64) string) *way {
+func (c *clusterMetrics) way(replica uint64, class transport.Class, name func(uint64) string) *way {
 	key := wayKey{replica, class}
 	if w, ok := c.ways.Load(key); ok {
 		return w.(*way)
@@ -80,22 +80,24 @@ func (c *clusterMetrics) way(replica uint64, class peer.Class, name func(uint64)
 	return w
 }
 
-func (m *metrics) peerListener(name func(uint64) string) *peer.Listener {
+func (m *metrics) peerListener(name func(uint64) string) *transport.Listener {
 	c := &m.cluster
-	return &peer.Listener{
-		Connected: func(to uint64, class peer.Class) { c.way(to, class, name) },
-		Lost:      func(to uint64, class peer.Class, _ error) { c.way(to, class, name).lost.Inc() },
-		Sent: func(to uint64, class peer.Class, messages, bytes int) {
+	return &transport.Listener{
+		Connected: func(to uint64, class transport.Class) { c.way(to, class, name) },
+		Lost:      func(to uint64, class transport.Class, _ error) { c.way(to, class, name).lost.Inc() },
+		Sent: func(to uint64, class transport.Class, messages, bytes int) {
 			w := c.way(to, class, name)
 			w.sent.Add(float64(messages))
 			w.sentBytes.Add(float64(bytes))
 		},
-		Received: func(from uint64, class peer.Class, messages, bytes int) {
+		Received: func(from uint64, class transport.Class, messages, bytes int) {
 			w := c.way(from, class, name)
 			w.received.Add(float64(messages))
 			w.receivedBytes.Add(float64(bytes))
 		},
-		Dropped:   func(to uint64, class peer.Class, messages int) { c.way(to, class, name).dropped.Add(float64(messages)) },
+		Dropped: func(to uint64, class transport.Class, messages int) {
+			c.way(to, class, name).dropped.Add(float64(messages))
+		},
 		Refused:   func(reason string) { c.refused.WithLabelValues(reason).Inc() },
 		RoundTrip: func(_ uint64, took time.Duration) { c.roundTrip.Observe(took.Seconds()) },
 		Forwarded: func(_ uint64, bytes int, err error) {

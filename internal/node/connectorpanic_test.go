@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -16,11 +16,11 @@ func TestNodeSurvivesPanickingConnectors(t *testing.T) {
 	const text = "kind: subscription\nname: hook\ntopic: orders\nto: {http: {url: 'http://mail.example'}}\n---\n" +
 		"kind: source\nname: shop\ntopic: items\npostgres: {url: 'postgres://db.example/shop', tables: [items]}\n"
 	config, options := testConfig(t, t.TempDir()), []Option{
-		WithReceivers(map[string]delivery.Factory{
-			"http": func(*resource.Subscription) (delivery.Receiver, error) { panic("sink bug") },
+		WithReceivers(map[string]subscription.Factory{
+			"http": func(*resource.Subscription) (subscription.Receiver, error) { panic("sink bug") },
 		}),
-		WithOrigins(map[string]capture.Factory{
-			"postgres": func(capture.Place, *resource.Source) (capture.Origin, error) { panic("source bug") },
+		WithOrigins(map[string]source.Factory{
+			"postgres": func(source.Place, *resource.Source) (source.Origin, error) { panic("source bug") },
 		}),
 	}
 	n := start(t, config, options...)
@@ -41,7 +41,7 @@ func TestNodeSurvivesPanickingConnectors(t *testing.T) {
 		testkit.Eventually(t, "both resources are stopped", func() bool {
 			lanes, _ := n.subscriptions.Lanes(t.Context(), "hook")
 			sources := n.sources.Status("shop")
-			return len(lanes) == 1 && lanes[0].State == delivery.Stopped && len(sources) == 1 && sources[0].GetState() == capture.Stopped
+			return len(lanes) == 1 && lanes[0].State == subscription.Stopped && len(sources) == 1 && sources[0].GetState() == source.Stopped
 		})
 		put(t, dial(t, n), "orders", "a")
 	}

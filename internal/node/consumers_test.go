@@ -53,7 +53,7 @@ func subscribe(t *testing.T, c *client.Client, name string, o client.SubscribeOp
 // TestConsumersShare has two programs handle a subscription's events: each once, and those of a stream in order.
 func TestConsumersShare(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
-	apply(t, n, "mails", `{"topic":"orders","from":"start"}`)
+	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
 	log, all := dial(t, n), &book{}
 	for range 2 {
 		subscribe(t, clientOf(t, n), "mails", client.SubscribeOptions{Concurrency: 4}, func(_ context.Context, d *client.Delivery) error {
@@ -81,7 +81,7 @@ func TestConsumersShare(t *testing.T) {
 // TestVerdicts has a handler that parks, one that fails once, and one that leaves with an event in hand.
 func TestVerdicts(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
-	apply(t, n, "mails", `{"topic":"orders","from":"start"}`)
+	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
 	log, c, all, failed := dial(t, n), clientOf(t, n), &book{}, false
 	put(t, log, "orders", "lost")
 	taken := make(chan struct{})
@@ -133,7 +133,7 @@ func TestVerdicts(t *testing.T) {
 // TestPull takes events by single calls, settles one in time and one too late.
 func TestPull(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
-	apply(t, n, "mails", `{"topic":"orders","from":"start","to":{"consumers":{"ack_timeout":"300ms"}}}`)
+	applySubscription(t, n, "mails", `{"topic":"orders","from":"start","to":{"consumers":{"ack_timeout":"300ms"}}}`)
 	log, all := dial(t, n), gestav1.NewSubscriptionsClient(n.Connect())
 	put(t, log, "orders", "a")
 	put(t, log, "orders", "a")

@@ -17,7 +17,7 @@ import (
 func TestConsumersOutliveTheLeader(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	apply(t, c.nodes["n1"], "mails", `{"topic":"orders","from":"start"}`)
+	applySubscription(t, c.nodes["n1"], "mails", `{"topic":"orders","from":"start"}`)
 	c.puts("n1", "first", 1)
 	leader, all := c.leader(1), &book{}
 	left := slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(name string) bool { return name == leader })

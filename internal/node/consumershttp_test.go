@@ -11,7 +11,7 @@ import (
 // TestPullByHTTP takes an event and settles it as a program in any language can.
 func TestPullByHTTP(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
-	apply(t, n, "mails", `{"topic":"orders","from":"start"}`)
+	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
 	put(t, dial(t, n), "orders", "a")
 	post := func(call, body string) string {
 		t.Helper()

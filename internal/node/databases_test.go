@@ -10,7 +10,7 @@ import (
 	_ "github.com/go-sql-driver/mysql" // the driver that is called mysql
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver that is called pgx
 
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // killable is a database's server that can be killed and started again.

@@ -7,19 +7,19 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/capture"
-	declaration "github.com/gesta-db/gesta/internal/declare"
-	"github.com/gesta-db/gesta/internal/delivery"
+	declaration "github.com/gesta-db/gesta/internal/apply"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // serveResources answers the calls by which people declare resources.
-func (n *Node) serveResources(receivers map[string]delivery.Factory, origins map[string]capture.Factory, facts capture.Factory) {
+func (n *Node) serveResources(receivers map[string]subscription.Factory, origins map[string]source.Factory, facts source.Factory) {
 	server := declaration.New(declaration.Options{
 		Store: n.engine.host.Meta(), Log: declaredLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.mayReach, Judge: n.admission.Declare,
 		Self: n.ID(), Nodes: workplaces{otherNodes{n.engine}, n},
@@ -116,7 +116,7 @@ const tryFor = 5 * time.Second
 
 // try opens a receiver as its worker will, and looks whether the other system answers, where the receiver can tell. The notes are what a person
 // should know although it does.
-func try(ctx context.Context, open delivery.Factory, s *resource.Subscription) (notes []string, err error) {
+func try(ctx context.Context, open subscription.Factory, s *resource.Subscription) (notes []string, err error) {
 	if open == nil {
 		return nil, nil
 	}

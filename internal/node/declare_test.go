@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -20,18 +20,18 @@ import (
 func TestEveryNodeIsAsked(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	for name := range c.conf {
-		c.with[name] = WithReceivers(map[string]delivery.Factory{
-			"http": func(*resource.Subscription) (delivery.Receiver, error) {
+		c.with[name] = WithReceivers(map[string]subscription.Factory{
+			"http": func(*resource.Subscription) (subscription.Receiver, error) {
 				if name == "n2" {
-					return delivery.Receiver{}, errs.New(errs.NotFound, "the secret mail is not on this node")
+					return subscription.Receiver{}, errs.New(errs.NotFound, "the secret mail is not on this node")
 				}
-				return delivery.Receiver{Sink: silentSink{}}, nil
+				return subscription.Receiver{Sink: silentSink{}}, nil
 			},
-			"sqlite": func(*resource.Subscription) (delivery.Receiver, error) {
+			"sqlite": func(*resource.Subscription) (subscription.Receiver, error) {
 				if name == "n3" {
-					return delivery.Receiver{}, errs.New(errs.Invalid, "the table is odd")
+					return subscription.Receiver{}, errs.New(errs.Invalid, "the table is odd")
 				}
-				return delivery.Receiver{Sink: silentSink{}}, nil
+				return subscription.Receiver{Sink: silentSink{}}, nil
 			},
 		})
 	}
@@ -68,7 +68,7 @@ func TestEveryNodeIsAsked(t *testing.T) {
 	}
 }
 
-type silentSink struct{ delivery.Sink }
+type silentSink struct{ subscription.Sink }
 
 func (silentSink) Close() {}
 
@@ -78,7 +78,7 @@ type listSink struct {
 	seen []string
 }
 
-func (l *listSink) Deliver(_ context.Context, events []delivery.Event) error {
+func (l *listSink) Deliver(_ context.Context, events []subscription.Event) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range events {
@@ -108,8 +108,10 @@ func (l *listSink) has(want ...string) bool {
 // have.
 func TestWiderScope(t *testing.T) {
 	var list listSink
-	open := func(*resource.Subscription) (delivery.Receiver, error) { return delivery.Receiver{Sink: &list}, nil }
-	n := start(t, testConfig(t, t.TempDir()), WithReceivers(map[string]delivery.Factory{"http": open, "sqlite": open}))
+	open := func(*resource.Subscription) (subscription.Receiver, error) {
+		return subscription.Receiver{Sink: &list}, nil
+	}
+	n := start(t, testConfig(t, t.TempDir()), WithReceivers(map[string]subscription.Factory{"http": open, "sqlite": open}))
 	server, log := clientOf(t, n), dial(t, n)
 	declare := func(scope, to string) client.ResourceEffect {
 		t.Helper()

@@ -4,17 +4,17 @@ import (
 	"context"
 	"maps"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/capture/derived"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/derived"
 )
 
 // withDerived adds the source that every node has: topics made of other topics.
-func (n *Node) withDerived(all map[string]capture.Factory) map[string]capture.Factory {
+func (n *Node) withDerived(all map[string]source.Factory) map[string]source.Factory {
 	all = maps.Clone(all)
 	if all == nil {
-		all = map[string]capture.Factory{}
+		all = map[string]source.Factory{}
 	}
 	all["events"] = derived.New(originLog{n.engine.router, sourceTopics{n.engine.host.Meta()}})
 	return all

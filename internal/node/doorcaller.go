@@ -1,16 +1,16 @@
 package node
 
 import (
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // doorCaller is who shows nothing at a door whose clients have no way to; nil: nobody in particular.
-func (c *Config) doorCaller() *access.Identity {
+func (c *Config) doorCaller() *authz.Identity {
 	if c.DoorCaller == "" {
 		return nil
 	}
-	who := access.Named(c.DoorCaller)
+	who := authz.Named(c.DoorCaller)
 	who.By = "the compat_subject setting"
 	return who
 }

@@ -33,7 +33,7 @@ func TestNoListenerForgetsTheRules(t *testing.T) {
 		},
 		"http":  func(token string) int { return bears(t, "http://"+n.HTTPAddr()+"/v1/tokens", token) },
 		"admin": func(token string) int { return bears(t, "http://"+n.AdminAddr()+"/debug/pprof/cmdline", token) },
-		"peer":  nil, // internal/door/peer has its table: it takes certificates of nodes alone
+		"peer":  nil, // internal/transport has its table: it takes certificates of nodes alone
 	}
 	for _, closed := range []bool{false, true} {
 		if closed {

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/backed"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/discovery"
 	"github.com/gesta-db/gesta/internal/event"
@@ -16,9 +15,10 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
-	"github.com/gesta-db/gesta/internal/schemas"
+	"github.com/gesta-db/gesta/internal/schema/registry"
 	"github.com/gesta-db/gesta/internal/seglog"
 	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/internal/source/backed"
 )
 
 // engine is what stands behind the gateway: this node's part of the cluster, and the way to the others.
@@ -28,7 +28,7 @@ type engine struct {
 	shards shards
 	router *router.Router
 	backed *backed.Topics
-	book   *schemas.Book
+	book   *registry.Book
 }
 
 // openEngine makes the host and lets peers speak to it. It does not open the host: that may take other nodes.
@@ -78,7 +78,7 @@ func openEngine(f *folder, c *Config, l listeners, m *metrics, with *options, re
 		o.Transport = wire{e.peers.transport}
 	}
 	e.host = cluster.New(o)
-	e.book = schemas.New(declared{e.host}, log.With("part", "schemas"))
+	e.book = registry.New(declared{e.host}, log.With("part", "schemas"))
 	e.shards = shards{e.host}
 	e.backed = e.truths(c, with)
 	e.router = router.New(e.routing(c, m, with))

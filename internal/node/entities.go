@@ -10,12 +10,12 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/handling"
-	"github.com/gesta-db/gesta/internal/access"
-	grpcdoor "github.com/gesta-db/gesta/internal/door/grpc"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/handler/local"
+	"github.com/gesta-db/gesta/internal/entity/handler/remote"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/handler/local"
-	"github.com/gesta-db/gesta/internal/handler/remote"
+	grpcserver "github.com/gesta-db/gesta/internal/server/grpc"
 )
 
 // newIDs draws what the ids of commands begin with that come without one.
@@ -23,15 +23,15 @@ func newIDs() string { return strings.ToLower(rand.Text()[:13]) }
 
 func (n *Node) grpcDoor() Door {
 	p := n.parts
-	n.grpc = grpcdoor.New(grpcdoor.Options{
+	n.grpc = grpcserver.New(grpcserver.Options{
 		Gateway: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, Plain: p.Plain, TraceEvery: uint64(n.config.TraceEvery), Attach: n.attach,
-		Consume: func(c *grpcdoor.Consumer) error { return n.consumers.ServeConsumer(c) },
+		Consume: func(c *grpcserver.Consumer) error { return n.consumers.ServeConsumer(c) },
 	})
 	return n.grpc
 }
 
 // attach joins what carries a handler's frames with who reads them.
-func (n *Node) attach(who gateway.Caller, frames *grpcdoor.Frames) error {
+func (n *Node) attach(who gateway.Caller, frames *grpcserver.Frames) error {
 	return remote.Serve(frames, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 		return n.gate.Attach(ctx, who, hello, h)
 	})
@@ -40,7 +40,7 @@ func (n *Node) attach(who gateway.Caller, frames *grpcdoor.Frames) error {
 // Attach lets a handler in this process serve. Errors are those of the gateway's Attach.
 func (n *Node) Attach(ctx context.Context, hello *gestav1.Hello) (handling.Link, *gestav1.Welcome, error) {
 	return local.Open(ctx, hello, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
-		return n.gate.Attach(ctx, gateway.Caller{Name: "in process", Identity: access.Server()}, hello, h)
+		return n.gate.Attach(ctx, gateway.Caller{Name: "in process", Identity: authz.Server()}, hello, h)
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
 // annabel stands wherever a person's events can have a text.
@@ -180,7 +180,7 @@ func TestErasedInTables(t *testing.T) {
 		}
 	}
 	for name, spec := range tables {
-		apply(t, n, name, `{"topic":"customers",`+spec+`}`)
+		applySubscription(t, n, name, `{"topic":"customers",`+spec+`}`)
 	}
 	follow()
 	if _, err := c.Erase(within(t), "customers", []string{"c-1"}, client.EraseOptions{}); err != nil {

@@ -18,13 +18,13 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/servers"
-	httpsink "github.com/gesta-db/gesta/internal/sink/http"
-	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/subscription"
+	httpsink "github.com/gesta-db/gesta/internal/subscription/sink/http"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 type (
@@ -104,7 +104,7 @@ func TestStatesAfterEachEvent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := open(t)
 			n := start(t, testConfig(t, t.TempDir()), f.with)
-			apply(t, n, "stocks", f.to)
+			applySubscription(t, n, "stocks", f.to)
 			serves(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("carried", 1), stocks("folded", 0)}})
 			c, want := clientOf(t, n), map[string]string{}
 			for _, kind := range []string{"carried", "folded"} {
@@ -155,7 +155,7 @@ func moveAll(t *testing.T, c *client.Client, kind, key string, want map[string]s
 	}
 }
 
-func parked(t *testing.T, n *Node) (held []delivery.Held) {
+func parked(t *testing.T, n *Node) (held []subscription.Held) {
 	t.Helper()
 	lanes, err := n.subscriptions.Lanes(t.Context(), "stocks")
 	if err != nil {
@@ -197,12 +197,12 @@ func toHTTP(t *testing.T) follower {
 		s.add(m.Event.GestaTopic, m.Event.Subject, m.Event.GestaRevision, state)
 	}))
 	t.Cleanup(server.Close)
-	open := func(s *resource.Subscription) (delivery.Receiver, error) {
+	open := func(s *resource.Subscription) (subscription.Receiver, error) {
 		o, err := httpsink.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
-		return delivery.Receiver{Sink: o}, err
+		return subscription.Receiver{Sink: o}, err
 	}
 	return follower{
-		with: WithReceivers(map[string]delivery.Factory{"http": open}),
+		with: WithReceivers(map[string]subscription.Factory{"http": open}),
 		to:   fmt.Sprintf(toStates, fmt.Sprintf(`{"http":{"url":%q}}`, server.URL)),
 		mend: func(*Node) { mended.Store(true) }, all: s.all,
 	}
@@ -260,7 +260,9 @@ func toTable(t *testing.T, kind, target string, with Option, read func() (*sql.D
 		}
 		return got
 	}
-	mend := func(n *Node) { apply(t, n, "stocks", declare(`state == null ? "none" : string(int(state.Sum))`)) }
+	mend := func(n *Node) {
+		applySubscription(t, n, "stocks", declare(`state == null ? "none" : string(int(state.Sum))`))
+	}
 	return follower{with: with, to: declare(`string(int(key))`), mend: mend, all: all}
 }
 
@@ -291,7 +293,7 @@ func TestLogHasEveryState(t *testing.T) {
 		}
 	}
 	moveThree("before")
-	apply(t, n, "stocks", `{"topic":"stock","where":"key == \"after\"","with_state":true}`)
+	applySubscription(t, n, "stocks", `{"topic":"stock","where":"key == \"after\"","with_state":true}`)
 	moveThree("after")
 	if got := [][]uint64{statesAt(t, n, "before", 3), statesAt(t, n, "after", 3)}; fmt.Sprint(got) != "[[0 0 3] [1 2 3]]" {
 		t.Errorf("before and after the declaration, the log has states at %v", got)
@@ -360,7 +362,7 @@ func statesOfOneVersion(t *testing.T, n *Node, all ...*Node) {
 	testkit.Eventually(t, "all know the newer version", func() bool {
 		return !slices.ContainsFunc(all, func(n *Node) bool { return !n.outdated("stock", old) })
 	})
-	apply(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
+	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
 	came := make(chan string, 3)
 	subscribe(t, c, "stocks", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
 		came <- fmt.Sprint(d.State.Version, " ", string(d.State.Data))
@@ -387,7 +389,7 @@ func TestCarriedProtobuf(t *testing.T) {
 		},
 		Commands: client.Commands[moves]{"Move": {}}, Events: client.Events[moved]{"Moved": {0: {}}},
 	}
-	apply(t, n, "names", `{"topic":"name","from":"start","with_state":true}`)
+	applySubscription(t, n, "names", `{"topic":"name","from":"start","with_state":true}`)
 	stop := serves(t, n, client.Service{Name: "names", Kinds: []client.Kind{names}})
 	c := clientOf(t, n)
 	if _, err := names.Send(within(t), c, "a", moves{}, ""); err != nil {

@@ -72,7 +72,7 @@ func TestEveryStateInACluster(t *testing.T) {
 	delete(c.with, "n3")
 	c.start("n3")
 	c.until("n3 is upgraded", func() bool { return c.host("n1").Meta().Lowest() == meta.Feature })
-	apply(t, c.nodes["n1"], "stocks", subscription)
+	applySubscription(t, c.nodes["n1"], "stocks", subscription)
 	c.until("the decider follows the level", func() bool { return c.host(decider).Level() == meta.FeatureResources })
 	want := moves("new", 1, 2, 3, 4, 5, 6, 7)
 

@@ -5,17 +5,17 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // followSubscriptions runs those whose files are here, until the node closes.
 func (n *Node) followSubscriptions(ctx context.Context) {
-	n.subscriptions.Follow(ctx, func() map[uint32]delivery.Log {
-		all := map[uint32]delivery.Log{}
+	n.subscriptions.Follow(ctx, func() map[uint32]subscription.Log {
+		all := map[uint32]subscription.Log{}
 		for _, number := range n.engine.router.Shards() {
 			if s, err := n.engine.router.Shard(number); err == nil {
 				all[number] = followed{s, n.engine.book.Data}

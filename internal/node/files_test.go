@@ -5,16 +5,16 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
 // fileReceivers are SQLite files in a folder.
 func fileReceivers(files *sqlite.Files) Option {
-	return WithReceivers(map[string]delivery.Factory{"sqlite": func(s *resource.Subscription) (delivery.Receiver, error) {
+	return WithReceivers(map[string]subscription.Factory{"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
 		l, err := files.Open(s)
-		return delivery.Receiver{Ledger: l}, err
+		return subscription.Receiver{Ledger: l}, err
 	}})
 }
 
@@ -34,7 +34,7 @@ func TestFileOfAClustersNode(t *testing.T) {
 	if _, err := db.CreateTopic(within(t), "orders", client.Partitioned(3)); err != nil {
 		t.Fatal(err)
 	}
-	apply(t, c.nodes[at], "order-table", fmt.Sprintf(`{"topics":["ord*"],"where":"data != 0","to":{"sqlite":{"file":"x.db","node_id":%q,"table":"orders",
+	applySubscription(t, c.nodes[at], "order-table", fmt.Sprintf(`{"topics":["ord*"],"where":"data != 0","to":{"sqlite":{"file":"x.db","node_id":%q,"table":"orders",
 		"upsert":{"id":"key","n":"data"}}}}`, at))
 	if err := db.WaitForSubscription(within(t), "order-table", ""); err != nil {
 		t.Fatalf("asked at once: %v", err)

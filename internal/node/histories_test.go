@@ -137,7 +137,7 @@ func TestHistoryThatNobodyCanRead(t *testing.T) {
 // statesGoOut has a subscription and a reader get the states that came with a history, which no handler makes.
 func statesGoOut(t *testing.T, n *Node, c *client.Client) {
 	t.Helper()
-	apply(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true,"where":"key == \"every\""}`)
+	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true,"where":"key == \"every\""}`)
 	want := []string{`57 {"Sum":1000}`, `58 {"Sum":1001}`, `59 {"Sum":1002}`}
 	ctx, enough := context.WithCancel(within(t))
 	var got []string

@@ -5,7 +5,7 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/gesta-db/gesta/internal/access/issuer"
+	"github.com/gesta-db/gesta/internal/authn/oidc"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
@@ -14,9 +14,9 @@ import (
 const issuersName = "issuers"
 
 // newIssuers makes those who know callers by the tokens of other issuers. Their keys outlive a restart, as far as the folder can be written to.
-func (n *Node) newIssuers(o *options) *issuer.Issuers {
+func (n *Node) newIssuers(o *options) *oidc.Issuers {
 	fsys, dir, log := n.folder.fs, filepath.Join(n.folder.dir, issuersName), n.log.With("part", "access")
-	return issuer.New(issuer.Options{
+	return oidc.New(oidc.Options{
 		Now: o.clock.Now, Logger: log,
 		Load: func(name string) []byte {
 			text, err := readWhole(fsys, filepath.Join(dir, name+".json"))
@@ -70,5 +70,5 @@ func tryIssuer(ctx context.Context, r *resource.Resource) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return issuer.Try(ctx, body.(*resource.Issuer))
+	return oidc.Try(ctx, body.(*resource.Issuer))
 }

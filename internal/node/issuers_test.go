@@ -17,8 +17,8 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -61,7 +61,7 @@ func declareAll(t *testing.T, n *Node, text string) {
 
 func tryDeclare(t *testing.T, n *Node, text string) error {
 	t.Helper()
-	resources := gestav1.NewResourcesClient(n.gate.As(gateway.Caller{Local: true, Identity: access.Server()}))
+	resources := gestav1.NewResourcesClient(n.gate.As(gateway.Caller{Local: true, Identity: authz.Server()}))
 	_, err := resources.ApplyResources(within(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}})
 	return err
 }
@@ -69,7 +69,7 @@ func tryDeclare(t *testing.T, n *Node, text string) error {
 // closeAccess closes the cluster, whatever speaks against it.
 func closeAccess(t *testing.T, n *Node) {
 	t.Helper()
-	asAdmin := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: access.Server()})
+	asAdmin := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: authz.Server()})
 	if _, err := n.admission.CloseAccess(asAdmin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
@@ -108,11 +108,11 @@ func TestAnIssuersTokens(t *testing.T) {
 	}
 
 	// What an issuer has opened ends when it is declared otherwise.
-	who, err := n.admission.Identify(within(t), access.Credential{Bearer: access.Token(sign(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}))})
+	who, err := n.admission.Identify(within(t), authz.Credential{Bearer: authz.Token(sign(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}))})
 	if err != nil {
 		t.Fatal(err)
 	}
-	grant, err := n.judge.Grant(who, access.Read, []byte("orders"))
+	grant, err := n.judge.Grant(who, authz.Read, []byte("orders"))
 	if err != nil {
 		t.Fatal(err)
 	}

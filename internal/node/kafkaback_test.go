@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/servers"
-	sink "github.com/gesta-db/gesta/internal/sink/kafka"
-	source "github.com/gesta-db/gesta/internal/source/kafka"
+	"github.com/gesta-db/gesta/internal/source"
+	kafkasource "github.com/gesta-db/gesta/internal/source/kafka"
+	"github.com/gesta-db/gesta/internal/subscription"
+	sink "github.com/gesta-db/gesta/internal/subscription/sink/kafka"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 const thereAndBack = `
@@ -44,9 +44,9 @@ func TestThereAndBack(t *testing.T) {
 	defer broker.Stop()
 	plain := func(t resource.Text) (string, error) { return t.Value, nil }
 	n := start(t, testConfig(t, t.TempDir()),
-		WithReceiver("kafka", func(s *resource.Subscription) (delivery.Receiver, error) { return sink.Open(s, plain) }),
-		WithOrigins(map[string]capture.Factory{"kafka": func(at capture.Place, s *resource.Source) (capture.Origin, error) {
-			return source.New(at, s, plain)
+		WithReceiver("kafka", func(s *resource.Subscription) (subscription.Receiver, error) { return sink.Open(s, plain) }),
+		WithOrigins(map[string]source.Factory{"kafka": func(at source.Place, s *resource.Source) (source.Origin, error) {
+			return kafkasource.New(at, s, plain)
 		}}))
 	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: time.Minute})
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/kafka"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // BenchmarkKafkaSource reads a topic of Kafka into the log, in turn with the bare loop of the client library, which keeps nothing: ratio is what the
@@ -113,7 +113,7 @@ func readIntoLog(b *testing.B, addr, topic string) (took, used time.Duration) {
 	c := DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = b.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
 	c.TuneMemory()
-	n, err := Start(b.Context(), c, WithOrigins(map[string]capture.Factory{"kafka": func(at capture.Place, s *resource.Source) (capture.Origin, error) {
+	n, err := Start(b.Context(), c, WithOrigins(map[string]source.Factory{"kafka": func(at source.Place, s *resource.Source) (source.Origin, error) {
 		return kafka.New(at, s, nil)
 	}}))
 	if err != nil {

@@ -88,7 +88,7 @@ func TestEntityWithoutBeginning(t *testing.T) {
 	serves(t, n, service)
 	check(n, (commands+1)*each)
 	came := make(chan string, 1)
-	apply(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
+	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
 	subscribe(t, clientOf(t, n), "stocks", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
 		select {
 		case came <- strconv.FormatUint(d.Revision, 10) + " " + string(d.State.Data):

@@ -72,7 +72,7 @@ const appending = "appending"
 
 func appendUntilKilled(t *testing.T, dir, receiver, url string) {
 	n := start(t, testConfig(t, dir), tableReceivers())
-	apply(t, n, "order-table", fmt.Sprintf(`{"topic":"orders","from":"start","to":{%q:{"url":%q,"table":"orders"}}}`, receiver, url))
+	applySubscription(t, n, "order-table", fmt.Sprintf(`{"topic":"orders","from":"start","to":{%q:{"url":%q,"table":"orders"}}}`, receiver, url))
 	log := dial(t, n)
 	put(t, log, "orders", "first")
 	fmt.Print(appending)

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/kafka"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 const toKafka = `

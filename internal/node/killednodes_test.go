@@ -21,11 +21,11 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/resource"
-	hook "github.com/gesta-db/gesta/internal/sink/http"
-	"github.com/gesta-db/gesta/internal/sink/kafka"
-	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/subscription"
+	hook "github.com/gesta-db/gesta/internal/subscription/sink/http"
+	"github.com/gesta-db/gesta/internal/subscription/sink/kafka"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -230,16 +230,16 @@ func liveUntilKilled(t *testing.T, config string) {
 	var o options
 	tableReceivers()(&o)
 	files := &sqlite.Files{Folder: m.files()}
-	o.receivers["http"] = func(s *resource.Subscription) (delivery.Receiver, error) {
+	o.receivers["http"] = func(s *resource.Subscription) (subscription.Receiver, error) {
 		h, err := hook.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
-		return delivery.Receiver{Sink: h}, err
+		return subscription.Receiver{Sink: h}, err
 	}
-	o.receivers["kafka"] = func(s *resource.Subscription) (delivery.Receiver, error) {
+	o.receivers["kafka"] = func(s *resource.Subscription) (subscription.Receiver, error) {
 		return kafka.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
 	}
-	o.receivers["sqlite"] = func(s *resource.Subscription) (delivery.Receiver, error) {
+	o.receivers["sqlite"] = func(s *resource.Subscription) (subscription.Receiver, error) {
 		l, err := files.Open(s)
-		return delivery.Receiver{Ledger: l}, err
+		return subscription.Receiver{Ledger: l}, err
 	}
 	start(t, conf, WithReceivers(o.receivers))
 	fmt.Print(serving)

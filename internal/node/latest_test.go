@@ -8,7 +8,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
 // sumTable fills a table from a field; more are further fields of the subscription.

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/index"
@@ -96,7 +96,7 @@ func (m *metrics) gatewayMetrics() {
 	m.topicsCreated = m.counter("gesta_topics_created_total", "Topics created.")
 	m.topicsDeleted = m.counter("gesta_topics_deleted_total", "Topics deleted.")
 	m.refused = m.counterVec("gesta_access_refused_total", "Requests denied by access control, by action.", "action")
-	for _, action := range access.Actions() {
+	for _, action := range authz.Actions() {
 		m.refused.WithLabelValues(action)
 	}
 }

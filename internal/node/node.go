@@ -9,19 +9,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/access"
-	"github.com/gesta-db/gesta/internal/access/issuer"
-	"github.com/gesta-db/gesta/internal/admission"
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/authn"
+	"github.com/gesta-db/gesta/internal/authn/oidc"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/delivery"
-	grpcdoor "github.com/gesta-db/gesta/internal/door/grpc"
-	"github.com/gesta-db/gesta/internal/door/rpc"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/otlp"
 	"github.com/gesta-db/gesta/internal/retention"
+	grpcserver "github.com/gesta-db/gesta/internal/server/grpc"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // Node is a running server.
@@ -33,10 +33,10 @@ type Node struct {
 	parts        *Parts
 	folder       *folder
 	ownKeys      ownKeys
-	judge        access.Judge  // holds callers to the rules
+	judge        authz.Judge   // holds callers to the rules
 	certificates *certificates // nil: none
-	admission    *admission.Server
-	issuers      *issuer.Issuers
+	admission    *authn.Server
+	issuers      *oidc.Issuers
 	engine       *engine
 	gate         *gateway.Gateway
 	disk         *diskWatch
@@ -46,12 +46,12 @@ type Node struct {
 
 	listeners     listeners
 	clients       *connections // of all doors for clients
-	grpc          *grpcdoor.Door
-	subscriptions *delivery.Subscriptions
-	sources       *capture.Sources
+	grpc          *grpcserver.Door
+	subscriptions *subscription.Subscriptions
+	sources       *source.Sources
 	retention     atomic.Pointer[retention.Server]
 	removeSource  func(ctx context.Context, name string) error // set before calls come
-	consumers     *delivery.Server                             // set before calls come
+	consumers     *subscription.Server                         // set before calls come
 
 	stopWatch    context.CancelFunc
 	stopWebhooks context.CancelFunc // set when the node serves

@@ -7,7 +7,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
 // marked is a value in the data that only readers of events may see.

@@ -13,8 +13,8 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -30,8 +30,8 @@ type guarded struct {
 func newGuarded(t *testing.T, with ...Option) *guarded {
 	t.Helper()
 	g := &guarded{Node: start(t, testConfig(t, t.TempDir()), with...), t: t}
-	g.admin = admin.WithCaller(t.Context(), gateway.Caller{Local: true, Identity: access.Server()})
-	apply(t, g.Node, "mails", `{"topic":"orders","from":"start"}`)
+	g.admin = admin.WithCaller(t.Context(), gateway.Caller{Local: true, Identity: authz.Server()})
+	applySubscription(t, g.Node, "mails", `{"topic":"orders","from":"start"}`)
 	rule := resource.Item{Kind: "access", Name: "services", Spec: json.RawMessage(
 		`{"subjects":["token:a","token:b"],"actions":["read","append","execute","serve","consume"],"topics":["*"],"subscriptions":["mails"]}`)}
 	if _, _, err := g.engine.host.Meta().Declare(within(t), resource.Application{Items: []resource.Item{rule}, Salt: "x"}); err != nil {
@@ -149,7 +149,7 @@ func (d drained) End(error) {}
 // TestHandlersAttachAgainInTime: a handler is asked to before its credential ends, so that no command waits for one.
 func TestHandlersAttachAgainInTime(t *testing.T) {
 	n, h := start(t, testConfig(t, t.TempDir())), drained{make(chan string, 1)}
-	who := gateway.Caller{Identity: &access.Identity{Subject: "token:a", Until: time.Now().Add(time.Second)}}
+	who := gateway.Caller{Identity: &authz.Identity{Subject: "token:a", Until: time.Now().Add(time.Second)}}
 	hello := &gestav1.Hello{Service: "s", Protocol: 1, Credit: 1, Kinds: []*gestav1.EntityKind{{Name: "k", State: &gestav1.StateType{Name: "k", Version: 1}}}}
 	a, _, err := n.gate.Attach(t.Context(), who, hello, h)
 	if err != nil {

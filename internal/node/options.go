@@ -6,18 +6,18 @@ import (
 	"crypto/tls"
 	"log/slog"
 
-	"github.com/gesta-db/gesta/internal/access"
-	"github.com/gesta-db/gesta/internal/backed"
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/delivery"
-	"github.com/gesta-db/gesta/internal/door/rpc"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/backed"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -37,13 +37,13 @@ type options struct {
 	workers []Workers
 	checks  []func() gateway.Check
 	// receivers are those of subscriptions.
-	receivers map[string]delivery.Factory
+	receivers map[string]subscription.Factory
 	taken     func() Taken
 	// origins are those of sources.
-	origins map[string]capture.Factory
+	origins map[string]source.Factory
 	// truths and facts are the two halves of topics that have their truth elsewhere: what is written there, and what is read.
 	truths backed.Factory
-	facts  capture.Factory
+	facts  source.Factory
 	// certificates are those of the settings; nil: none.
 	certificates *certificates
 	// greet is called when the node answers at its addresses, before it logs anything.
@@ -101,7 +101,7 @@ type Parts struct {
 	WebTLS   *tls.Config     // for browsers, which are asked for a certificate only if a setting says so; nil: plain text
 	Plain    bool            // is taken beside TLS
 	Logger   *slog.Logger
-	Caller   *access.Identity // of who shows nothing at a door for another protocol; nil: nobody in particular
+	Caller   *authz.Identity // of who shows nothing at a door for another protocol; nil: nobody in particular
 }
 
 // RPC is what a gRPC door takes of them.

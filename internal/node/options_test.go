@@ -10,10 +10,10 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/gesta-db/gesta/internal/door/rpc"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
 // ownDoor is a door of a protocol that has only gRPC's own services.

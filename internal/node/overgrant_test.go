@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -56,7 +56,7 @@ func TestStoredScopedAdminRule(t *testing.T) {
 	if w := warnings(); len(w) != 1 || w[0].Rule != "team" || w[0].Remedy == "" {
 		t.Errorf("warnings: %+v", w)
 	}
-	if !n.admission.Judge.Admits(access.Named("cert:team"), access.Admin, nil) {
+	if !n.admission.Judge.Admits(authz.Named("cert:team"), authz.Admin, nil) {
 		t.Error("the stored rule no longer grants admin")
 	}
 	if notes, err := applyYAML(ctx, c, scoped+"---\nkind: topic\nname: unrelated\n"); err != nil || !strings.Contains(notes, "admin") {

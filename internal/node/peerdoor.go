@@ -11,32 +11,32 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/gesta-db/gesta/internal/admission"
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/apply"
+	"github.com/gesta-db/gesta/internal/authn"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/declare"
-	"github.com/gesta-db/gesta/internal/delivery"
-	"github.com/gesta-db/gesta/internal/door/peer"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/retention"
-	"github.com/gesta-db/gesta/internal/schemas"
+	"github.com/gesta-db/gesta/internal/schema/registry"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/transport"
 )
 
 // peers is the way to the other nodes, and what answers them.
 type peers struct {
-	transport *peer.Transport
+	transport *transport.Transport
 	host      *cluster.Host
 	about     about // what only the house knows of this node
 	proofs    proofs
 	gate      atomic.Pointer[gateway.Gateway]
 
-	subscriptions atomic.Pointer[delivery.Server]
-	sources       atomic.Pointer[capture.Server]
-	resources     atomic.Pointer[declare.Server]
-	access        atomic.Pointer[admission.Server]
-	schemas       atomic.Pointer[schemas.Server]
+	subscriptions atomic.Pointer[subscription.Server]
+	sources       atomic.Pointer[source.Server]
+	resources     atomic.Pointer[apply.Server]
+	access        atomic.Pointer[authn.Server]
+	schemas       atomic.Pointer[registry.Server]
 	erasures      atomic.Pointer[retention.Erasures]
 	retention     atomic.Pointer[retention.Server]
 }
@@ -45,14 +45,14 @@ func newPeers(c *Config, f *folder, with *options, m *metrics, find func(context
 	p := &peers{proofs: proofs{find: find, clock: with.clock}}
 	i := f.identity
 	var err error
-	p.transport, err = peer.New(peer.Options{
-		Self:     peer.Self{Cluster: i.ClusterID, Node: i.NodeID, Incarnation: i.Incarnation, Feature: with.feature, Version: with.version},
+	p.transport, err = transport.New(transport.Options{
+		Self:     transport.Self{Cluster: i.ClusterID, Node: i.NodeID, Incarnation: i.Incarnation, Feature: with.feature, Version: with.version},
 		Resolver: func(id uint64) (string, bool) { return p.host.Addr(id) },
 		Agreed:   func(id uint64) (string, bool) { return p.host.Agreed(id) },
 		Handler:  p, Listener: m.peerListener(p.name), TLS: with.certificates.peers(), Plain: c.prefersTLS(), Limits: &c.Limits, Logger: with.log.With("part", "peers"), Clock: with.clock, Dial: with.network.Dial,
 		Level: func() uint32 { return p.host.Level() },
 		Heard: func(from uint64, health []byte, at time.Time) { p.host.Heard(from, health, at) },
-		Admit: func(from peer.Peer) error { return p.host.Admit(from.Node, from.Incarnation) },
+		Admit: func(from transport.Peer) error { return p.host.Admit(from.Node, from.Incarnation) },
 		Where: p.where, Latest: p.latest, Prove: p.proofs.check,
 	})
 	return p, err
@@ -126,10 +126,10 @@ func (p *peers) refused() (why []string) {
 }
 
 // Call answers a question.
-func (p *peers) Call(ctx context.Context, _ peer.Peer, method string, body []byte) ([]byte, error) {
+func (p *peers) Call(ctx context.Context, _ transport.Peer, method string, body []byte) ([]byte, error) {
 	answer, handled, err := p.host.Call(ctx, method, body)
 	if !handled {
-		answer, handled, err = peer.AnswerShard(ctx, p.shard, method, body)
+		answer, handled, err = transport.AnswerShard(ctx, p.shard, method, body)
 	}
 	if gate := p.gate.Load(); !handled && gate != nil {
 		answer, handled, err = gate.AnswerPeer(ctx, method, body)
@@ -170,10 +170,12 @@ func (p *peers) shard(number uint32) (event.Log, error) {
 }
 
 // Submit takes commits for a shard that is led here.
-func (p *peers) Submit(_ peer.Peer, shard uint32, calls []*event.Call) { p.host.Submit(shard, calls) }
+func (p *peers) Submit(_ transport.Peer, shard uint32, calls []*event.Call) {
+	p.host.Submit(shard, calls)
+}
 
 // Execute takes a command to an entity that is run here.
-func (p *peers) Execute(_ peer.Peer, body []byte, deadline time.Time, done func([]byte, error)) {
+func (p *peers) Execute(_ transport.Peer, body []byte, deadline time.Time, done func([]byte, error)) {
 	if gate := p.gate.Load(); gate != nil {
 		gate.ExecuteForPeer(body, deadline, done)
 		return
@@ -182,7 +184,7 @@ func (p *peers) Execute(_ peer.Peer, body []byte, deadline time.Time, done func(
 }
 
 // Read reads from the replica here.
-func (p *peers) Read(ctx context.Context, _ peer.Peer, shard uint32, spec event.ReadSpec) (event.Reader, error) {
+func (p *peers) Read(ctx context.Context, _ transport.Peer, shard uint32, spec event.ReadSpec) (event.Reader, error) {
 	return p.host.Read(ctx, shard, spec)
 }
 
@@ -212,7 +214,7 @@ func (p *peers) where(text string) (event.Predicate, error) {
 func (p *peers) SnapshotLost(group uint32, to uint64) { p.host.SnapshotLost(group, to) }
 
 // Open opens a sealed segment of a shard here.
-func (p *peers) Open(_ context.Context, group uint32, name string) (peer.Source, error) {
+func (p *peers) Open(_ context.Context, group uint32, name string) (transport.Source, error) {
 	f, err := p.host.OpenFile(group, name)
 	if err != nil {
 		return nil, err
@@ -230,11 +232,11 @@ func (s segmentFile) Size() int64 { return s.Bytes }
 func (s segmentFile) Identity() []byte { return s.Digest[:] }
 
 // wire is the transport in the host's words.
-type wire struct{ *peer.Transport }
+type wire struct{ *transport.Transport }
 
 // Fetch reads a file piece by piece.
 func (w wire) Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, take func([]byte) error) error {
-	f, err := w.Transport.Fetch(ctx, to, group, name, peer.Resume{Offset: from})
+	f, err := w.Transport.Fetch(ctx, to, group, name, transport.Resume{Offset: from})
 	if err != nil {
 		return err
 	}

@@ -24,8 +24,8 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/testkit"
@@ -91,7 +91,7 @@ func (a *authority) shows(c *Config, host string) {
 
 // closes has a node close the cluster against all that can be overruled.
 func (n *Node) closes(t *testing.T) error {
-	who := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: access.Server()})
+	who := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: authz.Server()})
 	_, err := n.admission.CloseAccess(who, &gestav1.CloseAccessRequest{Force: true})
 	return err
 }
@@ -167,7 +167,7 @@ func TestAClosedClusterTakesOnlyNodesThatProveThemselves(t *testing.T) {
 		stranger.Data = t.TempDir()
 		c.staysOut(stranger, says)
 	}
-	if _, err := gestav1.NewClusterClient(c.nodes["n2"].gate.As(gateway.Caller{Identity: access.Server()})).Add(within(t), &gestav1.ClusterAddRequest{NodeId: "n4", PeerAddress: conf.Cluster.PeerListen}); err != nil {
+	if _, err := gestav1.NewClusterClient(c.nodes["n2"].gate.As(gateway.Caller{Identity: authz.Server()})).Add(within(t), &gestav1.ClusterAddRequest{NodeId: "n4", PeerAddress: conf.Cluster.PeerListen}); err != nil {
 		t.Fatal(err)
 	}
 	by.node(&conf)

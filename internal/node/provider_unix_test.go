@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // TestAProvidersKeysRotate has a client work with the tokens of a real provider, which signs with another key meanwhile. No call fails.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
@@ -34,7 +34,7 @@ func TestRecoveryAsksAboutTokens(t *testing.T) {
 		if s := n.engine.host.Meta().Access(); !s.Closed || (len(s.Tokens) == 1) != (said == KeepTokens) {
 			t.Errorf("%v: %+v", said, s)
 		}
-		if err := n.judge.Allow(nil, access.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
+		if err := n.judge.Allow(nil, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
 			t.Errorf("after a recovery the cluster is open: %v", err)
 		}
 		closeNode(t, n)

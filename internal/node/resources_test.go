@@ -6,17 +6,17 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // Every example can be declared as it stands, and again without a difference, also while the other systems are away.
 func TestExamplesOfResources(t *testing.T) {
-	away := func(capture.Place, *resource.Source) (capture.Origin, error) {
+	away := func(source.Place, *resource.Source) (source.Origin, error) {
 		return nil, errs.New(errs.Unavailable, "the database does not answer")
 	}
-	n := start(t, testConfig(t, t.TempDir()), WithOrigins(map[string]capture.Factory{"postgres": away, "mysql": away, "kafka": away}), WithTruths(nil, away))
+	n := start(t, testConfig(t, t.TempDir()), WithOrigins(map[string]source.Factory{"postgres": away, "mysql": away, "kafka": away}), WithTruths(nil, away))
 	c, err := client.New(client.Options{Addrs: []string{n.Addr()}})
 	if err != nil {
 		t.Fatal(err)

@@ -6,13 +6,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/capture/derived"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/derived"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // startRetention removes what the topics' rules name, beside the leaders of this node's shards.
@@ -129,10 +129,10 @@ func (k *keepRules) forgets(cursor string) bool {
 
 // carryCursor repeats a cursor in the log.
 func carryCursor(ctx context.Context, log retention.Log, key string) error {
-	if strings.HasSuffix(key, capture.CursorSuffix) {
-		return capture.Carry(ctx, log, key)
+	if strings.HasSuffix(key, source.CursorSuffix) {
+		return source.Carry(ctx, log, key)
 	}
-	return delivery.Carry(ctx, log, key)
+	return subscription.Carry(ctx, log, key)
 }
 
 // sourceHold is how long events wait for a derived topic.
@@ -180,7 +180,7 @@ func (n *Node) derivedUpTo(ctx context.Context, r *resource.Resource, s *resourc
 		if err != nil {
 			return 0, err
 		}
-		at, err := capture.CursorOf(ctx, log, r.ID)
+		at, err := source.CursorOf(ctx, log, r.ID)
 		if err != nil {
 			n.log.Debug("cannot read the checkpoint of a derived topic; retention waits for it", "source", r.Name, "shard", number, "error", err)
 			return 0, nil

@@ -33,7 +33,7 @@ func TestOpenCallsEndWithTheirRight(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			at := clock.NewManual(time.Now())
 			g := newGuarded(t, WithClock(at))
-			apply(t, g.Node, "quiet", `{"topic":"quiet","from":"start"}`)
+			applySubscription(t, g.Node, "quiet", `{"topic":"quiet","from":"start"}`)
 			g.declareRule("services", "subjects: [token:a]\nactions: [read, append, execute, serve, consume]\ntopics: ['*']\nsubscriptions: ['*']\n")
 			token := g.issueFor("a", time.Hour)
 			s := g.service(client.Options{Token: token})

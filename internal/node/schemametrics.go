@@ -3,7 +3,7 @@ package node
 import (
 	"cmp"
 
-	"github.com/gesta-db/gesta/internal/schemas"
+	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
 var bySchema = []string{"schema"}
@@ -19,7 +19,7 @@ var schemaDocs = []metricDoc{
 const undescribed = "(none)"
 
 // schemaMetrics counts by schema.
-func (m *metrics) schemaMetrics(tallies func() []schemas.Tally) {
+func (m *metrics) schemaMetrics(tallies func() []registry.Tally) {
 	m.group(schemaDocs, func(give func(int, float64, ...string)) {
 		sums := map[string][2]float64{undescribed: {}}
 		for _, t := range tallies() {

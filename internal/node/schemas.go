@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
-	"github.com/gesta-db/gesta/internal/schemas"
+	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
 // declared is the meta group for schemas, once the host has opened it. Nothing is appended before.
@@ -32,7 +32,7 @@ func (n *Node) reading() event.Reading { return n.engine.book.Reading() }
 // startSchemas answers for schemas, and brings their changes into the logs of the shards that this node leads.
 func (n *Node) startSchemas() {
 	book := n.engine.book
-	server := schemas.NewServer(book, n.engine.router, func(ctx context.Context, method string,
+	server := registry.NewServer(book, n.engine.router, func(ctx context.Context, method string,
 		body []byte) (answers [][]byte) {
 		for _, a := range n.askOthers(ctx, method, body) {
 			if a.Err == nil {
@@ -57,7 +57,7 @@ const enterFor = 5 * time.Second
 func (n *Node) enterSchemas(ctx context.Context, change uint64) (from string, left []uint32) {
 	ctx, cancel := context.WithTimeout(ctx, enterFor)
 	defer cancel()
-	at, left := schemas.Await(ctx, change, n.engine.router.Shards(),
-		func(shard uint32) (schemas.Loader, error) { return n.engine.router.Shard(shard) })
+	at, left := registry.Await(ctx, change, n.engine.router.Shards(),
+		func(shard uint32) (registry.Loader, error) { return n.engine.router.Shard(shard) })
 	return at.String(), left
 }

@@ -17,8 +17,8 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
@@ -53,7 +53,7 @@ func TestSecretsStayInside(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	asAdmin := admin.WithCaller(t.Context(), gateway.Caller{Local: true, Identity: access.Server()})
+	asAdmin := admin.WithCaller(t.Context(), gateway.Caller{Local: true, Identity: authz.Server()})
 	made, err := n.admission.CreateToken(asAdmin, &gestav1.CreateTokenRequest{Name: "billing"})
 	if err != nil {
 		t.Fatal(err)

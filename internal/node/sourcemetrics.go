@@ -2,8 +2,8 @@ package node
 
 import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // namedSources bounds those that metrics tell apart, in the order of their names.
@@ -27,7 +27,7 @@ var sourceDocs = []metricDoc{
 		Help: "Source workers by state, one for each shard that the source writes to."},
 }
 
-var sourceStates = []string{capture.Running, capture.Starting, capture.Retrying, capture.Stopped, capture.Paused}
+var sourceStates = []string{source.Running, source.Starting, source.Retrying, source.Stopped, source.Paused}
 
 // sourceSum is a source with all parts that this node leads.
 type sourceSum struct {
@@ -47,7 +47,7 @@ func (s *sourceSum) add(part *gestav1.SourceStatus) {
 // sumSources puts the parts of each source together, which come in the order of the names. The first sum is that of all sources that have
 // none of their own.
 func sumSources(parts []*gestav1.SourceStatus) []*sourceSum {
-	all := []*sourceSum{{name: delivery.Others, states: map[string]int{}}}
+	all := []*sourceSum{{name: subscription.Others, states: map[string]int{}}}
 	for _, part := range parts {
 		sum := all[len(all)-1]
 		switch {

@@ -7,39 +7,39 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/partition"
-	"github.com/gesta-db/gesta/internal/backed"
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/backed"
 )
 
 // WithOrigins says what sources can read, by their names in a declaration.
-func WithOrigins(all map[string]capture.Factory) Option {
+func WithOrigins(all map[string]source.Factory) Option {
 	return func(o *options) { o.origins = maps.Clone(all) }
 }
 
 // WithTruths lets topics have their truth in Kafka: appends are written there, and what is there comes in.
-func WithTruths(write backed.Factory, read capture.Factory) Option {
+func WithTruths(write backed.Factory, read source.Factory) Option {
 	return func(o *options) { o.truths, o.facts = write, read }
 }
 
 // startSources runs what is declared beside the leaders of this node's shards.
 func (n *Node) startSources(o *options) {
-	n.sources = capture.NewSources(capture.Options{
+	n.sources = source.NewSources(source.Options{
 		Declared: n.engine.host.Meta().Declared, Factories: o.origins, Topics: sourceTopics{n.engine.host.Meta()}, Limits: &n.config.Limits,
 		Truth: o.facts, Witness: n.engine.backed.Witness,
 		Cluster: func() string { return event.FoundedCluster(n.folder.who().ClusterID) }, Logger: n.log.With("part", "capture"),
 		Fits: n.engine.book.Fits, Encode: n.engine.book.EncodeData, JSON: n.engine.book.Data, Reading: n.reading,
 	})
 	n.metrics.sourceMetrics(n.sources.Status)
-	server := capture.NewServer(n.sources, n.engine.host.Meta(), func(ctx context.Context, method string, body []byte) []capture.Answer {
+	server := source.NewServer(n.sources, n.engine.host.Meta(), func(ctx context.Context, method string, body []byte) []source.Answer {
 		others := n.askOthers(ctx, method, body)
-		answers := make([]capture.Answer, len(others))
+		answers := make([]source.Answer, len(others))
 		for i, a := range others {
-			answers[i] = capture.Answer(a)
+			answers[i] = source.Answer(a)
 		}
 		return answers
 	})
@@ -89,7 +89,7 @@ func (t sourceTopics) Ensure(ctx context.Context, topic string, shard uint32, wh
 }
 
 // tryTopic looks whether another system would do that is to have a topic's truth.
-func (n *Node) tryTopic(ctx context.Context, open capture.Factory, r *resource.Resource) ([]string, error) {
+func (n *Node) tryTopic(ctx context.Context, open source.Factory, r *resource.Resource) ([]string, error) {
 	t, err := r.Topic()
 	if err != nil {
 		return nil, err
@@ -101,25 +101,25 @@ func (n *Node) tryTopic(ctx context.Context, open capture.Factory, r *resource.R
 }
 
 // trySource makes an origin as its worker will, and looks whether the other system would do, where the origin can tell.
-func (n *Node) trySource(ctx context.Context, open capture.Factory, r *resource.Resource, s *resource.Source, by event.Reading) ([]string, error) {
+func (n *Node) trySource(ctx context.Context, open source.Factory, r *resource.Resource, s *resource.Source, by event.Reading) ([]string, error) {
 	if open == nil {
 		return nil, errs.New(errs.Invalid, "this binary was built without the %q source connector", s.Kind())
 	}
 	return n.tryOrigin(ctx, open, r, s, nil, by)
 }
 
-func (n *Node) tryOrigin(ctx context.Context, open capture.Factory, r *resource.Resource, s *resource.Source, truth *resource.KafkaTopic, by event.Reading) ([]string, error) {
+func (n *Node) tryOrigin(ctx context.Context, open source.Factory, r *resource.Resource, s *resource.Source, truth *resource.KafkaTopic, by event.Reading) ([]string, error) {
 	if by == nil {
 		by = n.reading()
 	}
-	origin, err := open(capture.Place{
+	origin, err := open(source.Place{
 		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: &n.config.Limits, Has: func(string, string) bool { return true }, Truth: truth,
 		Fits: n.engine.book.Fits, Encode: n.engine.book.EncodeData, JSON: n.engine.book.Data, Reading: by,
 	}, s)
 	if err != nil {
 		return nil, err
 	}
-	remote, ok := origin.(capture.Checker)
+	remote, ok := origin.(source.Checker)
 	if !ok {
 		return nil, nil
 	}

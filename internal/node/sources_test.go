@@ -9,15 +9,15 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // ledgerOfFacts is another system, in memory: its transactions, and how much of them it may forget.
 type ledgerOfFacts struct {
 	mu        sync.Mutex
-	txs       [][]capture.Event
+	txs       [][]source.Event
 	forgotten int
 	more      chan struct{}
 	removed   bool
@@ -26,7 +26,7 @@ type ledgerOfFacts struct {
 
 func newFacts() *ledgerOfFacts { return &ledgerOfFacts{more: make(chan struct{})} }
 
-func (l *ledgerOfFacts) happen(events ...capture.Event) {
+func (l *ledgerOfFacts) happen(events ...source.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.txs = append(l.txs, events)
@@ -41,14 +41,14 @@ func (l *ledgerOfFacts) confirmed() int {
 }
 
 func (l *ledgerOfFacts) origins() Option {
-	return WithOrigins(map[string]capture.Factory{"postgres": func(capture.Place, *resource.Source) (capture.Origin, error) { return l, nil }})
+	return WithOrigins(map[string]source.Factory{"postgres": func(source.Place, *resource.Source) (source.Origin, error) { return l, nil }})
 }
 
 type factsCursor struct {
 	At int `json:"at"`
 }
 
-func (l *ledgerOfFacts) Open(_ context.Context, at capture.Cursor) (capture.Feed, error) {
+func (l *ledgerOfFacts) Open(_ context.Context, at source.Cursor) (source.Feed, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var c factsCursor
@@ -58,12 +58,12 @@ func (l *ledgerOfFacts) Open(_ context.Context, at capture.Cursor) (capture.Feed
 		}
 	}
 	if c.At < l.forgotten {
-		return nil, &capture.Gap{Words: fmt.Sprintf("the facts from %d to %d are gone", c.At, l.forgotten), Rereadable: true}
+		return nil, &source.Gap{Words: fmt.Sprintf("the facts from %d to %d are gone", c.At, l.forgotten), Rereadable: true}
 	}
 	return &factsFeed{ledgerOfFacts: l, began: c.At, at: c.At}, l.fail
 }
 
-func (l *ledgerOfFacts) Remove(context.Context, capture.Cursor) error {
+func (l *ledgerOfFacts) Remove(context.Context, source.Cursor) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fail != nil {
@@ -78,13 +78,13 @@ type factsFeed struct {
 	began, at int
 }
 
-func (f *factsFeed) Next(ctx context.Context) (capture.Batch, error) {
+func (f *factsFeed) Next(ctx context.Context) (source.Batch, error) {
 	for {
 		f.mu.Lock()
 		more := f.more
 		if f.at < len(f.txs) {
 			f.at++
-			b := capture.Batch{Number: uint64(f.at - f.began), Events: f.txs[f.at-1], Moved: fmt.Appendf(nil, `{"at":%d}`, f.at)}
+			b := source.Batch{Number: uint64(f.at - f.began), Events: f.txs[f.at-1], Moved: fmt.Appendf(nil, `{"at":%d}`, f.at)}
 			f.mu.Unlock()
 			return b, nil
 		}
@@ -92,7 +92,7 @@ func (f *factsFeed) Next(ctx context.Context) (capture.Batch, error) {
 		select {
 		case <-more:
 		case <-ctx.Done():
-			return capture.Batch{}, ctx.Err()
+			return source.Batch{}, ctx.Err()
 		}
 	}
 }
@@ -103,7 +103,7 @@ func (f *factsFeed) Confirm(number uint64) {
 	f.forgotten = f.began + int(number)
 }
 
-func (f *factsFeed) Status() capture.FeedStatus { return capture.FeedStatus{Phase: "streaming"} }
+func (f *factsFeed) Status() source.FeedStatus { return source.FeedStatus{Phase: "streaming"} }
 
 func (f *factsFeed) Close() {}
 
@@ -132,11 +132,11 @@ func TestFactsComeIn(t *testing.T) {
 	if err := declareSource(t, n, shop); err != nil {
 		t.Fatal(err)
 	}
-	tx := func(i int) []capture.Event {
-		one := capture.Event{Topic: "shop.orders", Key: fmt.Sprint(i % 7), Type: "RowInserted", Data: fmt.Appendf(nil, `{"n":%d}`, i)}
+	tx := func(i int) []source.Event {
+		one := source.Event{Topic: "shop.orders", Key: fmt.Sprint(i % 7), Type: "RowInserted", Data: fmt.Appendf(nil, `{"n":%d}`, i)}
 		other := one
 		other.Topic, other.Key = "shop.lines", "x"
-		return []capture.Event{one, other}
+		return []source.Event{one, other}
 	}
 	const each = 300
 	for i := range each {
@@ -172,9 +172,9 @@ func TestFactsThatAreRefused(t *testing.T) {
 	if err := declareSource(t, n, shop); err != nil {
 		t.Fatal(err)
 	}
-	large := capture.Event{Topic: "shop.orders", Key: "1", Type: "RowInserted", Data: make([]byte, n.config.Limits.EventBytes+1)}
-	small := capture.Event{Topic: "shop.orders", Key: strings.Repeat("k", 5000), Type: "RowInserted", Data: []byte(`{}`)}
-	fine := capture.Event{Topic: "shop.orders", Key: "2", Type: "RowInserted", Data: []byte(`{}`), ID: "a"}
+	large := source.Event{Topic: "shop.orders", Key: "1", Type: "RowInserted", Data: make([]byte, n.config.Limits.EventBytes+1)}
+	small := source.Event{Topic: "shop.orders", Key: strings.Repeat("k", 5000), Type: "RowInserted", Data: []byte(`{}`)}
+	fine := source.Event{Topic: "shop.orders", Key: "2", Type: "RowInserted", Data: []byte(`{}`), ID: "a"}
 	again := fine
 	again.Data = []byte(`{"another":1}`)
 	facts.happen(large, small, fine)
@@ -239,7 +239,7 @@ func TestSourceOutlivesTheLeader(t *testing.T) {
 	}
 	happen := func(n int) {
 		for range n {
-			facts.happen(capture.Event{Topic: "shop.orders", Key: "1", Type: "RowUpdated", Data: fmt.Appendf(nil, `{"n":%d}`, len(facts.txs))})
+			facts.happen(source.Event{Topic: "shop.orders", Key: "1", Type: "RowUpdated", Data: fmt.Appendf(nil, `{"n":%d}`, len(facts.txs))})
 		}
 	}
 	const each = 200
@@ -253,7 +253,7 @@ func TestSourceOutlivesTheLeader(t *testing.T) {
 		reader = clientOf(t, n) // one of them does not lead
 		c.until("the source is at work", func() bool {
 			all, err := reader.Sources(t.Context(), "shop")
-			return err == nil && len(all) == 1 && all[0].State == capture.Running
+			return err == nil && len(all) == 1 && all[0].State == source.Running
 		})
 		if err := reader.PauseSource(t.Context(), "shop", false); err != nil {
 			t.Error(err)

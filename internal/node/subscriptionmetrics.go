@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 const (
@@ -40,9 +40,9 @@ var subscriptionDocs = []metricDoc{
 		Help: "Subscription lanes by state, one or more per shard."},
 }
 
-var subscriptionStates = []string{delivery.Running, delivery.Starting, delivery.Retrying, delivery.Stopped, delivery.Paused}
+var subscriptionStates = []string{subscription.Running, subscription.Starting, subscription.Retrying, subscription.Stopped, subscription.Paused}
 
-func subscriptionValues(s *delivery.Summary, now time.Time) []float64 {
+func subscriptionValues(s *subscription.Summary, now time.Time) []float64 {
 	values := []float64{float64(s.Lag), age(s.Oldest, now), age(s.Undelivered, now), float64(s.Parked)}
 	for _, n := range []uint64{s.Delivered, s.Attempts, s.Failures, s.Skipped, s.Unanswered} {
 		values = append(values, float64(n))
@@ -57,7 +57,7 @@ func age(t, now time.Time) float64 {
 	return max(now.Sub(t).Seconds(), 0)
 }
 
-func (m *metrics) subscriptionMetrics(summaries func(ctx context.Context, most int) []*delivery.Summary) {
+func (m *metrics) subscriptionMetrics(summaries func(ctx context.Context, most int) []*subscription.Summary) {
 	m.group(subscriptionDocs, func(give func(int, float64, ...string)) {
 		ctx, cancel := context.WithTimeout(context.Background(), summaryWithin)
 		defer cancel()

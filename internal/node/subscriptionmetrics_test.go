@@ -7,16 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestSubscriptionMetrics holds what /metrics says of a subscription: every state, and ages, not times.
 func TestSubscriptionMetrics(t *testing.T) {
 	m := newMetrics()
-	m.subscriptionMetrics(func(context.Context, int) []*delivery.Summary {
-		return []*delivery.Summary{{Subscription: delivery.Others}, {
-			Subscription: "mails", States: map[string]int{delivery.Stopped: 1, delivery.Running: 2}, Lag: 7, Parked: 3,
+	m.subscriptionMetrics(func(context.Context, int) []*subscription.Summary {
+		return []*subscription.Summary{{Subscription: subscription.Others}, {
+			Subscription: "mails", States: map[string]int{subscription.Stopped: 1, subscription.Running: 2}, Lag: 7, Parked: 3,
 			Undelivered: time.Now().Add(-time.Hour), Delivered: 10, Attempts: 5, Failures: 4, Skipped: 2, Unanswered: 6,
 		}}
 	})
@@ -52,10 +52,10 @@ func TestSubscriptionMetrics(t *testing.T) {
 func TestLagOfPaused(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
 	n := start(t, c, table.receivers())
-	apply(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
+	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
 	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
-	state := func() delivery.Status {
+	state := func() subscription.Status {
 		lanes, err := n.subscriptions.Lanes(t.Context(), "")
 		if err != nil || len(lanes) != 1 {
 			t.Fatalf("%+v %v", lanes, err)
@@ -66,7 +66,7 @@ func TestLagOfPaused(t *testing.T) {
 	if err := n.engine.host.Meta().Pause(within(t), "subscription", "", true); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "it is paused", func() bool { return state().State == delivery.Paused })
+	testkit.Eventually(t, "it is paused", func() bool { return state().State == subscription.Paused })
 	began := time.Now()
 	put(t, dial(t, n), "others", "a")
 	if s := state(); !s.Oldest.IsZero() {

@@ -5,21 +5,21 @@ import (
 	"sync"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // WithReceivers says which receivers subscriptions can have, by their names in a declaration's `to`.
-func WithReceivers(all map[string]delivery.Factory) Option {
+func WithReceivers(all map[string]subscription.Factory) Option {
 	return func(o *options) { o.receivers = all }
 }
 
 // WithReceiver is WithReceivers for one, beside those that were given before or in its place.
-func WithReceiver(name string, open delivery.Factory) Option {
+func WithReceiver(name string, open subscription.Factory) Option {
 	return func(o *options) {
-		all := map[string]delivery.Factory{name: open}
+		all := map[string]subscription.Factory{name: open}
 		for other, factory := range o.receivers {
 			if other != name {
 				all[other] = factory
@@ -44,20 +44,20 @@ func WithTaken(taken func() Taken) Option { return func(o *options) { o.taken = 
 const busyBytes = 1 << 20
 
 // startSubscriptions runs what is declared beside the leaders of this node's shards.
-func (n *Node) startSubscriptions(receivers map[string]delivery.Factory, taken func() Taken) {
+func (n *Node) startSubscriptions(receivers map[string]subscription.Factory, taken func() Taken) {
 	language := sync.OnceValue(filter.New)
-	n.subscriptions = delivery.NewSubscriptions(delivery.Options{
+	n.subscriptions = subscription.NewSubscriptions(subscription.Options{
 		Mine:     n.hasFilesOf,
 		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().Laid, Factories: receivers, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
-		Compile: func(text string) (delivery.Condition, error) { return language().Compile(text) },
+		Compile: func(text string) (subscription.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.book.Data, Reading: n.reading,
 		Beside: func(ctx context.Context) { n.sources.Taken(ctx) },
 		State:  n.stateAfter, Commands: n.sendCommands, Cluster: func() string { return event.FoundedCluster(n.folder.who().ClusterID) },
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.takenMetrics(taken)
-	server := delivery.NewServer(n.subscriptions, n.engine.host.Meta(), n.askOthers)
+	server := subscription.NewServer(n.subscriptions, n.engine.host.Meta(), n.askOthers)
 	n.consumers = server
 	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), server)
 	if n.engine.peers != nil {
@@ -75,10 +75,10 @@ func (n *Node) shardLoad(number uint32) (newest uint64, busy bool) {
 }
 
 // askOthers asks all other nodes at once.
-func (n *Node) askOthers(ctx context.Context, method string, body []byte) []delivery.Answer {
+func (n *Node) askOthers(ctx context.Context, method string, body []byte) []subscription.Answer {
 	nodes := otherNodes{n.engine}
 	others := nodes.Others()
-	answers := make([]delivery.Answer, len(others))
+	answers := make([]subscription.Answer, len(others))
 	var asked sync.WaitGroup
 	for i, to := range others {
 		asked.Go(func() {

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
@@ -22,34 +22,34 @@ import (
 // ledgerTable is a table with its cursor, in memory.
 type ledgerTable struct {
 	mu   sync.Mutex
-	row  delivery.Row
+	row  subscription.Row
 	rows map[string]int // how often each event had its effect
 	away atomic.Bool
 }
 
-func (l *ledgerTable) Load(context.Context, delivery.Lane) (delivery.Row, error) {
+func (l *ledgerTable) Load(context.Context, subscription.Lane) (subscription.Row, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.away.Load() {
-		return delivery.Row{}, errors.New("the table is away")
+		return subscription.Row{}, errors.New("the table is away")
 	}
 	return l.row, nil
 }
 
-func (l *ledgerTable) Commit(_ context.Context, _ delivery.Lane, known delivery.Row, next []byte, events []delivery.Event) error {
+func (l *ledgerTable) Commit(_ context.Context, _ subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if known.Counter != l.row.Counter || l.row.Paused && len(events) > 0 {
-		return delivery.ErrMoved
+		return subscription.ErrMoved
 	}
 	for _, e := range events {
 		l.rows[fmt.Sprintf("%s/%d", e.View.Key, e.View.Revision)]++
 	}
-	l.row = delivery.Row{Counter: known.Counter + 1, Cursor: next, Paused: l.row.Paused}
+	l.row = subscription.Row{Counter: known.Counter + 1, Cursor: next, Paused: l.row.Paused}
 	return nil
 }
 
-func (l *ledgerTable) Pause(_ context.Context, _ delivery.Lane, paused bool) error {
+func (l *ledgerTable) Pause(_ context.Context, _ subscription.Lane, paused bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if paused || l.row.Paused {
@@ -73,11 +73,13 @@ func (l *ledgerTable) has(n int) bool {
 }
 
 func (l *ledgerTable) receivers() Option {
-	open := func(*resource.Subscription) (delivery.Receiver, error) { return delivery.Receiver{Ledger: l}, nil }
-	return WithReceivers(map[string]delivery.Factory{"postgres": open, "sqlite": open})
+	open := func(*resource.Subscription) (subscription.Receiver, error) {
+		return subscription.Receiver{Ledger: l}, nil
+	}
+	return WithReceivers(map[string]subscription.Factory{"postgres": open, "sqlite": open})
 }
 
-func apply(t *testing.T, n *Node, name string, spec string) {
+func applySubscription(t *testing.T, n *Node, name string, spec string) {
 	t.Helper()
 	one := resource.Item{Kind: "subscription", Name: name, Spec: json.RawMessage(spec)}
 	a := resource.Application{Items: []resource.Item{one}, Salt: "x"}
@@ -92,7 +94,7 @@ func TestTableFollowsTheLog(t *testing.T) {
 	n := start(t, c, table.receivers())
 	log := dial(t, n)
 	put(t, log, "orders", "a")
-	apply(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
+	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	for range 20 {
 		put(t, log, "orders", "a")
 		put(t, log, "others", "a")
@@ -106,7 +108,7 @@ func TestTableFollowsTheLog(t *testing.T) {
 	}
 	testkit.Eventually(t, "the table has all events", func() bool { return table.has(41) })
 	lanes, err := n.subscriptions.Lanes(t.Context(), "order-table")
-	if err != nil || len(lanes) != 1 || lanes[0].State != delivery.Running || lanes[0].Lag() != 0 {
+	if err != nil || len(lanes) != 1 || lanes[0].State != subscription.Running || lanes[0].Lag() != 0 {
 		t.Fatalf("%+v %v", lanes, err)
 	}
 	for e, times := range table.rows {
@@ -120,7 +122,7 @@ func TestTableFollowsTheLog(t *testing.T) {
 func TestCopiesDeliverNothing(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
 	n := start(t, c, table.receivers())
-	apply(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
+	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
 	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
 	closeNode(t, n)
@@ -128,7 +130,7 @@ func TestCopiesDeliverNothing(t *testing.T) {
 		t.Helper()
 		put(t, dial(t, n), "orders", "a")
 		lanes, err := n.subscriptions.Lanes(t.Context(), "")
-		if err != nil || len(lanes) != 1 || lanes[0].State != delivery.Paused || !table.has(1) || table.paused() {
+		if err != nil || len(lanes) != 1 || lanes[0].State != subscription.Paused || !table.has(1) || table.paused() {
 			t.Errorf("%+v %v, paused in the row: %v", lanes, err, table.paused())
 		}
 		closeNode(t, n)
@@ -155,8 +157,8 @@ func TestCopiesDeliverNothing(t *testing.T) {
 func TestFileOfANode(t *testing.T) {
 	table := &ledgerTable{rows: map[string]int{}}
 	n := start(t, testConfig(t, t.TempDir()), table.receivers())
-	apply(t, n, "others", `{"topic":"orders","to":{"sqlite":{"file":"x.db","node_id":"elsewhere","table":"orders"}}}`)
-	apply(t, n, "mine", `{"topic":"orders","to":{"sqlite":{"file":"x.db","table":"orders"}}}`)
+	applySubscription(t, n, "others", `{"topic":"orders","to":{"sqlite":{"file":"x.db","node_id":"elsewhere","table":"orders"}}}`)
+	applySubscription(t, n, "mine", `{"topic":"orders","to":{"sqlite":{"file":"x.db","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
 	testkit.Eventually(t, "the file has the event", func() bool { return table.has(1) })
 	if lanes, err := n.subscriptions.Lanes(t.Context(), ""); err != nil || len(lanes) != 1 || lanes[0].Subscription != "mine" {
@@ -168,7 +170,7 @@ func TestFileOfANode(t *testing.T) {
 func TestManageSubscriptions(t *testing.T) {
 	table := &ledgerTable{rows: map[string]int{}}
 	n := start(t, testConfig(t, t.TempDir()), table.receivers())
-	apply(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
+	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	log := dial(t, n)
 	at := put(t, log, "orders", "a").GetPosition()
 	all := gestav1.NewSubscriptionsClient(n.Connect())
@@ -186,7 +188,7 @@ func TestManageSubscriptions(t *testing.T) {
 		}
 		return r.GetLanes()[0]
 	}
-	testkit.Eventually(t, "it is paused", func() bool { return state().GetState() == delivery.Paused })
+	testkit.Eventually(t, "it is paused", func() bool { return state().GetState() == subscription.Paused })
 	if !table.paused() {
 		t.Error("the pause does not stand in the cursor's row")
 	}

@@ -1,23 +1,23 @@
 package node
 
 import (
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/sink/mysql"
-	"github.com/gesta-db/gesta/internal/sink/postgres"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mysql"
+	"github.com/gesta-db/gesta/internal/subscription/sink/postgres"
 )
 
 // tableReceivers fill tables of databases.
 func tableReceivers() Option {
 	one, other := &postgres.Pools{}, &mysql.Pools{}
-	return WithReceivers(map[string]delivery.Factory{
-		"postgres": func(s *resource.Subscription) (delivery.Receiver, error) {
+	return WithReceivers(map[string]subscription.Factory{
+		"postgres": func(s *resource.Subscription) (subscription.Receiver, error) {
 			l, err := one.Open(s, s.To.Postgres.URL.Value)
-			return delivery.Receiver{Ledger: l}, err
+			return subscription.Receiver{Ledger: l}, err
 		},
-		"mysql": func(s *resource.Subscription) (delivery.Receiver, error) {
+		"mysql": func(s *resource.Subscription) (subscription.Receiver, error) {
 			l, err := other.Open(s, s.To.MySQL.URL.Value)
-			return delivery.Receiver{Ledger: l}, err
+			return subscription.Receiver{Ledger: l}, err
 		},
 	})
 }

@@ -3,20 +3,20 @@ package node
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/access"
-	"github.com/gesta-db/gesta/internal/delivery"
-	"github.com/gesta-db/gesta/internal/delivery/commands"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/commands"
 )
 
 // What the server does itself is no caller's, and never refused.
 var (
-	server = gateway.Caller{Identity: access.Server()}
+	server = gateway.Caller{Identity: authz.Server()}
 	// subscriber is who asks entities for subscriptions.
-	subscriber = gateway.Caller{Name: "subscription", Identity: access.Server()}
+	subscriber = gateway.Caller{Name: "subscription", Identity: authz.Server()}
 )
 
 // stateAfter is what an entity amounted to after an event: as the commit carried it, unless handlers write newer states
@@ -41,7 +41,7 @@ func (n *Node) outdated(kind string, s *event.State) bool {
 }
 
 // sendCommands opens a subscription's way to entities.
-func (n *Node) sendCommands(id string, s *resource.Subscription) (delivery.Sink, error) {
+func (n *Node) sendCommands(id string, s *resource.Subscription) (subscription.Sink, error) {
 	return commands.Open(id, s, func(ctx context.Context, c *entity.Call) error {
 		_, err := n.gate.ExecuteOne(ctx, subscriber, c)
 		return err

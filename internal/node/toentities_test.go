@@ -11,9 +11,9 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/delivery"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // TestTableOfStates has a table follow what entities amount to, without code: its rows are what the handler folds, and a
@@ -26,7 +26,7 @@ func TestTableOfStates(t *testing.T) {
 	conn := connect(t, n)
 	attach(t, conn, counterHello())
 	entities := gestav1.NewEntitiesClient(conn)
-	apply(t, n, "counters", fmt.Sprintf(`{"topic":"counter","with_state":true,"to":{"postgres":{
+	applySubscription(t, n, "counters", fmt.Sprintf(`{"topic":"counter","with_state":true,"to":{"postgres":{
 		"url":%q,"table":"counters","upsert":{"id":"key"},"delete":"state == null",
 		"columns":{"n":"state.N","events":"state.Events"}}}}`, server.URL))
 	for i := range 40 {
@@ -92,8 +92,8 @@ func TestEventsCommandEntities(t *testing.T) {
 	}
 	const to = `{"topic":"orders","from":"start","retry":{"attempts":1,"at_least":"1ms"},"to":{"entity":{
 		"kind":"counter","key":"\"all-\" + type","command":"add","data":%q}}}`
-	apply(t, n, "sums", fmt.Sprintf(to, `{"By": data.sum}`))
-	apply(t, n, "numbers", fmt.Sprintf(to, `{"By": 1000}`))
+	applySubscription(t, n, "sums", fmt.Sprintf(to, `{"By": data.sum}`))
+	applySubscription(t, n, "numbers", fmt.Sprintf(to, `{"By": 1000}`))
 	for i := range 10 {
 		pay(fmt.Sprint("o", i), fmt.Sprint("e", i), i)
 	}
@@ -109,7 +109,7 @@ func TestEventsCommandEntities(t *testing.T) {
 	}
 	const want = `{"N":12046,"Events":23}`
 	testkit.Eventually(t, "the counter is "+want, func() bool { return state() == want })
-	var held []delivery.Held
+	var held []subscription.Held
 	testkit.Eventually(t, "the rejected event is parked", func() bool {
 		lanes, err := n.subscriptions.Lanes(t.Context(), "sums")
 		if err != nil || len(lanes) != 1 {
@@ -140,7 +140,7 @@ func TestConsumersGetStates(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	conn := connect(t, n)
 	attach(t, conn, counterHello())
-	apply(t, n, "counters", `{"topic":"counter","with_state":true}`)
+	applySubscription(t, n, "counters", `{"topic":"counter","with_state":true}`)
 	entities := gestav1.NewEntitiesClient(conn)
 	for i := 1; i <= 4; i++ {
 		if _, err := entities.Execute(within(t), plus("a", "", i)); err != nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	httpdoor "github.com/gesta-db/gesta/internal/door/http"
+	httpserver "github.com/gesta-db/gesta/internal/server/http"
 )
 
 const (
@@ -30,31 +30,31 @@ type HTTPConfig struct {
 	ClientCertificates bool
 }
 
-func (h HTTPConfig) settings() httpdoor.Settings {
-	return httpdoor.Settings{
+func (h HTTPConfig) settings() httpserver.Settings {
+	return httpserver.Settings{
 		HeaderTimeout: h.HeaderTimeout, ReadTimeout: h.BodyTimeout, WriteTimeout: h.AnswerTimeout, IdleTimeout: h.IdleTimeout,
 		Heartbeat: h.Heartbeat, CORSOrigins: splitList(h.CORSOrigins), Hosts: splitList(strings.ToLower(h.Hosts)), MetricsPrivate: h.MetricsPrivate,
 	}
 }
 
 func (n *Node) httpDoor() Door {
-	return httpdoor.New(httpdoor.Options{
+	return httpserver.New(httpserver.Options{
 		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.parts.WebTLS, Plain: n.parts.Plain, Logger: n.log, Version: n.versionInfo,
 		Settings: n.config.Web.settings(), Memory: n.parts.Memory,
 		Private: func() bool { return n.ownKeys.alone && !n.judge.Policy().Closed },
 	})
 }
 
-func (n *Node) versionInfo() httpdoor.Version {
+func (n *Node) versionInfo() httpserver.Version {
 	i := n.folder.who()
-	return httpdoor.Version{
+	return httpserver.Version{
 		Version: n.version, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH, Node: i.NodeID, Cluster: i.ClusterID,
 	}
 }
 
 // httpTimeouts are the settings of the HTTP listener that are durations.
 func httpTimeouts() []Field {
-	d := httpdoor.DefaultSettings()
+	d := httpserver.DefaultSettings()
 	one := func(name string, otherwise time.Duration, help, reason string, at func(*Config) *time.Duration) Field {
 		return duration(Field{Name: name, Default: otherwise.String(), Range: httpTimeoutRange, Help: help, Reason: reason}, at)
 	}

@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/handler/webhook"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/handler/webhook"
 )
 
 // handlerFields are the settings of handlers that do not attach themselves.
@@ -43,7 +43,7 @@ func (n *Node) startWebhooks(all []webhook.Config) {
 	for _, c := range all {
 		n.serving.Go(func() {
 			webhook.Serve(ctx, c, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
-				return n.gate.Attach(ctx, gateway.Caller{Name: "webhook", Addr: c.URL, Identity: access.Server()}, hello, h)
+				return n.gate.Attach(ctx, gateway.Caller{Name: "webhook", Addr: c.URL, Identity: authz.Server()}, hello, h)
 			}, n.log)
 		})
 	}

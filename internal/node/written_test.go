@@ -5,16 +5,16 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // A source finds the streams that it has written in its shard, with what ended them, and what is older than a place.
 func TestSourcesKnowWhatTheyHaveWritten(t *testing.T) {
-	facts, places := newFacts(), make(chan capture.Place, 9)
-	n := start(t, testConfig(t, t.TempDir()), WithOrigins(map[string]capture.Factory{
-		"postgres": func(at capture.Place, _ *resource.Source) (capture.Origin, error) {
+	facts, places := newFacts(), make(chan source.Place, 9)
+	n := start(t, testConfig(t, t.TempDir()), WithOrigins(map[string]source.Factory{
+		"postgres": func(at source.Place, _ *resource.Source) (source.Origin, error) {
 			if at.Written != nil { // otherwise it is only tried
 				places <- at
 			}
@@ -25,8 +25,8 @@ func TestSourcesKnowWhatTheyHaveWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	written := (<-places).Written
-	row := func(key, typ string) capture.Event {
-		return capture.Event{Topic: "shop.orders", Key: key, Type: typ, Data: []byte(`{}`)}
+	row := func(key, typ string) source.Event {
+		return source.Event{Topic: "shop.orders", Key: key, Type: typ, Data: []byte(`{}`)}
 	}
 	facts.happen(row("a", "RowInserted"), row("b", "RowInserted"))
 	facts.happen(row("a", "RowDeleted"))

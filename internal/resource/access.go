@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // Access is an access control (RBAC) rule that grants actions to subjects. There are no deny rules: in enforced
@@ -35,10 +35,10 @@ func (a *Access) check(refuse refuseFunc) {
 		}
 	}
 	if len(a.Actions) == 0 {
-		refuse("actions", "is empty; valid actions are %s", strings.Join(access.Actions(), ", "))
+		refuse("actions", "is empty; valid actions are %s", strings.Join(authz.Actions(), ", "))
 	}
 	r := a.Rule("")
-	topical := slices.ContainsFunc(r.Actions, access.Action.Topical)
+	topical := slices.ContainsFunc(r.Actions, authz.Action.Topical)
 	const clusterWide = "; operate, observe and admin always apply to the whole cluster"
 	switch {
 	case topical && len(a.Topics) == 0:
@@ -46,7 +46,7 @@ func (a *Access) check(refuse refuseFunc) {
 	case !topical && len(a.Topics) > 0:
 		refuse("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute and serve"+clusterWide)
 	}
-	switch consumes := slices.Contains(r.Actions, access.Consume); {
+	switch consumes := slices.Contains(r.Actions, authz.Consume); {
 	case consumes && len(a.Subscriptions) == 0:
 		refuse("subscriptions", `is missing; list the subscriptions that may be consumed, or use ["*"] for all`)
 	case !consumes && len(a.Subscriptions) > 0:
@@ -66,7 +66,7 @@ func CheckSubject(s string) string {
 	kind, name, _ := strings.Cut(s, ":")
 	issuer, person, named := strings.Cut(name, "/")
 	switch {
-	case s == access.Anyone:
+	case s == authz.Anyone:
 		return ""
 	case strings.Contains(s, "*"):
 		return "but wildcards are not supported; list each subject, or use a group"
@@ -81,16 +81,16 @@ func CheckSubject(s string) string {
 }
 
 // Rule is the same as who decides knows it.
-func (a *Access) Rule(name string) access.Rule {
-	r := access.Rule{Name: name, Subjects: a.Subjects, Topics: a.Topics, Subscriptions: a.Subscriptions}
+func (a *Access) Rule(name string) authz.Rule {
+	r := authz.Rule{Name: name, Subjects: a.Subjects, Topics: a.Topics, Subscriptions: a.Subscriptions}
 	for _, action := range a.Actions {
-		r.Actions = append(r.Actions, access.ParseAction(action))
+		r.Actions = append(r.Actions, authz.ParseAction(action))
 	}
 	return r
 }
 
 // Rules are those among resources. One that this version cannot read allows nothing.
-func Rules(all []Resource) (rules []access.Rule) {
+func Rules(all []Resource) (rules []authz.Rule) {
 	for i := range all {
 		if all[i].Kind != KindAccess {
 			continue

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // Scope is a part of what a subscription reads, with a start of its own: topics that it came to read later must not be
@@ -61,14 +61,14 @@ func coveredBy(all []string, pattern string) bool {
 }
 
 // covers reports whether a pattern matches all that another one does: the other's * is a letter that only * matches.
-func covers(pattern, other string) bool { return access.Matches(pattern, other) }
+func covers(pattern, other string) bool { return authz.Matches(pattern, other) }
 
 // apart reports whether no name can match both patterns, as far as their beginnings and ends show.
 func apart(a, b string) bool {
 	beginA, _, anyA := strings.Cut(a, "*")
 	beginB, _, anyB := strings.Cut(b, "*")
 	if !anyA || !anyB {
-		return !access.Matches(a, b) && !access.Matches(b, a)
+		return !authz.Matches(a, b) && !authz.Matches(b, a)
 	}
 	endA, endB := a[strings.LastIndexByte(a, '*')+1:], b[strings.LastIndexByte(b, '*')+1:]
 	return !strings.HasPrefix(beginA, beginB) && !strings.HasPrefix(beginB, beginA) ||
@@ -76,5 +76,5 @@ func apart(a, b string) bool {
 }
 
 func matchesAny(patterns []string, name string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool { return access.Matches(pattern, name) })
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return authz.Matches(pattern, name) })
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 func TestRescope(t *testing.T) {
@@ -37,7 +37,7 @@ func TestRescope(t *testing.T) {
 
 // A pattern takes no longer than its length and that of the name, whatever both are.
 func TestPatternsAreQuick(t *testing.T) {
-	if access.Matches(strings.Repeat("*a", 60)+"b", strings.Repeat("a", 120)) {
+	if authz.Matches(strings.Repeat("*a", 60)+"b", strings.Repeat("a", 120)) {
 		t.Error("it matches")
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // The starting points that every source takes.
@@ -151,7 +151,7 @@ func (e *EventsSource) Patterns() []string {
 
 // Reads reports whether events of a topic are read.
 func (e *EventsSource) Reads(topic string) bool {
-	return slices.ContainsFunc(e.Patterns(), func(pattern string) bool { return access.Matches(pattern, topic) })
+	return slices.ContainsFunc(e.Patterns(), func(pattern string) bool { return authz.Matches(pattern, topic) })
 }
 
 func (e *EventsSource) check(s *Source, refuse refuseFunc) {

@@ -39,7 +39,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("GESTA_ADDR", "127.0.0.1:1") // nothing listens there: a script starts its own
 			env.Values[serverKey{}] = &runningServer{}
 			env.Values[terminalKey{}] = &terminal{}
-			history, err := filepath.Abs("../../demo/history.ndjson.gz")
+			history, err := filepath.Abs("../demo/history.ndjson.gz")
 			env.Setenv("DEMO_HISTORY", history)
 			env.Setenv("LONG_TOPIC", strings.Repeat("t", 129))
 			env.Setenv("LONG_KEY", strings.Repeat("k", 1025))

@@ -14,7 +14,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/compat/bkes"
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // TestRecordsAreKafkas adds records, and looks at them here and there.

@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
-	"github.com/gesta-db/gesta/internal/door/rpc"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
 // Topic is the one of Kafka that a node follows.
@@ -51,7 +51,7 @@ func (t *Topic) Door(o rpc.Options) *Door {
 
 // self is who declares the topic: no client does.
 func self() gateway.Caller {
-	return gateway.Caller{Name: "bkes", Local: true, Identity: access.Server()}
+	return gateway.Caller{Name: "bkes", Local: true, Identity: authz.Server()}
 }
 
 // Open begins to follow the topic.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // patience is for what succeeds, on however busy a machine.

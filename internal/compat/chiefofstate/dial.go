@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/mem"
 
-	"github.com/gesta-db/gesta/internal/door/rpc"
+	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
 const (

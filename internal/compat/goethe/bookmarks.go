@@ -8,7 +8,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -22,7 +22,7 @@ const (
 
 // self is who keeps cursors: consumers need no right to.
 func self() gateway.Caller {
-	return gateway.Caller{Name: "goethe", Local: true, Identity: access.Server()}
+	return gateway.Caller{Name: "goethe", Local: true, Identity: authz.Server()}
 }
 
 // bookmarks are how far consumers are that have streams here.

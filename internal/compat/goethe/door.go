@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/compat/goethe/goethepb"
-	"github.com/gesta-db/gesta/internal/door/rpc"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"google.golang.org/grpc/status"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/compat/goethe/goethepb"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -100,10 +100,10 @@ func (m *Metrics) allow(r *http.Request) error {
 	}
 	who := gateway.Caller{Addr: r.RemoteAddr}
 	var err error
-	if who.Identity, err = g.Identify(r.Context(), access.Shown(r.Header.Get, r.TLS, r.RemoteAddr)); err != nil {
+	if who.Identity, err = g.Identify(r.Context(), authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr)); err != nil {
 		return err
 	}
-	return g.Allow(who, access.Observe, nil)
+	return g.Allow(who, authz.Observe, nil)
 }
 
 // Serve answers on l until Close, and closes it.

@@ -3,37 +3,37 @@ package gatewaytest
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
 // Guard is a gateway's Authorizer and Authenticator for tests: the token NAME is that of the subject token:NAME.
-type Guard struct{ access.Judge }
+type Guard struct{ authz.Judge }
 
 // Closed returns one of a closed cluster, with these rules.
-func Closed(rules ...access.Rule) *Guard {
+func Closed(rules ...authz.Rule) *Guard {
 	g := &Guard{}
 	g.Declare(rules...)
 	return g
 }
 
 // Declare has these rules hold, and no others.
-func (g *Guard) Declare(rules ...access.Rule) {
-	g.Set(access.NewPolicy(access.Facts{Closed: true, Rules: rules}))
+func (g *Guard) Declare(rules ...authz.Rule) {
+	g.Set(authz.NewPolicy(authz.Facts{Closed: true, Rules: rules}))
 }
 
-// Identify is that of access.Authenticator.
-func (g *Guard) Identify(_ context.Context, c access.Credential) (*access.Identity, error) {
+// Identify is that of authz.Authenticator.
+func (g *Guard) Identify(_ context.Context, c authz.Credential) (*authz.Identity, error) {
 	switch {
 	case c.Scheme != "":
 		return nil, errs.New(errs.Unauthenticated, "unsupported authentication scheme %s; use a bearer token", c.Scheme).With("reason", "scheme")
 	case c.Bearer == "wrong":
 		return nil, errs.New(errs.Unauthenticated, "unknown token").With("reason", "unknown_token")
 	case c.Bearer != "":
-		return &access.Identity{Subject: "token:" + string(c.Bearer), Addr: c.Addr}, nil
+		return &authz.Identity{Subject: "token:" + string(c.Bearer), Addr: c.Addr}, nil
 	}
-	return &access.Identity{Addr: c.Addr}, nil
+	return &authz.Identity{Addr: c.Addr}, nil
 }
 
 // Authorize is that of gateway.Authorizer.
@@ -47,6 +47,6 @@ func (g *Guard) Sees(who gateway.Caller, a gateway.Action, topic []byte) bool {
 }
 
 // Grant is that of gateway.Authorizer.
-func (g *Guard) Grant(who gateway.Caller, a gateway.Action, topic []byte) (*access.Grant, error) {
+func (g *Guard) Grant(who gateway.Caller, a gateway.Action, topic []byte) (*authz.Grant, error) {
 	return g.Judge.Grant(who.Identity, a, topic)
 }

@@ -39,7 +39,7 @@ var Kafka = []Mutation{
 	},
 	{
 		Rule: "sink kafka: the checkpoint is read before the transactional ID is fenced",
-		File: "internal/sink/kafka/cursors.go",
+		File: "internal/subscription/sink/kafka/cursors.go",
 		Old: `	p, mark, err := l.cluster.TakeOver(ctx, id, append(written, at))
 	if err != nil {
 		return nil, nil, err
@@ -60,42 +60,42 @@ var Kafka = []Mutation{
 	},
 	{
 		Rule: "sink kafka: the checkpoint is read only up to the first marker",
-		File: "internal/sink/kafka/cursors.go",
+		File: "internal/subscription/sink/kafka/cursors.go",
 		Old:  "if last = one.Offset; mark.Is(one) {",
 		New:  "if last = one.Offset; one.Attrs.IsControl() {",
 		Test: sinks, Why: elsewhere,
 	},
 	{
 		Rule: "backed: a new leader validates appends before the log has caught up",
-		File: "internal/backed/core.go",
+		File: "internal/source/backed/core.go",
 		Old:  "	c.phase, c.awaited = marked, marks",
 		New:  "	c.phase, c.awaited = marked, nil",
 		Test: topics, Why: elsewhere,
 	},
 	{
 		Rule: "backed: markers from another writer are accepted",
-		File: "internal/backed/core.go",
+		File: "internal/source/backed/core.go",
 		Old:  "capture.Mark{Part: m.Part, Writer: m.Writer}]; !ok || epoch < m.Epoch {",
 		New:  "capture.Mark{Part: m.Part, Writer: m.Writer}]; !ok && epoch < m.Epoch {",
 		Test: topics, Why: elsewhere,
 	},
 	{
 		Rule: "backed: the writer continues after an unknown outcome",
-		File: "internal/backed/core.go",
+		File: "internal/source/backed/core.go",
 		Old:  "	case over || errors.Is(err, ErrUnknown):\n		c.giveUp(now, err)",
 		New:  "	case over || errors.Is(err, ErrUnknown):",
 		Test: topics, Why: elsewhere,
 	},
 	{
 		Rule: "backed: an append is no longer tracked as in flight after its deadline",
-		File: "internal/backed/core.go",
+		File: "internal/source/backed/core.go",
 		Old:  "	if a.state != written && !a.unsure && !a.came {",
 		New:  "	if true {",
 		Test: topics, Why: elsewhere,
 	},
 	{
 		Rule: "backed: an append is acknowledged as soon as it is written to Kafka",
-		File: "internal/backed/core.go",
+		File: "internal/source/backed/core.go",
 		Old:  "		c.wait = 0\n",
 		New: `		c.wait = 0
 		for _, a := range batch {
@@ -106,14 +106,14 @@ var Kafka = []Mutation{
 	},
 	{
 		Rule: "backed: conditional appends are not serialized",
-		File: "internal/backed/core.go",
+		File: "internal/source/backed/core.go",
 		Old:  "		if l.busy > 0 && !(l.free && a.free) || c.under[a.name] != nil {",
 		New:  "		if c.under[a.name] != nil {",
 		Test: topics, Why: elsewhere,
 	},
 	{
 		Rule: "backed: a decision's reply and state are not logged before its event is written",
-		File: "internal/backed/core.go",
+		File: "internal/source/backed/core.go",
 		Old:  "	case a.Commit.LeavesBeside():\n",
 		New:  "	case false:\n",
 		Test: topics + "/decisions", Why: elsewhere,
@@ -137,6 +137,6 @@ var Kafka = []Mutation{
 const (
 	elsewhere = "Kafka is not part of the main simulation and has its own tests"
 	producers = "./internal/kafka/kafkatest -run TestOnceInOrder -seeds 10000"
-	sinks     = "./internal/sink/kafka -run TestWorlds -seeds 5000"
-	topics    = "./internal/backed -seeds 5000 -run TestWorlds"
+	sinks     = "./internal/subscription/sink/kafka -run TestWorlds -seeds 5000"
+	topics    = "./internal/source/backed -seeds 5000 -run TestWorlds"
 )

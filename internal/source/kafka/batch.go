@@ -7,27 +7,27 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // passed is what a batch has gone past.
 type passed struct {
 	last  map[int32]*kgo.Record // of each partition, the newest record
-	marks []capture.Mark
+	marks []source.Mark
 }
 
 // note takes the marks out of the control records, whose keys are a version and a type: 0 for a transaction that was aborted.
 func (p *passed) note(r *kgo.Record) {
 	if len(r.Key) >= 4 && binary.BigEndian.Uint16(r.Key[2:]) == 0 {
-		p.marks = append(p.marks, capture.Mark{Part: r.Partition, Writer: r.ProducerID, Epoch: r.ProducerEpoch})
+		p.marks = append(p.marks, source.Mark{Part: r.Partition, Writer: r.ProducerID, Epoch: r.ProducerEpoch})
 	}
 }
 
 // gathering is a batch that is being made.
 type gathering struct {
 	*feed
-	capture.Batch
+	source.Batch
 	passed
 	size  int
 	turns *turns         // nil: streams keep their order, and records of several need not
@@ -39,7 +39,7 @@ type gathering struct {
 }
 
 // batch makes one of what came, as large as a commit may be.
-func (f *feed) batch() (capture.Batch, *passed, error) {
+func (f *feed) batch() (source.Batch, *passed, error) {
 	g := gathering{feed: f, passed: passed{last: map[int32]*kgo.Record{}}}
 	if f.origin.truth {
 		g.turns = &turns{}
@@ -99,7 +99,7 @@ func (g *gathering) add(r *kgo.Record) bool {
 		return false
 	}
 	if g.Events == nil { // most batches are about as large as the one before
-		g.Events = make([]capture.Event, 0, min(len(g.came), g.origin.events, 2*g.gave+firstRoom))
+		g.Events = make([]source.Event, 0, min(len(g.came), g.origin.events, 2*g.gave+firstRoom))
 	}
 	g.Events, g.size = append(g.Events, e), g.size+size
 	return true
@@ -109,7 +109,7 @@ func (g *gathering) add(r *kgo.Record) bool {
 type named struct{ key, source, id string }
 
 // comesTwice reports whether a commit would have an id twice, which none may. Producers that try again write such records.
-func (g *gathering) comesTwice(r *kgo.Record, e *capture.Event) bool {
+func (g *gathering) comesTwice(r *kgo.Record, e *source.Event) bool {
 	if !kafka.IsEvent(r) {
 		return false
 	}
@@ -170,7 +170,7 @@ func (f *feed) moved(over *passed) json.RawMessage {
 // eventBytes is what an event takes in a commit beside its payload, key and metadata.
 const eventBytes = 128
 
-func sizeOf(e *capture.Event) int {
+func sizeOf(e *source.Event) int {
 	n := eventBytes + len(e.Data) + len(e.Key) + len(e.ID)
 	for name, value := range e.Metadata {
 		n += len(name) + len(value)

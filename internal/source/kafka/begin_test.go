@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 func from(text string) func(*journal) { return func(j *journal) { j.spec.From = text } }
@@ -44,7 +44,7 @@ func TestWhereASourceBegins(t *testing.T) {
 		j.expect(strings.Fields(strings.Trim(want, "[]"))...)
 	}
 	for text, want := range map[string]string{"0:9": "has offsets 0 to 3", "2:0": "has no partition 2"} {
-		var stop *capture.Stop
+		var stop *source.Stop
 		if err := k.source(from(text)).open(); !errors.As(err, &stop) || !strings.Contains(stop.Words, want) {
 			t.Errorf("from %s: %v", text, err)
 		}
@@ -120,7 +120,7 @@ func TestDrain(t *testing.T) {
 	k.write(1, "c")
 	drained := make(chan uint64, 1)
 	go func() {
-		number, err := j.feed.(capture.Drainer).Drain(k.context())
+		number, err := j.feed.(source.Drainer).Drain(k.context())
 		if err != nil {
 			t.Error(err)
 		}

@@ -8,17 +8,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Check implements capture.Checker: it looks whether the source would work, and changes nothing.
+// Check implements source.Checker: it looks whether the source would work, and changes nothing.
 func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	if err = o.cluster.Reach(ctx); err == nil {
 		notes, err = o.suits(ctx)
 	}
-	var held *capture.Stop
+	var held *source.Stop
 	if err = failure(err); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Words)
 	}

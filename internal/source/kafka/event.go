@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // typeRecord is the type of events of records that do not say what event they are.
@@ -36,7 +36,7 @@ type maker struct {
 }
 
 // event makes the event of a record. It reports false for one that has been in the topic that the source writes to.
-func (m *maker) event(r *kgo.Record) (e capture.Event, foreign bool) {
+func (m *maker) event(r *kgo.Record) (e source.Event, foreign bool) {
 	e.Topic, e.Key = m.into, kafka.Key(r.Key, r.Partition)
 	if said, is := stated(r); is {
 		if kafka.HasBeen(said.Metadata[kafka.OriginName], m.own) {
@@ -69,7 +69,7 @@ func stated(r *kgo.Record) (said eventwire.Recorded, is bool) {
 
 // takeOver has the event as the record states it. One that was appended by way of Gesta comes back as it was; if it has metadata for its place in
 // Kafka, that is filled in.
-func (m *maker) takeOver(e *capture.Event, said *eventwire.Recorded, r *kgo.Record) {
+func (m *maker) takeOver(e *source.Event, said *eventwire.Recorded, r *kgo.Record) {
 	e.ID, e.Source, e.Type, e.SchemaVersion, e.ContentType = said.ID, said.Source, said.Type, said.SchemaVersion, said.ContentType
 	e.Data, e.Time, e.Metadata, e.Tags = said.Data, said.Time, said.Metadata, said.Tags
 	if _, ours := said.Metadata[kafka.ExpectsName]; ours {
@@ -88,7 +88,7 @@ func (m *maker) takeOver(e *capture.Event, said *eventwire.Recorded, r *kgo.Reco
 }
 
 // wrap makes an event of a record that does not say what it is.
-func (m *maker) wrap(e *capture.Event, r *kgo.Record) {
+func (m *maker) wrap(e *source.Event, r *kgo.Record) {
 	e.Type, e.Data, e.Time = typeRecord, r.Value, timeOf(r)
 	declared := ""
 	m.place(e, r, func(h *kgo.RecordHeader) bool {
@@ -122,9 +122,9 @@ func isMediaType(value []byte) bool {
 }
 
 // place says where the record was, and which headers it has beside those that the event has in another way.
-func (m *maker) place(e *capture.Event, r *kgo.Record, taken func(*kgo.RecordHeader) bool) {
+func (m *maker) place(e *source.Event, r *kgo.Record, taken func(*kgo.RecordHeader) bool) {
 	id, partition, offset := m.nameOf(r)
-	e.ID, e.Further = cmp.Or(e.ID, id), []capture.Pair{{Name: metaOffset, Value: offset}, {Name: metaPartition, Value: partition}}
+	e.ID, e.Further = cmp.Or(e.ID, id), []source.Pair{{Name: metaOffset, Value: offset}, {Name: metaPartition, Value: partition}}
 	var list []byte
 	traced := e.Metadata[metaTrace] != ""
 	for i := range r.Headers {
@@ -134,11 +134,11 @@ func (m *maker) place(e *capture.Event, r *kgo.Record, taken func(*kgo.RecordHea
 		}
 		list = kafka.AppendHeader(list, h)
 		if h.Key == metaTrace && !traced && eventwire.CheckTraceparent(string(h.Value)) != "" {
-			e.Further, traced = append(e.Further, capture.Pair{Name: metaTrace, Value: string(h.Value)}), true
+			e.Further, traced = append(e.Further, source.Pair{Name: metaTrace, Value: string(h.Value)}), true
 		}
 	}
 	if list != nil {
-		e.Further = append(e.Further, capture.Pair{Name: kafka.HeadersName, Value: string(append(list, ']'))})
+		e.Further = append(e.Further, source.Pair{Name: kafka.HeadersName, Value: string(append(list, ']'))})
 	}
 	delete(e.Metadata, kafka.HeadersName)
 	for _, p := range e.Further {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/kafka"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 func headers(all ...string) (list []kgo.RecordHeader) {
@@ -30,36 +30,36 @@ func TestWhatARecordBecomes(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		record kgo.Record
-		want   capture.Event
+		want   source.Event
 		listed string // kafka_headers
 	}{
-		{"JSON", kgo.Record{Key: []byte("a"), Value: []byte(`{"a":1}`)}, capture.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, ""},
-		{"text", kgo.Record{Key: []byte("a"), Value: []byte(`hello`)}, capture.Event{Key: "a", Type: typeRecord, ContentType: typeBytes}, ""},
-		{"no text in JSON", kgo.Record{Key: []byte("a"), Value: []byte("\"\xff\"")}, capture.Event{Key: "a", Type: typeRecord, ContentType: typeBytes}, ""},
-		{"schema's number", kgo.Record{Key: []byte("a"), Value: []byte(framed)}, capture.Event{Key: "a", Type: typeRecord, ContentType: typeBytes}, ""},
-		{"tombstone", kgo.Record{Key: []byte("a")}, capture.Event{Key: "a", Type: kafka.TombstoneType}, ""},
-		{"empty value", kgo.Record{Key: []byte("a"), Value: []byte{}}, capture.Event{Key: "a", Type: typeRecord}, ""},
-		{"the text null", kgo.Record{Key: []byte("a"), Value: []byte("null")}, capture.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, ""},
-		{"no key", kgo.Record{Value: []byte("1")}, capture.Event{Key: `\N0`, Type: typeRecord, ContentType: typeJSON}, ""},
-		{"empty key", kgo.Record{Key: []byte{}, Value: []byte("1")}, capture.Event{Key: "", Type: typeRecord, ContentType: typeJSON}, ""},
-		{"binary key", kgo.Record{Key: []byte{0, 'a', 0xff}, Value: []byte("1")}, capture.Event{Key: "\x00a\\xff", Type: typeRecord, ContentType: typeJSON}, ""},
+		{"JSON", kgo.Record{Key: []byte("a"), Value: []byte(`{"a":1}`)}, source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, ""},
+		{"text", kgo.Record{Key: []byte("a"), Value: []byte(`hello`)}, source.Event{Key: "a", Type: typeRecord, ContentType: typeBytes}, ""},
+		{"no text in JSON", kgo.Record{Key: []byte("a"), Value: []byte("\"\xff\"")}, source.Event{Key: "a", Type: typeRecord, ContentType: typeBytes}, ""},
+		{"schema's number", kgo.Record{Key: []byte("a"), Value: []byte(framed)}, source.Event{Key: "a", Type: typeRecord, ContentType: typeBytes}, ""},
+		{"tombstone", kgo.Record{Key: []byte("a")}, source.Event{Key: "a", Type: kafka.TombstoneType}, ""},
+		{"empty value", kgo.Record{Key: []byte("a"), Value: []byte{}}, source.Event{Key: "a", Type: typeRecord}, ""},
+		{"the text null", kgo.Record{Key: []byte("a"), Value: []byte("null")}, source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, ""},
+		{"no key", kgo.Record{Value: []byte("1")}, source.Event{Key: `\N0`, Type: typeRecord, ContentType: typeJSON}, ""},
+		{"empty key", kgo.Record{Key: []byte{}, Value: []byte("1")}, source.Event{Key: "", Type: typeRecord, ContentType: typeJSON}, ""},
+		{"binary key", kgo.Record{Key: []byte{0, 'a', 0xff}, Value: []byte("1")}, source.Event{Key: "\x00a\\xff", Type: typeRecord, ContentType: typeJSON}, ""},
 		{"headers", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: append(headers("b", "1", "a", "", "b", "2", "traceparent", trace, "x", "\xff"), kgo.RecordHeader{Key: "n"})},
-			capture.Event{Key: "a", Type: typeRecord, ContentType: typeJSON, Metadata: map[string]string{metaTrace: trace}},
+			source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON, Metadata: map[string]string{metaTrace: trace}},
 			`[["b","1"],["a",""],["b","2"],["traceparent","` + trace + `"],["x",{"base64":"/w=="}],["n",null]]`},
 		{"media type", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("Content-Type", "text/csv", "content-type", "a/b")},
-			capture.Event{Key: "a", Type: typeRecord, ContentType: "text/csv"}, `[["content-type","a/b"]]`},
+			source.Event{Key: "a", Type: typeRecord, ContentType: "text/csv"}, `[["content-type","a/b"]]`},
 		{"no media type", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("content-type", "csv")},
-			capture.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, `[["content-type","csv"]]`},
+			source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, `[["content-type","csv"]]`},
 		{"microseconds for milliseconds", kgo.Record{Key: []byte("a"), Value: []byte("1"), Timestamp: time.UnixMilli(at.UnixMicro() * 1000)},
-			capture.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, ""},
+			source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, ""},
 		{"CloudEvent", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("ce_specversion", "1.0", "ce_id", "7", "ce_source", "/shop", "ce_type", "Paid",
 			"ce_time", "2020-01-01T00:00:00Z", "ce_actor", "ada", "content-type", "application/json", "other", "x")},
-			capture.Event{Key: "a", ID: "7", Source: "/shop", Type: "Paid", ContentType: typeJSON, Time: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC),
+			source.Event{Key: "a", ID: "7", Source: "/shop", Type: "Paid", ContentType: typeJSON, Time: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC),
 				Metadata: map[string]string{"actor": "ada"}}, `[["other","x"]]`},
 		{"half a CloudEvent", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("ce_specversion", "1.0")},
-			capture.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, `[["ce_specversion","1.0"]]`},
+			source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, `[["ce_specversion","1.0"]]`},
 		{"append that comes back", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("ce_specversion", "1.0", "ce_id", "8", "ce_source", "/shop", "ce_type", "Paid",
-			"ce_gestaexpects", "3")}, capture.Event{Key: "a", ID: "8", Source: "/shop", Type: "Paid"}, "-"},
+			"ce_gestaexpects", "3")}, source.Event{Key: "a", ID: "8", Source: "/shop", Type: "Paid"}, "-"},
 	} {
 		sent := c.record
 		if sent.Timestamp.IsZero() {
@@ -100,7 +100,7 @@ func TestWhatARecordBecomes(t *testing.T) {
 }
 
 // metadataOf has all that an event has.
-func metadataOf(e *capture.Event) map[string]string {
+func metadataOf(e *source.Event) map[string]string {
 	all := maps.Clone(e.Metadata)
 	if all == nil {
 		all = map[string]string{}
@@ -115,7 +115,7 @@ func metadataOf(e *capture.Event) map[string]string {
 	return all
 }
 
-func same(a, b *capture.Event) bool {
+func same(a, b *source.Event) bool {
 	return a.Topic == b.Topic && a.Key == b.Key && a.ID == b.ID && a.Source == b.Source && a.Type == b.Type && a.ContentType == b.ContentType && a.Time.Equal(b.Time)
 }
 

@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 func stop(format string, args ...any) error {
-	return &capture.Stop{Words: fmt.Sprintf(format, args...)}
+	return &source.Stop{Words: fmt.Sprintf(format, args...)}
 }
 
 // lasting are the brokers' answers that stay until a person does something.
@@ -22,8 +22,8 @@ var lasting = []*kerr.Error{
 
 // failure says what an error means: a gap, what needs a person, or what passes.
 func failure(err error) error {
-	var lost *capture.Gap
-	var held *capture.Stop
+	var lost *source.Gap
+	var held *source.Stop
 	switch {
 	case err == nil, errors.As(err, &lost), errors.As(err, &held):
 		return err

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // feed reads the topic. All but Confirm and Status is used by one goroutine.
@@ -20,12 +20,12 @@ type feed struct {
 	make    maker
 	at      position // behind everything that was given
 
-	first  *capture.Batch // what the cursor lacks before anything is read
-	came   []*kgo.Record  // and was not given yet
-	gave   int            // how many events the newest batch had
-	sure   bool           // what came is the topic's that the cursor names
-	looked time.Time      // when the brokers were asked last what there is
-	loose  bool           // the place has moved without any event since the log was given it
+	first  *source.Batch // what the cursor lacks before anything is read
+	came   []*kgo.Record // and was not given yet
+	gave   int           // how many events the newest batch had
+	sure   bool          // what came is the topic's that the cursor names
+	looked time.Time     // when the brokers were asked last what there is
+	loose  bool          // the place has moved without any event since the log was given it
 	number uint64
 	ended  chan struct{} // closed with the feed
 	state  state
@@ -37,7 +37,7 @@ func (f *feed) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	was, events := f.at.clone(), []capture.Event(nil)
+	was, events := f.at.clone(), []source.Event(nil)
 	if f.at.begun() {
 		events, err = f.goOn(ctx, &x)
 	} else {
@@ -50,7 +50,7 @@ func (f *feed) open(ctx context.Context) error {
 	f.at.extend(&x)
 	f.at.Resume = ""
 	if moved := f.at.patch(&was); string(moved) != "{}" {
-		f.first = &capture.Batch{Events: events, Moved: moved, Due: true}
+		f.first = &source.Batch{Events: events, Moved: moved, Due: true}
 	}
 	f.make = maker{into: f.origin.into, from: cmp.Or(x.id, f.origin.topic), own: f.origin.own}
 	f.looked = time.Now()
@@ -59,7 +59,7 @@ func (f *feed) open(ctx context.Context) error {
 }
 
 // goOn holds the cursor against what there is. It gives the events that say what is missing.
-func (f *feed) goOn(ctx context.Context, x *extent) (events []capture.Event, err error) {
+func (f *feed) goOn(ctx context.Context, x *extent) (events []source.Event, err error) {
 	if err = f.at.unknown(x); err != nil {
 		return nil, err
 	}
@@ -99,8 +99,8 @@ func (f *feed) read() (err error) {
 	return err
 }
 
-// Next implements capture.Feed.
-func (f *feed) Next(ctx context.Context) (capture.Batch, error) {
+// Next implements source.Feed.
+func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 	if b := f.first; b != nil {
 		f.first = nil
 		return f.give(b, &passed{}), nil
@@ -117,19 +117,19 @@ func (f *feed) Next(ctx context.Context) (capture.Batch, error) {
 		}
 		idle, err := f.poll(ctx)
 		if err != nil {
-			return capture.Batch{}, failure(err)
+			return source.Batch{}, failure(err)
 		}
 		if idle {
 			f.state.idle()
 		}
 		if idle && f.loose { // or Kafka drops what lies behind the log's place, and it looks as if something were missing
-			return f.give(&capture.Batch{Due: true}, &passed{}), nil
+			return f.give(&source.Batch{Due: true}, &passed{}), nil
 		}
 	}
 }
 
 // give numbers a batch.
-func (f *feed) give(b *capture.Batch, over *passed) capture.Batch {
+func (f *feed) give(b *source.Batch, over *passed) source.Batch {
 	f.number++
 	b.Number, f.loose = f.number, len(b.Events) == 0 && !b.Due
 	wanted := f.number
@@ -199,13 +199,13 @@ func (f *feed) look(ctx context.Context) error {
 	return f.read()
 }
 
-// Confirm implements capture.Feed. Kafka keeps what it keeps.
+// Confirm implements source.Feed. Kafka keeps what it keeps.
 func (f *feed) Confirm(number uint64) { f.state.confirm(number) }
 
-// Status implements capture.Feed.
-func (f *feed) Status() capture.FeedStatus { return f.state.status() }
+// Status implements source.Feed.
+func (f *feed) Status() source.FeedStatus { return f.state.status() }
 
-// Close implements capture.Feed.
+// Close implements source.Feed.
 func (f *feed) Close() {
 	close(f.ended)
 	f.reader.Close()

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // typeGap is the type of the event that stands for records which are missing. It is in the stream of the partition's records without a key.
@@ -107,11 +107,11 @@ func gap(topic string, holes []hole) error {
 	if more := len(holes) - mostNamed; more > 0 {
 		named = append(named, fmt.Sprintf("and %d more", more))
 	}
-	return &capture.Gap{Words: fmt.Sprintf("records of topic %s are missing: %s", topic, strings.Join(named, "; "))}
+	return &source.Gap{Words: fmt.Sprintf("records of topic %s are missing: %s", topic, strings.Join(named, "; "))}
 }
 
 // eventOf says in the log what is missing.
-func (h *hole) event(into string) capture.Event {
+func (h *hole) event(into string) source.Event {
 	data, _ := json.Marshal(h) // of texts and numbers, which it can always write
-	return capture.Event{Topic: into, Key: kafka.Key(nil, h.Partition), Type: typeGap, Data: data}
+	return source.Event{Topic: into, Key: kafka.Key(nil, h.Partition), Type: typeGap, Data: data}
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // gap opens a feed, which must not go on, and gives why.
 func (j *journal) gap() string {
 	j.t.Helper()
-	var gap *capture.Gap
+	var gap *source.Gap
 	if err := j.open(); !errors.As(err, &gap) {
 		j.t.Fatalf("%v is no gap", err)
 	}

@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // patience is how long a test waits for what must come, on a machine that does much else.
@@ -141,20 +141,20 @@ func must(t testing.TB, err error) {
 // journal stands for the log: it keeps the events, and the cursor that their commits have moved.
 type journal struct {
 	t       testing.TB
-	place   capture.Place
+	place   source.Place
 	spec    *resource.Source
 	origin  *Origin
 	cursor  map[string]any
 	moved   map[string]any // and is not in the cursor yet
-	feed    capture.Feed
-	commits []capture.Batch
+	feed    source.Feed
+	commits []source.Batch
 }
 
 // source is one of the rig's topic into the topic here; change may change its declaration.
 func (k *rig) source(change ...func(*journal)) *journal {
 	k.t.Helper()
 	lim := limits.Default()
-	j := &journal{t: k.t, cursor: map[string]any{}, moved: map[string]any{}, place: capture.Place{ID: "s", Limits: &lim, Cluster: "home"}}
+	j := &journal{t: k.t, cursor: map[string]any{}, moved: map[string]any{}, place: source.Place{ID: "s", Limits: &lim, Cluster: "home"}}
 	j.spec = &resource.Source{Topic: "here", Kafka: &resource.KafkaSource{
 		KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}, SASL: login("admin")}, Topic: k.topic, OnGap: "stop",
 	}}
@@ -175,7 +175,7 @@ func (j *journal) begin() {
 	j.origin = o
 }
 
-func (j *journal) at() capture.Cursor {
+func (j *journal) at() source.Cursor {
 	if len(j.cursor) == 0 {
 		return nil
 	}
@@ -191,8 +191,8 @@ func (j *journal) open() error {
 	defer cancel()
 	for {
 		feed, err := j.origin.Open(ctx, j.at())
-		var gap *capture.Gap
-		var stop *capture.Stop
+		var gap *source.Gap
+		var stop *source.Stop
 		if err == nil {
 			j.feed, j.moved = feed, map[string]any{}
 		}
@@ -210,14 +210,14 @@ func (j *journal) close() {
 }
 
 // next takes a batch without writing it.
-func (j *journal) next() (capture.Batch, error) {
+func (j *journal) next() (source.Batch, error) {
 	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
 
 // write puts a batch into the journal, as a commit would.
-func (j *journal) write(b capture.Batch) {
+func (j *journal) write(b source.Batch) {
 	j.t.Helper()
 	if len(b.Moved) > 0 {
 		var moved map[string]any
@@ -246,7 +246,7 @@ func merge(into, change map[string]any) {
 	}
 }
 
-func (j *journal) events() (all []capture.Event) {
+func (j *journal) events() (all []source.Event) {
 	for _, b := range j.commits {
 		all = append(all, b.Events...)
 	}
@@ -254,7 +254,7 @@ func (j *journal) events() (all []capture.Event) {
 }
 
 // take goes on until as many events have come, and gives those.
-func (j *journal) take(n int) []capture.Event {
+func (j *journal) take(n int) []source.Event {
 	j.t.Helper()
 	j.commits = nil
 	for len(j.events()) < n {
@@ -278,7 +278,7 @@ func (j *journal) expect(want ...string) {
 	}
 }
 
-func valuesOf(all []capture.Event) []string {
+func valuesOf(all []source.Event) []string {
 	values := make([]string, len(all))
 	for i := range all {
 		values[i] = string(all[i].Data)

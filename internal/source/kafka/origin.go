@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/kafka"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // goOn is the value of OnGap that has a source go on behind what is missing.
@@ -40,7 +40,7 @@ type Origin struct {
 }
 
 // New makes the origin of a source, or the one that reads the truth of a topic: then nothing is left out, and a gap always stops.
-func New(at capture.Place, s *resource.Source, text func(resource.Text) (string, error)) (*Origin, error) {
+func New(at source.Place, s *resource.Source, text func(resource.Text) (string, error)) (*Origin, error) {
 	of := s.Kafka
 	if at.Truth != nil {
 		of = &resource.KafkaSource{KafkaCluster: at.Truth.KafkaCluster, Topic: at.Truth.Topic}
@@ -64,8 +64,8 @@ func New(at capture.Place, s *resource.Source, text func(resource.Text) (string,
 	return o, nil
 }
 
-// Open implements capture.Origin.
-func (o *Origin) Open(ctx context.Context, at capture.Cursor) (capture.Feed, error) {
+// Open implements source.Origin.
+func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err != nil {
 		return nil, err
@@ -84,5 +84,5 @@ func (o *Origin) Open(ctx context.Context, at capture.Cursor) (capture.Feed, err
 
 func (o *Origin) brokers(client *kgo.Client) brokers { return brokers{kadm.NewClient(client), o.topic} }
 
-// Remove implements capture.Origin. Nothing was made in Kafka.
-func (o *Origin) Remove(context.Context, capture.Cursor) error { return nil }
+// Remove implements source.Origin. Nothing was made in Kafka.
+func (o *Origin) Remove(context.Context, source.Cursor) error { return nil }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // position is what the cursor says.
@@ -40,7 +40,7 @@ type place struct {
 // placeAt is a place before which nothing was read.
 func placeAt(next int64) *place { return &place{Next: next, Last: -1, Epoch: -1} }
 
-func readPosition(at capture.Cursor) (p position, err error) {
+func readPosition(at source.Cursor) (p position, err error) {
 	if len(at) > 0 {
 		if err = json.Unmarshal(at, &p); err != nil {
 			return p, fmt.Errorf("cannot decode the source checkpoint: %w", err)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // state is what a feed says of itself.
@@ -112,10 +112,10 @@ func (s *state) offsets() (next, end int64) {
 	return next, end
 }
 
-func (s *state) status() capture.FeedStatus {
+func (s *state) status() source.FeedStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	is := capture.FeedStatus{Phase: "streaming", Place: s.at.String()}
+	is := source.FeedStatus{Phase: "streaming", Place: s.at.String()}
 	next, end := s.offsets()
 	if s.current = s.current || next == end && s.logged >= s.given; !s.current {
 		is.Phase, is.Read, is.Total = "reading", uint64(max(next-s.began, 0)), uint64(max(end-s.began, 0))

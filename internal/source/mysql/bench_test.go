@@ -5,9 +5,9 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 const benchColumns = "id bigint auto_increment primary key, customer varchar(100), total decimal(20, 2), at timestamp default now(), note text"
@@ -15,8 +15,8 @@ const benchColumns = "id bigint auto_increment primary key, customer varchar(100
 // orders makes the source of a table of orders.
 func (d *database) orders(from string) *journal {
 	lim := limits.Default()
-	source := &resource.Source{Topic: "orders", From: from, MySQL: &resource.MySQLSource{Tables: []string{d.name + ".orders"}}}
-	o, err := New(capture.Place{ID: "gesta_bench", Limits: &lim}, source, d.url)
+	sourceConfig := &resource.Source{Topic: "orders", From: from, MySQL: &resource.MySQLSource{Tables: []string{d.name + ".orders"}}}
+	o, err := New(source.Place{ID: "gesta_bench", Limits: &lim}, sourceConfig, d.url)
 	must(d.t, err)
 	return &journal{t: d.t, origin: o, cursor: map[string]any{}}
 }
@@ -75,7 +75,7 @@ func BenchmarkReading(b *testing.B) {
 				batch, err := j.next()
 				must(b, err)
 				got += len(batch.Events)
-				j.write(capture.Batch{Number: batch.Number, Moved: batch.Moved})
+				j.write(source.Batch{Number: batch.Number, Moved: batch.Moved})
 			}
 			b.StopTimer()
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "rows/s")

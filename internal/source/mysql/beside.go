@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // beside is how rows that are read from a table find their place among the changes, which go on meanwhile.
@@ -44,7 +44,7 @@ func newBeside(passed gtids) *beside {
 }
 
 // change notes what the stream brings.
-func (b *beside) change(c *tables.Change, at *place) {
+func (b *beside) change(c *cdc.Change, at *place) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.active && at.notes == nil {
@@ -55,11 +55,11 @@ func (b *beside) change(c *tables.Change, at *place) {
 		into = at.notes
 	}
 	n := note{by: at.seen, table: c.Relation.Schema + "." + c.Relation.Table}
-	if c.Op == tables.Truncate {
+	if c.Op == cdc.Truncate {
 		n.all = true
 		*into = append(*into, n)
 	} else {
-		for _, row := range [][]tables.Cell{c.Old, c.New} {
+		for _, row := range [][]cdc.Cell{c.Old, c.New} {
 			if row != nil {
 				n.key = c.Relation.NameOf(row)
 				*into = append(*into, n)
@@ -155,7 +155,7 @@ func (b *beside) merge(c *chunk) bool {
 		}
 	}
 	if len(changed) > 0 {
-		c.rows = slices.DeleteFunc(c.rows, func(row []tables.Cell) bool { return changed[c.of.NameOf(row)] })
+		c.rows = slices.DeleteFunc(c.rows, func(row []cdc.Cell) bool { return changed[c.of.NameOf(row)] })
 	}
 	return true
 }
@@ -163,7 +163,7 @@ func (b *beside) merge(c *chunk) bool {
 // chunk is what a query has found.
 type chunk struct {
 	low, high gtids
-	of        *tables.Relation
-	rows      [][]tables.Cell
+	of        *cdc.Relation
+	rows      [][]cdc.Cell
 	last      []string // the key of the last row; nil: the table has no more
 }

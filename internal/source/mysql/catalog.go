@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // tableName is a database and the name in it.
@@ -127,8 +127,8 @@ func (o *Origin) markOf(t *table) *mark {
 		m.Columns = append(m.Columns, strings.ReplaceAll(c.typ, " ", "_")+" "+c.charset+" "+c.name)
 	}
 	if o.declared != nil {
-		rows, of := databaseOf(o.declared.MySQL, o.address.Database), &tables.Relation{Schema: t.schema, Table: t.name}
-		m.To = tables.TopicOf(o.declared, of) + "/" + rows.KeyPrefix(o.declared, of)
+		rows, of := databaseOf(o.declared.MySQL, o.address.Database), &cdc.Relation{Schema: t.schema, Table: t.name}
+		m.To = cdc.TopicOf(o.declared, of) + "/" + rows.KeyPrefix(o.declared, of)
 		for _, c := range t.columns {
 			if rows.Excludes(of, c.name) {
 				m.Excluded = append(m.Excluded, c.name)
@@ -196,10 +196,10 @@ func split(name, home string) (schema, table string) {
 }
 
 // databaseOf says what the rows of MySQL are like.
-func databaseOf(s *resource.MySQLSource, home string) *tables.Database {
-	return &tables.Database{
+func databaseOf(s *resource.MySQLSource, home string) *cdc.Database {
+	return &cdc.Database{
 		Tables: s.Tables, Excluded: s.ExcludeColumns, Folded: true, Home: home, Split: func(name string) (schema, table string) { return split(name, home) },
 		NotUTF8: "the row contains text that is invalid in its column's character set",
-		Codec:   func(c *tables.Column) tables.Codec { return codecs[c.Type] },
+		Codec:   func(c *cdc.Column) cdc.Codec { return codecs[c.Type] },
 	}
 }

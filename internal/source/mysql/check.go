@@ -8,19 +8,19 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// Check implements capture.Checker: it looks whether the source would work, and changes nothing.
+// Check implements source.Checker: it looks whether the source would work, and changes nothing.
 func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	f, err := o.arrive(ctx)
 	defer f.leave()
 	if err == nil {
 		notes, err = f.check(ctx)
 	}
-	var held *capture.Stop
+	var held *source.Stop
 	if err = failure(err, o.words); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Words)
 	}
@@ -32,11 +32,11 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []*tables.Relation
+	var all []*cdc.Relation
 	for name, t := range catalog {
 		of := queryOf(t).of
 		all = append(all, of)
-		if lacks := tables.OutboxLacks(of); f.origin.outbox && len(lacks) > 0 {
+		if lacks := cdc.OutboxLacks(of); f.origin.outbox && len(lacks) > 0 {
 			return nil, stop("%s is not a valid outbox table: missing columns %s", name, strings.Join(lacks, ", "))
 		}
 		if f.origin.outbox && f.origin.orderBy != "" {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // What cannot work is refused when a source is declared, with what to do.
@@ -79,7 +79,7 @@ func TestCheckingExcludedColumns(t *testing.T) {
 			if got := strings.Join(notes, ""); err != nil || (got == "") != (words == "") || !strings.Contains(got, words) {
 				t.Errorf("%s: %q, %v", name, got, err)
 			}
-			if out := o.rows.Excludes(&tables.Relation{Schema: d.name, Table: "items"}, "password"); out != (words == "") {
+			if out := o.rows.Excludes(&cdc.Relation{Schema: d.name, Table: "items"}, "password"); out != (words == "") {
 				t.Errorf("%s leaves the password out: %t", name, out)
 			}
 		}
@@ -89,7 +89,7 @@ func TestCheckingExcludedColumns(t *testing.T) {
 // Some servers keep names of databases and tables in small letters, whatever a declaration has.
 func TestNamesInCapitals(t *testing.T) {
 	s := &resource.Source{Topic: "all", MySQL: &resource.MySQLSource{Tables: []string{"Orders", "Customers"}, ExcludeColumns: []string{"Orders.Secret"}}}
-	rows, of := databaseOf(s.MySQL, "CRM"), &tables.Relation{Schema: "crm", Table: "orders"}
+	rows, of := databaseOf(s.MySQL, "CRM"), &cdc.Relation{Schema: "crm", Table: "orders"}
 	if prefix := rows.KeyPrefix(s, of); prefix != "orders/" || !rows.Excludes(of, "Secret") {
 		t.Errorf("keys begin with %s; the secret stays out: %t", prefix, rows.Excludes(of, "Secret"))
 	}

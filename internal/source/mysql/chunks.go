@@ -13,8 +13,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 const (
@@ -32,8 +32,8 @@ const (
 // chunks reads tables beside the stream.
 type chunks struct {
 	*feed
-	translator tables.Translator
-	streams    tables.Streams
+	translator cdc.Translator
+	streams    cdc.Streams
 }
 
 // run reads the tables that are to be read, as long as there are some, and waits for others.
@@ -81,7 +81,7 @@ func (c *chunks) read(ctx context.Context, name string, m *mark) error {
 	if err != nil {
 		return err
 	}
-	c.state.Change(func(is *capture.FeedStatus) { is.Phase, is.Read, is.Total = "reading", 0, q.rows })
+	c.state.Change(func(is *source.FeedStatus) { is.Phase, is.Read, is.Total = "reading", 0, q.rows })
 	if len(q.keys) == 0 { // its rows could not be told apart from those that the stream brings
 		return c.isRead(ctx, name, m, nil)
 	}
@@ -159,7 +159,7 @@ func (c *chunks) awaitPassed(ctx context.Context, high gtids) error {
 
 // tableQuery reads a table in the order of its key.
 type tableQuery struct {
-	of      *tables.Relation
+	of      *cdc.Relation
 	columns []column
 	rows    uint64 // an estimate
 	keys    []int  // the columns of the key, in the index's order
@@ -187,12 +187,12 @@ func (c *chunks) queryOf(ctx context.Context, name string) (*tableQuery, error) 
 
 // queryOf names the columns that the binlog has, which are all of them.
 func queryOf(t *table) *tableQuery {
-	q := &tableQuery{of: &tables.Relation{Schema: t.schema, Table: t.name}, rows: t.rows, from: " from " + quoted(t.schema, t.name)}
+	q := &tableQuery{of: &cdc.Relation{Schema: t.schema, Table: t.name}, rows: t.rows, from: " from " + quoted(t.schema, t.name)}
 	var selected, order []string
 	for _, c := range t.columns {
 		column := columnOf(&c)
 		q.columns = append(q.columns, column)
-		q.of.Columns = append(q.of.Columns, tables.Column{Name: c.name, Type: uint32(column.form), Key: slices.Contains(t.key, c.name)})
+		q.of.Columns = append(q.of.Columns, cdc.Column{Name: c.name, Type: uint32(column.form), Key: slices.Contains(t.key, c.name)})
 		text := quoted(c.name)
 		if column.bits != 0 { // a float would lose digits
 			text += " * 1e0"
@@ -315,7 +315,7 @@ func (f *feed) take(ctx context.Context, session *sql.Conn, q *tableQuery, query
 	for i := range values {
 		into[i] = &values[i]
 	}
-	var kept tables.Memory
+	var kept cdc.Memory
 	texts, text := make([][]byte, len(values)), []byte(nil)
 	for size <= 2*chunkBytes && rows.Next() {
 		if err = rows.Scan(into...); err != nil {
@@ -352,7 +352,7 @@ func (s *server) limited(query string) string {
 	return fmt.Sprintf("select /*+ max_execution_time(%d) */%s", queryLimit.Milliseconds(), strings.TrimPrefix(query, "select"))
 }
 
-func (q *tableQuery) keyOf(row []tables.Cell) []string {
+func (q *tableQuery) keyOf(row []cdc.Cell) []string {
 	texts := make([]string, len(q.keys))
 	for i, k := range q.keys {
 		texts[i] = string(row[k].Text)
@@ -376,20 +376,20 @@ func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery,
 		return false, err
 	}
 	found.of = flagged
-	b, size, at := capture.Batch{}, 0, &place{}
+	b, size, at := source.Batch{}, 0, &place{}
 	for _, row := range found.rows {
 		before := len(b.Events)
-		b.Events = c.translator.Append(b.Events, &tables.Change{Op: tables.Read, Relation: found.of, New: row}, at)
-		if size += tables.SizesOf(b.Events[before:]); len(b.Events) < tables.ReadingEvents && size < tables.ReadingBytes {
+		b.Events = c.translator.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.of, New: row}, at)
+		if size += cdc.SizesOf(b.Events[before:]); len(b.Events) < cdc.ReadingEvents && size < cdc.ReadingBytes {
 			continue
 		}
 		b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, q.keyOf(row))}}}.Bytes()
 		if _, err := c.queue.Put(ctx, b, 0); err != nil {
 			return false, err
 		}
-		b, size = capture.Batch{}, 0
+		b, size = source.Batch{}, 0
 	}
-	c.state.Change(func(is *capture.FeedStatus) { is.Read += uint64(len(found.rows)) })
+	c.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
 	if found.last != nil {
 		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, found.last)}}}.Bytes()
 	}

@@ -11,14 +11,14 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // layout is how the rows of a table stand in the binlog, at one place.
 type layout struct {
 	name     string                     // as the source's configuration has it
 	table    *replication.TableMapEvent // the latest table map
-	relation *tables.Relation
+	relation *cdc.Relation
 	columns  []column
 	keyed    bool
 	raw      []byte // of the table map, behind the table's number
@@ -41,7 +41,7 @@ func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, name
 	if len(e.ColumnName) != int(e.ColumnCount) {
 		return nil, errors.New("the binlog has no column names")
 	}
-	l := &layout{raw: bytes.Clone(raw), relation: &tables.Relation{Schema: string(e.Schema), Table: string(e.Table)}, keyed: len(e.PrimaryKey) > 0}
+	l := &layout{raw: bytes.Clone(raw), relation: &cdc.Relation{Schema: string(e.Schema), Table: string(e.Table)}, keyed: len(e.PrimaryKey) > 0}
 	var collations, labelled map[int]uint64
 	if err := guarded(func() error {
 		collations, labelled = e.CollationMap(), e.EnumSetCollationMap()
@@ -70,7 +70,7 @@ func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, name
 			return nil, fmt.Errorf("column %s: %w", name, err)
 		}
 		l.columns = append(l.columns, c)
-		l.relation.Columns = append(l.relation.Columns, tables.Column{Name: name, Type: uint32(c.form)})
+		l.relation.Columns = append(l.relation.Columns, cdc.Column{Name: name, Type: uint32(c.form)})
 	}
 	for _, i := range e.PrimaryKey {
 		if i >= e.ColumnCount {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // Existing rows get a type's implicit default when a NOT NULL column is added. For some types that is an empty value
@@ -29,7 +29,7 @@ func TestImplicitDefaults(t *testing.T) {
 		j := d.journal("items")
 		j.origin.translate = translatorOf(&resource.Source{Topic: "shop", MySQL: &resource.MySQLSource{Tables: []string{"items"}}}, d.name)
 		must(t, j.open())
-		j.nextRow(tables.TypeRead)
+		j.nextRow(cdc.TypeRead)
 		j.close()
 		alter := "alter table items modify n int"
 		for i, typ := range types {
@@ -37,11 +37,11 @@ func TestImplicitDefaults(t *testing.T) {
 		}
 		d.run(alter, "update items set n = 1")
 		must(t, j.open())
-		streamed := j.nextRow(tables.TypeUpdated)
+		streamed := j.nextRow(cdc.TypeUpdated)
 		j.close()
 		j.cursor = map[string]any{}
 		must(t, j.open())
-		read := j.nextRow(tables.TypeRead)
+		read := j.nextRow(cdc.TypeRead)
 		for i, typ := range types {
 			if name := fmt.Sprint("c", i); read[name] == nil || string(read[name]) != string(streamed[name]) {
 				t.Errorf("%s is %s in the binlog and %s in a snapshot", typ, streamed[name], read[name])

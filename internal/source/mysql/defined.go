@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // defined finds out what a statement means for the captured tables. The catalog can be ahead of it; then a table is read again that has
 // changed since, which the reading sees.
-func (f *feed) defined(ctx context.Context, schema, text string) (emptied []*tables.Relation, changes patch, err error) {
+func (f *feed) defined(ctx context.Context, schema, text string) (emptied []*cdc.Relation, changes patch, err error) {
 	var all []effect
 	for _, e := range effects(schema, text) {
 		for _, t := range f.origin.tables {
@@ -67,7 +67,7 @@ func (f *feed) catalog(ctx context.Context) (all map[string]*table, err error) {
 	const again = 500 * time.Millisecond
 	for end := time.Now().Add(comesBack); ; {
 		all, err = f.origin.catalog(ctx, f.sql, f.server.folded)
-		var held *capture.Stop
+		var held *source.Stop
 		if !errors.As(err, &held) || time.Now().After(end) {
 			return all, err
 		}
@@ -106,10 +106,10 @@ func (f *feed) redefine(name string, t *table, e effect) *mark {
 
 // complete finds the values that the binlog left out of a row. It is read when others see the change. Should it have changed since, then the
 // stream brings that too; and should it be gone, its deletion.
-func (f *feed) complete(ctx context.Context, c *tables.Change, lacks lacks, at *place) error {
+func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks lacks, at *place) error {
 	c.Complete()
 	for _, i := range lacks.changed {
-		c.New[i] = tables.Cell{Kind: tables.Unchanged}
+		c.New[i] = cdc.Cell{Kind: cdc.Unchanged}
 	}
 	missing := c.Lacks()
 	if len(missing) == 0 {
@@ -123,8 +123,8 @@ func (f *feed) complete(ctx context.Context, c *tables.Change, lacks lacks, at *
 	q := queryOf(t)
 	var where []string
 	for i, column := range c.Relation.Columns {
-		n := slices.IndexFunc(q.of.Columns, func(now tables.Column) bool { return now.Name == column.Name })
-		if column.Key && n >= 0 && c.New[i].Kind == tables.Text {
+		n := slices.IndexFunc(q.of.Columns, func(now cdc.Column) bool { return now.Name == column.Name })
+		if column.Key && n >= 0 && c.New[i].Kind == cdc.Text {
 			where = append(where, quoted(column.Name)+" = "+q.columns[n].literal(string(c.New[i].Text)))
 		}
 	}
@@ -157,9 +157,9 @@ func (f *feed) complete(ctx context.Context, c *tables.Change, lacks lacks, at *
 }
 
 // fill puts the values of a row that was read into columns that were left out.
-func fill(c *tables.Change, missing []string, of *tables.Relation, row []tables.Cell) {
+func fill(c *cdc.Change, missing []string, of *cdc.Relation, row []cdc.Cell) {
 	for i, column := range c.Relation.Columns {
-		n := slices.IndexFunc(of.Columns, func(now tables.Column) bool { return now.Name == column.Name })
+		n := slices.IndexFunc(of.Columns, func(now cdc.Column) bool { return now.Name == column.Name })
 		if n >= 0 && slices.Contains(missing, column.Name) {
 			c.New[i] = row[n]
 		}

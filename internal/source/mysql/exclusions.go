@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // This file applies lineages to the stream and to snapshots. Once the feed runs, beside.mu guards the lineages.
@@ -34,7 +34,7 @@ func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, e
 				f.scheduleSnapshot(name)
 			}
 			l.Confirmed = confirmed
-			if confirmed || edited && tables.ContainsAll(columns, entries) {
+			if confirmed || edited && cdc.ContainsAll(columns, entries) {
 				l.Approved = columns
 			}
 		}
@@ -93,7 +93,7 @@ func (f *feed) passedEdit(l *lineage, passed gtids) bool {
 	return err == nil && at.within(passed)
 }
 
-func columnNames(of *tables.Relation) []string {
+func columnNames(of *cdc.Relation) []string {
 	names := make([]string, len(of.Columns))
 	for i, c := range of.Columns {
 		names[i] = strings.ToLower(c.Name)
@@ -103,7 +103,7 @@ func columnNames(of *tables.Relation) []string {
 
 // flagExcluded verifies a table's layout at the stream's position and flags its excluded columns. It also returns the
 // lineage if it changed and must be written to the checkpoint. The caller holds beside.mu.
-func (f *feed) flagExcluded(name string, of *tables.Relation) (flagged *tables.Relation, changed *lineage, err error) {
+func (f *feed) flagExcluded(name string, of *cdc.Relation) (flagged *cdc.Relation, changed *lineage, err error) {
 	l := f.at.Lineages[name]
 	if l == nil {
 		return of, nil, nil
@@ -112,7 +112,7 @@ func (f *feed) flagExcluded(name string, of *tables.Relation) (flagged *tables.R
 	f.finishEdit(l, f.beside.passed)
 	if l.Altered || l.Replaced || l.EditedAt != editedAt || !slices.Equal(l.Columns, columns) {
 		if suspicion := l.observe(columns); suspicion != "" {
-			return nil, nil, tables.UncertainExclusion(name, suspicion, columns)
+			return nil, nil, cdc.UncertainExclusion(name, suspicion, columns)
 		}
 		copied := *l
 		changed = &copied
@@ -156,7 +156,7 @@ func (f *feed) checkTableRename(e effect) error {
 	for _, name := range from.Columns {
 		if from.excludes(name) && (to == nil || !to.excludes(name)) {
 			reason := "it was renamed from " + e.from.String() + ", where column " + name + " is excluded"
-			return tables.UncertainExclusion(e.table.String(), reason, from.Columns)
+			return cdc.UncertainExclusion(e.table.String(), reason, from.Columns)
 		}
 	}
 	return nil
@@ -164,11 +164,11 @@ func (f *feed) checkTableRename(e effect) error {
 
 // sameColumns reports whether the column names of a relation in the stream can be used to query the table, which may
 // be ahead of the stream, without reading an excluded column.
-func (f *feed) sameColumns(name string, streamed, current *tables.Relation) bool {
+func (f *feed) sameColumns(name string, streamed, current *cdc.Relation) bool {
 	f.beside.mu.Lock()
 	defer f.beside.mu.Unlock()
 	l := f.at.Lineages[name]
-	return l == nil || tables.SuspectedRename(columnNames(streamed), columnNames(current), l.excludes) == ""
+	return l == nil || cdc.SuspectedRename(columnNames(streamed), columnNames(current), l.excludes) == ""
 }
 
 // renameWarnings lists the columns that are excluded only because of an earlier name. The caller holds beside.mu.
@@ -176,7 +176,7 @@ func (f *feed) renameWarnings() (warnings []string) {
 	for table, l := range f.at.Lineages {
 		for _, name := range l.Columns {
 			if entries := l.excludedBy(name); len(entries) > 0 && entries[0] != name && l.EditedAt == "" {
-				warnings = append(warnings, tables.RenameWarning(table, name, entries[0]))
+				warnings = append(warnings, cdc.RenameWarning(table, name, entries[0]))
 			}
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // privacyRig is a source on the table users. Every value that must not be captured contains "secret".
@@ -43,7 +43,7 @@ func newPrivacyRig(d *database) *privacyRig {
 		for _, column := range r.otherExcluded {
 			m.ExcludeColumns = append(m.ExcludeColumns, d.name+"."+column)
 		}
-		o, err := New(capture.Place{ID: d.name, Limits: testLimits}, &resource.Source{Topic: "shop", MySQL: m}, d.url)
+		o, err := New(source.Place{ID: d.name, Limits: testLimits}, &resource.Source{Topic: "shop", MySQL: m}, d.url)
 		must(d.t, err)
 		return o
 	}
@@ -100,12 +100,12 @@ func (r *privacyRig) configure(columns ...string) {
 
 // catchUp inserts a row and consumes batches until it has arrived and no snapshot is pending. It reconnects after
 // transient errors, and returns the error if the source stops. It fails the test if a secret is written.
-func (r *privacyRig) catchUp() *capture.Stop {
+func (r *privacyRig) catchUp() *source.Stop {
 	r.t.Helper()
 	r.lastID++
 	r.exec(fmt.Sprintf("insert into users(id) values (%d)", 1000+r.lastID))
 	for arrived, failures := false, 0; !arrived || strings.Contains(string(r.at()), `"unread":true`); {
-		var b capture.Batch
+		var b source.Batch
 		var err error
 		if r.feed == nil {
 			err = r.open()
@@ -115,7 +115,7 @@ func (r *privacyRig) catchUp() *capture.Stop {
 		}
 		if err != nil {
 			r.close()
-			if stopped := (*capture.Stop)(nil); errors.As(err, &stopped) {
+			if stopped := (*source.Stop)(nil); errors.As(err, &stopped) {
 				return stopped
 			}
 			if failures++; failures > 3 || errors.Is(err, context.DeadlineExceeded) {
@@ -141,7 +141,7 @@ func (r *privacyRig) mustCatchUp() {
 	}
 }
 
-// resume restarts the source with capture.Resync, Accept or ConfirmExclusions.
+// resume restarts the source with source.Resync, Accept or ConfirmExclusions.
 func (r *privacyRig) resume(how string) {
 	r.close()
 	var p map[string]any
@@ -249,7 +249,7 @@ func (m *migration) test(r *privacyRig, stopped bool) {
 	r.exec(touchRows)
 	r.mustCatchUp()
 	r.expectCaptured(`"note":"public"`)
-	r.resume(capture.Resync)
+	r.resume(source.Resync)
 	r.mustCatchUp()
 	r.expectCaptured(`"note":"public"`)
 }
@@ -295,7 +295,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.mustCatchUp()
 		r.close()
 		r.exec(swap)
-		r.resume(capture.ConfirmExclusions)
+		r.resume(source.ConfirmExclusions)
 		r.mustCatchUp()
 		r.exec("update users set password = 'secret'", swap, "update people set note = 'changed'")
 		if r.catchUp() == nil {
@@ -313,7 +313,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		if r.catchUp() == nil {
 			r.t.Fatal("the source did not stop")
 		}
-		r.resume(capture.ConfirmExclusions)
+		r.resume(source.ConfirmExclusions)
 		r.mustCatchUp()
 		r.expectCaptured(`"note":"copied"`)
 		if r.cursor["confirm_exclusions"] != nil {
@@ -323,7 +323,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 	"accepting_history_does_not_confirm": func(r *privacyRig) {
 		r.close()
 		r.exec(replaceTable("name text, hash text, note text", "name, password, note")...)
-		r.resume(capture.Accept)
+		r.resume(source.Accept)
 		if r.catchUp() == nil {
 			r.t.Fatal("the source did not stop")
 		}
@@ -336,7 +336,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.close()
 		r.exec("alter table people add status varchar(9) default 'active'")
 		r.exec(replaceTable("name text, note text", "name, note")...)
-		r.resume(capture.ConfirmExclusions)
+		r.resume(source.ConfirmExclusions)
 		r.mustCatchUp()
 		r.expectCaptured(`"status":"active"`)
 	},
@@ -344,7 +344,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.exec(`insert into users(id, name, password) with recursive s(n) as (select 0 union all select n + 1 from s where n < 54)
 			select 2000 + a.n * 55 + b.n, 'bob', 'secret' from s a, s b`)
 		r.mustCatchUp()
-		r.resume(capture.Resync)
+		r.resume(source.Resync)
 		must(r.t, r.open())
 		for r.commits = nil; len(r.lines()) == 0; {
 			b, err := r.next()
@@ -363,7 +363,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 	},
 	// A resync skips the part of the binlog that contains the rename.
 	"rename_in_gap": func(r *privacyRig) {
-		r.resume(capture.Resync)
+		r.resume(source.Resync)
 		r.exec(swapNames...)
 		if r.catchUp() == nil {
 			r.t.Fatal("the source did not stop")

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	address "github.com/gesta-db/gesta/internal/mysql"
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // A replica takes over: the source goes on there, unless the replica lacks something that the log has.

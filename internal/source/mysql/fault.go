@@ -9,16 +9,16 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 	driver "github.com/go-sql-driver/mysql"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/sink/secret"
+	"github.com/gesta-db/gesta/internal/redact"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 func gap(format string, args ...any) error {
-	return &capture.Gap{Words: fmt.Sprintf(format, args...), Rereadable: true}
+	return &source.Gap{Words: fmt.Sprintf(format, args...), Rereadable: true}
 }
 
 func stop(format string, args ...any) error {
-	return &capture.Stop{Words: fmt.Sprintf(format, args...)}
+	return &source.Stop{Words: fmt.Sprintf(format, args...)}
 }
 
 // malformed stops the source at a binlog event that cannot be decoded, since a retry would fail in the same way.
@@ -59,9 +59,9 @@ func changedMeanwhile(err error) bool {
 var refusals = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698, 3118, 4151}
 
 // failure says what an error means, without secrets: a gap, what needs a person, or what passes.
-func failure(err error, words secret.Words) error {
-	var lost *capture.Gap
-	var held *capture.Stop
+func failure(err error, words redact.Words) error {
+	var lost *source.Gap
+	var held *source.Stop
 	if err == nil || errors.As(err, &lost) || errors.As(err, &held) {
 		return err
 	}
@@ -79,9 +79,9 @@ func failure(err error, words secret.Words) error {
 
 // failure says what an error means for this source. An outbox has no rows that could be read anew.
 func (o *Origin) failure(err error) error {
-	var lost *capture.Gap
+	var lost *source.Gap
 	if err = failure(err, o.words); o.outbox && errors.As(err, &lost) {
-		return &capture.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
+		return &source.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }
@@ -97,8 +97,8 @@ type sameFailure struct {
 
 // check gives a feed's error, and says so when the server fails again and again behind the same place: with an event that it cannot send.
 func (s *sameFailure) check(at string, err error, number int) error {
-	var lost *capture.Gap
-	var held *capture.Stop
+	var lost *source.Gap
+	var held *source.Stop
 	if err == nil || number != errReading || errors.As(err, &lost) || errors.As(err, &held) || strings.Contains(err.Error(), "same server") {
 		return err
 	}

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // feed follows the binlog, and reads tables beside it. The caller takes what both have found.
@@ -31,8 +31,8 @@ type feed struct {
 
 	beside *beside
 	wanted chan struct{} // another table is to be read
-	queue  *tables.Queue
-	state  tables.State
+	queue  *cdc.Queue
+	state  cdc.State
 
 	draining atomic.Int32           // how many wait until the binlog has passed a place: the cursor is written at each sign of life then
 	lasting  []string               // warnings that hold as long as the feed
@@ -44,7 +44,7 @@ type feed struct {
 }
 
 // moves is a batch that changes the cursor at once.
-func moves(p patch) capture.Batch { return capture.Batch{Due: true, Moved: p.Bytes()} }
+func moves(p patch) source.Batch { return source.Batch{Due: true, Moved: p.Bytes()} }
 
 // begin starts the feed's work. It goes on until Close, or until one of its parts cannot.
 func (f *feed) begin(ctx context.Context) {
@@ -54,8 +54,8 @@ func (f *feed) begin(ctx context.Context) {
 		_, _ = f.queue.Put(ctx, moves(f.noted), 0) // an empty queue has room
 	}
 	reader := &chunks{feed: f, translator: f.origin.translate()}
-	rows, _ := reader.translator.(*tables.Events) // those of an outbox have no streams of their own
-	reader.streams = tables.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}
+	rows, _ := reader.translator.(*cdc.Events) // those of an outbox have no streams of their own
+	reader.streams = cdc.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}
 	if !f.origin.outbox {
 		f.ended.Go(func() {
 			defer errs.Contain(ctx)
@@ -80,26 +80,26 @@ func (f *feed) begin(ctx context.Context) {
 // run follows the binlog, from an earlier place again where that is needed.
 func (f *feed) run(ctx context.Context) error {
 	to := f.origin.translate()
-	rows, _ := to.(*tables.Events)
-	streams := tables.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}
+	rows, _ := to.(*cdc.Events)
+	streams := cdc.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}
 	t := &transactions{
 		Translator: &noting{to, f.beside}, bounds: f.origin.bounds, at: f.position, newest: f.at.Newest, part: f.at.Part, held: cloneHeld(f.at.Held),
 		xa: xaStates{waiting: map[string]*undecided{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
-		give: func(b capture.Batch) error {
+		give: func(b source.Batch) error {
 			_, err := f.queue.Put(ctx, b, 0)
 			return err
 		},
 		passed:  f.beside.pass,
 		decided: f.beside.decided,
 		undone:  f.beside.forget,
-		flag: func(name string, of *tables.Relation) (*tables.Relation, *lineage, error) {
+		flag: func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error) {
 			f.beside.mu.Lock()
 			defer f.beside.mu.Unlock()
 			return f.flagExcluded(name, of)
 		},
-		complete: func(c *tables.Change, lacks lacks, at *place) error { return f.complete(ctx, c, lacks, at) },
-		defined:  func(schema, text string) ([]*tables.Relation, patch, error) { return f.defined(ctx, schema, text) },
-		emptied: func(of *tables.Relation, pending []capture.Event, add func(*tables.Change) error) error {
+		complete: func(c *cdc.Change, lacks lacks, at *place) error { return f.complete(ctx, c, lacks, at) },
+		defined:  func(schema, text string) ([]*cdc.Relation, patch, error) { return f.defined(ctx, schema, text) },
+		emptied: func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error {
 			return streams.Emptied(ctx, of, pending, add)
 		},
 		unseen:  f.unseen,
@@ -139,20 +139,20 @@ func (p *part) name() string {
 
 // noting is the translator of the stream: what it brings is known to the reading of tables.
 type noting struct {
-	tables.Translator
+	cdc.Translator
 	beside *beside
 }
 
-func (n *noting) Append(to []capture.Event, c *tables.Change, at tables.Place) []capture.Event {
+func (n *noting) Append(to []source.Event, c *cdc.Change, at cdc.Place) []source.Event {
 	n.beside.change(c, at.(*place))
 	return n.Translator.Append(to, c, at)
 }
 
-func (f *feed) Next(ctx context.Context) (capture.Batch, error) { return f.queue.Take(ctx) }
+func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
 
 func (f *feed) Confirm(number uint64) { f.queue.Confirm(number) }
 
-func (f *feed) Status() capture.FeedStatus { return f.state.Status() }
+func (f *feed) Status() source.FeedStatus { return f.state.Status() }
 
 func (f *feed) Close() {
 	f.cancel(nil)
@@ -169,7 +169,7 @@ func (f *feed) leave() {
 // drainEvery is how often it is looked how far the binlog was given.
 const drainEvery = 50 * time.Millisecond
 
-// Drain implements capture.Drainer: it finds out what the server has, and waits until the cursor has that too.
+// Drain implements source.Drainer: it finds out what the server has, and waits until the cursor has that too.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	end, err := f.server.executed(ctx, f.sql)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // offline is a database connector that always fails.
@@ -37,7 +37,7 @@ func binlogEvent(kind replication.EventType, body ...[]byte) []byte {
 
 // decodeEvents passes events without checksums to a listener for the table shop.t, and returns the events it produces.
 // It fails the test if that allocates far more than a small input can justify.
-func decodeEvents(t *testing.T, mariadb bool, events ...[]byte) ([]capture.Event, error) {
+func decodeEvents(t *testing.T, mariadb bool, events ...[]byte) ([]source.Event, error) {
 	db := sql.OpenDB(offline{})
 	defer func() { _ = db.Close() }()
 	f := &feed{origin: &Origin{settings: settings{tables: []tableName{{"shop", "t"}}}}, server: &server{mariadb: mariadb}, sql: db}
@@ -92,7 +92,7 @@ func jsonValue(document []byte) []byte {
 }
 
 // checkDecoded requires valid JSON, or an error that names the table.
-func checkDecoded(t *testing.T, events []capture.Event, err error) {
+func checkDecoded(t *testing.T, events []source.Event, err error) {
 	t.Helper()
 	if err != nil && !strings.Contains(err.Error(), "shop.t") {
 		t.Fatalf("the error does not name the table: %v", err)
@@ -139,7 +139,7 @@ var malformedDocuments = map[string][]byte{
 func TestMalformedJSONStopsWithTableAndColumn(t *testing.T) {
 	for name, document := range malformedDocuments {
 		_, err := decodeEvents(t, false, tableMap(mysql.MYSQL_TYPE_JSON, 4), insertOf(jsonValue(document)))
-		var stopped *capture.Stop
+		var stopped *source.Stop
 		if !errors.As(err, &stopped) || !strings.Contains(err.Error(), "shop.t: column value") ||
 			strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: got %v", name, err)

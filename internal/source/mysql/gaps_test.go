@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // expectGap opens the feed, and wants to hear at once or from it that something is missing.
@@ -13,12 +13,12 @@ func (j *journal) expectGap(words string) {
 	j.t.Helper()
 	err := j.open()
 	for err == nil {
-		var b capture.Batch
+		var b source.Batch
 		if b, err = j.next(); err == nil {
 			j.write(b)
 		}
 	}
-	var lost *capture.Gap
+	var lost *source.Gap
 	if !errors.As(err, &lost) || !strings.Contains(lost.Words, words) {
 		j.t.Fatalf("%v; wanted a gap: %s", err, words)
 	}

@@ -11,17 +11,17 @@ import (
 
 // gtid names a transaction, on all servers that have it.
 type gtid struct {
-	// source counts on its own: in MySQL a server's UUID, with a tag behind a colon if there is one; in MariaDB a domain.
-	source string
-	server uint32 // MariaDB's: who wrote it
-	number uint64
+	// sourceConfig counts on its own: in MySQL a server's UUID, with a tag behind a colon if there is one; in MariaDB a domain.
+	sourceConfig string
+	server       uint32 // MariaDB's: who wrote it
+	number       uint64
 }
 
 func (g gtid) String() string {
 	if g.server != 0 {
-		return fmt.Sprintf("%s-%d-%d", g.source, g.server, g.number)
+		return fmt.Sprintf("%s-%d-%d", g.sourceConfig, g.server, g.number)
 	}
-	return g.source + ":" + strconv.FormatUint(g.number, 10)
+	return g.sourceConfig + ":" + strconv.FormatUint(g.number, 10)
 }
 
 // gtids are transactions: in MySQL any set of them, in MariaDB all of a domain up to one.
@@ -70,7 +70,7 @@ func (s gtids) readDomain(one string) error {
 // readServer reads a UUID with its numbers; those behind a tag are the tag's.
 func (s gtids) readServer(one string) error {
 	uuid, rest, _ := strings.Cut(one, ":")
-	source, from := uuid, 0
+	sourceConfig, from := uuid, 0
 	parts := strings.Split(rest, ":")
 	for i := 0; i <= len(parts); i++ {
 		tag := i < len(parts) && (parts[i] == "" || parts[i][0] < '0' || parts[i][0] > '9')
@@ -82,10 +82,10 @@ func (s gtids) readServer(one string) error {
 			if err != nil {
 				return err
 			}
-			s.of[source] = n
+			s.of[sourceConfig] = n
 		}
 		if tag {
-			source, from = uuid+":"+parts[i], i+1
+			sourceConfig, from = uuid+":"+parts[i], i+1
 		}
 	}
 	return nil
@@ -141,11 +141,11 @@ func (s gtids) String() string {
 		between = '-'
 	}
 	var b []byte
-	for i, source := range slices.Sorted(maps.Keys(s.of)) {
+	for i, sourceConfig := range slices.Sorted(maps.Keys(s.of)) {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = s.of[source].append(append(append(b, source...), between))
+		b = s.of[sourceConfig].append(append(append(b, sourceConfig...), between))
 	}
 	return string(b)
 }
@@ -153,35 +153,35 @@ func (s gtids) String() string {
 // MarshalJSON writes a member for each source, so that a change of the cursor has only those that go on.
 func (s gtids) MarshalJSON() ([]byte, error) {
 	all := map[string]string{}
-	for source, n := range s.of {
-		all[source] = string(n.append(nil))
+	for sourceConfig, n := range s.of {
+		all[sourceConfig] = string(n.append(nil))
 	}
 	return json.Marshal(all)
 }
 
 // read takes what MarshalJSON has written.
 func (s gtids) read(all map[string]string) error {
-	for source, text := range all {
+	for sourceConfig, text := range all {
 		n, err := readNumbers(text, s.mariadb)
 		if err != nil {
 			return err
 		}
-		s.of[source] = n
+		s.of[sourceConfig] = n
 	}
 	return nil
 }
 
 func (s gtids) clone() gtids {
 	c := gtids{s.mariadb, maps.Clone(s.of)}
-	for source, n := range c.of {
+	for sourceConfig, n := range c.of {
 		n.spans = slices.Clone(n.spans)
-		c.of[source] = n
+		c.of[sourceConfig] = n
 	}
 	return c
 }
 
 func (s gtids) has(g gtid) bool {
-	n := s.of[g.source]
+	n := s.of[g.sourceConfig]
 	for i := len(n.spans) - 1; i >= 0; i-- {
 		if g.number >= n.spans[i].from {
 			return g.number <= n.spans[i].to
@@ -191,7 +191,7 @@ func (s gtids) has(g gtid) bool {
 }
 
 func (s gtids) add(g gtid) {
-	n := s.of[g.source]
+	n := s.of[g.sourceConfig]
 	switch last := len(n.spans) - 1; {
 	case s.mariadb:
 		if last < 0 {
@@ -205,7 +205,7 @@ func (s gtids) add(g gtid) {
 	default:
 		n.spans = join(append(n.spans, span{g.number, g.number}))
 	}
-	s.of[g.source] = n
+	s.of[g.sourceConfig] = n
 }
 
 // join sorts spans, and makes one of those that touch.
@@ -229,9 +229,9 @@ func join(all []span) (joined []span) {
 // minus gives the transactions that the others lack.
 func (s gtids) minus(others gtids) gtids {
 	left := gtids{s.mariadb, map[string]numbers{}}
-	for source, n := range s.of {
+	for sourceConfig, n := range s.of {
 		rest := slices.Clone(n.spans)
-		for _, out := range others.of[source].spans {
+		for _, out := range others.of[sourceConfig].spans {
 			var kept []span
 			for _, in := range rest {
 				if in.from < out.from {
@@ -244,7 +244,7 @@ func (s gtids) minus(others gtids) gtids {
 			rest = kept
 		}
 		if len(rest) > 0 {
-			left.of[source] = numbers{rest, n.server}
+			left.of[sourceConfig] = numbers{rest, n.server}
 		}
 	}
 	return left
@@ -252,15 +252,15 @@ func (s gtids) minus(others gtids) gtids {
 
 // within reports whether the others have all of them.
 func (s gtids) within(others gtids) bool {
-	for source, n := range s.of {
-		o := others.of[source]
+	for sourceConfig, n := range s.of {
+		o := others.of[sourceConfig]
 		if len(n.spans) == 1 && len(o.spans) == 1 {
 			if n.spans[0].from < o.spans[0].from || n.spans[0].to > o.spans[0].to {
 				return false
 			}
 			continue
 		}
-		if len(gtids{s.mariadb, map[string]numbers{source: n}}.minus(others).of) > 0 {
+		if len(gtids{s.mariadb, map[string]numbers{sourceConfig: n}}.minus(others).of) > 0 {
 			return false
 		}
 	}
@@ -268,5 +268,5 @@ func (s gtids) within(others gtids) bool {
 }
 
 func (s gtids) without(g gtid) gtids {
-	return s.minus(gtids{s.mariadb, map[string]numbers{g.source: {spans: []span{{g.number, g.number}}}}})
+	return s.minus(gtids{s.mariadb, map[string]numbers{g.sourceConfig: {spans: []span{{g.number, g.number}}}}})
 }

@@ -98,11 +98,11 @@ func (f *feed) known(again bool) gtids {
 		if err != nil {
 			return
 		}
-		for source := range all.of {
+		for sourceConfig := range all.of {
 			if !known.mariadb {
 				known = known.minus(all)
-			} else if earlier, err := readNumbers(behind, true); err == nil && behind != "" && earlier.spans[0].to < known.of[source].spans[0].to {
-				known.of[source] = earlier
+			} else if earlier, err := readNumbers(behind, true); err == nil && behind != "" && earlier.spans[0].to < known.of[sourceConfig].spans[0].to {
+				known.of[sourceConfig] = earlier
 			}
 		}
 	}

@@ -3,7 +3,7 @@ package mysql
 import (
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // lineage tracks the excluded columns of a table at the checkpoint's position. MySQL has no stable column identifiers,
@@ -110,9 +110,9 @@ func (l *lineage) observe(columns []string) (suspicion string) {
 	switch {
 	case slices.Equal(columns, l.Approved):
 	case l.Altered && !l.Replaced:
-		suspicion = tables.MissingExcluded(l.Columns, columns, l.excludes)
+		suspicion = cdc.MissingExcluded(l.Columns, columns, l.excludes)
 	default:
-		suspicion = tables.SuspectedRename(l.Columns, columns, l.excludes)
+		suspicion = cdc.SuspectedRename(l.Columns, columns, l.excludes)
 	}
 	if suspicion == "" {
 		l.Columns, l.Altered, l.Replaced = columns, false, false

@@ -17,9 +17,9 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // listener reads the events of one dump, and makes changes of those that are about captured tables.
@@ -35,8 +35,8 @@ type listener struct {
 	name     []byte
 	kind     replication.EventType // of the event being parsed
 
-	change   tables.Change
-	old, new []tables.Cell
+	change   cdc.Change
+	old, new []cdc.Cell
 	text     []byte
 }
 
@@ -286,9 +286,9 @@ func (l *listener) namedTypes(name string) map[string]string {
 	return t.named()
 }
 
-// inTable adds a table's name to an error, which stays a *capture.Stop if it was one.
+// inTable adds a table's name to an error, which stays a *source.Stop if it was one.
 func inTable(name string, err error) error {
-	var stopped *capture.Stop
+	var stopped *source.Stop
 	if errors.As(err, &stopped) {
 		return stop("table %s: %v", name, err)
 	}
@@ -312,18 +312,18 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 	layout := l.wanted[l.key(e.Table.Schema, e.Table.Table)]
 	c := &l.change
 	for i := 0; i < len(e.Rows); i++ {
-		*c = tables.Change{Relation: layout.relation}
+		*c = cdc.Change{Relation: layout.relation}
 		l.text = l.text[:0]
 		lacks, err := lacks{}, error(nil)
 		switch e.Type() {
 		case replication.EnumRowsEventTypeInsert:
-			c.Op = tables.Insert
+			c.Op = cdc.Insert
 			c.New, lacks, err = l.cells(&l.new, layout, e.Rows[i], e.SkippedColumns[i])
 		case replication.EnumRowsEventTypeDelete:
-			c.Op = tables.Delete
+			c.Op = cdc.Delete
 			c.Old, _, err = l.cells(&l.old, layout, e.Rows[i], e.SkippedColumns[i])
 		default:
-			c.Op = tables.Update
+			c.Op = cdc.Update
 			if i+1 == len(e.Rows) {
 				return malformed(inTable(layout.name, errors.New("an update has no new row")))
 			}
@@ -335,7 +335,7 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 		if err != nil {
 			return inTable(layout.name, err)
 		}
-		if !layout.keyed && c.Op != tables.Insert { // nobody could say which row it is
+		if !layout.keyed && c.Op != cdc.Insert { // nobody could say which row it is
 			l.into.rows++
 			continue
 		}
@@ -347,14 +347,14 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 }
 
 // cells makes a row. What was not sent, or merely as a difference, is left out.
-func (l *listener) cells(into *[]tables.Cell, of *layout, values []any, skipped []int) (row []tables.Cell, lacks lacks, err error) {
+func (l *listener) cells(into *[]cdc.Cell, of *layout, values []any, skipped []int) (row []cdc.Cell, lacks lacks, err error) {
 	if cap(*into) < len(values) {
-		*into = make([]tables.Cell, len(values))
+		*into = make([]cdc.Cell, len(values))
 	}
 	row = (*into)[:len(values)]
 	for i, value := range values {
 		if value == nil {
-			row[i] = tables.Cell{Kind: tables.Null}
+			row[i] = cdc.Cell{Kind: cdc.Null}
 			continue
 		}
 		// In a partial update, an empty JSON value is either an empty document or an empty list of differences.
@@ -362,17 +362,17 @@ func (l *listener) cells(into *[]tables.Cell, of *layout, values []any, skipped 
 		empty := isBytes && len(text) == 0 && of.columns[i].form == asJSON && into == &l.new &&
 			l.kind == replication.PARTIAL_UPDATE_ROWS_EVENT
 		if _, difference := value.(*replication.JsonDiff); difference || empty {
-			row[i], lacks.some, lacks.changed = tables.Cell{Kind: tables.Unchanged}, true, append(lacks.changed, i)
+			row[i], lacks.some, lacks.changed = cdc.Cell{Kind: cdc.Unchanged}, true, append(lacks.changed, i)
 			continue
 		}
 		from := len(l.text)
 		if l.text, err = of.columns[i].append(l.text, value); err != nil {
 			return nil, lacks, fmt.Errorf("column %s: %w", of.relation.Columns[i].Name, err)
 		}
-		row[i] = tables.Cell{Kind: tables.Text, Text: l.text[from:len(l.text):len(l.text)]}
+		row[i] = cdc.Cell{Kind: cdc.Text, Text: l.text[from:len(l.text):len(l.text)]}
 	}
 	for _, i := range skipped {
-		row[i], lacks.some = tables.Cell{Kind: tables.Unchanged}, true
+		row[i], lacks.some = cdc.Cell{Kind: cdc.Unchanged}, true
 	}
 	return row, lacks, nil
 }

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // Writers change a table while it is read and followed, with rollbacks, changed keys and large transactions, an online change of its
@@ -132,7 +132,7 @@ func (f fold) take(j *journal) {
 	for _, b := range j.commits {
 		for _, e := range b.Events {
 			old, now, _ := strings.Cut(string(e.Data), ">")
-			if e.Type[0] == tables.Truncate {
+			if e.Type[0] == cdc.Truncate {
 				clear(f)
 			}
 			if old != "" {

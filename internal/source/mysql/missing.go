@@ -5,12 +5,12 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // begin notes where the log is when the reading of a table begins of which it has rows already. All that is there gets an event
 // behind that place, from the reading or from the stream.
-func (c *chunks) begin(ctx context.Context, name string, of *tables.Relation) error {
+func (c *chunks) begin(ctx context.Context, name string, of *cdc.Relation) error {
 	known, err := c.streams.Have(ctx, of)
 	if err != nil || !known {
 		return err
@@ -31,7 +31,7 @@ func (c *chunks) begin(ctx context.Context, name string, of *tables.Relation) er
 
 // isRead notes in the cursor that nothing is left to be read of a table. Rows that the log has and the table has not went while nobody
 // listened, and get their deletion.
-func (c *chunks) isRead(ctx context.Context, name string, m *mark, of *tables.Relation) error {
+func (c *chunks) isRead(ctx context.Context, name string, m *mark, of *cdc.Relation) error {
 	if since := c.began[name]; since != 0 && of != nil && c.streams.Keyed(of) != nil {
 		err := c.streams.InLog(ctx)
 		if err == nil {
@@ -61,7 +61,7 @@ func (c *chunks) isRead(ctx context.Context, name string, m *mark, of *tables.Re
 const mostGone = 1000
 
 // allowed stops the source where more rows would go than the table has, until a person has looked.
-func (c *chunks) allowed(ctx context.Context, of *tables.Relation, since uint64) error {
+func (c *chunks) allowed(ctx context.Context, of *cdc.Relation, since uint64) error {
 	gone := 0
 	for _, err := range c.streams.Old(ctx, of, since) {
 		if err != nil {

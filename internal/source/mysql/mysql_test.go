@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	address "github.com/gesta-db/gesta/internal/mysql"
-	"github.com/gesta-db/gesta/internal/servers"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // patience is how long a test waits for what must come, on a machine that does much else.
@@ -96,12 +96,12 @@ func (d *database) run(statements ...string) {
 // plain makes an event of a change whose data says all of it in one line.
 type plain struct{}
 
-func (plain) Append(to []capture.Event, c *tables.Change, _ tables.Place) []capture.Event {
-	text := func(cells []tables.Cell) string {
+func (plain) Append(to []source.Event, c *cdc.Change, _ cdc.Place) []source.Event {
+	text := func(cells []cdc.Cell) string {
 		all := make([]string, len(cells))
 		for i, cell := range cells {
 			all[i] = string(cell.Kind)
-			if cell.Kind == tables.Text {
+			if cell.Kind == cdc.Text {
 				all[i] = string(cell.Text)
 			}
 		}
@@ -115,7 +115,7 @@ func (plain) Append(to []capture.Event, c *tables.Change, _ tables.Place) []capt
 	if row != nil {
 		key = c.Relation.NameOf(row)
 	}
-	return append(to, capture.Event{Topic: c.Relation.Table, Key: key, Type: string(c.Op), Data: []byte(text(c.Old) + ">" + text(c.New))})
+	return append(to, source.Event{Topic: c.Relation.Table, Key: key, Type: string(c.Op), Data: []byte(text(c.Old) + ">" + text(c.New))})
 }
 
 // journal stands for the log: it keeps the events, and the cursor that their commits have moved.
@@ -123,16 +123,16 @@ type journal struct {
 	t       testing.TB
 	origin  *Origin
 	cursor  map[string]any
-	feed    capture.Feed
-	commits []capture.Batch
+	feed    source.Feed
+	commits []source.Batch
 }
 
 func (d *database) journal(names ...string) *journal {
 	d.t.Helper()
 	a, err := address.Parse(d.url)
 	must(d.t, err)
-	o := &Origin{settings: settings{address: a, number: numberOf(d.name), bounds: tables.Bounds{Events: 4096, Bytes: 4 << 20}},
-		translate: func() tables.Translator { return plain{} }}
+	o := &Origin{settings: settings{address: a, number: numberOf(d.name), bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}},
+		translate: func() cdc.Translator { return plain{} }}
 	for _, name := range names {
 		o.tables = append(o.tables, tableName{d.name, name})
 	}
@@ -141,7 +141,7 @@ func (d *database) journal(names ...string) *journal {
 	return j
 }
 
-func (j *journal) at() capture.Cursor {
+func (j *journal) at() source.Cursor {
 	if len(j.cursor) == 0 {
 		return nil
 	}
@@ -168,14 +168,14 @@ func (j *journal) close() {
 }
 
 // next takes a batch without writing it.
-func (j *journal) next() (capture.Batch, error) {
+func (j *journal) next() (source.Batch, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
 
 // write puts a batch into the journal, as a commit would.
-func (j *journal) write(b capture.Batch) {
+func (j *journal) write(b source.Batch) {
 	j.t.Helper()
 	if len(b.Moved) > 0 {
 		var moved map[string]any
@@ -218,7 +218,7 @@ func (j *journal) until(line string) {
 }
 
 // lineOf writes an event as: type table old>new.
-func lineOf(e capture.Event) string { return fmt.Sprintf("%s %s %s", e.Type, e.Topic, e.Data) }
+func lineOf(e source.Event) string { return fmt.Sprintf("%s %s %s", e.Type, e.Topic, e.Data) }
 
 // lines are all events; a commit's end is a line of its own.
 func (j *journal) lines() (all []string) {

@@ -8,14 +8,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // readOutbox gives the rows that an outbox had when the source began, in the declared order. Each is an event, once. So the binlog is looked
 // through meanwhile for rows that are newer, which come from there later.
-func (f *feed) readOutbox(ctx context.Context, to tables.Translator) error {
+func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
 	if !f.at.Tables[f.origin.tables[0].String()].Unread {
 		return nil
 	}
@@ -35,14 +35,14 @@ func (f *feed) readOutbox(ctx context.Context, to tables.Translator) error {
 	return err
 }
 
-func (f *feed) readInOrder(ctx context.Context, to tables.Translator, newer *newRows) error {
+func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRows) error {
 	name := f.origin.tables[0].String()
 	t, err := f.find(ctx, name)
 	if err != nil {
 		return err
 	}
 	q := orderedBy(t, f.origin.orderBy)
-	f.state.Change(func(is *capture.FeedStatus) { is.Phase, is.Total = "reading", q.rows })
+	f.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", q.rows })
 	for after, limit := f.at.Tables[name].After, firstRows; ; limit = min(2*limit, mostRows) {
 		found, _, err := f.chunk(ctx, q, q.behind(after), limit)
 		if err != nil {
@@ -72,23 +72,23 @@ func (f *feed) readInOrder(ctx context.Context, to tables.Translator, newer *new
 }
 
 // giveOutbox makes events of a chunk's rows, without those that are newer than the source.
-func (f *feed) giveOutbox(ctx context.Context, to tables.Translator, name string, q *tableQuery, found *chunk, newer *newRows) error {
-	b, size := capture.Batch{}, 0
+func (f *feed) giveOutbox(ctx context.Context, to cdc.Translator, name string, q *tableQuery, found *chunk, newer *newRows) error {
+	b, size := source.Batch{}, 0
 	for _, row := range found.rows {
 		if newer.has(found.of.NameOf(row)) {
 			continue
 		}
-		b.Events = to.Append(b.Events, &tables.Change{Op: tables.Read, Relation: found.of, New: row}, &place{})
-		if size += tables.SizeOf(&b.Events[len(b.Events)-1]); len(b.Events) < tables.ReadingEvents && size < tables.ReadingBytes {
+		b.Events = to.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.of, New: row}, &place{})
+		if size += cdc.SizeOf(&b.Events[len(b.Events)-1]); len(b.Events) < cdc.ReadingEvents && size < cdc.ReadingBytes {
 			continue
 		}
 		b.Moved = patch{"tables": patch{name: patch{"after": q.keyOf(row)}}}.Bytes()
 		if _, err := f.queue.Put(ctx, b, 0); err != nil {
 			return err
 		}
-		b, size = capture.Batch{}, 0
+		b, size = source.Batch{}, 0
 	}
-	f.state.Change(func(is *capture.FeedStatus) { is.Read += uint64(len(found.rows)) })
+	f.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
 	b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": found.last, "unread": found.last != nil, "read": time.Now().Unix()}}}.Bytes()
 	_, err := f.queue.Put(ctx, b, 0)
 	return err
@@ -136,9 +136,9 @@ const mostNew = 2_000_000
 // transactions looks through a binlog and gives nothing.
 func (n *newRows) transactions(from gtids) *transactions {
 	return &transactions{
-		Translator: n, bounds: tables.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), held: map[string]held{},
+		Translator: n, bounds: cdc.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), held: map[string]held{},
 		xa: xaStates{waiting: map[string]*undecided{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
-		give:     func(capture.Batch) error { return nil },
+		give:     func(source.Batch) error { return nil },
 		passed:   n.beside.pass,
 		decided:  func([]note, gtid) {},
 		undone:   func() {},
@@ -146,16 +146,16 @@ func (n *newRows) transactions(from gtids) *transactions {
 		holds:    func(map[string]held) {},
 		hurry:    func() bool { return false },
 		drained:  func(gtids) {},
-		flag:     func(_ string, of *tables.Relation) (*tables.Relation, *lineage, error) { return of, nil, nil },
-		complete: func(*tables.Change, lacks, *place) error { return nil },
-		emptied:  func(*tables.Relation, []capture.Event, func(*tables.Change) error) error { return nil },
-		defined:  func(string, string) ([]*tables.Relation, patch, error) { return nil, nil, nil },
+		flag:     func(_ string, of *cdc.Relation) (*cdc.Relation, *lineage, error) { return of, nil, nil },
+		complete: func(*cdc.Change, lacks, *place) error { return nil },
+		emptied:  func(*cdc.Relation, []source.Event, func(*cdc.Change) error) error { return nil },
+		defined:  func(string, string) ([]*cdc.Relation, patch, error) { return nil, nil, nil },
 	}
 }
 
-// Append implements tables.Translator.
-func (n *newRows) Append(to []capture.Event, c *tables.Change, _ tables.Place) []capture.Event {
-	if c.Op == tables.Insert {
+// Append implements cdc.Translator.
+func (n *newRows) Append(to []source.Event, c *cdc.Change, _ cdc.Place) []source.Event {
+	if c.Op == cdc.Insert {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.keys[c.Relation.NameOf(c.New)] = true

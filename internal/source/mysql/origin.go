@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
 	address "github.com/gesta-db/gesta/internal/mysql"
+	"github.com/gesta-db/gesta/internal/redact"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/sink/secret"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // settings are what a source is made of.
@@ -23,36 +23,36 @@ type settings struct {
 	outbox  bool   // the only table has events, which are its new rows
 	fromEnd bool   // what is there already is left out
 	orderBy string // a column by which an outbox is read that has rows already
-	bounds  tables.Bounds
+	bounds  cdc.Bounds
 	// cascadesEvery is how often tables are read again whose rows change without a word in the binlog; 0: never.
 	cascadesEvery time.Duration
 	// declared says where rows go; nil: nothing is read again when that changes.
 	declared *resource.Source
-	rows     *tables.Database
+	rows     *cdc.Database
 }
 
 // Origin is a MySQL or MariaDB server that a source captures.
 type Origin struct {
 	settings
-	words     secret.Words
-	translate func() tables.Translator
-	written   capture.Written // nil: nothing is known of the log
+	words     redact.Words
+	translate func() cdc.Translator
+	written   source.Written // nil: nothing is known of the log
 	stuck     sameFailure
 }
 
 // New makes the origin of a source.
-func New(at capture.Place, s *resource.Source, url string) (*Origin, error) {
+func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
 	m := s.MySQL
-	words := secret.Of(secret.Passwords(url)...)
+	words := redact.Of(redact.Passwords(url)...)
 	if m.URL.Secret != "" {
-		words = secret.Of(url)
+		words = redact.Of(url)
 	}
 	a, err := address.Parse(url)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
 	}
 	o := &Origin{settings: settings{address: a, number: numberOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
-		bounds: tables.BoundsOf(at), cascadesEvery: time.Duration(m.CascadesEvery), declared: s, rows: databaseOf(m, a.Database)}, words: words, translate: translatorOf(s, a.Database), written: at.Written}
+		bounds: cdc.BoundsOf(at), cascadesEvery: time.Duration(m.CascadesEvery), declared: s, rows: databaseOf(m, a.Database)}, words: words, translate: translatorOf(s, a.Database), written: at.Written}
 	for _, name := range append(m.Tables[:len(m.Tables):len(m.Tables)], m.Outbox) {
 		if name != "" {
 			schema, table := split(name, a.Database)
@@ -76,19 +76,19 @@ func numberOf(id string) uint32 {
 }
 
 // translatorOf gives what makes events of the changes that a source brings, for one feed after another.
-func translatorOf(s *resource.Source, home string) func() tables.Translator {
+func translatorOf(s *resource.Source, home string) func() cdc.Translator {
 	of := databaseOf(s.MySQL, home)
 	if s.MySQL.Outbox == "" {
-		return func() tables.Translator { return tables.NewEvents(s, of) }
+		return func() cdc.Translator { return cdc.NewEvents(s, of) }
 	}
-	return func() tables.Translator { return &tables.Outbox{Source: s, Of: of} }
+	return func() cdc.Translator { return &cdc.Outbox{Source: s, Of: of} }
 }
 
-// Remove implements capture.Origin: nothing was made over there.
-func (o *Origin) Remove(context.Context, capture.Cursor) error { return nil }
+// Remove implements source.Origin: nothing was made over there.
+func (o *Origin) Remove(context.Context, source.Cursor) error { return nil }
 
-// Open implements capture.Origin.
-func (o *Origin) Open(ctx context.Context, at capture.Cursor) (capture.Feed, error) {
+// Open implements source.Origin.
+func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (o *Origin) Open(ctx context.Context, at capture.Cursor) (capture.Feed, err
 
 // arrive connects, and finds out whether the server will do. What it gives is to be left, also after an error.
 func (o *Origin) arrive(ctx context.Context) (f *feed, err error) {
-	f = &feed{origin: o, queue: tables.NewQueue(), wanted: make(chan struct{}, 1), noted: patch{}}
+	f = &feed{origin: o, queue: cdc.NewQueue(), wanted: make(chan struct{}, 1), noted: patch{}}
 	if f.sql, err = open(o.address); err != nil {
 		return f, err
 	}
@@ -182,11 +182,11 @@ func (f *feed) open(ctx context.Context) error {
 // begins takes what the server has as the place, and notes that the tables are to be read.
 func (f *feed) begins(executed gtids) {
 	at := patch{}
-	for source := range f.at.At {
-		at[source] = nil
+	for sourceConfig := range f.at.At {
+		at[sourceConfig] = nil
 	}
-	for source, n := range executed.of {
-		at[source] = string(n.append(nil))
+	for sourceConfig, n := range executed.of {
+		at[sourceConfig] = string(n.append(nil))
 	}
 	kind := kindMySQL
 	if executed.mariadb {

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-type patch = tables.Patch
+type patch = cdc.Patch
 
 // position is the cursor of a source. It names the history that it belongs to.
 type position struct {
@@ -99,9 +99,9 @@ func (p *place) String() string  { return p.gtid.String() }
 func (p *place) When() time.Time { return p.time }
 
 // appendMoved writes the most frequent patch: one transaction more.
-func appendMoved(to []byte, s gtids, source string, newest *stamp) []byte {
-	to = append(append(append(to, `{"at":{"`...), source...), `":"`...)
-	to = append(s.of[source].append(to), `"},"newest":{"gtid":"`...)
+func appendMoved(to []byte, s gtids, sourceConfig string, newest *stamp) []byte {
+	to = append(append(append(to, `{"at":{"`...), sourceConfig...), `":"`...)
+	to = append(s.of[sourceConfig].append(to), `"},"newest":{"gtid":"`...)
 	to = append(append(to, newest.GTID...), `","time":`...)
 	to = strconv.AppendInt(to, newest.Time, 10)
 	if newest.Behind != "" {

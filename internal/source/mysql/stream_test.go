@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // following gives a journal of a table of its own, whose stream has begun.
@@ -269,4 +269,4 @@ func TestCharacterSets(t *testing.T) {
 	})
 }
 
-var _ = tables.Read
+var _ = cdc.Read

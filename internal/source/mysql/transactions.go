@@ -10,8 +10,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 const (
@@ -23,19 +23,19 @@ const (
 // transactions puts the events of a binlog together: a transaction is one batch, or several where it is too large for one. What the cursor
 // covers is left out. It knows no connection, so that it can be tried with recorded binlogs.
 type transactions struct {
-	tables.Translator
-	bounds tables.Bounds
-	give   func(capture.Batch) error
+	cdc.Translator
+	bounds cdc.Bounds
+	give   func(source.Batch) error
 	// passed hears of each transaction that was given.
 	passed func(gtid, time.Time)
 	// flag marks the excluded columns of a table; see feed.flagExcluded.
-	flag func(name string, of *tables.Relation) (*tables.Relation, *lineage, error)
+	flag func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error)
 	// complete finds values that the binlog left out of a row.
-	complete func(*tables.Change, lacks, *place) error
+	complete func(*cdc.Change, lacks, *place) error
 	// emptied adds the deletions of rows that a TRUNCATE takes away; pending are the transaction's events that the log lacks.
-	emptied func(of *tables.Relation, pending []capture.Event, add func(*tables.Change) error) error
+	emptied func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error
 	// defined says what a statement means for the captured tables: which are emptied, and what changes in the cursor.
-	defined func(schema, text string) (emptied []*tables.Relation, changes patch, err error)
+	defined func(schema, text string) (emptied []*cdc.Relation, changes patch, err error)
 	// decided hears of rows that an XA transaction has changed, when others see them.
 	decided func([]note, gtid)
 	// holds hears which XA transactions nobody has decided.
@@ -60,7 +60,7 @@ type transactions struct {
 	place    place
 	behind   string // where MariaDB's domain was before it
 	rows     uint64
-	events   []capture.Event
+	events   []source.Event
 	bytes    int
 	saved    []savepoint
 	changes  patch // of the cursor, beside the place
@@ -114,21 +114,21 @@ func (t *transactions) beginMySQL(h *replication.EventHeader, e *replication.GTI
 	if len(e.SID) != 16 || e.GNO < 1 {
 		return malformed(errors.New("invalid GTID"))
 	}
-	source := uuidOf(e.SID)
+	sourceConfig := uuidOf(e.SID)
 	if tag := e.Tag.String(); tag != "" {
-		source += ":" + tag
+		sourceConfig += ":" + tag
 	}
 	at := time.Unix(int64(h.Timestamp), 0)
 	if e.OriginalCommitTimestamp != 0 {
 		at = time.UnixMicro(int64(e.OriginalCommitTimestamp))
 	}
-	return t.begin(gtid{source: source, number: uint64(e.GNO)}, at, true)
+	return t.begin(gtid{sourceConfig: sourceConfig, number: uint64(e.GNO)}, at, true)
 }
 
 const preparedXA = 0x40 // a flag of MariaDB's
 
 func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.MariadbGTIDEvent) error {
-	g := gtid{source: domainOf(e.GTID.DomainID), server: e.GTID.ServerID, number: e.GTID.SequenceNumber}
+	g := gtid{sourceConfig: domainOf(e.GTID.DomainID), server: e.GTID.ServerID, number: e.GTID.SequenceNumber}
 	err := t.begin(g, time.Unix(int64(h.Timestamp), 0), e.IsStandalone())
 	if e.Flags&preparedXA != 0 {
 		t.xa.begin(t)
@@ -139,8 +139,8 @@ func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.M
 func (t *transactions) begin(g gtid, at time.Time, standing bool) error {
 	t.open, t.standing, t.rows, t.saved, t.changes = true, standing, 0, nil, nil
 	t.place, t.behind = place{gtid: g, time: at, seen: g}, ""
-	if t.at.mariadb && len(t.at.of[g.source].spans) > 0 {
-		t.behind = string(t.at.of[g.source].append(nil))
+	if t.at.mariadb && len(t.at.of[g.sourceConfig].spans) > 0 {
+		t.behind = string(t.at.of[g.sourceConfig].append(nil))
 	}
 	t.events, t.bytes = nil, 0
 	if t.covered = t.at.has(g); !t.covered {
@@ -211,7 +211,7 @@ func (t *transactions) rollbackTo(name string) error {
 func (t *transactions) undo(events int) {
 	if !t.covered && len(t.events) > events {
 		t.events = t.events[:events]
-		t.bytes = tables.SizesOf(t.events)
+		t.bytes = cdc.SizesOf(t.events)
 		t.undone()
 	}
 }
@@ -243,7 +243,7 @@ func (t *transactions) define(schema, text string) error {
 		if err := t.emptied(of, t.events, t.add); err != nil {
 			return err
 		}
-		if err := t.add(&tables.Change{Op: tables.Truncate, Relation: of}); err != nil {
+		if err := t.add(&cdc.Change{Op: cdc.Truncate, Relation: of}); err != nil {
 			return err
 		}
 	}
@@ -263,7 +263,7 @@ func (t *transactions) merge(section string, entries patch) {
 }
 
 // change adds the events of one row. Rows always come in the same order, so their number is a place.
-func (t *transactions) change(c *tables.Change, lacks lacks) error {
+func (t *transactions) change(c *cdc.Change, lacks lacks) error {
 	t.rows++
 	if t.covered || t.inParts() && t.rows <= t.part.Rows {
 		return nil
@@ -277,10 +277,10 @@ func (t *transactions) change(c *tables.Change, lacks lacks) error {
 }
 
 // add makes the events of what the change under way does.
-func (t *transactions) add(c *tables.Change) error {
+func (t *transactions) add(c *cdc.Change) error {
 	before := len(t.events)
 	t.events = t.Append(t.events, c, &t.place)
-	size := tables.SizesOf(t.events[before:])
+	size := cdc.SizesOf(t.events[before:])
 	if before > 0 && (len(t.events) > t.bounds.Events || t.bytes+size > t.bounds.Bytes) {
 		if t.place.notes != nil {
 			return t.xa.tooLarge(t)
@@ -298,9 +298,9 @@ func (t *transactions) cut(count int) error {
 	next := &part{GTID: t.place.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1}
 	t.part = next
 	events, rest := t.events[:count:count], t.events[count:]
-	t.events, t.bytes = append(make([]capture.Event, 0, count), rest...), 0
-	tables.MarkPart(events, next.GTID, next.Number, false)
-	return t.give(capture.Batch{Events: events, Moved: patch{"part": next}.Bytes()})
+	t.events, t.bytes = append(make([]source.Event, 0, count), rest...), 0
+	cdc.MarkPart(events, next.GTID, next.Number, false)
+	return t.give(source.Batch{Events: events, Moved: patch{"part": next}.Bytes()})
 }
 
 // finish gives what is left of a transaction.
@@ -311,7 +311,7 @@ func (t *transactions) finish() error {
 	}
 	t.note()
 	if t.inParts() {
-		tables.MarkPart(t.events, t.part.GTID, t.part.Number+1, true)
+		cdc.MarkPart(t.events, t.part.GTID, t.part.Number+1, true)
 		t.set("part", nil)
 		t.part = nil
 	}
@@ -321,7 +321,7 @@ func (t *transactions) finish() error {
 		t.passed(t.place.gtid, t.place.time)
 		return t.idle()
 	}
-	if err := t.give(capture.Batch{Events: events, Moved: t.moved(), Due: due}); err != nil {
+	if err := t.give(source.Batch{Events: events, Moved: t.moved(), Due: due}); err != nil {
 		return err
 	}
 	t.passed(t.place.gtid, t.place.time)
@@ -336,7 +336,7 @@ func (t *transactions) note() {
 	}
 	t.at.add(g)
 	t.newest = &stamp{GTID: g.String(), Time: t.place.time.UnixMicro(), Behind: t.behind}
-	t.dirty[g.source] = true
+	t.dirty[g.sourceConfig] = true
 }
 
 // others are the changes of the cursor that come with the transaction under way, beside its place.
@@ -353,12 +353,12 @@ func (t *transactions) set(name string, value any) { t.others()[name] = value }
 func (t *transactions) moved() json.RawMessage {
 	t.size, t.written = 0, time.Now()
 	at := patch{}
-	for source := range t.dirty {
+	for sourceConfig := range t.dirty {
 		if len(t.dirty) == 1 && t.changes == nil {
 			clear(t.dirty)
-			return appendMoved(make([]byte, 0, 256), t.at, source, t.newest)
+			return appendMoved(make([]byte, 0, 256), t.at, sourceConfig, t.newest)
 		}
-		at[source] = string(t.at.of[source].append(nil))
+		at[sourceConfig] = string(t.at.of[sourceConfig].append(nil))
 	}
 	clear(t.dirty)
 	all := patch{"at": at, "newest": t.newest}
@@ -374,7 +374,7 @@ func (t *transactions) idle() error {
 		return nil
 	}
 	if len(t.dirty) > 0 {
-		if err := t.give(capture.Batch{Moved: t.moved(), Due: true}); err != nil {
+		if err := t.give(source.Batch{Moved: t.moved(), Due: true}); err != nil {
 			return err
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // form is what becomes of a column's values in JSON. What JSON cannot say stays MySQL's text, as a string.
@@ -30,20 +30,20 @@ var codecs = map[uint32]codec{
 // codec writes the texts of cells: numbers and JSON as they are, times as MySQL has them, and bytes as \x with their digits.
 type codec form
 
-// Append implements tables.Codec.
+// Append implements cdc.Codec.
 func (c codec) Append(to, text []byte) []byte {
 	switch form(c) {
 	case asNumber, asJSON:
 		if len(text) == 0 { // a document that IGNORE has left empty, which MySQL reads as null
 			return append(to, "null"...)
 		}
-		if form(c) == asJSON || tables.IsNumber(text) {
+		if form(c) == asJSON || cdc.IsNumber(text) {
 			return append(to, text...)
 		}
 	case asLocal, asInstant:
 		return c.appendTime(to, text)
 	}
-	return tables.AppendString(to, text)
+	return cdc.AppendString(to, text)
 }
 
 // appendTime writes 2026-01-31 12:00:00.5 as RFC 3339 has it. That has no day, month or year 0.
@@ -51,7 +51,7 @@ func (c codec) appendTime(to, text []byte) []byte {
 	const day = len("2026-01-31")
 	date, _, _ := strings.Cut(string(text[:min(day, len(text))]), " ")
 	if len(text) < len("2026-01-31 12:00:00") || strings.HasPrefix(date, "0000") || strings.Contains(date, "-00") {
-		return tables.AppendString(to, text)
+		return cdc.AppendString(to, text)
 	}
 	to = append(append(append(to, '"'), text[:day]...), 'T')
 	if to = append(to, text[day+1:]...); form(c) == asInstant {
@@ -60,7 +60,7 @@ func (c codec) appendTime(to, text []byte) []byte {
 	return append(to, '"')
 }
 
-// Key implements tables.Codec: the value that data.key has, without quotes.
+// Key implements cdc.Codec: the value that data.key has, without quotes.
 func (c codec) Key(text []byte) string {
 	if form(c) == asLocal || form(c) == asInstant {
 		value := c.appendTime(nil, text)
@@ -69,18 +69,18 @@ func (c codec) Key(text []byte) string {
 	return string(text)
 }
 
-// CanBe implements tables.Codec.
+// CanBe implements cdc.Codec.
 func (c codec) CanBe(text string) bool {
 	switch form(c) {
 	case asNumber:
-		return tables.IsNumber([]byte(text))
+		return cdc.IsNumber([]byte(text))
 	case asBytes:
 		return strings.HasPrefix(text, bytesPrefix)
 	}
 	return true
 }
 
-// Payload implements tables.Codec: a payload is what it is, JSON, also in a column of text, another text, or bytes.
+// Payload implements cdc.Codec: a payload is what it is, JSON, also in a column of text, another text, or bytes.
 func (c codec) Payload(text []byte) (data []byte, contentType string) {
 	switch {
 	case form(c) == asBytes:

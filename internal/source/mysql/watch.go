@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // watchEvery is how often it is looked how far the source is behind.
@@ -55,7 +55,7 @@ func (f *feed) behindBy(executed gtids, warnings []string) {
 		warnings = append(warnings, oldest)
 	}
 	const longest = 200 // of a place, for people
-	f.state.Change(func(is *capture.FeedStatus) {
+	f.state.Change(func(is *source.FeedStatus) {
 		is.Lag, is.Place, is.Warnings = lag, place[:min(len(place), longest)], warnings
 	})
 }

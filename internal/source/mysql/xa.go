@@ -4,7 +4,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // xaStates are the XA transactions that are prepared: their rows come before anybody has decided. Those of small ones wait in memory. A
@@ -18,7 +18,7 @@ type xaStates struct {
 }
 
 type undecided struct {
-	events []capture.Event
+	events []source.Event
 	notes  []note
 	bytes  int
 	large  bool

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// Check implements capture.Checker: it looks whether the source would work, and changes nothing.
+// Check implements source.Checker: it looks whether the source would work, and changes nothing.
 func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	f := &feed{origin: o, kinds: kinds{}}
 	defer func() {
@@ -30,7 +30,7 @@ func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	if err == nil {
 		notes, err = f.notes(ctx)
 	}
-	var held *capture.Stop
+	var held *source.Stop
 	if err = failure(err, o.words); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Words)
 	}
@@ -63,7 +63,7 @@ func (f *feed) isOutbox(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if lacks := tables.OutboxLacks(of); len(lacks) > 0 {
+	if lacks := cdc.OutboxLacks(of); len(lacks) > 0 {
 		return stop("%s is not a valid outbox table: missing columns %s", f.tables[0], strings.Join(lacks, ", "))
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 const (
@@ -32,7 +32,7 @@ const (
 type chunks struct {
 	*feed
 	translator
-	streams tables.Streams
+	streams cdc.Streams
 	sql     session
 	session string    // tells its marks from those of others
 	written chan bool // whether the chunk whose mark came was written; otherwise it is to be read again
@@ -43,8 +43,8 @@ type chunks struct {
 }
 
 func newChunks(f *feed, to translator) *chunks {
-	rows, _ := to.(*tables.Events) // those of an outbox have no streams of their own
-	return &chunks{feed: f, translator: to, streams: tables.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}, session: f.origin.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36), written: make(chan bool, 1),
+	rows, _ := to.(*cdc.Events) // those of an outbox have no streams of their own
+	return &chunks{feed: f, translator: to, streams: cdc.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}, session: f.origin.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36), written: make(chan bool, 1),
 		active: len(f.unread()) > 0}
 }
 
@@ -59,7 +59,7 @@ func (f *feed) unread() (all []*table) {
 }
 
 // Append is the translator of the stream.
-func (c *chunks) Append(to []capture.Event, change *Change, at tables.Place) []capture.Event {
+func (c *chunks) Append(to []source.Event, change *Change, at cdc.Place) []source.Event {
 	c.locked(func() {
 		if c.active {
 			c.beside.note(at.(*place).xid, change)
@@ -87,7 +87,7 @@ func (c *chunks) run(ctx context.Context) (err error) {
 	}
 	defer c.sql.leave()
 	for _, t := range all {
-		c.state.Change(func(is *capture.FeedStatus) { is.Phase, is.Total = "reading", is.Total+t.rows })
+		c.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", is.Total+t.rows })
 	}
 	for _, t := range all {
 		if !t.keyed { // its rows could not be told apart from those that the stream brings
@@ -307,7 +307,7 @@ func (c *chunks) refused(ctx context.Context, q *tableQuery, after []string, why
 
 // take keeps the rows that a query finds. Where they are much larger than those before, it is cut.
 func (c *chunks) take(ctx context.Context, result *pgconn.ResultReader, found *chunk) (size int, cut bool, err error) {
-	var kept tables.Memory
+	var kept cdc.Memory
 	for !cut && result.NextRow() {
 		row, n := kept.Row(result.Values())
 		found.rows, size = append(found.rows, row), size+n
@@ -362,22 +362,22 @@ func (c *chunks) write(ctx context.Context, found *chunk) (err error) {
 		return err
 	}
 	name := found.of.Schema + "." + found.of.Table
-	b, size, at := capture.Batch{}, 0, &place{lsn: c.at.At}
+	b, size, at := source.Batch{}, 0, &place{lsn: c.at.At}
 	for i, row := range found.rows {
 		before := len(b.Events)
 		b.Events = c.translator.Append(b.Events, &Change{Op: opRead, Relation: found.of, New: row, Refused: found.refused}, at)
 		for n := before; n < len(b.Events); n++ {
-			size += tables.SizeOf(&b.Events[n])
+			size += cdc.SizeOf(&b.Events[n])
 		}
-		if i < len(found.rows)-1 && (len(b.Events) >= tables.ReadingEvents || size >= tables.ReadingBytes) {
+		if i < len(found.rows)-1 && (len(b.Events) >= cdc.ReadingEvents || size >= cdc.ReadingBytes) {
 			b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, keyTexts(row, found.keys))}}}.Bytes()
 			if _, err := c.queue.Put(ctx, b, 0); err != nil {
 				return err
 			}
-			b, size = capture.Batch{}, 0
+			b, size = source.Batch{}, 0
 		}
 	}
-	c.state.Change(func(is *capture.FeedStatus) { is.Read += uint64(len(found.rows)) })
+	c.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
 	after := found.last
 	if after == nil && len(found.rows) > 0 {
 		after = keyTexts(found.rows[len(found.rows)-1], found.keys)
@@ -392,6 +392,6 @@ func (c *chunks) write(ctx context.Context, found *chunk) (err error) {
 		return err
 	}
 	done := patch{"tables": patch{name: patch{"after": nil, "unread": false}}, "began": patch{name: nil}}
-	_, err = c.queue.Put(ctx, capture.Batch{Due: true, Moved: done.Bytes()}, 0)
+	_, err = c.queue.Put(ctx, source.Batch{Due: true, Moved: done.Bytes()}, 0)
 	return err
 }

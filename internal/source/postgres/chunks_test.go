@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // folded is what a table elsewhere has: rows by key.
 type folded map[string]map[string]any
 
-func (f folded) take(t *testing.T, events []capture.Event) {
+func (f folded) take(t *testing.T, events []source.Event) {
 	t.Helper()
 	for _, e := range events {
 		var data struct{ After map[string]any }
@@ -24,8 +24,8 @@ func (f folded) take(t *testing.T, events []capture.Event) {
 			t.Fatal(err)
 		}
 		switch {
-		case e.Type == tables.TypeTruncated:
-		case e.Type == tables.TypeDeleted:
+		case e.Type == cdc.TypeTruncated:
+		case e.Type == cdc.TypeDeleted:
 			delete(f, e.Key)
 		case f[e.Key] == nil:
 			f[e.Key] = data.After
@@ -139,7 +139,7 @@ func TestARowThatCannotBeSent(t *testing.T) {
 		must(t, err)
 		j.write(b)
 		for _, e := range b.Events {
-			if count++; (e.Type == tables.TypeRefused) != (e.Key == "77") {
+			if count++; (e.Type == cdc.TypeRefused) != (e.Key == "77") {
 				t.Errorf("%s %s %s", e.Key, e.Type, e.Data)
 			}
 		}

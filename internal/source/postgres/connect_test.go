@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // Each of these has an answer that says what to do, before anything is made over there.

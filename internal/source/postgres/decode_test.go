@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // script does all that the stream has a message for.
@@ -74,7 +74,7 @@ func TestRecordedStreams(t *testing.T) {
 	}
 	for _, file := range files {
 		j := &journal{t: t}
-		ts := recording(func(b capture.Batch, _ LSN) error { j.commits = append(j.commits, b); return nil })
+		ts := recording(func(b source.Batch, _ LSN) error { j.commits = append(j.commits, b); return nil })
 		for _, m := range recorded(t, file) {
 			must(t, ts.take(m))
 		}
@@ -85,7 +85,7 @@ func TestRecordedStreams(t *testing.T) {
 }
 
 func recording(to give) *transactions {
-	return &transactions{translator: plain{}, bounds: tables.Bounds{Events: 1000, Bytes: 1 << 20}, give: to}
+	return &transactions{translator: plain{}, bounds: cdc.Bounds{Events: 1000, Bytes: 1 << 20}, give: to}
 }
 
 func recorded(t testing.TB, file string) (messages [][]byte) {

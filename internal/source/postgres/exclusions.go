@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // exclusions keeps excluded columns out of the log when they are renamed or their table is replaced. The stream, the
@@ -129,9 +129,9 @@ func (e *exclusions) openTable(ctx context.Context, t *table, confirmed bool) er
 	}
 	l, suspicion := e.updated(t.oid, name, catalog, now)
 	if suspicion != "" {
-		edited := previous != nil && !slices.Equal(previous.Entries, entries) && tables.ContainsAll(l.names(), entries)
+		edited := previous != nil && !slices.Equal(previous.Entries, entries) && cdc.ContainsAll(l.names(), entries)
 		if !edited && !confirmed {
-			return tables.UncertainExclusion(t.String(), suspicion, l.names())
+			return cdc.UncertainExclusion(t.String(), suspicion, l.names())
 		}
 	}
 	if l.release(entries, f.at.At) && !f.origin.fromEnd {
@@ -185,7 +185,7 @@ func (e *exclusions) updated(oid string, name tableName, catalog []attribute, no
 			a.exclude(previous.excludedBy(a.Name)...)
 		}
 	}
-	suspicion := tables.SuspectedRename(previous.names(), l.names(), func(column string) bool {
+	suspicion := cdc.SuspectedRename(previous.names(), l.names(), func(column string) bool {
 		return len(previous.excludedBy(column)) > 0 || len(l.excludedBy(column)) > 0
 	})
 	if suspicion != "" {
@@ -208,7 +208,7 @@ func (e *exclusions) refresh(ctx context.Context, sql session, of *Relation) (*l
 	}
 	l, suspicion := e.updated(oid, name, catalog, now)
 	if suspicion != "" {
-		return nil, tables.UncertainExclusion(name.String(), suspicion, l.names())
+		return nil, cdc.UncertainExclusion(name.String(), suspicion, l.names())
 	}
 	return l, nil
 }
@@ -222,7 +222,7 @@ func (e *exclusions) store(ctx context.Context, oid string, l *lineage) error {
 	}
 	e.lineages[oid] = l
 	e.updateWarnings()
-	_, err := e.feed.queue.Put(ctx, capture.Batch{Due: true, Moved: moved}, 0)
+	_, err := e.feed.queue.Put(ctx, source.Batch{Due: true, Moved: moved}, 0)
 	return err
 }
 
@@ -292,7 +292,7 @@ func (e *exclusions) updateWarnings() {
 	for _, l := range e.lineages {
 		for _, a := range l.Columns {
 			if l.Retired == 0 && !a.Dropped && a.excluded() && !slices.Contains(l.Entries, a.Name) {
-				warnings = append(warnings, tables.RenameWarning(l.Table.String(), a.Name, a.ExcludedBy[0]))
+				warnings = append(warnings, cdc.RenameWarning(l.Table.String(), a.Name, a.ExcludedBy[0]))
 			}
 		}
 	}

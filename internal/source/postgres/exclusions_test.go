@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // privacyRig is a source on the table users. Every value that must not be captured contains "secret".
@@ -48,7 +48,7 @@ func newPrivacyRig(t *testing.T, publication string, setup ...string) *privacyRi
 			p.ExcludeColumns = append(p.ExcludeColumns, "users."+column)
 		}
 		p.ExcludeColumns = append(p.ExcludeColumns, r.otherExcluded...)
-		o, err := New(capture.Place{ID: id, Limits: testLimits}, &resource.Source{Topic: "shop", Postgres: p}, url)
+		o, err := New(source.Place{ID: id, Limits: testLimits}, &resource.Source{Topic: "shop", Postgres: p}, url)
 		must(t, err)
 		o.watchEvery, o.tablesEvery = 50*time.Millisecond, 0
 		return o
@@ -86,12 +86,12 @@ func (r *privacyRig) configure(columns ...string) {
 
 // catchUp inserts a row and consumes batches until it has arrived and no snapshot is pending. It reconnects after
 // transient errors, and returns the error if the source stops. It fails the test if a secret is written.
-func (r *privacyRig) catchUp() *capture.Stop {
+func (r *privacyRig) catchUp() *source.Stop {
 	r.t.Helper()
 	r.lastID++
 	r.exec(fmt.Sprintf("insert into users(id) values (%d)", 1000+r.lastID))
 	for arrived, failures := false, 0; !arrived || strings.Contains(string(r.at()), `"unread":true`); {
-		var b capture.Batch
+		var b source.Batch
 		var err error
 		if r.feed == nil {
 			err = r.open()
@@ -101,7 +101,7 @@ func (r *privacyRig) catchUp() *capture.Stop {
 		}
 		if err != nil {
 			r.close()
-			if stopped := (*capture.Stop)(nil); errors.As(err, &stopped) {
+			if stopped := (*source.Stop)(nil); errors.As(err, &stopped) {
 				return stopped
 			}
 			if failures++; failures > 3 || errors.Is(err, context.DeadlineExceeded) {
@@ -127,7 +127,7 @@ func (r *privacyRig) mustCatchUp() {
 	}
 }
 
-// resume restarts the source with capture.Resync, Accept or ConfirmExclusions.
+// resume restarts the source with source.Resync, Accept or ConfirmExclusions.
 func (r *privacyRig) resume(how string) {
 	r.close()
 	var p map[string]any
@@ -227,7 +227,7 @@ func (m *migration) test(r *privacyRig, stopped bool) {
 	r.exec(touchRows)
 	r.mustCatchUp()
 	r.expectCaptured(`"note":"public"`)
-	r.resume(capture.Resync)
+	r.resume(source.Resync)
 	r.mustCatchUp()
 	r.expectCaptured(`"note":"public"`)
 }
@@ -275,7 +275,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		if r.catchUp() == nil {
 			r.t.Fatal("the source did not stop")
 		}
-		r.resume(capture.ConfirmExclusions)
+		r.resume(source.ConfirmExclusions)
 		r.mustCatchUp()
 		r.expectCaptured(`"note":"copied"`)
 		if r.cursor["confirm_exclusions"] != nil {
@@ -285,7 +285,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 	"accepting_history_does_not_confirm": func(r *privacyRig) {
 		r.close()
 		r.exec(replaceTable("name text, hash text, note text", "name, password, note")...)
-		r.resume(capture.Accept)
+		r.resume(source.Accept)
 		if r.catchUp() == nil {
 			r.t.Fatal("the source did not stop")
 		}
@@ -298,14 +298,14 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.close()
 		r.exec("alter table people add status varchar(9) default 'active'")
 		r.exec(replaceTable("name text, note text", "name, note")...)
-		r.resume(capture.ConfirmExclusions)
+		r.resume(source.ConfirmExclusions)
 		r.mustCatchUp()
 		r.expectCaptured(`"status":"active"`)
 	},
 	"during_snapshot": func(r *privacyRig) {
 		r.exec("insert into users(id, name, password) select n, 'bob', 'secret' from generate_series(2000, 5000) n")
 		r.mustCatchUp()
-		r.resume(capture.Resync)
+		r.resume(source.Resync)
 		must(r.t, r.open())
 		for r.commits = nil; len(r.lines()) == 0; {
 			b, err := r.next()
@@ -331,7 +331,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		if r.catchUp() == nil {
 			r.t.Fatal("the source did not stop")
 		}
-		r.resume(capture.Resync)
+		r.resume(source.Resync)
 		r.mustCatchUp()
 	},
 	"add_then_rename": func(r *privacyRig) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/servers"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // atServer is the same source at another server, with the cursor that the log has.

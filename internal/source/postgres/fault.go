@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/sink/secret"
+	"github.com/gesta-db/gesta/internal/redact"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // errPooler is for addresses that take no replication.
@@ -24,7 +24,7 @@ func code(err error) string {
 
 // isGap reports whether an error says that something is missing.
 func isGap(err error) bool {
-	var lost *capture.Gap
+	var lost *source.Gap
 	return errors.As(err, &lost)
 }
 
@@ -32,9 +32,9 @@ func isGap(err error) bool {
 func stopping(err error) bool { return strings.HasPrefix(code(err), "57P0") }
 
 // failure says what an error means, without secrets: a gap, what needs a person, or what passes.
-func failure(err error, words secret.Words) error {
-	var lost *capture.Gap
-	var held *capture.Stop
+func failure(err error, words redact.Words) error {
+	var lost *source.Gap
+	var held *source.Stop
 	if err == nil || errors.As(err, &lost) || errors.As(err, &held) {
 		return err
 	}
@@ -63,24 +63,24 @@ func failure(err error, words secret.Words) error {
 
 // failure says what an error means for this source. An outbox has no rows that could be read anew.
 func (o *Origin) failure(err error) error {
-	var lost *capture.Gap
+	var lost *source.Gap
 	if err = failure(err, o.words); o.outbox && errors.As(err, &lost) {
-		return &capture.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
+		return &source.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }
 
 // adding says more in an error, which stays what it is.
 func adding(more string, err error) error {
-	var lost *capture.Gap
-	var held *capture.Stop
+	var lost *source.Gap
+	var held *source.Stop
 	switch {
 	case more == "":
 		return err
 	case errors.As(err, &lost):
-		return &capture.Gap{Words: lost.Words + more, Rereadable: lost.Rereadable}
+		return &source.Gap{Words: lost.Words + more, Rereadable: lost.Rereadable}
 	case errors.As(err, &held):
-		return &capture.Stop{Words: held.Words + more}
+		return &source.Stop{Words: held.Words + more}
 	}
 	return errors.New(err.Error() + more)
 }
@@ -98,8 +98,8 @@ type sameFailure struct {
 // check gives a feed's error, and says so when the server fails again and again behind the same place: with a value that it cannot write, or
 // that is larger than it can send.
 func (s *sameFailure) check(at LSN, err error, code string) error {
-	var lost *capture.Gap
-	var held *capture.Stop
+	var lost *source.Gap
+	var held *source.Stop
 	if err == nil || code == "" || strings.HasPrefix(code, "57") || errors.As(err, &lost) || errors.As(err, &held) {
 		return err
 	}

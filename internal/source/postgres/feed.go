@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // feed reads the tables, then the stream. One goroutine of its own does so; the caller takes what it has read.
@@ -31,9 +31,9 @@ type feed struct {
 	noted  patch    // what the cursor lacks since a person or a standby has changed the history
 	advice []string // warnings that hold as long as the feed
 
-	queue  *tables.Queue
+	queue  *cdc.Queue
 	stream atomic.Pointer[stream]
-	state  tables.State
+	state  cdc.State
 
 	draining atomic.Int32  // how many wait until the stream has passed a place: the cursor is written at each sign of life then
 	passed   atomic.Uint64 // up to where the server has sent everything
@@ -69,7 +69,7 @@ func (f *feed) run(ctx context.Context) (err error) {
 	if f.at.At == 0 {
 		snapshot, err = f.makeSlot(ctx)
 	} else if len(f.noted) > 0 {
-		_, err = f.queue.Put(ctx, capture.Batch{Due: true, Moved: f.noted.Bytes()}, uint64(f.at.At))
+		_, err = f.queue.Put(ctx, source.Batch{Due: true, Moved: f.noted.Bytes()}, uint64(f.at.At))
 	}
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func (f *feed) run(ctx context.Context) (err error) {
 
 // makeSlot makes the slot when the log has its name: so a slot of that name is known to be ours after any crash.
 func (f *feed) makeSlot(ctx context.Context) (snapshot string, err error) {
-	if err = f.queue.Settle(ctx, capture.Batch{Due: true, Moved: f.noted.Bytes()}); err != nil {
+	if err = f.queue.Settle(ctx, source.Batch{Due: true, Moved: f.noted.Bytes()}); err != nil {
 		return "", err
 	}
 	if err = dropSlot(ctx, f.sql, f.at.Slot, f.server.version); err != nil {
@@ -92,7 +92,7 @@ func (f *feed) makeSlot(ctx context.Context) (snapshot string, err error) {
 	if err != nil {
 		return "", err
 	}
-	_, err = f.queue.Put(ctx, capture.Batch{Due: true, Moved: moved(f.at.At)}, uint64(f.at.At))
+	_, err = f.queue.Put(ctx, source.Batch{Due: true, Moved: moved(f.at.At)}, uint64(f.at.At))
 	return snapshot, err
 }
 
@@ -129,7 +129,7 @@ func (f *feed) follow(ctx context.Context) error {
 	selected := &selection{feed: f, decided: map[uint32]decision{}}
 	err = st.run(&listening{st, f, &transactions{
 		translator: beside, bounds: f.origin.bounds, at: f.at.At, written: f.at.At, part: f.at.Part,
-		give: func(b capture.Batch, upTo LSN) error {
+		give: func(b source.Batch, upTo LSN) error {
 			_, err := f.queue.Put(ctx, b, uint64(upTo))
 			return err
 		},
@@ -141,7 +141,7 @@ func (f *feed) follow(ctx context.Context) error {
 		},
 		filter:   func(of *Relation, at place) (*Relation, string, error) { return selected.filter(ctx, of, at) },
 		complete: func(c *Change, at place) error { return f.complete(ctx, c, at) },
-		emptied: func(of *Relation, pending []capture.Event, add func(*Change) error) error {
+		emptied: func(of *Relation, pending []source.Event, add func(*Change) error) error {
 			return beside.streams.Emptied(ctx, of, pending, add)
 		},
 		marked: func(prefix, text []byte) error { return beside.came(ctx, prefix, text) },
@@ -184,7 +184,7 @@ func (l *listening) notice(e *pgconn.PgError) error {
 	return nil
 }
 
-func (f *feed) Next(ctx context.Context) (capture.Batch, error) { return f.queue.Take(ctx) }
+func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
 
 func (f *feed) Confirm(number uint64) {
 	upTo := f.queue.Confirm(number)
@@ -193,7 +193,7 @@ func (f *feed) Confirm(number uint64) {
 	}
 }
 
-func (f *feed) Status() capture.FeedStatus { return f.state.Status() }
+func (f *feed) Status() source.FeedStatus { return f.state.Status() }
 
 func (f *feed) Close() {
 	f.cancel(nil)

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // FuzzStream runs sequences of pgoutput messages through decoding, transaction assembly and both translators.
@@ -28,11 +28,11 @@ func FuzzStream(f *testing.F) {
 	keyedByJSON := "R\x00\x00\x00\x01public\x00t\x00d\x00\x01\x01id\x00\x00\x00\x00\x72\x00\x00\x00\x00" + separator
 	f.Add(pgText([]byte(keyedByJSON+"I\x00\x00\x00\x01N"), ""))
 	f.Add(pgText([]byte(keyedByJSON+"D\x00\x00\x00\x01N"), "1"))
-	source := sourceOf("shop", "t")
+	sourceConfig := sourceOf("shop", "t")
 	f.Fuzz(func(_ *testing.T, stream []byte) {
-		for _, to := range []translator{newRowEvents(source), &tables.Outbox{Source: source, Of: databaseOf(source.Postgres)}} {
-			t := transactions{translator: to, bounds: tables.Bounds{Events: 2, Bytes: 1 << 20},
-				give: func(capture.Batch, LSN) error { return nil }}
+		for _, to := range []translator{newRowEvents(sourceConfig), &cdc.Outbox{Source: sourceConfig, Of: databaseOf(sourceConfig.Postgres)}} {
+			t := transactions{translator: to, bounds: cdc.Bounds{Events: 2, Bytes: 1 << 20},
+				give: func(source.Batch, LSN) error { return nil }}
 			for m := range bytes.SplitSeq(stream, []byte(separator)) {
 				if t.take(m) != nil {
 					break

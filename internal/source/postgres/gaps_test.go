@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // The server gives the slot up while the source is at work.
@@ -56,7 +56,7 @@ func TestWhatWasNotPublished(t *testing.T) {
 	run(t, sql, "update items set name = 'four'")
 	err := j.fails()
 	for range 10 { // it is made again, but the stream has a place where there was none
-		var gap *capture.Gap
+		var gap *source.Gap
 		if errors.As(err, &gap) {
 			break
 		}
@@ -85,7 +85,7 @@ func TestAnOutboxIsNotReadAgain(t *testing.T) {
 	j.expect("I items >1,one", "-", "I items >2,two,5", "-")
 	run(t, sql, "drop table items; create table items(id int primary key, name text); insert into items values (3, 'three')")
 	err := j.refused()
-	var gap *capture.Gap
+	var gap *source.Gap
 	if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Words, "public.items was recreated") {
 		t.Fatalf("got %v", err)
 	}
@@ -111,7 +111,7 @@ func TestAnOldCatalogIsLetGo(t *testing.T) {
 	for err == nil {
 		_, err = j.next()
 	}
-	var gap *capture.Gap
+	var gap *source.Gap
 	if !errors.As(err, &gap) || !strings.Contains(gap.Words, "slot was dropped") {
 		t.Fatalf("got %v", err)
 	}
@@ -121,7 +121,7 @@ func TestAnOldCatalogIsLetGo(t *testing.T) {
 func TestWhatIsLeftBehind(t *testing.T) {
 	o, err := newOrigin(settings{url: "postgres://u:secret@127.0.0.1:1/x", name: "gesta_left"}, nil)
 	must(t, err)
-	err = o.Remove(t.Context(), capture.Cursor(`{"slot":"gesta_left","at":"0/1"}`))
+	err = o.Remove(t.Context(), source.Cursor(`{"slot":"gesta_left","at":"0/1"}`))
 	want := `select pg_drop_replication_slot('gesta_left'); drop publication if exists "gesta_left","gesta_left_inserts"`
 	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 		t.Fatalf("got %v", err)
@@ -171,7 +171,7 @@ func TestAPlaceThatTheServerCannotPass(t *testing.T) {
 	must(t, j.open())
 	j.beginning()
 	run(t, sql, "insert into items values (1, 'one')")
-	var held *capture.Stop
+	var held *source.Stop
 	for n := range mostFailures {
 		err := j.fails()
 		if last := n == mostFailures-1; errors.As(err, &held) != last || !strings.Contains(err.Error(), "cannot display a value") {

@@ -12,28 +12,28 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // shelf is what the log has, in memory: the newest event of each stream.
 type shelf struct {
 	mu      sync.Mutex
 	end     uint64
-	streams map[[2]string]capture.Stream
+	streams map[[2]string]source.Stream
 	ends    map[[2]string]uint64
 }
 
 func newShelf() *shelf {
-	return &shelf{streams: map[[2]string]capture.Stream{}, ends: map[[2]string]uint64{}}
+	return &shelf{streams: map[[2]string]source.Stream{}, ends: map[[2]string]uint64{}}
 }
 
-func (s *shelf) take(events []capture.Event) {
+func (s *shelf) take(events []source.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range events {
 		at := [2]string{e.Topic, e.Key}
-		s.streams[at] = capture.Stream{Key: e.Key, Revision: s.streams[at].Revision + 1, Type: e.Type}
+		s.streams[at] = source.Stream{Key: e.Key, Revision: s.streams[at].Revision + 1, Type: e.Type}
 		s.ends[at] = s.end
 		s.end++
 	}
@@ -45,17 +45,17 @@ func (s *shelf) End(context.Context) (uint64, error) {
 	return s.end, nil
 }
 
-func (s *shelf) Streams(_ context.Context, topic, prefix string, before uint64) iter.Seq2[capture.Stream, error] {
+func (s *shelf) Streams(_ context.Context, topic, prefix string, before uint64) iter.Seq2[source.Stream, error] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var found []capture.Stream
+	var found []source.Stream
 	for at, stream := range s.streams {
 		if at[0] == topic && strings.HasPrefix(at[1], prefix) && s.ends[at] < before {
 			found = append(found, stream)
 		}
 	}
-	slices.SortFunc(found, func(a, b capture.Stream) int { return strings.Compare(a.Key, b.Key) })
-	return func(yield func(capture.Stream, error) bool) {
+	slices.SortFunc(found, func(a, b source.Stream) int { return strings.Compare(a.Key, b.Key) })
+	return func(yield func(source.Stream, error) bool) {
 		for _, stream := range found {
 			if !yield(stream, nil) {
 				return
@@ -70,7 +70,7 @@ func TestTruncate(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table items(id int, kind boolean, name text, primary key (id, kind)); create table others(id int primary key);
 		insert into items select n, n % 2 = 0, 'old' from generate_series(1, 40) n; insert into others values (1)`)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}, {"public", "others"}}, bounds: tables.Bounds{Events: 10, Bytes: 1 << 20}})
+	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}, {"public", "others"}}, bounds: cdc.Bounds{Events: 10, Bytes: 1 << 20}})
 	log := newShelf()
 	j.origin.translate, j.origin.written = translatorOf(sourceOf("shop", "items", "others")), log
 	must(t, j.open())
@@ -82,7 +82,7 @@ func TestTruncate(t *testing.T) {
 		log.take(b.Events)
 		got.take(t, b.Events)
 		for _, e := range b.Events {
-			if e.Type == tables.TypeDeleted {
+			if e.Type == cdc.TypeDeleted {
 				deleted[e.Key]++
 			}
 		}
@@ -116,16 +116,16 @@ func TestTruncate(t *testing.T) {
 // A row whose key is the empty text has its stream in common with what is said of the whole table.
 func TestTruncateWithAnEmptyKey(t *testing.T) {
 	of := &Relation{Schema: "public", Table: "items", Columns: []Column{{Name: "id", Type: 25, Key: true}}}
-	rows, log, queue := newRowEvents(sourceOf("shop", "items")), newShelf(), tables.NewQueue()
+	rows, log, queue := newRowEvents(sourceOf("shop", "items")), newShelf(), cdc.NewQueue()
 	log.take(rows.Append(nil, &Change{Op: opInsert, Relation: of, New: cells("")}, here))
 	go func() {
 		for b, err := queue.Take(t.Context()); err == nil; b, err = queue.Take(t.Context()) {
 			queue.Confirm(b.Number)
 		}
 	}()
-	streams := tables.Streams{Events: rows, Written: log, Queue: queue}
-	for _, want := range []string{tables.TypeDeleted + tables.TypeTruncated, tables.TypeTruncated} {
-		var events []capture.Event
+	streams := cdc.Streams{Events: rows, Written: log, Queue: queue}
+	for _, want := range []string{cdc.TypeDeleted + cdc.TypeTruncated, cdc.TypeTruncated} {
+		var events []source.Event
 		add := func(c *Change) error {
 			events = rows.Append(events, c, here)
 			return nil
@@ -203,7 +203,7 @@ func TestKeysOfStreams(t *testing.T) {
 				r := newRowEvents(sourceOf("shop", "t", "u"))
 				row := cells(slices.Repeat([]string{value}, count)...)
 				want := r.Append(nil, &Change{Op: opDelete, Relation: of, Old: row, OldIsKey: true}, here)[0]
-				var got capture.Event
+				var got source.Event
 				must(t, r.Table(of).Gone(of, want.Key, func(c *Change) error {
 					got = r.Append(nil, c, here)[0]
 					return nil

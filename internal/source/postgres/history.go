@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 func gap(format string, args ...any) error {
-	return &capture.Gap{Words: fmt.Sprintf(format, args...), Rereadable: true}
+	return &source.Gap{Words: fmt.Sprintf(format, args...), Rereadable: true}
 }
 
 // follows reports whether a server has the history that a cursor belongs to, up to the cursor at least.

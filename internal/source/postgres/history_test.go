@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 func (j *journal) refused() error {
@@ -21,7 +21,7 @@ func (j *journal) refused() error {
 
 func (j *journal) expectGap(words string) {
 	j.t.Helper()
-	var gap *capture.Gap
+	var gap *source.Gap
 	if err := j.refused(); !errors.As(err, &gap) || !strings.Contains(gap.Words, words) {
 		j.t.Fatalf("got %v, wanted a gap with %q", err, words)
 	}
@@ -29,7 +29,7 @@ func (j *journal) expectGap(words string) {
 
 func (j *journal) expectStop(words string) {
 	j.t.Helper()
-	var stop *capture.Stop
+	var stop *source.Stop
 	if err := j.refused(); !errors.As(err, &stop) || !strings.Contains(stop.Words, words) {
 		j.t.Fatalf("got %v, wanted a stop with %q", err, words)
 	}
@@ -108,7 +108,7 @@ func TestWhereATimelineLeftAnother(t *testing.T) {
 			t.Errorf("timeline %d: got %s, %v; wanted %s", older, got, err, want)
 		}
 	}
-	var gap *capture.Gap
+	var gap *source.Gap
 	if _, err := forkIn(history, 3); !errors.As(err, &gap) {
 		t.Errorf("got %v, wanted a gap", err)
 	}

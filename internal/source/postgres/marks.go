@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // mark is what a table was when it was read. PostgreSQL's stream says nothing when a migration makes a table anew, gives its rows
@@ -82,7 +82,7 @@ func (o *Origin) findMarks(ctx context.Context, sql session) (map[string]*mark, 
 // declare notes what the declaration says of a table.
 func (m *mark) declare(s *resource.Source, of *Relation) {
 	rows := databaseOf(s.Postgres)
-	m.To = tables.TopicOf(s, of) + "/" + rows.KeyPrefix(s, of)
+	m.To = cdc.TopicOf(s, of) + "/" + rows.KeyPrefix(s, of)
 	for _, c := range m.Columns {
 		if name := column(c)[4]; rows.Excludes(of, name) {
 			m.Excluded = append(m.Excluded, name)

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // The rules by which a table is read beside the stream. Each is left out once, to see that the simulator finds the fault.
@@ -109,7 +109,7 @@ type world struct {
 
 	// The rest is forgotten in a crash.
 	*beside
-	*tables.Events
+	*cdc.Events
 	markAt, beginAt, beginKnown int
 	found                       map[string]int // what the sweep has found, with revisions
 }
@@ -215,8 +215,8 @@ func (w *world) commit(xid int) {
 var simulated = &Relation{ID: 1, Schema: "public", Table: "t", Identity: 'd',
 	Columns: []Column{{Name: "id", Type: 23, Key: true}, {Name: "small", Type: 25}, {Name: "large", Type: 25}}}
 
-// source takes the next step of the source, and reports whether there was one.
-func (w *world) source() bool {
+// sourceConfig takes the next step of the source, and reports whether there was one.
+func (w *world) sourceConfig() bool {
 	switch drops := w.drops(); {
 	case w.beginAt == w.at:
 		w.begin(w.beginKnown)
@@ -375,9 +375,9 @@ func (w *world) alone(xid, key int, c *Change) {
 }
 
 // fold keeps what a table elsewhere would have.
-func (w *world) fold(events []capture.Event) {
+func (w *world) fold(events []source.Event) {
 	for _, e := range events {
-		if e.Type == tables.TypeTruncated {
+		if e.Type == cdc.TypeTruncated {
 			continue
 		}
 		var data struct{ After map[string]any }
@@ -389,7 +389,7 @@ func (w *world) fold(events []capture.Event) {
 			s = &written{}
 			w.log[e.Key] = s
 		}
-		if s.revision, s.age = s.revision+1, w.age; e.Type == tables.TypeDeleted {
+		if s.revision, s.age = s.revision+1, w.age; e.Type == cdc.TypeDeleted {
 			s.row = nil
 			continue
 		}
@@ -430,7 +430,7 @@ func (w *world) play(t *testing.T) bool {
 			if w.IntN(2) == 0 {
 				w.application()
 			} else {
-				w.source()
+				w.sourceConfig()
 			}
 		}
 	}
@@ -446,7 +446,7 @@ func (w *world) play(t *testing.T) bool {
 			}
 		}
 		waits := slices.ContainsFunc(w.all, func(t transaction) bool { return t.state == committed })
-		if !w.source() && !waits {
+		if !w.sourceConfig() && !waits {
 			break
 		}
 		if n > 10_000 {

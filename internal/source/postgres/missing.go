@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // begin notes where the log is when the reading of a table begins of which it has rows already. All that is there gets an event
@@ -41,7 +41,7 @@ func (c *chunks) begin(ctx context.Context) error {
 	for name := range began {
 		began[name], c.at.Began[name] = end, end
 	}
-	_, err = c.queue.Put(ctx, capture.Batch{Due: true, Moved: patch{"began": began}.Bytes()}, 0)
+	_, err = c.queue.Put(ctx, source.Batch{Due: true, Moved: patch{"began": began}.Bytes()}, 0)
 	return err
 }
 

@@ -8,11 +8,11 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/redact"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/sink/secret"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // settings are what a source is made of.
@@ -27,20 +27,20 @@ type settings struct {
 	publication string // one that somebody else has made
 	fromEnd     bool   // what is there already is left out
 	walLimit    uint64 // how much of its log the database may keep for the source; 0: there is no limit
-	bounds      tables.Bounds
+	bounds      cdc.Bounds
 	// declared says where rows go. Of an outbox, and from the end, it is nil: nothing is read again when that changes.
 	declared *resource.Source
-	rows     *tables.Database
+	rows     *cdc.Database
 }
 
 // Origin is a PostgreSQL database that a source captures.
 type Origin struct {
 	settings
 	config       *pgconn.Config
-	words        secret.Words
+	words        redact.Words
 	publications publications
 	translate    func() translator
-	written      capture.Written        // nil: nothing is known of the log
+	written      source.Written         // nil: nothing is known of the log
 	kept         atomic.Uint64          // how much of its log the database kept for the source when it was asked last
 	stopped      atomic.Int64           // when the server said last that it stops, in nanoseconds
 	met          atomic.Pointer[string] // when that server had begun
@@ -53,12 +53,12 @@ type Origin struct {
 }
 
 // New makes the origin of a source.
-func New(at capture.Place, s *resource.Source, url string) (*Origin, error) {
+func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
 	p := s.Postgres
 	set := settings{
 		url: url, hidden: p.URL.Secret != "", name: at.ID, publication: p.Publication, fromEnd: s.From == resource.FromEnd,
 		outbox: p.Outbox != "", orderBy: p.OrderBy, walLimit: uint64(p.WALLimit),
-		bounds: tables.BoundsOf(at), rows: databaseOf(p),
+		bounds: cdc.BoundsOf(at), rows: databaseOf(p),
 	}
 	for _, table := range append(p.Tables[:len(p.Tables):len(p.Tables)], p.Outbox) {
 		if table != "" {
@@ -77,9 +77,9 @@ func New(at capture.Place, s *resource.Source, url string) (*Origin, error) {
 }
 
 func newOrigin(set settings, translate func() translator) (*Origin, error) {
-	words := secret.Of(secret.Passwords(set.url)...)
+	words := redact.Of(redact.Passwords(set.url)...)
 	if set.hidden {
-		words = secret.Of(set.url)
+		words = redact.Of(set.url)
 	}
 	config, err := pgconn.ParseConfig(set.url)
 	if err != nil {
@@ -93,7 +93,7 @@ func newOrigin(set settings, translate func() translator) (*Origin, error) {
 	return o, nil
 }
 
-// Held implements capture.Holder.
+// Held implements source.Holder.
 func (o *Origin) Held() uint64 { return o.kept.Load() }
 
 // slotTimeout is how long a new slot waits for the transactions that were open when it began.
@@ -102,8 +102,8 @@ const slotTimeout = 30 * time.Second
 // afterStop is how long a server that stops is left alone: each session that comes early lets it wait anew.
 const afterStop = 10 * time.Second
 
-// Open implements capture.Origin.
-func (o *Origin) Open(ctx context.Context, at capture.Cursor) (capture.Feed, error) {
+// Open implements source.Origin.
+func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err == nil {
 		err = o.leaveAlone(ctx)
@@ -111,7 +111,7 @@ func (o *Origin) Open(ctx context.Context, at capture.Cursor) (capture.Feed, err
 	if err != nil {
 		return nil, err
 	}
-	f := &feed{origin: o, at: p, kinds: kinds{}, queue: tables.NewQueue()}
+	f := &feed{origin: o, at: p, kinds: kinds{}, queue: cdc.NewQueue()}
 	if err = f.open(ctx); err != nil {
 		more := f.spare(ctx)
 		f.sql.leave()
@@ -333,8 +333,8 @@ func (f *feed) compare(ctx context.Context, accepted bool) error {
 	return nil
 }
 
-// Remove implements capture.Origin.
-func (o *Origin) Remove(ctx context.Context, at capture.Cursor) error {
+// Remove implements source.Origin.
+func (o *Origin) Remove(ctx context.Context, at source.Cursor) error {
 	p, err := readPosition(at)
 	if err != nil || p.Slot == "" {
 		return err

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 func outbox(payload uint32) *Relation {
@@ -15,9 +15,9 @@ func outbox(payload uint32) *Relation {
 		{Name: "aggregateid", Type: 1043}, {Name: "type", Type: 1043}, {Name: "payload", Type: payload}, {Name: "correlation_id", Type: 25}}}
 }
 
-func outboxSource() *tables.Outbox {
+func outboxSource() *cdc.Outbox {
 	s := &resource.Source{Topic: "{aggregatetype}", Postgres: &resource.PostgresSource{Outbox: "public.outbox"}}
-	return translatorOf(s)().(*tables.Outbox)
+	return translatorOf(s)().(*cdc.Outbox)
 }
 
 func TestOutbox(t *testing.T) {
@@ -68,11 +68,11 @@ func TestOutboxRowsAreEventsOnce(t *testing.T) {
 
 func TestOutboxLacksColumns(t *testing.T) {
 	of := &Relation{Schema: "public", Table: "outbox", Columns: []Column{{Name: "id"}, {Name: "aggregatetype"}, {Name: "aggregate_id"}, {Name: "type"}}}
-	if got := fmt.Sprint(tables.OutboxLacks(of)); got != "[aggregateid payload]" {
+	if got := fmt.Sprint(cdc.OutboxLacks(of)); got != "[aggregateid payload]" {
 		t.Error(got)
 	}
 	e := outboxSource().Append(nil, &Change{Op: opInsert, Relation: of, New: cells("e-1", "Order", "7", "OrderPaid")}, here)[0]
-	if e.Type != tables.TypeRefused || e.Topic != "outbox" {
+	if e.Type != cdc.TypeRefused || e.Topic != "outbox" {
 		t.Errorf("%+v", e)
 	}
 }

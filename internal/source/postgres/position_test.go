@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // items makes a table that is captured from now on.
@@ -42,7 +42,7 @@ func (j *journal) beginning() {
 // A transaction that is too large for a commit comes in parts. Wherever a crash falls between them, each of its changes is
 // there once.
 func TestALargeTransactionComesInParts(t *testing.T) {
-	j, sql := items(t, func(s *settings) { s.bounds = tables.Bounds{Events: 10, Bytes: 1 << 20} })
+	j, sql := items(t, func(s *settings) { s.bounds = cdc.Bounds{Events: 10, Bytes: 1 << 20} })
 	run(t, sql, "begin; insert into items select n, 'x' from generate_series(1, 35) n; update items set name = 'y' where id = 7; commit")
 	run(t, sql, "insert into items values (100, 'after')")
 	var want []string
@@ -190,9 +190,9 @@ func TestAServerCanStop(t *testing.T) {
 
 // A keepalive in the middle of a transaction has a place beyond changes that are still to come.
 func TestAKeepaliveWithinATransactionMeansNothing(t *testing.T) {
-	var given []capture.Batch
-	ts := &transactions{translator: plain{}, bounds: tables.Bounds{Events: 100, Bytes: 1 << 20}, at: 100, written: 100,
-		give: func(b capture.Batch, upTo LSN) error { given = append(given, b); return nil }}
+	var given []source.Batch
+	ts := &transactions{translator: plain{}, bounds: cdc.Bounds{Events: 100, Bytes: 1 << 20}, at: 100, written: 100,
+		give: func(b source.Batch, upTo LSN) error { given = append(given, b); return nil }}
 	must(t, ts.take(begin(200)))
 	must(t, ts.idle(500+idleWAL, true))
 	if len(given) != 0 || ts.at != 100 {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/servers"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/test/servers"
 )
 
 // patience is how long a test waits for what must come, on a machine that does much else.
@@ -106,7 +106,7 @@ func run(t testing.TB, sql session, statements string) rows {
 // plain makes an event of a change whose data says all of it in one line.
 type plain struct{}
 
-func (plain) Append(to []capture.Event, c *Change, _ tables.Place) []capture.Event {
+func (plain) Append(to []source.Event, c *Change, _ cdc.Place) []source.Event {
 	text := func(cells []Cell) string {
 		all := make([]string, len(cells))
 		for i, cell := range cells {
@@ -126,7 +126,7 @@ func (plain) Append(to []capture.Event, c *Change, _ tables.Place) []capture.Eve
 			key += string(row[i].Text)
 		}
 	}
-	return append(to, capture.Event{Topic: c.Relation.Table, Key: key, Type: string(c.Op), Data: []byte(text(c.Old) + ">" + text(c.New))})
+	return append(to, source.Event{Topic: c.Relation.Table, Key: key, Type: string(c.Op), Data: []byte(text(c.Old) + ">" + text(c.New))})
 }
 
 // journal stands for the log: it keeps the events, and the cursor that their commits have moved.
@@ -134,14 +134,14 @@ type journal struct {
 	t       testing.TB
 	origin  *Origin
 	cursor  map[string]any
-	feed    capture.Feed
-	commits []capture.Batch
+	feed    source.Feed
+	commits []source.Batch
 }
 
 func newJournal(t *testing.T, s settings) *journal {
 	t.Helper()
 	if s.bounds.Events == 0 {
-		s.bounds = tables.Bounds{Events: 4096, Bytes: 4 << 20}
+		s.bounds = cdc.Bounds{Events: 4096, Bytes: 4 << 20}
 	}
 	if s.name == "" {
 		s.name = "gesta_" + strings.ToLower(strings.NewReplacer("/", "_", "-", "_").Replace(t.Name()))
@@ -162,7 +162,7 @@ func newJournal(t *testing.T, s settings) *journal {
 	return j
 }
 
-func (j *journal) at() capture.Cursor {
+func (j *journal) at() source.Cursor {
 	if len(j.cursor) == 0 {
 		return nil
 	}
@@ -191,14 +191,14 @@ func (j *journal) close() {
 }
 
 // next takes a batch without writing it.
-func (j *journal) next() (capture.Batch, error) {
+func (j *journal) next() (source.Batch, error) {
 	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
 
 // write puts a batch into the journal, as a commit would.
-func (j *journal) write(b capture.Batch) {
+func (j *journal) write(b source.Batch) {
 	j.t.Helper()
 	if len(b.Moved) > 0 {
 		var moved map[string]any
@@ -243,7 +243,7 @@ func (j *journal) until(line string) {
 }
 
 // lineOf writes an event as: type table old>new.
-func lineOf(e capture.Event) string { return fmt.Sprintf("%s %s %s", e.Type, e.Topic, e.Data) }
+func lineOf(e source.Event) string { return fmt.Sprintf("%s %s %s", e.Type, e.Topic, e.Data) }
 
 // lines are all events; a commit's end is a line of its own.
 func (j *journal) lines() (all []string) {

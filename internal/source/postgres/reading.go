@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // read reads an outbox in one snapshot: that of the new slot, or a later one. Its rows are events, each of which comes once, and in
@@ -17,7 +17,7 @@ func (f *feed) read(ctx context.Context, snapshot string) error {
 		return nil
 	}
 	t := f.tables[0]
-	f.state.Change(func(is *capture.FeedStatus) { is.Phase, is.Total = "reading", t.rows })
+	f.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", t.rows })
 	if err := f.beginReading(ctx, snapshot); err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (f *feed) read(ctx context.Context, snapshot string) error {
 // isRead notes in the cursor that nothing is left to be read of a table.
 func (f *feed) isRead(ctx context.Context, t *table) error {
 	done := patch{"tables": patch{t.String(): patch{"unread": false, "after": nil}}}
-	_, err := f.queue.Put(ctx, capture.Batch{Due: true, Moved: done.Bytes()}, 0)
+	_, err := f.queue.Put(ctx, source.Batch{Due: true, Moved: done.Bytes()}, 0)
 	return err
 }
 
@@ -81,12 +81,12 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 		query += " order by " + quoted(f.origin.orderBy)
 	}
 	result := f.sql.ExecParams(ctx, query, nil, nil, nil, nil)
-	b := capture.Batch{}
+	b := source.Batch{}
 	size, at, change := 0, &place{lsn: f.at.At}, Change{Op: opRead, Relation: of, New: make([]Cell, len(of.Columns))}
 	give := func() error {
-		f.state.Change(func(is *capture.FeedStatus) { is.Read += uint64(len(b.Events)) })
+		f.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(b.Events)) })
 		_, err := f.queue.Put(ctx, b, 0)
-		b, size = capture.Batch{Events: make([]capture.Event, 0, len(b.Events))}, 0
+		b, size = source.Batch{Events: make([]source.Event, 0, len(b.Events))}, 0
 		return err
 	}
 	for result.NextRow() {
@@ -99,9 +99,9 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 		before := len(b.Events)
 		b.Events = to.Append(b.Events, &change, at)
 		for i := range b.Events[before:] {
-			size += tables.SizeOf(&b.Events[before+i])
+			size += cdc.SizeOf(&b.Events[before+i])
 		}
-		if len(b.Events) >= tables.ReadingEvents || size >= tables.ReadingBytes {
+		if len(b.Events) >= cdc.ReadingEvents || size >= cdc.ReadingBytes {
 			if err := give(); err != nil {
 				_, _ = result.Close()
 				return err

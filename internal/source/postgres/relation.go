@@ -7,38 +7,38 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // What happens to rows is the same in all databases.
 type (
-	Relation   = tables.Relation
-	Column     = tables.Column
-	Cell       = tables.Cell
-	Change     = tables.Change
-	translator = tables.Translator
-	patch      = tables.Patch
+	Relation   = cdc.Relation
+	Column     = cdc.Column
+	Cell       = cdc.Cell
+	Change     = cdc.Change
+	translator = cdc.Translator
+	patch      = cdc.Patch
 )
 
 const (
-	cellNull      = tables.Null
-	cellUnchanged = tables.Unchanged
-	cellText      = tables.Text
+	cellNull      = cdc.Null
+	cellUnchanged = cdc.Unchanged
+	cellText      = cdc.Text
 
-	opRead     = tables.Read
-	opInsert   = tables.Insert
-	opUpdate   = tables.Update
-	opDelete   = tables.Delete
-	opTruncate = tables.Truncate
+	opRead     = cdc.Read
+	opInsert   = cdc.Insert
+	opUpdate   = cdc.Update
+	opDelete   = cdc.Delete
+	opTruncate = cdc.Truncate
 )
 
 const notUTF8 = "the row contains invalid UTF-8, which the database encoding SQL_ASCII permits"
 
 // databaseOf says what the rows of PostgreSQL are like.
-func databaseOf(p *resource.PostgresSource) *tables.Database {
-	return &tables.Database{
+func databaseOf(p *resource.PostgresSource) *cdc.Database {
+	return &cdc.Database{
 		Tables: p.Tables, Excluded: p.ExcludeColumns, Split: resource.SplitTable, Home: "public", NotUTF8: notUTF8,
-		Codec: func(c *Column) tables.Codec { return codecOf(c) },
+		Codec: func(c *Column) cdc.Codec { return codecOf(c) },
 	}
 }
 
@@ -47,14 +47,14 @@ func translatorOf(s *resource.Source) func() translator {
 	if s.Postgres.Outbox == "" {
 		return func() translator { return newRowEvents(s) }
 	}
-	return func() translator { return &tables.Outbox{Source: s, Of: databaseOf(s.Postgres)} }
+	return func() translator { return &cdc.Outbox{Source: s, Of: databaseOf(s.Postgres)} }
 }
 
-func newRowEvents(s *resource.Source) *tables.Events {
-	return tables.NewEvents(s, databaseOf(s.Postgres))
+func newRowEvents(s *resource.Source) *cdc.Events {
+	return cdc.NewEvents(s, databaseOf(s.Postgres))
 }
 
-// Key implements tables.Codec: the value that data.key has, without quotes.
+// Key implements cdc.Codec: the value that data.key has, without quotes.
 func (c *codec) Key(text []byte) string {
 	if c.form == asText || c.form == asNumber {
 		return string(text)
@@ -69,18 +69,18 @@ func (c *codec) Key(text []byte) string {
 	return string(text)
 }
 
-// CanBe implements tables.Codec.
+// CanBe implements cdc.Codec.
 func (c *codec) CanBe(text string) bool {
 	switch {
 	case c.form == asNumber:
-		return tables.IsNumber([]byte(text)) || text == "NaN" || strings.HasSuffix(text, "Infinity")
+		return cdc.IsNumber([]byte(text)) || text == "NaN" || strings.HasSuffix(text, "Infinity")
 	case c.typ == uuids:
 		return len(text) == len("5b30857f-0bfa-48b5-ac0b-5c64e28078d1")
 	}
 	return true
 }
 
-// Payload implements tables.Codec: a payload is what it is, JSON, also in a column of text, another text, or bytes.
+// Payload implements cdc.Codec: a payload is what it is, JSON, also in a column of text, another text, or bytes.
 func (c *codec) Payload(text []byte) (data []byte, contentType string) {
 	switch {
 	case c.typ == bytea:

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 func sourceOf(topic string, tables ...string) *resource.Source {
@@ -39,7 +39,7 @@ func cells(values ...string) (row []Cell) {
 }
 
 // texts shows events as lines.
-func texts(t *testing.T, events []capture.Event) string {
+func texts(t *testing.T, events []source.Event) string {
 	t.Helper()
 	var lines []string
 	for _, e := range events {
@@ -101,7 +101,7 @@ func TestExcludedColumns(t *testing.T) {
 	}
 	s.Postgres.ExcludeColumns = []string{"public.Orders.id"}
 	got = newRowEvents(s).Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("4711", "a", "2")}, here)
-	if text := texts(t, got); strings.Contains(text, "4711") || got[0].Type != tables.TypeRefused {
+	if text := texts(t, got); strings.Contains(text, "4711") || got[0].Type != cdc.TypeRefused {
 		t.Error(text)
 	}
 }
@@ -116,10 +116,10 @@ func TestKeys(t *testing.T) {
 	}
 	one, two := sourceOf("shop", "a.t"), sourceOf("shop", "a.t", "public.t")
 	for _, c := range []struct {
-		source *resource.Source
-		rel    *Relation
-		values []string
-		want   string
+		sourceConfig *resource.Source
+		rel          *Relation
+		values       []string
+		want         string
 	}{
 		{one, rel("a", "t", 25), []string{`a/b "c"`}, `a/b "c"`},
 		{one, rel("a", "t", 25, 25), []string{"a/b", "c%"}, "a%2Fb/c%25"},
@@ -130,7 +130,7 @@ func TestKeys(t *testing.T) {
 		{two, rel("public", "t", 23), []string{"7"}, "t/7"},
 		{two, rel("public", "t"), nil, "t"},
 	} {
-		got := newRowEvents(c.source).Append(nil, &Change{Op: opInsert, Relation: c.rel, New: cells(c.values...)}, here)
+		got := newRowEvents(c.sourceConfig).Append(nil, &Change{Op: opInsert, Relation: c.rel, New: cells(c.values...)}, here)
 		if got[0].Key != c.want || got[0].Topic != "shop" {
 			t.Errorf("%v has the key %q, not %q", c.values, got[0].Key, c.want)
 		}
@@ -140,7 +140,7 @@ func TestKeys(t *testing.T) {
 // Events stay as they are when others are made after them.
 func TestDataStays(t *testing.T) {
 	r, rel := newRowEvents(sourceOf("shop", "public.Orders")), orders()
-	var events []capture.Event
+	var events []source.Event
 	for i := range 3000 {
 		notes := strings.Repeat("x", i%9000)
 		events = r.Append(events, &Change{Op: opInsert, Relation: rel, New: cells(fmt.Sprint(i), notes, "1")}, here)
@@ -155,7 +155,7 @@ func TestDataStays(t *testing.T) {
 func BenchmarkRows(b *testing.B) {
 	r, rel := newRowEvents(sourceOf("shop", "public.Orders")), orders()
 	row := cells("1234567", strings.Repeat("some notes ", 15), "12.50")
-	events := make([]capture.Event, 0, 1)
+	events := make([]source.Event, 0, 1)
 	b.ReportAllocs()
 	for b.Loop() {
 		r.Append(events, &Change{Op: opInsert, Relation: rel, New: row}, here)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 func requirePublicationOptions(t *testing.T) {
@@ -49,10 +49,10 @@ func TestUnselectedTablesAreSkipped(t *testing.T) {
 
 // Skipped changes count towards the position inside a transaction, as they did when they were captured.
 func TestSkippedChangesKeepTheirPosition(t *testing.T) {
-	var batches []capture.Batch
+	var batches []source.Batch
 	selected, skipped := orders(), orders()
 	tx := &transactions{translator: plain{}, part: &part{Commit: 10, Changes: 2, Number: 1}, commit: 10,
-		give: func(b capture.Batch, _ LSN) error {
+		give: func(b source.Batch, _ LSN) error {
 			batches = append(batches, b)
 			return nil
 		},
@@ -116,7 +116,7 @@ func TestOutboxRowsUnderATemporaryNameAreAGap(t *testing.T) {
 	run(t, sql, "insert into items values (2, 'two')")
 	j.until("I items >2,two")
 	j.close()
-	if err, gap := j.open(), (*capture.Gap)(nil); !errors.As(err, &gap) {
+	if err, gap := j.open(), (*source.Gap)(nil); !errors.As(err, &gap) {
 		t.Fatalf("got %v, want a gap", err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // server is what a source must know of a server before it uses it.
@@ -23,7 +23,7 @@ type server struct {
 }
 
 func stop(format string, args ...any) error {
-	return &capture.Stop{Words: fmt.Sprintf(format, args...)}
+	return &source.Stop{Words: fmt.Sprintf(format, args...)}
 }
 
 const askBegan = "select extract(epoch from pg_postmaster_start_time())"

@@ -1,22 +1,22 @@
 package postgres
 
 import (
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // idleWAL is how much WAL without any event for us may pass before the cursor is written, and so confirmed.
 const idleWAL = 16 << 20
 
 // give takes a batch and the place that may be confirmed once the log has it.
-type give func(b capture.Batch, upTo LSN) error
+type give func(b source.Batch, upTo LSN) error
 
 // transactions puts the messages of a stream together: a transaction is one batch, or several where it is too large for
 // one. What the cursor covers is left out. It does nothing else, so that it can be tried with recorded streams.
 type transactions struct {
 	decoder
 	translator
-	bounds tables.Bounds
+	bounds cdc.Bounds
 	give   give
 	// describe completes what the stream says of a table.
 	describe func(*Relation) error
@@ -25,7 +25,7 @@ type transactions struct {
 	// complete finds large values that the stream left out and the log lacks.
 	complete func(*Change, place) error
 	// emptied adds the deletions of rows that a TRUNCATE takes away; pending are the transaction's events that the log lacks.
-	emptied func(of *Relation, pending []capture.Event, add func(*Change) error) error
+	emptied func(of *Relation, pending []source.Event, add func(*Change) error) error
 	// marked takes a message that stands between two transactions.
 	marked func(prefix, text []byte) error
 
@@ -38,7 +38,7 @@ type transactions struct {
 	commit  LSN
 	place   place
 	changes uint64
-	events  []capture.Event
+	events  []source.Event
 	bytes   int
 	message message
 	lost    patch // marks the selected tables of which the transaction's changes were skipped
@@ -82,7 +82,7 @@ func (t *transactions) begin(m *message) error {
 	// when its end, which comes only with the commit, does not lie beyond.
 	t.covered = m.commit < t.at
 	if t.part != nil && !t.covered && m.commit > t.part.Commit {
-		return &capture.Gap{Words: "the rest of the transaction at " + t.part.Commit.String() + " is missing", Rereadable: true}
+		return &source.Gap{Words: "the rest of the transaction at " + t.part.Commit.String() + " is missing", Rereadable: true}
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (t *transactions) add(c *Change) error {
 	t.events = t.Append(t.events, c, &t.place)
 	size := 0
 	for i := before; i < len(t.events); i++ {
-		size += tables.SizeOf(&t.events[i])
+		size += cdc.SizeOf(&t.events[i])
 	}
 	if before > 0 && (len(t.events) > t.bounds.Events || t.bytes+size > t.bounds.Bytes) {
 		if err := t.cut(before); err != nil {
@@ -148,9 +148,9 @@ func (t *transactions) cut(count int) error {
 	}
 	t.part = next
 	events, rest := t.events[:count:count], t.events[count:]
-	t.events, t.bytes = append(make([]capture.Event, 0, count), rest...), 0
-	tables.MarkPart(events, t.commit.String(), next.Number, false)
-	return t.give(capture.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": next})}, t.at)
+	t.events, t.bytes = append(make([]source.Event, 0, count), rest...), 0
+	cdc.MarkPart(events, t.commit.String(), next.Number, false)
+	return t.give(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": next})}, t.at)
 }
 
 func (t *transactions) finish(m *message) error {
@@ -163,17 +163,17 @@ func (t *transactions) finish(m *message) error {
 	t.events, t.bytes = nil, 0
 	switch {
 	case t.inParts():
-		tables.MarkPart(events, t.commit.String(), t.part.Number+1, true)
+		cdc.MarkPart(events, t.commit.String(), t.part.Number+1, true)
 		t.part, t.written = nil, t.at
-		return t.give(capture.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": nil}), Due: len(events) == 0}, t.at)
+		return t.give(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": nil}), Due: len(events) == 0}, t.at)
 	case t.lost != nil:
 		t.written = t.at
-		return t.give(capture.Batch{Events: events, Moved: t.withLost(patch{"at": t.at}), Due: true}, t.at)
+		return t.give(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at}), Due: true}, t.at)
 	case len(events) == 0:
 		return t.passed()
 	}
 	t.written = t.at
-	return t.give(capture.Batch{Events: events, Moved: moved(t.at)}, t.at)
+	return t.give(source.Batch{Events: events, Moved: moved(t.at)}, t.at)
 }
 
 // withLost encodes a checkpoint update together with the pending marks of tables that lost changes.
@@ -206,5 +206,5 @@ func (t *transactions) passed() error {
 
 func (t *transactions) move() error {
 	t.written = t.at
-	return t.give(capture.Batch{Moved: moved(t.at), Due: true}, t.at)
+	return t.give(source.Batch{Moved: moved(t.at), Due: true}, t.at)
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/capture"
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // pgText writes a row as the stream has it.
@@ -20,10 +20,10 @@ func pgText(b []byte, values ...string) []byte {
 
 // BenchmarkTransactions makes batches of what a server sends for transactions of one row.
 func BenchmarkTransactions(b *testing.B) {
-	q := tables.NewQueue()
+	q := cdc.NewQueue()
 	f := &feed{origin: &Origin{}, queue: q}
 	c := newChunks(f, newRowEvents(sourceOf("shop", "public.orders")))
-	t := transactions{translator: c, bounds: tables.Bounds{Events: 4096, Bytes: 4 << 20}, give: func(batch capture.Batch, upTo LSN) error {
+	t := transactions{translator: c, bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}, give: func(batch source.Batch, upTo LSN) error {
 		_, err := q.Put(b.Context(), batch, uint64(upTo))
 		return err
 	}}

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 
-	"github.com/gesta-db/gesta/internal/source/tables"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // form is what becomes of a type's values in JSON. What JSON cannot say stays PostgreSQL's text, as a string.
@@ -67,7 +67,7 @@ func codecOf(c *Column) *codec {
 	return &codec{typ: c.Type, form: asList, element: forms[element], between: ','}
 }
 
-// Append implements tables.Codec.
+// Append implements cdc.Codec.
 func (c *codec) Append(to, text []byte) []byte {
 	if c.form != asList {
 		return appendAs(to, c.form, text)
@@ -79,7 +79,7 @@ func (c *codec) Append(to, text []byte) []byte {
 	if json.Valid(text) { // from the key of an event, which has JSON already
 		return append(to, text...)
 	}
-	return tables.AppendString(to, text)
+	return cdc.AppendString(to, text)
 }
 
 func appendAs(to []byte, f form, text []byte) []byte {
@@ -88,12 +88,12 @@ func appendAs(to []byte, f form, text []byte) []byte {
 		return append(to, "true"...)
 	case f == asBool && (string(text) == "f" || string(text) == "false"):
 		return append(to, "false"...)
-	case f == asNumber && tables.IsNumber(text), f == asJSON:
+	case f == asNumber && cdc.IsNumber(text), f == asJSON:
 		return append(to, text...)
 	case f == asTime:
 		return appendTime(to, text)
 	}
-	return tables.AppendString(to, text)
+	return cdc.AppendString(to, text)
 }
 
 // appendTime writes 2026-01-31 12:00:00.5+00 as RFC 3339 has it. That has no infinity, nobody before Christ and no year
@@ -102,14 +102,14 @@ func appendTime(to, text []byte) []byte {
 	const day, second = len("2026-01-31"), len("2026-01-31 12:00:00")
 	numeric := func(part []byte) bool { return len(bytes.Trim(part, "0123456789:.+-")) == 0 }
 	if len(text) < second || text[day] != ' ' || !numeric(text[:day]) || !numeric(text[day+1:]) {
-		return tables.AppendString(to, text)
+		return cdc.AppendString(to, text)
 	}
 	zone := []byte(nil)
 	if i := bytes.IndexAny(text[second:], "+-"); i >= 0 {
 		text, zone = text[:second+i], text[second+i:]
 	}
 	if len(zone) > len("+00:00") {
-		return tables.AppendString(to, append(text[:len(text):len(text)], zone...))
+		return cdc.AppendString(to, append(text[:len(text):len(text)], zone...))
 	}
 	to = append(append(to, '"'), text[:day]...)
 	to = append(append(to, 'T'), text[day+1:]...)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 const (
@@ -67,7 +67,7 @@ func (w *watcher) look(ctx context.Context) error {
 		return err
 	}
 	warnings = append(warnings, held...)
-	w.state.Change(func(is *capture.FeedStatus) { is.Warnings = warnings })
+	w.state.Change(func(is *source.FeedStatus) { is.Warnings = warnings })
 	if time.Since(w.compared) < w.origin.tablesEvery {
 		return nil
 	}
@@ -162,7 +162,7 @@ func (w *watcher) held(ctx context.Context) (warnings []string, err error) {
 	if k == nil || err != nil {
 		return nil, err
 	}
-	w.state.Change(func(is *capture.FeedStatus) { is.Held, is.LagBytes, is.Place = k.wal, k.behind(), k.confirmed.String() })
+	w.state.Change(func(is *source.FeedStatus) { is.Held, is.LagBytes, is.Place = k.wal, k.behind(), k.confirmed.String() })
 	if k.sync != "" && k.sync != "async" {
 		return nil, stop("application commits are waiting for this source because synchronous_standby_names matches gesta "+
 			"(sync_state is %s); list the standbys by name instead of *, or remove gesta", k.sync)
@@ -264,7 +264,7 @@ func (w *watcher) checkPublished(ctx context.Context) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	if err = w.queue.Settle(ctx, capture.Batch{Due: true, Moved: patch{"tables": lost}.Bytes()}); err != nil {
+	if err = w.queue.Settle(ctx, source.Batch{Due: true, Moved: patch{"tables": lost}.Bytes()}); err != nil {
 		return err
 	}
 	return cmp.Or(w.origin.publications.covers(ctx, w.sql, w.tables), errors.New("the publication changed; reconnecting"))

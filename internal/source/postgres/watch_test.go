@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/capture"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // watchful opens the feed again, with a watcher that looks at everything all the time.
@@ -78,7 +78,7 @@ func TestASourceIsNoSynchronousStandby(t *testing.T) {
 	err := j.fails()
 	run(t, sql, "alter system reset synchronous_standby_names")
 	run(t, sql, "select pg_reload_conf()")
-	var stop *capture.Stop
+	var stop *source.Stop
 	if !errors.As(err, &stop) || !strings.Contains(stop.Words, "synchronous_standby_names") {
 		t.Fatalf("got %v", err)
 	}
@@ -110,7 +110,7 @@ func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
 	for err == nil {
 		_, err = j.next()
 	}
-	var gap *capture.Gap
+	var gap *source.Gap
 	if !errors.As(err, &gap) || !strings.Contains(gap.Words, "slot was dropped") {
 		t.Fatalf("got %v", err)
 	}
@@ -314,7 +314,7 @@ func TestASourceThatCannotBeginSparesTheDatabase(t *testing.T) {
 	}
 	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 20000) n")
 	err := j.open()
-	var stop *capture.Stop
+	var stop *source.Stop
 	if !errors.As(err, &stop) || !strings.Contains(stop.Words, "table public.items not found") || !strings.Contains(stop.Words, "slot was dropped") {
 		t.Errorf("got %v", err)
 	}

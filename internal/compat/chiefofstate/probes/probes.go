@@ -20,7 +20,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
@@ -84,8 +84,8 @@ func (d *Door) caller(r *http.Request) (who gateway.Caller, observes bool) {
 	}
 	who.Addr = r.RemoteAddr
 	var err error
-	who.Identity, err = g.Identify(r.Context(), access.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
-	return who, err == nil && g.Sees(who, access.Observe, nil)
+	who.Identity, err = g.Identify(r.Context(), authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
+	return who, err == nil && g.Sees(who, authz.Observe, nil)
 }
 
 func (d *Door) ready(w http.ResponseWriter, r *http.Request) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
@@ -96,7 +96,7 @@ func (waiting) Ready() (bool, []gateway.Check) {
 
 // TestWhatProbesLearn has a closed cluster, of which strangers get the names of checks alone.
 func TestWhatProbesLearn(t *testing.T) {
-	guard := gatewaytest.Closed(access.Rule{Name: "ops", Subjects: []string{"token:ops"}, Actions: []access.Action{access.Observe}})
+	guard := gatewaytest.Closed(authz.Rule{Name: "ops", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Observe}})
 	d, lim := New(waiting{}), limits.Default()
 	d.Open(gateway.New(gateway.Options{Authorizer: guard, Authenticator: guard, Cluster: gatewaytest.NewCluster("n1"), Limits: &lim}))
 	for shown, may := range map[string]bool{"Bearer ops": true, "Bearer ann": false, "Bearer wrong": false, "": false} {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/delivery"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -60,7 +60,7 @@ func BenchmarkSixteenTags(b *testing.B) {
 // inTag gives an entity that has a tag of sixteen.
 func inTag(tag, number int) string {
 	for i := 0; ; i++ {
-		if id := fmt.Sprintf("entity-%d-%d", number, i); delivery.LaneOf([]byte(id), 16) == tag {
+		if id := fmt.Sprintf("entity-%d-%d", number, i); subscription.LaneOf([]byte(id), 16) == tag {
 			return id
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -20,7 +20,7 @@ func TestCompactionIsDeclared(t *testing.T) {
 	d := deploy(t, 9, reads)
 	d.send("a", "x")
 	spec := func(kind, name string) any {
-		conn := d.gate.Load().As(gateway.Caller{Name: self, Local: true, Identity: access.Server()})
+		conn := d.gate.Load().As(gateway.Caller{Name: self, Local: true, Identity: authz.Server()})
 		r, err := gestav1.NewResourcesClient(conn).GetResource(within(t), &gestav1.GetResourceRequest{Kind: kind, Name: name})
 		if err != nil {
 			return nil

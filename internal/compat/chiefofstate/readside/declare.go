@@ -8,7 +8,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -51,7 +51,7 @@ func (d *Definition) Spec(tags int) *resource.Subscription {
 
 // keepDeclaring declares the read sides, however long it takes.
 func (r *ReadSides) keepDeclaring(ctx context.Context, g *gateway.Gateway) {
-	conn := g.As(gateway.Caller{Name: self, Local: true, Identity: access.Server()})
+	conn := g.As(gateway.Caller{Name: self, Local: true, Identity: authz.Server()})
 	c := declaring{ReadSides: r, resources: gestav1.NewResourcesClient(conn), subscriptions: gestav1.NewSubscriptionsClient(conn)}
 	for told := ""; ctx.Err() == nil; {
 		err := c.declare(ctx)

@@ -19,9 +19,9 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writeside"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -241,7 +241,7 @@ func (d *deployment) start(all ...Definition) {
 	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
 	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = d.data, "127.0.0.1:0", "127.0.0.1:0", patience
-	receivers := map[string]delivery.Factory{"chief_of_state": Open(chiefofstate.Keepalive{})}
+	receivers := map[string]subscription.Factory{"chief_of_state": Open(chiefofstate.Keepalive{})}
 	if d.node, err = node.Start(within(d.t), c, node.WithReceivers(receivers), node.WithDoor(door)); err != nil {
 		d.t.Fatal(err)
 	}

@@ -15,9 +15,9 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -92,7 +92,7 @@ func TestManager(t *testing.T) {
 	d.send("test-id-0", "y")
 	d.send("test-id-1", "y")
 	testkit.Eventually(t, "the tag that was resumed goes on", func() bool { return len(h.of("test-id-1")) == 2 })
-	if d.lane("reads", 5).GetState() != delivery.Paused || len(h.of("test-id-0")) != 1 {
+	if d.lane("reads", 5).GetState() != subscription.Paused || len(h.of("test-id-0")) != 1 {
 		t.Errorf("the others do not wait: %v", d.lane("reads", 5))
 	}
 	if r, err := m.RestartReadSideByShard(ctx, &cospb.RestartReadSideByShardRequest{ReadSideId: "reads", ClusterShardNumber: 4}); err != nil || !r.GetSuccessful() {
@@ -198,8 +198,8 @@ func TestPolicies(t *testing.T) {
 	d.send("test-id-0", "good")
 	d.send("test-id-1", "good")
 	testkit.Eventually(t, "one goes on", func() bool { return len(skips.of("test-id-0")) == 2 && len(skips.of("test-id-1")) == 1 })
-	testkit.Eventually(t, "the other has stopped", func() bool { return d.lane("stops", 5).GetState() == delivery.Stopped })
-	if n := len(stops.of("test-id-0")); n != 1 || d.lane("stops", 4).GetState() != delivery.Running {
+	testkit.Eventually(t, "the other has stopped", func() bool { return d.lane("stops", 5).GetState() == subscription.Stopped })
+	if n := len(stops.of("test-id-0")); n != 1 || d.lane("stops", 4).GetState() != subscription.Running {
 		t.Errorf("it was tried %d times; the next tag: %v", n, d.lane("stops", 4))
 	}
 	if held := d.lane("skips", 5).GetHeld(); len(held) != 1 || !held[0].GetParked() || held[0].GetRevision() != 1 {
@@ -253,7 +253,7 @@ func TestDefinitionsChange(t *testing.T) {
 	d := deploy(t, 9, reads, waits)
 	d.send("test-id-0", "x")
 	testkit.Eventually(t, "it arrives", func() bool { return len(h.of("")) == 1 })
-	if s := d.lane("waits", 5).GetState(); s != delivery.Paused {
+	if s := d.lane("waits", 5).GetState(); s != subscription.Paused {
 		t.Errorf("without autoStart a new one is %s", s)
 	}
 	if _, err := d.manager().ResumeReadSide(within(t), &cospb.ResumeReadSideRequest{ReadSideId: "waits"}); err != nil {
@@ -268,7 +268,7 @@ func TestDefinitionsChange(t *testing.T) {
 	d.start(reads, waits)
 	d.send("test-id-0", "y")
 	testkit.Eventually(t, "the one that was resumed goes on", func() bool { return len(h.of("")) == 3 })
-	if s := d.lane("reads", 5).GetState(); s != delivery.Paused {
+	if s := d.lane("reads", 5).GetState(); s != subscription.Paused {
 		t.Errorf("a pause is over when the node starts again: %s", s)
 	}
 

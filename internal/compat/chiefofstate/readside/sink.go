@@ -12,14 +12,14 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // handler is a way to a read handler.
 type handler interface {
-	// handle asks it once. An error is about the way there, or the handler's own, and a *delivery.Failure says which.
+	// handle asks it once. An error is about the way there, or the handler's own, and a *subscription.Failure says which.
 	handle(ctx context.Context, q *cospb.HandleReadSideRequest, headers []header) (successful bool, err error)
 	// answers reports whether somebody is there at all.
 	answers(ctx context.Context) bool
@@ -37,13 +37,13 @@ type sink struct {
 	timeout time.Duration
 }
 
-// Open is the delivery.Factory for `to: {chief_of_state: …}`. The handler is reached when there is an event for it.
-func Open(k chiefofstate.Keepalive) delivery.Factory {
+// Open is the subscription.Factory for `to: {chief_of_state: …}`. The handler is reached when there is an event for it.
+func Open(k chiefofstate.Keepalive) subscription.Factory {
 	if !k.Enabled {
 		k = hanging
 	}
 	all := &connections{keepalive: k}
-	return func(s *resource.Subscription) (delivery.Receiver, error) {
+	return func(s *resource.Subscription) (subscription.Receiver, error) {
 		to := s.To.ChiefOfState
 		at := chiefofstate.Handler{Host: to.Host, Port: to.Port, TLS: to.TLS, HTTP: to.Protocol == "http"}
 		o := &sink{id: to.ReadSide, tags: max(s.Lanes, 1), timeout: time.Duration(to.Timeout)}
@@ -53,7 +53,7 @@ func Open(k chiefofstate.Keepalive) delivery.Factory {
 		} else {
 			o.handler, err = newOverGRPC(at, all)
 		}
-		return delivery.Receiver{Sink: o}, err
+		return subscription.Receiver{Sink: o}, err
 	}
 }
 
@@ -61,7 +61,7 @@ func Open(k chiefofstate.Keepalive) delivery.Factory {
 func (o *sink) Close() { o.close() }
 
 // Deliver hands over events one by one.
-func (o *sink) Deliver(ctx context.Context, events []delivery.Event) error {
+func (o *sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	for i := range events {
 		if string(events[i].View.Type) == event.Tombstone {
 			continue // the handlers do not know that an entity can be deleted
@@ -73,14 +73,14 @@ func (o *sink) Deliver(ctx context.Context, events []delivery.Event) error {
 	return nil
 }
 
-func (o *sink) one(ctx context.Context, e *delivery.Event) error {
+func (o *sink) one(ctx context.Context, e *subscription.Event) error {
 	q, trace, err := o.request(e)
 	if err != nil {
-		return &delivery.Failure{Fault: delivery.FaultEvent, Code: "unreadable", Words: err.Error()}
+		return &subscription.Failure{Fault: subscription.FaultEvent, Code: "unreadable", Words: err.Error()}
 	}
 	key := e.View.Key
 	headers := append([]header{
-		{"x-cos-entity-id", chiefofstate.Plain(string(key))}, {"x-cos-event-tag", strconv.Itoa(delivery.LaneOf(key, o.tags))},
+		{"x-cos-entity-id", chiefofstate.Plain(string(key))}, {"x-cos-event-tag", strconv.Itoa(subscription.LaneOf(key, o.tags))},
 	}, trace...)
 	within, cancel := ctx, context.CancelFunc(func() {})
 	if o.timeout > 0 {
@@ -109,20 +109,20 @@ func (o *sink) late(ctx context.Context) error {
 }
 
 // refused is an answer of the handler: the policy decides.
-func refused(code, words string) *delivery.Failure {
-	return &delivery.Failure{Fault: delivery.FaultEvent, Code: code, Words: words}
+func refused(code, words string) *subscription.Failure {
+	return &subscription.Failure{Fault: subscription.FaultEvent, Code: code, Words: words}
 }
 
 // unreachable begins what is said of a handler that is away.
 const unreachable = "the handler cannot be reached: "
 
 // away is what keeps events from the handler: it is tried again, however long that takes.
-func away(code string, err error) *delivery.Failure {
-	return &delivery.Failure{Fault: delivery.FaultPassing, Code: code, Words: unreachable + err.Error()}
+func away(code string, err error) *subscription.Failure {
+	return &subscription.Failure{Fault: subscription.FaultPassing, Code: code, Words: unreachable + err.Error()}
 }
 
 // request is what a handler gets of an event: meta is that of the state, as it was stored.
-func (o *sink) request(e *delivery.Event) (q *cospb.HandleReadSideRequest, trace []header, err error) {
+func (o *sink) request(e *subscription.Event) (q *cospb.HandleReadSideRequest, trace []header, err error) {
 	var of eventwire.Event
 	if err := eventwire.AliasEvent(e.View.Event, &of); err != nil {
 		return nil, nil, err

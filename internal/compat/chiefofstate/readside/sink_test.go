@@ -22,12 +22,12 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
-	"github.com/gesta-db/gesta/internal/delivery"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // stored is an event of an entity as a subscription delivers it.
-func stored(t testing.TB, entity string) delivery.Event {
+func stored(t testing.TB, entity string) subscription.Event {
 	t.Helper()
 	meta := &cospb.MetaData{EntityId: entity, RevisionNumber: 7, RevisionDate: timestamppb.Now(), Headers: []*cospb.Header{
 		{Key: "x-bin", Value: &cospb.Header_BytesValue{BytesValue: []byte{0, 1}}},
@@ -46,10 +46,10 @@ func stored(t testing.TB, entity string) delivery.Event {
 	}
 	s := &event.State{}
 	s.Type, s.ContentType, s.Data = state.Type, state.ContentType, state.Data
-	return delivery.Event{View: eventwire.View{Event: encoded, Type: []byte(e.GetType()), Key: []byte(entity), Revision: 7}, State: s}
+	return subscription.Event{View: eventwire.View{Event: encoded, Type: []byte(e.GetType()), Key: []byte(entity), Revision: 7}, State: s}
 }
 
-func open(t testing.TB, d Definition, tags int) delivery.Sink {
+func open(t testing.TB, d Definition, tags int) subscription.Sink {
 	t.Helper()
 	r, err := Open(chiefofstate.Keepalive{})(d.Spec(tags))
 	if err != nil {
@@ -72,7 +72,7 @@ func TestTags(t *testing.T) {
 		}
 		s := open(t, Definition{ID: "r", Handler: at}, tags)
 		for entity, tag := range want {
-			if err := s.Deliver(within(t), []delivery.Event{stored(t, entity)}); err != nil {
+			if err := s.Deliver(within(t), []subscription.Event{stored(t, entity)}); err != nil {
 				t.Fatal(err)
 			}
 			all := h.of(entity)
@@ -101,7 +101,7 @@ func TestWhatAHandlerGets(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
 	e := stored(t, "a")
-	if err := open(t, Definition{ID: "READSIDE_1", Handler: at}, 9).Deliver(within(t), []delivery.Event{e}); err != nil {
+	if err := open(t, Definition{ID: "READSIDE_1", Handler: at}, 9).Deliver(within(t), []subscription.Event{e}); err != nil {
 		t.Fatal(err)
 	}
 	got := h.of("a")[0]
@@ -116,9 +116,9 @@ func TestWhatAHandlerGets(t *testing.T) {
 }
 
 // faultOf is whose fault a receiver's error is.
-func faultOf(t *testing.T, err error) delivery.Fault {
+func faultOf(t *testing.T, err error) subscription.Fault {
 	t.Helper()
-	f, is := err.(*delivery.Failure)
+	f, is := err.(*subscription.Failure)
 	if !is {
 		t.Fatalf("%v is no failure", err)
 	}
@@ -130,21 +130,21 @@ func TestWhatThePolicyDecides(t *testing.T) {
 	h := &readHandler{}
 	at, handler := serveRead(t, h)
 	s := open(t, Definition{ID: "r", Handler: at, Timeout: time.Second}, 9)
-	deliver := func() delivery.Fault {
+	deliver := func() subscription.Fault {
 		t.Helper()
-		return faultOf(t, s.Deliver(within(t), []delivery.Event{stored(t, "a")}))
+		return faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")}))
 	}
 	h.answers(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) { return false, nil })
-	if f := deliver(); f != delivery.FaultEvent {
+	if f := deliver(); f != subscription.FaultEvent {
 		t.Errorf("successful = false is the fault %d", f)
 	}
 	for code := codes.Canceled; code <= codes.Unauthenticated; code++ {
 		h.answers(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) {
 			return false, status.Error(code, "no")
 		})
-		want := delivery.FaultEvent
+		want := subscription.FaultEvent
 		if code == codes.Unavailable || code == codes.Canceled || code == codes.Unimplemented {
-			want = delivery.FaultPassing
+			want = subscription.FaultPassing
 		}
 		if f := deliver(); f != want {
 			t.Errorf("%s is the fault %d", code, f)
@@ -154,11 +154,11 @@ func TestWhatThePolicyDecides(t *testing.T) {
 		<-ctx.Done()
 		return false, ctx.Err()
 	})
-	if f := deliver(); f != delivery.FaultEvent {
+	if f := deliver(); f != subscription.FaultEvent {
 		t.Errorf("no answer in time is the fault %d", f)
 	}
 	handler.stop()
-	if f := deliver(); f != delivery.FaultPassing {
+	if f := deliver(); f != subscription.FaultPassing {
 		t.Errorf("a handler that is gone is the fault %d", f)
 	}
 }
@@ -174,7 +174,7 @@ func TestAFrozenHandler(t *testing.T) {
 	number, _ := strconv.Atoi(port)
 	for _, overHTTP := range []bool{false, true} {
 		s := open(t, Definition{ID: "r", Handler: chiefofstate.Handler{Host: host, Port: number, HTTP: overHTTP}, Timeout: 50 * time.Millisecond}, 9)
-		if f := faultOf(t, s.Deliver(within(t), []delivery.Event{stored(t, "a")})); f != delivery.FaultPassing {
+		if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultPassing {
 			t.Errorf("by HTTP %v: it is the fault %d", overHTTP, f)
 		}
 	}
@@ -202,15 +202,15 @@ func TestOverHTTP(t *testing.T) {
 		code   int
 		answer string
 		fine   bool
-		fault  delivery.Fault
+		fault  subscription.Fault
 	}{
 		{200, `{"successful":true}`, true, 0}, {200, `{"successful":"true"}`, true, 0}, {200, `{"successful":1}`, true, 0},
-		{200, `{}`, false, delivery.FaultEvent}, {200, `{"successful":false}`, false, delivery.FaultEvent}, {200, `oh`, false, delivery.FaultEvent},
-		{201, `{"successful":true}`, false, delivery.FaultEvent}, {500, "no", false, delivery.FaultEvent}, {302, "", false, delivery.FaultEvent},
-		{502, "", false, delivery.FaultPassing}, {503, "", false, delivery.FaultPassing},
+		{200, `{}`, false, subscription.FaultEvent}, {200, `{"successful":false}`, false, subscription.FaultEvent}, {200, `oh`, false, subscription.FaultEvent},
+		{201, `{"successful":true}`, false, subscription.FaultEvent}, {500, "no", false, subscription.FaultEvent}, {302, "", false, subscription.FaultEvent},
+		{502, "", false, subscription.FaultPassing}, {503, "", false, subscription.FaultPassing},
 	} {
 		code, answer = one.code, one.answer
-		err := s.Deliver(within(t), []delivery.Event{stored(t, "ä")})
+		err := s.Deliver(within(t), []subscription.Event{stored(t, "ä")})
 		if one.fine != (err == nil) || err != nil && faultOf(t, err) != one.fault {
 			t.Errorf("%d %s gives %v", one.code, one.answer, err)
 		}
@@ -222,7 +222,7 @@ func TestOverHTTP(t *testing.T) {
 		t.Errorf("the body is %v", body)
 	}
 	server.Close()
-	if f := faultOf(t, s.Deliver(within(t), []delivery.Event{stored(t, "a")})); f != delivery.FaultPassing {
+	if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultPassing {
 		t.Errorf("a handler that is gone is the fault %d", f)
 	}
 }

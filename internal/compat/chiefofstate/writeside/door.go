@@ -6,9 +6,9 @@ import (
 	_ "google.golang.org/grpc/encoding/gzip" // clients may compress what they send
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/door/rpc"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
 // Door serves clients by gRPC. More services may be registered on it before it serves.

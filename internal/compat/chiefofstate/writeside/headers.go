@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/decide"
-	"github.com/gesta-db/gesta/internal/door/rpc"
+	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
 // commandID is the request header that makes a command safe to repeat: of those with one id, an entity takes one.

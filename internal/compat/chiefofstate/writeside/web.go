@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/door/rpc"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
-	"github.com/gesta-db/gesta/internal/secured"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+	"github.com/gesta-db/gesta/internal/tlsmux"
 )
 
 const (
@@ -42,7 +42,7 @@ func (w *WriteSide) HTTP(o rpc.Options) *Web {
 
 // Serve answers on l until Close; it closes l. It returns nil after Close.
 func (d *Web) Serve(l net.Listener) error {
-	err := secured.ServeHTTP(d.server, l, d.o.Plain)
+	err := tlsmux.ServeHTTP(d.server, l, d.o.Plain)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/decide"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/jsonwire"
@@ -105,7 +105,7 @@ func (d *Web) state(w http.ResponseWriter, r *http.Request, id string) {
 // caller finds out who calls. In a closed cluster, what does not hold is refused here.
 func (d *Web) caller(r *http.Request) (who gateway.Caller, err error) {
 	who.Addr = r.RemoteAddr
-	who.Identity, err = d.o.Identify(r.Context(), d.side.gate, access.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
+	who.Identity, err = d.o.Identify(r.Context(), d.side.gate, authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
 	if err != nil {
 		err = statusOf(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/access"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/decide"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writehandler"
@@ -29,7 +29,7 @@ type WriteSide struct {
 
 // self is who asks for what no client does.
 func self() gateway.Caller {
-	return gateway.Caller{Name: "chief-of-state", Local: true, Identity: access.Server()}
+	return gateway.Caller{Name: "chief-of-state", Local: true, Identity: authz.Server()}
 }
 
 // New returns the write side of a deployment. The doors are made of it.

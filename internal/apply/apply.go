@@ -1,0 +1,201 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// ApplyResources declares what stands in the files.
+func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRequest) (_ *gestav1.ApplyResourcesResponse, err error) {
+	defer errs.Recover(&err)
+	files := make([]resource.File, len(q.GetFiles()))
+	for i, f := range q.GetFiles() {
+		files[i] = resource.File{Name: f.GetName(), Text: f.GetText()}
+	}
+	all, err := resource.Read(files...)
+	if err != nil {
+		return nil, err
+	}
+	if len(all) == 0 {
+		return nil, errs.New(errs.Invalid, "no resources found; each resource needs a kind and a name")
+	}
+	if err := checkSize(all); err != nil {
+		return nil, err
+	}
+	written := versionsOf(all)
+	if all, err = complete(ctx, all, q.GetAttachments()); err != nil {
+		return nil, err
+	}
+	if err := checkExpressions(ctx, all); err != nil {
+		return nil, err
+	}
+	effects, change, err := s.apply(ctx, all, applying{dry: q.GetDryRun(), force: q.GetForce(), now: q.GetNow(), expect: q.Expect, written: written})
+	return &gestav1.ApplyResourcesResponse{Effects: effects, Change: change}, err
+}
+
+// applying is how declarations are to hold.
+type applying struct {
+	dry, force bool
+	again      bool // what is declared held before
+	now        bool // what topics do not keep goes at once
+	expect     *uint64
+	// written are the versions of schemas as they stood in the files.
+	written map[string]map[string]resource.SchemaVersion
+}
+
+// mostTries bounds how often an apply is judged anew since somebody else declares something at the same time.
+const mostTries = 5
+
+// apply has declarations hold, or says what that would do. What was judged is what happens: when somebody declares
+// something in between, it is judged anew.
+func (s *Server) apply(
+	ctx context.Context, all []*resource.Declaration, how applying,
+) (effects []*gestav1.ResourceEffect, change uint64, err error) {
+	for try := 1; ; try++ {
+		effects, change, err = s.applyOnce(ctx, all, how)
+		if !somebodyWasQuicker(err) || how.expect != nil || try == mostTries {
+			return effects, change, err
+		}
+	}
+}
+
+// somebodyWasQuicker reports whether something was declared since the judgement.
+func somebodyWasQuicker(err error) bool {
+	return errs.CodeOf(err) == errs.Conflict && errs.As(err).Details["actual"] != ""
+}
+
+func (s *Server) applyOnce(
+	ctx context.Context, all []*resource.Declaration, how applying,
+) ([]*gestav1.ResourceEffect, uint64, error) {
+	if err := s.store.Refresh(ctx); err != nil {
+		return nil, 0, err
+	}
+	all, expect, err := s.reveal(all)
+	if err != nil {
+		return nil, 0, err
+	}
+	a := resource.Application{
+		Expect: cmp.Or(how.expect, expect), Actor: actorOf(admin.CallerOf(ctx)), Salt: strings.ToLower(rand.Text()[:8]), Time: time.Now().UTC(),
+	}
+	for _, d := range all {
+		item := resource.Item{Kind: d.Kind, Name: d.Name, Was: d.Was, Spec: d.Spec, Now: how.now}
+		if s, is := d.Body.(*resource.Source); is {
+			item.Topics, item.Together = s.Topics(), s.Outside()
+		}
+		a.Items = append(a.Items, item)
+	}
+	if err := a.CheckSize(); err != nil { // before anybody is asked
+		return nil, 0, err
+	}
+	effects, planned, err := s.store.Plan(a)
+	if err != nil {
+		return nil, 0, err
+	}
+	answer := make([]*gestav1.ResourceEffect, len(effects))
+	for i := range effects {
+		if answer[i], err = s.effect(ctx, &effects[i], &a.Items[i], all[i]); err != nil {
+			return nil, 0, err
+		}
+	}
+	if err := s.checkTables(effects); err != nil {
+		return nil, 0, err
+	}
+	s.noteTopics(all, effects, answer)
+	s.noteEchoes(effects, answer)
+	if err := s.judge(ctx, effects, answer, how); err != nil {
+		return nil, 0, err
+	}
+	if err := s.tryAll(ctx, all, effects, answer, how); err != nil {
+		return nil, 0, err
+	}
+	if err := s.judgeEdits(ctx, all, effects, answer, how); err != nil {
+		return nil, 0, err
+	}
+	if err := s.tryEvents(ctx, all, effects, answer); err != nil {
+		return nil, 0, err
+	}
+	if err := s.noteReadings(ctx, all, effects, answer); err != nil {
+		return nil, 0, err
+	}
+	if err := s.checkNewest(ctx, all, effects); err != nil {
+		return nil, 0, err
+	}
+	if err := s.noteRemovals(ctx, all, effects, answer, how.dry); err != nil {
+		return nil, 0, err
+	}
+	if err := s.trials(ctx, all, effects, answer, how.dry); err != nil {
+		return nil, 0, err
+	}
+	if how.dry || !resource.Changes(effects) {
+		_, change, _ := s.store.Declared("")
+		return answer, change, nil
+	}
+	before := planned - 1
+	a.Expect = &before
+	_, change, err := s.store.Declare(ctx, a)
+	if err != nil {
+		return nil, 0, err
+	}
+	s.settle(ctx, all, effects, answer, change)
+	if s.Taken != nil && slices.ContainsFunc(effects, deliversOtherwise) {
+		s.Taken(ctx)
+	}
+	return answer, change, nil
+}
+
+// deliversOtherwise reports whether a change has subscriptions or sources that there are work in another way.
+func deliversOtherwise(e resource.Effect) bool {
+	return (e.Now.Kind == resource.KindSubscription || e.Now.Kind == resource.KindSource) && e.Action == resource.Changed ||
+		e.Now.Kind == resource.KindSchema && e.Action != resource.Unchanged
+}
+
+// reveal gives the declarations with the passwords that are there and were hidden when they were shown, and the newest
+// change that this was decided on.
+func (s *Server) reveal(all []*resource.Declaration) (full []*resource.Declaration, at *uint64, err error) {
+	_, change, _ := s.store.Declared("")
+	var problems resource.Problems
+	for _, d := range all {
+		r, known := s.store.Resource(d.Kind, d.Name)
+		if !known && d.Was != "" {
+			r, known = s.store.Resource(d.Kind, d.Was)
+		}
+		var was []byte
+		if known {
+			was = r.Version().Spec
+		}
+		shown, missing := d.Reveal(was)
+		full, problems = append(full, shown), append(problems, missing...)
+	}
+	return full, &change, problems.Err()
+}
+
+func actorOf(who admin.Caller) string {
+	if who.Name != "" {
+		return who.Name
+	}
+	if host, _, err := net.SplitHostPort(who.Addr); err == nil {
+		return host
+	}
+	return who.Addr
+}
+
+// effect says what is done to a resource, and where what it reads begins.
+func (s *Server) effect(
+	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration,
+) (*gestav1.ResourceEffect, error) {
+	answer := &gestav1.ResourceEffect{Kind: d.Kind, Name: d.Name, Action: e.Action}
+	if e.Was != nil {
+		answer.Differences = differences(d.Kind, e.Was.Version().Spec, d.Spec)
+	}
+	return answer, s.start(ctx, e, item, d, answer)
+}

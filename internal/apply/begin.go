@@ -1,0 +1,83 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// begin turns a starting point into a position in each shard, and counts what lies behind it. That is no more than the
+// events of the topics that are read, and no more than there is in the shards.
+func (s *Server) begin(
+	ctx context.Context, text string, reads func(topic string) bool,
+) (from string, events uint64, err error) {
+	point, err := event.ParsePoint(text, false)
+	if err != nil {
+		return "", 0, err
+	}
+	var total uint64
+	for name, n := range s.log.Topics {
+		if reads(name) {
+			total += n
+		}
+	}
+	if point.Kind == event.Start {
+		return "", total, nil
+	}
+	var all position.List
+	var behind uint64
+	for _, shard := range s.log.Shards() {
+		at, err := s.resolve(ctx, shard, point)
+		if err != nil {
+			return "", 0, err
+		}
+		end, err := s.resolve(ctx, shard, event.Point{Kind: event.End})
+		if err != nil {
+			return "", 0, err
+		}
+		all, behind = append(all, at), behind+end.Offset-min(at.Offset, end.Offset)
+	}
+	return all.String(), min(total, behind), nil
+}
+
+// resolve finds the position before the first event that a point names in a shard.
+func (s *Server) resolve(ctx context.Context, shard uint32, point event.Point) (position.Position, error) {
+	if point.Kind == event.AtPosition {
+		at, ok := point.Place().In(shard)
+		if !ok {
+			return position.Position{Shard: shard}, nil // a shard that came later
+		}
+		point.Position, point.Others = at, nil
+	}
+	r, err := s.log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, Shard: shard, From: point, TellEnd: true})
+	if err != nil {
+		return position.Position{}, err
+	}
+	defer r.Close()
+	for {
+		batch, err := r.Next(ctx)
+		switch {
+		case errors.Is(err, io.EOF):
+			return position.Position{}, errors.New("unexpected end of read while resolving the starting position")
+		case err != nil:
+			return position.Position{}, err
+		case len(batch.Events) > 0:
+			return before(batch)
+		case batch.Live:
+			return batch.Position, nil
+		}
+	}
+}
+
+// before is the position just before a batch's first event.
+func before(b event.Batch) (position.Position, error) {
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(b.Events[0], &v); err != nil {
+		return position.Position{}, err
+	}
+	return position.Position{Shard: b.Position.Shard, History: b.Position.History, Offset: v.Offset - 1}, nil
+}

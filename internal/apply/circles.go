@@ -1,0 +1,42 @@
+package apply
+
+import (
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// checkTables refuses a change after which a subscription fills a table whose rows come back to it: each event would
+// make another one, for ever.
+func (s *Server) checkTables(effects []resource.Effect) error {
+	changes := func(kind, name string) bool {
+		return slices.ContainsFunc(effects, func(e resource.Effect) bool {
+			return e.Now.Kind == kind && e.Now.Name == name && e.Action != resource.Unchanged
+		})
+	}
+	into := map[string]*resource.Source{}
+	for _, r := range s.willBe(resource.KindSource, effects) {
+		if of, err := r.Source(); err == nil {
+			into[r.Name] = of
+		}
+	}
+	if len(into) == 0 {
+		return nil
+	}
+	for _, r := range s.willBe(resource.KindSubscription, effects) {
+		out, err := r.Subscription()
+		if err != nil {
+			continue // of a newer version
+		}
+		for name, in := range into {
+			table, itself := out.Feeds(in)
+			if itself && (changes(resource.KindSource, name) || changes(resource.KindSubscription, r.Name)) {
+				return errs.New(errs.Invalid, "subscription %s would create a loop: it writes to table %s, which source %s captures "+
+					"into a topic that the subscription reads; use another table, or exclude those events with where", r.Name, table, name).
+					With("subscription", r.Name).With("source", name)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,25 @@
+package apply
+
+import (
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+func TestTablesThatFeedThemselves(t *testing.T) {
+	made := func(kind, name, spec string) resource.Resource {
+		return resource.Resource{Kind: kind, Name: name, Versions: []resource.Version{{Spec: []byte(spec)}}}
+	}
+	in := made(resource.KindSource, "in", `{"topic":"orders","mysql":{"url":"mysql://db/shop","tables":["orders"]}}`)
+	s := New(Options{Store: one{of: in}})
+	for table, code := range map[string]errs.Code{"orders": errs.Invalid, "copies": ""} {
+		out := made(resource.KindSubscription, "out", `{"topic":"orders","to":{"mysql":{"url":"mysql://db/shop","table":"`+table+`"}}}`)
+		if err := s.checkTables([]resource.Effect{{Action: resource.Created, Now: out}}); (err == nil) != (code == "") || err != nil && errs.CodeOf(err) != code {
+			t.Errorf("%s: %v", table, err)
+		}
+		if err := s.checkTables([]resource.Effect{{Action: resource.Unchanged, Now: out}}); err != nil {
+			t.Errorf("what is there already holds up other changes: %v", err)
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// noteEchoes says where a subscription writes to a topic of Kafka that a source reads back into what the subscription
+// reads. Nothing goes round for ever, since records say where they began; but what others wrote there is written there
+// once more.
+func (s *Server) noteEchoes(effects []resource.Effect, answer []*gestav1.ResourceEffect) {
+	into := map[string]*resource.Source{}
+	for _, r := range s.willBe(resource.KindSource, effects) {
+		if of, err := r.Source(); err == nil && of.Kafka != nil {
+			into[r.Name] = of
+		}
+	}
+	if len(into) == 0 {
+		return
+	}
+	for _, r := range s.willBe(resource.KindSubscription, effects) {
+		out, err := r.Subscription()
+		if err != nil || out.Where != "" { // which may leave out what came from Kafka
+			continue
+		}
+		for name, in := range into {
+			if !out.Reads(in.Topic) || !out.WritesTo(&in.Kafka.KafkaCluster, in.Kafka.Topic) {
+				continue
+			}
+			note := fmt.Sprintf("source %s reads Kafka topic %s, which subscription %s writes to; records from other producers will be "+
+				"duplicated unless the subscription has where: '!has(metadata.kafka_offset)'", name, in.Kafka.Topic, r.Name)
+			for i := range effects {
+				now := &effects[i].Now
+				ours := now.Kind == resource.KindSource && now.Name == name || now.Kind == resource.KindSubscription && now.Name == r.Name
+				if ours && effects[i].Action != resource.Unchanged {
+					answer[i].Notes = append(answer[i].Notes, note)
+				}
+			}
+		}
+	}
+}
+
+// willBe lists the resources of a kind as they are after a change.
+func (s *Server) willBe(kind string, effects []resource.Effect) []resource.Resource {
+	all, _, _ := s.store.Declared(kind)
+	all = slices.Clone(all)
+	for i := range effects {
+		e := &effects[i]
+		if e.Now.Kind != kind {
+			continue
+		}
+		all = append(slices.DeleteFunc(all, func(r resource.Resource) bool {
+			return r.Name == e.Now.Name || e.Was != nil && r.Name == e.Was.Name
+		}), e.Now)
+	}
+	return all
+}

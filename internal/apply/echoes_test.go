@@ -1,0 +1,44 @@
+package apply
+
+import (
+	"strings"
+	"testing"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// one is a Store with one resource.
+type one struct {
+	Store
+	of resource.Resource
+}
+
+func (o one) Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
+	if kind == o.of.Kind {
+		all = []resource.Resource{o.of}
+	}
+	return all, 0, nil
+}
+
+func TestEchoesAreNoted(t *testing.T) {
+	made := func(kind, name, spec string) resource.Resource {
+		return resource.Resource{Kind: kind, Name: name, Versions: []resource.Version{{Spec: []byte(spec)}}}
+	}
+	in := made(resource.KindSource, "in", `{"topic":"orders","kafka":{"brokers":["a:1","k:9092"],"topic":"shop"}}`)
+	s := New(Options{Store: one{of: in}})
+	for spec, noted := range map[string]bool{
+		`{"topic":"orders","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                       true,
+		`{"topic":"*","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                            true,
+		`{"topic":"orders","where":"!has(metadata.kafka_offset)","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`: false,
+		`{"topic":"orders","to":{"kafka":{"brokers":["k:9092"],"topic":"other"}}}`:                                      false,
+		`{"topic":"orders","to":{"kafka":{"brokers":["other:9092"],"topic":"shop"}}}`:                                   false,
+		`{"topic":"invoices","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                     false,
+	} {
+		answer := []*gestav1.ResourceEffect{{}}
+		s.noteEchoes([]resource.Effect{{Action: resource.Created, Now: made(resource.KindSubscription, "out", spec)}}, answer)
+		if got := strings.Join(answer[0].GetNotes(), "\n"); strings.HasPrefix(got, "source in reads Kafka topic shop, which subscription out writes to") != noted {
+			t.Errorf("%s: %q", spec, got)
+		}
+	}
+}

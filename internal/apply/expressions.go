@@ -1,0 +1,99 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// checkExpressions compiles every expression of the declarations, as what delivers does, and reports all that cannot
+// mean anything.
+func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
+	var problems resource.Problems
+	c := expressions{}
+	for _, d := range all {
+		check := func(field, text string) error { return nil } // what opens a source knows its expressions
+		switch of := d.Body.(type) {
+		case *resource.Subscription:
+			check = func(field, text string) error { return c.check(field, text, of.WithState) }
+		case *resource.Issuer:
+			check = c.claims
+		}
+		d.Expressions(func(field string, x resource.Expression) {
+			if ctx.Err() != nil {
+				return
+			}
+			if err := check(field, string(x)); err != nil {
+				problems.Add(d.Problem(field, "is not a valid expression: %s%s", strings.TrimPrefix(err.Error(), field+": "), quotesOf(x)))
+			}
+		})
+	}
+	return cmp.Or(ctx.Err(), problems.Err())
+}
+
+// quotesOf says of an expression that fails whether it has the quotes of a word processor.
+func quotesOf(x resource.Expression) string {
+	if strings.ContainsAny(string(x), "“”„‘’«»") {
+		return `; use straight quotes for strings: "…"`
+	}
+	return ""
+}
+
+// expressions has the languages, which take long to make.
+type expressions struct {
+	conditions *filter.Language
+	values     map[bool]*filter.Language // with a state, and without
+	tokens     *filter.Language
+}
+
+func (c *expressions) check(field, text string, withState bool) error {
+	if field == "where" {
+		return c.where(text, withState)
+	}
+	l := c.valuesOf(withState)
+	if strings.HasSuffix(field, ".delete") && strings.Count(field, ".") == 2 {
+		_, err := l.Condition(text, field)
+		return err
+	}
+	_, err := l.Value(text, field)
+	return err
+}
+
+// claims compiles an expression about a token.
+func (c *expressions) claims(field, text string) error {
+	if c.tokens == nil {
+		c.tokens = filter.NewClaims()
+	}
+	_, err := c.tokens.Value(text, field)
+	return err
+}
+
+func (c *expressions) valuesOf(withState bool) *filter.Language {
+	if c.values == nil {
+		c.values = map[bool]*filter.Language{}
+	}
+	if c.values[withState] == nil {
+		c.values[withState] = filter.NewValues(withState)
+	}
+	return c.values[withState]
+}
+
+// where compiles a condition on events, which is that of every reader.
+func (c *expressions) where(text string, withState bool) error {
+	if c.conditions == nil {
+		c.conditions = filter.New()
+	}
+	_, err := c.conditions.Compile(text)
+	if err == nil || !withState {
+		return err
+	}
+	if _, other := c.valuesOf(true).Condition(text, "where"); other == nil {
+		return errors.New("state is not available in where, because it is loaded only for matching events; " +
+			"filter on state in the sink instead, for example with delete")
+	}
+	return err
+}

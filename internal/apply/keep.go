@@ -1,0 +1,144 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// Removal is what the rule of a topic removes of the events that there are now.
+type Removal struct {
+	Events uint64
+	Bytes  int64
+	// Forever are topics that keep everything, with the shards where they keep the events of others as well.
+	Forever map[string][]uint32
+	// Silent are shards of which that is not known.
+	Silent []uint32
+	// Least is how long every event stays because its id is remembered.
+	Least time.Duration
+}
+
+// noteRemovals says what goes by the rules of topics, and when.
+func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, dry bool) error {
+	for i, d := range all {
+		t, is := d.Body.(*resource.Topic)
+		if !is || t.Keep == nil || effects[i].Action == resource.Unchanged || s.Removes == nil {
+			continue
+		}
+		r, err := s.Removes(ctx, d.Name, t.Keep)
+		if err != nil {
+			return errs.New(errs.CodeOf(err), "cannot determine which events topic %s would delete: %w", d.Name, err)
+		}
+		if note := s.otherState(d.Name, t.Keep); note != "" {
+			answer[i].Notes = append(answer[i].Notes, note)
+		}
+		answer[i].Notes = append(answer[i].Notes, r.notes(t.Keep, effects[i].Now.Keeping, dry)...)
+	}
+	return nil
+}
+
+func (r *Removal) notes(k *resource.Keep, when *resource.Keeping, dry bool) (notes []string) {
+	verb := "will be"
+	if dry {
+		verb = "would be"
+	}
+	replaces := replacedText(k, when, verb)
+	what := fmt.Sprintf("%d events (%s)", r.Events, sizeText(r.Bytes))
+	if r.Events == 1 {
+		what = "1 event (" + sizeText(r.Bytes) + ")"
+	}
+	if replaces != "" {
+		notes = append(notes, replaces)
+	}
+	switch {
+	case !k.Limited():
+	case r.Events == 0:
+		notes = append(notes, "no events currently exceed the retention limits")
+	case when != nil && when.From.After(time.Now()):
+		notes = append(notes, fmt.Sprintf("%s %s permanently deleted starting at %s, or immediately with --now", what, verb, when.From.UTC().Format(time.RFC3339)))
+	default:
+		notes = append(notes, fmt.Sprintf("%s %s permanently deleted immediately", what, verb))
+	}
+	for _, name := range sorted(r.Forever) {
+		notes = append(notes, fmt.Sprintf("topic %s has no retention policy and blocks deletion after its first event on %s; put topics with keep on a separate shard",
+			name, shardsText(r.Forever[name])))
+	}
+	if len(r.Silent) > 0 {
+		notes = append(notes, "cannot determine the deletions on "+shardsText(r.Silent)+": no leader is reachable")
+	}
+	if k.Age > 0 && time.Duration(k.Age) < r.Least {
+		notes = append(notes, fmt.Sprintf("events are retained for at least %s (the deduplication window)", resource.Duration(r.Least)))
+	}
+	return notes
+}
+
+// otherState says that a topic is to keep a state which its handler does not write, or of which that is not known; empty: it does.
+func (s *Server) otherState(topic string, k *resource.Keep) string {
+	if k.State == "" || s.Writes == nil {
+		return ""
+	}
+	state, version := s.Writes(topic)
+	if state == "" {
+		return "no connected handler reports its snapshot type; entities without a snapshot of type " + k.State + " are not compacted"
+	}
+	if is := fmt.Sprintf("%s/%d", state, version); is != k.State {
+		return fmt.Sprintf("the handler writes snapshots of type %s, not %s; entities without the latter are not compacted", is, k.State)
+	}
+	return ""
+}
+
+// replacedText says what goes because of newer events or states; empty: nothing does.
+func replacedText(k *resource.Keep, when *resource.Keeping, verb string) string {
+	by := ""
+	switch {
+	case k.Newest:
+		by = "all but the newest event of each key %s permanently deleted once the newest is %s old"
+	case k.State != "":
+		more := "a newer snapshot exists"
+		if k.States > 1 {
+			more = fmt.Sprintf("%d newer snapshots exist", k.States)
+		}
+		by = "the events before each entity's " + k.State + " snapshot %s permanently deleted once the snapshot is %s old and " + more
+	default:
+		return ""
+	}
+	text := fmt.Sprintf(by, verb, resource.Duration(k.Behind()))
+	if when != nil && when.From.After(time.Now()) {
+		text += fmt.Sprintf(", starting at %s, or immediately with --now", when.From.UTC().Format(time.RFC3339))
+	}
+	return text
+}
+
+func sorted(m map[string][]uint32) (names []string) {
+	for name := range m {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+func shardsText(all []uint32) string {
+	if len(all) == 1 {
+		return fmt.Sprintf("shard %d", all[0])
+	}
+	return "shards " + strings.Trim(strings.Join(strings.Fields(fmt.Sprint(all)), ", "), "[]")
+}
+
+// sizeText is a size as people say it.
+func sizeText(bytes int64) string {
+	units := []string{"bytes", "KiB", "MiB", "GiB", "TiB"}
+	size, unit := float64(bytes), 0
+	for ; size >= 1024 && unit < len(units)-1; unit++ {
+		size /= 1024
+	}
+	if size < 10 && unit > 0 {
+		return fmt.Sprintf("%.1f %s", size, units[unit])
+	}
+	return fmt.Sprintf("%.0f %s", size, units[unit])
+}

@@ -1,0 +1,147 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/registry"
+)
+
+// readingAfter is how events are read once changes hold.
+func (s *Server) readingAfter(effects []resource.Effect) registry.Reading {
+	return registry.ReadingBy(s.willBe(resource.KindSchema, effects))
+}
+
+// noteReadings says what a person has to do when events that there are will be read in another way, or in several.
+func (s *Server) noteReadings(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
+	answer []*gestav1.ResourceEffect) error {
+	for i, d := range all {
+		spec, is := d.Body.(*resource.EventSchema)
+		if !is || effects[i].Action == resource.Unchanged {
+			continue
+		}
+		was := &resource.EventSchema{} // with no version
+		if r := effects[i].Was; r != nil {
+			if before, err := r.Schema(); err == nil && sameEvents(before, spec) {
+				was = before
+			}
+		}
+		notes, err := s.otherwise(ctx, d.Name, was, spec, all)
+		if err != nil {
+			return err
+		}
+		answer[i].Notes = append(append(answer[i].Notes, notes...), s.noteGone(d.Name, was, spec, all)...)
+	}
+	return nil
+}
+
+// otherwise says which events are read in another way than before, or in several.
+func (s *Server) otherwise(
+	ctx context.Context, name string, was, now *resource.EventSchema, all []*resource.Declaration,
+) (notes []string, err error) {
+	c, _ := registry.Compile(name, now) // it was complete before
+	numbers, made := now.Numbers(), false
+	for i, number := range numbers[1:] {
+		v, _ := now.Version(number)
+		before, known := was.Version(number)
+		again := known && !made && v.Migrate != nil && !reflect.DeepEqual(before.Migrate, v.Migrate)
+		apart := v.Migrate == nil && (!known || before.Migrate != nil)
+		if !again && !apart {
+			continue
+		}
+		old, err := registry.Below(ctx, s.log, c, number)
+		switch {
+		case err != nil:
+			return nil, err
+		case !old:
+		case apart:
+			notes = append(notes, s.meetBoth(now, numbers[i], number, all)...)
+		default:
+			notes, made = append(notes, s.madeBefore(now, number, all)...), true
+		}
+	}
+	return notes, nil
+}
+
+// sameEvents reports whether a schema is about the events of another one.
+func sameEvents(was, now *resource.EventSchema) bool {
+	return was.Topic == now.Topic && (was.Type == now.Type || slices.Contains(now.Aliases, was.Type))
+}
+
+// meetBoth names who gets events of two versions, since nothing leads from one to the other.
+func (s *Server) meetBoth(of *resource.EventSchema, older, newer uint32, all []*resource.Declaration) []string {
+	var readers []string
+	for _, d := range s.readers(of, all, false) {
+		readers = append(readers, d.Kind+" "+d.Name)
+	}
+	if readers == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("version %d has no migrate, so these readers receive both version %d and version %d: %s",
+		newer, older, newer, strings.Join(readers, ", "))}
+}
+
+// madeBefore says how to have made anew what was made of events by an earlier migration.
+func (s *Server) madeBefore(of *resource.EventSchema, version uint32, all []*resource.Declaration) []string {
+	notes := []string{fmt.Sprintf("the migration to version %d changed; it applies to future reads, "+
+		"and existing derived data is not updated", version)}
+	for _, d := range s.readers(of, all, false) {
+		switch b := d.Body.(type) {
+		case *resource.Subscription:
+			if b.To.Rows() != nil {
+				notes = append(notes, "  `gesta subscriptions rebuild "+d.Name+"` rebuilds its table")
+			}
+		case *resource.Source:
+			notes = append(notes, "  `gesta sources resync "+d.Name+"` derives all events again in topic "+b.Topic)
+		}
+	}
+	return append(notes, "  a handler for "+of.Topic+" rebuilds its snapshots when you increase their version")
+}
+
+// readers lists what reads events of a schema, as it will be: in their newest form, or also as they are stored.
+func (s *Server) readers(
+	of *resource.EventSchema, all []*resource.Declaration, stored bool,
+) (readers []*resource.Declaration) {
+	for _, d := range s.besides(all) {
+		from, form, types := readerOf(d.Body), "", []string(nil)
+		switch b := d.Body.(type) {
+		case *resource.Subscription:
+			form, types = b.Schema, b.Types
+		case *resource.Source:
+			if b.Events != nil {
+				form, types = b.Events.Schema, b.Events.Types
+			}
+		}
+		if from == nil || !from.Reads(of.Topic) || form == resource.Stored && !stored {
+			continue
+		}
+		if len(types) == 0 || slices.ContainsFunc(types, of.Names) {
+			readers = append(readers, d)
+		}
+	}
+	return readers
+}
+
+// noteGone names the expressions that will read fields which events do not have any more.
+func (s *Server) noteGone(name string, was, now *resource.EventSchema, all []*resource.Declaration) (notes []string) {
+	before, _ := registry.Compile(name, was)
+	after, _ := registry.Compile(name, now) // both were complete before
+	note := func(field string, readers []string) {
+		if len(readers) > 0 {
+			notes = append(notes, fmt.Sprintf("the latest schema version no longer has %s, which is used by: %s; "+
+				"update these resources", field, strings.Join(readers, ", ")))
+		}
+	}
+	for _, field := range after.Gone(before) {
+		note(field, reading(s.readers(now, all, false), field))
+	}
+	for _, field := range before.Renamed(after) {
+		note(field, s.readersOf(now, field, all))
+	}
+	return notes
+}

@@ -1,0 +1,69 @@
+package apply
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/registry"
+)
+
+// judgeNames refuses an edit of a schema after which none describes the events that have one of the names that it had.
+func (s *Server) judgeNames(
+	ctx context.Context, name string, was, now *resource.EventSchema, effects []resource.Effect,
+) error {
+	after := s.willBe(resource.KindSchema, effects)
+	for _, typ := range append([]string{was.Type}, was.Aliases...) {
+		described := func(r resource.Resource) bool {
+			other, err := r.Schema()
+			return err == nil && other.Topic == was.Topic && other.Names(typ)
+		}
+		if slices.ContainsFunc(after, described) {
+			continue
+		}
+		example, err := registry.Named(ctx, s.log, was.Topic, typ)
+		if err != nil {
+			return err
+		}
+		if example != "" {
+			return withoutSchema(name, typ, example, was, now)
+		}
+	}
+	return nil
+}
+
+func withoutSchema(name, typ, example string, was, now *resource.EventSchema) error {
+	advice := "to keep the schema of topic " + was.Topic + ", create a schema with another name for the new topic"
+	if was.Topic == now.Topic {
+		names, _ := json.Marshal(append(slices.Clone(now.Aliases), typ))
+		advice = "if that is a former name of the type, add aliases: " + string(names)
+	}
+	return errs.New(errs.Invalid, "schema %s: events of type %s would no longer have a schema, for example %s\n  %s\n"+
+		"pass --force to apply anyway; those events are then read as stored", name, typ, example, advice).
+		With("schema", name).With("field", "type")
+}
+
+// judgeDeletion refuses to delete a schema by which events are read.
+func (s *Server) judgeDeletion(ctx context.Context, r *resource.Resource) error {
+	spec, err := r.Schema()
+	if err != nil {
+		return nil // of a newer version
+	}
+	c, _ := registry.Compile(r.Name, spec)
+	if !c.Forms() {
+		return nil
+	}
+	for _, typ := range append([]string{spec.Type}, spec.Aliases...) {
+		example, err := registry.Named(ctx, s.log, spec.Topic, typ)
+		if err != nil {
+			return err
+		}
+		if example != "" {
+			return errs.New(errs.Invalid, "schema %s transforms events on read, for example %s; without it, readers get them "+
+				"as stored; pass --force to delete it anyway", r.Name, example).With("schema", r.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// checkNewest refuses to keep just the newest event of each key where that is not all that a key amounts to.
+func (s *Server) checkNewest(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
+	var problems resource.Problems
+	for i, d := range all {
+		t, is := d.Body.(*resource.Topic)
+		if !is || t.Keep == nil || !t.Keep.Newest || effects[i].Action == resource.Unchanged {
+			continue
+		}
+		service := ""
+		if s.Serves != nil {
+			service = s.Serves(d.Name)
+		}
+		keyless, err := s.newestOf(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(d.Name)})
+		if err != nil {
+			return err
+		}
+		last, err := s.newestOf(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(d.Name)})
+		if err != nil {
+			return err
+		}
+		switch {
+		case service != "":
+			problems.Add(d.Problem("keep", "cannot be newest: service %s has a handler for this kind, which needs earlier events; compact by snapshot instead, for example {state: order/3}", service))
+		case last != nil && event.Caused(last):
+			problems.Add(d.Problem("keep", "cannot be newest: these events were produced by a handler, which needs earlier events; compact by snapshot instead, for example {state: order/3}"))
+		case keyless != nil:
+			problems.Add(d.Problem("keep", "cannot be newest: the topic has events without a key, and only one of them would be retained; append them with keys to another topic, or use age, bytes or events"))
+		}
+	}
+	return problems.Err()
+}
+
+// newestOf reads the newest event of a part of the log; nil: there is none.
+func (s *Server) newestOf(ctx context.Context, of event.ReadSpec) ([]byte, error) {
+	of.From, of.Backwards, of.Limit = event.Point{Kind: event.End}, true, 1
+	r, err := s.log.Read(ctx, of)
+	if errs.CodeOf(err) == errs.NotFound {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	for {
+		b, err := r.Next(ctx)
+		switch {
+		case errors.Is(err, io.EOF) || errs.CodeOf(err) == errs.NotFound:
+			return nil, nil
+		case err != nil:
+			return nil, err
+		case len(b.Events) > 0:
+			var v eventwire.View
+			err := eventwire.ViewRecorded(b.Events[0], &v)
+			return v.Event, err
+		}
+	}
+}

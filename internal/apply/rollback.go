@@ -1,0 +1,52 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// RollbackResource declares a resource as it was.
+func (s *Server) RollbackResource(ctx context.Context, q *gestav1.RollbackResourceRequest) (*gestav1.RollbackResourceResponse, error) {
+	r, err := s.find(ctx, q.GetKind(), q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	v, err := versionOf(&r, q.GetChange())
+	if err != nil {
+		return nil, err
+	}
+	d, err := resource.Again(r.Kind, r.Name, v.Spec)
+	if err != nil {
+		return nil, err
+	}
+	effects, change, err := s.apply(ctx, []*resource.Declaration{d}, applying{dry: q.GetDryRun(), force: true, again: true, expect: q.Expect})
+	if err != nil {
+		return nil, err
+	}
+	return &gestav1.RollbackResourceResponse{Effect: effects[0], Change: change}, nil
+}
+
+// versionOf finds the version of a change, or the one before that in force.
+func versionOf(r *resource.Resource, change uint64) (*resource.Version, error) {
+	if change == 0 && len(r.Versions) > 1 {
+		return &r.Versions[len(r.Versions)-2], nil
+	}
+	i := slices.IndexFunc(r.Versions, func(v resource.Version) bool { return v.Change == change })
+	if i >= 0 {
+		return &r.Versions[i], nil
+	}
+	var kept []string
+	for _, v := range r.Versions {
+		kept = append(kept, fmt.Sprint(v.Change))
+	}
+	if change == 0 {
+		return nil, errs.New(errs.NotFound, "%s %s has no previous version", r.Kind, r.Name)
+	}
+	return nil, errs.New(errs.NotFound, "%s %s has no version %d; available versions: %s", r.Kind, r.Name, change, strings.Join(kept, ", ")).With("field", "change")
+}

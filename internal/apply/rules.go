@@ -1,0 +1,82 @@
+package apply
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// judge has the rules of access looked at as they will be. A version that held before is no reason to shut somebody out.
+func (s *Server) judge(ctx context.Context, effects []resource.Effect, answer []*gestav1.ResourceEffect, how applying) error {
+	force := how.force && !how.again
+	all, _, _ := s.store.Declared(resource.KindAccess)
+	var changed []resource.Resource
+	for i := range effects {
+		e := &effects[i]
+		if e.Now.Kind != resource.KindAccess {
+			continue
+		}
+		for _, o := range authz.Overgrants(resource.Rules([]resource.Resource{e.Now})) {
+			answer[i].Notes = append(answer[i].Notes, "warning: "+o.Message+"; "+o.Remedy)
+		}
+		if e.Action == resource.Unchanged {
+			continue
+		}
+		all = slices.DeleteFunc(all, func(r resource.Resource) bool { return r.Name == e.Now.Name || e.Was != nil && r.Name == e.Was.Name })
+		all, changed = append(all, e.Now), append(changed, e.Now)
+	}
+	noteReaders(resource.Rules(all), effects, answer)
+	if len(changed) == 0 || s.Judge == nil {
+		return nil
+	}
+	notes, err := s.Judge(admin.CallerOf(ctx), resource.Rules(all), resource.Rules(changed), force)
+	for _, a := range answer {
+		if a.GetKind() == resource.KindAccess {
+			a.Notes = append(a.Notes, notes[a.GetName()]...)
+		}
+	}
+	return err
+}
+
+// noteReaders says who may read a topic that is derived, and not what it is made of.
+func noteReaders(rules []authz.Rule, effects []resource.Effect, answer []*gestav1.ResourceEffect) {
+	for i := range effects {
+		e := &effects[i]
+		if e.Now.Kind != resource.KindSource || e.Action == resource.Unchanged {
+			continue
+		}
+		s, err := e.Now.Source()
+		if err != nil || s.Events == nil {
+			continue
+		}
+		if readers := authz.ReadersOf(rules, s.Topic, s.Events.Patterns()); len(readers) > 0 {
+			answer[i].Notes = append(answer[i].Notes, "these subjects can read "+s.Topic+" but not all of its input topics: "+strings.Join(readers, ", "))
+		}
+	}
+}
+
+// withoutRule refuses to delete a rule, or an issuer, by which who asks is admin.
+func (s *Server) withoutRule(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
+	if q.GetKind() != resource.KindAccess && q.GetKind() != resource.KindIssuer || s.Judge == nil {
+		return nil
+	}
+	all, _, _ := s.store.Declared(resource.KindAccess)
+	rules := resource.Rules(all)
+	if q.GetKind() == resource.KindAccess {
+		rules = slices.DeleteFunc(rules, func(r authz.Rule) bool { return r.Name == q.GetName() })
+	} else { // nobody can prove any more to be one of its subjects
+		of := func(s string) bool {
+			return strings.HasPrefix(s, "user:"+q.GetName()+"/") || strings.HasPrefix(s, "group:"+q.GetName()+"/")
+		}
+		for i := range rules {
+			rules[i].Subjects = slices.DeleteFunc(slices.Clone(rules[i].Subjects), of)
+		}
+	}
+	_, err := s.Judge(admin.CallerOf(ctx), rules, nil, q.GetForce())
+	return err
+}

@@ -1,0 +1,47 @@
+package apply
+
+import (
+	"testing"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// ruled is a Store with one rule.
+type ruled struct {
+	Store
+	spec string
+}
+
+func (r ruled) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+	return []resource.Resource{{Kind: resource.KindAccess, Name: "admins", Versions: []resource.Version{{Spec: []byte(r.spec)}}}}, 0, nil
+}
+
+// What is deleted is held against who would be admin without it: the people of an issuer go with it.
+func TestWhoIsLeftWithoutAnIssuer(t *testing.T) {
+	var left []authz.Rule
+	s := New(Options{
+		Store: ruled{spec: `{"subjects":["token:ops","user:corp/ann","group:corp/admins","user:corporate/bob"],"actions":["admin"]}`},
+		Judge: func(_ admin.Caller, rules, _ []authz.Rule, _ bool) (map[string][]string, error) {
+			left = rules
+			return nil, nil
+		},
+	})
+	for _, c := range []struct {
+		kind, name string
+		want       int // subjects
+	}{{resource.KindIssuer, "corp", 2}, {resource.KindIssuer, "other", 4}, {resource.KindAccess, "admins", 0}} {
+		if err := s.withoutRule(t.Context(), &gestav1.DeleteResourceRequest{Kind: c.kind, Name: c.name}); err != nil {
+			t.Fatal(err)
+		}
+		n := 0
+		for _, r := range left {
+			n += len(r.Subjects)
+		}
+		if n != c.want {
+			t.Errorf("%s %s: %d subjects are left, want %d: %v", c.kind, c.name, n, c.want, left)
+		}
+	}
+}

@@ -1,0 +1,185 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/registry"
+)
+
+// maxAttachmentBytes bounds the schema files of one apply.
+const maxAttachmentBytes = 16 << 20
+
+// checkSize refuses declarations that exceed the limits of one apply, before they are compiled.
+func checkSize(all []*resource.Declaration) error {
+	var a resource.Application
+	for _, d := range all {
+		a.Items = append(a.Items, resource.Item{Spec: d.Spec})
+	}
+	return a.CheckSize()
+}
+
+// complete puts the files that came with schemas into them, and reports all that cannot be used.
+func complete(ctx context.Context, all []*resource.Declaration, sent []*gestav1.ResourceFile) ([]*resource.Declaration,
+	error) {
+	files, size := map[string][]byte{}, 0
+	for _, f := range sent {
+		if size += len(f.GetName()) + len(f.GetText()); size > maxAttachmentBytes {
+			return nil, errs.New(errs.TooLarge, "the files referenced by the schemas exceed %d bytes, which is a "+
+				"fixed limit; apply them in parts", maxAttachmentBytes).With("limit", "apply_text_bytes")
+		}
+		files[path.Clean(strings.ReplaceAll(f.GetName(), `\`, "/"))] = f.GetText()
+	}
+	var problems resource.Problems
+	whole := make([]*resource.Declaration, len(all))
+	for i, d := range all {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		var wrong resource.Problems
+		whole[i], wrong = registry.Complete(ctx, d, files)
+		problems = append(problems, wrong...)
+	}
+	return whole, problems.Err()
+}
+
+// settle waits until what refuses events holds in the log, and says from where on.
+func (s *Server) settle(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
+	answer []*gestav1.ResourceEffect, change uint64) {
+	var refusing []*gestav1.ResourceEffect
+	for i, d := range all {
+		if effects[i].Action != resource.Unchanged && refuses(d.Body) {
+			refusing = append(refusing, answer[i])
+		}
+	}
+	if len(refusing) == 0 || s.Enter == nil {
+		return
+	}
+	from, left := s.Enter(ctx, change)
+	for _, a := range refusing {
+		if from != "" {
+			a.Notes = append(a.Notes, "events that violate the schema are rejected starting at position "+from)
+		}
+		if len(left) > 0 {
+			a.Notes = append(a.Notes,
+				fmt.Sprintf("these unavailable shards will enforce the schema once they have a leader: %v", left))
+		}
+	}
+}
+
+// refuses reports whether events can come to be refused by what is declared.
+func refuses(body any) bool {
+	switch b := body.(type) {
+	case *resource.EventSchema:
+		return b.Mode == resource.Enforce
+	case *resource.Topic:
+		return b.Schemas == resource.Required
+	}
+	return false
+}
+
+// tryEvents holds the events that there are against schemas that would change.
+func (s *Server) tryEvents(
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect,
+) error {
+	for i, d := range all {
+		spec, is := d.Body.(*resource.EventSchema)
+		if !is || effects[i].Action == resource.Unchanged {
+			continue
+		}
+		c, _ := registry.Compile(d.Name, spec) // it was complete before
+		found, err := registry.Try(ctx, s.log, c)
+		if err != nil {
+			return err
+		}
+		answer[i].Notes = append(append(answer[i].Notes, found.Notes(c)...), c.Costs()...)
+	}
+	return nil
+}
+
+// versionsOf keeps the versions of schemas as they were written, with the names of files.
+func versionsOf(all []*resource.Declaration) map[string]map[string]resource.SchemaVersion {
+	written := map[string]map[string]resource.SchemaVersion{}
+	for _, d := range all {
+		if spec, is := d.Body.(*resource.EventSchema); is {
+			written[d.Name] = spec.Versions
+		}
+	}
+	return written
+}
+
+// judgeEdits refuses to have events no longer fit that did, or have no schema any more.
+func (s *Server) judgeEdits(
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, how applying,
+) error {
+	for i, d := range all {
+		spec, is := d.Body.(*resource.EventSchema)
+		if !is || effects[i].Action != resource.Changed {
+			continue
+		}
+		before, err := effects[i].Was.Schema()
+		if err != nil {
+			continue // of a newer version
+		}
+		err = s.judgeNames(ctx, d.Name, before, spec, effects)
+		if err == nil && sameEvents(before, spec) {
+			edit := registry.Edit{Written: how.written[d.Name],
+				Readers: func(field string) []string { return s.readersOf(spec, field, all) }}
+			edit.Was, _ = registry.Compile(d.Name, before)
+			edit.Now, _ = registry.Compile(d.Name, spec)
+			err = edit.Judge(ctx, s.log)
+		}
+		if errs.CodeOf(err) == errs.Invalid && how.force && !how.again {
+			first, _, _ := strings.Cut(errs.As(err).Message, "\n")
+			answer[i].Notes = append(answer[i].Notes, "forced: "+first)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// besides adds to declarations all else that is declared.
+func (s *Server) besides(all []*resource.Declaration) []*resource.Declaration {
+	declared, _, _ := s.store.Declared("")
+	for i := range declared {
+		r := &declared[i]
+		replaced := slices.ContainsFunc(all, func(d *resource.Declaration) bool {
+			return d.Kind == r.Kind &&
+				(d.Name == r.Name || d.Was == r.Name)
+		})
+		if d, err := resource.Again(r.Kind, r.Name, r.Version().Spec); err == nil && !replaced {
+			all = append(slices.Clip(all), d)
+		}
+	}
+	return all
+}
+
+// readersOf names the expressions that read a field of events, as they will be.
+func (s *Server) readersOf(of *resource.EventSchema, field string, all []*resource.Declaration) []string {
+	return reading(s.readers(of, all, true), field)
+}
+
+// reading names the expressions of some declarations that read a field.
+func reading(of []*resource.Declaration, field string) (readers []string) {
+	reads := regexp.MustCompile(`(^|[^\w.])` + regexp.QuoteMeta(field) + `($|\W)`)
+	for _, d := range of {
+		var places []string
+		d.Expressions(func(place string, x resource.Expression) {
+			if reads.MatchString(string(x)) {
+				places = append(places, place)
+			}
+		})
+		if len(places) > 0 {
+			readers = append(readers, fmt.Sprintf("%s %s (%s)", d.Kind, d.Name, strings.Join(places, ", ")))
+		}
+	}
+	return readers
+}

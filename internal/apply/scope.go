@@ -1,0 +1,183 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// reader is what reads topics from a starting point.
+type reader interface {
+	Begin() string
+	Patterns() []string
+	Reads(topic string) bool
+}
+
+// derivation is a source that reads topics.
+type derivation struct {
+	*resource.EventsSource
+	from string
+}
+
+// Begin is its starting point.
+func (d derivation) Begin() string { return d.from }
+
+// readerOf gives what a declaration reads; nil: it is not the log.
+func readerOf(body any) reader {
+	switch b := body.(type) {
+	case *resource.Subscription:
+		return b
+	case *resource.Source:
+		if b.Events != nil {
+			return derivation{b.Events, b.From}
+		}
+	}
+	return nil
+}
+
+// start gives what reads the log the positions that its declaration asks for: where it begins when it is new, and where
+// the topics begin that it reads from now on.
+func (s *Server) start(
+	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration,
+	answer *gestav1.ResourceEffect,
+) error {
+	if s, is := d.Body.(*resource.Subscription); is {
+		item.Paused = s.StartPaused
+	}
+	if now := readerOf(d.Body); e.Action == resource.Created && now != nil {
+		return s.from(ctx, d, now.Reads, &item.From, answer)
+	}
+	if e.Action != resource.Changed {
+		return nil
+	}
+	switch now := d.Body.(type) {
+	case *resource.Subscription:
+		return s.restart(ctx, e, item, d, now, answer)
+	case *resource.Source:
+		return s.restartSource(ctx, e, item, d, now, answer)
+	}
+	return nil
+}
+
+// restartSource is start for a source that was declared otherwise before.
+func (s *Server) restartSource(
+	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Source,
+	answer *gestav1.ResourceEffect,
+) error {
+	was, err := e.Was.Source()
+	switch {
+	case err != nil:
+		return err
+	case was.Kind() != now.Kind():
+		return resource.Problems{d.Problem(now.Kind(), "cannot replace %s, because the source position would not apply; "+
+			"create a source with another name", was.Kind())}.Err()
+	case now.Events == nil:
+		return nil
+	case was.Topic != now.Topic:
+		answer.Notes = append(answer.Notes, "the output topic changed, so the source restarts")
+		item.Anew = true
+		return s.from(ctx, d, now.Events.Reads, &item.From, answer)
+	}
+	if err := s.widen(ctx, e.Was, readerOf(was), item, d, answer); err != nil || item.Anew {
+		return err
+	}
+	answer.Notes = append(answer.Notes, "the change applies from the current position; existing derived events are unchanged")
+	return nil
+}
+
+// restart is start for a subscription that was declared otherwise before.
+func (s *Server) restart(
+	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Subscription,
+	answer *gestav1.ResourceEffect,
+) error {
+	was, err := e.Was.Subscription()
+	if err != nil {
+		return err
+	}
+	if was.To.Kind() != now.To.Kind() {
+		answer.Notes = append(answer.Notes, "the sink type changed, so the subscription restarts")
+		item.Anew = true
+		return s.from(ctx, d, now.Reads, &item.From, answer)
+	}
+	if was.Lanes != now.Lanes && was.From != now.From {
+		answer.Notes = append(answer.Notes, "the number of lanes changed, so the subscription restarts")
+		item.Anew = true
+		return s.from(ctx, d, now.Reads, &item.From, answer)
+	}
+	if was.Lanes != now.Lanes {
+		return resource.Problems{d.Problem("lanes", "cannot change to %d from %d, because each lane has its own checkpoint; "+
+			"also change from to restart the subscription, or use another name", now.Lanes, was.Lanes)}.Err()
+	}
+	if again := "gesta subscriptions restart " + d.Name + " --from start"; filtersDiffer(answer.Differences) {
+		answer.Notes = append(answer.Notes, "the new filter applies from the current checkpoint; to deliver earlier events too, run: "+again)
+	} else if columnsDiffer(answer.Differences) {
+		answer.Notes = append(answer.Notes, "existing rows are not updated until their next event; to update them all, run: "+again)
+	}
+	return s.widen(ctx, e.Was, was, item, d, answer)
+}
+
+// filtersDiffer reports whether other events of the same topics are wanted.
+func filtersDiffer(all []*gestav1.ResourceDifference) bool {
+	return slices.ContainsFunc(all, func(d *gestav1.ResourceDifference) bool {
+		return slices.Contains([]string{"types", "tags", "key_prefix", "where"}, d.GetField())
+	})
+}
+
+// columnsDiffer reports whether a table's rows are made otherwise.
+func columnsDiffer(all []*gestav1.ResourceDifference) bool {
+	return slices.ContainsFunc(all, func(d *gestav1.ResourceDifference) bool { return strings.Contains(d.GetField(), ".columns") })
+}
+
+// widen has the topics that are new to a reader begin as its declaration says, whatever place the others have.
+func (s *Server) widen(
+	ctx context.Context, r *resource.Resource, was reader, item *resource.Item, d *resource.Declaration,
+	answer *gestav1.ResourceEffect,
+) error {
+	now, scopes := readerOf(d.Body), r.Scopes
+	if scopes == nil {
+		scopes = []resource.Scope{{Topics: was.Patterns(), From: r.From}}
+	}
+	kept, added := resource.Rescope(scopes, now.Patterns())
+	switch {
+	case len(added) == 0:
+		if r.Scopes != nil {
+			item.Scopes = kept
+		}
+		return nil
+	case !slices.ContainsFunc(kept, func(s resource.Scope) bool { return len(s.Topics) > 0 }):
+		answer.Notes = append(answer.Notes, "all input topics changed, so it restarts")
+		item.Anew = true
+		return s.from(ctx, d, now.Reads, &item.From, answer)
+	case len(kept) == resource.MostScopes:
+		return resource.Problems{d.Problem("topics", "were extended %d times, which is a fixed limit; "+
+			"create the %s under another name, or use a pattern", resource.MostScopes-1, d.Kind)}.Err()
+	}
+	next := resource.Scope{Topics: added}
+	item.Scopes = append(kept, next)
+	isNew := func(topic string) bool { return resource.ScopeOf(item.Scopes, topic) == len(kept) }
+	if err := s.from(ctx, d, isNew, &item.Scopes[len(kept)].From, answer); err != nil {
+		return err
+	}
+	answer.Notes = append(answer.Notes, fmt.Sprintf("%s: added, starting from %s",
+		strings.Join(added, ", "), now.Begin()))
+	return nil
+}
+
+// from finds the positions at which topics begin, and counts what is to go out.
+func (s *Server) from(
+	ctx context.Context, d *resource.Declaration, reads func(topic string) bool, at *string,
+	answer *gestav1.ResourceEffect,
+) (err error) {
+	*at, answer.Events, err = s.begin(ctx, readerOf(d.Body).Begin(), reads)
+	if err != nil {
+		e := *errs.As(err)
+		e.Message = fmt.Sprintf("cannot determine the starting position of %s %s: %s", d.Kind, d.Name, e.Message)
+		return &e
+	}
+	return nil
+}

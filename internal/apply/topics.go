@@ -1,0 +1,50 @@
+package apply
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// noteTopics notes where a subscription or derived topic names a topic that there is not: its name may be a slip, and
+// then nothing would ever come of it.
+func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect) {
+	var known map[string]bool
+	for i, d := range all {
+		spec := readerOf(d.Body)
+		if spec == nil || effects[i].Action == resource.Unchanged {
+			continue
+		}
+		if known == nil {
+			known = s.topicsWith(all)
+		}
+		for _, name := range spec.Patterns() {
+			if !strings.Contains(name, "*") && !known[name] {
+				answer[i].Notes = append(answer[i].Notes, "topic "+name+" does not exist yet"+
+					resource.Nearest(name, slices.Sorted(maps.Keys(known))))
+			}
+		}
+	}
+}
+
+// topicsWith gives the topics that there are once declarations hold.
+func (s *Server) topicsWith(all []*resource.Declaration) map[string]bool {
+	known := map[string]bool{}
+	for name := range s.log.Topics {
+		known[name] = true
+	}
+	for _, d := range all {
+		switch body := d.Body.(type) {
+		case *resource.Topic:
+			known[d.Name] = true
+		case *resource.Source:
+			for _, name := range body.Topics() {
+				known[name] = true
+			}
+		}
+	}
+	return known
+}

@@ -1,0 +1,258 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+const (
+	// mostTried is on how many of the newest events the expressions of a subscription are tried.
+	mostTried = 1000
+	// trialFor bounds how long that takes: what a filter wants may be rare.
+	trialFor = 3 * time.Second
+	// warnFor bounds what an apply that is no dry run takes longer for it.
+	warnFor = time.Second
+)
+
+// trial tries the expressions of a subscription on events.
+type trial struct {
+	spec       *resource.Subscription
+	by         event.Reading
+	unread     tried              // events that cannot be migrated
+	where      *filter.Expression // nil: all
+	unanswered tried              // events on which it fails
+	values     []*tried
+	read, want int
+	scope      filter.Scope
+}
+
+// tried is an expression, and how it failed.
+type tried struct {
+	*filter.Value
+	kind   string // the type of event that it is for; empty: all
+	asked  int
+	absent int // events that lack the field which it reads
+	failed int
+	why    string
+}
+
+// fare says what a subscription's expressions make of the newest events that it reads.
+func (s *Server) fare(ctx context.Context, d *resource.Declaration, spec *resource.Subscription, by event.Reading, dry bool) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, trialFor)
+	defer cancel()
+	t := &trial{spec: spec, by: by}
+	language := filter.NewValues(spec.WithState)
+	if spec.Where != "" {
+		var err error
+		if t.where, err = filter.New().Compile(string(spec.Where)); err != nil {
+			return nil, err
+		}
+	}
+	d.Expressions(func(field string, x resource.Expression) {
+		switch v, err := language.Value(string(x), field); {
+		case err != nil, field == "where": // it was refused before
+		case !spec.WithState: // there is no state to try it with
+			t.values = append(t.values, &tried{Value: v, kind: statementOf(field)})
+		}
+	})
+	misspelt := s.misspeltTypes(ctx, spec, by)
+	for _, shard := range s.log.Shards() {
+		if err := t.shard(ctx, s.log, shard); err != nil && ctx.Err() == nil {
+			return nil, err
+		}
+	}
+	return append(misspelt, t.notes(dry)...), nil
+}
+
+// trials adds to what would change how its expressions fare. An apply that is no dry run says only what is amiss, and neither waits long nor
+// fails for it.
+func (s *Server) trials(
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, dry bool,
+) error {
+	if !dry {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, warnFor)
+		defer cancel()
+	}
+	by := s.readingAfter(effects)
+	for i, d := range all {
+		spec, is := d.Body.(*resource.Subscription)
+		if !is || effects[i].Action == resource.Unchanged {
+			continue
+		}
+		notes, err := s.fare(ctx, d, spec, by, dry)
+		if err != nil && dry {
+			return err
+		}
+		answer[i].Notes = append(answer[i].Notes, notes...)
+	}
+	return nil
+}
+
+// misspeltTypes notes types that none of the newest events has, when another type of theirs has nearly that name.
+func (s *Server) misspeltTypes(ctx context.Context, spec *resource.Subscription, by event.Reading) (notes []string) {
+	if len(spec.Types) == 0 {
+		return nil
+	}
+	seen := map[string]bool{}
+	for _, topic := range spec.Patterns() {
+		s.newestTypes(ctx, topic, seen)
+	}
+	known := slices.Sorted(maps.Keys(seen))
+	for _, name := range spec.Types {
+		has := slices.ContainsFunc(by.Names(nil, texts([]string{name})), func(n []byte) bool { return seen[string(n)] })
+		if nearest := resource.Nearest(name, known); !has && nearest != "" {
+			notes = append(notes, "none of the latest events has type "+name+nearest)
+		}
+	}
+	return notes
+}
+
+// newestTypes adds the types of a topic's newest events. A pattern, and a topic that there is not yet, have none.
+func (s *Server) newestTypes(ctx context.Context, topic string, seen map[string]bool) {
+	r, err := s.log.Read(ctx, event.ReadSpec{
+		Scope: event.ScopeTopic, Topic: []byte(topic), From: event.Point{Kind: event.End}, Backwards: true, Limit: mostTried,
+	})
+	if err != nil {
+		return
+	}
+	defer r.Close()
+	for batch, err := r.Next(ctx); err == nil; batch, err = r.Next(ctx) {
+		for _, recorded := range batch.Events {
+			var v eventwire.View
+			if eventwire.ViewRecorded(recorded, &v) == nil {
+				seen[string(v.Type)] = true
+			}
+		}
+	}
+}
+
+// statementOf is the type of event whose statement a field is in: OrderPaid for to.postgres.statements.OrderPaid[0].args[1].
+func statementOf(field string) string {
+	_, rest, _ := strings.Cut(field, ".statements.")
+	if i := strings.LastIndex(rest, ".args["); i >= 0 {
+		rest = rest[:i]
+	}
+	if i := strings.LastIndexByte(rest, '['); i >= 0 {
+		rest = rest[:i]
+	}
+	return rest
+}
+
+func (t *trial) shard(ctx context.Context, log Log, shard uint32) error {
+	types := texts(t.spec.Types)
+	r, err := log.Read(ctx, event.ReadSpec{
+		Scope: event.ScopeAll, Shard: shard, From: event.Point{Kind: event.End}, Backwards: true, Limit: mostTried,
+		Types: t.by.Names(nil, types), Tags: texts(t.spec.Tags), KeyPrefix: []byte(t.spec.KeyPrefix),
+	})
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for t.read < mostTried {
+		batch, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		for _, recorded := range batch.Events {
+			if err := t.event(recorded, types); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func texts(all []string) (out [][]byte) {
+	for _, t := range all {
+		out = append(out, []byte(t))
+	}
+	return out
+}
+
+func (t *trial) event(recorded []byte, types [][]byte) error {
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == mostTried || !t.spec.Reads(string(v.Topic)) ||
+		len(types) > 0 && !t.by.Is(&v, types) {
+		return err
+	}
+	t.read++
+	v.JSON = t.by.Data
+	if t.spec.Schema != resource.Stored {
+		var err error
+		if recorded, err = t.by.Latest(recorded, &v); err != nil {
+			t.unread.fail(&v, err)
+			return nil
+		}
+	}
+	t.scope.Set(&v, nil)
+	defer t.scope.Forget()
+	if t.where != nil {
+		wanted, err := t.where.Answer(recorded, &v)
+		if err != nil {
+			t.unanswered.fail(&v, err)
+		}
+		if err != nil || !wanted {
+			return nil
+		}
+	}
+	t.want++
+	for _, x := range t.values {
+		if x.kind != "" && x.kind != string(v.Type) {
+			continue
+		}
+		x.asked++
+		switch result, err := x.Of(&t.scope); {
+		case err != nil:
+			x.fail(&v, err)
+		case result.Kind == filter.None:
+			x.absent++
+		}
+	}
+	return nil
+}
+
+func (x *tried) fail(v *eventwire.View, err error) {
+	if x.failed++; x.why == "" {
+		x.why = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, err)
+	}
+}
+
+func (t *trial) notes(dry bool) (notes []string) {
+	if t.read == 0 {
+		return nil
+	}
+	if dry || t.want == 0 {
+		notes = append(notes, fmt.Sprintf("of the latest %d events in its topics, %d match", t.read, t.want))
+	}
+	if u := &t.unread; u.failed > 0 {
+		notes = append(notes, fmt.Sprintf("%d of them cannot be migrated and would not be delivered, for example %s", u.failed, u.why))
+	}
+	if u := &t.unanswered; u.failed > 0 {
+		notes = append(notes, fmt.Sprintf("where cannot be evaluated for %d of them, which would be skipped, for example %s", u.failed, u.why))
+	}
+	for _, x := range t.values {
+		if x.failed > 0 {
+			notes = append(notes, fmt.Sprintf("%s cannot be evaluated for %d of them, for example %s", x.Field(), x.failed, x.why))
+		}
+		if x.absent > 0 && x.absent == x.asked {
+			notes = append(notes, fmt.Sprintf("%s is %s, which is missing from all of them", x.Field(), x))
+		}
+	}
+	return notes
+}

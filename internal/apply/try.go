@@ -1,0 +1,110 @@
+package apply
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// attempt is a subscription or source that would change, and what the nodes say of it.
+type attempt struct {
+	of     *resource.Declaration
+	as     resource.Resource
+	answer *gestav1.ResourceEffect
+	found  []*finding
+	err    error
+}
+
+// alone are the kinds that work with nothing else.
+var alone = []string{resource.KindAccess, resource.KindSchema}
+
+// tryAll holds what would change against who declares it, and against the systems that it names. What does not work
+// now is refused, unless that is known: then it is a note.
+func (s *Server) tryAll(
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect,
+	how applying,
+) error {
+	var attempts []*attempt
+	for i, d := range all {
+		if d.Kind == resource.KindTopic && !reachesOut(d.Body) || slices.Contains(alone, d.Kind) || effects[i].Action == resource.Unchanged {
+			continue
+		}
+		if reachesOut(d.Body) {
+			if err := s.MayReach(admin.CallerOf(ctx)); err != nil {
+				return err
+			}
+		}
+		attempts = append(attempts, &attempt{of: d, as: effects[i].Now, answer: answer[i]})
+	}
+	s.try(ctx, attempts, s.readingAfter(effects))
+	var problems resource.Problems
+	for _, a := range attempts {
+		a.judge(&problems, how.dry || how.force)
+	}
+	return problems.Err()
+}
+
+// reachesOut reports whether what is declared uses another system, by way of the nodes' network and secrets.
+func reachesOut(body any) bool {
+	b, is := body.(interface{ Outside() bool })
+	return is && b.Outside()
+}
+
+// triedAtOnce bounds how many resources wait for other systems together.
+const triedAtOnce = 16
+
+func (s *Server) try(ctx context.Context, attempts []*attempt, by event.Reading) {
+	room := make(chan struct{}, triedAtOnce)
+	var under sync.WaitGroup
+	for _, a := range attempts {
+		room <- struct{}{}
+		under.Go(func() {
+			a.found, a.err = s.tryNodes(ctx, a.of.Body, a.as, by)
+			<-room
+		})
+	}
+	under.Wait()
+}
+
+// field names the one that says with whom a resource works.
+func field(body any) string {
+	switch b := body.(type) {
+	case *resource.Subscription:
+		return "to." + b.To.Kind()
+	case *resource.Issuer:
+		return "issuer"
+	case *resource.Topic:
+		return "kafka"
+	}
+	return body.(*resource.Source).Kind()
+}
+
+// judge makes problems of what stands in the way, or notes where that is accepted.
+func (a *attempt) judge(problems *resource.Problems, accepted bool) {
+	if a.err != nil {
+		problems.Add(a.of.Problem(field(a.of.Body), "is invalid: %s", a.err))
+		return
+	}
+	for _, f := range a.found {
+		if f.Notes != "" {
+			a.answer.Notes = append(a.answer.Notes, strings.Split(f.Notes, "\n")...)
+		}
+		switch {
+		case f.Code == errs.Invalid:
+			problems.Add(a.of.Problem(field(a.of.Body), "is invalid: %s", f))
+		case f.Code == "" && !f.silent:
+		case accepted, f.silent && reachesOut(a.of.Body): // other nodes can do it
+			a.answer.Notes = append(a.answer.Notes, f.String())
+		default:
+			problems.Add(a.of.Problem(field(a.of.Body),
+				"failed its check: %s; pass --force to apply it anyway", f))
+		}
+	}
+}

@@ -1,0 +1,349 @@
+package authn
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// memory is a Store that several nodes share.
+type memory struct {
+	mu        sync.Mutex
+	state     authz.State
+	rules     []resource.Resource
+	changed   chan struct{}
+	refreshed atomic.Int32
+	away      error // what Refresh gives
+}
+
+func (m *memory) Refresh(context.Context) error { m.refreshed.Add(1); return m.away }
+
+func (m *memory) Access() authz.State { m.mu.Lock(); defer m.mu.Unlock(); return m.state }
+
+func (m *memory) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.rules, 0, m.changed
+}
+
+func (m *memory) ChangeAccess(_ context.Context, c authz.Change) (err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.state, err = m.state.Apply(&c)
+	return err
+}
+
+func (m *memory) allow(t *testing.T, name, spec string) {
+	t.Helper()
+	found, err := resource.Read(resource.File{Text: []byte("kind: access\nname: " + name + "\n" + spec)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.rules = append(m.rules, resource.Resource{Kind: "access", Name: name, Versions: []resource.Version{{Spec: found[0].Spec}}})
+}
+
+const ownToken = "gesta_own"
+
+// stranger is an issuer whose tokens are those that begin with ey, of which bad ones end with a dot.
+type stranger struct{}
+
+func (stranger) Set([]resource.Resource) {}
+func (stranger) Tick()                   {}
+func (stranger) Identify(_ context.Context, t authz.Token, _ bool) (*authz.Identity, string, error) {
+	if !strings.HasPrefix(string(t), "ey") || strings.HasSuffix(string(t), ".") {
+		return nil, "", errs.New(errs.Unauthenticated, "the token does not hold")
+	}
+	return &authz.Identity{Subject: "user:corp/ann", Groups: []string{"group:corp/finance"}}, string(t), nil
+}
+
+// node is a Server over the memory, whose clock is moved by hand.
+func node(t *testing.T, m *memory, others ...*Server) (*Server, *clock.Manual) {
+	t.Helper()
+	if m.changed == nil {
+		m.changed = make(chan struct{})
+	}
+	at := clock.NewManual(time.Unix(1000, 0))
+	s := New(Options{
+		Store: m, Known: func() bool { return true }, Judge: &authz.Judge{}, Clock: at, Self: "n1", Issuers: stranger{}, Logger: slog.New(slog.DiscardHandler),
+		Own: func(t authz.Token) string {
+			if t == ownToken {
+				return "admin.token"
+			}
+			return ""
+		},
+		Others: func(ctx context.Context, method string, body []byte) (all []Answer) {
+			for _, o := range others {
+				answer, _, err := o.AnswerPeer(ctx, method, body)
+				all = append(all, Answer{Node: o.Self, Body: answer, Err: err})
+			}
+			return all
+		},
+		Obstacles: func() []string { return nil }, MayChange: func(admin.Caller) error { return nil }, Refused: func(authz.Refusal) {},
+	})
+	s.Update()
+	return s, at
+}
+
+func create(t *testing.T, s *Server, name string, life time.Duration) authz.Token {
+	t.Helper()
+	q := &gestav1.CreateTokenRequest{Name: name}
+	if life > 0 {
+		q.Lifetime = durationpb.New(life)
+	}
+	r, err := s.CreateToken(t.Context(), q)
+	if err != nil || !strings.HasPrefix(r.GetSecret(), Prefix) || len(r.GetSecret()) < 40 {
+		t.Fatal(r, err)
+	}
+	return authz.Token(r.GetSecret())
+}
+
+func closed(t *testing.T, s *Server) {
+	t.Helper()
+	if _, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Force: true}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestIdentify(t *testing.T) {
+	m := &memory{}
+	s, at := node(t, m)
+	token := create(t, s, "billing", time.Hour)
+	cases := map[string]struct {
+		c       authz.Credential
+		subject string
+		code    errs.Code // in a closed cluster
+	}{
+		"nothing":                   {authz.Credential{Addr: "10.0.0.1"}, "", ""},
+		"a token":                   {authz.Credential{Bearer: token}, "token:billing", ""},
+		"a token and a certificate": {authz.Credential{Bearer: token, Certificate: "proxy"}, "token:billing", ""},
+		"a certificate":             {authz.Credential{Certificate: "web-1"}, "cert:web-1", ""},
+		"the node's own":            {authz.Credential{Bearer: ownToken}, "admin", ""},
+		"a wrong token":             {authz.Credential{Bearer: "gesta_wrong", Certificate: "web-1"}, "", errs.Unauthenticated},
+		"an issuer's token":         {authz.Credential{Bearer: "ey.J", Certificate: "web-1"}, "user:corp/ann", ""},
+		"an issuer's wrong token":   {authz.Credential{Bearer: "ey.", Certificate: "web-1"}, "", errs.Unauthenticated},
+		"a proxy's password":        {authz.Credential{Scheme: "Basic"}, "", errs.Unauthenticated},
+		"no token behind Bearer":    {authz.Credential{Scheme: "Bearer"}, "", errs.Unauthenticated},
+	}
+	for _, open := range []bool{true, false} {
+		if !open {
+			closed(t, s)
+		}
+		for name, c := range cases {
+			who, err := s.Identify(t.Context(), c.c)
+			if open && err != nil || !open && errs.CodeOf(err) != c.code {
+				t.Errorf("%s, open %v: %v", name, open, err)
+			}
+			if err == nil && (who.Subject != c.subject || (who.Flaw != nil) != (c.code != "")) {
+				t.Errorf("%s, open %v: %+v", name, open, who)
+			}
+		}
+	}
+	if all, _ := s.Judge.Refused(time.Time{}); len(all) == 0 || slices.ContainsFunc(all, func(r authz.Refusal) bool { return r.Action != "log in" }) {
+		t.Error("credentials that prove nobody are listed as", all)
+	}
+	at.Advance(time.Hour)
+	s.tick()
+	who, err := s.Identify(t.Context(), authz.Credential{Bearer: token})
+	if err != nil || errs.As(s.Judge.Allow(who, authz.Find, nil)).Details["reason"] != "expired" {
+		t.Error("a token holds beyond its time", who, err)
+	}
+}
+
+// A token is used at once at another node, which has not heard of it; wrong ones come in any number.
+func TestTokensAreLookedUpWhereTheyWereMade(t *testing.T) {
+	m := &memory{}
+	first, _ := node(t, m)
+	closed(t, first)
+	second, _ := node(t, m)
+	first.Others = func(context.Context, string, []byte) []Answer {
+		return []Answer{{Node: "n2", Err: errs.New(errs.Unavailable, "away")}}
+	}
+	r, err := first.CreateToken(t.Context(), &gestav1.CreateTokenRequest{Name: "a"})
+	if err != nil || len(r.GetSilentNodes()) != 1 || r.GetSilentNodes()[0] != "n2" {
+		t.Fatal(r, err)
+	}
+	if who, err := second.Identify(t.Context(), authz.Credential{Bearer: authz.Token(r.GetSecret())}); err != nil || who.Subject != "token:a" {
+		t.Error(who, err)
+	}
+	m.away = errs.New(errs.NoLeader, "nobody answers")
+	if _, err := second.Identify(t.Context(), authz.Credential{Bearer: "gesta_new"}); errs.CodeOf(err) != errs.Unavailable {
+		t.Errorf("nobody can say whether the token is new: %v", err)
+	}
+	if who, err := second.Identify(t.Context(), authz.Credential{Bearer: authz.Token(r.GetSecret())}); err != nil || who.Subject != "token:a" {
+		t.Error("a node that is cut off forgets a token", who, err)
+	}
+}
+
+func TestLookupsAreShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l lookup
+		runs, end := 0, make(chan struct{})
+		look := func(context.Context) error { runs++; <-end; return nil }
+		go func() { _ = l.do(t.Context(), look) }()
+		synctest.Wait()
+		for range 20 {
+			go func() { _ = l.do(t.Context(), look) }()
+		}
+		synctest.Wait()
+		close(end)
+		synctest.Wait()
+		if runs != 2 { // those who came while one was under way may have been made after it looked
+			t.Errorf("%d look-ups", runs)
+		}
+	})
+}
+
+// Closing is refused while it would shut somebody out, and says why.
+func TestClosing(t *testing.T) {
+	m := &memory{}
+	s, _ := node(t, m)
+	asks := func(force bool) error {
+		_, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Force: force})
+		return err
+	}
+	refused := func(why string) {
+		t.Helper()
+		if err := asks(false); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), why) {
+			t.Errorf("want %q: %v", why, err)
+		}
+	}
+	refused("no subject has the admin permission")
+	m.allow(t, "admins", "subjects: [token:ops, user:corp/ann]\nactions: [admin]")
+	refused("no subject has the admin permission") // there is neither such a token nor such an issuer
+	create(t, s, "ops", 0)
+	orders, _ := s.Identify(t.Context(), authz.Credential{Addr: "10.0.0.7", Program: "orders"})
+	_ = s.Judge.Allow(orders, authz.Append, []byte("orders"))
+	refused("callers would be refused (1)")
+	status, err := s.GetAccess(t.Context(), &gestav1.GetAccessRequest{})
+	if err != nil || status.GetClosed() || len(status.GetRefusals()) != 1 || status.GetRefusals()[0].GetProgram() != "orders" || len(status.GetObstacles()) != 1 {
+		t.Fatal(status, err)
+	}
+	m.allow(t, "orders", "subjects: [anyone]\nactions: [append]\ntopics: [orders]")
+	s.Obstacles = func() []string { return []string{"node n1 has no certificate"} }
+	refused("no certificate")
+	s.Obstacles = func() []string { return nil }
+	lacks := "node n1 speaks in plain text"
+	s.Unproved = func() string { return lacks }
+	refused(lacks)
+	if err := asks(true); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), lacks) {
+		t.Errorf("nodes are cut off: %v", err)
+	}
+	lacks = ""
+	if err := asks(false); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Judge.Allow(orders, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
+		t.Errorf("the cluster is closed: %v", err)
+	}
+	if _, err := s.OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil || s.Judge.Allow(orders, authz.Read, []byte("orders")) != nil {
+		t.Error("the cluster is open", err)
+	}
+	for i := range 1001 { // more than are remembered
+		_ = s.Judge.Allow(authz.Named("token:many"), authz.Read, fmt.Append(nil, "t", i))
+	}
+	m.allow(t, "many", "subjects: [token:many]\nactions: [read]\ntopics: ['*']")
+	refused("than the nodes can track")
+}
+
+// A restart forgets whom the rules would refuse, which is no sign that there is nobody.
+func TestClosingAfterARestart(t *testing.T) {
+	m := &memory{}
+	m.allow(t, "admins", "subjects: [token:ops]\nactions: [admin]")
+	s, at := node(t, m)
+	create(t, s, "ops", 0)
+	s.Ran = true
+	at.Advance(time.Minute)
+	if _, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "started 1m0s ago") {
+		t.Error(err)
+	}
+	if _, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Since: durationpb.New(time.Minute)}); err != nil {
+		t.Error("who looks no further back:", err)
+	}
+	if status, err := s.GetAccess(t.Context(), &gestav1.GetAccessRequest{}); err != nil || len(status.GetObstacles()) != 0 {
+		t.Error("in a closed cluster nothing is wrong with that:", status, err)
+	}
+}
+
+// Nobody shuts out himself by a rule or a block.
+func TestAdminsStay(t *testing.T) {
+	m := &memory{}
+	m.allow(t, "admins", "subjects: [token:ops]\nactions: [admin]")
+	s, _ := node(t, m)
+	ops, err := s.Identify(t.Context(), authz.Credential{Bearer: create(t, s, "ops", 0)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	who := admin.Caller{Identity: ops}
+	if _, err := s.Declare(who, nil, nil, false); err != nil {
+		t.Errorf("nobody is shut out of an open cluster: %v", err)
+	}
+	closed(t, s)
+	if _, err := s.Declare(who, nil, nil, false); errs.CodeOf(err) != errs.Conflict {
+		t.Errorf("the last rule is removed: %v", err)
+	}
+	if _, err := s.Declare(who, nil, nil, true); err != nil {
+		t.Errorf("by force: %v", err)
+	}
+	revoke := func() error {
+		_, err := s.RevokeToken(admin.WithCaller(t.Context(), who), &gestav1.RevokeTokenRequest{Name: "ops"})
+		return err
+	}
+	if err := revoke(); errs.CodeOf(err) != errs.Conflict {
+		t.Errorf("the last admin ends the own token: %v", err)
+	}
+	if _, err := s.BlockSubject(admin.WithCaller(t.Context(), who), &gestav1.BlockSubjectRequest{Subject: "token:ops"}); errs.CodeOf(err) != errs.Conflict {
+		t.Errorf("an admin blocks himself: %v", err)
+	}
+	m.allow(t, "others", "subjects: [token:other]\nactions: [admin]")
+	create(t, s, "other", 0)
+	if err := revoke(); err != nil {
+		t.Errorf("another admin is left: %v", err)
+	}
+}
+
+func TestCheck(t *testing.T) {
+	m := &memory{}
+	m.allow(t, "readers", "subjects: [token:a, group:corp/all]\nactions: [read]\ntopics: [orders]")
+	s, _ := node(t, m)
+	create(t, s, "a", 0)
+	if _, err := s.BlockSubject(t.Context(), &gestav1.BlockSubjectRequest{Subject: "user:corp/eve"}); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		subject, action, topic string
+		allowed                bool
+		by                     string
+	}{
+		{"token:a", "read", "orders", true, "rule readers"},
+		{"token:a", "read", "payroll", false, "no rule allows it"},
+		{"token:b", "read", "orders", false, "the token does not exist"},
+		{"group:corp/all", "read", "orders", true, "rule readers"},
+		{"user:corp/eve", "read", "orders", false, "the subject is blocked"},
+	} {
+		r, err := s.CheckAccess(t.Context(), &gestav1.CheckAccessRequest{Subject: c.subject, Action: c.action, Topic: c.topic, Groups: []string{"group:corp/x"}})
+		if err != nil || r.GetAllowed() != c.allowed || !strings.HasPrefix(r.GetBy(), c.by) {
+			t.Errorf("%+v: %v, %v", c, r, err)
+		}
+	}
+	for _, q := range []*gestav1.CheckAccessRequest{{Subject: "ann", Action: "read"}, {Subject: "token:a", Action: "write"}} {
+		if _, err := s.CheckAccess(t.Context(), q); errs.CodeOf(err) != errs.Invalid {
+			t.Errorf("%v: %v", q, err)
+		}
+	}
+}

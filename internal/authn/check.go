@@ -1,0 +1,54 @@
+package authn
+
+import (
+	"context"
+	"strings"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// CheckAccess says whether somebody may do something in a closed cluster.
+func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest) (*gestav1.CheckAccessResponse, error) {
+	for _, one := range append([]string{q.GetSubject()}, q.GetGroups()...) {
+		if wrong := resource.CheckSubject(one); wrong != "" {
+			return nil, errs.New(errs.Invalid, "subject is %.80q, %s", one, wrong).With("field", "subject")
+		}
+	}
+	action := authz.ParseAction(q.GetAction())
+	if action == 0 {
+		all := authz.Actions()
+		return nil, errs.New(errs.Invalid, "unknown action %.60q; valid actions are %s%s", q.GetAction(), strings.Join(all, ", "), resource.Nearest(q.GetAction(), all)).With("field", "action")
+	}
+	if err := s.refresh(ctx); err != nil {
+		return nil, err
+	}
+	p := s.Judge.Policy()
+	r := &gestav1.CheckAccessResponse{Closed: p.Closed}
+	if !s.exists(q.GetSubject()) {
+		r.By = "the token does not exist or has expired"
+		return r, nil
+	}
+	d := p.Decide(authz.Named(q.GetSubject(), q.GetGroups()...), action, []byte(q.GetTopic()))
+	r.Allowed, r.By = d.Allowed, d.By
+	return r, nil
+}
+
+// WhoAmI says who the caller is.
+func (s *Server) WhoAmI(ctx context.Context, _ *gestav1.WhoAmIRequest) (*gestav1.WhoAmIResponse, error) {
+	p := s.Judge.Policy()
+	r := &gestav1.WhoAmIResponse{Closed: p.Closed}
+	who := admin.CallerOf(ctx).Identity
+	if who == nil {
+		return r, nil
+	}
+	r.Subject, r.Groups, r.By, r.Until = who.Subject, who.Groups, who.By, stamp(who.Until)
+	r.Rules, r.Actions = p.RulesOf(who), p.ActionsOf(who)
+	if who.Flaw != nil {
+		r.Problem = who.Flaw.Error()
+	}
+	return r, nil
+}

@@ -1,0 +1,51 @@
+package authn
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// Declare looks at the rules as they will be. It gives notes on those that are declared, by their names, and refuses what would shut out who
+// declares them, without force. It rejects a new or changed rule that appears to limit admin to some topics or
+// subscriptions, even with force. Rules that are already stored are reported instead, see overgrants.
+func (s *Server) Declare(who admin.Caller, rules, declared []authz.Rule, force bool) (map[string][]string, error) {
+	if err := s.MayChange(who); err != nil {
+		return nil, err
+	}
+	for i := range declared {
+		if o := declared[i].Overgrant(); o != nil && o.Rejected {
+			return nil, errs.New(errs.Invalid, "%s; %s", o.Message, o.Remedy).With("field", "actions").With("rule", o.Rule)
+		}
+	}
+	now := s.Judge.Policy()
+	next := now.Facts
+	next.Rules = rules
+	if !force && now.Closed && who.Identity != nil && !authz.NewPolicy(next).Decide(who.Identity, authz.Admin, nil).Allowed {
+		return nil, errs.New(errs.Conflict, "this change would remove your own admin permission (%s); correct the rules or pass --force. A user who can read a node's data directory always has admin access to that node", who.Identity)
+	}
+	notes := map[string][]string{}
+	for i := range declared {
+		notes[declared[i].Name] = s.notes(&declared[i], now.Closed)
+	}
+	return notes, nil
+}
+
+// notes are what a person should know of a rule.
+func (s *Server) notes(r *authz.Rule, closed bool) (notes []string) {
+	if !closed {
+		notes = append(notes, "access control is in permissive mode, so rules are not enforced yet; `gesta access status` shows which callers would be denied")
+	}
+	if slices.Contains(r.Subjects, authz.Anyone) && !slices.Equal(r.Actions, []authz.Action{authz.Read}) {
+		notes = append(notes, "this rule grants more than read to all callers, including anonymous ones")
+	}
+	for _, subject := range r.Subjects {
+		if name, is := strings.CutPrefix(subject, "token:"); is && !s.exists(subject) {
+			notes = append(notes, "token "+name+" does not exist yet; a token created with that name will get these permissions")
+		}
+	}
+	return notes
+}

@@ -1,0 +1,129 @@
+package oidc
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/filter"
+)
+
+// room is how far the clocks of issuers and nodes may be apart.
+const room = time.Minute
+
+// judge holds a token that the issuer signed to what is declared, and finds whose it is.
+func (i *issuer) judge(s *shown, now time.Time) (*Proof, error) {
+	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+	switch {
+	case string(s.Issuer) != i.spec.Issuer:
+		return nil, refuse("issuer", "the token's iss claim is %q, but issuer %s is configured as %q; they must match exactly", s.Issuer, i.name, i.spec.Issuer)
+	case !i.isFor(s):
+		return nil, refuse("audience", "the token's audience (aud) is %q, but issuer %s accepts only %q; request a token for one of these, or add the audience to the issuer",
+			[]string(s.Audience), i.name, i.spec.Audiences)
+	case s.Expires == nil:
+		return nil, refuse("malformed", "the token has no exp claim; issuer %s must set an expiration time", i.name)
+	case !now.Before(s.Expires.Add(room)):
+		return nil, refuse("expired", "the token expired at %s (now %s); get a new token and resume", at(s.Expires.Time), at(now))
+	case s.Since != nil && now.Add(room).Before(s.Since.Time):
+		return nil, refuse("early", "the token is not valid before %s (nbf; now %s); check the clocks of the issuer and this node", at(s.Since.Time), at(now))
+	}
+	p := &Proof{Issuer: i.name, ID: i.id, Until: s.Expires.Add(room)}
+	err := i.person(s.claims, p)
+	return p, err
+}
+
+// isFor reports whether a token is made for an audience that is declared.
+func (i *issuer) isFor(s *shown) bool {
+	return slices.ContainsFunc(s.Audience, func(a string) bool { return slices.Contains(i.spec.Audiences, a) })
+}
+
+// mostName bounds the name of a user or group.
+const mostName = 512
+
+// person says who the user is, and of which groups.
+func (i *issuer) person(claims []byte, p *Proof) error {
+	claims, unverified, err := proved(claims)
+	if err != nil {
+		return refuse("malformed", "cannot parse the token's claims")
+	}
+	scope := filter.Claims(claims)
+	user, err := i.user.Of(scope)
+	switch {
+	case err != nil:
+		return refuse("user", "issuer %s: the user expression (%s) failed for this token: %s", i.name, i.user, errs.As(err).Message)
+	case unverified && user.Text == "" && strings.Contains(i.user.String(), "email"):
+		return refuse("user", "issuer %s identifies users by %s, but the token does not have email_verified: true; verify the address or use another claim", i.name, i.user)
+	case user.Kind != filter.Text && user.Kind != filter.Number || user.Text == "":
+		return refuse("user", "issuer %s identifies users by %s, which is missing from the token; configure the provider to include it, or change the user expression", i.name, i.user)
+	case !isName(user.Text):
+		return refuse("user", "issuer %s: %s is not a valid user name: it exceeds %d bytes or contains non-printable characters", i.name, i.user, mostName)
+	}
+	p.Subject = "user:" + i.name + "/" + user.Text
+	return i.inGroups(claims, scope, p)
+}
+
+// inGroups finds the groups. What is uncertain is refused, since a group may also be blocked.
+func (i *issuer) inGroups(claims []byte, scope *filter.Scope, p *Proof) error {
+	if i.groups == nil {
+		return nil
+	}
+	if strings.Contains(i.groups.String(), "groups") && leftOut(claims) {
+		return refuse("groups", "the provider omitted the groups claim because %s is in too many groups; use app roles (groups: claims.roles), or configure the provider to include only groups assigned to this application", p.Subject)
+	}
+	groups, err := i.groups.Of(scope)
+	if err != nil {
+		return refuse("groups", "issuer %s: the groups expression (%s) failed for this token: %s", i.name, i.groups, errs.As(err).Message)
+	}
+	all := []filter.Result{groups}
+	switch {
+	case groups.Kind == filter.None, groups.Kind == filter.Null:
+		return nil
+	case groups.Kind == filter.JSON && !groups.IsObject():
+		all = all[:0]
+		for _, one := range groups.Members() {
+			all = append(all, one)
+		}
+	}
+	for _, g := range all {
+		if g.Kind != filter.Text && g.Kind != filter.Number || !isName(g.Text) {
+			return refuse("groups", "issuer %s: %s does not evaluate to a list of names for this token", i.name, i.groups)
+		}
+		p.Groups = append(p.Groups, "group:"+i.name+"/"+g.Text)
+	}
+	return nil
+}
+
+func isName(s string) bool {
+	return s != "" && len(s) <= mostName && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+}
+
+// proved gives the claims without an address that nobody has verified.
+func proved(claims []byte) (_ []byte, unverified bool, err error) {
+	all := map[string]json.RawMessage{}
+	if err := json.Unmarshal(claims, &all); err != nil {
+		return nil, false, err
+	}
+	if _, there := all["email"]; !there {
+		return claims, false, nil
+	}
+	if v := string(all["email_verified"]); v == "true" || v == `"true"` {
+		return claims, false, nil
+	}
+	delete(all, "email")
+	claims, err = json.Marshal(all)
+	return claims, true, err
+}
+
+// leftOut reports whether Entra ID has left the groups out, as it does beyond some number of them.
+func leftOut(claims []byte) bool {
+	var signs struct {
+		Has   bool                       `json:"hasgroups"`
+		Names map[string]json.RawMessage `json:"_claim_names"`
+	}
+	_ = json.Unmarshal(claims, &signs)
+	_, elsewhere := signs.Names["groups"]
+	return signs.Has || elsewhere
+}

@@ -1,0 +1,172 @@
+package oidc
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// mostAnswer bounds what is read of a provider, and of files.
+const mostAnswer = 1 << 20
+
+// fetch gets the set of an issuer's keys. The error is invalid for what the declaration says.
+func fetch(ctx context.Context, spec *resource.Issuer) ([]byte, error) {
+	w, err := openWay(spec)
+	if err != nil {
+		return nil, err
+	}
+	defer w.client.CloseIdleConnections()
+	if spec.Keys.URL != "" {
+		return w.get(ctx, spec.Keys.URL)
+	}
+	at, err := w.discover(ctx, spec.Issuer)
+	if err != nil {
+		return nil, err
+	}
+	return w.get(ctx, at)
+}
+
+// way leads to a provider.
+type way struct {
+	client http.Client
+	token  string
+	home   *url.URL // which the token is for
+}
+
+func openWay(spec *resource.Issuer) (*way, error) {
+	w := &way{}
+	at := spec.Keys.URL
+	if at == "" {
+		at = spec.Issuer
+	}
+	var err error
+	if w.home, err = url.Parse(at); err != nil {
+		return nil, errs.New(errs.Invalid, "invalid URL for the issuer's keys")
+	}
+	trust := &tls.Config{MinVersion: tls.VersionTLS12}
+	if spec.Keys.CA != "" {
+		text, err := readFile("keys.ca", spec.Keys.CA)
+		if err != nil {
+			return nil, err
+		}
+		if trust.RootCAs = x509.NewCertPool(); !trust.RootCAs.AppendCertsFromPEM(text) {
+			return nil, errs.New(errs.Unavailable, "keys.ca: no certificate found in %s", spec.Keys.CA)
+		}
+	}
+	if w.token, err = readToken(spec.Keys.TokenFile); err != nil {
+		return nil, err
+	}
+	w.client = http.Client{
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: new(net.Dialer).DialContext, TLSClientConfig: trust, ForceAttemptHTTP2: true},
+		// Where an answer leads may be anywhere: people declare the place itself.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	return w, nil
+}
+
+// readToken reads the token to send along. What is no JSON Web Token is some other file, and nobody's business.
+func readToken(name string) (string, error) {
+	if name == "" {
+		return "", nil
+	}
+	text, err := readFile("keys.token_file", name)
+	if err != nil {
+		return "", err
+	}
+	token := strings.TrimSpace(string(text))
+	parts := strings.Split(token, ".")
+	letters := func(r rune) bool {
+		return r == '-' || r == '_' || r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z'
+	}
+	if len(parts) != 3 || !strings.HasPrefix(token, "ey") || strings.ContainsFunc(strings.Join(parts, ""), func(r rune) bool { return !letters(r) }) {
+		return "", errs.New(errs.Unavailable, "keys.token_file: %s does not contain a JSON Web Token", name)
+	}
+	return token, nil
+}
+
+func readFile(field, name string) ([]byte, error) {
+	info, err := os.Stat(name)
+	if err == nil && !info.Mode().IsRegular() {
+		err = errors.New("not a regular file")
+	}
+	var text []byte
+	if err == nil && info.Size() > mostAnswer {
+		err = errors.New("file is too large")
+	}
+	if err == nil {
+		text, err = os.ReadFile(name)
+	}
+	if err != nil {
+		return nil, errs.New(errs.Unavailable, "cannot read %s: %w", field, err)
+	}
+	return text, nil
+}
+
+// discover reads the provider's description of itself, which says where its keys are.
+func (w *way) discover(ctx context.Context, name string) (string, error) {
+	at := strings.TrimSuffix(name, "/") + "/.well-known/openid-configuration"
+	text, err := w.get(ctx, at)
+	if err != nil {
+		return "", err
+	}
+	var about struct {
+		Issuer string `json:"issuer"`
+		Keys   string `json:"jwks_uri"`
+	}
+	if err := json.Unmarshal(text, &about); err != nil || about.Issuer == "" {
+		return "", errs.New(errs.Unavailable, "%s is not an OpenID Connect discovery document; set keys.url to the JWKS URL", at)
+	}
+	if about.Issuer != name {
+		return "", errs.New(errs.Invalid, "the provider identifies itself as %q; set issuer: %[1]s", about.Issuer)
+	}
+	keys, err := url.Parse(about.Keys)
+	if err != nil || keys.Host == "" || keys.User != nil || keys.Scheme != "https" && keys.Scheme != w.home.Scheme {
+		return "", errs.New(errs.Unavailable, "%s has no usable jwks_uri; set keys.url to the JWKS URL", at)
+	}
+	return about.Keys, nil
+}
+
+// get reads a document.
+func (w *way) get(ctx context.Context, at string) ([]byte, error) {
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
+	if err != nil {
+		return nil, errs.New(errs.Unavailable, "invalid URL %s", at)
+	}
+	q.Header.Set("Accept", "application/json")
+	if w.token != "" && q.URL.Scheme == w.home.Scheme && q.URL.Host == w.home.Host {
+		q.Header.Set("Authorization", "Bearer "+w.token)
+	}
+	a, err := w.client.Do(q)
+	if err != nil {
+		return nil, errs.New(errs.Unavailable, "cannot reach the provider: %w", err)
+	}
+	defer a.Body.Close()
+	switch {
+	case a.StatusCode >= 300 && a.StatusCode < 400:
+		return nil, errs.New(errs.Unavailable, "%s redirects to %s; set keys.url to the final JWKS URL", at, a.Header.Get("Location"))
+	case a.StatusCode == http.StatusUnauthorized || a.StatusCode == http.StatusForbidden:
+		return nil, errs.New(errs.Unavailable, "%s returned %s; it may require a token (keys.token_file)", at, a.Status)
+	case a.StatusCode != http.StatusOK:
+		return nil, errs.New(errs.Unavailable, "%s returned %s", at, a.Status)
+	}
+	text, err := io.ReadAll(io.LimitReader(a.Body, mostAnswer+1))
+	if err == nil && len(text) > mostAnswer {
+		err = fmt.Errorf("response exceeds %d bytes", mostAnswer)
+	}
+	if err != nil {
+		return nil, errs.New(errs.Unavailable, "cannot read %s: %w", at, err)
+	}
+	return text, nil
+}

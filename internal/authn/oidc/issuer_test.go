@@ -1,0 +1,318 @@
+package oidc
+
+import (
+	"encoding/base64"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+func TestWhatTokensProve(t *testing.T) {
+	key := newPair(t, "k1", "ES256")
+	p := newProvider(t, key.public())
+	b := newBench(t)
+	type with = jwt.MapClaims
+	for name, c := range map[string]struct {
+		spec   string
+		claims with
+		want   string // subject and groups, or a part of the refusal
+	}{
+		"one audience":            {"", with{}, "user:corp/u1"},
+		"several audiences":       {"", with{"aud": []string{"other", "gesta"}}, "user:corp/u1"},
+		"another audience":        {"", with{"aud": "other"}, `(aud) is ["other"], but issuer corp accepts only ["gesta"]`},
+		"a part of the audience":  {"", with{"aud": "gest"}, "(aud)"},
+		"no audience":             {"", with{"aud": nil}, "(aud)"},
+		"no sub":                  {"", with{"sub": nil}, "issuer corp identifies users by claims.sub, which is missing from the token"},
+		"an empty sub":            {"", with{"sub": ""}, "claims.sub"},
+		"a sub of two lines":      {"", with{"sub": "a\nb"}, "is not a valid user name"},
+		"a number for a name":     {"user: claims.uid", with{"uid": 17}, "user:corp/17"},
+		"groups":                  {"groups: claims.groups", with{"groups": []string{"admins", "b"}}, "user:corp/u1 group:corp/admins group:corp/b"},
+		"one group as a text":     {"groups: claims.groups", with{"groups": "admins"}, "user:corp/u1 group:corp/admins"},
+		"no groups":               {"groups: claims.groups", with{}, "user:corp/u1"},
+		"groups that are none":    {"groups: claims.groups", with{"groups": map[string]int{"a": 1}}, "a list of names"},
+		"groups nobody asked for": {"", with{"groups": []string{"admins"}}, "user:corp/u1"},
+		"roles of a client": {`groups: claims.resource_access["my.app"].roles`, with{"resource_access": with{"my.app": with{"roles": []string{"r"}}}},
+			"user:corp/u1 group:corp/r"},
+		"an address":               {"user: claims.email", with{"email": "a@b", "email_verified": true}, "user:corp/a@b"},
+		"an address nobody proved": {"user: claims.email", with{"email": "a@b"}, "email_verified: true"},
+		"one that is not verified": {"user: claims.email", with{"email": "a@b", "email_verified": false}, "email_verified: true"},
+		"too many groups":          {"groups: claims.groups", with{"hasgroups": true}, "app roles"},
+		"too many groups, elsewhere": {"groups: claims.groups", with{"_claim_names": with{"groups": "src1"}},
+			"app roles"},
+		"too many groups, but roles": {"groups: claims.roles", with{"hasgroups": true, "roles": []string{"r"}}, "user:corp/u1 group:corp/r"},
+		"used before it was made":    {"", with{"iat": start.Add(time.Hour).Unix()}, "user:corp/u1"},
+		"begins in a moment":         {"", with{"nbf": start.Add(50 * time.Second).Unix()}, "user:corp/u1"},
+		"begins later":               {"", with{"nbf": start.Add(2 * time.Minute).Unix()}, "not valid before 2026-03-01T12:02:00Z (nbf; now 2026-03-01T12:00:00Z"},
+		"ended a moment ago":         {"", with{"exp": start.Add(-50 * time.Second).Unix()}, "user:corp/u1"},
+		"ended":                      {"", with{"exp": start.Add(-time.Minute).Unix()}, "ended at 2026-03-01T11:59:00Z, and it is 2026-03-01T12:00:00Z"},
+		"never ends":                 {"", with{"exp": nil}, "has no exp"},
+		"of another name": {"", with{"iss": strings.TrimSuffix(p.name, "/")},
+			fmt.Sprintf("iss claim is %q, but issuer corp is configured as %q", strings.TrimSuffix(p.name, "/"), p.name)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b.Set([]resource.Resource{declared(t, "corp", of(p, c.spec))})
+			warm(t, b, key.sign(t, claims(p, with{"jti": name})))
+			proof, err := b.Find(t.Context(), key.sign(t, claims(p, c.claims)), true)
+			got := fmt.Sprint(err)
+			if err == nil {
+				got = strings.Join(append([]string{proof.Subject}, proof.Groups...), " ")
+			} else if errs.CodeOf(err) != errs.Unauthenticated {
+				t.Error(err)
+			}
+			if err == nil && got != c.want || !strings.Contains(got, c.want) {
+				t.Errorf("%s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+// warm has the issuer's keys fetched.
+func warm(t *testing.T, b *bench, token authz.Token) {
+	t.Helper()
+	if _, err := b.Find(t.Context(), token, true); errs.CodeOf(err) == errs.Unavailable {
+		t.Fatal(err)
+	}
+}
+
+// A key counts for its own algorithms, and what is no public key's counts for none.
+func TestSignatures(t *testing.T) {
+	var public []any
+	var pairs []pair
+	for _, algorithm := range []string{"RS256", "PS256", "ES256", "ES384", "ES512", "EdDSA"} {
+		p := newPair(t, algorithm, algorithm)
+		pairs, public = append(pairs, p), append(public, p.public())
+	}
+	narrow := newPair(t, "narrow", "RS256")
+	asked := narrow.public()
+	asked["alg"] = "PS256"
+	public = append(public, asked,
+		map[string]any{"kid": "new", "kty": "AKP", "alg": "ML-DSA-65", "pub": "AAAA"}, map[string]any{"kid": "k1", "kty": "EC", "crv": "secp256k1", "x": "AA", "y": "AA"},
+		map[string]any{"kid": "ed448", "kty": "OKP", "crv": "Ed448", "x": "AAAA"}, map[string]any{"kid": "shared", "kty": "oct", "k": "c2VjcmV0"}, "no key")
+	p := newProvider(t, public...)
+	b := newBench(t)
+	b.Set([]resource.Resource{declared(t, "corp", of(p, ""))})
+	for _, one := range pairs {
+		unnamed := one
+		unnamed.id = ""
+		for _, token := range []authz.Token{one.sign(t, claims(p, nil)), unnamed.sign(t, claims(p, nil))} {
+			if _, err := b.Find(t.Context(), token, true); err != nil {
+				t.Errorf("%s: %v", one.id, err)
+			}
+		}
+	}
+	other := newPair(t, "ES256", "ES256")
+	hmac := jwt.NewWithClaims(jwt.SigningMethodHS256, claims(p, nil))
+	hmac.Header["kid"] = "shared"
+	shared, _ := hmac.SignedString([]byte("secret"))
+	none, _ := jwt.NewWithClaims(jwt.SigningMethodNone, claims(p, nil)).SignedString(jwt.UnsafeAllowNoneSignatureType)
+	good := string(pairs[2].sign(t, claims(p, nil)))
+	parts := strings.Split(good, ".")
+	changed := parts[0] + "." + base64.RawURLEncoding.EncodeToString([]byte(`{"iss":"`+p.name+`","aud":"gesta","sub":"admin","exp":9999999999}`)) + "." + parts[2]
+	for name, token := range map[string]authz.Token{
+		"another's key by the same name": other.sign(t, claims(p, nil)), "a shared secret": authz.Token(shared), "no signature": authz.Token(none),
+		"an algorithm that is not the key's": narrow.sign(t, claims(p, nil)), "other claims": authz.Token(changed),
+		"two parts": "ey.J", "nonsense": "eyJ.eyJ.x", "no JSON": authz.Token("eyJ" + good), "too long": authz.Token("eyJ." + strings.Repeat("a", mostBytes) + ".a"),
+	} {
+		if _, _, err := b.Identify(t.Context(), token, true); errs.CodeOf(err) != errs.Unauthenticated || strings.Contains(err.Error(), string(token)) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if notes, err := Try(t.Context(), b.declared()[0].spec); err != nil || len(notes) != 1 || !strings.HasPrefix(notes[0], "5 ") {
+		t.Error(notes, err)
+	}
+}
+
+// Who comes with a key that is not known waits for one fetch, and after it for a minute.
+func TestKeysRotate(t *testing.T) {
+	first, second, third := newPair(t, "k1", "ES256"), newPair(t, "k2", "ES256"), newPair(t, "k3", "ES256")
+	p := newProvider(t, first.public())
+	b := newBench(t)
+	b.Set([]resource.Resource{declared(t, "corp", of(p, ""))})
+	find := func(k pair) error { _, err := b.Find(t.Context(), k.sign(t, claims(p, nil)), true); return err }
+	if err := find(first); err != nil {
+		t.Fatal(err)
+	}
+	b.clock.Advance(askEvery)
+	p.set(func() { p.keys = []any{first.public(), second.public()} })
+	before := p.fetches.Load()
+	var all sync.WaitGroup
+	for range 20 {
+		token := second.sign(t, claims(p, nil))
+		all.Go(func() {
+			if _, err := b.Find(t.Context(), token, true); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	if n := p.fetches.Load() - before; n != 1 {
+		t.Errorf("%d fetches for 20 who wait", n)
+	}
+	for range 5 {
+		if err := find(third); errs.CodeOf(err) != errs.Unavailable { // it may be a new one
+			t.Error(err)
+		}
+	}
+	if n := p.fetches.Load() - before; n != 1 {
+		t.Errorf("%d fetches in a minute", n)
+	}
+	b.clock.Advance(askEvery)
+	if err := find(third); errs.CodeOf(err) != errs.Unauthenticated {
+		t.Error(err)
+	}
+
+	// A key that was withdrawn counts no longer, also for a token that was seen before.
+	p.set(func() { p.keys = []any{second.public()} })
+	b.clock.Advance(fetchEvery)
+	b.Tick()
+	eventually(t, func() bool { return errs.CodeOf(find(first)) == errs.Unauthenticated })
+	if err := find(second); err != nil {
+		t.Error(err)
+	}
+}
+
+func eventually(t *testing.T, holds func() bool) {
+	t.Helper()
+	look, end := time.NewTicker(time.Millisecond), time.After(time.Minute)
+	defer look.Stop()
+	for !holds() {
+		select {
+		case <-end:
+			t.Fatal("it does not come to that")
+		case <-look.C:
+		}
+	}
+}
+
+// An issuer that is away shuts out nobody for a day, also over a restart. Without keys nobody can be judged, which is no refusal.
+func TestAnIssuerIsAway(t *testing.T) {
+	key := newPair(t, "k1", "ES256")
+	p := newProvider(t, key.public())
+	b := newBench(t)
+	now := []resource.Resource{declared(t, "corp", of(p, ""))}
+	token := key.sign(t, claims(p, jwt.MapClaims{"exp": start.Add(48 * time.Hour).Unix()}))
+	code := func(s *Issuers, wait bool) errs.Code {
+		_, err := s.Find(t.Context(), token, wait)
+		return errs.CodeOf(err)
+	}
+
+	p.set(func() { p.down = true })
+	b.Set(now)
+	if got := code(b.Issuers, true); got != errs.Unavailable {
+		t.Error("without keys:", got)
+	}
+	if all := b.Problems(); len(all) != 1 || !strings.Contains(all[0], "502") {
+		t.Error(all)
+	}
+	p.set(func() { p.down = false })
+	b.clock.Advance(askEvery)
+	b.Tick() // nobody needs to ask for that
+	eventually(t, func() bool { return code(b.Issuers, false) == "" })
+
+	p.set(func() { p.down = true })
+	eventually(t, func() bool { _, there := b.files.Load("corp"); return there })
+	again := b.open()
+	again.Set(now)
+	for _, c := range []struct {
+		after time.Duration
+		want  errs.Code
+	}{{0, ""}, {23 * time.Hour, ""}, {time.Hour, errs.Unavailable}} {
+		b.clock.Advance(c.after)
+		for _, s := range []*Issuers{b.Issuers, again} {
+			if got := code(s, true); got != c.want {
+				t.Errorf("%s later: %q, want %q", c.after, got, c.want)
+			}
+		}
+	}
+	again.Set(nil)
+	if _, there := b.files.Load("corp"); there {
+		t.Error("the keys of an issuer that is gone are kept")
+	}
+	if got := code(again, true); got != errs.Unauthenticated {
+		t.Error("an issuer that is not declared:", got)
+	}
+}
+
+// What an issuer says counts under its own name, and as it is declared now.
+func TestIssuersAreApart(t *testing.T) {
+	one, other := newPair(t, "k", "ES256"), newPair(t, "k", "ES256")
+	corp, partner := newProvider(t, one.public()), newProvider(t, other.public())
+	b := newBench(t)
+	groups := "groups: claims.groups"
+	b.Set([]resource.Resource{declared(t, "corp", of(corp, groups)), declared(t, "partner", of(partner, groups))})
+	admins := jwt.MapClaims{"groups": []string{"admins"}}
+	token := other.sign(t, claims(partner, admins))
+	who, id, err := b.Identify(t.Context(), token, true)
+	if err != nil || who.Subject != "user:partner/u1" || fmt.Sprint(who.Groups) != "[group:partner/admins]" || strings.Contains(id, string(token)) {
+		t.Fatal(who, err)
+	}
+	if _, err := b.Find(t.Context(), other.sign(t, claims(corp, admins)), true); errs.CodeOf(err) != errs.Unauthenticated {
+		t.Error("an issuer speaks for another:", err)
+	}
+	b.Set([]resource.Resource{declared(t, "partner", of(partner, ""))})
+	if again, _, err := b.Identify(t.Context(), token, true); err != nil || again.Groups != nil || again.TokenID == who.TokenID {
+		t.Error("what was declared before counts:", again, err)
+	}
+}
+
+func TestPlainText(t *testing.T) {
+	for address, want := range map[string]bool{"http://keycloak:8080/keys": true, "http://10.0.0.7": true, "https://idp.example.com": false,
+		"http://127.0.0.1:5556/dex": false, "http://localhost:80": false, "http://[::1]:80": false} {
+		if unsafe(address) != want {
+			t.Error(address)
+		}
+	}
+}
+
+func TestTry(t *testing.T) {
+	key := newPair(t, "k1", "ES256")
+	p := newProvider(t, key.public())
+	file := filepath.Join(t.TempDir(), "token")
+	try := func(spec string) error {
+		r := declared(t, "corp", spec)
+		body, err := resource.Parse("issuer", r.Version().Spec)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = Try(t.Context(), body.(*resource.Issuer))
+		return err
+	}
+	if err := try(of(p, "")); err != nil {
+		t.Error(err)
+	}
+	slashless := strings.TrimSuffix(p.name, "/")
+	if err := try("issuer: " + slashless + "\naudiences: [a]"); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "set issuer: "+p.name) {
+		t.Error(err)
+	}
+	if err := try("issuer: accounts.example.com\naudiences: [a]\nkeys: {url: '" + p.URL + "/keys'}"); err != nil {
+		t.Error("keys elsewhere:", err)
+	}
+	if err := try("issuer: x\naudiences: [a]\nkeys: {url: '" + p.URL + "/other'}"); errs.CodeOf(err) != errs.Unavailable {
+		t.Error(err)
+	}
+
+	// Some show their keys to known callers alone.
+	own := string(key.sign(t, claims(p, nil)))
+	p.set(func() { p.token = own })
+	if err := try(of(p, "")); !strings.Contains(fmt.Sprint(err), "keys.token_file") {
+		t.Error(err)
+	}
+	for text, want := range map[string]bool{own + "\n": true, "a password": false, "": false} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := try(of(p, "keys: {token_file: '"+filepath.ToSlash(file)+"'}")); (err == nil) != want || err != nil && text != "" && strings.Contains(err.Error(), text) {
+			t.Errorf("%.10q: %v", text, err)
+		}
+	}
+}

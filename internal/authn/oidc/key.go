@@ -1,0 +1,150 @@
+package oidc
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rsa"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+)
+
+// key checks signatures of its algorithms, and no others.
+type key struct {
+	id         string
+	algorithms []string
+	public     crypto.PublicKey
+}
+
+// mostKeys bounds those of one issuer.
+const mostKeys = 100
+
+// readKeys takes the keys out of a set one by one. Those that are for something else, or not understood, are passed over and counted.
+func readKeys(set []byte) (all []key, passed int, err error) {
+	var doc struct {
+		Keys []json.RawMessage `json:"keys"`
+	}
+	if err := json.Unmarshal(set, &doc); err != nil {
+		return nil, 0, fmt.Errorf("invalid JSON Web Key Set: %w", err)
+	}
+	for _, one := range doc.Keys {
+		k, err := readKey(one)
+		if err != nil || len(all) == mostKeys {
+			passed++
+			continue
+		}
+		all = append(all, k)
+	}
+	if len(all) == 0 {
+		return nil, passed, fmt.Errorf("no usable signing key found (%d keys skipped)", passed)
+	}
+	return all, passed, nil
+}
+
+// webKey is a key as RFC 7517 writes it.
+type webKey struct {
+	Type       string   `json:"kty"`
+	ID         string   `json:"kid"`
+	Use        string   `json:"use"`
+	Operations []string `json:"key_ops"`
+	Algorithm  string   `json:"alg"`
+	Curve      string   `json:"crv"`
+	N, E, X, Y string
+}
+
+var errSort = errors.New("unsupported key type")
+
+func readKey(text []byte) (k key, err error) {
+	var w webKey
+	if err := json.Unmarshal(text, &w); err != nil {
+		return k, err
+	}
+	if w.Use != "" && w.Use != "sig" || w.Operations != nil && !slices.Contains(w.Operations, "verify") {
+		return k, errSort
+	}
+	k.id = w.ID
+	switch w.Type {
+	case "RSA":
+		k.algorithms = algorithms[:6]
+		k.public, err = w.rsa()
+	case "EC":
+		k.public, k.algorithms, err = w.ecdsa()
+	case "OKP":
+		k.algorithms = []string{"EdDSA"}
+		k.public, err = w.ed25519()
+	default:
+		err = errSort
+	}
+	if err == nil && w.Algorithm != "" {
+		if !slices.Contains(k.algorithms, w.Algorithm) {
+			return k, errSort
+		}
+		k.algorithms = []string{w.Algorithm}
+	}
+	return k, err
+}
+
+// RSA keys outside of these bounds are too weak, or too slow to be used.
+const leastBits, mostBits = 2048, 8192
+
+func (w *webKey) rsa() (crypto.PublicKey, error) {
+	n, errN := number(w.N)
+	e, errE := number(w.E)
+	if err := errors.Join(errN, errE); err != nil {
+		return nil, err
+	}
+	of, exponent := new(big.Int).SetBytes(n), new(big.Int).SetBytes(e)
+	if bits := of.BitLen(); bits < leastBits || bits > mostBits || exponent.BitLen() > 31 || exponent.Int64() < 3 || exponent.Bit(0) == 0 {
+		return nil, errSort
+	}
+	return &rsa.PublicKey{N: of, E: int(exponent.Int64())}, nil
+}
+
+func (w *webKey) ecdsa() (crypto.PublicKey, []string, error) {
+	curves := map[string]struct {
+		curve     elliptic.Curve
+		algorithm string
+	}{"P-256": {elliptic.P256(), "ES256"}, "P-384": {elliptic.P384(), "ES384"}, "P-521": {elliptic.P521(), "ES512"}}
+	c, known := curves[w.Curve]
+	if !known {
+		return nil, nil, errSort
+	}
+	x, errX := number(w.X)
+	y, errY := number(w.Y)
+	if err := errors.Join(errX, errY); err != nil {
+		return nil, nil, err
+	}
+	size := (c.curve.Params().BitSize + 7) / 8
+	if len(x) > size || len(y) > size {
+		return nil, nil, errSort
+	}
+	point := make([]byte, 1+2*size)
+	point[0] = 4 // uncompressed
+	copy(point[1+size-len(x):], x)
+	copy(point[1+2*size-len(y):], y)
+	public, err := ecdsa.ParseUncompressedPublicKey(c.curve, point) // which is on the curve then
+	return public, []string{c.algorithm}, err
+}
+
+func (w *webKey) ed25519() (crypto.PublicKey, error) {
+	x, err := number(w.X)
+	if err != nil || w.Curve != "Ed25519" || len(x) != ed25519.PublicKeySize {
+		return nil, errSort
+	}
+	return ed25519.PublicKey(x), nil
+}
+
+// number reads bytes as RFC 7518 writes them; padding, which some write, is left out.
+func number(text string) ([]byte, error) {
+	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(text, "="))
+	if err != nil || len(b) == 0 {
+		return nil, errSort
+	}
+	return b, nil
+}

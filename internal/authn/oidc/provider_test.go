@@ -1,0 +1,206 @@
+package oidc
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math/big"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// provider is an OpenID Connect provider, as far as nodes see one.
+type provider struct {
+	*httptest.Server
+	mu      sync.Mutex
+	name    string // what it calls itself
+	keys    []any
+	down    bool
+	token   string // without which it shows no keys
+	fetches atomic.Int32
+}
+
+func newProvider(t *testing.T, keys ...any) *provider {
+	t.Helper()
+	p := &provider{keys: keys}
+	p.Server = httptest.NewServer(p)
+	t.Cleanup(p.Close)
+	p.name = p.URL + "/app/"
+	return p
+}
+
+func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var doc any
+	switch {
+	case p.down:
+		http.Error(w, "down", http.StatusBadGateway)
+		return
+	case p.token != "" && r.Header.Get("Authorization") != "Bearer "+p.token:
+		http.Error(w, "who are you?", http.StatusUnauthorized)
+		return
+	case r.URL.Path == "/app/.well-known/openid-configuration":
+		doc = map[string]any{"issuer": p.name, "jwks_uri": p.URL + "/keys"}
+	case r.URL.Path == "/keys":
+		p.fetches.Add(1)
+		doc = map[string]any{"keys": p.keys}
+	default:
+		http.NotFound(w, r)
+		return
+	}
+	_ = json.NewEncoder(w).Encode(doc)
+}
+
+func (p *provider) set(change func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	change()
+}
+
+// pair is a key of a provider.
+type pair struct {
+	id      string
+	method  jwt.SigningMethod
+	private crypto.Signer
+}
+
+func newPair(t *testing.T, id, algorithm string) pair {
+	t.Helper()
+	p := pair{id: id, method: jwt.GetSigningMethod(algorithm)}
+	var err error
+	switch algorithm {
+	case "RS256", "PS256":
+		p.private, err = rsa.GenerateKey(rand.Reader, 2048)
+	case "ES256":
+		p.private, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	case "ES384":
+		p.private, err = ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
+	case "ES512":
+		p.private, err = ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
+	case "EdDSA":
+		_, p.private, err = ed25519.GenerateKey(rand.Reader)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// public is the key as the provider shows it.
+func (p pair) public() map[string]any {
+	text := base64.RawURLEncoding.EncodeToString
+	k := map[string]any{"kid": p.id, "use": "sig"}
+	switch of := p.private.Public().(type) {
+	case *rsa.PublicKey:
+		k["kty"], k["n"], k["e"] = "RSA", text(of.N.Bytes()), text(big.NewInt(int64(of.E)).Bytes())
+	case *ecdsa.PublicKey:
+		point, _ := of.Bytes()
+		half := len(point) / 2
+		k["kty"], k["crv"], k["x"], k["y"] = "EC", of.Curve.Params().Name, text(point[1:1+half]), text(point[1+half:])
+	case ed25519.PublicKey:
+		k["kty"], k["crv"], k["x"] = "OKP", "Ed25519", text(of)
+	}
+	return k
+}
+
+func (p pair) sign(t *testing.T, claims jwt.MapClaims) authz.Token {
+	t.Helper()
+	token := jwt.NewWithClaims(p.method, claims)
+	if p.id != "" {
+		token.Header["kid"] = p.id
+	}
+	text, err := token.SignedString(p.private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return authz.Token(text)
+}
+
+var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// bench is what Issuers are tried on.
+type bench struct {
+	*Issuers
+	t     *testing.T
+	clock *clock.Manual
+	files sync.Map
+	log   *locked
+}
+
+func newBench(t *testing.T) *bench {
+	b := &bench{t: t, clock: clock.NewManual(start), log: new(locked)}
+	b.Issuers = b.open()
+	return b
+}
+
+// open is a node that starts.
+func (b *bench) open() *Issuers {
+	return New(Options{
+		Now: b.clock.Now, Logger: slog.New(slog.NewTextHandler(b.log, nil)),
+		Load: func(name string) []byte {
+			text, _ := b.files.Load(name)
+			found, _ := text.([]byte)
+			return found
+		},
+		Keep: func(name string, text []byte) {
+			if text == nil {
+				b.files.Delete(name)
+				return
+			}
+			b.files.Store(name, text)
+		},
+	})
+}
+
+// locked is a text that several may write to.
+type locked struct {
+	mu sync.Mutex
+	w  strings.Builder
+}
+
+func (l *locked) Write(b []byte) (int, error) { l.mu.Lock(); defer l.mu.Unlock(); return l.w.Write(b) }
+
+func (l *locked) String() string { l.mu.Lock(); defer l.mu.Unlock(); return l.w.String() }
+
+var changes atomic.Uint64
+
+func declared(t *testing.T, name, spec string) resource.Resource {
+	t.Helper()
+	found, err := resource.Read(resource.File{Text: []byte("kind: issuer\nname: " + name + "\n" + spec)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resource.Resource{Kind: "issuer", Name: name, Versions: []resource.Version{{Change: changes.Add(1), Spec: found[0].Spec}}}
+}
+
+func of(p *provider, more string) string {
+	return fmt.Sprintf("issuer: %s\naudiences: [gesta]\n%s", p.name, more)
+}
+
+// claims are those of a token that holds, with some changed; nil: without it.
+func claims(p *provider, with jwt.MapClaims) jwt.MapClaims {
+	all := jwt.MapClaims{"iss": p.name, "aud": "gesta", "sub": "u1", "exp": start.Add(time.Hour).Unix()}
+	maps.Copy(all, with)
+	maps.DeleteFunc(all, func(_ string, v any) bool { return v == nil })
+	return all
+}

@@ -1,0 +1,136 @@
+package oidc
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// mostBytes bounds a token.
+const mostBytes = 32 << 10
+
+// algorithms are those by which a public key can check what it signed.
+var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
+
+// shown is a token as it says of itself. Nothing of it is proved yet.
+type shown struct {
+	text      string
+	key       string
+	algorithm string
+	claims    []byte    // a JSON object
+	keys      time.Time // when those were fetched that it was held against
+	said
+}
+
+// said are the claims that every token has.
+type said struct {
+	Issuer   text      `json:"iss"`
+	Audience audience  `json:"aud"`
+	Expires  *unixTime `json:"exp"`
+	Since    *unixTime `json:"nbf"`
+}
+
+// text is a claim; one that is none is empty, and so that of nobody.
+type text string
+
+func (t *text) UnmarshalJSON(b []byte) error {
+	var s string
+	_ = json.Unmarshal(b, &s)
+	*t = text(s)
+	return nil
+}
+
+// audience is a text or a list of them.
+type audience []string
+
+func (a *audience) UnmarshalJSON(b []byte) error {
+	var one string
+	if json.Unmarshal(b, &one) == nil && one != "" {
+		*a = audience{one}
+		return nil
+	}
+	*a = nil
+	return json.Unmarshal(b, (*[]string)(a))
+}
+
+// unixTime is a number of seconds, which may have a fraction.
+type unixTime struct{ time.Time }
+
+func (t *unixTime) UnmarshalJSON(b []byte) error {
+	var seconds float64
+	err := json.Unmarshal(b, &seconds)
+	const latest = 253402300799 // the year 9999
+	t.Time = time.Unix(int64(min(max(seconds, 0), latest)), 0)
+	return err
+}
+
+// Is reports whether a credential is a JSON Web Token, whoever made it.
+func Is(t authz.Token) bool {
+	return strings.Count(string(t), ".") == 2 && strings.HasPrefix(string(t), "ey")
+}
+
+// read takes a token apart.
+func read(t authz.Token) (*shown, error) {
+	if len(t) > mostBytes {
+		return nil, refuse("malformed", "the token has %d bytes, which exceeds the maximum of %d; configure the issuer to omit unneeded claims", len(t), mostBytes)
+	}
+	parts := strings.Split(string(t), ".")
+	var header struct {
+		Algorithm string          `json:"alg"`
+		Key       text            `json:"kid"`
+		Critical  json.RawMessage `json:"crit"`
+	}
+	s := &shown{text: string(t)}
+	head, err := base64.RawURLEncoding.DecodeString(parts[0])
+	if err == nil {
+		err = json.Unmarshal(head, &header)
+	}
+	if err == nil {
+		s.claims, err = base64.RawURLEncoding.DecodeString(parts[1])
+	}
+	if err == nil {
+		err = json.Unmarshal(s.claims, &s.said)
+	}
+	switch {
+	case err != nil:
+		return nil, refuse("malformed", "malformed token: expected an unmodified JSON Web Token")
+	case header.Critical != nil:
+		return nil, refuse("malformed", "the token has a crit header, which is not supported")
+	case !slices.Contains(algorithms, header.Algorithm):
+		return nil, refuse("algorithm", "unsupported token signing algorithm %.40q; supported algorithms are %s", header.Algorithm, strings.Join(algorithms, ", "))
+	}
+	s.key, s.algorithm = string(header.Key), header.Algorithm
+	return s, nil
+}
+
+// checked is what the library is asked for: signatures alone. What the claims must be is judged here.
+var checked = jwt.NewParser(jwt.WithoutClaimsValidation(), jwt.WithStrictDecoding())
+
+// signedBy reports whether one of the keys has signed the token, and whether there is one that it names.
+func (s *shown) signedBy(all []key) (signed, named bool) {
+	for _, k := range all {
+		if s.key != "" && s.key != k.id {
+			continue
+		}
+		named = true
+		if !slices.Contains(k.algorithms, s.algorithm) {
+			continue
+		}
+		if _, err := checked.Parse(s.text, func(*jwt.Token) (any, error) { return k.public, nil }); err == nil {
+			return true, true
+		}
+	}
+	return false, named
+}
+
+// refuse is the answer to who has shown a token that does not hold.
+func refuse(reason, format string, args ...any) *errs.Error {
+	return errs.New(errs.Unauthenticated, format, args...).With("reason", reason)
+}

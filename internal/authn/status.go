@@ -1,0 +1,247 @@
+package authn
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// What nodes ask each other.
+const (
+	askConfirm  = "access/confirm"  // have the newest state hold, then answer
+	askRefusals = "access/refusals" // a question, answered by a report
+)
+
+// report is what a node knows of refusals, and what of it speaks against closing.
+type report struct {
+	Refusals  []authz.Refusal `json:"refusals,omitempty"`
+	Others    uint64          `json:"others,omitempty"`
+	Obstacles []string        `json:"obstacles,omitempty"`
+	// Unproved are what nodes lack to prove themselves to the others.
+	Unproved []string `json:"unproved,omitempty"`
+}
+
+// question is how far back refusals count.
+type question struct {
+	Since time.Duration `json:"since"`
+}
+
+const (
+	// usualSince is how far back refusals are listed when nobody says.
+	usualSince = 24 * time.Hour
+	// askFor is how long other nodes may take to answer, lookupFor a look for a token that is not known.
+	askFor    = 3 * time.Second
+	lookupFor = 5 * time.Second
+)
+
+// AnswerPeer answers another node; handled is false for what is not asked of access.
+func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
+	switch method {
+	case askConfirm:
+		return nil, true, s.refresh(ctx)
+	case askRefusals:
+		var q question
+		if err := json.Unmarshal(body, &q); err != nil {
+			return nil, true, errs.New(errs.Invalid, "malformed peer request for denied callers: %w", err)
+		}
+		answer, err = json.Marshal(s.here(q.Since))
+		return answer, true, err
+	}
+	return nil, false, nil
+}
+
+func (s *Server) here(since time.Duration) (r report) {
+	r.Refusals, r.Others = s.Judge.Refused(s.Clock.Now().Add(-since))
+	r.Obstacles = s.Obstacles()
+	if up := s.Clock.Now().Sub(s.began); s.Ran && up < since && !s.Judge.Policy().Closed {
+		r.Obstacles = append(r.Obstacles, fmt.Sprintf("node %s started %s ago and has no record of earlier denials; wait until all clients have connected again, or shorten --since",
+			s.Self, up.Truncate(time.Second)))
+	}
+	if s.Unproved != nil {
+		if lacks := s.Unproved(); lacks != "" {
+			r.Unproved = []string{lacks}
+		}
+	}
+	return r
+}
+
+// everywhere gathers the reports of all nodes, and names those that do not answer.
+func (s *Server) everywhere(ctx context.Context, since time.Duration) (all report, silent []string) {
+	if since <= 0 {
+		since = usualSince
+	}
+	all = s.here(since)
+	body, _ := json.Marshal(question{since})
+	for _, a := range s.ask(ctx, askRefusals, body) {
+		var r report
+		if a.Err != nil || json.Unmarshal(a.Body, &r) != nil {
+			silent = append(silent, a.Node)
+			continue
+		}
+		all.Refusals = append(all.Refusals, r.Refusals...)
+		all.Obstacles = append(all.Obstacles, r.Obstacles...)
+		all.Unproved = append(all.Unproved, r.Unproved...)
+		all.Others += r.Others
+	}
+	slices.SortFunc(all.Refusals, func(a, b authz.Refusal) int { return b.Last.Compare(a.Last) })
+	return all, silent
+}
+
+func (s *Server) ask(ctx context.Context, method string, body []byte) []Answer {
+	ctx, cancel := context.WithTimeout(ctx, askFor)
+	defer cancel()
+	return s.Others(ctx, method, body)
+}
+
+// change makes a change, has it hold here, and names the nodes that have not confirmed it.
+func (s *Server) change(ctx context.Context, c authz.Change) (silent []string, err error) {
+	if err := s.Store.ChangeAccess(ctx, c); err != nil {
+		return nil, err
+	}
+	s.Update()
+	ctx = context.WithoutCancel(ctx) // the change may have ended the caller's own right to ask
+	for _, a := range s.ask(ctx, askConfirm, nil) {
+		if a.Err != nil {
+			silent = append(silent, a.Node)
+		}
+	}
+	return silent, nil
+}
+
+// GetAccess says whether the cluster is closed, and whom that refuses, or would.
+func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*gestav1.GetAccessResponse, error) {
+	_ = s.refresh(ctx) // without a leader it says what holds here
+	state := s.Store.Access()
+	all, silent := s.everywhere(ctx, q.GetSince().AsDuration())
+	r := &gestav1.GetAccessResponse{Closed: state.Closed, Changed: stamp(state.Changed), MoreRefusals: all.Others, SilentNodes: silent}
+	r.Warnings = overgrants(s.Judge.Policy().Rules)
+	for _, one := range all.Refusals {
+		r.Refusals = append(r.Refusals, &gestav1.AccessRefusal{
+			Subject: one.Subject, Address: one.Addr, Program: one.Program, Action: one.Action, Topic: one.Topic, Reason: one.Reason,
+			Last: timestamppb.New(one.Last), Count: one.Count,
+		})
+	}
+	for _, subject := range slices.Sorted(maps.Keys(state.Blocked)) {
+		b := state.Blocked[subject]
+		r.Blocks = append(r.Blocks, &gestav1.SubjectBlock{Subject: subject, Time: timestamppb.New(b.Time), Actor: b.Actor})
+	}
+	if r.Obstacles = all.Obstacles; !state.Closed {
+		r.Obstacles = s.obstacles(admin.CallerOf(ctx), &all, silent)
+	}
+	return r, nil
+}
+
+// obstacles lists what speaks against closing the cluster.
+func (s *Server) obstacles(who admin.Caller, all *report, silent []string) (reasons []string) {
+	p := s.Judge.Policy()
+	if n := len(all.Refusals); n > 0 {
+		reasons = append(reasons, fmt.Sprintf("callers would be denied (%d); create rules and credentials for them, or shorten --since", n))
+	}
+	if all.Others > 0 {
+		reasons = append(reasons, "more callers would be denied than the nodes can track; create rules for those listed, then check again later with --since")
+	}
+	if !slices.ContainsFunc(p.Admins(), s.canCome) {
+		reasons = append(reasons, "no subject has the admin permission except through a node's admin.token; create a token and a rule that grants it admin")
+	}
+	if len(silent) > 0 {
+		reasons = append(reasons, "unreachable nodes: "+strings.Join(silent, ", "))
+	}
+	if who.Identity != nil && !who.Local && !s.Judge.Admits(who.Identity, authz.Admin, nil) {
+		reasons = append(reasons, "you would lose admin access ("+who.Identity.String()+"); use an admin token")
+	}
+	return slices.Concat(reasons, all.Unproved, all.Obstacles)
+}
+
+// exists reports whether a subject can be somebody: a token must be there, and not at its end.
+func (s *Server) exists(subject string) bool {
+	name, is := strings.CutPrefix(subject, "token:")
+	if !is {
+		return true
+	}
+	t, known := s.Store.Access().Tokens[name]
+	return known && !t.Over(s.Clock.Now())
+}
+
+// canCome reports whether somebody can prove to be a subject: a token, or an issuer's person.
+func (s *Server) canCome(subject string) bool {
+	kind, name, _ := strings.Cut(subject, ":")
+	if kind != "user" && kind != "group" {
+		return s.exists(subject)
+	}
+	issuer, _, _ := strings.Cut(name, "/")
+	return slices.ContainsFunc(s.Judge.Policy().Issuers, func(id string) bool { return strings.HasPrefix(id, "issuer:"+issuer+"@") })
+}
+
+// CloseAccess has the rules hold.
+func (s *Server) CloseAccess(ctx context.Context, q *gestav1.CloseAccessRequest) (*gestav1.CloseAccessResponse, error) {
+	who := admin.CallerOf(ctx)
+	if err := s.MayChange(who); err != nil {
+		return nil, err
+	}
+	if err := s.refresh(ctx); err != nil {
+		return nil, err
+	}
+	if !s.Judge.Policy().Closed {
+		all, silent := s.everywhere(ctx, q.GetSince().AsDuration())
+		slices.Sort(all.Unproved)
+		if all.Unproved = slices.Compact(all.Unproved); len(all.Unproved) > 0 {
+			return nil, errs.New(errs.Conflict, "cannot enable access control, even with --force, because nodes would be disconnected from the cluster: %s", strings.Join(all.Unproved, "; "))
+		}
+		if reasons := s.obstacles(who, &all, silent); len(reasons) > 0 && !q.GetForce() {
+			return nil, errs.New(errs.Conflict, "cannot enable access control: %s. See `gesta access status`, or pass --force to enable it anyway", strings.Join(reasons, "; "))
+		}
+	}
+	closed := true
+	silent, err := s.change(ctx, authz.Change{Close: &closed})
+	return &gestav1.CloseAccessResponse{SilentNodes: silent}, err
+}
+
+// OpenAccess lets everybody do everything.
+func (s *Server) OpenAccess(ctx context.Context, _ *gestav1.OpenAccessRequest) (*gestav1.OpenAccessResponse, error) {
+	if err := s.MayChange(admin.CallerOf(ctx)); err != nil {
+		return nil, err
+	}
+	closed := false
+	silent, err := s.change(ctx, authz.Change{Close: &closed})
+	return &gestav1.OpenAccessResponse{SilentNodes: silent}, err
+}
+
+// BlockSubject shuts somebody out.
+func (s *Server) BlockSubject(ctx context.Context, q *gestav1.BlockSubjectRequest) (*gestav1.BlockSubjectResponse, error) {
+	who := admin.CallerOf(ctx)
+	if err := s.MayChange(who); err != nil {
+		return nil, err
+	}
+	subject := q.GetSubject()
+	if wrong := resource.CheckSubject(subject); wrong != "" || subject == authz.Anyone {
+		return nil, errs.New(errs.Invalid, "subject is %.80q, %s", subject, cmp.Or(wrong, "which would block all callers; specify a single subject")).With("field", "subject")
+	}
+	if who.Identity != nil && who.Identity.Is(subject) {
+		return nil, errs.New(errs.Conflict, "cannot block your own subject %s; ask another admin", subject).With("field", "subject")
+	}
+	silent, err := s.change(ctx, authz.Change{Block: &authz.Block{Subject: subject, Time: s.Clock.Now().UTC(), Actor: nameOf(who)}})
+	return &gestav1.BlockSubjectResponse{SilentNodes: silent}, err
+}
+
+// UnblockSubject ends a block.
+func (s *Server) UnblockSubject(ctx context.Context, q *gestav1.UnblockSubjectRequest) (*gestav1.UnblockSubjectResponse, error) {
+	if err := s.MayChange(admin.CallerOf(ctx)); err != nil {
+		return nil, err
+	}
+	subject := q.GetSubject()
+	_, err := s.change(ctx, authz.Change{Unblock: &subject})
+	return &gestav1.UnblockSubjectResponse{}, err
+}

@@ -1,0 +1,111 @@
+package authn
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// CreateToken makes a token.
+func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest) (*gestav1.CreateTokenResponse, error) {
+	who := admin.CallerOf(ctx)
+	if err := s.MayChange(who); err != nil {
+		return nil, err
+	}
+	if err := event.CheckTopic(q.GetName()); err != nil {
+		return nil, errs.New(errs.Invalid, "invalid token name (the rules for topic names apply): %w", err).With("field", "name")
+	}
+	if l := q.GetLifetime(); l != nil && (l.CheckValid() != nil || l.AsDuration() <= 0) {
+		return nil, errs.New(errs.Invalid, "lifetime must be positive; omit it for a token that is valid until revoked").With("field", "lifetime")
+	}
+	secret := authz.Token(Prefix + strings.ToLower(rand.Text()+rand.Text()))
+	now := s.Clock.Now().UTC()
+	t := authz.Issued{ID: strings.ToLower(rand.Text()[:12]), Name: q.GetName(), Hash: hashOf(secret), Created: now, Actor: nameOf(who)}
+	if q.GetLifetime() != nil {
+		t.Expires = now.Add(q.GetLifetime().AsDuration())
+	}
+	silent, err := s.change(ctx, authz.Change{Issue: &t})
+	if err != nil {
+		return nil, err
+	}
+	return &gestav1.CreateTokenResponse{Secret: string(secret), Token: s.tokenMessage(&t), SilentNodes: silent}, nil
+}
+
+// ListTokens lists the tokens.
+func (s *Server) ListTokens(ctx context.Context, _ *gestav1.ListTokensRequest) (*gestav1.ListTokensResponse, error) {
+	if err := s.refresh(ctx); err != nil {
+		return nil, err
+	}
+	p := s.Judge.Policy()
+	list := &gestav1.ListTokensResponse{}
+	for i := range p.Tokens {
+		list.Tokens = append(list.Tokens, s.tokenMessage(&p.Tokens[i]))
+	}
+	return list, nil
+}
+
+// RevokeToken ends a token.
+func (s *Server) RevokeToken(ctx context.Context, q *gestav1.RevokeTokenRequest) (*gestav1.RevokeTokenResponse, error) {
+	if err := s.MayChange(admin.CallerOf(ctx)); err != nil {
+		return nil, err
+	}
+	name := q.GetName()
+	if err := s.keepsAdmin(admin.CallerOf(ctx), "token:"+name); err != nil {
+		return nil, err
+	}
+	silent, err := s.change(ctx, authz.Change{Revoke: &name})
+	if err != nil {
+		return nil, err
+	}
+	return &gestav1.RevokeTokenResponse{SilentNodes: silent, Rules: s.rulesFor("token:" + name)}, nil
+}
+
+// keepsAdmin refuses an admin who would end the own token while a closed cluster has no other admin.
+func (s *Server) keepsAdmin(who admin.Caller, subject string) error {
+	p := s.Judge.Policy()
+	another := func(one string) bool { return one != subject && s.canCome(one) }
+	if !p.Closed || who.Identity == nil || who.Identity.Subject != subject || slices.ContainsFunc(p.Admins(), another) {
+		return nil
+	}
+	return errs.New(errs.Conflict, "cannot revoke %s: it is your own token and there is no other admin; first create another token and a rule that grants it admin, or revoke it with a node's admin.token", subject)
+}
+
+func (s *Server) tokenMessage(t *authz.Issued) *gestav1.AccessToken {
+	return &gestav1.AccessToken{
+		Name: t.Name, Id: t.ID, Created: timestamppb.New(t.Created), Expires: stamp(t.Expires), Actor: t.Actor, Rules: s.rulesFor(t.Subject()),
+	}
+}
+
+// rulesFor lists the rules that name a subject.
+func (s *Server) rulesFor(subject string) (all []string) {
+	for _, r := range s.Judge.Policy().Rules {
+		if slices.Contains(r.Subjects, subject) {
+			all = append(all, r.Name)
+		}
+	}
+	return all
+}
+
+func stamp(t time.Time) *timestamppb.Timestamp {
+	if t.IsZero() {
+		return nil
+	}
+	return timestamppb.New(t)
+}
+
+func nameOf(who admin.Caller) string {
+	if who.Identity != nil && who.Identity.Subject != "" {
+		return who.Identity.Subject
+	}
+	return who.Name
+}

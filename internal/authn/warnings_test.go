@@ -1,0 +1,48 @@
+package authn
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// What a rule gives to everybody, or to whoever comes by a name, is said when it is declared.
+func TestRulesComeWithWarnings(t *testing.T) {
+	s, _ := node(t, &memory{})
+	create(t, s, "billing", 0)
+	closed(t, s)
+	all := map[string]authz.Rule{
+		"":                              {Subjects: []string{authz.Anyone}, Actions: []authz.Action{authz.Read}},
+		"more than read to all callers": {Subjects: []string{"token:billing", authz.Anyone}, Actions: []authz.Action{authz.Read, authz.Append}},
+		"there is no token new":         {Subjects: []string{"token:new", "token:billing"}, Actions: []authz.Action{authz.Read}},
+	}
+	for says, rule := range all {
+		rule.Name = "r"
+		notes, err := s.Declare(admin.Caller{Identity: authz.Server()}, []authz.Rule{rule}, []authz.Rule{rule}, false)
+		if got := strings.Join(notes["r"], "\n"); err != nil || !strings.Contains(got, says) || says == "" && got != "" {
+			t.Errorf("%q: %q %v", says, got, err)
+		}
+	}
+}
+
+// All clients may come through one proxy: wrong tokens from an address keep no right one out, however many they are.
+func TestWrongTokensKeepNobodyOut(t *testing.T) {
+	s, _ := node(t, &memory{})
+	right := create(t, s, "billing", 0)
+	closed(t, s)
+	for range 3 * mostIdentities {
+		if _, err := s.Identify(t.Context(), authz.Credential{Bearer: "gesta_wrong", Addr: "10.0.0.1"}); errs.CodeOf(err) != errs.Unauthenticated {
+			t.Fatal(err)
+		}
+	}
+	if who, err := s.Identify(t.Context(), authz.Credential{Bearer: right, Addr: "10.0.0.1"}); err != nil || who.Subject != "token:billing" {
+		t.Error(who, err)
+	}
+	if all, _ := s.Judge.Refused(time.Time{}); len(all) != 1 {
+		t.Errorf("%d entries for one caller", len(all))
+	}
+}

@@ -1,0 +1,382 @@
+package authz
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+var rules = []Rule{
+	{Name: "billing", Subjects: []string{"token:billing"}, Actions: []Action{Read, Append}, Topics: []string{"invoices", "billing-*"}},
+	{Name: "finance", Subjects: []string{"group:corp/finance"}, Actions: []Action{Read}, Topics: []string{"*"}},
+	{Name: "mails", Subjects: []string{"token:mailer"}, Actions: []Action{Consume}, Subscriptions: []string{"mails"}},
+	{Name: "metrics", Subjects: []string{"token:prometheus"}, Actions: []Action{Observe}},
+	{Name: "public", Subjects: []string{Anyone}, Actions: []Action{Read}, Topics: []string{"news"}},
+	{Name: "admins", Subjects: []string{"user:corp/ann", "user:corp/bob"}, Actions: []Action{Admin}},
+}
+
+func known(subject string, groups ...string) *Identity {
+	return &Identity{Subject: subject, Groups: groups}
+}
+
+func TestDecide(t *testing.T) {
+	p := NewPolicy(Facts{Closed: true, Rules: rules, Blocked: []string{"user:corp/bob", "group:corp/left"},
+		Tokens: []Issued{{ID: "1", Name: "billing", Hash: "h"}}, Issuers: []string{"issuer:corp@7"}})
+	flawed := &Identity{Flaw: errs.New(errs.Unauthenticated, "the token is not known")}
+	for _, c := range []struct {
+		who  *Identity
+		does Action
+		what string
+		by   string // empty: it is refused
+		code errs.Code
+	}{
+		{known("token:billing"), Append, "invoices", "rule billing", ""},
+		{known("token:billing"), Append, "billing-2026", "rule billing", ""},
+		{known("token:billing"), Append, "billing", "", errs.Forbidden},
+		{known("token:billing"), Append, "orders", "", errs.Forbidden},
+		{known("token:billing"), Read, "news", "rule public", ""},
+		{known("token:billing"), Read, "", "", errs.Forbidden}, // a whole shard
+		{known("token:billing"), Execute, "invoices", "", errs.Forbidden},
+		{known("token:billing"), Describe, "invoices", "rule billing", ""},
+		{known("token:billing"), Describe, "payroll", "", errs.Forbidden},
+		{known("token:billing"), Bookmark, "", "rule billing", ""},
+		{known("token:billing"), Observe, "", "", errs.Forbidden},
+		{known("user:corp/eve", "group:corp/finance"), Read, "", "rule finance", ""},
+		{known("user:corp/eve", "group:corp/finance", "group:corp/left"), Read, "", "", errs.Forbidden},
+		{known("group:corp/finance"), Read, "", "rule finance", ""},
+		{known("token:mailer"), Consume, "mails", "rule mails", ""},
+		{known("token:mailer"), Consume, "others", "", errs.Forbidden},
+		{known("token:mailer"), Bookmark, "", "rule public", ""},
+		{known("token:prometheus"), Observe, "", "rule metrics", ""},
+		{known("token:prometheus"), Describe, "payroll", "rule metrics", ""},
+		{known("token:prometheus"), Read, "payroll", "", errs.Forbidden},
+		{known("user:corp/ann"), Append, "anything", "rule admins", ""},
+		{known("user:corp/ann"), Consume, "anything", "rule admins", ""},
+		{known("user:corp/bob"), Append, "anything", "", errs.Forbidden},
+		{known("token:new"), Find, "", "rule public", ""},
+		{&Identity{}, Read, "news", "rule public", ""},
+		{&Identity{}, Read, "orders", "", errs.Unauthenticated},
+		{&Identity{}, Greet, "", "allowed for all callers", ""},
+		{flawed, Read, "news", "", errs.Unauthenticated},
+		{&Identity{Subject: "token:billing", TokenID: "1"}, Read, "invoices", "rule billing", ""},
+		{&Identity{Subject: "token:billing", TokenID: "0"}, Read, "invoices", "", errs.Unauthenticated},
+		{&Identity{Subject: "user:corp/eve", Groups: []string{"group:corp/finance"}, TokenID: "issuer:corp@7"}, Read, "", "rule finance", ""},
+		{&Identity{Subject: "user:corp/eve", Groups: []string{"group:corp/finance"}, TokenID: "issuer:corp@6"}, Read, "", "", errs.Unavailable},
+		{&Identity{Subject: "admin.token", By: "admin.token", Admin: true}, Admin, "", "admin.token", ""},
+		{Server(), Append, "orders", "internal server identity", ""},
+	} {
+		for range 2 { // the second answer is remembered
+			d := p.Decide(c.who, c.does, []byte(c.what))
+			if d.Allowed != (c.by != "") || d.Allowed && d.By != c.by || errs.CodeOf(d.Err(c.who, c.does, []byte(c.what))) != c.code {
+				t.Errorf("%s, %s %q: %v by %q, %v", c.who, c.does, c.what, d.Allowed, d.By, d.err)
+			}
+		}
+	}
+	if got := fmt.Sprint(p.Admins()); got != "[user:corp/ann]" {
+		t.Error(got)
+	}
+}
+
+// A refusal says who, what and where.
+func TestRefusalsNameTheCaller(t *testing.T) {
+	var j Judge
+	j.Set(NewPolicy(Facts{Closed: true}))
+	err := j.Allow(known("token:billing"), Append, []byte("orders"))
+	for _, part := range []string{"token:billing", "append", "orders"} {
+		if !strings.Contains(err.Error(), part) {
+			t.Errorf("%v does not name %s", err, part)
+		}
+	}
+}
+
+// A topic that is made of others can be read by whom the others are closed to.
+func TestReadersOf(t *testing.T) {
+	for _, c := range []struct {
+		topic, want string
+		from        []string
+	}{
+		{"news", "[anyone]", []string{"payroll"}},
+		{"invoices", "[token:billing]", []string{"payroll"}},
+		{"invoices", "[]", []string{"billing-2026"}},
+		{"invoices", "[token:billing]", []string{"billing-2026", "pay*"}},
+	} {
+		if got := fmt.Sprint(ReadersOf(rules, c.topic, c.from)); got != c.want {
+			t.Errorf("%s from %s: %s, want %s", c.topic, c.from, got, c.want)
+		}
+	}
+}
+
+func TestMatches(t *testing.T) {
+	for _, c := range []struct {
+		pattern, name string
+		want          bool
+	}{
+		{"*", "", true}, {"a", "a", true}, {"a", "ab", false}, {"a*", "a", true}, {"a*", "ba", false}, {"*b", "ab", true}, {"*b", "aba", false},
+		{"a*b", "ab", true}, {"a*b", "a", false}, {"a*a", "a", false}, {"a*b*c", "aXbYc", true}, {"a*b*c", "aXcYb", false}, {"a**c", "ac", true},
+		{"*b*", "abc", true}, {"*b*", "ac", false}, {"a*bc", "abcbc", true},
+	} {
+		if Matches(c.pattern, c.name) != c.want {
+			t.Errorf("%q and %q: %v", c.pattern, c.name, !c.want)
+		}
+	}
+}
+
+// While a cluster is open nobody is refused, and it is known who would be.
+func TestOpenNotesWhomRulesWouldRefuse(t *testing.T) {
+	var j Judge
+	now := time.Unix(1000, 0)
+	j.Tick(now)
+	orders := &Identity{Addr: "10.0.0.7", Program: "orders/1.2"}
+	for range 3 {
+		if err := j.Allow(orders, Append, []byte("orders")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	all, _ := j.Refused(now)
+	if len(all) != 1 || all[0].Addr != "10.0.0.7" || all[0].Program != "orders/1.2" || all[0].Topic != "orders" || all[0].Action != "append" || all[0].Count != 3 {
+		t.Fatal(all)
+	}
+	if all, _ := j.Refused(now.Add(time.Second)); len(all) != 0 {
+		t.Error("older ones are listed", all)
+	}
+	j.Set(NewPolicy(Facts{Rules: []Rule{{Name: "all", Subjects: []string{Anyone}, Actions: []Action{Append}, Topics: []string{"*"}}}}))
+	if all, _ := j.Refused(now); len(all) != 0 {
+		t.Error("one is listed that the rules allow by now", all)
+	}
+	j.Tick(now.Add(25 * time.Hour))
+	j.Set(NewPolicy(Facts{}))
+	if all, _ := j.Refused(now); len(all) != 0 {
+		t.Error("yesterday's are listed", all)
+	}
+}
+
+func TestRefusalsAreReportedByTheMinute(t *testing.T) {
+	var j Judge
+	now := time.Unix(1000, 0)
+	refuse := func(n int) {
+		for range n {
+			_ = j.Allow(known("token:a"), Read, []byte("x"))
+		}
+	}
+	for _, c := range []struct {
+		after time.Duration
+		more  int
+		want  uint64
+	}{{0, 0, 0}, {0, 5, 5}, {time.Second, 2, 0}, {time.Minute, 1, 3}, {2 * time.Minute, 0, 0}} {
+		refuse(c.more)
+		news := j.Tick(now.Add(c.after))
+		var got uint64
+		for _, r := range news {
+			if got += r.Count; r.Reason != "no rule allows it" {
+				t.Error(r)
+			}
+		}
+		if got != c.want {
+			t.Errorf("after %s: %d refusals are reported, want %d", c.after, got, c.want)
+		}
+	}
+}
+
+// Wrong tokens may come in any number: what is kept of them is bounded, and the rest is counted.
+func TestRefusalsAreBounded(t *testing.T) {
+	var j Judge
+	for i := range mostRefusals + 10 {
+		_ = j.Allow(known(fmt.Sprint("token:", i)), Read, []byte("x"))
+	}
+	if all, others := j.Refused(time.Time{}); len(all) != mostRefusals || others != 10 {
+		t.Error(len(all), others)
+	}
+	var reported uint64
+	for _, r := range j.Tick(time.Unix(1000, 0)) {
+		reported += r.Count
+	}
+	if reported != mostRefusals+10 {
+		t.Errorf("%d refusals are reported", reported)
+	}
+}
+
+// Rules for all that are listed make room for the others, so that a cluster is not closed while some were never seen.
+func TestRoomForMoreRefusals(t *testing.T) {
+	var j Judge
+	now := time.Unix(1000, 0)
+	j.Tick(now)
+	refuse := func(name string, n int) {
+		for i := range n {
+			_ = j.Allow(known("token:"+name), Read, fmt.Append(nil, name, i))
+		}
+	}
+	refuse("a", mostRefusals)
+	refuse("b", 1)
+	j.Tick(now.Add(time.Minute))
+	j.Set(NewPolicy(Facts{Rules: []Rule{{Name: "a", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"*"}}}}))
+	j.Tick(now.Add(2 * time.Minute))
+	if all, others := j.Refused(now); len(all) != 0 || others != 1 {
+		t.Error("it is forgotten that there was no room", all, others)
+	}
+	refuse("b", 1)
+	if all, others := j.Refused(now.Add(time.Minute)); len(all) != 1 || all[0].Subject != "token:b" || others != 0 {
+		t.Error("there is no room yet", all, others)
+	}
+}
+
+// A name that nothing can have is not kept whole.
+func TestLongNamesAreNotRemembered(t *testing.T) {
+	var j Judge
+	_ = j.Allow(known("token:a"), Read, []byte(strings.Repeat("x", 1<<20)))
+	if all, _ := j.Refused(time.Time{}); len(all) != 1 || len(all[0].Topic) > 300 {
+		t.Error(len(all))
+	}
+}
+
+// Whose credential has ended would be shut out by closing the cluster, whatever the rules say.
+func TestOpenNotesWhoseTimeIsOver(t *testing.T) {
+	var j Judge
+	now := time.Unix(1000, 0)
+	facts := Facts{Rules: []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}}
+	j.Tick(now)
+	j.Set(NewPolicy(facts))
+	who := &Identity{Subject: "token:a", Until: now}
+	if err := j.Allow(who, Read, []byte("x")); err != nil {
+		t.Fatal(err)
+	}
+	if all, _ := j.Refused(now); len(all) != 1 || all[0].Reason != ended {
+		t.Error(all)
+	}
+	facts.Closed = true
+	j.Set(NewPolicy(facts))
+	for _, topic := range []string{"x", "no rule's"} {
+		if err := errs.As(j.Allow(who, Read, []byte(topic))); err.Details["reason"] != "expired" {
+			t.Error(topic, err)
+		}
+	}
+}
+
+// An open call ends with its right, whatever ends that.
+func TestGrantsEnd(t *testing.T) {
+	token := Issued{ID: "1", Name: "a", Hash: "h"}
+	read := []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}
+	now := time.Unix(1000, 0)
+	for name, c := range map[string]struct {
+		end    func(j *Judge)
+		reason string
+	}{
+		"the token is revoked": {func(j *Judge) { j.Set(NewPolicy(Facts{Closed: true, Rules: read})) }, "revoked"},
+		"the rule is removed":  {func(j *Judge) { j.Set(NewPolicy(Facts{Closed: true, Tokens: []Issued{token}})) }, ""},
+		"the caller is blocked": {func(j *Judge) {
+			j.Set(NewPolicy(Facts{Closed: true, Rules: read, Tokens: []Issued{token}, Blocked: []string{"token:a"}}))
+		}, "blocked"},
+		"its time is over": {func(j *Judge) { j.Tick(now.Add(time.Minute)) }, "expired"},
+	} {
+		var j Judge
+		j.Tick(now)
+		j.Set(NewPolicy(Facts{Closed: true, Rules: read, Tokens: []Issued{token}}))
+		who := &Identity{Subject: "token:a", TokenID: "1", Until: now.Add(time.Minute)}
+		g, err := j.Grant(who, Read, []byte("x"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		j.Tick(now.Add(time.Second))
+		if g.Err() != nil {
+			t.Fatalf("%s: it ended before: %v", name, g.Err())
+		}
+		c.end(&j)
+		select {
+		case <-g.Ended():
+		default:
+			t.Fatalf("%s: the grant goes on", name)
+		}
+		if err := errs.As(g.Err()); err.Details["reason"] != c.reason {
+			t.Errorf("%s: %v", name, err)
+		}
+		if err := j.Allow(who, Read, []byte("x")); err == nil {
+			t.Errorf("%s: the next call is allowed", name)
+		}
+		g.Release()
+	}
+}
+
+// Who was found by an issuer that is declared anew is identified again, and is nobody to be refused.
+func TestAnIssuerDeclaredAnew(t *testing.T) {
+	var j Judge
+	who := &Identity{Subject: "user:corp/ann", TokenID: "issuer:corp@1"}
+	for _, closed := range []bool{false, true} {
+		j.Set(NewPolicy(Facts{Closed: closed, Issuers: []string{"issuer:corp@2"}}))
+		if err := j.Allow(who, Read, []byte("x")); closed != (errs.CodeOf(err) == errs.Unavailable) {
+			t.Error(closed, err)
+		}
+	}
+	j.Set(NewPolicy(Facts{}))
+	for _, code := range []errs.Code{errs.Unavailable, errs.Unauthenticated} {
+		if err := j.Allow(&Identity{Flaw: errs.New(code, "the keys are missing")}, Read, []byte("x")); err != nil {
+			t.Error(code, err)
+		}
+		if all, _ := j.Refused(time.Time{}); (len(all) != 0) != (code == errs.Unauthenticated) {
+			t.Error(code, all)
+		}
+	}
+}
+
+func TestGrantsOfAnOpenClusterEndWhenItCloses(t *testing.T) {
+	var j Judge
+	g, err := j.Grant(nil, Read, []byte("x"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	kept, _ := j.Grant(Server(), Read, nil)
+	j.Set(NewPolicy(Facts{Closed: true}))
+	if errs.CodeOf(g.Err()) != errs.Unauthenticated || kept.Err() != nil {
+		t.Error(g.Err(), kept.Err())
+	}
+	if _, err := j.Grant(nil, Read, []byte("x")); errs.CodeOf(err) != errs.Unauthenticated || len(j.grants) != 1 {
+		t.Error(err, len(j.grants))
+	}
+	if (&Grant{}).Err() != nil {
+		t.Error("the zero Grant ends")
+	}
+}
+
+func TestTokensAreNotPrinted(t *testing.T) {
+	const secret = "gesta_secret"
+	var out strings.Builder
+	c := Credential{Bearer: secret}
+	fmt.Fprintf(&out, "%v %+v %#v %s %q", c, c, c, c.Bearer, c.Bearer)
+	fmt.Fprint(&out, errors.New(c.Bearer.String()))
+	slog.New(slog.NewJSONHandler(&out, nil)).Info("x", "token", c.Bearer, "all", c)
+	if strings.Contains(out.String(), secret) {
+		t.Error(out.String())
+	}
+}
+
+// A hundred rules cost an append nothing that can be measured: the decision is remembered.
+func TestADecisionIsRemembered(t *testing.T) {
+	var many []Rule
+	for i := range 100 {
+		many = append(many, Rule{Name: fmt.Sprint(i), Subjects: []string{"token:a"}, Actions: []Action{Append}, Topics: []string{fmt.Sprint("t", i)}})
+	}
+	var j Judge
+	j.Set(NewPolicy(Facts{Closed: true, Rules: many}))
+	who, topic := known("token:a"), []byte("t99")
+	if n := testing.AllocsPerRun(100, func() {
+		if err := j.Allow(who, Append, topic); err != nil {
+			t.Fatal(err)
+		}
+	}); n != 0 {
+		t.Errorf("%v allocations for a decision that was made before", n)
+	}
+}
+
+func BenchmarkAllow(b *testing.B) {
+	var j Judge
+	j.Set(NewPolicy(Facts{Closed: true, Rules: rules}))
+	who, topic := known("token:billing"), []byte("billing-2026")
+	b.RunParallel(func(pb *testing.PB) {
+		for pb.Next() {
+			_ = j.Allow(who, Append, topic)
+		}
+	})
+}

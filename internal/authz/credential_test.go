@@ -1,0 +1,118 @@
+package authz
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
+	"net/url"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+func TestShownHeaders(t *testing.T) {
+	for header, want := range map[string]Credential{
+		"":                         {},
+		"Bearer gesta_x":           {Bearer: "gesta_x"},
+		"bearer   gesta_x ":        {Bearer: "gesta_x"},
+		"Bearer":                   {Scheme: "Bearer"},
+		"Basic dXNlcjpwYXNzd29yZA": {Scheme: "Basic"},
+		"negotiate YII":            {Scheme: "Negotiate"},
+		"gesta_x":                  {Scheme: unnamed}, // somebody forgot the scheme: what is there is the secret
+		"Token gesta_x":            {Scheme: unnamed},
+	} {
+		get := func(name string) string { return map[string]string{"Authorization": header}[name] }
+		if got := Shown(get, nil, ""); got != want {
+			t.Errorf("%q: %q %q", header, string(got.Bearer), got.Scheme)
+		}
+	}
+	get := func(name string) string {
+		return map[string]string{"User-Agent": "a\nb" + strings.Repeat("c", 1000)}[name]
+	}
+	if got := Shown(get, nil, "[::1]:7070"); got.Addr != "::1" || len(got.Program) > longestProgram || !strings.HasPrefix(got.Program, "abc") {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestShownCertificate(t *testing.T) {
+	uri, err := url.Parse("spiffe://corp/billing")
+	if err != nil {
+		t.Fatal(err)
+	}
+	named := pkix.Name{CommonName: "common"}
+	for want, c := range map[string]*x509.Certificate{
+		"spiffe://corp/billing": {Subject: named, DNSNames: []string{"dns"}, URIs: []*url.URL{uri}},
+		"dns":                   {Subject: named, DNSNames: []string{"dns", "other"}},
+		"common":                {Subject: named},
+	} {
+		state := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{c}}
+		none := func(string) string { return "" }
+		if got := Shown(none, state, ""); got.Certificate != "" {
+			t.Error("a certificate that nobody verified proves", got.Certificate)
+		}
+		state.VerifiedChains = [][]*x509.Certificate{{c}}
+		if got := Shown(none, state, ""); got.Certificate != want {
+			t.Error(got.Certificate, "is not", want)
+		}
+	}
+}
+
+// TestCredentialIsNotPrinted prints one in all ways that logs do.
+func TestCredentialIsNotPrinted(t *testing.T) {
+	c := Credential{Bearer: "gesta_marked"}
+	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q"} {
+		if text := fmt.Sprintf(verb, c) + fmt.Sprintf(verb, &c); strings.Contains(text, "marked") {
+			t.Error(verb, text)
+		}
+	}
+}
+
+// TestWhile ends a context with a right, and says why.
+func TestWhile(t *testing.T) {
+	var j Judge
+	g, err := j.Grant(&Identity{Subject: "token:a"}, Read, []byte("orders"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Release()
+	ctx, cancel := g.While(t.Context())
+	defer cancel()
+	j.Set(NewPolicy(Facts{Closed: true}))
+	<-ctx.Done()
+	if context.Cause(ctx) != g.Err() || g.Err() == nil {
+		t.Error(context.Cause(ctx), g.Err())
+	}
+	other, end := new(Grant).While(t.Context())
+	if end(); other.Err() == nil {
+		t.Error("it does not end when the call is over")
+	}
+}
+
+// An open call that waits costs no goroutine: there may be many.
+func TestWaitingForTheEndOfARight(t *testing.T) {
+	var j Judge
+	before := runtime.NumGoroutine()
+	var all []context.Context
+	for range 1000 {
+		g, err := j.Grant(nil, Read, []byte("x"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, end := g.While(t.Context())
+		defer end()
+		all = append(all, ctx)
+	}
+	if more := runtime.NumGoroutine() - before; more > 100 {
+		t.Errorf("%d goroutines wait", more)
+	}
+	j.Set(NewPolicy(Facts{Closed: true}))
+	for _, ctx := range all {
+		if ctx.Err() == nil || errs.CodeOf(context.Cause(ctx)) != errs.Unauthenticated {
+			t.Fatal("it goes on", context.Cause(ctx))
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package authz
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Overgrant describes a rule that grants more than its scope suggests. Topics limit only read, append, execute and
+// serve, and subscriptions limit only consume. Operate, observe and admin always apply to the whole cluster.
+type Overgrant struct {
+	Rule     string
+	Subjects []string
+	// Actions are the names of the actions that the rule grants on the whole cluster.
+	Actions []string
+	// Rejected is true if the rule must not be applied: it names some topics or subscriptions but grants admin, which
+	// makes that scope void. A stored rule stays in force, because it may belong to the only administrator.
+	Rejected        bool
+	Message, Remedy string
+}
+
+// Overgrant returns how the rule exceeds its scope, or nil if it does not.
+func (r *Rule) Overgrant() *Overgrant {
+	admin := slices.Contains(r.Actions, Admin)
+	restricted := restricts(r.Topics) || restricts(r.Subscriptions)
+	if !restricted && (!admin || len(r.Topics)+len(r.Subscriptions) == 0) {
+		return nil
+	}
+	o := &Overgrant{Rule: r.Name, Subjects: r.Subjects, Rejected: admin && restricted}
+	for _, a := range []Action{Operate, Observe, Admin} {
+		if slices.Contains(r.Actions, a) {
+			o.Actions = append(o.Actions, a.String())
+		}
+	}
+	if len(o.Actions) == 0 {
+		return nil
+	}
+	actions := strings.Join(o.Actions, " and ")
+	o.Message = fmt.Sprintf("access rule %s grants %s on the whole cluster to %s: topics and subscriptions do not limit %[2]s",
+		r.Name, actions, strings.Join(r.Subjects, ", "))
+	if admin {
+		o.Message += ", and admin includes every action on every topic"
+	}
+	o.Remedy = fmt.Sprintf("remove %s from the rule; if cluster-wide access is intended, "+
+		"grant it in a separate rule without topics or subscriptions", actions)
+	return o
+}
+
+// Overgrants returns the Overgrant of each rule that has one.
+func Overgrants(rules []Rule) (all []*Overgrant) {
+	for i := range rules {
+		if o := rules[i].Overgrant(); o != nil {
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// restricts reports whether a scope is present and does not cover all names.
+func restricts(patterns []string) bool { return len(patterns) > 0 && !covers(patterns, nil) }

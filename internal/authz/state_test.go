@@ -1,0 +1,63 @@
+package authz
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+func TestState(t *testing.T) {
+	now := time.Unix(1000, 0).UTC()
+	yes, no, a, eve := true, false, "a", "user:corp/eve"
+	token := func(name string, life time.Duration) *Change {
+		one := &Issued{ID: name, Name: name, Hash: name, Created: now}
+		if life > 0 {
+			one.Expires = now.Add(life)
+		}
+		return &Change{Time: now, Issue: one}
+	}
+	var s State
+	for i, c := range []struct {
+		change *Change
+		code   errs.Code
+		want   string // closed, tokens, blocked
+	}{
+		{token("a", 0), "", "false 1 0"},
+		{token("a", 0), errs.Exists, "false 1 0"},
+		{token("b", time.Minute), "", "false 2 0"},
+		{&Change{Close: &yes}, "", "true 2 0"},
+		{&Change{Revoke: &a}, "", "true 1 0"},
+		{&Change{Revoke: &a}, errs.NotFound, "true 1 0"},
+		{&Change{Block: &Block{Subject: eve}}, "", "true 1 1"},
+		{&Change{Block: &Block{Subject: eve}}, "", "true 1 1"},
+		{&Change{Unblock: &eve}, "", "true 1 0"},
+		{&Change{Unblock: &eve}, errs.NotFound, "true 1 0"},
+		{&Change{Close: &no}, "", "false 1 0"},
+		{&Change{Drop: true}, "", "false 0 0"},
+		{&Change{Close: &yes, First: true, Time: now}, "", "true 0 0"},
+		{&Change{Close: &no, Time: now}, "", "false 0 0"},
+		{&Change{Close: &yes, First: true, Time: now}, "", "false 0 0"},
+	} {
+		next, err := s.Apply(c.change)
+		if errs.CodeOf(err) != c.code {
+			t.Fatalf("change %d: %v", i, err)
+		}
+		if got := fmt.Sprint(next.Closed, len(next.Tokens), len(next.Blocked)); got != c.want {
+			t.Fatalf("change %d: %s, want %s", i, got, c.want)
+		}
+		s = next
+	}
+}
+
+// A token whose time is over can be issued anew, and the state before a change stays as it was.
+func TestATokenAfterItsTime(t *testing.T) {
+	now := time.Unix(1000, 0)
+	first, _ := State{}.Apply(&Change{Time: now, Issue: &Issued{ID: "1", Name: "a", Expires: now.Add(time.Minute)}})
+	later := now.Add(time.Minute)
+	second, err := first.Apply(&Change{Time: later, Issue: &Issued{ID: "2", Name: "a"}})
+	if err != nil || second.Tokens["a"].ID != "2" || first.Tokens["a"].ID != "1" {
+		t.Error(err, first, second)
+	}
+}

@@ -1,0 +1,79 @@
+package localcluster
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"math/big"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// What lies beside the nodes' folders, so that the cluster can be closed: a certificate by which the nodes know each other, and a token that
+// makes its bearer an admin at each of them.
+const (
+	certFile  = "peers.pem"
+	keyFile   = "peers.key"
+	tokenFile = "admin.token"
+)
+
+// proofFor is how long the certificate holds: longer than anybody tries something.
+const proofFor = 10 * 365 * 24 * time.Hour
+
+// prove gives the nodes what a closed cluster asks for. What is there already stays. Nodes in plain text can join while the cluster is open.
+func (f *Fleet) prove() error {
+	cert, key, token := filepath.Join(f.o.Dir, certFile), filepath.Join(f.o.Dir, keyFile), filepath.Join(f.o.Dir, tokenFile)
+	if _, err := os.Stat(cert); os.IsNotExist(err) {
+		if err := f.certify(cert, key); err != nil {
+			return err
+		}
+	}
+	if _, err := os.Stat(token); os.IsNotExist(err) {
+		if err := os.WriteFile(token, []byte("gesta_"+strings.ToLower(rand.Text())+"\n"), 0o600); err != nil {
+			return err
+		}
+	}
+	f.o.Args = append(slices.Clone(f.o.Args), "--tls-peer-cert", cert, "--tls-peer-key", key, "--tls-peer-ca", cert, "--tls-mode", "prefer",
+		"--admin-token-file", token)
+	return nil
+}
+
+// certify makes one certificate for all nodes, which stands for itself.
+func (f *Fleet) certify(cert, key string) error {
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	what := &x509.Certificate{
+		SerialNumber: big.NewInt(now.UnixNano()), Subject: pkix.Name{CommonName: "gesta dev"}, NotBefore: now.Add(-time.Hour), NotAfter: now.Add(proofFor),
+		IsCA: true, BasicConstraintsValid: true,
+	}
+	for _, n := range f.nodes {
+		host, _, _ := net.SplitHostPort(n.Peer)
+		if ip := net.ParseIP(host); ip != nil {
+			what.IPAddresses = append(what.IPAddresses, ip)
+		} else {
+			what.DNSNames = append(what.DNSNames, host)
+		}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, what, what, private.Public(), private)
+	if err != nil {
+		return err
+	}
+	pkcs8, err := x509.MarshalPKCS8PrivateKey(private)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}), 0o600); err != nil {
+		return err
+	}
+	return os.WriteFile(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644) // last: with it, both are there
+}

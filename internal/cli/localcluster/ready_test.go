@@ -1,0 +1,58 @@
+package localcluster
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os/exec"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+)
+
+// leaving is a node that is never ready, and ends after its first answer.
+type leaving struct {
+	gestav1.UnimplementedNodeServer
+	answered chan struct{}
+}
+
+func (l leaving) Status(context.Context, *gestav1.StatusRequest) (*gestav1.StatusResponse, error) {
+	select {
+	case l.answered <- struct{}{}:
+	default:
+	}
+	return &gestav1.StatusResponse{NodeId: "n1"}, nil
+}
+
+// A node may end while it is asked whether it is ready: that is said soon, and not when all patience is over.
+func TestANodeThatEndsIsNotWaitedFor(t *testing.T) {
+	listens, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &Node{ID: "n1", GRPC: listens.Addr().String(), process: &exec.Cmd{}}
+	f := &Fleet{nodes: []*Node{n}}
+	server, service := grpc.NewServer(), leaving{answered: make(chan struct{}, 1)}
+	gestav1.RegisterNodeServer(server, service)
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(listens) }()
+	removed := errors.New("n1 was removed")
+	go func() {
+		<-service.answered
+		server.Stop()
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		n.process, n.fault = nil, removed
+	}()
+	const patience = time.Minute
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	began := time.Now()
+	if err := f.Ready(ctx, n); !errors.Is(err, removed) || time.Since(began) > patience/2 {
+		t.Errorf("%v after %v", err, time.Since(began))
+	}
+	<-served
+}

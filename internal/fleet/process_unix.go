@@ -1,8 +1,0 @@
-//go:build unix && !linux
-
-package fleet
-
-import "syscall"
-
-// apart puts a process into a group of its own.
-func apart() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -1,6 +1,0 @@
-package truth
-
-import "time"
-
-// LookEvery has topics looked at more often.
-func LookEvery(d time.Duration) { lookEvery = d }

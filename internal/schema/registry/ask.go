@@ -1,0 +1,84 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// askedFor is how long one answer may take: whoever asks goes on from there.
+const askedFor = 5 * time.Second
+
+// CheckSchema holds the events that there are against their schema, from a position on, for some seconds.
+func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest) (*gestav1.CheckSchemaResponse, error) {
+	if err := s.book.store.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	c, err := s.book.contract(q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(c.Spec.Topic), Types: c.names()}
+	if q.GetFrom() != "" {
+		if spec.From, err = event.ParsePoint("pos:"+q.GetFrom(), false); err != nil {
+			return nil, err
+		}
+	}
+	r, err := s.log.Read(ctx, spec)
+	if errs.CodeOf(err) == errs.NotFound {
+		return &gestav1.CheckSchemaResponse{}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	var f Findings
+	next, err := f.until(ctx, time.Now().Add(askedFor), r, c)
+	answer := &gestav1.CheckSchemaResponse{Events: f.Events, Next: next}
+	for _, one := range f.Sorted() {
+		answer.Misfits = append(answer.Misfits, &gestav1.SchemaMisfit{
+			Version: one.Version, Field: one.Field, Rule: one.Rule, Written: one.Count, FirstKey: one.Key, FirstRevision: one.Revision,
+		})
+	}
+	return answer, err
+}
+
+// until adds what a reader gives, and says where it stopped; empty: there is no more.
+func (f *Findings) until(ctx context.Context, end time.Time, r event.Reader, c *Contract) (next string, err error) {
+	for {
+		batch, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return "", nil
+		}
+		if err != nil {
+			return "", err
+		}
+		for _, recorded := range batch.Events {
+			var v eventwire.View
+			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+				return "", err
+			}
+			f.add(c, &v)
+		}
+		if time.Now().After(end) {
+			return string(batch.Position.AppendAmong(nil, batch.Others)), nil
+		}
+	}
+}
+
+// contract finds a schema by its name.
+func (b *Book) contract(name string) (*Contract, error) {
+	for _, c := range b.Contracts() {
+		if c.Name == name {
+			return c, nil
+		}
+	}
+	return nil, errs.New(errs.NotFound, "schema %.80q not found; see `gesta get schema`", name).With("field",
+		"name")
+}

@@ -1,0 +1,267 @@
+package registry
+
+import (
+	"context"
+	"encoding/base64"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema"
+)
+
+// Store keeps what is declared; the meta group does.
+type Store interface {
+	// Refresh waits until what was changed anywhere before the call is seen here.
+	Refresh(ctx context.Context) error
+	// Change is the number of the newest change that is seen here. It is asked with every append.
+	Change() uint64
+	// Declared lists a kind, and gives the number of the newest change. The channel is closed with the next one.
+	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+}
+
+// Book has the schemas that are declared, ready for use. It is safe for concurrent use.
+type Book struct {
+	store  Store
+	logger *slog.Logger
+	now    atomic.Pointer[edition]
+	making sync.Mutex
+	counts counts
+}
+
+// New makes one.
+func New(s Store, l *slog.Logger) *Book {
+	b := &Book{store: s, logger: l}
+	b.now.Store(&edition{})
+	return b
+}
+
+// edition is what is declared at one time. It does not change.
+type edition struct {
+	change uint64
+	topics map[string]*topic
+	// messages: some events are Protobuf messages.
+	messages bool
+}
+
+// topic is what is known of the events in one.
+type topic struct {
+	required bool
+	// migrates: some types have migrations, or older names.
+	migrates bool
+	// types are those that schemas describe, by all their names.
+	types map[string]*Contract
+}
+
+// Contract is a schema, ready for use.
+type Contract struct {
+	Name     string
+	Spec     *resource.EventSchema
+	id       string
+	change   uint64
+	versions map[uint32]Form
+	// steps are the migrations, by the versions that they begin with.
+	steps map[uint32]step
+	// panicked is set if compiling a stored schema panicked. Every validation and migration then fails with it.
+	panicked *schema.Misfit
+}
+
+// Form is what the events of one version look like.
+type Form interface {
+	// Check says why data do not fit; nil: they do.
+	Check(data []byte) *schema.Misfit
+	// Fields lists those that it names, without those within them.
+	Fields() []string
+}
+
+// current gives the schemas that are declared now.
+func (b *Book) current() *edition {
+	if e := b.now.Load(); e.change == b.store.Change() {
+		return e
+	}
+	b.making.Lock()
+	defer b.making.Unlock()
+	was := b.now.Load()
+	if was.change == b.store.Change() {
+		return was
+	}
+	e := b.edit(was)
+	b.now.Store(e)
+	return e
+}
+
+// edit makes the next edition. What did not change is taken over.
+func (b *Book) edit(was *edition) *edition {
+	all, change, _ := b.store.Declared("")
+	e := &edition{change: change, topics: map[string]*topic{}}
+	known := map[string]*Contract{}
+	for _, t := range was.topics {
+		for _, c := range t.types {
+			known[c.id] = c
+		}
+	}
+	for i := range all {
+		switch r := &all[i]; r.Kind {
+		case resource.KindTopic:
+			if body, err := resource.Parse(r.Kind, r.Version().Spec); err == nil &&
+				body.(*resource.Topic).Schemas == resource.Required {
+				e.topic(r.Name).required = true
+			}
+		case resource.KindSchema:
+			c := known[r.ID]
+			if c == nil || c.change != r.Version().Change || c.Name != r.Name {
+				var err error
+				if c, err = of(r); err != nil {
+					b.logger.Error("ignoring a schema that this version does not support; upgrade the node",
+						"schema", r.Name, "error", err)
+					continue
+				}
+			}
+			e.topic(c.Spec.Topic).add(c)
+			e.messages = e.messages || c.hasMessages()
+		}
+	}
+	return e
+}
+
+func (e *edition) topic(name string) *topic {
+	t := e.topics[name]
+	if t == nil {
+		t = &topic{types: map[string]*Contract{}}
+		e.topics[name] = t
+	}
+	return t
+}
+
+func (t *topic) add(c *Contract) {
+	t.types[c.Spec.Type] = c
+	for _, name := range c.Spec.Aliases {
+		t.types[name] = c
+	}
+	t.migrates = t.migrates || len(c.steps)+len(c.Spec.Aliases) > 0
+}
+
+func of(r *resource.Resource) (*Contract, error) {
+	spec, err := r.Schema()
+	if err != nil {
+		return nil, err
+	}
+	c, problems := Compile(r.Name, spec)
+	if i := slices.IndexFunc(problems, func(m schema.Misfit) bool { return m.Panic != nil }); i >= 0 {
+		c.panicked = &schema.Misfit{Field: "data", Rule: "cannot be validated: " + problems[i].Error(), Panic: problems[i].Panic}
+	} else if len(problems) > 0 {
+		return nil, &problems[0]
+	}
+	c.id, c.change = r.ID, r.Version().Change
+	return c, nil
+}
+
+// Compile makes a schema ready for use, or says what is wrong in it, by the places in its declaration.
+func Compile(name string, spec *resource.EventSchema) (*Contract, []schema.Misfit) {
+	c := &Contract{Name: name, Spec: spec, versions: map[uint32]Form{}, steps: map[uint32]step{}}
+	var problems []schema.Misfit
+	before := uint32(0)
+	for _, number := range spec.Numbers() {
+		v, _ := spec.Version(number)
+		form, wrong := formOf(&v)
+		for _, m := range wrong {
+			m.Field = join(placeOf(number), m.Field)
+			problems = append(problems, m)
+		}
+		c.versions[number] = form
+		if v.Migrate != nil {
+			by, wrong := migrationOf(v.Migrate)
+			for _, m := range wrong {
+				m.Field = join(placeOf(number)+".migrate", m.Field)
+				problems = append(problems, m)
+			}
+			c.steps[before] = step{number, by}
+		}
+		before = number
+	}
+	return c, problems
+}
+
+func formOf(v *resource.SchemaVersion) (Form, []schema.Misfit) {
+	if len(v.JSON) > 0 {
+		refs := map[string][]byte{}
+		for name, doc := range v.Refs {
+			refs[name] = doc
+		}
+		s, wrong := schema.ParseJSON(v.JSON, refs)
+		for i := range wrong {
+			wrong[i].Field = join("json", wrong[i].Field)
+		}
+		return asJSON{s}, wrong
+	}
+	wrong := func(field string, err error) []schema.Misfit {
+		return []schema.Misfit{{Field: field, Rule: errs.As(err).Message, Panic: panicIn(err)}}
+	}
+	text, err := base64.StdEncoding.DecodeString(v.Descriptors)
+	if err != nil {
+		return nil, wrong("descriptors", errs.New(errs.Invalid, "is not valid base64; use @ followed by the file name"))
+	}
+	set, err := schema.Parse(text)
+	if err != nil {
+		return nil, wrong("descriptors", err)
+	}
+	m, ok := set.Message(v.Message)
+	if !ok {
+		_, err := set.Only(v.Message)
+		return nil, wrong("message", err)
+	}
+	return asMessage{m}, nil
+}
+
+// panicIn returns err if it is a recovered panic, and nil otherwise.
+func panicIn(err error) error {
+	if errs.AsPanic(err) == nil {
+		return nil
+	}
+	return err
+}
+
+// names are all that the type has.
+func (c *Contract) names() [][]byte {
+	all := [][]byte{[]byte(c.Spec.Type)}
+	for _, name := range c.Spec.Aliases {
+		all = append(all, []byte(name))
+	}
+	return all
+}
+
+func (c *Contract) hasMessages() bool {
+	for _, form := range c.versions {
+		if _, is := form.(asMessage); is {
+			return true
+		}
+	}
+	return false
+}
+
+// Versions lists those that are declared, in their order.
+func (c *Contract) Versions() []uint32 { return slices.Sorted(maps.Keys(c.versions)) }
+
+// waitFor bounds how long a commit waits for schemas that the log names and this node does not have.
+const waitFor = 5 * time.Second
+
+// atLeast gives schemas as new as a change. Where the whole cluster knows none that new, it was lost with the
+// declarations, and the newest there are hold.
+func (b *Book) atLeast(change uint64) (*edition, error) {
+	e := b.current()
+	if e.change >= change {
+		return e, nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), waitFor)
+	defer cancel()
+	if err := b.store.Refresh(ctx); err != nil {
+		return nil, errs.New(errs.NoLeader,
+			"this node has not loaded the shard's current schemas yet; nothing was written: retry (%w)", err)
+	}
+	return b.current(), nil
+}

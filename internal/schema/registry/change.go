@@ -1,0 +1,264 @@
+package registry
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema"
+)
+
+// Edit is a schema that is to take the place of another.
+type Edit struct {
+	Was, Now *Contract
+	// Written are the versions as somebody has written them, with the names of files in the place of what is in them.
+	Written map[string]resource.SchemaVersion
+	// Readers names what reads a field of the events.
+	Readers func(field string) []string
+}
+
+// Judge says why an edit would have events no longer fit that did, or no longer come in the newest form; nil: it does not.
+// A version's text may be edited as long as it takes all that it took. One without events may change freely.
+func (e *Edit) Judge(ctx context.Context, log Events) error {
+	ctx, cancel := context.WithTimeout(ctx, trialFor)
+	defer cancel()
+	for _, version := range e.Was.Versions() {
+		changes := e.changes(version)
+		have, example, err := e.events(ctx, log, version, &changes)
+		if err != nil && ctx.Err() == nil {
+			return err
+		}
+		if len(changes) > 0 && (have || ctx.Err() != nil) {
+			return e.refuse(version, changes, example)
+		}
+	}
+	return e.judgeSteps(ctx, log)
+}
+
+// judgeSteps refuses to leave events behind that migrations led to a newer version.
+func (e *Edit) judgeSteps(ctx context.Context, log Events) error {
+	all := e.Now.Versions()
+	for i, from := range all[:len(all)-1] {
+		was, led := e.Was.steps[from]
+		if _, leads := e.Now.steps[from]; !led || leads {
+			continue
+		}
+		example := ""
+		err := search(ctx, log, e.Was, below(from+1), false, 1, func(v *eventwire.View) { example = placeIn(e.Was, v) })
+		if err != nil && ctx.Err() == nil {
+			return err
+		}
+		if example != "" {
+			return e.refuseGap(from, all[i+1], was.to, example)
+		}
+	}
+	return nil
+}
+
+func (e *Edit) refuseGap(from, next, was uint32, example string) error {
+	text := []byte("{}")
+	if v, _ := e.Was.Spec.Version(was); next == was {
+		text, _ = json.Marshal(v.Migrate)
+	}
+	return errs.New(errs.Invalid, "schema %s: version %d has no migrate, so older events would stay at version %d, for example %s\n"+
+		"  add migrate: %s\npass --force to apply anyway; readers then receive both versions", e.Now.Name, next, from,
+		example, text).With("schema", e.Now.Name).With("field", join(placeOf(next), "migrate"))
+}
+
+// placeIn says where an event of a schema is.
+func placeIn(c *Contract, v *eventwire.View) string {
+	return fmt.Sprintf("%s/%s revision %d", c.Spec.Topic, v.Key, v.Revision)
+}
+
+// changes compares the texts of a version.
+func (e *Edit) changes(version uint32) []schema.Change {
+	was, now := e.Was.versions[version], e.Now.versions[version]
+	if now == nil {
+		return []schema.Change{{Field: "the version", Was: "declared",
+			Now: "removed, so its events would have no schema"}}
+	}
+	full := e.Now.Spec.Compatibility == resource.Full
+	switch was := was.(type) {
+	case asJSON:
+		if now, same := now.(asJSON); same {
+			changes := was.Breaks(now.JSON)
+			if full {
+				changes = append(changes, was.Surprises(now.JSON)...)
+			}
+			return changes
+		}
+	case asMessage:
+		if now, same := now.(asMessage); same {
+			changes := was.Breaks(now.Message)
+			if full {
+				changes = append(changes, was.Surprises(now.Message)...)
+			}
+			return changes
+		}
+	}
+	return []schema.Change{{Field: "data", Was: describe(was), Now: describe(now)}}
+}
+
+func describe(f Form) string {
+	if _, text := f.(asJSON); text {
+		return "JSON"
+	}
+	return "a Protobuf message"
+}
+
+// events looks whether there are any of a version, and adds what the first and last ones have that only the new text
+// refuses.
+func (e *Edit) events(ctx context.Context, log Events, version uint32, changes *[]schema.Change) (have bool,
+	example string, err error) {
+	was, now := e.Was.versions[version], e.Now.versions[version]
+	look := func(v *eventwire.View) {
+		if !have {
+			have, example = true, placeIn(e.Was, v)
+		}
+		if len(*changes) > 0 {
+			return
+		}
+		_, contentType, data := eventwire.ViewPayload(v.Event)
+		if m := misfit(now, string(contentType), data); m != nil && misfit(was, string(contentType), data) == nil {
+			*changes = append(*changes, schema.Change{Field: m.Field, Was: "anything",
+				Now: "a different type, and in existing events it " + m.Rule})
+			example = placeIn(e.Was, v)
+		}
+	}
+	for _, last := range []bool{false, true} {
+		if err := some(ctx, log, e.Was, version, last, look); err != nil || !have || len(*changes) > 0 {
+			return have, example, err
+		}
+	}
+	return have, example, nil
+}
+
+// refuse says which field, before and now, and how to go on.
+func (e *Edit) refuse(version uint32, changes []schema.Change, example string) error {
+	lines := []string{fmt.Sprintf("schema %s: the change to version %d is not backward compatible", e.Now.Name, version)}
+	if example != "" {
+		lines[0] += ", and events of this version exist, for example " + example
+	}
+	for i, c := range changes {
+		if i == mostNoted {
+			lines = append(lines, fmt.Sprintf("  and %d more", len(changes)-i))
+			break
+		}
+		lines = append(lines, fmt.Sprintf("  %s   was: %s   now: %s", c.Field, c.Was, c.Now))
+	}
+	lines = append(lines, e.advice(version, changes)...)
+	for _, c := range changes {
+		if readers := e.Readers(c.Field); len(readers) > 0 {
+			lines = append(lines, "resources that use "+c.Field+": "+strings.Join(readers, ", "))
+		}
+	}
+	lines = append(lines, "pass --force to apply anyway; stored events that violate the schema are not changed")
+	return errs.New(errs.Invalid, "%s", strings.Join(lines, "\n")).With("schema", e.Now.Name).With("field",
+		changes[0].Field)
+}
+
+// mostPasted bounds the text of a version that is shown to be pasted.
+const mostPasted = 4 << 10
+
+// advice shows the lines by which the new form gets a version of its own.
+func (e *Edit) advice(version uint32, changes []schema.Change) []string {
+	name := strconv.FormatUint(uint64(version), 10)
+	was, _ := e.Was.Spec.Version(version)
+	old, err := json.Marshal(was)
+	if err != nil || len(old) > mostPasted {
+		old = []byte("as shown by `gesta get schema " + e.Was.Name + "`")
+	}
+	written, there := e.Written[name]
+	if !there {
+		return []string{"keep the existing version:", "  " + name + ": " + string(old)}
+	}
+	next := max(slices.Max(e.Was.Versions()), slices.Max(e.Now.Versions())) + 1
+	var more []string
+	if written.Migrate = nil; version+1 == next {
+		written.Migrate, more = renames(changes)
+	}
+	text, err := json.Marshal(written)
+	if err != nil || len(text) > mostPasted {
+		text = []byte("the new definition")
+	}
+	return append([]string{
+		"keep the existing version and add a new one, which writers send as schema_version:",
+		"  " + name + ": " + string(old), fmt.Sprintf("  %d: %s", next, text),
+	}, more...)
+}
+
+// renames gives the migration by which fields get their new names; nil: there is none. More says so where it is not known which
+// field has become which.
+func renames(changes []schema.Change) (m *resource.Migration, more []string) {
+	m = &resource.Migration{Set: map[string]resource.Expression{}}
+	for _, c := range changes {
+		if !c.Renamed {
+			continue
+		}
+		from, to := inData(c.Field), inData(c.As)
+		names, err := namesIn(from)
+		if _, wrong := namesIn(to); err != nil || wrong != nil {
+			more = []string{"for a renamed field, add a migration such as migrate: {set: {NEW: data.OLD}, drop: [OLD]}"}
+			continue
+		}
+		m.Set[to], m.Drop = pathTo(names), append(m.Drop, from)
+	}
+	if len(m.Set) == 0 {
+		return nil, more
+	}
+	return m, more
+}
+
+// inData is the place of a field within the data.
+func inData(place string) string { return strings.TrimPrefix(strings.TrimPrefix(place, "data"), ".") }
+
+// plainMember are names that can stand behind a point in an expression.
+var plainMember = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+
+// pathTo is the expression that reads a field.
+func pathTo(names []string) resource.Expression {
+	path := "data"
+	for _, name := range names {
+		if plainMember.MatchString(name) && !slices.Contains([]string{"in", "null", "true", "false"}, name) {
+			path += "." + name
+		} else {
+			path += "[" + strconv.Quote(name) + "]"
+		}
+	}
+	return resource.Expression(path)
+}
+
+// some goes through the first or the last events of a version.
+func some(ctx context.Context, log Events, c *Contract, version uint32, last bool, do func(*eventwire.View)) error {
+	return search(ctx, log, c, versioned(version), last, mostTried, do)
+}
+
+// search goes through the first or the last events of a schema that are wanted.
+func search(
+	ctx context.Context, log Events, c *Contract, where event.Predicate, last bool, most uint64, do func(*eventwire.View),
+) error {
+	spec := event.ReadSpec{
+		Scope: event.ScopeTopic, Topic: []byte(c.Spec.Topic), Types: c.names(), Where: typed{c.names(), where},
+		Limit: most,
+	}
+	if last {
+		spec.From, spec.Backwards = event.Point{Kind: event.End}, true
+	}
+	r, err := log.Read(ctx, spec)
+	if errs.CodeOf(err) == errs.NotFound {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return each(ctx, r, do)
+}

@@ -1,0 +1,172 @@
+package registry
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema"
+)
+
+// Fault is an event that does not fit what is declared about it.
+type Fault struct {
+	// Schema is the name of the schema; empty: the topic requires one, and there is none for the type.
+	Schema  string
+	Topic   string
+	Type    string
+	Version uint32
+	// Enforced: such events are refused.
+	Enforced bool
+	schema.Misfit
+	// advice is what to do.
+	advice string
+}
+
+// Check holds a commit against the schemas that are declared, of which the change least is known here before. The error
+// says that it is not yet.
+func (b *Book) Check(c *event.Commit, least uint64) (event.Checked, error) {
+	e, err := b.atLeast(least)
+	if err != nil {
+		return event.Checked{}, err
+	}
+	checked := event.Checked{By: max(e.change, least)}
+	if len(e.topics) == 0 {
+		return checked, nil
+	}
+	// What a source brings has happened already. It comes behind the source's cursor.
+	past := event.IsSystem(c.Streams[0].Topic)
+	var found []counted
+	for i := range c.Streams {
+		s := &c.Streams[i]
+		t := e.topics[string(s.Topic)]
+		if t == nil {
+			continue
+		}
+		for j := range s.Events {
+			f := t.fault(string(s.Topic), &s.Events[j])
+			if f == nil {
+				continue
+			}
+			if f.Enforced && !past {
+				return b.refuse(checked, counted{f, i, j}), nil
+			}
+			found = append(found, counted{f, i, j})
+		}
+	}
+	if found != nil {
+		checked.Done = b.counts.whenWritten(found)
+	}
+	return checked, nil
+}
+
+func (b *Book) refuse(checked event.Checked, f counted) event.Checked {
+	why := f.refusal(f.stream, f.event)
+	checked.Refusal = why
+	checked.Done = func(call *event.Call) { b.counts.refused(call, f, why) }
+	return checked
+}
+
+// fault says what is wrong with an event; nil: nothing.
+func (t *topic) fault(name string, p *event.Prepared) *Fault {
+	c := t.types[string(p.Type)]
+	if c == nil {
+		if !t.required || strings.HasPrefix(string(p.Type), ownTypes) {
+			return nil
+		}
+		f := &Fault{Topic: name, Type: string(p.Type), Enforced: true}
+		f.Misfit = schema.Misfit{Field: "type", Rule: fmt.Sprintf("is %.80q, which has no schema in topic %s",
+			p.Type, name)}
+		f.Known = slices.Sorted(maps.Keys(t.types))
+		return f
+	}
+	version, contentType, data := eventwire.ViewPayload(p.Bytes)
+	m := c.misfit(version, string(contentType), data)
+	if m == nil {
+		return nil
+	}
+	f := &Fault{Schema: c.Name, Topic: name, Type: c.Spec.Type, Version: version,
+		Enforced: c.Spec.Mode == resource.Enforce, Misfit: *m}
+	if m.Code() == errs.Invalid {
+		f.advice = c.other(version, string(contentType), data)
+	}
+	return f
+}
+
+// ownTypes begin the types of events that the server writes itself.
+const ownTypes = "gesta."
+
+func (c *Contract) misfit(version uint32, contentType string, data []byte) *schema.Misfit {
+	if c.panicked != nil {
+		return c.panicked
+	}
+	form := c.versions[version]
+	if form == nil {
+		return &schema.Misfit{Field: "schema_version", Rule: fmt.Sprintf("is %d, but the schema defines only %s", version,
+			numbers(c.Versions()))}
+	}
+	return misfit(form, contentType, data)
+}
+
+func numbers(all []uint32) string { return strings.Trim(fmt.Sprint(all), "[]") }
+
+// other names a version that the data fit.
+func (c *Contract) other(than uint32, contentType string, data []byte) string {
+	const maxTried = 8 // each costs a full validation
+	versions := c.Versions()
+	for _, number := range slices.Backward(versions[max(len(versions)-maxTried, 0):]) {
+		if number != than && misfit(c.versions[number], contentType, data) == nil {
+			return fmt.Sprintf("; the data matches version %d: send schema_version %[1]d", number)
+		}
+	}
+	return ""
+}
+
+// refusal is what the one who appends is answered about an event, by its place in the commit.
+func (f *Fault) refusal(stream, n int) error {
+	field := fmt.Sprintf("streams[%d].events[%d].%s", stream, n, f.Field)
+	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, resource.Nearest(f.last(), f.Known), f.by(),
+		f.advice).With("field", field)
+	return f.withCause(e.With("schema", f.Schema))
+}
+
+// withCause adds the limit or the panic that prevented a verdict.
+func (f *Fault) withCause(e *errs.Error) error {
+	if e.Err = f.Panic; f.Limit != "" {
+		return e.With("limit", f.Limit)
+	}
+	return e
+}
+
+// last is the name of the field alone, or the type that no schema describes.
+func (f *Fault) last() string {
+	if f.Schema == "" {
+		return f.Type
+	}
+	return f.Field[strings.LastIndexByte(f.Field, '.')+1:]
+}
+
+func (f *Fault) by() string {
+	if f.Schema == "" {
+		return ""
+	}
+	return fmt.Sprintf(" (schema %s, version %d)", f.Schema, f.Version)
+}
+
+// Fits says why an event may not be written that is made here, as those of a derived topic are; nil: it may.
+func (b *Book) Fits(topic, typ string, version uint32, contentType string, data []byte) error {
+	t := b.current().topics[topic]
+	if t == nil {
+		return nil
+	}
+	made := eventwire.Event{ID: "-", Type: typ, SchemaVersion: version, ContentType: contentType, Data: data}
+	f := t.fault(topic, &event.Prepared{Type: []byte(typ), Bytes: eventwire.AppendEvent(nil, &made)})
+	if f == nil || !f.Enforced {
+		return nil
+	}
+	return f.withCause(errs.New(f.Code(), "%s %s%s", f.Field, f.Rule, f.by()))
+}

@@ -1,0 +1,249 @@
+package registry
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/cost"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema"
+)
+
+// Complete puts the files that a schema names into it, and looks whether all of it can be used. Of a declaration of
+// another kind nothing is asked. Sent are the files that came with the declarations, by their names.
+func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]byte) (*resource.Declaration,
+	resource.Problems) {
+	spec, is := d.Body.(*resource.EventSchema)
+	if !is {
+		return d, nil
+	}
+	c := completion{ctx: ctx, of: d, dir: path.Dir(strings.ReplaceAll(d.File(), `\`, "/")), sent: sent}
+	full := *spec
+	full.Versions = maps.Clone(spec.Versions)
+	size := 0
+	for _, name := range slices.Sorted(maps.Keys(full.Versions)) {
+		v := c.version("versions."+name, full.Versions[name])
+		full.Versions[name] = v
+		if size += sizeOf(v); size > resource.MostBytes {
+			c.refuse("", "has more than %d bytes including referenced files, which is a fixed limit; "+
+				"remove descriptions or old versions", resource.MostBytes)
+			break
+		}
+		if err := ctx.Err(); err != nil {
+			c.refuse("", "was not compiled: %s", err)
+			break
+		}
+	}
+	if len(c.problems) > 0 {
+		return nil, c.problems
+	}
+	whole, err := d.With(&full)
+	if err != nil {
+		return nil, resource.Problems{d.Problem("", "%s", err)}
+	}
+	if c.checkComplexity(&full); len(c.problems) > 0 {
+		return nil, c.problems
+	}
+	_, wrong := Compile(d.Name, whole.Body.(*resource.EventSchema))
+	for _, m := range wrong {
+		last := m.Field[strings.LastIndexByte(m.Field, '.')+1:]
+		c.problems.Add(d.Problem(m.Field, "%s%s", m.Rule, resource.Nearest(last, m.Known)))
+	}
+	return whole, c.problems
+}
+
+// sizeOf returns a lower bound on the bytes that a version takes in its declaration.
+func sizeOf(v resource.SchemaVersion) int {
+	size := len(v.JSON) + len(v.Descriptors)
+	for _, doc := range v.Refs {
+		size += len(doc)
+	}
+	return size
+}
+
+// checkComplexity refuses JSON Schemas that would take too long to compile.
+func (c *completion) checkComplexity(spec *resource.EventSchema) {
+	var complexity schema.Complexity
+	for _, name := range slices.Sorted(maps.Keys(spec.Versions)) {
+		v := spec.Versions[name]
+		for _, doc := range append(slices.Collect(maps.Values(v.Refs)), v.JSON) {
+			if err := complexity.Add(doc); err != nil {
+				c.refuse("versions."+name+".json", "%s", err)
+				return
+			}
+		}
+	}
+}
+
+type completion struct {
+	ctx      context.Context
+	of       *resource.Declaration
+	dir      string
+	sent     map[string][]byte
+	problems resource.Problems
+}
+
+func (c *completion) refuse(field, format string, args ...any) {
+	c.problems.Add(c.of.Problem(field, format, args...))
+}
+
+// file gives one that was sent, by its name as seen from the declaration.
+func (c *completion) file(field, name string) ([]byte, bool) {
+	text, ok := c.sent[path.Join(c.dir, name)]
+	if !ok {
+		c.refuse(field,
+			"refers to the file %.200q, which was not uploaded; use `gesta apply`, or put its content inline", name)
+	}
+	return text, ok
+}
+
+func (c *completion) version(field string, v resource.SchemaVersion) resource.SchemaVersion {
+	name, inFile := v.JSON.File()
+	switch {
+	case inFile:
+		c.json(field+".json", name, &v)
+	case v.Proto != "":
+		c.proto(field+".proto", &v)
+	case v.Descriptors != "":
+		c.descriptors(field+".descriptors", &v)
+	}
+	return v
+}
+
+// json takes a schema from its file, with the documents that it refers to.
+func (c *completion) json(field, name string, v *resource.SchemaVersion) {
+	text, ok := c.file(field, name)
+	if !ok {
+		return
+	}
+	var err error
+	if v.JSON, err = canonical(text); err != nil {
+		c.refuse(field, "refers to %s, which is not valid JSON: %s", name, err)
+		return
+	}
+	v.Refs = maps.Clone(v.Refs)
+	c.refs(path.Join(c.dir, name), "/", v.JSON, v)
+}
+
+// refs adds the documents that one refers to, as far as they were sent. At is its file, and as the name that it has in
+// the schema.
+func (c *completion) refs(at, as string, doc resource.Document, v *resource.SchemaVersion) {
+	for _, to := range schema.References(doc) {
+		file, name := path.Join(path.Dir(at), to), path.Join(path.Dir(as), to)[1:]
+		text, sent := c.sent[file]
+		if _, known := v.Refs[name]; known || !sent || len(c.problems) > 0 || sizeOf(*v) > resource.MostBytes {
+			continue
+		}
+		other, err := canonical(text)
+		if err != nil {
+			c.refuse("", "refers to %s, which is not valid JSON: %s", file, err)
+			continue
+		}
+		if v.Refs == nil {
+			v.Refs = map[string]resource.Document{}
+		}
+		v.Refs[name] = other
+		c.refs(file, "/"+name, other, v)
+	}
+}
+
+// canonical gives a JSON document without blanks, its members in the order of their names.
+func canonical(text []byte) (resource.Document, error) {
+	plain, err := jsondata.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	if err := cost.CheckJSON(plain, cost.MaxMessage, ""); err != nil {
+		return nil, err
+	}
+	d := json.NewDecoder(bytes.NewReader(plain))
+	d.UseNumber()
+	var v any
+	if err := d.Decode(&v); err != nil {
+		return nil, err
+	}
+	return json.Marshal(v)
+}
+
+// inline is the name of a .proto text that stands in the declaration.
+const inline = "declaration.proto"
+
+func (c *completion) proto(field string, v *resource.SchemaVersion) {
+	files := map[string]string{}
+	for name, text := range c.sent {
+		if below, is := strings.CutPrefix(name, c.dir+"/"); is || c.dir == "." {
+			files[strings.TrimPrefix(below, "./")] = string(text)
+		}
+	}
+	name, inFile := strings.CutPrefix(v.Proto, "@")
+	if !inFile {
+		name, files[inline] = inline, v.Proto
+	} else if _, ok := c.file(field, name); !ok {
+		return
+	}
+	set, err := schema.Compile(c.ctx, path.Clean(name), files)
+	if err != nil {
+		c.refuse(field, "%s", err)
+		return
+	}
+	v.Proto = ""
+	c.keep(field, set, v)
+}
+
+func (c *completion) descriptors(field string, v *resource.SchemaVersion) {
+	set, err := base64.StdEncoding.DecodeString(v.Descriptors)
+	if name, inFile := strings.CutPrefix(v.Descriptors, "@"); inFile {
+		var ok bool
+		if set, ok = c.file(field, name); !ok {
+			return
+		}
+	} else if err != nil {
+		c.refuse(field, "is not valid base64; use @ followed by the file name")
+		return
+	}
+	c.keep(field, set, v)
+}
+
+// keep keeps of descriptors what the message needs.
+func (c *completion) keep(field string, description []byte, v *resource.SchemaVersion) {
+	set, err := schema.Parse(description)
+	if err != nil {
+		c.refuse(field, "%s", errs.As(err).Message)
+		return
+	}
+	only, err := set.Only(v.Message)
+	if err != nil {
+		c.refuse(field[:strings.LastIndexByte(field, '.')]+".message", "%s", err)
+		return
+	}
+	v.Descriptors = base64.StdEncoding.EncodeToString(only)
+}
+
+// Files lists the files that a declaration names, as seen from where it is.
+func Files(d *resource.Declaration) (documents, protos, others []string) {
+	spec, is := d.Body.(*resource.EventSchema)
+	if !is {
+		return nil, nil, nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(spec.Versions)) {
+		v := spec.Versions[name]
+		if file, is := v.JSON.File(); is {
+			documents = append(documents, file)
+		}
+		if file, is := strings.CutPrefix(v.Proto, "@"); is {
+			protos = append(protos, file)
+		}
+		if file, is := strings.CutPrefix(v.Descriptors, "@"); is {
+			others = append(others, file)
+		}
+	}
+	return documents, protos, others
+}

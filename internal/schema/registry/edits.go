@@ -1,0 +1,193 @@
+package registry
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/jsonwalk"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/filter"
+)
+
+// edit is what becomes of a member of an object: it goes, gets a value, or has edits within.
+type edit struct {
+	name   string
+	drop   bool
+	value  *filter.Value
+	within edits
+}
+
+// edits are those of an object's members, in the order of their names.
+type edits []*edit
+
+// errTwice refuses a field with two edits.
+var errTwice = errors.New("is listed twice, or is nested in another listed field")
+
+// at gives room for the edit of a place, which no other may hold or lie in.
+func (all *edits) at(names []string) (*edit, error) {
+	i, there := all.find(names[0])
+	switch {
+	case there && (len(names) == 1 || (*all)[i].within == nil):
+		return nil, errTwice
+	case !there:
+		*all = slices.Insert(*all, i, &edit{name: names[0]})
+	}
+	if len(names) == 1 {
+		return (*all)[i], nil
+	}
+	return (*all)[i].within.at(names[1:])
+}
+
+func (all edits) find(name string) (int, bool) {
+	return slices.BinarySearchFunc(all, name, func(e *edit, name string) int { return strings.Compare(e.name, name) })
+}
+
+// named finds the edit of a member by its name in a document, which may have escapes.
+func (all edits) named(name []byte) (int, bool) {
+	if bytes.IndexByte(name, '\\') >= 0 {
+		return all.find(string(jsonwalk.UnquoteName(slices.Clone(name))))
+	}
+	for i := range all {
+		if all[i].name == string(name) {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// apply writes an object with its members edited. The others stay as they are, digit by digit.
+func (all edits) apply(object []byte, s *filter.Scope) ([]byte, error) {
+	next, err := all.values(s)
+	if err != nil {
+		return nil, err
+	}
+	dst, written := append(make([]byte, 0, len(object)+32), '{'), make([]bool, len(all))
+	members, _ := jsonwalk.Object(object)
+	for name, value, more := members.Next(); more; name, value, more = members.Next() {
+		i, edited := all.named(name)
+		switch {
+		case !edited:
+		case all[i].drop, written[i] && next[i] != nil:
+			continue
+		case all[i].within != nil:
+			if value, err = all[i].inside(value, s); err != nil {
+				return nil, err
+			}
+		case next[i] != nil:
+			value = next[i]
+		}
+		if edited {
+			written[i] = true
+		}
+		dst = appendMember(dst, name, value)
+	}
+	for i, e := range all {
+		if e.within != nil && !written[i] {
+			if next[i], err = e.within.made(s); err != nil {
+				return nil, err
+			}
+		}
+		if next[i] != nil && !written[i] {
+			dst = appendMember(dst, nameOf(e.name), next[i])
+		}
+	}
+	return append(dst, '}'), nil
+}
+
+// values are what the members get; nil: they stay as they are.
+func (all edits) values(s *filter.Scope) ([][]byte, error) {
+	next := make([][]byte, len(all))
+	for i, e := range all {
+		if e.value == nil {
+			continue
+		}
+		r, err := e.value.Of(s)
+		if err != nil {
+			return nil, err
+		}
+		if r.Kind != filter.None {
+			next[i] = r.AppendJSON(nil)
+		}
+	}
+	return next, nil
+}
+
+// made gives a new object of the fields that get a value; nil: none does.
+func (all edits) made(s *filter.Scope) ([]byte, error) {
+	object, err := all.apply([]byte("{}"), s)
+	if err != nil || len(object) == len("{}") {
+		return nil, err
+	}
+	return object, nil
+}
+
+// inside edits the fields of a member.
+func (e *edit) inside(value []byte, s *filter.Scope) ([]byte, error) {
+	if value[0] == '{' {
+		return e.within.apply(value, s)
+	}
+	object, err := e.within.made(s)
+	switch {
+	case err != nil:
+		return nil, err
+	case object == nil:
+		return value, nil
+	case value[0] != 'n':
+		return nil, errs.New(errs.Invalid, "cannot set fields on %.80s: it is not an object", e.name)
+	}
+	return object, nil
+}
+
+func appendMember(dst, name, value []byte) []byte {
+	if len(dst) > len("{") {
+		dst = append(dst, ',')
+	}
+	dst = append(append(append(dst, '"'), name...), '"', ':')
+	return append(dst, value...)
+}
+
+// nameOf writes a name as JSON, without its quotes.
+func nameOf(name string) []byte {
+	text := filter.Result{Kind: filter.Text, Text: name}.AppendJSON(nil)
+	return text[1 : len(text)-1]
+}
+
+// namesIn reads the place of a field in the data, written as in errors: buyer, address.city, address["a.b"].
+func namesIn(place string) (names []string, err error) {
+	for rest := place; ; {
+		name, after := rest, ""
+		if i := strings.IndexAny(rest, ".["); i >= 0 {
+			name, after = rest[:i], rest[i:]
+		}
+		if strings.HasPrefix(after, "[") && name == "" {
+			if name, after, err = quotedName(after); err != nil {
+				return nil, err
+			}
+		}
+		if names = append(names, name); name == "" {
+			return nil, errors.New("contains an empty field name")
+		}
+		if after == "" {
+			return names, nil
+		}
+		rest = strings.TrimPrefix(after, ".")
+		if rest == "" || strings.HasPrefix(after, ".[") {
+			return nil, errors.New(`is not a valid field path, such as address.city or address["a.b"]`)
+		}
+	}
+}
+
+func quotedName(text string) (name, after string, err error) {
+	quoted, err := strconv.QuotedPrefix(text[1:])
+	if err != nil || !strings.HasPrefix(text[1+len(quoted):], "]") {
+		return "", "", errors.New("indexes into a list; set the whole list instead, for example items: data.items.map(i, i.sku)")
+	}
+	if name, err = strconv.Unquote(quoted); err != nil {
+		return "", "", fmt.Errorf("has an invalid quoted name: %w", err)
+	}
+	return name, text[len(quoted)+2:], nil
+}

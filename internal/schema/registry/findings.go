@@ -1,0 +1,214 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/schema"
+)
+
+// Events are those that there are, wherever they are led.
+type Events interface {
+	Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
+}
+
+// Findings are what is wrong with events that were held against a schema.
+type Findings struct {
+	Events, Unfit uint64
+	all           map[place]*Finding
+}
+
+type place struct {
+	version uint32
+	field   string
+}
+
+// Finding counts the events that do not fit in one field.
+type Finding struct {
+	Version     uint32
+	Field, Rule string
+	Count       uint64
+	// Key and Revision are those of the first event.
+	Key      string
+	Revision uint64
+}
+
+// add holds an event against a schema.
+func (f *Findings) add(c *Contract, v *eventwire.View) {
+	f.Events++
+	version, contentType, data := eventwire.ViewPayload(v.Event)
+	m := c.misfit(version, string(contentType), data)
+	if m == nil {
+		m = c.misfitLater(version, v)
+	}
+	if m == nil {
+		return
+	}
+	f.Unfit++
+	at := place{version, withoutIndexes(m.Field)}
+	if f.all[at] == nil && len(f.all) >= mostCounted {
+		at.field = ""
+	}
+	one := f.all[at]
+	if one == nil {
+		if f.all == nil {
+			f.all = map[place]*Finding{}
+		}
+		one = &Finding{Version: version, Field: at.field, Rule: m.Rule, Key: string(v.Key), Revision: v.Revision}
+		f.all[at] = one
+	}
+	one.Count++
+}
+
+// misfitLater says why an event does not fit the next versions once it is migrated to them; nil: it does.
+func (c *Contract) misfitLater(version uint32, v *eventwire.View) *schema.Misfit {
+	for {
+		next, more := c.steps[version]
+		if !more {
+			return nil
+		}
+		version = next.to
+		var e eventwire.Event
+		err := eventwire.AliasEvent(v.Event, &e)
+		if err == nil {
+			err = c.migrate(&e, v, version)
+		}
+		if err != nil {
+			return &schema.Misfit{Field: placeOf(version) + ".migrate", Rule: "cannot be applied: " +
+				strings.TrimPrefix(err.Error(), placeOf(version)+".migrate: ")}
+		}
+		if m := misfit(c.versions[version], e.ContentType, e.Data); m != nil {
+			return &schema.Misfit{Field: m.Field, Known: m.Known, Rule: fmt.Sprintf("%s after migration to version %d", m.Rule,
+				version)}
+		}
+	}
+}
+
+// Sorted lists the findings, the most frequent first.
+func (f *Findings) Sorted() []*Finding {
+	return slices.SortedFunc(maps.Values(f.all), func(a, b *Finding) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Version, b.Version), cmp.Compare(a.Field, b.Field))
+	})
+}
+
+const (
+	// mostTried is on how many of the first events of each version a schema is tried, and on how many of the last.
+	mostTried = 1000
+	// trialFor bounds how long that takes: a version may be rare.
+	trialFor = 3 * time.Second
+)
+
+// versioned are events of one version.
+type versioned uint32
+
+// Match implements event.Predicate.
+func (n versioned) Match(_ []byte, v *eventwire.View) (bool, error) {
+	return eventwire.ViewVersion(v.Event) == uint32(n), nil
+}
+
+// String is the same for another node.
+func (n versioned) String() string { return fmt.Sprintf("schema_version == %d", uint32(n)) }
+
+// Try holds the first and last events of each version against a schema: the oldest are the strangest.
+func Try(ctx context.Context, log Events, c *Contract) (*Findings, error) {
+	ctx, cancel := context.WithTimeout(ctx, trialFor)
+	defer cancel()
+	f := &Findings{}
+	for _, version := range c.Versions() {
+		seen := map[string]bool{}
+		for _, last := range []bool{false, true} {
+			if err := f.some(ctx, log, c, version, last, seen); err != nil && ctx.Err() == nil {
+				return f, err
+			}
+		}
+	}
+	return f, nil
+}
+
+// some tries the first or the last events of a version, without those that were seen.
+func (f *Findings) some(
+	ctx context.Context, log Events, c *Contract, version uint32, last bool, seen map[string]bool,
+) error {
+	return some(ctx, log, c, version, last, func(v *eventwire.View) {
+		if at := fmt.Sprintf("%d %s", v.Revision, v.Key); !seen[at] {
+			seen[at] = true
+			f.add(c, v)
+		}
+	})
+}
+
+// each goes through what a reader gives.
+func each(ctx context.Context, r event.Reader, do func(*eventwire.View)) error {
+	for {
+		batch, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		for _, recorded := range batch.Events {
+			var v eventwire.View
+			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+				return err
+			}
+			do(&v)
+		}
+	}
+}
+
+// mostNoted bounds how many fields an apply names.
+const mostNoted = 5
+
+// Notes says what a person should know of a trial.
+func (f *Findings) Notes(c *Contract) []string {
+	if f.Unfit == 0 {
+		if f.Events == 0 {
+			return nil
+		}
+		return []string{fmt.Sprintf("all sampled events (%d) match the schema", f.Events)}
+	}
+	notes := []string{fmt.Sprintf("of %d sampled events, %d violate the schema; check all events with `gesta schemas check %s`",
+		f.Events, f.Unfit, c.Name)}
+	for i, one := range f.Sorted() {
+		if i == mostNoted {
+			break
+		}
+		notes = append(notes, one.note(c))
+	}
+	return notes
+}
+
+// Costs says where checking events takes long.
+func (c *Contract) Costs() (notes []string) {
+	for _, version := range c.Versions() {
+		form, _ := c.versions[version].(asJSON)
+		if form.JSON == nil {
+			continue
+		}
+		if slow := form.Slow(); len(slow) > 0 {
+			more := ""
+			if len(slow) > mostNoted {
+				more = fmt.Sprintf(" and %d more", len(slow)-mostNoted)
+			}
+			notes = append(notes, fmt.Sprintf("version %d: validation is about 20 times slower because of %s%s", version,
+				strings.Join(slow[:min(len(slow), mostNoted)], ", "), more))
+		}
+	}
+	return notes
+}
+
+func (f *Finding) note(c *Contract) string {
+	what := strings.TrimSpace(f.Field + " " + f.Rule)
+	return fmt.Sprintf("version %d: %s (%d, for example %s/%s revision %d)", f.Version, what, f.Count, c.Spec.Topic, f.Key,
+		f.Revision)
+}

@@ -1,0 +1,57 @@
+package registry
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/schema"
+)
+
+// asJSON and asMessage are forms, with the content types that they are for.
+type (
+	asJSON    struct{ *schema.JSON }
+	asMessage struct{ *schema.Message }
+)
+
+// misfit holds data of a content type against a form.
+func misfit(f Form, contentType string, data []byte) *schema.Misfit {
+	return schema.Guard(func() *schema.Misfit { return validate(f, contentType, data) })
+}
+
+func validate(f Form, contentType string, data []byte) *schema.Misfit {
+	switch _, text := f.(asJSON); {
+	case contentType == "":
+	case text && !jsondata.IsType(contentType):
+		return &schema.Misfit{Field: "content_type", Rule: "must be a JSON media type, because the schema is a JSON Schema"}
+	case !text && isObject(contentType, data):
+		if _, wrong := f.(asMessage).FromJSON(data); wrong != nil {
+			return wrong
+		}
+		return &schema.Misfit{Field: "data", Rule: "is JSON, but the schema describes a Protobuf message; send it as " +
+			"application/protobuf, or use a JSON Schema for this type"}
+	case !text && !isProtobuf(contentType):
+		return &schema.Misfit{Field: "content_type", Rule: "must be application/protobuf, because the schema describes a Protobuf message"}
+	}
+	return f.Check(data)
+}
+
+// isProtobuf reports whether a content type is one of those in use for Protobuf.
+func isProtobuf(contentType string) bool {
+	media, _, _ := strings.Cut(contentType, ";")
+	switch strings.ToLower(strings.TrimSpace(media)) {
+	case "application/protobuf", "application/x-protobuf", "application/vnd.google.protobuf":
+		return true
+	}
+	return false
+}
+
+// placeOf is a version's place in its declaration.
+func placeOf(version uint32) string { return "versions." + strconv.FormatUint(uint64(version), 10) }
+
+func join(place, more string) string {
+	if more == "" {
+		return place
+	}
+	return place + "." + more
+}

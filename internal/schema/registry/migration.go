@@ -1,0 +1,93 @@
+package registry
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema"
+)
+
+// migration makes data of one version of those of the version before.
+type migration struct {
+	edits edits
+	data  *filter.Value
+}
+
+// expressions is the language of migrations: an event, and no state.
+var expressions = sync.OnceValue(func() *filter.Language { return filter.NewValues(false) })
+
+func migrationOf(spec *resource.Migration) (*migration, []schema.Misfit) {
+	m := &migration{}
+	var problems []schema.Misfit
+	refuse := func(field string, err error) {
+		e := errs.As(err)
+		problems = append(problems, schema.Misfit{Field: field, Rule: strings.TrimPrefix(e.Message, field+": "), Panic: panicIn(err)})
+	}
+	value := func(field string, x resource.Expression) *filter.Value {
+		v, err := expressions().Value(string(x), field)
+		if err != nil {
+			refuse(field, err)
+		}
+		return v
+	}
+	if spec.Data != "" {
+		m.data = value("data", spec.Data)
+		return m, problems
+	}
+	for _, place := range slices.Sorted(maps.Keys(spec.Set)) {
+		field := join("set", place)
+		if e, err := m.edit(place); err != nil {
+			refuse(field, err)
+		} else {
+			e.value = value(field, spec.Set[place])
+		}
+	}
+	for _, place := range spec.Drop {
+		if e, err := m.edit(place); err != nil {
+			refuse("drop", errs.New(errs.Invalid, "%.80s %w", place, err))
+		} else {
+			e.drop = true
+		}
+	}
+	return m, problems
+}
+
+func (m *migration) edit(place string) (*edit, error) {
+	names, err := namesIn(place)
+	if err != nil {
+		return nil, err
+	}
+	return m.edits.at(names)
+}
+
+// mostMigrated bounds what data may become: each of many versions could double them.
+const mostMigrated = 2 * limits.GroupBytes
+
+// apply gives the data of the next version. The scope has those of the one before.
+func (m *migration) apply(s *filter.Scope) (doc []byte, err error) {
+	var r filter.Result
+	switch {
+	case m.data != nil:
+		if r, err = m.data.Of(s); err == nil && r.Kind == filter.None {
+			err = errs.New(errs.Invalid, "data: the expression reads a field that the event does not have")
+		}
+		doc = r.AppendJSON(nil)
+	case len(m.edits) == 0:
+		return s.Payload().AppendJSON(nil), nil
+	default:
+		if r = s.Payload(); !r.IsObject() {
+			return nil, errs.New(errs.Invalid, "cannot set or drop fields: the data is not a JSON object")
+		}
+		doc, err = m.edits.apply([]byte(r.Text), s)
+	}
+	if err == nil && len(doc) > mostMigrated {
+		err = errs.New(errs.TooLarge, "the migrated data would have %d bytes; the fixed limit is %d", len(doc), mostMigrated)
+	}
+	return doc, err
+}

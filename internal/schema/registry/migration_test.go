@@ -1,0 +1,201 @@
+package registry
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema"
+)
+
+var fieldNames = []string{"a", "b", "c.d", "ü\n"}
+
+// anyObject is a document with some fields, each perhaps an object again.
+func anyObject(deep int) *rapid.Generator[map[string]any] {
+	values := []*rapid.Generator[any]{
+		rapid.SampledFrom([]any{nil, true, json.Number("1.50"), json.Number("12345678901234567890"), "x", "\"\\", []any{"y"}}),
+	}
+	if deep > 0 {
+		values = append(values, rapid.Map(anyObject(deep-1), func(o map[string]any) any { return o }))
+	}
+	return rapid.MapOfN(rapid.SampledFrom(fieldNames), rapid.OneOf(values...), 0, 3)
+}
+
+// placeNamed writes a place as a declaration does.
+func placeNamed(names []string) string {
+	place := ""
+	for _, name := range names {
+		if strings.ContainsAny(name, ".\n") {
+			place += fmt.Sprintf("[%q]", name)
+		} else {
+			place += "." + name
+		}
+	}
+	return strings.TrimPrefix(place, ".")
+}
+
+func pathAt(doc any, names []string) (any, bool) {
+	for _, name := range names {
+		object, _ := doc.(map[string]any)
+		value, there := object[name]
+		if !there {
+			return nil, false
+		}
+		doc = value
+	}
+	return doc, true
+}
+
+// put sets a field of a copy of a document, or drops it; ok is false where that cannot be.
+func put(doc map[string]any, names []string, value any, drop bool) (ok bool) {
+	for _, name := range names[:len(names)-1] {
+		next, is := doc[name].(map[string]any)
+		if !is {
+			if drop {
+				return true
+			}
+			if doc[name] != nil {
+				return false
+			}
+			next = map[string]any{}
+			doc[name] = next
+		}
+		doc = next
+	}
+	if delete(doc, names[len(names)-1]); !drop {
+		doc[names[len(names)-1]] = value
+	}
+	return true
+}
+
+func decoded(t rapid.TB, text []byte) (v map[string]any) {
+	d := json.NewDecoder(strings.NewReader(string(text)))
+	d.UseNumber()
+	if err := d.Decode(&v); err != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+	return v
+}
+
+// Fields are set and dropped as in a document that is decoded; the others stay, digit by digit.
+func TestEditsAreThoseOfADocument(t *testing.T) {
+	places := rapid.SliceOfN(rapid.SampledFrom(fieldNames), 1, 2)
+	rapid.Check(t, func(t *rapid.T) {
+		spec := &resource.Migration{Set: map[string]resource.Expression{}}
+		type move struct {
+			to, from []string
+			drop     bool
+		}
+		var moves []move
+		for range rapid.IntRange(1, 3).Draw(t, "edits") {
+			m := move{to: places.Draw(t, "to"), from: places.Draw(t, "from"), drop: rapid.Bool().Draw(t, "drop")}
+			if _, twice := spec.Set[placeNamed(m.to)]; twice && !m.drop {
+				continue
+			}
+			if moves = append(moves, m); m.drop {
+				spec.Drop = append(spec.Drop, placeNamed(m.to))
+			} else {
+				spec.Set[placeNamed(m.to)] = pathTo(m.from)
+			}
+		}
+		by, wrong := migrationOf(spec)
+		if len(wrong) > 0 {
+			return // one lies within another
+		}
+		doc := anyObject(2).Draw(t, "data")
+		text, _ := json.Marshal(doc)
+		b := &Contract{Name: "x", Spec: &resource.EventSchema{Type: "X"}, versions: map[uint32]Form{}, steps: map[uint32]step{0: {1, by}}}
+		want, possible := decoded(t, text), true
+		for _, m := range moves {
+			if value, there := pathAt(decoded(t, text), m.from); m.drop || there {
+				possible = put(want, m.to, value, m.drop) && possible
+			}
+		}
+		var v eventwire.View
+		if err := eventwire.ViewRecorded(stored("X", 0, typeJSON, string(text)), &v); err != nil {
+			t.Fatal(err)
+		}
+		e := eventwire.Event{ContentType: typeJSON, Data: text}
+		err := b.migrate(&e, &v, 1)
+		if possible != (err == nil) {
+			t.Fatalf("%+v of %s: possible %v, %v", spec, text, possible, err)
+		}
+		if err == nil && !reflect.DeepEqual(decoded(t, e.Data), want) {
+			t.Fatalf("%+v of %s\n got %s\nwant %v", spec, text, e.Data, want)
+		}
+	})
+}
+
+// What a version takes fits the next one once it is migrated, or the check reports it.
+func TestWhatFitsIsMigratedOrReported(t *testing.T) {
+	types := rapid.SampledFrom([]any{"string", "number", []string{"string", "object", "null"}})
+	required := rapid.SampledFrom([][]string{{}, {}, {"a"}, {"b"}})
+	form := rapid.Custom(func(t *rapid.T) resource.Document {
+		properties := map[string]any{}
+		for _, name := range fieldNames[:2] {
+			properties[name] = map[string]any{"type": types.Draw(t, "type")}
+		}
+		text, _ := json.Marshal(map[string]any{"type": "object", "properties": properties,
+			"required": required.Draw(t, "required")})
+		return text
+	})
+	expression := rapid.SampledFrom([]resource.Expression{"data.a", "data.b", `data.a + "x"`, "data.b * 2.0", `{"a": data.a}`, "type"})
+	found := 0
+	rapid.Check(t, func(t *rapid.T) {
+		spec := &resource.EventSchema{Topic: "orders", Type: "X", Versions: map[string]resource.SchemaVersion{}}
+		for i := range 3 {
+			v := resource.SchemaVersion{JSON: form.Draw(t, "form")}
+			if i > 0 {
+				v.Migrate = &resource.Migration{Set: map[string]resource.Expression{"a": expression.Draw(t, "a")}}
+				if rapid.Bool().Draw(t, "drop") {
+					v.Migrate.Drop = []string{"b"}
+				}
+			}
+			spec.Versions[fmt.Sprint(i)] = v
+		}
+		c, wrong := Compile("x", spec)
+		if len(wrong) > 0 {
+			t.Fatal(wrong)
+		}
+		text, _ := json.Marshal(anyObject(1).Draw(t, "data"))
+		event := stored("X", 0, typeJSON, string(text))
+		reading := Reading{&edition{topics: map[string]*topic{"orders": {types: map[string]*Contract{"X": c}, migrates: true}}}}
+		var v eventwire.View
+		if err := eventwire.ViewRecorded(event, &v); err != nil {
+			t.Fatal(err)
+		}
+		var f Findings
+		f.add(c, &v)
+		_, err := reading.Latest(event, &v)
+		version, _, data := eventwire.ViewPayload(v.Event)
+		latest, _ := schema.ParseJSON(spec.Versions["2"].JSON, nil)
+		fits := err == nil && version == 2 && latest.Check(data) == nil
+		if !fits && f.Unfit == 0 {
+			t.Fatalf("%s became %s (version %d, %v), and nothing is reported", text, data, version, err)
+		}
+		if fits && f.Unfit == 0 {
+			found++
+		}
+	})
+	if found == 0 {
+		t.Error("nothing ever fitted")
+	}
+}
+
+func TestPlacesOfFields(t *testing.T) {
+	for place, want := range map[string][]string{
+		"buyer": {"buyer"}, "address.city": {"address", "city"}, `["a.b"]`: {"a.b"}, `a["b c"].d`: {"a", "b c", "d"},
+		"": nil, "a.": nil, ".a": nil, "a..b": nil, "items[0]": nil, "items[]": nil, `a.["b"]`: nil, `a["b"`: nil,
+	} {
+		if got, err := namesIn(place); !slices.Equal(got, want) && want != nil || (err == nil) != (want != nil) {
+			t.Errorf("%s: %q, %v", place, got, err)
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package grpc
+
+import (
+	"context"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
+	"github.com/gesta-db/gesta/internal/limits"
+)
+
+// closed is a fixture of a closed cluster, where ann may append and read orders, and execute commands of accounts.
+func closed(t *testing.T) (*fixture, *gatewaytest.Guard) {
+	t.Helper()
+	guard, l := gatewaytest.Closed(annsRules()...), limits.Default()
+	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders", "payroll"), limits: &l, served: make(chan error, 1)}
+	f.gate = gateway.New(gateway.Options{
+		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Cluster: gatewaytest.NewCluster("n1"), Limits: &l,
+		Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1"}, Authorizer: guard, Authenticator: guard,
+	})
+	f.serve(t, Options{})
+	return f, guard
+}
+
+func annsRules() []authz.Rule {
+	return []authz.Rule{
+		{Name: "ann", Subjects: []string{"token:ann"}, Actions: []authz.Action{authz.Append, authz.Read}, Topics: []string{"orders"}},
+		{Name: "bank", Subjects: []string{"token:ann"}, Actions: []authz.Action{authz.Execute}, Topics: []string{"accounts"}},
+	}
+}
+
+func bearing(ctx context.Context, authorization string) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "authorization", authorization)
+}
+
+// TestCallersAreFound: what a call shows decides, and nothing is tried beside it.
+func TestCallersAreFound(t *testing.T) {
+	f, _ := closed(t)
+	for _, c := range []struct {
+		shown string
+		topic string
+		want  errs.Code
+	}{
+		{"Bearer ann", "orders", ""}, {"bearer ann", "orders", ""}, {"Bearer ann", "payroll", errs.Forbidden}, {"Bearer bob", "orders", errs.Forbidden},
+		{"Bearer wrong", "orders", errs.Unauthenticated}, {"Basic YW5uOmFubg==", "orders", errs.Unauthenticated}, {"ann", "orders", errs.Unauthenticated}, {"", "orders", errs.Unauthenticated},
+	} {
+		ctx := within(t)
+		if c.shown != "" {
+			ctx = bearing(ctx, c.shown)
+		}
+		_, appended := f.log.Append(ctx, request(c.topic, "k"))
+		_, asked := f.log.Head(ctx, &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: c.topic, Key: "k"}})
+		for _, err := range []error{appended, asked} {
+			if c.want == "" && err == nil {
+				continue
+			}
+			if code, _ := codeOf(t, err); code != c.want {
+				t.Errorf("%+v: %v", c, err)
+			}
+		}
+	}
+	if _, err := healthv1.NewHealthClient(f.conn).Check(within(t), &healthv1.HealthCheckRequest{}); err != nil {
+		t.Error("a probe without credentials:", err)
+	}
+}
+
+// TestOpenCallsEndWithTheirRight has each kind of call stand open when its caller is blocked: what was taken is answered, and the reason is given.
+func TestOpenCallsEndWithTheirRight(t *testing.T) {
+	f, guard := closed(t)
+	if _, err := f.log.Append(bearing(within(t), "Bearer ann"), request("orders", "k")); err != nil {
+		t.Fatal(err)
+	}
+	for name, open := range map[string]func(ctx context.Context) (receive func() error, err error){
+		"read": func(ctx context.Context) (func() error, error) {
+			s, err := f.log.Read(ctx, &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}, Follow: true})
+			return func() error { _, err := s.Recv(); return err }, err
+		},
+		"append": func(ctx context.Context) (func() error, error) {
+			s, err := f.log.AppendStream(ctx)
+			if err == nil {
+				err = s.Send(&gestav1.AppendStreamRequest{Calls: []*gestav1.AppendCall{{CallId: 1, Request: request("orders", "k")}}})
+			}
+			return func() error { _, err := s.Recv(); return err }, err
+		},
+	} {
+		guard.Declare(annsRules()...)
+		receive, err := open(bearing(within(t), "Bearer ann"))
+		if err == nil {
+			err = receive()
+		}
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		guard.Set(authz.NewPolicy(authz.Facts{Closed: true, Rules: annsRules(), Blocked: []string{"token:ann"}}))
+		for err == nil {
+			err = receive()
+		}
+		if code, details := codeOf(t, err); code != errs.Forbidden || details["reason"] != "blocked" {
+			t.Error(name, err)
+		}
+	}
+}
+
+// TestOpenClusterLooksAtNothing: an odd header is nobody's business while everybody may do everything.
+func TestOpenClusterLooksAtNothing(t *testing.T) {
+	f := open(t, "orders")
+	for _, shown := range []string{"Basic YW5uOmFubg==", "Bearer", "Bearer wrong", "ann", " ", "Bearer a b c"} {
+		if _, err := f.log.Append(bearing(within(t), shown), request("orders", "k")); err != nil {
+			t.Errorf("%q: %v", shown, err)
+		}
+	}
+}
+
+// TestStartingComesFirst: a node that is not open yet cannot tell who may do what, and says that.
+func TestStartingComesFirst(t *testing.T) {
+	l := limits.Default()
+	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics(), limits: &l, served: make(chan error, 1)}
+	f.serve(t, Options{Gateway: waits{}})
+	_, err := f.log.Append(bearing(within(t), "Bearer wrong"), request("orders", "k"), grpc.WaitForReady(true))
+	if status.Code(err) != codes.Unavailable {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,45 @@
+package grpc
+
+import (
+	"context"
+	"slices"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// adminServices describes the services of the admin API. The gateway knows who serves their calls.
+func (d *Door) adminServices() (services []*grpc.ServiceDesc) {
+	for _, c := range admin.Calls() {
+		name := string(c.Method.Parent().FullName())
+		i := slices.IndexFunc(services, func(s *grpc.ServiceDesc) bool { return s.ServiceName == name })
+		if i < 0 {
+			i = len(services)
+			services = append(services, &grpc.ServiceDesc{ServiceName: name, HandlerType: (*any)(nil), Streams: d.streamsOf(name), Metadata: c.Method.ParentFile().Path()})
+		}
+		method := string(c.Method.Name())
+		if !slices.ContainsFunc(services[i].Methods, func(m grpc.MethodDesc) bool { return m.MethodName == method }) { // HTTP may have it twice
+			services[i].Methods = append(services[i].Methods, grpc.MethodDesc{MethodName: method, Handler: d.adminCall(c)})
+		}
+	}
+	return services
+}
+
+func (d *Door) adminCall(c *admin.Call) grpc.MethodHandler {
+	info := &grpc.UnaryServerInfo{FullMethod: c.RPC}
+	serve := func(ctx context.Context, request any) (any, error) {
+		who, _ := d.callerOf(ctx)
+		who.Evidence(func(name string) string { return rpc.Header(ctx, name) })
+		return d.gate.Call(ctx, who, c, request.(proto.Message))
+	}
+	return func(_ any, ctx context.Context, decode func(any) error, around grpc.UnaryServerInterceptor) (any, error) {
+		request := c.NewRequest()
+		if err := decode(request); err != nil {
+			return nil, err
+		}
+		return around(ctx, request, info, serve)
+	}
+}

@@ -1,0 +1,231 @@
+package grpc
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// executor is one ExecuteStream: as an appender, with commands.
+type executor struct {
+	replier
+	who   gateway.Caller
+	names wire.Names
+}
+
+// execution is a command on its way; it is the call's User.
+type execution struct {
+	entity.Call
+	from *executor
+	id   uint64
+	size int
+	room int // for the state that it wants, until it is answered
+}
+
+func (d *Door) executeStream(stream grpc.ServerStream) error {
+	leave, err := d.openAppends(stream.Context())
+	if err != nil {
+		return err
+	}
+	defer leave()
+	d.streams.Add(1)
+	defer d.streams.Add(-1)
+	x := &executor{replier: replier{door: d, stream: stream, wake: make(chan struct{}, 1)}, names: wire.Names{}}
+	x.who, x.budget = d.callerOf(stream.Context())
+	if x.grant, err = d.gate.Grant(x.who, authz.Find, nil); err != nil {
+		return err
+	}
+	defer x.grant.Release()
+	x.unsent = d.unsentOf(stream.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- x.takeIn() }()
+	return x.sendOut(ended)
+}
+
+// takeIn reads frames until the client has no more (nil), or something is wrong.
+func (x *executor) takeIn() error {
+	var calls []callWire
+	for {
+		var in rpc.Received
+		err := x.door.receive(x.stream, &in)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		calls, err = x.takeFrame(&in, calls[:0])
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (x *executor) takeFrame(in *rpc.Received, calls []callWire) ([]callWire, error) {
+	defer in.Free()
+	calls, err := splitFrame(in.Bytes(), calls)
+	if err != nil || len(calls) == 0 {
+		return calls, err
+	}
+	size := len(in.Bytes()) + len(calls)*callOverhead
+	if err := x.unsent.Wait(x.stream.Context(), 0); err != nil { // the client does not take its replies
+		return calls, err
+	}
+	if err := x.budget.Wait(x.stream.Context(), size); err != nil {
+		return calls, err
+	}
+	if !x.accept(len(calls)) {
+		x.budget.Give(size)
+		return calls, gateway.ErrDraining()
+	}
+	own := len(in.Bytes())
+	for i := range calls {
+		own -= len(calls[i].request)
+	}
+	for rest := calls; len(rest) > 0; {
+		n := min(part, len(rest))
+		if n == len(rest) {
+			x.submit(rest[:n], own) // the frame's own bytes are the last call's
+		} else {
+			x.submit(rest[:n], 0)
+		}
+		rest = rest[n:]
+	}
+	clear(calls) // they point into the frame
+	return calls, nil
+}
+
+func (x *executor) submit(wires []callWire, own int) {
+	now := time.Now()
+	store := make([]execution, len(wires))
+	calls := make([]*entity.Call, 0, len(wires))
+	for i := range wires {
+		w, c := &wires[i], &store[i]
+		c.from, c.id, c.size = x, w.id, len(w.request)+callOverhead
+		if i == len(wires)-1 {
+			c.size += own
+		}
+		if c.Err = w.err; c.Err == nil {
+			c.Err = decodeExecute(w.request, &c.Call, x.names, x.door.gate.Limits())
+		}
+		if c.Err != nil {
+			x.reply(c)
+			continue
+		}
+		if w.timeout > 0 {
+			c.Deadline = now.Add(w.timeout)
+		}
+		c.Done, c.User = executed, c
+		if calls = x.makeRoom(c, calls); c.Err != nil {
+			x.reply(c)
+			continue
+		}
+		calls = append(calls, &c.Call)
+	}
+	x.execute(calls)
+}
+
+// makeRoom reserves room for the state that a command wants, since the client may be slow to take it. The commands
+// before it are executed first where there is no room, as only their replies make some; it gives those that are still
+// to be executed.
+func (x *executor) makeRoom(c *execution, before []*entity.Call) []*entity.Call {
+	if !c.ReturnState {
+		return before
+	}
+	room := x.door.gate.Limits().StateBytes
+	if x.unsent.Take(room) != nil {
+		x.execute(before)
+		before = nil
+		if c.Err = x.unsent.Wait(x.stream.Context(), room); c.Err != nil {
+			return nil
+		}
+	}
+	c.room = room
+	return before
+}
+
+func (x *executor) execute(calls []*entity.Call) {
+	if len(calls) > 0 {
+		x.door.gate.Execute(x.who, calls)
+	}
+}
+
+// executed is every command's Done.
+func executed(call *entity.Call) {
+	c := call.User.(*execution)
+	if call.Err == nil && call.ReturnState && call.Outcome.State == nil {
+		go func() { // the first outcome of a repeat: its state is to be made
+			call.Err = c.from.door.gate.CompleteState(c.from.stream.Context(), call)
+			c.from.reply(c)
+		}()
+		return
+	}
+	c.from.reply(c)
+}
+
+// reply puts a command's outcome with those that are about to be sent. It does not block.
+func (x *executor) reply(c *execution) {
+	x.put(c.size, func(dst []byte) []byte { return appendExecuteReply(dst, c.id, &c.Outcome, c.Err) })
+	if c.room > 0 {
+		x.unsent.Give(c.room)
+	}
+}
+
+// decodeExecute reads an ExecuteRequest. What it keeps is copied: all at once, because most of it is kept.
+func decodeExecute(b []byte, c *entity.Call, known wire.Names, lim *limits.Limits) error {
+	var q wire.ExecuteRequest
+	o := wire.Options{Share: true, Names: known, MostPairs: lim.MetadataEntries, Unknown: unknownInRequest}
+	err := q.Read(bytes.Clone(b), o)
+	c.Kind, c.Key, c.Command, c.ID, c.Payload = q.Kind, q.Key, q.Command, q.ID, q.Payload
+	c.Expected, c.Expects, c.ReturnState, c.JSON, c.Metadata = q.Expected, q.Expects, q.ReturnState, q.AsJSON, q.Metadata
+	switch err {
+	case wire.ErrMalformed:
+		return errBadRequest()
+	case wire.ErrPairs:
+		return event.CheckMetadata(c.Metadata, lim)
+	}
+	return err
+}
+
+// unknownInRequest refuses fields that could change what was meant.
+func unknownInRequest(message string, _, kind int) error {
+	switch {
+	case message != "request" && protowire.Type(kind) != protowire.BytesType:
+		return errBadRequest()
+	case message == "entry":
+		return nil
+	case message == "payload":
+		return errUnknownField("request.payload.")
+	}
+	return errUnknownField("request.")
+}
+
+func errBadRequest() error {
+	return errs.New(errs.Invalid, "request is not a valid gesta.v1.ExecuteRequest").With("field", "request")
+}
+
+// appendExecuteReply appends one reply of an ExecuteStreamResponse.
+func appendExecuteReply(dst []byte, id uint64, o *entity.Outcome, err error) []byte {
+	r := wire.Reply{ID: id, Error: errorOf(err)}
+	if err == nil {
+		r.Executed = &wire.ExecuteResponse{
+			Reply: o.Reply, Revision: o.Revision, Place: wire.Place{At: o.Position},
+			State: o.State, StateRevision: o.Revision, Repeated: o.Repeated, Events: o.Events,
+			Overtaken: o.Overtaken,
+		}
+	}
+	return r.Append(dst)
+}

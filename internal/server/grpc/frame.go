@@ -1,0 +1,92 @@
+package grpc
+
+import (
+	"time"
+
+	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+const (
+	// mostCalls bounds the calls of a frame: each costs memory beyond its bytes.
+	mostCalls = 65_536
+	// callOverhead is what a call is taken to cost beside its bytes.
+	callOverhead = rpc.CallOverhead
+	// longestTimeout bounds how long a call may be remembered.
+	longestTimeout = time.Hour
+)
+
+// callWire is a call as it lies in a frame. Err is set when it alone is malformed.
+type callWire struct {
+	id      uint64
+	request []byte
+	timeout time.Duration // 0: not given
+	err     error
+}
+
+// splitFrame cuts a frame into its calls. An error is about the frame as a whole.
+func splitFrame(b []byte, calls []callWire) ([]callWire, error) {
+	for len(b) > 0 {
+		var f wire.Field
+		rest, ok := f.Next(b)
+		switch {
+		case !f.Is(1, wire.Bytes):
+			return nil, badFrame(errs.Invalid, "malformed frame: it must contain only calls")
+		case !ok:
+			return nil, badFrame(errs.Invalid, "truncated frame")
+		case len(calls) == mostCalls:
+			return nil, badFrame(errs.TooLarge, "frame exceeds the limit of %d calls; send several frames", mostCalls)
+		}
+		calls = append(calls, splitCall(f.Bytes))
+		b = rest
+	}
+	return calls, nil
+}
+
+// splitCall takes a call apart. The id comes out also when the rest is malformed, if it stands before it.
+func splitCall(b []byte) (c callWire) {
+	seen := uint32(0)
+	for len(b) > 0 {
+		var f wire.Field
+		rest, ok := f.Next(b)
+		switch {
+		case f.Number > 3:
+			c.err = errUnknownField("calls.")
+			return c
+		case f.Number > 0 && seen&(1<<f.Number) != 0:
+			return c.malformed("call has a duplicate field")
+		case ok && f.Is(1, wire.Varint):
+			c.id = f.Value
+		case ok && f.Is(2, wire.Bytes):
+			c.request = f.Bytes
+		case ok && f.Is(3, wire.Bytes):
+			if c.timeout = timeout(f.Bytes); c.timeout <= 0 || c.timeout > longestTimeout {
+				c.err = errs.New(errs.Invalid, "timeout must be greater than 0 and at most 1h").With("field", "timeout")
+			}
+		default:
+			return c.malformed("call is malformed")
+		}
+		seen |= 1 << f.Number
+		b = rest
+	}
+	return c
+}
+
+func (c callWire) malformed(what string) callWire {
+	c.err = badFrame(errs.Invalid, "%s", what)
+	return c
+}
+
+func badFrame(code errs.Code, format string, args ...any) error {
+	return errs.New(code, format, args...).With("field", "calls")
+}
+
+// timeout reads a google.protobuf.Duration; what is none is negative.
+func timeout(b []byte) (d time.Duration) {
+	c := wire.Read(b, wire.Options{Unknown: func(string, int, int) error { return wire.ErrMalformed }})
+	if wire.Duration(&c, &d); c.Err() != nil {
+		return -1
+	}
+	return d
+}

@@ -1,0 +1,111 @@
+package grpc
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// logService describes gesta.v1.Log with handlers of ours. Append is registered as a stream of one message each way, which is
+// the same on the wire: so its bytes, and what is wrong with them, come here before gRPC judges them.
+var logService = grpc.ServiceDesc{
+	ServiceName: gestav1.Log_ServiceDesc.ServiceName,
+	HandlerType: (*any)(nil),
+	Methods:     []grpc.MethodDesc{{MethodName: "Head", Handler: headMethod}},
+	Streams: []grpc.StreamDesc{
+		{StreamName: "Append", Handler: onDoor((*Door).append)},
+		{StreamName: "AppendStream", Handler: onDoor((*Door).appendStream), ClientStreams: true, ServerStreams: true},
+		{StreamName: "Read", Handler: onDoor((*Door).read), ServerStreams: true},
+	},
+	Metadata: gestav1.Log_ServiceDesc.Metadata,
+}
+
+func onDoor(handle func(*Door, grpc.ServerStream) error) grpc.StreamHandler {
+	return func(srv any, stream grpc.ServerStream) error { return handle(srv.(*Door), stream) }
+}
+
+func headMethod(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
+	d, q := srv.(*Door), new(gestav1.HeadRequest)
+	if err := decode(q); err != nil {
+		return nil, err
+	}
+	info := &grpc.UnaryServerInfo{Server: srv, FullMethod: gestav1.Log_Head_FullMethodName}
+	return intercept(ctx, q, info, func(ctx context.Context, _ any) (any, error) { return d.head(ctx, q) })
+}
+
+func (d *Door) head(ctx context.Context, q *gestav1.HeadRequest) (*gestav1.HeadResponse, error) {
+	topic, key := q.GetStream().GetTopic(), q.GetStream().GetKey()
+	if err := d.checkStream("stream.", topic, key); err != nil {
+		return nil, err
+	}
+	who, _ := d.callerOf(ctx)
+	h, at, err := d.gate.Head(ctx, who, []byte(topic), []byte(key))
+	if err != nil {
+		return nil, err
+	}
+	return &gestav1.HeadResponse{Revision: h.Revision, Offset: h.Offset, RecordedTime: recordedTime(h.Time), Position: at.String()}, nil
+}
+
+// append is the unary Append.
+func (d *Door) append(stream grpc.ServerStream) error {
+	ctx, span := d.Trace(stream.Context(), gestav1.Log_Append_FullMethodName)
+	err := d.appendOne(ctx, stream)
+	span.End(err)
+	return err
+}
+
+func (d *Door) appendOne(ctx context.Context, stream grpc.ServerStream) error {
+	var in rpc.Received
+	if err := d.receive(stream, &in); errors.Is(err, io.EOF) {
+		return errs.New(errs.Invalid, "call has no request message")
+	} else if err != nil {
+		return err
+	}
+	who, budget := d.callerOf(ctx)
+	size := len(in.Bytes())
+	if err := budget.Take(size + callOverhead); err != nil {
+		in.Free()
+		return err
+	}
+	defer budget.Give(size + callOverhead)
+	commit, err := event.DecodeTraced(in.Bytes(), d.gate.Limits(), newID, rpc.Traceparent(ctx))
+	in.Free()
+	if err != nil {
+		return err
+	}
+	outcome, created, err := d.gate.Append(ctx, who, commit)
+	if err != nil {
+		return err
+	}
+	frame := response(&outcome, created).Append(make([]byte, 0, 128))
+	return stream.SendMsg(rpc.Encode(&frame, pool))
+}
+
+// receive takes one message as it came, unless it is too large.
+func (d *Door) receive(stream grpc.ServerStream, in *rpc.Received) error {
+	if err := stream.RecvMsg(in); err != nil {
+		return err
+	}
+	if size := len(in.Bytes()); size > d.LargestFrame() {
+		in.Free()
+		return errs.New(errs.TooLarge, "message of %d bytes exceeds the limit of %d (in_flight_bytes is %d); split the request", size, d.LargestFrame(), d.gate.Limits().InFlightBytes).With("limit", "in_flight_bytes")
+	}
+	return nil
+}
+
+// recordedTime is nil for a stream without events.
+func recordedTime(nanos int64) *timestamppb.Timestamp {
+	if nanos == 0 {
+		return nil
+	}
+	return timestamppb.New(time.Unix(0, nanos))
+}

@@ -1,0 +1,130 @@
+package grpc
+
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/gesta-db/gesta/api/buffers"
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+const (
+	// frameBytes is where a batch is cut into frames: twice what a reader aims at, so that most batches are one frame,
+	// and below the 4 MiB that gRPC's clients accept by default, unless a single event is larger.
+	frameBytes = 512 * limits.KiB
+	// frameTrailer is room for everything in a frame that is no event, placeTrailer for each further shard of its
+	// position.
+	frameTrailer = 128
+	placeTrailer = 32
+)
+
+// pool holds frames: small ones of readers at the tail, those of full batches, and the largest.
+var pool = buffers.New(4*limits.KiB, 16*limits.KiB, 32*limits.KiB, 320*limits.KiB, frameBytes+frameTrailer, 2*limits.MiB)
+
+// framer turns a reader's batches into frames.
+type framer struct {
+	send func(any) error
+	// complete adds to an event what the log keeps beside it; nil: nothing.
+	complete func(recorded []byte) ([]byte, error)
+	begun    bool
+	shard    uint32 // of the frame before
+}
+
+// batch sends one batch, in several frames when it is large. Each event's bytes are copied once, as they are.
+func (f *framer) batch(b event.Batch) error {
+	for {
+		events, size, err := f.next(b.Events)
+		if err != nil {
+			return err
+		}
+		n := len(events)
+		frame := event.Batch{Events: events, Position: b.Position, Others: b.Others,
+			ResolvedOffset: b.ResolvedOffset, Unmigrated: b.Unmigrated}
+		b.Events, b.ResolvedOffset, b.Unmigrated = b.Events[n:], 0, event.Unmigrated{}
+		last := len(b.Events) == 0
+		if last {
+			frame.Live = b.Live && n == 0
+		} else if err := endAt(&frame, b.Position); err != nil {
+			return err
+		}
+		if err := f.frame(&frame, size); err != nil {
+			return err
+		}
+		if last && b.Live && n > 0 { // live has a frame of its own
+			return f.frame(&event.Batch{Position: b.Position, Others: b.Others, Live: true}, 0)
+		}
+		if last {
+			return nil
+		}
+	}
+}
+
+// next gives the events of the next frame, at least one, and their size there.
+func (f *framer) next(events [][]byte) (frame [][]byte, size int, err error) {
+	if f.complete == nil {
+		n, size := fit(events)
+		return events[:n], size, nil
+	}
+	for _, e := range events {
+		if e, err = f.complete(e); err != nil {
+			return nil, 0, err
+		}
+		s := 1 + protowire.SizeBytes(len(e))
+		if len(frame) > 0 && size+s > frameBytes {
+			break
+		}
+		frame, size = append(frame, e), size+s
+	}
+	return frame, size, nil
+}
+
+// fit tells how many events go into the next frame, at least one, and their size there.
+func fit(events [][]byte) (n, size int) {
+	for _, e := range events {
+		s := 1 + protowire.SizeBytes(len(e))
+		if n > 0 && size+s > frameBytes {
+			break
+		}
+		n, size = n+1, size+s
+	}
+	return n, size
+}
+
+// endAt sets where a frame ends that is not the batch's last: at its last event, or, when the batch goes backwards,
+// before it.
+func endAt(frame *event.Batch, batchEnd position.Position) error {
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(frame.Events[len(frame.Events)-1], &v); err != nil {
+		return fmt.Errorf("cannot decode stored event: %w", err)
+	}
+	frame.Position = batchEnd
+	frame.Position.Offset = v.Offset
+	if batchEnd.Offset < v.Offset {
+		frame.Position.Offset--
+	}
+	return nil
+}
+
+func (f *framer) frame(b *event.Batch, size int) error {
+	buffer := pool.Get(size + frameTrailer + placeTrailer*len(b.Others))
+	*buffer = appendReadFrame((*buffer)[:0], b, !f.begun || f.shard != b.Position.Shard)
+	f.begun, f.shard = true, b.Position.Shard
+	return f.send(rpc.Encode(buffer, pool))
+}
+
+// appendReadFrame appends a ReadResponse; named with shard and history.
+func appendReadFrame(dst []byte, b *event.Batch, named bool) []byte {
+	r := wire.ReadResponse{
+		Events: b.Events, Place: wire.Place{At: b.Position, Others: b.Others},
+		Live: b.Live, ResolvedOffset: b.ResolvedOffset,
+		Named: named, Shard: b.Position.Shard, History: b.Position.History,
+		Unmigrated: b.Unmigrated.Events, FirstUnmigrated: b.Unmigrated.First,
+	}
+	return r.Append(dst)
+}

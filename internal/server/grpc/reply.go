@@ -1,0 +1,38 @@
+package grpc
+
+import (
+	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// appendReply appends one reply of an AppendStreamResponse.
+func appendReply(dst []byte, id uint64, o *event.Outcome, created []string, err error) []byte {
+	r := wire.Reply{ID: id, Error: errorOf(err)}
+	if err == nil {
+		r.Appended = response(o, created)
+	}
+	return r.Append(dst)
+}
+
+func response(o *event.Outcome, created []string) *wire.AppendResponse {
+	at := wire.Place{At: o.Position}
+	return &wire.AppendResponse{Streams: o.Streams, Place: at, Repeated: o.Repeated, Created: created, Overtaken: o.Overtaken}
+}
+
+// errorOf is an error as the replies in a frame have it; nil: there is none.
+func errorOf(err error) *wire.Error {
+	if err == nil {
+		return nil
+	}
+	e := errs.As(err)
+	m := &wire.Error{Code: string(e.Code), Message: rpc.Valid(e.Message)}
+	for name, value := range e.Details {
+		if m.Details == nil {
+			m.Details = make(map[string]string, len(e.Details))
+		}
+		m.Details[rpc.Valid(name)] = rpc.Valid(value)
+	}
+	return m
+}

@@ -1,0 +1,198 @@
+package grpc
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// needs is what the calls need that are not of the admin API, whose table says it. A call that is in neither fails the test.
+var needs = map[string]authz.Action{
+	gestav1.Log_Append_FullMethodName:             authz.Append,
+	gestav1.Log_AppendStream_FullMethodName:       authz.Append,
+	gestav1.Log_Read_FullMethodName:               authz.Read,
+	gestav1.Log_Head_FullMethodName:               authz.Read,
+	gestav1.Entities_Execute_FullMethodName:       authz.Execute,
+	gestav1.Entities_ExecuteStream_FullMethodName: authz.Execute,
+	gestav1.Entities_Delete_FullMethodName:        authz.Execute,
+	gestav1.Entities_State_FullMethodName:         authz.Read,
+	gestav1.Runtime_Attach_FullMethodName:         authz.Serve,
+	gestav1.Subscriptions_Consume_FullMethodName:  authz.Consume,
+}
+
+// requests are for calls that look at theirs before they ask who may.
+var requests = map[string]proto.Message{
+	gestav1.Log_Append_FullMethodName:       request("orders", "k"),
+	gestav1.Log_AppendStream_FullMethodName: &gestav1.AppendStreamRequest{Calls: []*gestav1.AppendCall{{Request: request("orders", "k")}}},
+	gestav1.Log_Read_FullMethodName:         &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}},
+	gestav1.Log_Head_FullMethodName:         &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: "orders", Key: "k"}},
+	gestav1.Entities_Execute_FullMethodName: &gestav1.ExecuteRequest{Kind: "orders", Key: "k", Command: "c"},
+	gestav1.Entities_ExecuteStream_FullMethodName: &gestav1.ExecuteStreamRequest{Calls: []*gestav1.ExecuteCall{
+		{Request: &gestav1.ExecuteRequest{Kind: "orders", Key: "k", Command: "c"}}}},
+	gestav1.Entities_Delete_FullMethodName:       &gestav1.DeleteRequest{Kind: "orders", Key: "k", Id: "i"},
+	gestav1.Entities_State_FullMethodName:        &gestav1.StateRequest{Kind: "orders", Key: "k"},
+	gestav1.Subscriptions_Consume_FullMethodName: &gestav1.ConsumeRequest{Name: "orders", Max: proto.Uint32(1)},
+}
+
+// everyCall is what each call of gesta.v1 needs, by the descriptions of the API.
+func everyCall() map[string]authz.Action {
+	all := map[string]authz.Action{}
+	protoregistry.GlobalFiles.RangeFilesByPackage("gesta.v1", func(f protoreflect.FileDescriptor) bool {
+		for i := range f.Services().Len() {
+			s := f.Services().Get(i)
+			for j := range s.Methods().Len() {
+				name := "/" + string(s.FullName()) + "/" + string(s.Methods().Get(j).Name())
+				if c := admin.CallOf(name); c != nil {
+					all[name] = c.Needs
+				} else {
+					all[name] = needs[name]
+				}
+			}
+		}
+		return true
+	})
+	return all
+}
+
+// may is the rule behind the table: what a role whose one rule allows an action for everything may do besides. A role without a rule is a caller
+// that is known; no role is a stranger.
+func may(role string, needed authz.Action) bool {
+	switch needed {
+	case authz.Greet:
+		return true
+	case authz.Find:
+		return role != "stranger"
+	case authz.Describe:
+		return slices.Contains([]string{"read", "append", "execute", "serve", "observe", "admin"}, role)
+	case authz.Bookmark:
+		return role == "read" || role == "admin"
+	}
+	return role == "admin" || role == needed.String()
+}
+
+// TestEveryCallAgainstEveryRole: each call is let through to those who may, and to nobody else.
+func TestEveryCallAgainstEveryRole(t *testing.T) {
+	roles := append(authz.Actions(), "known", "stranger")
+	var rules []authz.Rule
+	for _, name := range authz.Actions() {
+		rules = append(rules, authz.Rule{Name: name, Subjects: []string{"token:" + name}, Actions: []authz.Action{authz.ParseAction(name)},
+			Topics: []string{"*"}, Subscriptions: []string{"*"}})
+	}
+	f := refusing(t, gatewaytest.Closed(rules...))
+	for name, needed := range everyCall() {
+		if needed == 0 {
+			if err := f.call(within(t), name); status.Code(err) != codes.Unimplemented { // otherwise no door has it
+				t.Errorf("nothing says what %s needs: add it to internal/admin/calls.go, or here", name)
+			}
+			continue
+		}
+		for _, role := range roles {
+			ctx := within(t)
+			if role != "stranger" {
+				ctx = bearing(ctx, "Bearer "+role)
+			}
+			err := f.call(ctx, name)
+			refused := errs.CodeOf(err) == errs.Forbidden || errs.CodeOf(err) == errs.Unauthenticated
+			if refused == may(role, needed) {
+				t.Errorf("%s by %s, which needs %s: %v", name, role, needed, err)
+			}
+		}
+	}
+}
+
+// refusing is a fixture of a closed cluster with every service; who is let through mostly learns that there is nothing.
+func refusing(t *testing.T, guard *gatewaytest.Guard) *fixture {
+	t.Helper()
+	l := limits.Default()
+	e := &elsewhere{got: make(chan string, 1000), let: make(chan struct{})}
+	close(e.let)
+	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders"), limits: &l, served: make(chan error, 1)}
+	f.gate = gateway.New(gateway.Options{
+		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Cluster: gatewaytest.NewCluster("n1"), Limits: &l,
+		Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1"}, Authorizer: guard, Authenticator: guard,
+		Entities: &gateway.EntityOptions{Placement: e, Nodes: e},
+	})
+	t.Cleanup(func() { f.gate.CloseEntities(); e.tasks.Wait() })
+	f.serve(t, Options{
+		Attach: func(who gateway.Caller, _ *Frames) error { return f.gate.Allow(who, authz.Serve, []byte("orders")) },
+		Consume: func(c *Consumer) error {
+			_, err := c.Recv()
+			return err
+		},
+	})
+	return f
+}
+
+// call makes one with the request that it has here, or an empty one about orders, and gives the error of its first answer.
+func (f *fixture) call(ctx context.Context, name string) error {
+	d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(name[1:], "/", ".")))
+	if err != nil {
+		return err
+	}
+	method := d.(protoreflect.MethodDescriptor)
+	q, answer := requests[name], newMessage(method.Output())
+	if q == nil {
+		q = newMessage(method.Input())
+		for _, field := range []protoreflect.Name{"topic", "name"} {
+			if f := method.Input().Fields().ByName(field); f != nil && f.Kind() == protoreflect.StringKind {
+				q.ProtoReflect().Set(f, protoreflect.ValueOfString("orders"))
+			}
+		}
+	}
+	s, err := f.conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, name)
+	if err == nil {
+		err = errors.Join(s.SendMsg(q), s.CloseSend())
+	}
+	if err == nil || errors.Is(err, io.EOF) {
+		err = s.RecvMsg(answer)
+	}
+	if err == nil || errors.Is(err, io.EOF) {
+		return replied(answer)
+	}
+	if e, ok := rpc.FromStatus(err); ok {
+		return e
+	}
+	return err
+}
+
+func newMessage(d protoreflect.MessageDescriptor) proto.Message {
+	t, err := protoregistry.GlobalTypes.FindMessageByName(d.FullName())
+	if err != nil {
+		panic(err)
+	}
+	return t.New().Interface()
+}
+
+// replied is the error of the first call of a stream of calls.
+func replied(answer proto.Message) error {
+	var e *gestav1.Error
+	switch a := answer.(type) {
+	case *gestav1.AppendStreamResponse:
+		e = a.GetReplies()[0].GetError()
+	case *gestav1.ExecuteStreamResponse:
+		e = a.GetReplies()[0].GetError()
+	}
+	if e == nil {
+		return nil
+	}
+	return errs.New(errs.Code(e.GetCode()), "%s", e.GetMessage())
+}

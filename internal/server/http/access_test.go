@@ -1,0 +1,121 @@
+package http
+
+import (
+	"bufio"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
+)
+
+// closed is a fixture of a closed cluster, where ann may append and read orders.
+func closed(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
+	t.Helper()
+	f, guard := openWith(t, s, "orders", "payroll"), gatewaytest.Closed(annsRule)
+	f.gate = gateway.New(gateway.Options{
+		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: f.cursors, Cluster: gatewaytest.NewCluster("n1"), Limits: f.limits,
+		Identity: f.gate.Identity(), Authorizer: guard, Authenticator: guard,
+	})
+	f.door.o.Gateway = f.gate
+	f.door.Open(f.gate)
+	return f, guard
+}
+
+var annsRule = authz.Rule{Name: "ann", Subjects: []string{"token:ann"}, Actions: []authz.Action{authz.Append, authz.Read}, Topics: []string{"orders"}}
+
+// TestCallersAreFound: 401 asks for a token, 403 names the caller, what it wanted and the topic.
+func TestCallersAreFound(t *testing.T) {
+	f, _ := closed(t, Settings{})
+	for _, c := range []struct {
+		shown, topic string
+		want         int
+		challenge    string
+	}{
+		{"Bearer ann", "orders", 200, ""}, {"Bearer ann", "payroll", 403, ""}, {"Bearer bob", "orders", 403, ""},
+		{"", "orders", 401, "Bearer"}, {"Basic YW5uOmFubg==", "orders", 401, "Bearer"}, {"Bearer wrong", "orders", 401, `Bearer error="invalid_token"`},
+	} {
+		var headers []string
+		if c.shown != "" {
+			headers = []string{"Authorization", c.shown}
+		}
+		a := f.do("GET", "/v1/topics/"+c.topic+"/events", "", headers...)
+		if a.StatusCode != c.want || a.Header.Get("WWW-Authenticate") != c.challenge {
+			t.Errorf("%+v: %d %q %s", c, a.StatusCode, a.Header.Get("WWW-Authenticate"), a.body)
+		}
+		if a.StatusCode == 403 && !(strings.Contains(a.body, "token:") && strings.Contains(a.body, "read "+c.topic)) {
+			t.Error(a.body)
+		}
+	}
+	for _, probe := range []string{"/health", "/ready", "/version"} {
+		if a := f.do("GET", probe, "", "Authorization", "Basic YW5uOmFubg=="); a.StatusCode != 200 {
+			t.Error(probe, a.StatusCode, a.body)
+		}
+	}
+}
+
+// TestWhatProbesLearn: in a closed cluster, reasons in words are for who may observe, and so are metrics when a setting says so.
+func TestWhatProbesLearn(t *testing.T) {
+	f, guard := closed(t, Settings{MetricsPrivate: true})
+	guard.Declare(authz.Rule{Name: "prometheus", Subjects: []string{"token:prometheus"}, Actions: []authz.Action{authz.Observe}})
+	f.gate.Refuse(errs.New(errs.NoSpace, "the disk of n1 is full"))
+	for shown, may := range map[string]bool{"Bearer prometheus": true, "Bearer ann": false, "Bearer wrong": false, "": false} {
+		ready, metrics := f.do("GET", "/ready", "", "Authorization", shown), f.do("GET", "/metrics", "", "Authorization", shown)
+		if ready.StatusCode != 503 || strings.Contains(ready.body, "n1 is full") != may || !strings.Contains(ready.body, `"disk"`) {
+			t.Errorf("%q: %d %s", shown, ready.StatusCode, ready.body)
+		}
+		if (metrics.StatusCode == 200) != may {
+			t.Errorf("%q: %d %s", shown, metrics.StatusCode, metrics.body)
+		}
+	}
+}
+
+// TestPreflightNeedsNoToken: browsers ask before they send one.
+func TestPreflightNeedsNoToken(t *testing.T) {
+	const page = "https://example.org"
+	f, _ := closed(t, Settings{CORSOrigins: []string{page}})
+	a := f.do("OPTIONS", "/v1/topics/orders/events", "", "Origin", page, "Access-Control-Request-Method", "GET", "Access-Control-Request-Headers", "authorization")
+	if a.StatusCode != 204 || !strings.Contains(a.Header.Get("Access-Control-Allow-Headers"), "Authorization") {
+		t.Error(a.StatusCode, a.Header)
+	}
+	if a := f.do("GET", "/v1/topics/orders/events", "", "Origin", page); a.StatusCode != 401 || a.Header.Get("Access-Control-Allow-Origin") != page {
+		t.Error("the page cannot see why it is refused:", a.StatusCode, a.Header)
+	}
+}
+
+// TestEventsEndWithTheirRight has somebody follow a topic when the rule goes: the stream says why, and coming back is refused.
+func TestEventsEndWithTheirRight(t *testing.T) {
+	f, guard := closed(t, Settings{})
+	address := f.listen(t) + "/v1/topics/orders/events"
+	get := func() *http.Response {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, http.NoBody)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Header.Set("Accept", typeStream)
+		r.Header.Set("Authorization", "Bearer ann")
+		a, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return a
+	}
+	a := get()
+	defer a.Body.Close()
+	lines, ended := bufio.NewScanner(a.Body), false
+	for lines.Scan() {
+		if lines.Text() == "event: live" {
+			guard.Declare()
+		}
+		ended = ended || strings.HasPrefix(lines.Text(), "data: ") && strings.Contains(lines.Text(), `"code":"forbidden"`)
+	}
+	if !ended || lines.Err() != nil {
+		t.Error("the stream did not say why it ended:", lines.Err())
+	}
+	if again := get(); again.StatusCode != 403 {
+		t.Error(again.StatusCode)
+	}
+}

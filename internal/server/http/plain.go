@@ -1,0 +1,65 @@
+package http
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/gateway"
+)
+
+func (d *Door) index(w http.ResponseWriter, _ *call) error {
+	respond(w, http.StatusOK, map[string]string{
+		"health": "/health", "ready": "/ready", "version": "/version", "metrics": "/metrics", "status": "/v1/status", "topics": "/v1/topics",
+		"cursors": "/v1/cursors", "cluster": "/v1/cluster", "shards": "/v1/shards",
+		"documentation": "/docs", "openapi": "/openapi.yaml",
+	})
+	return nil
+}
+
+func (d *Door) health(w http.ResponseWriter, _ *call) error {
+	respond(w, http.StatusOK, map[string]string{"status": "ok"})
+	return nil
+}
+
+// readiness is the answer of /ready.
+type readiness struct {
+	Ready  bool            `json:"ready"`
+	Checks []gateway.Check `json:"checks"`
+}
+
+// ready answers whoever asks, with the names of the checks. Why one fails, in words, is for who may observe.
+func (d *Door) ready(w http.ResponseWriter, c *call) error {
+	ready, checks := d.o.Gateway.Ready()
+	if c.gate = d.gate.Load(); c.gate != nil && (c.identify() != nil || !c.gate.Sees(c.who, authz.Observe, nil)) {
+		checks = slices.Clone(checks)
+		for i := range checks {
+			checks[i].Reason = ""
+		}
+	}
+	status := http.StatusOK
+	if !ready {
+		status = http.StatusServiceUnavailable
+	}
+	respond(w, status, readiness{ready, checks})
+	return nil
+}
+
+func (d *Door) version(w http.ResponseWriter, _ *call) error {
+	respond(w, http.StatusOK, d.o.Version())
+	return nil
+}
+
+// metrics are for Prometheus, whoever scrapes, unless a setting says otherwise.
+func (d *Door) metrics(w http.ResponseWriter, c *call) error {
+	if c.gate = d.gate.Load(); d.o.Settings.MetricsPrivate && c.gate != nil {
+		if err := c.identify(); err != nil {
+			return err
+		}
+		if err := c.gate.Allow(c.who, authz.Observe, nil); err != nil {
+			return err
+		}
+	}
+	d.o.Metrics.ServeHTTP(w, c.Request)
+	return nil
+}

@@ -1,0 +1,132 @@
+package http
+
+import (
+	"context"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
+)
+
+// needs is what the routes need that are not made from the table of the admin API. A route that is in neither fails the test.
+var needs = map[string]authz.Action{
+	"GET /v1/streams/{topic}/{key}/events": authz.Read, "HEAD /v1/streams/{topic}/{key}/events": authz.Read, "POST /v1/streams/{topic}/{key}/events": authz.Append,
+	"GET /v1/topics/{topic}/events": authz.Read, "HEAD /v1/topics/{topic}/events": authz.Read, "POST /v1/topics/{topic}/events": authz.Append,
+	"GET /v1/shards/{shard}/events": authz.Read, "HEAD /v1/shards/{shard}/events": authz.Read,
+	"GET /v1/entities/{kind}/{key}/events": authz.Read, "HEAD /v1/entities/{kind}/{key}/events": authz.Read,
+	"POST /v1/entities/{kind}/{key}/commands/{command}": authz.Execute, "DELETE /v1/entities/{kind}/{key}": authz.Execute,
+	"GET /v1/entities/{kind}/{key}/state": authz.Read,
+	"POST /v1/commits":                    authz.Append,
+	"GET /v1/topics/{topic}/streams":      authz.Read, "HEAD /v1/topics/{topic}/streams": authz.Read,
+	"GET /v1/cursors/{name}": authz.Bookmark, "HEAD /v1/cursors/{name}": authz.Bookmark, "PUT /v1/cursors/{name}": authz.Bookmark, "DELETE /v1/cursors/{name}": authz.Bookmark,
+}
+
+// open routes tell nothing of what is in the log, and answer everybody: probes come without credentials.
+var openRoutes = []string{"/", "/health", "/ready", "/version", "/metrics", "/openapi.yaml", "/openapi.json", "/docs", "/docs.js", "/docs.css"}
+
+// bodies are for routes that look at theirs before they ask who may.
+var bodies = map[string]string{
+	"/v1/streams/{topic}/{key}/events": `{"events":[{"type":"T","data":{}}]}`, "/v1/topics/{topic}/events": `{"events":[{"type":"T","data":{}}]}`,
+	"/v1/cursors/{name}": `{"position":"x"}`,
+	"/v1/commits":        `{"streams":[{"topic":"orders","key":"k","events":[{"type":"T","data":{}}]}]}`,
+}
+
+func neededBy(method, pattern string) authz.Action {
+	if a := needs[method+" "+pattern]; a != 0 {
+		return a
+	}
+	for _, c := range admin.Calls() {
+		if c.Path == pattern && (c.Verb == method || c.Verb == "GET" && method == "HEAD") {
+			return c.Needs
+		}
+	}
+	return 0
+}
+
+// may is what a role whose one rule allows an action for everything may do besides, as the design has it.
+func may(role string, needed authz.Action) bool {
+	switch needed {
+	case authz.Greet:
+		return true
+	case authz.Find:
+		return role != "stranger"
+	case authz.Describe:
+		return slices.Contains([]string{"read", "append", "execute", "serve", "observe", "admin"}, role)
+	case authz.Bookmark:
+		return role == "read" || role == "admin"
+	}
+	return role == "admin" || role == needed.String()
+}
+
+// TestEveryRouteAgainstEveryRole: each route lets through who may, and nobody else.
+func TestEveryRouteAgainstEveryRole(t *testing.T) {
+	f, guard := closed(t, Settings{})
+	f.door.o.Entities = guarded{guard}
+	var rules []authz.Rule
+	for _, name := range authz.Actions() {
+		rules = append(rules, authz.Rule{Name: name, Subjects: []string{"token:" + name}, Actions: []authz.Action{authz.ParseAction(name)},
+			Topics: []string{"*"}, Subscriptions: []string{"*"}})
+	}
+	guard.Declare(rules...)
+	for _, route := range f.door.routes {
+		for _, method := range route.methods() {
+			needed := neededBy(method, route.pattern)
+			if slices.Contains(openRoutes, route.pattern) {
+				needed = authz.Greet
+			}
+			if needed == 0 {
+				t.Errorf("nothing says what %s %s needs: add it to internal/admin/calls.go, or here", method, route.pattern)
+				continue
+			}
+			for _, role := range append(authz.Actions(), "known", "stranger") {
+				status := f.as(role, method, route.pattern)
+				if refused := status == 401 || status == 403; refused == may(role, needed) {
+					t.Errorf("%s %s by %s, which needs %s: %d", method, route.pattern, role, needed, status)
+				}
+			}
+		}
+	}
+}
+
+var parameters = strings.NewReplacer("{topic}", "orders", "{kind}", "orders", "{name}", "orders", "{key}", "k", "{shard}", "1", "{node}", "n1", "{command}", "c")
+
+// as calls a route as somebody, and gives the answer's status.
+func (f *fixture) as(role, method, pattern string) int {
+	body := bodies[pattern]
+	if body == "" {
+		body = "{}"
+	}
+	if method == "GET" || method == "HEAD" || method == "DELETE" {
+		body = ""
+	}
+	r := httptest.NewRequest(method, parameters.Replace(pattern), strings.NewReader(body))
+	r.Header.Set("Content-Type", typeJSON)
+	if role != "stranger" {
+		r.Header.Set("Authorization", "Bearer "+role)
+	}
+	w := httptest.NewRecorder()
+	f.door.ServeHTTP(w, r)
+	return w.Code
+}
+
+// guarded runs no entities, but asks who may as the gateway does.
+type guarded struct{ guard *gatewaytest.Guard }
+
+func (g guarded) ExecuteOne(_ context.Context, who gateway.Caller, c *entity.Call) (entity.Outcome, error) {
+	return entity.Outcome{}, g.guard.Authorize(who, authz.Execute, []byte(c.Kind))
+}
+
+func (g guarded) State(_ context.Context, who gateway.Caller, q *gateway.Question) (entity.Outcome, error) {
+	return entity.Outcome{State: &event.State{}}, g.guard.Authorize(who, authz.Read, []byte(q.Kind))
+}
+
+func (g guarded) DeleteEntity(_ context.Context, who gateway.Caller, d *gateway.Deletion) (event.Outcome, error) {
+	return event.Outcome{Streams: make([]event.StreamOutcome, 1)}, g.guard.Authorize(who, authz.Execute, []byte(d.Kind))
+}

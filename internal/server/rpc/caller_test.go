@@ -1,0 +1,44 @@
+package rpc
+
+import (
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
+	"github.com/gesta-db/gesta/internal/limits"
+)
+
+// TestCallersOfADoorWithoutCredentials: who shows nothing is whom the door's owner names; who shows something is that alone.
+func TestCallersOfADoorWithoutCredentials(t *testing.T) {
+	l, topics := limits.Default(), gatewaytest.NewTopics()
+	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Limits: &l, Authenticator: gatewaytest.Closed()})
+	o := Options{Caller: authz.Named("token:shop")}
+	for _, c := range []struct {
+		shown   authz.Credential
+		subject string
+		err     errs.Code
+	}{
+		{authz.Credential{Addr: "10.0.0.1", Program: "p"}, "token:shop", ""}, {authz.Credential{Bearer: "ann"}, "token:ann", ""},
+		{authz.Credential{Bearer: "wrong"}, "", errs.Unauthenticated}, {authz.Credential{Scheme: "Basic"}, "", errs.Unauthenticated},
+	} {
+		who, err := o.Identify(t.Context(), g, c.shown)
+		if c.err != "" && errs.CodeOf(err) != c.err || c.err == "" && (err != nil || who.Subject != c.subject) {
+			t.Errorf("%+v: %v %v", c, who, err)
+		}
+	}
+	// What an application's clients show to it is not held against them.
+	o.Foreign = true
+	for _, c := range []authz.Credential{{Bearer: "eyJhbGciOi"}, {Scheme: "Basic"}} {
+		if who, err := o.Identify(t.Context(), g, c); err != nil || who.Subject != "token:shop" {
+			t.Errorf("%+v: %v %v", c, who, err)
+		}
+	}
+	if who, err := o.Identify(t.Context(), g, authz.Credential{Bearer: "gesta_ann"}); err != nil || who.Subject != "token:gesta_ann" {
+		t.Error(who, err)
+	}
+	if who, err := new(Options).Identify(t.Context(), g, authz.Credential{}); err != nil || who.Subject != "" {
+		t.Error(who, err)
+	}
+}

@@ -1,0 +1,307 @@
+package backed
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+var start = time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
+
+// rig drives a core by hand.
+type rig struct {
+	t     *testing.T
+	c     *Core
+	now   time.Time
+	epoch int16
+	done  map[*event.Call]bool
+}
+
+func newRig(t *testing.T) *rig {
+	return &rig{t: t, c: NewCore(1 << 20), now: start, done: map[*event.Call]bool{}}
+}
+
+func appendOf(key, id string, expect event.Expect) *event.Commit {
+	b := eventwire.AppendEvent(nil, &eventwire.Event{ID: id, Type: "T"})
+	return &event.Commit{Bytes: len(b), Streams: []event.Append{{
+		Topic: []byte("t"), Key: []byte(key), Expect: expect, Events: []event.Prepared{{ID: []byte(id), Type: []byte("T"), Bytes: b}},
+	}}}
+}
+
+func (r *rig) add(key, id string, expect event.Expect) *event.Call {
+	c := &event.Call{Commit: appendOf(key, id, expect), Deadline: r.now.Add(time.Minute)}
+	r.c.Add(c)
+	return c
+}
+
+func (r *rig) next() Do {
+	do := r.c.Next(r.now)
+	for _, c := range do.Done {
+		if r.done[c] {
+			r.t.Fatal("a call was answered twice")
+		}
+		r.done[c] = true
+	}
+	return do
+}
+
+// take gives the core the right to write, and has the log come past its mark.
+func (r *rig) take() Do {
+	r.t.Helper()
+	r.now = r.now.Add(maxWait)
+	do := r.next()
+	if do.Take == 0 || len(do.Judge)+len(do.Write) > 0 {
+		r.t.Fatalf("it does not take over: %+v", do)
+	}
+	r.epoch++
+	mark := source.Mark{Writer: 7, Epoch: r.epoch}
+	r.c.Took(r.now, do.Take, []source.Mark{mark}, nil)
+	if do := r.next(); len(do.Judge) > 0 {
+		r.t.Fatal("it judges before the log has what was written")
+	}
+	r.c.Passed([]source.Mark{mark})
+	return r.next()
+}
+
+// accept has the log accept what it is to judge, and gives what is then written.
+func (r *rig) accept(do Do) Do {
+	for _, a := range do.Judge {
+		r.c.Judged(do.Ticket, a, event.Outcome{}, nil)
+	}
+	return r.next()
+}
+
+func (r *rig) came(a *Append, revision uint64) {
+	s := &a.Commit.Streams[0]
+	r.c.Came(s.Key, s.Events[0].Bytes, s.Events[0].ID, at(revision))
+	r.next()
+}
+
+func at(revision uint64) event.Outcome {
+	return event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: revision, LastRevision: revision}}}
+}
+
+func names(all []*Append) (names string) {
+	for _, a := range all {
+		names += string(a.Commit.Streams[0].Events[0].ID)
+	}
+	return names
+}
+
+var none = event.Expect{Kind: event.None}
+
+// TestOneAtATime: appends to one stream that expect something wait for each other, others go on together, and the answer comes when the log
+// has the event.
+func TestOneAtATime(t *testing.T) {
+	r := newRig(t)
+	a, b, c := r.add("1", "a", none), r.add("1", "b", none), r.add("2", "c", none)
+	x, y := r.add("3", "x", event.Expect{}), r.add("3", "y", event.Expect{})
+	do := r.take()
+	if got := names(do.Judge); got != "acxy" {
+		t.Fatalf("it judges %s", got)
+	}
+	do = r.accept(do)
+	if got := names(do.Write); got != "acxy" {
+		t.Fatalf("it writes %s", got)
+	}
+	r.c.Wrote(r.now, nil, false)
+	if r.next(); r.done[a] {
+		t.Error("it is answered before the log has it")
+	}
+	for i, one := range do.Write {
+		r.came(one, uint64(max(i-1, 1)))
+	}
+	if !r.done[a] || !r.done[c] || !r.done[x] || !r.done[y] || r.done[b] || a.Outcome.Streams == nil || a.Outcome.Overtaken {
+		t.Errorf("%+v", r.done)
+	}
+	do = r.next()
+	if got := names(do.Judge); got != "" { // it was given out when a had come
+		t.Errorf("it judges %s again", got)
+	}
+}
+
+// TestOvertaken: somebody else wrote the stream in that moment.
+func TestOvertaken(t *testing.T) {
+	r := newRig(t)
+	a := r.add("1", "a", none)
+	do := r.accept(r.take())
+	r.came(do.Write[0], 2)
+	if r.c.Wrote(r.now, nil, false); !a.Outcome.Overtaken || a.Outcome.Streams[0].FirstRevision != 2 || a.Err != nil {
+		t.Errorf("%+v, %v", a.Outcome, a.Err)
+	}
+}
+
+// TestWithoutAnAnswer: the next writer finds out what was written, and the rest is judged anew. What nobody waits for is not written then.
+func TestWithoutAnAnswer(t *testing.T) {
+	r := newRig(t)
+	var all []*event.Call
+	for i := range 3 {
+		all = append(all, r.add(fmt.Sprint(i), fmt.Sprint(i), none))
+	}
+	all[2].Deadline = r.now.Add(2 * maxWait)
+	r.c.expiry = all[2].Deadline
+	do := r.accept(r.take())
+	stale := do
+	r.now = r.now.Add(maxWait)
+	if r.next(); errs.CodeOf(all[2].Err) != errs.UnknownOutcome {
+		t.Fatalf("%v", all[2].Err)
+	}
+	r.c.Wrote(r.now, ErrUnknown, true)
+	r.came(do.Write[0], 1)
+	if !r.done[all[0]] || r.done[all[1]] {
+		t.Fatal("what came before the mark is not answered")
+	}
+	do = r.take()
+	if got := names(do.Judge); got != "1" {
+		t.Fatalf("it judges %s", got)
+	}
+	r.c.Judged(stale.Ticket, do.Judge[0], event.Outcome{}, nil)
+	if do := r.next(); len(do.Write) > 0 {
+		t.Error("it writes what was judged before")
+	}
+	if do = r.accept(do); names(do.Write) != "1" {
+		t.Errorf("it writes %s", names(do.Write))
+	}
+}
+
+// TestWhoIsToBlame: what the other system refuses is answered so, and takes nobody with it.
+func TestWhoIsToBlame(t *testing.T) {
+	r := newRig(t)
+	large, small := r.add("1", "a", none), r.add("2", "b", none)
+	if do := r.accept(r.take()); names(do.Write) != "ab" {
+		t.Fatal(names(do.Write))
+	}
+	refused := errs.New(errs.TooLarge, "too large")
+	r.c.Wrote(r.now, refused, false)
+	if do := r.next(); names(do.Write) != "a" {
+		t.Fatal(names(do.Write))
+	}
+	r.c.Wrote(r.now, refused, false)
+	do := r.next()
+	if names(do.Write) != "b" || !errors.Is(large.Err, refused) || r.done[small] {
+		t.Fatalf("%s, %v", names(do.Write), large.Err)
+	}
+	r.c.Wrote(r.now, nil, false)
+	if r.came(do.Write[0], 1); !r.done[small] || small.Err != nil {
+		t.Error(small.Err)
+	}
+}
+
+// TestDeadlines: who has waited long enough hears whether something may have been written, and why nothing was.
+func TestDeadlines(t *testing.T) {
+	r := newRig(t)
+	a := r.add("1", "a", none)
+	do := r.next()
+	r.c.Took(r.now, do.Take, nil, errors.New("no broker"))
+	r.now = a.Deadline
+	if r.next(); errs.CodeOf(a.Err) != errs.Unavailable || !errors.Is(a.Err, r.c.trouble) {
+		t.Errorf("%v", a.Err)
+	}
+	late := r.add("1", "late", none)
+	r.now = r.now.Add(maxWait)
+	r.c.Took(r.now, r.next().Take, []source.Mark{{Writer: 7, Epoch: 1}}, nil)
+	r.now = late.Deadline
+	if r.next(); errs.CodeOf(late.Err) != errs.Unavailable || !strings.Contains(late.Err.Error(), "still catching up") {
+		t.Errorf("%v", late.Err)
+	}
+	r.c.giveUp(r.now, nil)
+	b, c := r.add("1", "b", none), r.add("1", "b", none)
+	b.Deadline, c.Deadline = r.now.Add(time.Hour), r.now.Add(time.Hour)
+	do = r.accept(r.take())
+	r.now = r.now.Add(time.Hour)
+	if r.next(); errs.CodeOf(b.Err) != errs.UnknownOutcome || errs.CodeOf(c.Err) != errs.Busy {
+		t.Errorf("%v, %v", b.Err, c.Err)
+	}
+	again := r.add("1", "b", none)
+	if do := r.next(); len(do.Judge) > 0 {
+		t.Error("a repeat does not wait for what is under way")
+	}
+	r.c.Wrote(r.now, nil, false)
+	s := do.Write[0].Commit.Streams[0]
+	r.c.Came(s.Key, s.Events[0].Bytes, s.Events[0].ID, at(1))
+	do = r.next()
+	r.c.Judged(do.Ticket, do.Judge[0], at(1), nil)
+	if r.next(); again.Err != nil || !again.Outcome.Repeated || again.Outcome.Overtaken {
+		t.Errorf("%+v, %v", again.Outcome, again.Err)
+	}
+}
+
+// TestRefusals: what has no place in Kafka is refused before anything is written, and so is what there is no room for.
+func TestRefusals(t *testing.T) {
+	r := newRig(t)
+	two := appendOf("1", "a", none)
+	two.Streams[0].Events = append(two.Streams[0].Events, two.Streams[0].Events[0])
+	history := appendOf("1", "a", none)
+	history.Streams[0].FirstRevision = 7
+	large := appendOf("1", "a", none)
+	large.Bytes = 2 << 20
+	for want, commits := range map[errs.Code][]*event.Commit{errs.Invalid: {two, history}, errs.Busy: {large}} {
+		for _, commit := range commits {
+			c := &event.Call{Commit: commit}
+			if r.c.Add(c); errs.CodeOf(c.Err) != want {
+				t.Errorf("%v, want %s", c.Err, want)
+			}
+		}
+	}
+	if do := r.next(); do.Take != 0 || len(do.Done) != 3 {
+		t.Errorf("%+v", do)
+	}
+}
+
+// TestGathers: callers that have their answer mostly ask again, so a transaction waits for as many as the last one had, but not for long.
+func TestGathers(t *testing.T) {
+	r := newRig(t)
+	r.add("1", "a", none)
+	r.add("2", "b", none)
+	do := r.accept(r.take())
+	r.now = r.now.Add(time.Second)
+	r.c.Wrote(r.now, nil, false)
+	for _, a := range do.Write {
+		r.came(a, 1)
+	}
+	r.add("3", "c", none)
+	if do = r.accept(r.next()); len(do.Write) > 0 || !do.Wake.Equal(r.now.Add(mostGather)) {
+		t.Fatalf("it does not wait: %+v", do)
+	}
+	r.add("4", "d", none)
+	if do = r.accept(r.next()); names(do.Write) != "cd" {
+		t.Fatalf("it writes %q", names(do.Write))
+	}
+	r.now = r.now.Add(time.Second)
+	r.c.Wrote(r.now, nil, false)
+	r.add("5", "e", none)
+	r.accept(r.next())
+	r.now = r.now.Add(mostGather)
+	if do = r.next(); names(do.Write) != "e" {
+		t.Errorf("it waits for too long: %+v", do)
+	}
+}
+
+// TestStopped: while something is missing of what appends are judged on, they are refused at once; what was written stays under way.
+func TestStopped(t *testing.T) {
+	r := newRig(t)
+	a := r.add("1", "a", none)
+	do := r.accept(r.take())
+	b, c := r.add("1", "b", none), r.add("2", "c", none)
+	r.c.Stop(errors.New("records are missing"))
+	d := r.add("3", "d", none)
+	if r.next(); r.done[a] || errs.CodeOf(b.Err) != errs.Unavailable || errs.CodeOf(c.Err) != errs.Unavailable || errs.CodeOf(d.Err) != errs.Unavailable {
+		t.Fatalf("%v, %v, %v", b.Err, c.Err, d.Err)
+	}
+	r.c.Stop(nil)
+	r.c.Wrote(r.now, nil, false)
+	if r.came(do.Write[0], 1); !r.done[a] || a.Err != nil {
+		t.Errorf("%v", a.Err)
+	}
+	r.add("3", "d", none)
+	if do := r.accept(r.next()); names(do.Write) != "d" {
+		t.Errorf("it writes %q", names(do.Write))
+	}
+}

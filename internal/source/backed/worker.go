@@ -1,0 +1,312 @@
+package backed
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// worker runs the core of one topic, for one term of the shard's leader.
+type worker struct {
+	truth Truth
+	log   Log
+	core  *Core
+	say   *slog.Logger
+
+	mail   mail
+	writer Writer // nil: there is none
+	failed int    // how often in a row that could not be changed, and what was said of it
+	said   string
+	group  sync.WaitGroup
+	left   left
+
+	overtaken overtaken
+	stands    atomic.Pointer[error] // why appends wait
+}
+
+// mail is what others leave for the loop.
+type mail struct {
+	mu     sync.Mutex
+	calls  []*event.Call
+	judged []*event.Call
+	noted  []*event.Call
+	landed []landed
+	what   []func()
+	wake   chan struct{}
+}
+
+// landed is a commit that the log has.
+type landed struct {
+	commit  *event.Commit
+	outcome event.Outcome
+	marks   []source.Mark
+}
+
+// judgement belongs to an append that the log judges.
+type judgement struct {
+	of     *Append
+	ticket uint64
+}
+
+func newWorker(truth Truth, log Log, most int64, say *slog.Logger) *worker {
+	return &worker{truth: truth, log: log, core: NewCore(most), say: say, overtaken: newOvertaken(log), mail: mail{wake: make(chan struct{}, 1)}}
+}
+
+func (m *mail) put(what func()) {
+	m.mu.Lock()
+	what()
+	m.mu.Unlock()
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (w *worker) post(f func()) { w.mail.put(func() { w.mail.what = append(w.mail.what, f) }) }
+
+func (w *worker) add(calls []*event.Call) {
+	w.mail.put(func() { w.mail.calls = append(w.mail.calls, calls...) })
+}
+
+func (w *worker) stop(why error) { w.post(func() { w.core.Stop(why) }) }
+
+func (w *worker) wrote(l landed) {
+	w.mail.put(func() { w.mail.landed = append(w.mail.landed, l) })
+}
+
+// run works until ctx ends. A panic in any of the worker's goroutines cancels ctx.
+func (w *worker) run(ctx context.Context) {
+	defer func() {
+		w.group.Wait() // a transaction is never left in the midst
+		w.letGo(ctx)
+	}()
+	defer errs.Contain(ctx)
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for ctx.Err() == nil {
+		w.takeMail(ctx)
+		if at := w.step(ctx); at.IsZero() {
+			timer.Stop()
+		} else {
+			timer.Reset(time.Until(at))
+		}
+		select {
+		case <-w.mail.wake:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// spawn runs f in a goroutine that run waits for. A panic in f stops the topic.
+func (w *worker) spawn(ctx context.Context, f func()) {
+	w.group.Go(func() {
+		defer errs.Contain(ctx)
+		f()
+	})
+}
+
+// letGo closes the writer.
+func (w *worker) letGo(ctx context.Context) {
+	defer errs.Contain(ctx)
+	if writer := w.writer; writer != nil {
+		w.writer = nil
+		writer.Close()
+	}
+}
+
+// takeMail brings the core what happened.
+func (w *worker) takeMail(ctx context.Context) {
+	m := &w.mail
+	m.mu.Lock()
+	calls, judged, noted, came, what := m.calls, m.judged, m.noted, m.landed, m.what
+	m.calls, m.judged, m.noted, m.landed, m.what = nil, nil, nil, nil, nil
+	m.mu.Unlock()
+	for _, f := range what {
+		f()
+	}
+	for i := range came {
+		came[i].show(w.core)
+	}
+	for _, c := range judged {
+		j := c.User.(judgement)
+		w.overtaken.recall(ctx, c)
+		w.core.Judged(j.ticket, j.of, c.Outcome, c.Err)
+	}
+	for _, c := range noted {
+		j := c.User.(judgement)
+		w.core.Noted(j.ticket, j.of, c.Err)
+	}
+	for _, c := range calls {
+		w.core.Add(c)
+	}
+}
+
+// show brings the core the events of a commit, behind the cursor that is its first stream, and then the marks.
+func (l *landed) show(c *Core) {
+	for i := 1; i < len(l.commit.Streams); i++ {
+		s := &l.commit.Streams[i]
+		if !c.Awaits(s.Key) {
+			continue
+		}
+		for j := range s.Events {
+			c.Came(s.Key, s.Events[j].Bytes, s.Events[j].ID, l.place(i, j))
+		}
+	}
+	if len(l.marks) > 0 {
+		c.Passed(l.marks)
+	}
+}
+
+// place is where the j-th event of a stream of the commit stands; without an outcome where it is not known.
+func (l *landed) place(i, j int) (o event.Outcome) {
+	if i >= len(l.outcome.Streams) {
+		return o
+	}
+	s := l.outcome.Streams[i]
+	revision, offset := s.FirstRevision+uint64(j), s.FirstOffset+uint64(j)
+	o.Streams = []event.StreamOutcome{{FirstRevision: revision, LastRevision: revision, FirstOffset: offset, LastOffset: offset}}
+	o.Position = l.outcome.Position
+	o.Position.Offset = offset
+	return o
+}
+
+// step does what the core says, and gives the time at which it wants to be asked again.
+func (w *worker) step(ctx context.Context) time.Time {
+	do := w.core.Next(time.Now())
+	if do.Take > 0 {
+		old := w.writer
+		w.writer = nil
+		w.spawn(ctx, func() { w.take(ctx, do.Take, old) })
+	}
+	if len(do.Judge) > 0 {
+		w.judge(do.Judge, do.Ticket)
+	}
+	if len(do.Note) > 0 {
+		w.note(do.Note, do.Ticket)
+	}
+	if len(do.Write) > 0 {
+		writer := w.writer
+		w.spawn(ctx, func() { w.write(ctx, writer, do.Write) })
+	}
+	for _, c := range do.Done {
+		w.overtaken.keep(c)
+	}
+	if why := w.core.trouble; why == nil {
+		w.stands.Store(nil)
+	} else {
+		w.stands.Store(&why)
+	}
+	return do.Wake
+}
+
+// take takes the writing over, after the writer before was closed.
+func (w *worker) take(ctx context.Context, ticket uint64, old Writer) {
+	if old != nil {
+		old.Close()
+	}
+	writer, marks, err := w.truth.Take(ctx)
+	if errs.Escalate(ctx, err) {
+		return
+	}
+	w.post(func() {
+		w.warn(err)
+		w.writer = writer
+		w.core.Took(time.Now(), ticket, marks, err)
+	})
+}
+
+// patientFor is how many tries may fail before that is worth a line in the log: a topic that is just declared is made first.
+const patientFor = 5
+
+// warn logs why appends wait, once for each reason.
+func (w *worker) warn(err error) {
+	if err == nil {
+		w.failed, w.said = 0, ""
+		return
+	}
+	if w.failed++; w.failed >= patientFor && w.said != err.Error() {
+		w.said = err.Error()
+		w.say.Warn("appends are blocked: failed to acquire the Kafka transactional ID", "error", err)
+	}
+}
+
+// judge has the log judge appends.
+func (w *worker) judge(all []*Append, ticket uint64) {
+	calls := make([]*event.Call, len(all))
+	store := make([]event.Call, len(all))
+	for i, a := range all {
+		store[i] = event.Call{Commit: a.Commit, Try: true, Done: w.judged, User: judgement{a, ticket}}
+		calls[i] = &store[i]
+	}
+	w.log.Submit(calls)
+}
+
+func (w *worker) judged(c *event.Call) {
+	w.mail.put(func() { w.mail.judged = append(w.mail.judged, c) })
+}
+
+// note has the log keep what appends leave beside their events.
+func (w *worker) note(all []*Append, ticket uint64) {
+	calls := make([]*event.Call, len(all))
+	for i, a := range all {
+		beside := a.Commit.TakeBeside()
+		w.leave(a.Commit, beside)
+		calls[i] = &event.Call{Commit: event.NewNote(rand.Text(), a.Commit, beside), Done: w.noted, User: judgement{a, ticket}}
+	}
+	w.log.Submit(calls)
+}
+
+func (w *worker) noted(c *event.Call) {
+	w.mail.put(func() { w.mail.noted = append(w.mail.noted, c) })
+}
+
+func (w *worker) write(ctx context.Context, writer Writer, all []*Append) {
+	commits := make([]*event.Commit, len(all))
+	for i, a := range all {
+		commits[i] = a.Commit
+	}
+	err := writer.Write(commits)
+	if errs.Escalate(ctx, err) {
+		return // the outcome is unknown, which end reports to the callers
+	}
+	over := writer.Over()
+	if over {
+		w.say.Info("reacquiring the Kafka transactional ID", "error", err)
+	}
+	w.post(func() { w.core.Wrote(time.Now(), err, over) })
+}
+
+// end answers those who wait when the worker has ended.
+// If a panic ended it, cause is that panic.
+func (w *worker) end(ctx context.Context, cause error) {
+	w.takeMail(context.WithoutCancel(ctx))
+	w.letGo(ctx) // one that was taken while the worker ended
+	for _, c := range w.core.End() {
+		switch code := errs.CodeOf(c.Err); {
+		case cause == nil:
+		case code == errs.NoLeader:
+			c.Err = errStopped(cause)
+		case code == errs.UnknownOutcome:
+			c.Err = errs.New(code, "the topic was stopped by an internal error (%s); the append may have been written: "+
+				"resume the topic with `gesta sources resume`, then retry with the same id", cause)
+		}
+		c.Done(c)
+	}
+}
+
+// errStopped rejects an append to a topic that a panic has stopped. It does not wrap the panic, so the appending
+// resource is not stopped too.
+func errStopped(cause error) error {
+	return errs.New(errs.Unavailable, "the topic was stopped by an internal error (%s); nothing was written: "+
+		"resume it with `gesta sources resume`", cause)
+}
+
+var errNotHere = errs.New(errs.NoLeader, "this node is not the leader of the topic's shard; nothing was written: retry")

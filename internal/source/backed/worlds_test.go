@@ -1,0 +1,434 @@
+package backed
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+var (
+	seeds = flag.Int("seeds", 200, "how many worlds of each kind to play")
+	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
+)
+
+// parts is how many partitions the topic has; those of a key lie in one.
+const parts = 2
+
+func partOf(key string) int32 { return int32(key[0]) % parts }
+
+// truth is the topic in Kafka, as a leader of the shard reaches it.
+type truth struct{ cluster *kafka.Cluster }
+
+type writer struct{ *kafka.Producer }
+
+func (t truth) Take(ctx context.Context) (Writer, []source.Mark, error) {
+	var all []kafka.Partition
+	for i := range int32(parts) {
+		all = append(all, kafka.Partition{Topic: "t", Number: i})
+	}
+	p, mark, err := t.cluster.Take(ctx, "id", all)
+	if err != nil {
+		return nil, nil, err
+	}
+	marks := make([]source.Mark, parts)
+	for i := range marks {
+		marks[i] = source.Mark{Part: int32(i), Writer: mark.ProducerID, Epoch: mark.Epoch}
+	}
+	return writer{p}, marks, nil
+}
+
+func (w writer) Write(all []*event.Commit) error {
+	var records []*kgo.Record
+	for _, c := range all {
+		s := &c.Streams[0]
+		records = append(records, &kgo.Record{Topic: "t", Partition: kafka.In(partOf(string(s.Key))), Key: s.Key, Value: s.Events[0].Bytes})
+	}
+	err := w.Commit(records)
+	if errors.Is(err, kafka.ErrUnknown) {
+		err = fmt.Errorf("%w: %w", ErrUnknown, err)
+	}
+	return err
+}
+
+// shard is its log: the events of the topic, and up to where they were read. Who leads in the newest term writes to it.
+type shard struct {
+	w      *kafkatest.World
+	term   int
+	places map[int32]kafka.Place
+	log    []fact
+	heads  map[string]uint64
+	notes  map[string]note // what the newest decision of a key has left
+}
+
+type fact struct {
+	key, id  string
+	revision uint64
+	reply    bool // that of its decision is there
+}
+
+type note struct {
+	ID      string `json:"id"`
+	Command []byte `json:"command"`
+}
+
+func (s *shard) find(key, id string) (revision uint64) {
+	for _, f := range s.log {
+		if f.key == key && f.id == id {
+			return f.revision
+		}
+	}
+	return 0
+}
+
+// leader is what works beside the leader of a term. It notices later that there is a newer one.
+type leader struct {
+	*kafkatest.Process
+	shard  *shard
+	term   int
+	worker *worker
+	leads  context.Context
+	end    context.CancelFunc
+}
+
+func (s *shard) lead() *leader {
+	s.term++
+	l := &leader{Process: s.w.Process(fmt.Sprint("leader ", s.term)), shard: s, term: s.term}
+	l.worker = newWorker(truth{l.Cluster()}, l, 1<<20, slog.New(slog.DiscardHandler))
+	l.Go(func(dead context.Context) {
+		l.leads, l.end = context.WithCancel(dead)
+		l.Go(func(context.Context) { l.read(l.leads) })
+		supervisor := errs.NewSupervisor(slog.Default())
+		if supervisor.Run(l.leads, l.worker.run); supervisor.Err() != nil {
+			panic(supervisor.Err())
+		}
+		l.worker.end(l.leads, nil)
+	})
+	synctest.Wait()
+	return l
+}
+
+// Submit implements Log. The answer rests on what the log had at one moment in which this leader led, and comes later.
+func (l *leader) Submit(calls []*event.Call) {
+	for _, c := range calls {
+		if !c.Try {
+			l.shard.w.Then(l.name(), "notes what a decision has left", func() { l.note(c) })
+			continue
+		}
+		what := fmt.Sprintf("judges %s", c.Commit.Streams[0].Events[0].ID)
+		l.shard.w.Then(l.name(), what, func() {
+			l.judge(c)
+			l.shard.w.Then(l.name(), what+", and has the answer", func() { c.Done(c) })
+		})
+	}
+}
+
+// note writes what a decision leaves beside its event.
+func (l *leader) note(c *event.Call) {
+	var e eventwire.Event
+	var n note
+	s := &c.Commit.Streams[0]
+	if err := errors.Join(eventwire.DecodeEvent(s.Events[0].Bytes, &e), json.Unmarshal(e.Data, &n)); err != nil {
+		panic(err)
+	}
+	if l.shard.term == l.term {
+		l.shard.notes[string(s.Key)] = n
+	} else {
+		c.Err = errs.New(errs.NoLeader, "another leads")
+	}
+	c.Done(c)
+}
+
+func (l *leader) name() string { return fmt.Sprint("shard ", l.term) }
+
+func (l *leader) judge(c *event.Call) {
+	s := &c.Commit.Streams[0]
+	key, id, head := string(s.Key), string(s.Events[0].ID), l.shard.heads[string(s.Key)]
+	switch revision := l.shard.find(key, id); {
+	case l.shard.term != l.term:
+		c.Err = errs.New(errs.NoLeader, "another leads")
+	case revision > 0:
+		c.Outcome = at(revision)
+		c.Outcome.Repeated = true
+	case !s.Expect.Met(head):
+		c.Err = errs.New(errs.Conflict, "the stream is at %d", head)
+	}
+}
+
+// read is the source that brings the topic's records into the log.
+func (l *leader) read(ctx context.Context) {
+	for ctx.Err() == nil {
+		r, err := l.Cluster().Read("t", maps.Clone(l.shard.places))
+		for err == nil {
+			var records []*kgo.Record
+			if records, err = r.Next(ctx); err == nil {
+				err = l.write(ctx, records)
+			}
+		}
+		if r != nil {
+			r.Close()
+		}
+	}
+}
+
+var errOver = errors.New("another leads")
+
+// write writes records to the log with the cursor, and has the worker hear of it. Its outcome may be unknown: then the log is read.
+func (l *leader) write(ctx context.Context, records []*kgo.Record) error {
+	landed, done := landed{commit: &event.Commit{Streams: make([]event.Append, 1)}}, make(chan error, 1)
+	l.shard.w.Then(l.name(), fmt.Sprintf("writes %d records to the log", len(records)), func() {
+		if l.shard.term != l.term {
+			done <- errOver
+			return
+		}
+		landed.outcome.Streams = make([]event.StreamOutcome, 1)
+		for _, r := range records {
+			l.shard.places[r.Partition] = kafka.Place{Offset: r.Offset + 1}
+			if r.Attrs.IsControl() {
+				landed.marks = append(landed.marks, source.Mark{Part: r.Partition, Writer: r.ProducerID, Epoch: r.ProducerEpoch})
+				continue
+			}
+			l.shard.append(r, &landed)
+		}
+		if l.shard.w.Random.IntN(10) == 0 {
+			landed.outcome = event.Outcome{}
+		}
+		done <- nil
+	})
+	select {
+	case err := <-done:
+		if err == nil {
+			l.worker.wrote(landed)
+		}
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s *shard) append(r *kgo.Record, to *landed) {
+	var e eventwire.Event
+	if err := eventwire.DecodeEvent(r.Value, &e); err != nil {
+		panic(err)
+	}
+	key := string(r.Key)
+	s.heads[key]++
+	n := s.notes[event.NoteKey([]byte("t"), r.Key)]
+	s.log = append(s.log, fact{key, e.ID, s.heads[key], n.ID == e.ID && len(n.Command) > 0})
+	to.commit.Streams = append(to.commit.Streams, event.Append{Topic: []byte("t"), Key: r.Key, Events: []event.Prepared{{ID: []byte(e.ID), Bytes: r.Value}}})
+	to.outcome.Streams = append(to.outcome.Streams, event.StreamOutcome{FirstRevision: s.heads[key], LastRevision: s.heads[key]})
+}
+
+// caller appends one event, and repeats that until it knows what became of it.
+type caller struct {
+	key, id string
+	expect  event.Expect
+	decides bool
+	at      *leader // it waits for this one
+	tries   int
+	unsure  bool // an earlier answer left it open
+	over    bool
+	err     error // with which it was content
+	outcome event.Outcome
+}
+
+func (c *caller) call(l *leader, w *kafkatest.World) {
+	c.tries++
+	try := c.tries
+	c.at = l
+	call := &event.Call{Commit: appendOf(c.key, c.id, c.expect), Deadline: time.Now().Add(time.Duration(1+w.Random.IntN(30_000)) * time.Millisecond)}
+	if c.decides {
+		call.Commit.CommandID, call.Commit.Reply = []byte("command "+c.id), &event.Payload{Type: "Done"}
+	}
+	call.Done = func(call *event.Call) {
+		w.Then("caller "+c.id, fmt.Sprintf("hears of try %d: %+v %v", try, call.Outcome.Streams, call.Err), func() { c.hear(call, try, w) })
+	}
+	w.Then("caller "+c.id, "appends at "+l.name(), func() { l.worker.add([]*event.Call{call}) })
+}
+
+func (c *caller) hear(call *event.Call, try int, w *kafkatest.World) {
+	if c.over || c.tries != try || c.at == nil {
+		return
+	}
+	c.at = nil
+	switch code := errs.CodeOf(call.Err); {
+	case call.Err == nil, code == errs.Conflict:
+		c.over, c.outcome, c.err = true, call.Outcome, call.Err
+	case code == errs.UnknownOutcome:
+		c.unsure = true
+	case !c.unsure && !w.Calm && w.Random.IntN(4) == 0: // nothing was written, and that is that
+		c.over, c.err = true, call.Err
+	}
+}
+
+// play lets leaders of the shard follow each other while callers append and somebody else writes.
+func play(t *testing.T, w *kafkatest.World, decisions bool) {
+	s := &shard{w: w, places: map[int32]kafka.Place{}, heads: map[string]uint64{}, notes: map[string]note{}}
+	for i := range int32(parts) {
+		s.places[i] = kafka.Start
+	}
+	alone := w.Random.IntN(2) == 0
+	foreign := 0
+	w.Foreign = func() (kafka.Partition, kafkatest.Record) {
+		foreign++
+		key := string(rune('a' + w.Random.IntN(3)))
+		if alone {
+			key = "z"
+		}
+		id := fmt.Sprint("f", foreign)
+		return kafka.Partition{Topic: "t", Number: partOf(key)}, kafkatest.Record{Key: []byte(key), Value: appendOf(key, id, event.Expect{}).Streams[0].Events[0].Bytes}
+	}
+	callers := []*caller{
+		{key: "a", id: "1", expect: none}, {key: "a", id: "2", expect: none}, {key: "a", id: "3", expect: event.Expect{Kind: event.Exact, Revision: 1}},
+		{key: "a", id: "4"}, {key: "b", id: "5", expect: none}, {key: "c", id: "6", expect: event.Expect{Kind: event.Exists}}, {key: "c", id: "7", expect: none},
+	}
+	for _, c := range callers {
+		c.decides = decisions && w.Random.IntN(2) == 0
+	}
+	leaders := []*leader{s.lead()}
+	newest := func() *leader { return leaders[len(leaders)-1] }
+	for range 200 + w.Random.IntN(400) {
+		synctest.Wait()
+		switch chance := w.Random.IntN(300); {
+		case chance < 4:
+			leaders = append(leaders, s.lead())
+		case chance < 6:
+			kill(leaders[w.Random.IntN(len(leaders))], callers)
+		case chance < 14:
+			if l := leaders[w.Random.IntN(len(leaders))]; l != newest() {
+				l.end()
+			}
+		case chance < 50:
+			if c := callers[w.Random.IntN(len(callers))]; !c.over && c.at == nil {
+				c.call(leaders[max(0, len(leaders)-1-w.Random.IntN(4)/2)], w)
+			}
+		}
+		w.Step()
+	}
+	w.Calm = true
+	leaders = append(leaders, s.lead())
+	for _, l := range leaders[:len(leaders)-1] {
+		l.end()
+	}
+	for steps := 0; slices.ContainsFunc(callers, func(c *caller) bool { return !c.over }); steps++ {
+		if steps > 20_000 {
+			t.Fatal("callers wait for ever")
+		}
+		for _, c := range callers {
+			if !c.over && (c.at == nil || c.at != newest()) {
+				c.call(newest(), w)
+			}
+		}
+		w.Step()
+		synctest.Wait()
+	}
+	check(t, w, s, callers)
+}
+
+// kill ends a leader's process. Who waits there does not know what became of his append.
+func kill(l *leader, callers []*caller) {
+	l.Kill()
+	for _, c := range callers {
+		if c.at == l {
+			c.at, c.unsure = nil, true
+		}
+	}
+}
+
+// check holds what callers have heard against what readers of the topic in Kafka see.
+func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
+	w.Finish()
+	found, foreign := map[string][]uint64{}, map[string]bool{}
+	heads := map[string]uint64{}
+	for i := range int32(parts) {
+		p := kafka.Partition{Topic: "t", Number: i}
+		w.Committed(p, 0, w.End(p), func(_ int64, r *kafkatest.Record) {
+			if r.Marker {
+				return
+			}
+			var e eventwire.Event
+			if err := eventwire.DecodeEvent(r.Value, &e); err != nil {
+				t.Fatal(err)
+			}
+			key := string(r.Key)
+			heads[key]++
+			found[e.ID] = append(found[e.ID], heads[key])
+			foreign[key] = foreign[key] || e.ID[0] == 'f'
+		})
+	}
+	for _, f := range s.log {
+		if !slices.Contains(found[f.id], f.revision) {
+			t.Errorf("the log has event %s at %d, and Kafka at %d", f.id, f.revision, found[f.id])
+		}
+	}
+	for _, c := range callers {
+		is := found[c.id]
+		if len(is) > 1 {
+			t.Errorf("event %s is written more than once: %d", c.id, is)
+		}
+		if c.err != nil {
+			if len(is) > 0 {
+				t.Errorf("event %s is there at %d, and its caller was told: %v", c.id, is, c.err)
+			}
+			continue
+		}
+		revision := c.outcome.Streams[0].FirstRevision
+		met := c.expect.Met(revision - 1)
+		switch {
+		case !slices.Equal(is, []uint64{revision}):
+			t.Errorf("event %s is there at %d, and its caller was told %d", c.id, is, revision)
+		case met == c.outcome.Overtaken:
+			t.Errorf("event %s expected %+v and has revision %d, overtaken: %t", c.id, c.expect, revision, c.outcome.Overtaken)
+		case !met && !foreign[c.key]:
+			t.Errorf("event %s was overtaken, and nobody else wrote its stream", c.id)
+		case !slices.Contains(s.log, fact{c.key, c.id, revision, c.decides}):
+			t.Errorf("event %s was acknowledged, and the log does not have it, or the reply to its decision", c.id)
+		}
+	}
+}
+
+// TestWorlds plays the promises of this package: leaders follow each other, brokers and answers fail, and somebody else writes the streams.
+func TestWorlds(t *testing.T) {
+	first, count := uint64(1), *seeds
+	if *seed != 0 {
+		first, count = *seed, 1
+	}
+	for kind, name := range []string{"plain", "old brokers", "decisions"} {
+		t.Run(name, func(t *testing.T) {
+			for i := range uint64(count) {
+				synctest.Test(t, func(t *testing.T) {
+					w := kafkatest.NewWorld(first+i, map[string]int32{"t": parts})
+					defer w.Stop()
+					if w.Old = kind == 1; *seed != 0 {
+						w.Say = t.Logf
+					}
+					defer func() {
+						if t.Failed() {
+							t.Logf("seed %d", first+i)
+						}
+					}()
+					play(t, w, kind == 2)
+				})
+				if t.Failed() {
+					return
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,95 @@
+package writer_test
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/client"
+)
+
+// TestTwoClustersTakeTurns has two clusters count in one stream of one topic: no number is given twice, and nothing is overtaken.
+func TestTwoClustersTakeTurns(t *testing.T) {
+	const each = 2
+	k := newRig(t)
+	var clusters []*client.Client
+	for range 2 {
+		_, c := start(t, t.TempDir())
+		_, err := k.declare(c, ", partitions: 2, transactional_id: both")
+		must(t, err)
+		clusters = append(clusters, c)
+	}
+	var both sync.WaitGroup
+	for n, c := range clusters {
+		both.Go(func() {
+			var at uint64
+			for i := 0; i < each; {
+				r, err := k.append(c, "counter", fmt.Sprint(n, "-", i), client.Revision(at))
+				switch client.CodeOf(err) {
+				case client.CodeConflict:
+					head, err := c.Head(within(t), k.topic, "counter")
+					if err != nil {
+						t.Error(err)
+						return
+					}
+					at = head.Revision
+					continue
+				case "":
+				case client.CodeUnavailable, client.CodeBusy, client.CodeNoLeader, client.CodeUnknownOutcome:
+					continue
+				default:
+					t.Error(err)
+					return
+				}
+				if i++; r.Overtaken {
+					t.Errorf("%d-%d was overtaken", n, i)
+				}
+				at = r.Streams[0].LastRevision
+			}
+		})
+	}
+	both.Wait()
+	for _, c := range clusters {
+		k.same(c)
+	}
+	if all := k.there(); len(all) != 2*each || len(slices.Compact(slices.Sorted(slices.Values(all)))) != 2*each {
+		t.Errorf("%d records: %q", len(all), all)
+	}
+}
+
+// TestAnEventSaysWhereKafkaHasIt appends one that asks for its place, and has a header of its own.
+func TestAnEventSaysWhereKafkaHasIt(t *testing.T) {
+	k := newRig(t)
+	k.make(1, "retention.ms=-1")
+	_, c := start(t, t.TempDir())
+	_, err := k.declare(c, "")
+	must(t, err)
+	k.write("other", "x")
+	for range 2 {
+		e := client.Event{ID: "a", Type: "Paid", Metadata: map[string]string{"kafka_offset": "", "kafka_headers": `[["order","3"]]`}}
+		_, err = c.Append(within(t), client.Append{Topic: k.topic, Key: "7", Events: []client.Event{e}})
+		must(t, err)
+	}
+	r := c.Read(within(t), client.StreamScope(k.topic, "7"), client.ReadOptions{})
+	defer r.Close()
+	got, err := r.Next()
+	must(t, err)
+	consumer := k.client(kgo.ConsumeTopics(k.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	for {
+		for _, record := range consumer.PollFetches(within(t)).Records() {
+			if string(record.Key) != "7" {
+				continue
+			}
+			if got.Metadata["kafka_offset"] != fmt.Sprint(record.Offset) || got.Metadata["kafka_partition"] != "0" {
+				t.Errorf("the metadata is %v, the offset %d", got.Metadata, record.Offset)
+			}
+			if !slices.ContainsFunc(record.Headers, func(h kgo.RecordHeader) bool { return h.Key == "order" && string(h.Value) == "3" }) {
+				t.Errorf("the headers are %v", record.Headers)
+			}
+			return
+		}
+	}
+}

@@ -1,0 +1,6 @@
+package writer
+
+import "time"
+
+// LookEvery has topics looked at more often.
+func LookEvery(d time.Duration) { lookEvery = d }

@@ -1,0 +1,179 @@
+package writer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// Facts reads a topic that has the truth of one here. It adds to the source which does so what such a topic needs: that it is there, and keeps
+// everything.
+type Facts struct {
+	source.Origin
+	cluster *kafka.Cluster
+	of      *resource.KafkaTopic
+}
+
+// Read makes it around the source.
+func Read(source source.Origin, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Facts, error) {
+	cluster, err := kafka.New(&of.KafkaCluster, text)
+	if err != nil {
+		return nil, err
+	}
+	return &Facts{source, cluster, of}, nil
+}
+
+// Open implements source.Origin. Before anything was read, the topic is made as it must be; later it only must be so, since one that is made
+// anew would have another truth.
+func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+	look := f.look
+	if len(at) == 0 {
+		look = f.prepare
+	}
+	if err := look(ctx); err != nil {
+		return nil, err
+	}
+	feed, err := f.Origin.Open(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	w := &watched{Feed: feed, facts: f, looked: time.Now()}
+	ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	go w.watch(ctx)
+	return w, nil
+}
+
+// prepare makes the topic in Kafka, or has it keep everything where only limits are in the way.
+func (f *Facts) prepare(ctx context.Context) error {
+	found, err := f.cluster.Topic(ctx, f.of.Topic)
+	if err != nil {
+		return err
+	}
+	if found == nil {
+		return f.cluster.Create(ctx, f.of.Topic, f.of.Partitions, keepsAll)
+	}
+	if limited(found) {
+		if err := f.cluster.Configure(ctx, f.of.Topic, map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}); err != nil {
+			return stop(fmt.Errorf("%w (failed to alter the topic configuration: %w)", Keeps(f.of.Topic, found), err))
+		}
+		return nil
+	}
+	return stop(Keeps(f.of.Topic, found))
+}
+
+// look refuses to go on when records are to go from the topic.
+func (f *Facts) look(ctx context.Context) error {
+	found, err := f.cluster.Topic(ctx, f.of.Topic)
+	if err != nil || found == nil {
+		return err // the source says what is missing
+	}
+	return stop(Keeps(f.of.Topic, found))
+}
+
+func stop(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &source.Stop{Words: err.Error()}
+}
+
+// Check implements source.Checker. It changes nothing.
+func (f *Facts) Check(ctx context.Context) (notes []string, err error) {
+	found, err := f.cluster.Topic(ctx, f.of.Topic)
+	switch {
+	case err != nil:
+		return nil, err
+	case found == nil:
+		return []string{"topic " + f.of.Topic + " will be created in Kafka with unlimited retention"}, nil
+	case limited(found):
+		return []string{fmt.Sprintf("Kafka topic %s has limited retention (retention.ms=%s, retention.bytes=%s); both will be set to -1 (unlimited)",
+			f.of.Topic, found.Settings["retention.ms"], found.Settings["retention.bytes"])}, nil
+	}
+	if err := Keeps(f.of.Topic, found); err != nil {
+		return nil, errs.New(errs.Invalid, "%w", err)
+	}
+	place, err := f.cluster.Places(ctx, f.of.Topic, found.Partitions)
+	if err == nil && f.of.Partitioner == "" {
+		notes = append(notes, "keys are assigned with the "+place+" partitioner")
+	}
+	var none *kafka.NoPartitioner
+	if errors.As(err, &none) && f.of.Partitioner == "" {
+		return nil, errs.New(errs.Invalid, "%w", err)
+	}
+	return notes, nil
+}
+
+// lookAgain is how often a topic is held against what it must be while it is read.
+const lookAgain = time.Hour
+
+// watched is a feed whose topic must go on to keep everything.
+type watched struct {
+	source.Feed
+	facts  *Facts
+	looked time.Time
+	cancel context.CancelFunc
+
+	mu      sync.Mutex
+	blocked []string
+}
+
+// watch looks for transactions of others that hold back what is behind them. One that is there twice is no usual one.
+func (w *watched) watch(ctx context.Context) {
+	defer errs.Contain(ctx)
+	before := map[kafka.Open]bool{}
+	for ticks := time.NewTicker(lookEvery); ; {
+		select {
+		case <-ctx.Done():
+			ticks.Stop()
+			return
+		case <-ticks.C:
+		}
+		open, err := w.facts.cluster.Blocked(ctx, w.facts.of.Topic)
+		if err != nil {
+			continue // who reads says so
+		}
+		now, blocked := map[kafka.Open]bool{}, []string(nil)
+		for _, o := range open {
+			if now[o] = true; before[o] {
+				blocked = append(blocked, o.String())
+			}
+		}
+		before = now
+		w.mu.Lock()
+		w.blocked = blocked
+		w.mu.Unlock()
+	}
+}
+
+// Status implements source.Feed.
+func (w *watched) Status() source.FeedStatus {
+	s := w.Feed.Status()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s.Warnings = append(s.Warnings, w.blocked...)
+	return s
+}
+
+// Close implements source.Feed.
+func (w *watched) Close() {
+	w.cancel()
+	w.Feed.Close()
+}
+
+// Next implements source.Feed.
+func (w *watched) Next(ctx context.Context) (source.Batch, error) {
+	if time.Since(w.looked) > lookAgain {
+		if err := w.facts.look(ctx); err != nil {
+			return source.Batch{}, err
+		}
+		w.looked = time.Now()
+	}
+	return w.Feed.Next(ctx)
+}

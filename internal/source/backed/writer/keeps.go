@@ -1,0 +1,31 @@
+package writer
+
+import (
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/kafka"
+)
+
+// The settings by which a topic keeps everything.
+var keepsAll = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
+
+// limited reports whether only limits are in the way.
+func limited(t *kafka.Topic) bool {
+	return t.Settings["cleanup.policy"] == "delete" && (t.Settings["retention.ms"] != "-1" || t.Settings["retention.bytes"] != "-1")
+}
+
+// Keeps refuses a topic from which records go: revisions would be others then.
+func Keeps(name string, t *kafka.Topic) error {
+	if policy := t.Settings["cleanup.policy"]; strings.Contains(policy, "compact") {
+		return errs.New(errs.Conflict, "Kafka topic %s is compacted (cleanup.policy=%s), which would delete events and change revisions; use another topic, or copy this one with a source", name, policy).
+			With("setting", "cleanup.policy")
+	}
+	for _, limit := range []string{"retention.ms", "retention.bytes"} {
+		if value := t.Settings[limit]; value != keepsAll[limit] {
+			return errs.New(errs.Conflict, "Kafka topic %s has limited retention (%s=%s), which would change revisions; run kafka-configs.sh --bootstrap-server BROKER --alter --entity-type topics --entity-name %[1]s --add-config retention.ms=-1,retention.bytes=-1", name, limit, value).
+				With("setting", limit)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,285 @@
+package writer_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source/backed"
+	"github.com/gesta-db/gesta/internal/source/backed/writer"
+	"github.com/gesta-db/gesta/test/servers"
+)
+
+// until waits for something that comes within moments.
+func until(t testing.TB, what string, is func() bool) {
+	t.Helper()
+	for ctx := within(t); !is(); {
+		select {
+		case <-ctx.Done():
+			t.Fatal("waited in vain until " + what)
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}
+
+// setting is one of the topic as Kafka has it.
+func (k *rig) setting(name string) string {
+	k.t.Helper()
+	all, err := k.admin.DescribeTopicConfigs(within(k.t), k.topic)
+	must(k.t, err)
+	for _, of := range all {
+		for _, one := range of.Configs {
+			if one.Key == name {
+				return one.MaybeValue()
+			}
+		}
+	}
+	return ""
+}
+
+// TestExistingTopics: one that was made with the broker's defaults comes in from its start and keeps everything from then on; a compacted one is
+// refused. Records without a value are events, and keys go where the others put them.
+func TestExistingTopics(t *testing.T) {
+	k := newRig(t)
+	_, c := start(t, t.TempDir())
+	k.make(5, "retention.ms=604800000")
+	for i := range 50 {
+		k.write(fmt.Sprint("key", i), "1")
+	}
+	must(t, k.ProduceSync(within(t), &kgo.Record{Topic: k.topic, Key: []byte("key0")}).FirstErr())
+	notes, err := k.declare(c, "")
+	if must(t, err); !strings.Contains(strings.Join(notes, "\n"), "both will be set to -1") {
+		t.Errorf("notes: %q", notes)
+	}
+	for i := range 50 {
+		if _, err := k.append(c, fmt.Sprint("key", i), fmt.Sprint("n", i), client.Exists()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := k.setting("retention.ms"); got != "-1" {
+		t.Errorf("retention.ms is %s", got)
+	}
+	k.same(c)
+	if r, err := k.append(c, "key0", "last", client.Revision(3)); err != nil || r.Overtaken {
+		t.Errorf("the record without a value does not count: %+v, %v", r, err)
+	}
+	old := k.topic
+	k.topic += "-compacted"
+	k.make(1, "cleanup.policy=compact")
+	if _, err := k.declare(c, ""); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "compacted") {
+		t.Errorf("%v", err)
+	}
+	k.topic = old
+	if topic, err := c.Topic(within(t), k.topic); err != nil || topic.Kafka != k.topic {
+		t.Errorf("%+v, %v", topic, err)
+	}
+}
+
+// TestMorePartitions: what lies in the old ones counts before anything is written by the new number.
+func TestMorePartitions(t *testing.T) {
+	k := newRig(t)
+	_, c := start(t, t.TempDir())
+	_, err := k.declare(c, ", partitions: 1")
+	must(t, err)
+	const keys = 12
+	for i := range keys {
+		_, err := k.append(c, fmt.Sprint(i), "a", client.None())
+		must(t, err)
+	}
+	said, err := k.admin.UpdatePartitions(within(t), 4, k.topic)
+	must(t, err)
+	must(t, said.Error())
+	var elsewhere atomic.Int32
+	until(t, "a record lies in a new partition", func() bool {
+		ends, err := k.admin.ListEndOffsets(within(t), k.topic)
+		must(t, err)
+		for n := int32(1); n < 4; n++ {
+			if o, _ := ends.Lookup(k.topic, n); o.Offset > 1 {
+				return true
+			}
+		}
+		i := int(elsewhere.Add(1))
+		r, err := k.append(c, fmt.Sprint(i%keys), fmt.Sprint("b", i), client.Revision(uint64(1+i/keys)))
+		if i%keys > 0 && err != nil || r.Overtaken {
+			t.Fatalf("%d: %+v, %v", i, r, err)
+		} else if err != nil && client.CodeOf(err) != client.CodeConflict {
+			t.Fatal(err)
+		}
+		return false
+	})
+	if here, there := k.read(c, client.ReadOptions{}), k.there(); len(here) != len(there) {
+		t.Errorf("%d events here, %d records there", len(here), len(there))
+	}
+}
+
+// TestOpenTransaction: behind one of somebody else nothing comes in. The caller hears at his deadline that the outcome is not known, and a
+// repeat gets the truth. The status names who blocks.
+func TestOpenTransaction(t *testing.T) {
+	k := newRig(t)
+	_, c := start(t, t.TempDir())
+	_, err := k.declare(c, ", partitions: 1")
+	must(t, err)
+	_, err = k.append(c, "1", "a", client.None())
+	must(t, err)
+	other := k.client(kgo.TransactionalID(k.topic + "-other"))
+	must(t, other.BeginTransaction())
+	must(t, other.ProduceSync(within(t), &kgo.Record{Topic: k.topic, Key: []byte("2"), Value: []byte("1")}).FirstErr())
+	soon, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	event := client.Event{ID: "b", Type: "Paid", Data: []byte(`{"id":"b"}`), Metadata: map[string]string{"actor": "ann"}, Tags: []string{"x"}}
+	_, err = c.Append(soon, client.Append{Topic: k.topic, Key: "1", Events: []client.Event{event}, Expect: client.Revision(1)})
+	if client.CodeOf(err) != client.CodeUnknownOutcome {
+		t.Errorf("%v", err)
+	}
+	until(t, "the status says who blocks", func() bool {
+		all, err := c.Sources(within(t), k.topic)
+		must(t, err)
+		return len(all) == 1 && strings.Contains(strings.Join(all[0].Warnings, "\n"), "an open transaction")
+	})
+	must(t, other.EndTransaction(within(t), kgo.TryAbort))
+	if r, err := k.append(c, "1", "b", client.Revision(1)); err != nil || r.Streams[0].FirstRevision != 2 {
+		t.Errorf("%+v, %v", r, err)
+	}
+	k.same(c)
+}
+
+// TestTopicIsGone: without its truth a topic takes no appends, and says why; what it has can still be read.
+func TestTopicIsGone(t *testing.T) {
+	k := newRig(t)
+	_, c := start(t, t.TempDir())
+	_, err := k.declare(c, "")
+	must(t, err)
+	_, err = k.append(c, "1", "a", client.None())
+	must(t, err)
+	_, err = k.admin.DeleteTopics(within(t), k.topic)
+	must(t, err)
+	until(t, "appends are refused at once", func() bool {
+		soon, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		_, err := c.Append(soon, client.Append{Topic: k.topic, Key: "1", Events: []client.Event{{Type: "T"}}})
+		if err == nil {
+			t.Fatal("it was written")
+		}
+		return client.CodeOf(err) == client.CodeUnavailable && strings.Contains(err.Error(), "until an operator resumes")
+	})
+	if here := k.read(c, client.ReadOptions{}); len(here) != 1 {
+		t.Errorf("%q", here)
+	}
+}
+
+// TestTooLargeForKafka: one event that the topic does not take is refused alone, and takes nobody with it.
+func TestTooLargeForKafka(t *testing.T) {
+	k := newRig(t)
+	_, c := start(t, t.TempDir())
+	k.make(1, "max.message.bytes=20000", "compression.type=uncompressed")
+	_, err := k.declare(c, "")
+	must(t, err)
+	large := make([]byte, 100_000)
+	for i := range large {
+		large[i] = byte(i * i >> 3)
+	}
+	var all sync.WaitGroup
+	for i := range 20 {
+		all.Go(func() {
+			e, want := client.Event{Type: "T", ContentType: "application/octet-stream", Data: []byte("small")}, client.Code("")
+			if i%5 == 0 {
+				e.Data, want = bytes.Clone(large), client.CodeTooLarge
+			}
+			_, err := c.Append(within(t), client.Append{Topic: k.topic, Key: fmt.Sprint(i), Events: []client.Event{e}})
+			if client.CodeOf(err) != want {
+				t.Errorf("%d: %v", i, err)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// TestLargeTransaction: events that are more together than the topic takes at once, and cannot be compressed, need no transaction each.
+func TestLargeTransaction(t *testing.T) {
+	k := newRig(t)
+	k.make(1, "retention.ms=-1", "retention.bytes=-1")
+	of := &resource.KafkaTopic{KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}}, Topic: k.topic}
+	there, err := writer.New(backed.Place{ID: k.topic, Topic: k.topic}, of, nil)
+	must(t, err)
+	w, _, err := there.Take(within(t))
+	must(t, err)
+	defer w.Close()
+	all := make([]*event.Commit, 40)
+	most := limits.Default()
+	for i := range all {
+		data := make([]byte, 60_000)
+		_, _ = rand.Read(data) // it never fails
+		all[i], err = event.New(&event.CommitSpec{Streams: []event.AppendSpec{{
+			Topic: k.topic, Key: "7", Events: []event.Event{{Type: "T", ContentType: "application/octet-stream", Data: data}},
+		}}}, &most, func() string { return fmt.Sprint(i) })
+		must(t, err)
+	}
+	must(t, w.Write(all))
+	if there := k.there(); len(there) != len(all) {
+		t.Errorf("Kafka has %d records of %d", len(there), len(all))
+	}
+}
+
+// TestBrokerIsKilled: what was answered before and after stands in both logs, once.
+func TestBrokerIsKilled(t *testing.T) {
+	broker, err := servers.StartKafka()
+	servers.Need(t, err)
+	t.Cleanup(broker.Stop)
+	k := newRig(t)
+	k.addr = broker.Addr
+	k.Client = k.client()
+	k.admin = adminOf(k.Client)
+	folder := t.TempDir()
+	n, c := start(t, folder)
+	_, err = k.declare(c, ", partitions: 2")
+	must(t, err)
+	var done atomic.Int64
+	end, stop := context.WithCancel(t.Context())
+	var writers sync.WaitGroup
+	for w := range 8 {
+		writers.Go(func() {
+			for i := 0; end.Err() == nil; i++ {
+				for { // until it is known
+					r, err := k.append(c, fmt.Sprint(w), fmt.Sprint(i), client.Revision(uint64(i)))
+					if err == nil && (r.Overtaken || r.Streams[0].FirstRevision != uint64(i+1)) {
+						t.Errorf("%d, %d: %+v", w, i, r)
+					}
+					if err == nil {
+						break
+					}
+					if code := client.CodeOf(err); code != client.CodeUnknownOutcome && code != client.CodeUnavailable && code != client.CodeBusy && code != client.CodeNoLeader {
+						t.Errorf("%d, %d: %v", w, i, err)
+						return
+					}
+				}
+				done.Add(1)
+			}
+		})
+	}
+	until(t, "some are there", func() bool { return done.Load() > 40 })
+	broker.Kill()
+	must(t, broker.Start())
+	was := done.Load()
+	until(t, "it goes on", func() bool { return done.Load() > was+40 })
+	stop()
+	writers.Wait()
+	k.same(c)
+	must(t, n.Close(within(t)))
+	_, c = start(t, folder)
+	k.same(c)
+	if here := k.read(c, client.ReadOptions{}); int64(len(here)) != done.Load() {
+		t.Errorf("%d were answered, %d are there", done.Load(), len(here))
+	}
+}

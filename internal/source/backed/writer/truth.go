@@ -1,0 +1,221 @@
+// Package writer writes the appends to topics whose truth is in Kafka: each is one record, and the headers say what event it is and what it
+// expected.
+//
+// The right to write is a transactional id. Who takes it aborts what its holder before had begun, and leaves an aborted transaction in every
+// partition as a mark. Partitions are chosen as the topic's other producers choose them, by the number that there was when the id was taken:
+// when there are more, it is taken anew, so that the log has what lies in the old ones before anything is judged.
+package writer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/backed"
+)
+
+// Truth is a topic of Kafka.
+type Truth struct {
+	cluster *kafka.Cluster
+	at      backed.Place
+	of      *resource.KafkaTopic
+	by      string // how partitions are chosen; empty: that is not known yet
+}
+
+// New makes it. It does not connect.
+func New(at backed.Place, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Truth, error) {
+	cluster, err := kafka.New(&of.KafkaCluster, text)
+	if err != nil {
+		return nil, err
+	}
+	return &Truth{cluster: cluster, at: at, of: of, by: of.Partitioner}, nil
+}
+
+// Take implements backed.Truth.
+func (t *Truth) Take(ctx context.Context) (backed.Writer, []source.Mark, error) {
+	n, err := t.look(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if t.by == "" {
+		if t.by, err = t.cluster.Places(ctx, t.of.Topic, n); err != nil {
+			return nil, nil, err
+		}
+	}
+	parts := make([]kafka.Partition, n)
+	for i := range parts {
+		parts[i] = kafka.Partition{Topic: t.of.Topic, Number: int32(i)}
+	}
+	p, mark, err := t.cluster.Take(ctx, cmp.Or(t.of.TransactionalID, t.at.ID), parts, kgo.RecordPartitioner(kafka.Partitioner(t.by)),
+		kgo.ProducerBatchCompression(kgo.Lz4Compression()),
+		kgo.ConcurrentTransactionsBackoff(betweenTransactions), kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		return nil, nil, err
+	}
+	marks := make([]source.Mark, n)
+	for i := range marks {
+		marks[i] = source.Mark{Part: int32(i), Writer: mark.ProducerID, Epoch: mark.Epoch}
+	}
+	w := &writer{Producer: p, of: t, partitions: n, places: kafka.Partitioner(t.by).ForTopic(t.of.Topic)}
+	ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	go w.watch(ctx)
+	return w, marks, nil
+}
+
+// look counts the partitions of a topic that keeps everything.
+func (t *Truth) look(ctx context.Context) (int, error) {
+	found, err := t.cluster.Topic(ctx, t.of.Topic)
+	if err != nil {
+		return 0, err
+	}
+	if found == nil {
+		return 0, errs.New(errs.Unavailable, "Kafka topic %s not found", t.of.Topic)
+	}
+	return found.Partitions, Keeps(t.of.Topic, found)
+}
+
+// betweenTransactions is how soon the next transaction is tried again that finds the one before still being ended.
+const betweenTransactions = 2 * time.Millisecond
+
+// lookEvery is how often the topic in Kafka is looked at while it is in use; tests look more often.
+var lookEvery = 10 * time.Second
+
+// writer has the id.
+type writer struct {
+	*kafka.Producer
+	of         *Truth
+	partitions int
+	places     kgo.TopicPartitioner
+	changed    atomic.Bool // the topic is not as it was when the id was taken
+	cancel     context.CancelFunc
+}
+
+// watch looks for more partitions, and for settings by which records would go.
+func (w *writer) watch(ctx context.Context) {
+	defer errs.Contain(ctx)
+	for ticks := time.NewTicker(lookEvery); ; {
+		select {
+		case <-ctx.Done():
+			ticks.Stop()
+			return
+		case <-ticks.C:
+		}
+		var said *errs.Error
+		if n, err := w.of.look(ctx); err == nil && n != w.partitions || errors.As(err, &said) {
+			w.changed.Store(true)
+		}
+	}
+}
+
+// Over implements backed.Writer.
+func (w *writer) Over() bool { return w.Producer.Over() || w.changed.Load() }
+
+// Close implements backed.Writer.
+func (w *writer) Close() {
+	w.cancel()
+	w.Producer.Close()
+}
+
+// Write implements backed.Writer.
+func (w *writer) Write(all []*event.Commit) error {
+	err := w.write(all)
+	if tooLarge(err) && len(all) > 1 && w.AtOnce == 0 && !w.Over() {
+		w.AtOnce = brokersTake
+		err = w.write(all)
+	}
+	switch {
+	case err == nil:
+		w.Settled() // what comes meanwhile is in the next transaction
+		return nil
+	case errors.Is(err, kafka.ErrUnknown):
+		return fmt.Errorf("%w: %w", backed.ErrUnknown, err)
+	case errs.CodeOf(err) == errs.Invalid:
+		return err
+	case tooLarge(err):
+		return errs.New(errs.TooLarge, "the event is too large for Kafka topic %s; nothing was written: raise the topic's max.message.bytes", w.of.of.Topic).With("limit", "max.message.bytes")
+	}
+	return errs.New(errs.Unavailable, "failed to write the event to Kafka; nothing was written: %w", err)
+}
+
+// brokersTake is a little less than what a topic takes at once by default. That counts after compression, so more is tried until it is refused.
+const brokersTake = 1_000_000
+
+func tooLarge(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+}
+
+func (w *writer) write(all []*event.Commit) error {
+	records := make([]*kgo.Record, len(all))
+	store := make([]kgo.Record, len(all))
+	for i, c := range all {
+		if err := w.record(&store[i], &c.Streams[0]); err != nil {
+			return errs.New(errs.Invalid, "cannot convert the event to a Kafka record; nothing was written: %w", err)
+		}
+		records[i] = &store[i]
+	}
+	return w.Commit(records)
+}
+
+// record makes one of an event. What it expected stands in a header, so that whoever reads the topic can see whether it was overtaken.
+func (w *writer) record(r *kgo.Record, s *event.Append) error {
+	of := eventwire.Recorded{Topic: w.of.at.Topic, Key: string(s.Key)}
+	if err := eventwire.DecodeEvent(s.Events[0].Bytes, &of.Event); err != nil {
+		return err
+	}
+	headers, err := headersOf(&of)
+	if err != nil {
+		return err
+	}
+	if r.Topic, r.Value = w.of.of.Topic, of.Data; r.Value == nil && of.Type != event.Tombstone && of.Type != kafka.TombstoneType {
+		r.Value = []byte{} // null is a deletion to others
+	}
+	r.Headers = append(headers, kgo.RecordHeader{Key: "ce_" + kafka.ExpectsName, Value: []byte(expected(s.Expect))})
+	key, partition := kafka.Bytes(string(s.Key))
+	if r.Key = key; partition < 0 {
+		partition = int32(w.places.Partition(r, w.partitions))
+	}
+	r.Partition = kafka.In(partition)
+	return nil
+}
+
+// headersOf says what event it is, and adds the headers that its metadata asks for. Attributes among these would make another event of it, which
+// nobody would know for the one that was appended.
+func headersOf(of *eventwire.Recorded) ([]kgo.RecordHeader, error) {
+	if _, taken := of.Metadata[kafka.ExpectsName]; taken {
+		return nil, fmt.Errorf("metadata key %s is reserved; remove it", kafka.ExpectsName)
+	}
+	headers, err := kafka.Headers(make([]kgo.RecordHeader, 0, 16), of)
+	list := of.Metadata[kafka.HeadersName]
+	if err != nil || list == "" {
+		return headers, err
+	}
+	more, err := kafka.ParseHeaders(nil, list)
+	return append(headers, slices.DeleteFunc(more, func(h kgo.RecordHeader) bool { return kafka.IsAttribute(&h) })...), err
+}
+
+// expected writes a condition.
+func expected(e event.Expect) string {
+	switch e.Kind {
+	case event.None:
+		return "0"
+	case event.Exact:
+		return strconv.FormatUint(e.Revision, 10)
+	case event.Exists:
+		return "exists"
+	}
+	return "any"
+}

@@ -1,0 +1,323 @@
+package writer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/backed"
+	"github.com/gesta-db/gesta/internal/source/backed/writer"
+	kafkasource "github.com/gesta-db/gesta/internal/source/kafka"
+	"github.com/gesta-db/gesta/test/servers"
+)
+
+// patience is how long a test waits for what must come, on a machine that does much else.
+const patience = 2 * time.Minute
+
+// shared is the broker of all tests that do not stop theirs.
+var shared struct {
+	once sync.Once
+	*servers.Kafka
+	err error
+}
+
+func TestMain(m *testing.M) {
+	writer.LookEvery(time.Second)
+	code := m.Run()
+	if shared.Kafka != nil {
+		shared.Stop()
+	}
+	os.Exit(code)
+}
+
+// rig is a topic in Kafka, and a client that writes to it without Gesta.
+type rig struct {
+	t     testing.TB
+	addr  string
+	topic string
+	*kgo.Client
+	admin *kadm.Client
+}
+
+func newRig(t testing.TB) *rig {
+	t.Helper()
+	shared.once.Do(func() { shared.Kafka, shared.err = servers.StartKafka() })
+	servers.Need(t, shared.err)
+	k := &rig{t: t, addr: shared.Addr, topic: strings.ToLower(strings.NewReplacer("/", ".", "=", "_").Replace(t.Name()))}
+	k.Client = k.client()
+	k.admin = kadm.NewClient(k.Client)
+	return k
+}
+
+func (k *rig) client(options ...kgo.Opt) *kgo.Client {
+	k.t.Helper()
+	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(k.addr), kgo.MetadataMinAge(10 * time.Millisecond)}, options...)...)
+	must(k.t, err)
+	k.t.Cleanup(c.Close)
+	return c
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func within(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// make makes the topic; settings are like cleanup.policy=compact.
+func (k *rig) make(partitions int32, settings ...string) {
+	k.t.Helper()
+	given := map[string]*string{}
+	for _, s := range settings {
+		name, value, _ := strings.Cut(s, "=")
+		given[name] = &value
+	}
+	_, err := k.admin.CreateTopic(within(k.t), partitions, 1, given, k.topic)
+	must(k.t, err)
+}
+
+func (k *rig) write(key, value string) {
+	k.t.Helper()
+	must(k.t, k.ProduceSync(within(k.t), &kgo.Record{Topic: k.topic, Key: []byte(key), Value: []byte(value)}).FirstErr())
+}
+
+// options are those that the binary gives a node.
+func options() []node.Option {
+	text := func(t resource.Text) (string, error) { return t.Value, nil }
+	log := node.WithLogger(slog.New(slog.DiscardHandler))
+	if testing.Verbose() {
+		log = node.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, nil)))
+	}
+	return []node.Option{log, node.WithTruths(
+		func(at backed.Place, t *resource.KafkaTopic) (backed.Truth, error) { return writer.New(at, t, text) },
+		func(at source.Place, s *resource.Source) (source.Origin, error) {
+			o, err := kafkasource.New(at, s, text)
+			if err != nil {
+				return nil, err
+			}
+			return writer.Read(o, at.Truth, text)
+		},
+	)}
+}
+
+func start(t testing.TB, folder string) (*node.Node, *client.Client) {
+	t.Helper()
+	c := node.DefaultConfig()
+	c.Data, c.GRPC, c.HTTP = folder, "127.0.0.1:0", "127.0.0.1:0"
+	c.Limits.SegmentBytes = 64 << 20
+	n, err := node.Start(within(t), c, options()...)
+	must(t, err)
+	t.Cleanup(func() { _ = n.Close(within(t)) })
+	to, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: patience})
+	must(t, err)
+	t.Cleanup(func() { _ = to.Close() })
+	return n, to
+}
+
+// declare gives a topic here its truth there, and returns the notes.
+func (k *rig) declare(c *client.Client, more string) ([]string, error) {
+	text := fmt.Sprintf("kind: topic\nname: %s\nkafka: {brokers: [%q], topic: %s%s}\n", k.topic, k.addr, k.topic, more)
+	effects, _, err := c.Apply(within(k.t), []client.Declarations{{Name: "topic.yaml", Text: []byte(text)}})
+	var notes []string
+	for _, e := range effects {
+		notes = append(notes, e.Notes...)
+	}
+	return notes, err
+}
+
+func (k *rig) append(c *client.Client, key, id string, e client.Expect) (client.Result, error) {
+	event := client.Event{ID: id, Type: "Paid", Data: []byte(`{"id":"` + id + `"}`), Metadata: map[string]string{"actor": "ann"}, Tags: []string{"x"}}
+	return c.Append(within(k.t), client.Append{Topic: k.topic, Key: key, Events: []client.Event{event}, Expect: e})
+}
+
+// read gives the values of the topic here in their order, each behind its key.
+func (k *rig) read(c *client.Client, o client.ReadOptions) (all []string) {
+	k.t.Helper()
+	r := c.Read(within(k.t), client.TopicScope(k.topic), o)
+	defer r.Close()
+	for {
+		e, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return all
+		}
+		must(k.t, err)
+		all = append(all, e.Key+"="+string(e.Data))
+	}
+}
+
+// there gives what Kafka has committed, the partitions one after another.
+func (k *rig) there() (all []string) {
+	k.t.Helper()
+	ends, err := k.admin.ListCommittedOffsets(within(k.t), k.topic)
+	must(k.t, err)
+	byPart, left, from := map[int32][]string{}, map[int32]int64{}, map[int32]kgo.Offset{}
+	ends.Each(func(o kadm.ListedOffset) {
+		if o.Offset > 0 {
+			left[o.Partition], from[o.Partition] = o.Offset, kgo.NewOffset().At(0)
+		}
+	})
+	c := k.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{k.topic: from}), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
+	for ctx := within(k.t); len(left) > 0; {
+		fetches := c.PollFetches(ctx)
+		must(k.t, ctx.Err())
+		for _, r := range fetches.Records() {
+			if !r.Attrs.IsControl() {
+				byPart[r.Partition] = append(byPart[r.Partition], kafka.Key(r.Key, r.Partition)+"="+string(r.Value))
+			}
+			if r.Offset+1 >= left[r.Partition] {
+				delete(left, r.Partition)
+			}
+		}
+	}
+	for _, n := range slices.Sorted(mapsKeys(byPart)) {
+		all = append(all, byPart[n]...)
+	}
+	return all
+}
+
+func mapsKeys(m map[int32][]string) func(func(int32) bool) {
+	return func(yield func(int32) bool) {
+		for n := range m {
+			if !yield(n) {
+				return
+			}
+		}
+	}
+}
+
+// same holds the log against Kafka: the same records, and those of each key in the same order.
+func (k *rig) same(c *client.Client) {
+	k.t.Helper()
+	byKey := func(all []string) map[string][]string {
+		keys := map[string][]string{}
+		for _, one := range all {
+			key, _, _ := strings.Cut(one, "=")
+			keys[key] = append(keys[key], one)
+		}
+		return keys
+	}
+	there := k.there()
+	here := k.read(c, client.ReadOptions{})
+	for ctx := within(k.t); len(here) < len(there) && ctx.Err() == nil; here = k.read(c, client.ReadOptions{}) {
+		select { // the source brings them
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+		}
+	}
+	if len(here) != len(there) {
+		k.t.Errorf("%d events here, %d records there", len(here), len(there))
+	}
+	mine, theirs := byKey(here), byKey(there)
+	for key, list := range theirs {
+		if !slices.Equal(mine[key], list) {
+			k.t.Errorf("%s is %q here, %q there", key, mine[key], list)
+		}
+	}
+}
+
+// TestAppendsAreRecords: a topic that is made, appends with conditions, ids and conflicts, foreign producers, and a restart.
+func TestAppendsAreRecords(t *testing.T) {
+	k := newRig(t)
+	folder := t.TempDir()
+	n, c := start(t, folder)
+	notes, err := k.declare(c, ", partitions: 3")
+	must(t, err)
+	if !slices.ContainsFunc(notes, func(s string) bool { return strings.Contains(s, "will be created in Kafka") }) {
+		t.Errorf("notes: %q", notes)
+	}
+	first, err := k.append(c, "7", "a", client.None())
+	must(t, err)
+	if first.Streams[0].FirstRevision != 1 || first.Repeated || first.Overtaken {
+		t.Errorf("%+v", first)
+	}
+	if again, err := k.append(c, "7", "a", client.None()); err != nil || !again.Repeated || again.Position != first.Position {
+		t.Errorf("%+v, %v", again, err)
+	}
+	if _, err := k.append(c, "7", "b", client.None()); client.CodeOf(err) != client.CodeConflict {
+		t.Errorf("%v", err)
+	}
+	k.write("7", `{"foreign":1}`)
+	for revision := uint64(1); ; { // the record comes within moments
+		r, err := k.append(c, "7", "c", client.Revision(revision))
+		if client.CodeOf(err) == client.CodeConflict {
+			revision = 2
+			continue
+		}
+		must(t, err)
+		if r.Streams[0].FirstRevision != 3 || r.Overtaken != (revision == 1) {
+			t.Errorf("%+v", r)
+		}
+		break
+	}
+	must(t, n.Close(within(t)))
+	_, c = start(t, folder)
+	if again, err := k.append(c, "7", "c", client.Revision(2)); err != nil || !again.Repeated {
+		t.Errorf("%+v, %v", again, err)
+	}
+	var all sync.WaitGroup
+	for i := range 100 {
+		all.Go(func() {
+			if _, err := k.append(c, fmt.Sprint(i%20), fmt.Sprint("n", i), client.Any()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	k.same(c)
+	if got := k.read(c, client.ReadOptions{Limit: 1}); len(got) != 1 || got[0] != `7={"id":"a"}` {
+		t.Errorf("%q", got)
+	}
+}
+
+// TestHeadersOfItsOwn: what an event's metadata say of headers makes no other event of it.
+func TestHeadersOfItsOwn(t *testing.T) {
+	k := newRig(t)
+	_, c := start(t, t.TempDir())
+	_, err := k.declare(c, "")
+	must(t, err)
+	add := func(name, value string) error {
+		ctx, cancel := context.WithTimeout(within(t), 30*time.Second)
+		defer cancel()
+		e := client.Event{ID: "mine", Type: "Paid", Metadata: map[string]string{name: value}}
+		_, err := c.Append(ctx, client.Append{Topic: k.topic, Key: name, Events: []client.Event{e}})
+		return err
+	}
+	if err := add(kafka.ExpectsName, "5"); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "is reserved") {
+		t.Errorf("%v", err)
+	}
+	must(t, add(kafka.HeadersName, `[["ce_id","other"],["Content-Type","text/plain"],["order","3"]]`))
+	r := k.client(kgo.ConsumeTopics(k.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted())).PollRecords(within(t), 1).Records()[0]
+	var beside []string
+	for _, h := range r.Headers {
+		if h.Key == "ce_id" || !kafka.IsAttribute(&h) {
+			beside = append(beside, h.Key+"="+string(h.Value))
+		}
+	}
+	if want := []string{"ce_id=mine", "order=3"}; !slices.Equal(beside, want) {
+		t.Errorf("the record has %q", beside)
+	}
+}
+
+func adminOf(c *kgo.Client) *kadm.Client { return kadm.NewClient(c) }

@@ -1,0 +1,31 @@
+package source
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/limits"
+)
+
+// BenchmarkBuild makes commits as large as they may be, of events that each go to another stream.
+func BenchmarkBuild(b *testing.B) {
+	lim := limits.Default()
+	build := newBuilder("clicks", "clicks", "clicks", &lim, "me")
+	w := &Write{Moved: []byte("{}")}
+	data := make([]byte, 256)
+	for i := range lim.CommitEvents - 1 {
+		w.Events = append(w.Events, Event{
+			Topic: "clicks", Key: fmt.Sprint("customer-", i*7919%100_000), ID: fmt.Sprint("8ZQbVb1ASqqYcM4ZcQ3Jzg/1/", i), Type: "Clicked", Data: data, Time: time.Unix(1e9, 0),
+			ContentType: asJSON, Further: []Pair{{Name: "kafka_offset", Value: strconv.Itoa(i)}, {Name: "kafka_partition", Value: "1"}},
+		})
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := build.build(w); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportMetric(float64(b.Elapsed())/float64(b.N*len(w.Events)), "ns/event")
+}

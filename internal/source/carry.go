@@ -1,0 +1,44 @@
+package source
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// Carry repeats the cursor that a stream of the log holds, so that all before may go. A worker that writes there takes it for another one's, and has its feed
+// begin anew where the log is.
+func Carry(ctx context.Context, log interface {
+	heads
+	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
+}, key string,
+) error {
+	s, err := load(ctx, log, key)
+	if err != nil || s.revision == 0 {
+		return err
+	}
+	name := strings.ToLower(rand.Text()[:13])
+	if err := s.at.apply(fmt.Appendf(nil, `{%q:{"writer":%q}}`, own, name)); err != nil {
+		return err
+	}
+	whole := s.at.encode()
+	state := &event.State{Version: 1}
+	state.Type, state.ContentType, state.Data = cursorWhole, asJSON, whole
+	c := event.NewSystem(event.Cursors, key, event.Expect{Kind: event.Exact, Revision: s.revision},
+		&event.Event{ID: name, Type: cursorMoved, ContentType: asJSON, Data: whole}, state)
+	c.Frees = true
+	_, err = log.Append(ctx, c)
+	return err
+}
+
+// CursorOf reads how far a source came, as its worker has written it in the shard where that lives; empty: it has not.
+func CursorOf(ctx context.Context, log heads, source string) (Cursor, error) {
+	s, err := load(ctx, log, cursorKey(source))
+	if err != nil {
+		return nil, err
+	}
+	return s.at.origins(), nil
+}

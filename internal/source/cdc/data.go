@@ -1,0 +1,122 @@
+package cdc
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// row is the event of one row: its key, and what is known of it before and after.
+func (r *Events) row(t *Table, typ string, before, after []Cell, at Place) source.Event {
+	row := after
+	if row == nil {
+		row = before
+	}
+	if t.refused != "" {
+		return r.refuse(t, nil, t.refused, at)
+	}
+	r.data = t.appendKey(append(r.data[:0], `{"key":`...), row)
+	if before != nil {
+		r.data = t.appendRow(append(r.data, `,"before":`...), before)
+	}
+	if after != nil {
+		r.data = t.appendRow(append(r.data, `,"after":`...), after)
+		r.data = t.appendUnchanged(r.data, after)
+	}
+	r.data = append(r.data, '}')
+	if !utf8.Valid(r.data) {
+		return r.refuse(t, row, r.of.NotUTF8, at)
+	}
+	return source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.kept.Keep(r.data), Time: at.When()}
+}
+
+func (r *Events) truncated(t *Table, at Place) source.Event {
+	r.data = append(AppendString(append(r.data[:0], `{"table":`...), []byte(t.name)), '}')
+	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.kept.Keep(r.data), Time: at.When()}
+}
+
+// refuse returns the event that replaces a row which cannot be captured. It omits the key if row is nil or a key
+// column is excluded.
+func (r *Events) refuse(t *Table, row []Cell, reason string, at Place) source.Event {
+	e := source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeRefused, Time: at.When()}
+	r.data = AppendString(append(r.data[:0], `{"table":`...), []byte(t.name))
+	if row != nil && t.refused == "" {
+		if key := t.appendKey(nil, row); utf8.Valid(key) {
+			r.data = append(append(r.data, `,"key":`...), key...)
+			e.Key = t.key(row)
+		}
+	}
+	r.data = AppendString(append(r.data, `,"place":`...), []byte(at.String()))
+	r.data = append(AppendString(append(r.data, `,"reason":`...), []byte(reason)), '}')
+	e.Data = r.kept.Keep(r.data)
+	return e
+}
+
+func (t *Table) appendKey(to []byte, row []Cell) []byte {
+	to = append(to, '{')
+	for _, i := range t.keys {
+		to = t.columns[i].appendMember(to, &row[i])
+	}
+	return append(to, '}')
+}
+
+// appendRow writes the columns that were sent.
+func (t *Table) appendRow(to []byte, row []Cell) []byte {
+	to = append(to, '{')
+	for i := range row {
+		if row[i].Kind != Unchanged && !t.columns[i].excluded {
+			to = t.columns[i].appendMember(to, &row[i])
+		}
+	}
+	return append(to, '}')
+}
+
+func (t *Table) appendUnchanged(to []byte, row []Cell) []byte {
+	any := false
+	for i := range row {
+		if row[i].Kind != Unchanged || t.columns[i].excluded {
+			continue
+		}
+		if !any {
+			to, any = append(to, `,"unchanged":[`...), true
+		}
+		name := t.columns[i].member
+		to = append(comma(to), name[:len(name)-1]...)
+	}
+	if any {
+		to = append(to, ']')
+	}
+	return to
+}
+
+func (c *column) appendMember(to []byte, cell *Cell) []byte {
+	to = append(comma(to), c.member...)
+	if cell.Kind != Text {
+		return append(to, "null"...)
+	}
+	return c.codec.Append(to, cell.Text)
+}
+
+// comma stands before all members but the first.
+func comma(to []byte) []byte {
+	if last := to[len(to)-1]; last == '{' || last == '[' {
+		return to
+	}
+	return append(to, ',')
+}
+
+// key names the row's stream by the values that data.key has, without quotes.
+func (t *Table) key(row []Cell) string {
+	if len(t.keys) == 1 {
+		return t.prefix + t.columns[t.keys[0]].codec.Key(row[t.keys[0]].Text)
+	}
+	parts := make([]string, len(t.keys))
+	for k, i := range t.keys {
+		parts[k] = escapeKey(t.columns[i].codec.Key(row[i].Text))
+	}
+	if len(parts) == 0 {
+		return strings.TrimSuffix(t.prefix, "/") // a table without a key is one stream
+	}
+	return t.prefix + strings.Join(parts, "/")
+}

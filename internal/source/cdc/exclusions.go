@@ -1,0 +1,118 @@
+package cdc
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// ExcludedNames returns the sorted column names that exclude_columns lists for a table, in lower case if the database
+// ignores case. A nil Database excludes nothing.
+func (d *Database) ExcludedNames(schema, table string) (names []string) {
+	if d == nil {
+		return nil
+	}
+	rel := &Relation{Schema: schema, Table: table}
+	for _, entry := range d.Excluded {
+		name := entry[strings.LastIndexByte(entry, '.')+1:]
+		if !d.means(entry, rel, name) {
+			continue
+		}
+		if d.Folded {
+			name = strings.ToLower(name)
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// WithExcluded returns the relation with Column.Excluded set as excluded reports for each column index. It returns a
+// copy if any flag changes, because relations are immutable.
+func (of *Relation) WithExcluded(excluded func(i int) bool) *Relation {
+	result := of
+	for i := range of.Columns {
+		if flag := excluded(i); flag != of.Columns[i].Excluded {
+			if result == of {
+				clone := *of
+				clone.Columns = slices.Clone(of.Columns)
+				result = &clone
+			}
+			result.Columns[i].Excluded = flag
+		}
+	}
+	return result
+}
+
+// ResumeKey returns what a checkpoint may store of the last key that a snapshot has read. Checkpoints are written to
+// the log, so the result is nil if a key column is excluded; an interrupted snapshot of that table starts over.
+func (s *Streams) ResumeKey(of *Relation, key []string) []string {
+	if s.Events != nil && s.Events.Table(of).refused != "" {
+		return nil
+	}
+	return key
+}
+
+// SuspectedRename compares the column names of a table before and after a change that the source could not observe,
+// such as a table swap. It returns why an excluded column may now have a name that is not excluded, or "".
+//
+// A rename keeps a column's position. The new layout is therefore trusted if no excluded column is missing, no column
+// has moved past an excluded one, and no new column is directly in front of one, where the original would be if it
+// had been renamed and its name reused.
+func SuspectedRename(before, after []string, excluded func(name string) bool) string {
+	preceding, total := map[string]int{}, 0 // the number of excluded columns in front of each captured column
+	for _, name := range before {
+		if excluded(name) {
+			total++
+		} else {
+			preceding[name] = total
+		}
+	}
+	seen, reason := 0, ""
+	for i, name := range after {
+		count, known := preceding[name]
+		switch {
+		case excluded(name):
+			seen++
+		case known && count != seen:
+			reason = "column " + name + " changed places with an excluded column"
+		case !known && seen < total && i+1 < len(after) && excluded(after[i+1]):
+			reason = "new column " + name + " is in the position of an excluded column"
+		}
+	}
+	if seen < total {
+		return MissingExcluded(before, after, excluded)
+	}
+	return reason
+}
+
+// MissingExcluded describes the first excluded column of before that after lacks, or returns "".
+func MissingExcluded(before, after []string, excluded func(name string) bool) string {
+	for _, name := range before {
+		if excluded(name) && !slices.Contains(after, name) {
+			return "excluded column " + name + " no longer exists"
+		}
+	}
+	return ""
+}
+
+// ContainsAll reports whether columns contains every one of names.
+func ContainsAll(columns, names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(columns, name) })
+}
+
+// UncertainExclusion returns the error that stops a source which cannot tell which columns hold excluded data.
+func UncertainExclusion(table, reason string, columns []string) error {
+	return &source.Stop{Words: fmt.Sprintf("cannot tell which columns of %s hold excluded data: %s (columns: %s). "+
+		"Update exclude_columns to the table's current column names, or, if it is already correct, resume the source "+
+		"with --confirm-exclusions. If the table has changed again since, also resync the source",
+		table, reason, strings.Join(columns, ", "))}
+}
+
+// RenameWarning returns the status warning for a column that is excluded only because of an earlier name.
+func RenameWarning(table, column, entry string) string {
+	return fmt.Sprintf("column %s of %s is excluded because it was renamed from %s; update exclude_columns",
+		column, table, entry)
+}

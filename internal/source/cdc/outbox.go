@@ -1,0 +1,115 @@
+package cdc
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// The columns of an outbox are named as Debezium's outbox router has them. All others become metadata.
+const (
+	outboxID      = "id"
+	outboxTopic   = "aggregatetype"
+	outboxKey     = "aggregateid"
+	outboxType    = "type"
+	outboxPayload = "payload"
+)
+
+var outboxColumns = []string{outboxID, outboxTopic, outboxKey, outboxType, outboxPayload}
+
+// OutboxLacks names the columns that a table lacks to be an outbox.
+func OutboxLacks(of *Relation) (names []string) {
+	for _, name := range outboxColumns {
+		if !slices.ContainsFunc(of.Columns, func(c Column) bool { return c.Name == name }) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Outbox makes events of a table's rows, which are events themselves. A row that is inserted is one, once; what becomes of it
+// later means nothing.
+type Outbox struct {
+	Source *resource.Source
+	Of     *Database
+}
+
+// Append implements Translator.
+func (o *Outbox) Append(to []source.Event, c *Change, at Place) []source.Event {
+	if c.Op == Insert || c.Op == Read {
+		return append(to, o.event(c, at))
+	}
+	return to
+}
+
+func (o *Outbox) event(c *Change, at Place) source.Event {
+	e := source.Event{Time: at.When()}
+	aggregate := ""
+	for i, cell := range c.New {
+		if cell.Kind != Text {
+			continue
+		}
+		switch column := &c.Relation.Columns[i]; column.Name {
+		case outboxID:
+			e.ID = string(cell.Text)
+		case outboxTopic:
+			aggregate = string(cell.Text)
+		case outboxKey:
+			e.Key = string(cell.Text)
+		case outboxType:
+			e.Type = string(cell.Text)
+		case outboxPayload:
+			e.Data, e.ContentType = o.Of.Codec(column).Payload(cell.Text)
+		default:
+			if e.Metadata == nil {
+				e.Metadata = map[string]string{}
+			}
+			e.Metadata[column.Name] = string(cell.Text)
+		}
+	}
+	if aggregate != "" || o.Source.Single() != "" {
+		e.Topic = o.Source.TopicOf(map[string]string{resource.NameAggregateType: aggregate})
+	}
+	if reason := o.problem(c.Relation, &e); reason != "" {
+		return o.refuse(c.Relation, &e, reason, at)
+	}
+	return e
+}
+
+// problem says why a row cannot be an event.
+func (o *Outbox) problem(of *Relation, e *source.Event) string {
+	if missing := OutboxLacks(of); len(missing) > 0 {
+		return "the outbox table is missing columns: " + strings.Join(missing, ", ")
+	}
+	valid := utf8.ValidString(e.Key) && utf8.ValidString(e.Type) && utf8.ValidString(e.ID) && (e.ContentType != "" || utf8.Valid(e.Data))
+	for _, value := range e.Metadata {
+		valid = valid && utf8.ValidString(value)
+	}
+	switch {
+	case !valid:
+		return o.Of.NotUTF8
+	case e.Type == "":
+		return "column type is empty; it must contain the event type"
+	case e.Topic == "" || e.Topic == "." || e.Topic == ".." || len(e.Topic) > maxTopic:
+		return "column aggregatetype does not yield a valid topic name"
+	}
+	return ""
+}
+
+// maxTopic is how many bytes a topic's name can have.
+const maxTopic = 128
+
+// refuse says in the topic that is named like the table that a row is no event.
+func (o *Outbox) refuse(of *Relation, e *source.Event, reason string, at Place) source.Event {
+	data := AppendString([]byte(`{"table":`), []byte(of.Schema+"."+of.Table))
+	if utf8.ValidString(e.ID) {
+		data = AppendString(append(data, `,"id":`...), []byte(e.ID))
+	}
+	data = AppendString(append(data, `,"place":`...), []byte(at.String()))
+	data = append(AppendString(append(data, `,"reason":`...), []byte(reason)), '}')
+	topic := o.Source.TopicOf(map[string]string{resource.NameAggregateType: of.Table})
+	return source.Event{Topic: topic, Type: TypeRefused, Data: data, Time: at.When()}
+}

@@ -1,0 +1,61 @@
+package cdc
+
+import (
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// Batches of a reading have no place in the stream. Confirmed together with one that has, they do not hide it.
+func TestAPlaceIsConfirmedWithWhatFollowsIt(t *testing.T) {
+	q := NewQueue()
+	for _, upTo := range []uint64{7, 0} {
+		if _, err := q.Put(t.Context(), source.Batch{}, upTo); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if upTo := q.Confirm(2); upTo != 7 {
+		t.Errorf("the place is %d, not 7", upTo)
+	}
+}
+
+// Several wait for the log at a time, each for its own batch.
+func TestAllWhoWaitHearOfTheLog(t *testing.T) {
+	q, done := NewQueue(), make(chan error)
+	for range 5 {
+		go func() { done <- q.Settle(t.Context(), source.Batch{}) }()
+	}
+	for range 5 {
+		b, err := q.Take(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		q.Confirm(b.Number)
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// Several wait for room at a time.
+func TestAllWhoWaitGetRoom(t *testing.T) {
+	q, done := NewQueue(), make(chan error)
+	large := source.Batch{Events: []source.Event{{Data: make([]byte, waitingBytes)}}}
+	const putting = 5
+	for range putting {
+		go func() {
+			_, err := q.Put(t.Context(), large, 0)
+			done <- err
+		}()
+	}
+	for range putting {
+		if _, err := q.Take(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range putting {
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,31 @@
+package source
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/limits"
+)
+
+// Whatever is wrong with an event, one can be written that says so, or the source would stand still for ever.
+func TestRefused(t *testing.T) {
+	for name, e := range map[string]Event{
+		"time":   {Type: "T", ID: "1", Time: time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC)},
+		"source": {Type: "T", ID: "1", Source: strings.Repeat("s", 100_000)},
+		"id":     {Type: "T", ID: strings.Repeat("i", 100_000)},
+		"key":    {Type: "T", ID: "1", Key: strings.Repeat("k", 100_000)},
+		"type":   {ID: "1"},
+	} {
+		lim := limits.Default()
+		b := newBuilder("k", "shop", "shop", &lim, "me")
+		b.stands = true // ids and sources are taken over
+		e.Topic = "orders"
+		if _, err := b.build(&Write{Moved: []byte("{}"), Events: []Event{e}}); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		if all := b.refuse(&Write{Events: []Event{e}}); all[0].Type != Refused || !strings.Contains(string(all[0].Data), name) {
+			t.Errorf("%s: %s %s", name, all[0].Type, all[0].Data)
+		}
+	}
+}

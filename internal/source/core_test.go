@@ -1,0 +1,106 @@
+package source
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// Small events take more memory than their payloads. The core wants no more of them than it has room for.
+func TestManySmallEventsWaitOutside(t *testing.T) {
+	now, c := time.Now(), NewCore(Settings{}, "me")
+	c.Next(now)
+	c.Loaded(now, stored{at: document{}}, nil)
+	c.Next(now)
+	c.Opened(now, nil)
+	taken := 0
+	for number := uint64(1); c.Next(now).Take; number++ {
+		c.Got(now, Batch{Number: number, Events: make([]Event, 100)})
+		taken += 100
+	}
+	if most := mostBytes/eventBytes + 100; taken == 0 || taken > most {
+		t.Fatalf("it took %d events, not up to %d", taken, most)
+	}
+}
+
+// A topic that takes nothing from the source is tried again now and then, and the source says why nothing comes in.
+func TestATopicThatTakesNothing(t *testing.T) {
+	now, c := time.Now(), NewCore(Settings{}, "me")
+	c.Next(now)
+	c.Loaded(now, stored{at: document{}}, nil)
+	c.Next(now)
+	c.Opened(now, nil)
+	c.Got(now, Batch{Number: 1, Events: []Event{{Topic: "orders", Key: "7"}}})
+	c.Wrote(now, c.Next(now).Write[0], errs.New(errs.Conflict, "only the handler of its entities appends").With("topic", "orders"))
+	if do := c.Next(now); do.Load || !do.Wake.After(now) {
+		t.Errorf("it goes on at once: %+v", do)
+	}
+	stands := c.status()
+	if state, reason := stands.state("shop"); state != Retrying || !strings.Contains(reason, "only the handler") {
+		t.Errorf("it is %s: %s", state, reason)
+	}
+}
+
+// holder is another system that cannot be read, and keeps its log all the same.
+type holder struct{ Origin }
+
+func (holder) Held() uint64 { return 7 }
+
+func TestWhatIsKeptForASourceThatStandsStill(t *testing.T) {
+	w := newWorker(holder{}, nil, NewCore(Settings{}, "me"), nil, nil)
+	if held := w.status("shop").GetHeldBytes(); held != 7 {
+		t.Errorf("it says %d bytes, not 7", held)
+	}
+}
+
+// A witness hears of each write once, in the log's order, also of one whose outcome was lost.
+func TestLandedOnce(t *testing.T) {
+	now, c := time.Now(), NewCore(Settings{Witnessed: true}, "me")
+	c.Next(now)
+	c.Loaded(now, stored{at: document{}}, nil)
+	c.Next(now)
+	c.Opened(now, nil)
+	for number := uint64(1); number <= 2; number++ {
+		c.Got(now, Batch{Number: number, Events: make([]Event, 1), Marks: []Mark{{Epoch: int16(number)}}})
+	}
+	writes := c.Next(now).Write
+	c.Wrote(now, writes[1], nil)
+	if got := c.Landed(); got != nil {
+		t.Fatalf("the second landed before the first: %v", got)
+	}
+	c.Wrote(now, writes[0], errs.New(errs.UnknownOutcome, "no answer"))
+	now = now.Add(time.Minute)
+	if !c.Next(now).Load {
+		t.Fatal("it does not look into the log")
+	}
+	at := document{}
+	if err := at.apply([]byte(`{"gesta":{"writer":"me"}}`)); err != nil {
+		t.Fatal(err)
+	}
+	c.Loaded(now, stored{at: at, revision: 2}, nil)
+	if got := c.Landed(); len(got) != 2 || got[0].Marks[0].Epoch != 1 || got[1].Marks[0].Epoch != 2 || len(c.Landed()) != 0 {
+		t.Errorf("landed: %v", got)
+	}
+}
+
+// Who appends to a topic that has its truth elsewhere waits for its source, also after a long outage.
+func TestWhatAppendsWaitForIsTriedSoon(t *testing.T) {
+	for _, witnessed := range []bool{false, true} {
+		now, c := time.Now(), NewCore(Settings{Witnessed: witnessed}, "me")
+		c.Next(now)
+		c.Loaded(now, stored{at: document{}}, nil)
+		longest := time.Duration(0)
+		for range 20 {
+			if do := c.Next(now); do.Open == nil {
+				longest, now = max(longest, do.Wake.Sub(now)), do.Wake
+				continue
+			}
+			c.Opened(now, errs.New(errs.Unavailable, "connection refused"))
+		}
+		if soon := longest <= maxWitnessedWait; soon != witnessed {
+			t.Errorf("with a witness %t, it is tried after %s", witnessed, longest)
+		}
+	}
+}

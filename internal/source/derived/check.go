@@ -1,0 +1,126 @@
+package derived
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+const (
+	// mostTried is on how many of the newest events a mapping is tried.
+	mostTried = 1000
+	// trialFor bounds how long that takes: the events that are wanted may be rare.
+	trialFor = 3 * time.Second
+	// mostShown bounds how much of an event is shown.
+	mostShown = 100
+)
+
+// trial is what a mapping makes of events that there are.
+type trial struct {
+	*mapping
+	read, made int
+	example    string   // the newest that it makes
+	unread     []string // why some shards were left out
+	failures
+}
+
+// Check tries the mapping on the newest events, and writes nothing. A shard that cannot be read now is no reason
+// against it.
+func (o *origin) Check(ctx context.Context) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, trialFor)
+	defer cancel()
+	t := &trial{mapping: o.mapping}
+	for _, shard := range o.shards(o.spec.Patterns()) {
+		err := t.shard(ctx, o, shard)
+		if errs.AsPanic(err) != nil {
+			return nil, err
+		}
+		if err != nil && ctx.Err() == nil {
+			t.unread = append(t.unread, fmt.Sprintf("cannot sample the events of shard %d: %s", shard, err))
+		}
+	}
+	return append(t.notes(), t.unread...), nil
+}
+
+func (t *trial) shard(ctx context.Context, o *origin, shard uint32) error {
+	spec := o.reads(o.spec.Patterns(), shard)
+	spec.From, spec.Backwards, spec.Limit = event.Point{Kind: event.End}, true, mostTried
+	log, err := o.log.Read(ctx, shard, spec)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	for t.read < mostTried {
+		batch, err := log.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		for _, recorded := range batch.Events {
+			if err := t.event(ctx, recorded); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (t *trial) event(ctx context.Context, recorded []byte) error {
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == mostTried || !t.wants(&v) {
+		return err
+	}
+	t.read++
+	r, err := t.derive(ctx, recorded, &v, "trial")
+	if err != nil {
+		return err
+	}
+	t.made += len(r.events) - int(r.refused.events)
+	for i := range r.events {
+		if e := &r.events[i]; t.example == "" && e.Type != refused {
+			t.example = shown(e)
+		}
+	}
+	for _, f := range []*fault{&r.refused, &r.unanswered} {
+		f.why = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, f.why)
+	}
+	r.add(t.failures) // so that the reasons of the newest event stay
+	t.failures = r.failures
+	return nil
+}
+
+func shown(e *source.Event) string {
+	data := strings.Join(strings.Fields(string(e.Data)), " ")
+	if len(data) > mostShown {
+		data = strings.ToValidUTF8(data[:mostShown], "") + "…"
+	}
+	return fmt.Sprintf("%s/%s %s %s", e.Topic, e.Key, e.Type, data)
+}
+
+func (t *trial) notes() []string {
+	if t.read == 0 {
+		return nil
+	}
+	all := []string{fmt.Sprintf("tested on the latest events (%d): produces %d", t.read, t.made)}
+	if t.example != "" {
+		all[0] += ", such as " + t.example
+	}
+	if f := &t.refused; f.events > 0 {
+		all = append(all, fmt.Sprintf("events that fail the mapping (%d) produce an event of type %s, for example %s", f.events, refused, f.why))
+	}
+	if f := &t.unanswered; f.events > 0 {
+		all = append(all, fmt.Sprintf(
+			"events that lack a field used by where or split (%d) are skipped, for example %s", f.events, f.why))
+	}
+	return all
+}

@@ -1,0 +1,51 @@
+package derived
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// TestCheckTriesTheNewestEvents shows what a mapping would make, before anything is written.
+func TestCheckTriesTheNewestEvents(t *testing.T) {
+	log := newMemLog(1, 2)
+	notes := func(yaml string) []string {
+		t.Helper()
+		w := derive(t, log, yaml, 0, 1)
+		w.mustOpen()
+		notes, err := w.origin.(source.Checker).Check(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return notes
+	}
+	if got := notes(largeItems); got != nil {
+		t.Errorf("without events: %q", got)
+	}
+	log.topic("orders", 1, 2)
+	log.append(2, placed("1", `{"items": [{"sku": "a", "price": 60, "n": 1}, {"sku": "b", "price": 70, "n": 2}]}`))
+	log.append(1, placed("2", `{"items": "none"}`))
+	log.append(1, placed("3", `{}`))
+	log.append(1, placed("4", `{"items": [{"sku": "ü", "price": 80, "n": "`+strings.Repeat("ü", mostShown)+`"}]}`))
+	want := []string{
+		`tested on the latest events (4): produces 3, such as made/ü ItemOrdered {"order":"4","n":"` + strings.Repeat("ü", 41) + `…`,
+		`events that fail the mapping (1) produce an event of type gesta.refused, ` +
+			`for example OrderPlaced at offset 1: events.split: the expression must return a list`,
+		`events that lack a field used by where or split (1) are skipped, for example OrderPlaced at offset 2: ` +
+			`events.split: the expression reads a field that the event does not have`,
+	}
+	if diff := cmp.Diff(want, notes(largeItems)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// TestItemsNeedAList names what is missing where an expression reads an item and nothing is split.
+func TestItemsNeedAList(t *testing.T) {
+	w := derive(t, newMemLog(1), "topic: made\nevents: {topic: orders, data: item.price}\n", 0, 1)
+	if err := w.open(); err == nil || !strings.Contains(err.Error(), "only when events.split is set") {
+		t.Error(err)
+	}
+}

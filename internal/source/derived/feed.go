@@ -1,0 +1,250 @@
+package derived
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+const (
+	// lookAgain is how long a shard that is new may wait, or a topic that was just made.
+	lookAgain = time.Second
+	// dueOffsets is how far the cursor moves by events that lead to nothing before that is worth a write: about a
+	// segment.
+	dueOffsets = 100_000
+	// dueAfter is how long the cursor may stay behind by such events: whoever lets old events go asks it what is still wanted.
+	dueAfter = time.Hour
+	// retryAfter is how long a shard rests that could not be read.
+	retryAfter = time.Second
+)
+
+// feed reads all shards, each for itself.
+type feed struct {
+	*origin
+	got  chan *piece
+	ctx  context.Context // of the followers
+	stop context.CancelFunc
+	done sync.WaitGroup
+
+	// These are Next's alone.
+	number    uint64
+	unwritten uint64 // offsets passed since the cursor was written
+	written   time.Time
+	first     *source.Batch
+
+	mu        sync.Mutex
+	cursor    cursor
+	followers map[part]*state
+	failed    failures // since it was opened, for the reasons
+}
+
+// state is what is known of a shard that is read.
+type state struct {
+	since    time.Time // when it was read to its end; zero: it is not yet
+	recorded time.Time // when the newest event was written that was read
+	err      error     // why it cannot be read at the moment
+}
+
+// Next gives what is ready, of any shard.
+func (f *feed) Next(ctx context.Context) (source.Batch, error) {
+	if b := f.first; b != nil {
+		f.first = nil
+		return f.numbered(*b), nil
+	}
+	look := time.NewTicker(lookAgain)
+	defer look.Stop()
+	for {
+		select {
+		case p := <-f.got:
+			if p.err != nil {
+				return source.Batch{}, p.err
+			}
+			return f.batch(p), nil
+		case <-look.C:
+			f.follow()
+		case <-ctx.Done():
+			return source.Batch{}, ctx.Err()
+		}
+	}
+}
+
+func (f *feed) numbered(b source.Batch) source.Batch {
+	f.number++
+	b.Number = f.number
+	return b
+}
+
+// follow begins to read the shards that are new.
+func (f *feed) follow() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range f.parts() {
+		if f.followers[p] != nil {
+			continue
+		}
+		s := &state{}
+		f.followers[p] = s
+		r := &follower{mapping: f.mapping, part: p, has: f.has, run: f.cursor.Run, at: f.begin(p), got: f.got}
+		f.done.Go(func() {
+			if err := errs.Guard(func() error { return f.run(r, s) }); err != nil {
+				_ = r.give(f.ctx, &piece{err: err})
+			}
+		})
+	}
+}
+
+// begin is where a shard is read on. One that came after the source is read from its start.
+func (f *feed) begin(p part) place {
+	if at, known := f.cursor.At[p]; known {
+		return at
+	}
+	from, _ := f.from[p.scope].In(p.shard)
+	from.Shard = p.shard
+	return place{Position: from}
+}
+
+// run reads a shard until the feed is closed. It returns the errors that a retry cannot fix: a gap or a panic.
+func (f *feed) run(r *follower, s *state) error {
+	for f.ctx.Err() == nil {
+		err := f.read(r)
+		if errors.Is(err, errAnew) {
+			continue
+		}
+		if errs.AsPanic(err) != nil {
+			return err
+		}
+		if gone(err) {
+			return f.missing(r.at.Position, err)
+		}
+		f.mu.Lock()
+		s.err = err
+		f.mu.Unlock()
+		select {
+		case <-f.ctx.Done():
+		case <-time.After(retryAfter):
+		}
+	}
+	return nil
+}
+
+// errAnew ends a reader after a while: the next one says how far the shard is, though nothing came that is wanted.
+var errAnew = errors.New("restarting the shard reader")
+
+func (f *feed) read(r *follower) error {
+	ctx, cancel := context.WithTimeoutCause(f.ctx, dueAfter, errAnew)
+	defer cancel()
+	log, err := f.origin.read(ctx, r.part, r.at.Position)
+	if err == nil {
+		defer log.Close()
+		err = r.read(ctx, log)
+	}
+	if context.Cause(ctx) == errAnew {
+		return errAnew
+	}
+	return err
+}
+
+// missing says that a shard has no longer what follows a position.
+func (f *feed) missing(at position.Position, err error) error {
+	return &source.Gap{Words: fmt.Sprintf(
+		"shard %d no longer has the events after offset %d, the checkpoint of topic %s (%s); "+
+			"continue with the remaining events using `gesta sources resume %s --accept-history`",
+		at.Shard, at.Offset, f.mapping.topic, err, f.mapping.place.Name)}
+}
+
+// batch makes a commit of a piece, and notes how far that is.
+func (f *feed) batch(p *piece) source.Batch {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := f.followers[p.part]
+	if s.recorded, s.err = p.recorded, nil; p.live && s.since.IsZero() {
+		s.since = time.Now()
+	}
+	f.unwritten += p.at.Offset - min(p.at.Offset, f.cursor.At[p.part].Offset)
+	f.cursor.At[p.part] = p.at
+	m := moved{At: map[part]*place{p.part: &p.at}}
+	if n := p.refused.events; n > 0 {
+		f.cursor.Refused += n
+		m.Refused = &f.cursor.Refused
+	}
+	if n := p.unanswered.events; n > 0 {
+		f.cursor.Unanswered += n
+		m.Unanswered = &f.cursor.Unanswered
+	}
+	f.failed.add(p.failures)
+	b := source.Batch{Events: p.events, Moved: m.patch(), Due: f.unwritten >= dueOffsets || f.unwritten > 0 && time.Since(f.written) >= dueAfter}
+	if b.Due || len(b.Events) > 0 {
+		f.unwritten, f.written = 0, time.Now()
+	}
+	return f.numbered(b)
+}
+
+// Confirm needs nothing: nobody here forgets.
+func (f *feed) Confirm(uint64) {}
+
+// Close ends all reading.
+func (f *feed) Close() {
+	f.stop()
+	f.done.Wait()
+}
+
+// Status says how far every shard is read, and what could not be made.
+func (f *feed) Status() source.FeedStatus {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := source.FeedStatus{Phase: "streaming"}
+	for _, p := range slices.SortedFunc(maps.Keys(f.followers), comparePart) {
+		state := f.followers[p]
+		if s.Place != "" {
+			s.Place += ", "
+		}
+		s.Place += fmt.Sprintf("shard %d: offset %d", p.shard, f.cursor.At[p].Offset)
+		if state.since.After(s.Since) {
+			s.Since = state.since
+		}
+		if state.since.IsZero() {
+			s.Phase = "reading"
+			if !state.recorded.IsZero() {
+				s.Lag = max(s.Lag, time.Since(state.recorded))
+			}
+		}
+		if state.err != nil {
+			s.Warnings = append(s.Warnings, fmt.Sprintf("cannot read shard %d: %s", p.shard, state.err))
+		}
+	}
+	if s.Phase == "reading" {
+		s.Since = time.Time{}
+	}
+	return f.failures(s)
+}
+
+func (f *feed) failures(s source.FeedStatus) source.FeedStatus {
+	if len(f.followers) == 0 {
+		s.Warnings = append(s.Warnings, "none of its input topics exists yet")
+	}
+	if n := f.cursor.Refused; n > 0 {
+		s.Warnings = append(s.Warnings, fmt.Sprintf(
+			"%d events failed the mapping; topic %s has an event of type %s for each%s", n, f.mapping.topic, refused, f.failed.refused.reason()))
+	}
+	if n := f.cursor.Unanswered; n > 0 {
+		s.Warnings = append(s.Warnings, fmt.Sprintf(
+			"%d events were skipped because they lack a field used by where or split%s", n, f.failed.unanswered.reason()))
+	}
+	return s
+}
+
+// reason is the last one, as the end of a sentence.
+func (f *fault) reason() string {
+	if f.why == "" {
+		return ""
+	}
+	return "; last error: " + f.why
+}

@@ -1,0 +1,288 @@
+package derived
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+const everything = "topic: made\nevents: {topic: orders}\n"
+
+const largeItems = `topic: made
+events: {topic: orders, types: [OrderPlaced], split: data.items, where: item.price > 50, key: item.sku, type: ItemOrdered, data: '{"order": key, "n": item.n}'}
+`
+
+// TestExactlyOnce appends orders to three shards while two workers make items of them, each of which begins anew at
+// random. In the end every stream has what a plain loop over the orders gives, once and in the order of each order.
+func TestExactlyOnce(t *testing.T) {
+	for seed := range uint64(10) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			log := newMemLog(1, 2, 3)
+			log.topic("orders", 1, 2, 3)
+			workers := []*worker{derive(t, log, largeItems, 0, 2), derive(t, log, largeItems, 1, 2)}
+			for _, w := range workers {
+				w.lim.CommitEvents = 5 // so that orders are parted
+				w.mustOpen()
+			}
+			want, total := map[string][]string{}, 0 // of an order, by stream
+			for n := range 60 {
+				var commit []eventwire.Recorded
+				shard := uint32(1 + r.IntN(3))
+				for range 1 + r.IntN(3) {
+					order := fmt.Sprintf("%d-%d", shard, r.IntN(4))
+					var items []string
+					for i := range r.IntN(12) {
+						sku, price := fmt.Sprint("sku-", r.IntN(6)), r.IntN(100)
+						items = append(items, fmt.Sprintf(`{"sku":"%s","price":%d,"n":%d}`, sku, price, 100*n+i))
+						if price > 50 {
+							want[sku+" of "+order] = append(want[sku+" of "+order], fmt.Sprint(100*n+i))
+							total++
+						}
+					}
+					commit = append(commit, placed(order, `{"items":[`+strings.Join(items, ",")+`]}`))
+				}
+				log.append(shard, commit...)
+				if w := workers[r.IntN(2)]; r.IntN(3) == 0 {
+					w.mustOpen()
+				} else if _, err := w.next(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for len(workers[0].events())+len(workers[1].events()) < total {
+				for _, w := range workers {
+					if w.behind() {
+						if _, err := w.next(); err != nil {
+							t.Fatal(err)
+						}
+					}
+				}
+			}
+			got, ids := map[string][]string{}, map[string]bool{}
+			for _, w := range workers {
+				for _, e := range w.events() {
+					var data struct {
+						Order string
+						N     int
+					}
+					if err := json.Unmarshal(e.Data, &data); err != nil || ids[e.ID] {
+						t.Fatalf("%s: %v", short(&e), err)
+					}
+					ids[e.ID] = true
+					stream := e.Key + " of " + data.Order
+					got[stream] = append(got[stream], fmt.Sprint(data.N))
+				}
+			}
+			if diff := cmp.Diff(want, got); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}
+
+// behind reports whether there is something that the worker has not read.
+func (w *worker) behind() bool {
+	w.log.mu.Lock()
+	defer w.log.mu.Unlock()
+	at, _ := w.cursor["at"].(map[string]any)
+	for number, s := range w.log.shards {
+		var p place
+		if token, _ := at[fmt.Sprint(number)].(string); token != "" {
+			if err := p.UnmarshalText([]byte(token)); err != nil {
+				w.t.Fatal(err)
+			}
+		}
+		if p.Offset+1 < s.next {
+			return true
+		}
+	}
+	return false
+}
+
+// TestCommitsStayWhole holds that what one commit leads to is in one commit.
+func TestCommitsStayWhole(t *testing.T) {
+	log := newMemLog(1)
+	log.topic("orders", 1)
+	const each = 100
+	for n := range 8 {
+		commit := make([]eventwire.Recorded, each)
+		for i := range commit {
+			commit[i] = placed(fmt.Sprint(i), fmt.Sprint(n))
+		}
+		log.append(1, commit...)
+	}
+	w := derive(t, log, everything, 0, 1)
+	w.mustOpen()
+	w.until(8 * each)
+	for _, c := range w.commits {
+		if len(c)%each != 0 {
+			t.Errorf("a commit of %d events, of commits with %d", len(c), each)
+		}
+	}
+	if len(w.commits[0]) < gatherEvents {
+		t.Errorf("a commit has %d events although more were there", len(w.commits[0]))
+	}
+}
+
+// TestAStreamGoesOnAfterItsDeletion holds that a deletion is the last event of its stream in a commit.
+func TestAStreamGoesOnAfterItsDeletion(t *testing.T) {
+	log := newMemLog(1)
+	log.topic("orders", 1)
+	gone := eventwire.Recorded{Topic: "orders", Key: "7", Revision: 2, Event: eventwire.Event{Type: "gesta.deleted"}}
+	log.append(1, placed("7", "1"), gone)
+	log.append(1, placed("7", "2"), placed("8", "3"))
+	w := derive(t, log, everything, 0, 1)
+	w.mustOpen()
+	w.until(4)
+	if len(w.commits) != 2 || len(w.commits[0]) != 2 || w.commits[0][1].Type != "gesta.deleted" {
+		t.Errorf("%+v", w.commits)
+	}
+}
+
+// TestShardsThatComeLater are read from their start, as are topics that were made after the source.
+func TestShardsThatComeLater(t *testing.T) { synctest.Test(t, shardsThatComeLater) }
+
+func shardsThatComeLater(t *testing.T) {
+	log := newMemLog(1, 2)
+	w := derive(t, log, "topic: made\nevents: {topics: [\"orders*\"]}\n", 0, 1)
+	one := derive(t, log, everything, 0, 1)
+	w.mustOpen()
+	one.mustOpen()
+	if s := one.feed.Status(); len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "none of its input topics exists") {
+		t.Errorf("%q", s.Warnings)
+	}
+	log.topic("orders", 2)
+	log.append(2, placed("7", "1"))
+	w.until(1)
+	one.until(1)
+	later := newMemLog(3)
+	log.mu.Lock()
+	log.shards[3] = later.shards[3]
+	log.mu.Unlock()
+	log.append(3, placed("8", "2"))
+	if got := w.until(2); got[1].Key != "8" {
+		t.Errorf("%+v", got)
+	}
+}
+
+// TestGap loses a part of a shard that was read already. The source stops, and goes on when a person says so: with
+// all that was written since, and nothing twice.
+func TestGap(t *testing.T) {
+	log := newMemLog(1)
+	log.topic("orders", 1)
+	for n := range 6 {
+		log.append(1, placed("7", fmt.Sprint(n)))
+	}
+	w := derive(t, log, everything, 0, 1)
+	w.mustOpen()
+	w.until(6)
+	log.fork(1, 4)
+	log.append(1, placed("7", "new"))
+	w.mustOpen()
+	var gap *source.Gap
+	for {
+		if _, err := w.next(); err != nil {
+			if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Words, "gesta sources resume made --accept-history") {
+				t.Fatal(err)
+			}
+			break
+		}
+	}
+	w.cursor["resume"] = accept
+	w.mustOpen()
+	var data []string
+	for _, e := range w.until(7) {
+		data = append(data, string(e.Data))
+	}
+	if !slices.Equal(data, []string{"0", "1", "2", "3", "4", "5", "new"}) || w.cursor["resume"] != nil {
+		t.Errorf("%q, %v", data, w.cursor)
+	}
+	before := w.events()
+	w.cursor["resume"] = resync
+	w.mustOpen()
+	again := w.until(7 + 5)[7:]
+	for i, e := range again {
+		if slices.ContainsFunc(before, func(b source.Event) bool { return b.ID == e.ID }) {
+			t.Errorf("event %d has an id that was used: %s", i, e.ID)
+		}
+	}
+}
+
+// TestStatusSaysWhatFailed counts what could not be made, also after the worker began anew.
+func TestStatusSaysWhatFailed(t *testing.T) {
+	log := newMemLog(1)
+	log.topic("orders", 1)
+	log.append(1, placed("7", `{"total": "much"}`), placed("8", `{}`), placed("9", `{"total": 7}`))
+	w := derive(t, log, "topic: made\nevents: {topic: orders, where: data.total > 5}\n", 0, 1)
+	w.mustOpen()
+	w.until(2)
+	w.mustOpen()
+	s := w.feed.Status()
+	if all := strings.Join(s.Warnings, "\n"); !strings.Contains(all, "1 events failed the mapping; topic made has an event of type gesta.refused") ||
+		!strings.Contains(all, "1 events were skipped") {
+		t.Errorf("%+v", s)
+	}
+}
+
+// TestHowFarItIs holds that the cursor is written once in an hour, though no event leads to anything: old events may then go.
+func TestHowFarItIs(t *testing.T) { synctest.Test(t, howFarItIs) }
+
+func howFarItIs(t *testing.T) {
+	log := newMemLog(1)
+	log.topic("orders", 1)
+	w := derive(t, log, "topic: made\nevents: {topic: orders, where: data.total > 5}\n", 0, 1)
+	w.mustOpen()
+	due := 0
+	for range 6 * 3 {
+		log.append(1, placed("7", `{"total": 1}`))
+		b, err := w.feed.Next(t.Context())
+		if err != nil || len(b.Events) > 0 {
+			t.Fatal(b, err)
+		}
+		if b.Due {
+			due++
+		}
+		<-time.After(10 * time.Minute)
+	}
+	if due != 3 {
+		t.Errorf("the cursor is to be written %d times in 3 hours", due)
+	}
+}
+
+// TestWiderScope has a source read another topic too: that begins where its scope does, and the other goes on.
+func TestWiderScope(t *testing.T) {
+	log := newMemLog(1)
+	log.topic("orders", 1)
+	log.topic("returns", 1)
+	back := placed("7", "back")
+	back.Topic = "returns"
+	log.append(1, placed("7", "1"), back)
+	w := derive(t, log, everything, 0, 1)
+	w.mustOpen()
+	w.until(1)
+	wider := derive(t, log, "topic: made\nevents: {topics: [orders, returns]}\n", 0, 1)
+	wider.cursor, wider.place.Scopes = w.cursor, []resource.Scope{{Topics: []string{"orders"}}, {Topics: []string{"returns"}}}
+	wider.mustOpen()
+	log.append(1, placed("7", "2"))
+	got := map[string]int{}
+	for _, e := range wider.until(2) {
+		got[string(e.Data)]++
+	}
+	wider.mustOpen()
+	log.append(1, back)
+	if all := wider.until(3); got["2"] != 1 || got["back"] != 1 || string(all[2].Data) != "back" || all[2].ID == all[1].ID {
+		t.Errorf("%v, then %+v", got, all)
+	}
+}

@@ -1,0 +1,279 @@
+package derived
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// results are what became of an event.
+type results struct {
+	events []source.Event
+	failures
+}
+
+// failures are what a person should know of a mapping.
+type failures struct {
+	// refused are the events that only say what could not be made, unanswered the conditions and lists that read a
+	// missing field: there is nothing to make then.
+	refused, unanswered fault
+}
+
+func (f *failures) add(more failures) {
+	f.refused.add(more.refused)
+	f.unanswered.add(more.unanswered)
+}
+
+// fault counts events of which nothing was made for one reason.
+type fault struct {
+	events uint64
+	why    string // the last time
+}
+
+func (f *fault) add(more fault) {
+	if f.events += more.events; more.events > 0 {
+		f.why = more.why
+	}
+}
+
+// making is the work on one event.
+type making struct {
+	*mapping
+	results
+	of    eventwire.Recorded
+	scope filter.Scope
+	// fillUsage accounts for the type and data of items. Every worker evaluates where and key for all items, but type
+	// and data only for its own. With a shared budget, a worker could drop an item that no other worker reports.
+	fillUsage filter.Usage
+
+	panicked error // set if an expression, a migration or a schema check panicked
+}
+
+// derive makes the results of an event that is wanted. Their ids begin with id.
+func (m *mapping) derive(ctx context.Context, recorded []byte, v *eventwire.View, id string) (results, error) {
+	w := &making{mapping: m}
+	v.JSON = m.place.JSON
+	var unread error
+	if m.latest {
+		recorded, unread = m.place.Reading.Latest(recorded, v)
+	}
+	if err := eventwire.DecodeRecorded(recorded, &w.of); err != nil {
+		return w.results, errs.New(errs.Corrupt, "the event at offset %d cannot be decoded: %w", v.Offset, err)
+	}
+	w.scope.Set(v, nil)
+	switch {
+	case unread != nil:
+		w.refuseEvent(id, unread)
+	case w.of.Type == event.Tombstone && (m.split != nil || m.key != nil):
+		// A stream ends, and no stream here is that one alone.
+	case m.split != nil:
+		if err := w.items(ctx, id); err != nil {
+			return results{}, err
+		}
+	default:
+		w.one(id, nil)
+	}
+	return w.results, w.panicked
+}
+
+// items derives an event from each item of a list. It fails only if ctx is cancelled.
+func (w *making) items(ctx context.Context, id string) error {
+	list, err := w.split.Of(&w.scope)
+	switch {
+	case err != nil:
+	case list.Kind == filter.None:
+		w.unanswer(w.split)
+	case list.Kind != filter.Null && (list.Kind != filter.JSON || list.IsObject()):
+		err = errs.New(errs.Invalid, "events.split: the expression must return a list")
+	}
+	if err != nil {
+		w.refuseEvent(id, err)
+		return nil
+	}
+	n := 0
+	for _, item := range list.Members() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		n++
+		doc := item.AppendJSON(nil)
+		w.scope.SetItem(doc)
+		w.one(id+"-"+strconv.Itoa(n), doc)
+	}
+	return nil
+}
+
+// one makes an event of the event, or of an item.
+func (w *making) one(id string, item []byte) {
+	if wanted, err := w.wanted(); err != nil {
+		w.refuseEvent(id, err)
+		return
+	} else if !wanted {
+		return
+	}
+	key, err := w.keyOf()
+	if err != nil {
+		w.refuseEvent(id, err)
+		return
+	}
+	if !w.place.Has(w.topic, key) {
+		return
+	}
+	e := source.Event{
+		Removes: w.removes(),
+		Topic:   w.topic, Key: key, ID: id, Time: w.of.Time, Tags: w.of.Tags, Metadata: w.metadata(),
+	}
+	if e.Time.IsZero() {
+		e.Time = w.of.RecordedTime
+	}
+	if err = w.fill(&e, item); err == nil {
+		err = w.check(&e)
+	}
+	if err != nil {
+		w.refuse(id, key, err)
+		return
+	}
+	w.events = append(w.events, e)
+}
+
+// removes reports whether the event removes what its stream had.
+func (w *making) removes() bool {
+	return w.of.Type == event.Tombstone && w.of.Metadata[event.RemovesHistoryName] == "true"
+}
+
+// wanted asks the condition. It says nothing of what removes a stream.
+func (w *making) wanted() (bool, error) {
+	if w.where == nil || w.removes() {
+		return true, nil
+	}
+	answer, err := w.where.Of(&w.scope)
+	switch {
+	case err != nil || answer.Kind == filter.Bool:
+		return answer.Text == "true", err
+	case answer.Kind == filter.None && w.of.Type != event.Tombstone:
+		w.unanswer(w.where)
+	case answer.Kind != filter.None && answer.Kind != filter.Null:
+		return false, errs.New(errs.Invalid, "events.where: the expression must return a boolean")
+	}
+	return false, nil
+}
+
+// unanswer counts an event about which nothing could be said, in the worker where it would lie with its own key.
+func (w *making) unanswer(x *filter.Value) {
+	if w.place.Has(w.topic, w.of.Key) {
+		w.unanswered.add(fault{1, x.Missing().Error()})
+	}
+}
+
+func (w *making) keyOf() (string, error) {
+	if w.key == nil {
+		return w.of.Key, nil
+	}
+	key, err := w.key.Name(&w.scope)
+	if err == nil {
+		err = event.CheckKey(key, w.limits)
+	}
+	return key, err
+}
+
+// fill gives the event its type and payload. Without expressions for them they are those of the event that it comes
+// from.
+func (w *making) fill(e *source.Event, item []byte) (err error) {
+	if item != nil {
+		routing := w.scope.Usage
+		w.scope.Usage = w.fillUsage
+		defer func() { w.fillUsage, w.scope.Usage = w.scope.Usage, routing }()
+	}
+	if e.Type = w.of.Type; w.kind != nil && e.Type != event.Tombstone {
+		if e.Type, err = w.kind.Of(&w.scope); err != nil {
+			return err
+		}
+	}
+	switch {
+	case e.Type == event.Tombstone: // it has no payload
+	case w.data != nil:
+		data, err := w.data.Of(&w.scope)
+		if err == nil && data.Kind == filter.None {
+			err = w.data.Missing()
+		}
+		e.Data = data.AppendJSON(nil)
+		return err
+	case item != nil:
+		e.Data = item
+	default:
+		e.Data, e.ContentType, e.SchemaVersion = w.of.Data, w.of.ContentType, w.of.SchemaVersion
+	}
+	return nil
+}
+
+// metadata is that of the event that it comes from, and its id as the cause.
+func (w *making) metadata() map[string]string {
+	all := maps.Clone(w.of.Metadata)
+	if all == nil {
+		all = map[string]string{}
+	}
+	all[event.CausationID] = w.of.ID
+	return all
+}
+
+// check holds an event against the limits and rules for all events.
+func (w *making) check(e *source.Event) error {
+	if w.place.Encode != nil {
+		e.ContentType, e.Data = w.place.Encode(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)
+	}
+	spec := event.CommitSpec{Streams: []event.AppendSpec{{Topic: e.Topic, Key: e.Key, Events: []event.Event{{
+		ID: e.ID, Type: e.Type, SchemaVersion: e.SchemaVersion, ContentType: e.ContentType, Data: e.Data, Time: e.Time,
+		Metadata: e.Metadata, Tags: e.Tags,
+	}}}}}
+	_, err := event.New(&spec, w.limits, nil)
+	if err != nil && strings.HasPrefix(errs.As(err).Details["limit"], "metadata_") && len(e.Metadata) > len(w.of.Metadata) {
+		e.Metadata = w.of.Metadata // there is no room for the cause
+		return w.check(e)
+	}
+	if err != nil { // there is one event, so it need not say which
+		return errs.New(errs.CodeOf(err), "%s", strings.TrimPrefix(err.Error(), "streams[0].events[0]."))
+	}
+	if w.place.Fits != nil {
+		return w.place.Fits(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)
+	}
+	return nil
+}
+
+// refuseEvent says that nothing can be made, in the stream with the key of the event.
+func (w *making) refuseEvent(id string, err error) {
+	if errs.AsPanic(err) != nil || w.place.Has(w.topic, w.of.Key) {
+		w.refuse(id, w.of.Key, err)
+	}
+}
+
+// mostReason bounds what is stored of an error.
+const mostReason = 400
+
+// refuse says that an event cannot be made, in the stream in which it would be.
+func (w *making) refuse(id, key string, err error) {
+	if errs.AsPanic(err) != nil { // a bug is not the event's fault, and must not be recorded as a refusal
+		w.panicked = err
+		return
+	}
+	why := err.Error()
+	w.refused.add(fault{1, why})
+	data, _ := json.Marshal(struct {
+		Topic    string `json:"topic"`
+		Key      string `json:"key"`
+		Revision uint64 `json:"revision"`
+		ID       string `json:"id"`
+		Reason   string `json:"reason"`
+	}{w.of.Topic, w.of.Key, w.of.Revision, w.of.ID, why[:min(len(why), mostReason)]})
+	w.events = append(w.events, source.Event{
+		Topic: w.topic, Key: key, ID: id, Type: refused, Data: data, Time: w.of.RecordedTime,
+		Metadata: map[string]string{event.CausationID: w.of.ID},
+	})
+}

@@ -1,0 +1,109 @@
+package derived
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// refused is the type of event that stands for what could not be made.
+const refused = "gesta.refused"
+
+// mapping says what becomes of an event. It is safe for concurrent use.
+type mapping struct {
+	place  source.Place
+	topic  string
+	spec   *resource.EventsSource
+	limits *limits.Limits
+
+	types  [][]byte // those of spec
+	latest bool     // events are read in their newest form
+
+	// What is not declared is nil.
+	split, where, key, data *filter.Value
+	kind                    *filter.Name
+}
+
+// newMapping compiles a declaration. The error names the field that cannot mean anything.
+func newMapping(at source.Place, s *resource.Source) (*mapping, error) {
+	m, err := compile(at, s)
+	if err != nil && s.Events.Split == "" && strings.Contains(err.Error(), "'item'") {
+		err = errs.New(errs.Invalid, "%w; item is defined only when events.split is set", err)
+	}
+	return m, err
+}
+
+func compile(at source.Place, s *resource.Source) (m *mapping, err error) {
+	m = &mapping{place: at, topic: s.Topic, spec: s.Events, limits: at.Limits, types: texts(s.Events.Types)}
+	if at.Reading != nil {
+		m.place.JSON, m.latest = at.Reading.Data, s.Events.Schema != resource.Stored
+	}
+	language := filter.NewValues(false)
+	if m.split, err = value(language, s.Events.Split, "events.split"); err != nil {
+		return nil, err
+	}
+	if m.split != nil {
+		language = filter.NewItemValues()
+	}
+	if s.Events.Where != "" {
+		if m.where, err = language.Condition(string(s.Events.Where), "events.where"); err != nil {
+			return nil, err
+		}
+	}
+	if m.key, err = value(language, s.Events.Key, "events.key"); err != nil {
+		return nil, err
+	}
+	if m.data, err = value(language, s.Events.Data, "events.data"); err != nil {
+		return nil, err
+	}
+	if s.Events.Type != "" {
+		m.kind, err = language.Name("events.type", resource.Template(s.Events.Type).All())
+	}
+	return m, err
+}
+
+func value(l *filter.Language, x resource.Expression, field string) (*filter.Value, error) {
+	if x == "" {
+		return nil, nil
+	}
+	return l.Value(string(x), field)
+}
+
+func texts(all []string) (out [][]byte) {
+	for _, t := range all {
+		out = append(out, []byte(t))
+	}
+	return out
+}
+
+// typed reports whether an event has a type that is wanted, or deletes its stream with all that this had.
+func (m *mapping) typed(v *eventwire.View) bool {
+	switch {
+	case string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event):
+		return true
+	case m.latest:
+		return m.place.Reading.Is(v, m.types)
+	}
+	return slices.ContainsFunc(m.types, func(t []byte) bool { return bytes.Equal(t, v.Type) })
+}
+
+// wants reports whether anything may become of an event. What only says that something could not be made is not made
+// into something else, unless its type is named.
+func (m *mapping) wants(v *eventwire.View) bool {
+	if !m.spec.Reads(string(v.Topic)) || len(m.types) == 0 && string(v.Type) == refused {
+		return false
+	}
+	if len(m.types) > 0 && !m.typed(v) {
+		return false
+	}
+	// Where keys stay as they are, it is known already in which shard the results lie.
+	return m.key != nil || m.place.Has(m.topic, string(v.Key))
+}

@@ -1,0 +1,296 @@
+package derived
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/partition"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// memLog is a cluster's shards in memory.
+type memLog struct {
+	mu     sync.Mutex
+	grown  chan struct{}
+	shards map[uint32]*memShard
+	topics map[string][]uint32
+}
+
+type memShard struct {
+	history uint64
+	forks   map[uint64]uint64 // where earlier histories were left
+	commits [][]eventwire.Recorded
+	next    uint64
+}
+
+func newMemLog(shards ...uint32) *memLog {
+	l := &memLog{grown: make(chan struct{}), shards: map[uint32]*memShard{}, topics: map[string][]uint32{}}
+	for _, n := range shards {
+		l.shards[n] = &memShard{history: 7, forks: map[uint64]uint64{}, next: 1}
+	}
+	return l
+}
+
+// topic makes one that lies on some shards.
+func (l *memLog) topic(name string, shards ...uint32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.topics[name] = shards
+}
+
+// append commits events to a shard.
+func (l *memLog) append(shard uint32, events ...eventwire.Recorded) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.shards[shard]
+	at := time.Unix(1_700_000_000, int64(len(s.commits))).UTC()
+	for i := range events {
+		e := &events[i]
+		if e.Offset, e.RecordedTime = s.next, at; e.ID == "" {
+			e.ID = fmt.Sprintf("e-%d-%d", shard, s.next)
+		}
+		s.next++
+	}
+	s.commits = append(s.commits, events)
+	close(l.grown)
+	l.grown = make(chan struct{})
+}
+
+// fork loses what a shard has from a commit on, as a forced recovery may.
+func (l *memLog) fork(shard uint32, commit int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.shards[shard]
+	s.next = s.commits[commit][0].Offset
+	s.commits = slices.Clone(s.commits[:commit])
+	s.forks[s.history] = s.next - 1
+	s.history++
+}
+
+func (l *memLog) Shards(topic string) (all []uint32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if topic != "" {
+		return l.topics[topic]
+	}
+	for n := range l.shards {
+		all = append(all, n)
+	}
+	return all
+}
+
+func (l *memLog) Read(_ context.Context, shard uint32, spec event.ReadSpec) (event.Reader, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.shards[shard]
+	r := &memReader{log: l, shard: s, number: shard, spec: spec}
+	if at := spec.From.Position; spec.From.Kind == event.AtPosition {
+		if kept, forked := s.forks[at.History]; at.History != s.history && (!forked || at.Offset > kept) {
+			e := errs.New(errs.Invalid, "another history").With("field", "from")
+			if forked {
+				e = e.With("kept_offset", strconv.FormatUint(kept, 10))
+			}
+			return nil, e
+		}
+		r.after = at.Offset
+	}
+	return r, nil
+}
+
+type memReader struct {
+	log    *memLog
+	shard  *memShard
+	number uint32
+	spec   event.ReadSpec
+	after  uint64
+	live   bool
+}
+
+// mostCommits makes batches short, so that there are some.
+const mostCommits = 5
+
+func (r *memReader) Next(ctx context.Context) (event.Batch, error) {
+	if r.spec.Backwards {
+		return r.backwards()
+	}
+	for {
+		r.log.mu.Lock()
+		b, grown := r.batch(), r.log.grown
+		r.log.mu.Unlock()
+		if len(b.Events) > 0 || b.Live {
+			return b, nil
+		}
+		select {
+		case <-grown:
+		case <-ctx.Done():
+			return b, ctx.Err()
+		}
+	}
+}
+
+// backwards gives everything at once, the newest first.
+func (r *memReader) backwards() (all event.Batch, err error) {
+	r.log.mu.Lock()
+	defer r.log.mu.Unlock()
+	for more := r.batch(); !more.Live; more = r.batch() {
+		all.Events = append(all.Events, more.Events...)
+	}
+	if slices.Reverse(all.Events); len(all.Events) == 0 {
+		err = io.EOF
+	}
+	r.live = false
+	return all, err
+}
+
+func (r *memReader) batch() event.Batch {
+	b := event.Batch{Position: position.Position{Shard: r.number, History: r.shard.history, Offset: r.after}}
+	commits := 0
+	for _, commit := range r.shard.commits {
+		if commit[len(commit)-1].Offset <= r.after || commits == mostCommits {
+			continue
+		}
+		commits++
+		for i := range commit {
+			e := &commit[i]
+			if e.Offset <= r.after {
+				continue
+			}
+			r.after = e.Offset
+			wanted := len(r.spec.Types) == 0 || slices.ContainsFunc(r.spec.Types, func(t []byte) bool { return string(t) == e.Type })
+			if wanted && (r.spec.Scope == event.ScopeAll || e.Topic == string(r.spec.Topic)) {
+				b.Events = append(b.Events, eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &e.Event), e.Offset, e.Revision,
+					[]byte(e.Topic), []byte(e.Key), e.RecordedTime.UnixNano()))
+			}
+		}
+	}
+	if b.Position.Offset = r.after; commits == 0 && !r.live {
+		r.live, b.Live = true, true
+	}
+	return b
+}
+
+func (r *memReader) Close() {}
+
+// worker writes what an origin gives, as the one of a source does: events and cursor in one step.
+type worker struct {
+	t      testing.TB
+	log    *memLog
+	spec   *resource.Source
+	lim    limits.Limits
+	place  source.Place
+	cursor map[string]any
+	// commits are those that were written.
+	commits [][]source.Event
+	origin  source.Origin
+	feed    source.Feed
+}
+
+// derive declares a source, whose topic lies on so many shards; the worker is that of one of them.
+func derive(t testing.TB, log *memLog, yaml string, shard, shards int) *worker {
+	t.Helper()
+	all, err := resource.Read(resource.File{Text: []byte("kind: source\nname: made\n" + yaml)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &worker{t: t, log: log, spec: all[0].Body.(*resource.Source), lim: limits.Default()}
+	w.place = source.Place{ID: "made_1", Name: "made", Shard: uint32(shard + 1), Limits: &w.lim, Has: func(_, key string) bool {
+		return partition.Of([]byte(key), shards) == shard
+	}}
+	t.Cleanup(w.close)
+	return w
+}
+
+func (w *worker) close() {
+	if w.feed != nil {
+		w.feed.Close()
+		w.feed = nil
+	}
+}
+
+// open begins anew from the cursor, as after a crash.
+func (w *worker) open() (err error) {
+	w.close()
+	if w.origin == nil {
+		if w.origin, err = New(w.log)(w.place, w.spec); err != nil {
+			return err
+		}
+	}
+	var at source.Cursor
+	if w.cursor != nil {
+		at, _ = json.Marshal(w.cursor)
+	}
+	w.feed, err = w.origin.Open(w.t.Context(), at)
+	return err
+}
+
+func (w *worker) mustOpen() {
+	w.t.Helper()
+	if err := w.open(); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// next writes one batch.
+func (w *worker) next() (source.Batch, error) {
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	defer cancel()
+	b, err := w.feed.Next(ctx)
+	if err != nil {
+		return b, err
+	}
+	if len(b.Events) > 0 {
+		w.commits = append(w.commits, b.Events)
+	}
+	var patch map[string]any
+	if err := json.Unmarshal(b.Moved, &patch); err != nil {
+		return b, err
+	}
+	w.cursor = merge(w.cursor, patch)
+	return b, nil
+}
+
+// merge applies a merge patch.
+func merge(to, patch map[string]any) map[string]any {
+	if to == nil {
+		to = map[string]any{}
+	}
+	for name, value := range patch {
+		inner, is := value.(map[string]any)
+		switch {
+		case value == nil:
+			delete(to, name)
+		case is:
+			was, _ := to[name].(map[string]any)
+			to[name] = merge(was, inner)
+		default:
+			to[name] = value
+		}
+	}
+	return to
+}
+
+// until writes batches until there are so many events.
+func (w *worker) until(events int) []source.Event {
+	w.t.Helper()
+	for len(w.events()) < events {
+		if _, err := w.next(); err != nil {
+			w.t.Fatalf("%v, after %d events", err, len(w.events()))
+		}
+	}
+	return w.events()
+}
+
+func (w *worker) events() []source.Event { return slices.Concat(w.commits...) }

@@ -1,0 +1,97 @@
+package source
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// document is a JSON object that merge patches change. Members are documents, or else values as they were written.
+type document map[string]any
+
+// apply merges a patch as RFC 7396 says: null removes a member, objects are merged, all else takes its place.
+func (d document) apply(patch []byte) error {
+	if len(patch) == 0 {
+		return nil
+	}
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(patch, &members); err != nil {
+		return fmt.Errorf("checkpoint update is not a JSON object: %w", err)
+	}
+	for name, value := range members {
+		switch value[0] {
+		case 'n':
+			delete(d, name)
+		case '{':
+			inner, is := d[name].(document)
+			if !is {
+				inner = document{}
+			}
+			if err := inner.apply(value); err != nil {
+				return err
+			}
+			d[name] = inner
+		default:
+			d[name] = value
+		}
+	}
+	return nil
+}
+
+func (d document) clone() document {
+	c := maps.Clone(d)
+	for name, value := range c {
+		if inner, is := value.(document); is {
+			c[name] = inner.clone()
+		}
+	}
+	return c
+}
+
+// encode writes the document, its members in the order of their names.
+func (d document) encode() []byte {
+	b := []byte{'{'}
+	for i, name := range slices.Sorted(maps.Keys(d)) {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		quoted, _ := json.Marshal(name)
+		b = append(append(b, quoted...), ':')
+		switch value := d[name].(type) {
+		case document:
+			b = append(b, value.encode()...)
+		case json.RawMessage:
+			b = append(b, value...)
+		default:
+			b = append(b, "null"...)
+		}
+	}
+	return append(b, '}')
+}
+
+// changes is the patch that makes now of d.
+func (d document) changes(now document) document {
+	patch := document{}
+	for name := range d {
+		if _, there := now[name]; !there {
+			patch[name] = nil
+		}
+	}
+	for name, value := range now {
+		was, there := d[name]
+		switch value := value.(type) {
+		case document:
+			before, is := was.(document)
+			if inner := before.changes(value); !is || len(inner) > 0 {
+				patch[name] = inner
+			}
+		case json.RawMessage:
+			if before, is := was.(json.RawMessage); !there || !is || !bytes.Equal(before, value) {
+				patch[name] = value
+			}
+		}
+	}
+	return patch
+}

@@ -1,0 +1,48 @@
+package source
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/limits"
+)
+
+// TestLargeCommits builds commits of many events one after the other: each has its own events alone, by stream and in their order, also when the
+// next one was made in the same memory.
+func TestLargeCommits(t *testing.T) {
+	lim := limits.Default()
+	b := newBuilder("clicks", "source/clicks", "clicks", &lim, "me")
+	var made []*event.Commit
+	sizes := []int{3 * large, large, 2, 2*large + 1, 1}
+	for n, size := range sizes {
+		w := &Write{Moved: []byte("{}")}
+		for i := range size {
+			w.Events = append(w.Events, Event{Topic: "clicks", Key: fmt.Sprint(i % (100 + n)), ID: fmt.Sprintf("%d/%d", n, i), Type: "Clicked", Further: []Pair{{Name: "at", Value: fmt.Sprintf("%d/%d", n, i)}}})
+		}
+		c, err := b.build(w)
+		if err != nil {
+			t.Fatal(err)
+		}
+		made = append(made, c)
+	}
+	for n, c := range made {
+		streams := min(100+n, sizes[n])
+		if len(c.Streams) != 1+streams { // with the cursor's
+			t.Fatalf("commit %d has %d streams, want %d", n, len(c.Streams), 1+streams)
+		}
+		events := 0
+		for at, s := range c.Streams[1:] {
+			for i, e := range s.Events {
+				if want := fmt.Sprintf("%d/%d", n, at+i*streams); string(e.ID) != want || string(s.Key) != fmt.Sprint(at) || bytes.Count(e.Bytes, []byte(want)) != 2 {
+					t.Fatalf("commit %d has event %s in stream %s, want %s in %d, and that as its metadata: %q", n, e.ID, s.Key, want, at, e.Bytes)
+				}
+			}
+			events += len(s.Events)
+		}
+		if events != sizes[n] {
+			t.Errorf("commit %d has %d events, want %d", n, events, sizes[n])
+		}
+	}
+}

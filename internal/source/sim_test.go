@@ -1,0 +1,340 @@
+package source
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+var (
+	seeds = flag.Int("seeds", 2000, "how many worlds to play")
+	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
+)
+
+// world is another system with its transactions, a shard's log, and the workers of successive leaders, of which the newest but one may not
+// know yet that it was replaced. The seed decides the order of all that can happen: connections break, answers are lost, commits fail or
+// have an unknown outcome, the other system gives up what was not confirmed, and people resume and resync.
+type world struct {
+	t   *testing.T
+	r   *rand.Rand
+	now time.Time
+	set Settings
+
+	happened  int // transactions over there, numbered from 1
+	forgotten int // up to which they can no longer be had
+	lossy     bool
+	calm      bool
+
+	at       document // the cursor in the log
+	revision uint64
+	changes  int
+	facts    []fact
+	limbo    []*Write // of replaced leaders: the next leader decides whether they are in the log
+	workers  []*seat
+}
+
+// fact is an event in the log: transaction n, or all up to n, as a reading found them.
+type fact struct {
+	n    int
+	read bool
+}
+
+// seat is a worker with what it has under way.
+type seat struct {
+	w       *world
+	core    *Core
+	ops     []func() // answers on their way
+	writes  []*Write // not judged yet, in their order
+	wake    time.Time
+	take    bool
+	over    bool // there is a newer leader
+	feed    bool
+	next    int // the transaction that the feed gives next
+	number  uint64
+	places  map[uint64]int // up to which a batch goes
+	reading bool
+}
+
+func newWorld(t *testing.T, seed uint64) *world {
+	w := &world{t: t, r: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1_700_000_000, 0), at: document{}}
+	w.lossy = w.r.IntN(3) == 0
+	w.set.Resync = w.lossy && w.r.IntN(2) == 0
+	w.lead()
+	return w
+}
+
+func (w *world) logf(format string, args ...any) {
+	if *seed != 0 {
+		w.t.Logf(format, args...)
+	}
+}
+
+// lead has a new leader. What the one before has sent is in limbo.
+func (w *world) lead() {
+	if n := len(w.workers); n > 0 {
+		old := w.workers[n-1]
+		old.over = true
+		w.limbo = append(w.limbo, old.writes...)
+		for _, one := range old.writes {
+			old.answer(one, errs.New(errs.UnknownOutcome, "the leader was replaced"))
+		}
+		old.writes = nil
+		w.workers = w.workers[n-1:]
+	}
+	s := &seat{w: w, places: map[uint64]int{}}
+	s.core = NewCore(w.set, fmt.Sprint("worker", w.r.Uint32()))
+	w.workers = append(w.workers, s)
+	w.logf("a new leader")
+}
+
+func (s *seat) answer(one *Write, err error) {
+	s.ops = append(s.ops, func() { s.core.Wrote(s.w.now, one, err) })
+}
+
+// settle decides about what is in limbo: a leader has all that was committed before it reads.
+func (w *world) settle() {
+	for _, one := range w.limbo {
+		if w.r.IntN(2) == 0 || w.judge(one) != nil {
+			break
+		}
+	}
+	w.limbo = nil
+}
+
+// judge appends a commit, or says why not.
+func (w *world) judge(one *Write) error {
+	if one.Expect != w.revision {
+		return errs.New(errs.Conflict, "the cursor has moved").With("topic", event.Cursors)
+	}
+	for i := range one.Events {
+		switch e := &one.Events[i]; {
+		case e.Revision > 0:
+			return errs.New(errs.Conflict, "the stream goes on").With("topic", e.Topic).With("key", e.Key)
+		case e.ID != "" && !one.Renamed:
+			return errs.New(errs.Invalid, "the id was used for something else")
+		}
+	}
+	if err := w.at.apply(one.Moved); err != nil {
+		w.t.Fatal(err)
+	}
+	w.revision++
+	if w.changes++; one.Whole != nil {
+		if w.changes = 0; string(one.Whole) != string(w.at.encode()) {
+			w.t.Fatalf("the whole cursor is %s, and the changes amount to %s", one.Whole, w.at.encode())
+		}
+	}
+	for i := range one.Events {
+		var f fact
+		if _, err := fmt.Sscan(one.Events[i].Key, &f.n); err != nil {
+			w.t.Fatal(err)
+		}
+		f.read = one.Events[i].Type == "read"
+		w.append(f)
+	}
+	return nil
+}
+
+// append holds that each transaction comes once and in order. A reading repeats what was there, and leaves nothing out.
+func (w *world) append(f fact) {
+	last := 0
+	if n := len(w.facts); n > 0 {
+		last = w.facts[n-1].n
+	}
+	if f.read && (!w.lossy || f.n < last) || !f.read && f.n != last+1 {
+		w.t.Fatalf("transaction %d (read: %t) follows transaction %d", f.n, f.read, last)
+	}
+	w.facts = append(w.facts, f)
+}
+
+func (w *world) place() (at int, resume string) {
+	var c struct {
+		At     int
+		Resume string
+	}
+	if err := json.Unmarshal(w.at.encode(), &c); err != nil {
+		w.t.Fatal(err)
+	}
+	return c.At, c.Resume
+}
+
+// step does what a core wants.
+func (s *seat) step() {
+	do, w := s.core.Next(s.w.now), s.w
+	s.take, s.wake = do.Take, do.Wake
+	if do.Load {
+		s.ops = append(s.ops, s.load)
+	}
+	if do.Open != nil {
+		s.ops = append(s.ops, func() { s.open(do.Open) })
+	}
+	if do.Close {
+		s.feed = false
+		s.ops = append(s.ops, s.core.Closed)
+	}
+	for _, one := range do.Write {
+		if s.over {
+			s.answer(one, errs.New(errs.NoLeader, "another leads"))
+		} else {
+			s.writes = append(s.writes, one)
+		}
+	}
+	if do.Confirm > 0 {
+		upTo := s.places[do.Confirm]
+		if at, _ := w.place(); upTo > at {
+			w.t.Fatalf("transaction %d is confirmed, and the log is at %d", upTo, at)
+		}
+		w.forgotten = max(w.forgotten, upTo)
+	}
+}
+
+func (s *seat) load() {
+	w := s.w
+	if s.over || !w.calm && w.r.IntN(5) == 0 {
+		s.core.Loaded(w.now, stored{}, errs.New(errs.NoLeader, "nobody leads"))
+		return
+	}
+	w.settle()
+	s.core.Loaded(w.now, stored{at: w.at.clone(), revision: w.revision, changes: w.changes}, nil)
+}
+
+func (s *seat) open(at Cursor) {
+	w := s.w
+	var c struct {
+		At     int
+		Resume string
+	}
+	if err := json.Unmarshal(at, &c); err != nil && len(at) > 0 {
+		w.t.Fatal(err)
+	}
+	switch {
+	case !w.calm && w.r.IntN(4) == 0:
+		s.core.Opened(w.now, fmt.Errorf("no answer"))
+		return
+	case c.Resume == "" && c.At < w.forgotten:
+		if !w.lossy && !s.over {
+			w.t.Fatalf("a feed begins at %d, and transactions up to %d were confirmed", c.At, w.forgotten)
+		}
+		s.core.Opened(w.now, &Gap{Words: "they are gone", Rereadable: true})
+		return
+	}
+	s.feed, s.next, s.number, s.reading = true, c.At+1, 0, c.Resume != ""
+	clear(s.places)
+	s.core.Opened(w.now, nil)
+	w.logf("a feed begins at %s", at)
+}
+
+// give has the feed bring something.
+func (s *seat) give() {
+	w, b := s.w, Batch{}
+	switch {
+	case s.reading:
+		s.reading, s.next = false, w.happened+1
+		b.Events = []Event{{Topic: "t", Key: fmt.Sprint(w.happened), Type: "read"}}
+		b.Moved = fmt.Appendf(nil, `{"at":%d,"resume":null}`, w.happened)
+	case s.next <= w.happened:
+		e := Event{Topic: "t", Key: fmt.Sprint(s.next), Type: "changed"}
+		if w.r.IntN(20) == 0 {
+			e.ID = "used"
+		}
+		b.Events = []Event{e}
+		if w.r.IntN(20) == 0 {
+			b.Events = append(b.Events, Event{Topic: "gone", Key: fmt.Sprint(s.next), Type: event.Tombstone, Revision: 7})
+		}
+		b.Moved = fmt.Appendf(nil, `{"at":%d,"part":{"of":%d}}`, s.next, s.next%3)
+		s.next++
+	default: // time passes over there
+		b.Moved, b.Due = fmt.Appendf(nil, `{"idle":%d}`, w.r.IntN(100)), w.r.IntN(2) == 0
+	}
+	s.number++
+	b.Number = s.number
+	s.places[b.Number] = s.next - 1
+	s.core.Got(w.now, b)
+}
+
+// write judges some of what a leader has sent. A commit that fails is not in the log, or its outcome is unknown.
+func (s *seat) write() {
+	w, one := s.w, s.writes[0]
+	s.writes = s.writes[1:]
+	switch chance := w.r.IntN(12); {
+	case !w.calm && chance == 0:
+		s.answer(one, errs.New(errs.Busy, "the queue is full"))
+	case !w.calm && chance == 1:
+		_ = w.judge(one)
+		s.answer(one, errs.New(errs.UnknownOutcome, "the answer is lost"))
+	default:
+		s.answer(one, w.judge(one))
+	}
+}
+
+// act lets one of the things happen that can.
+func (w *world) act() {
+	s := w.workers[w.r.IntN(len(w.workers))]
+	switch chance := w.r.IntN(100); {
+	case chance < 30 && len(s.ops) > 0:
+		i := w.r.IntN(len(s.ops))
+		op := s.ops[i]
+		s.ops = slices.Delete(s.ops, i, i+1)
+		op()
+	case chance < 55 && len(s.writes) > 0:
+		s.write()
+	case chance < 75 && s.feed && s.take:
+		s.give()
+	case chance < 80:
+		w.now = w.now.Add(time.Duration(w.r.IntN(5000)) * time.Millisecond)
+	case w.calm:
+	case chance < 88:
+		w.happened++
+	case chance < 90 && s.feed:
+		s.core.Broke(w.now, fmt.Errorf("the connection broke"))
+	case chance < 91:
+		w.lead()
+	case chance < 92 && w.lossy:
+		w.forgotten = min(w.forgotten+w.r.IntN(3), w.happened)
+	case chance < 93 && w.lossy && !s.over:
+		s.core.Resume(Resync)
+	}
+	s.step()
+}
+
+// play goes on until everything is in the log and confirmed.
+func (w *world) play() {
+	for range 300 + w.r.IntN(700) {
+		w.act()
+	}
+	w.calm = true
+	last := func() *seat { return w.workers[len(w.workers)-1] }
+	for range 100_000 {
+		at, resume := w.place()
+		if at == w.happened && resume == "" && w.forgotten == w.happened {
+			return
+		}
+		if w.lossy && !w.set.Resync && w.r.IntN(2000) == 0 { // a person looks after it
+			last().core.Resume(Resync)
+		}
+		if w.set.Resync && last().core.status().resyncs >= mostResyncs {
+			w.now = w.now.Add(resyncsIn)
+		}
+		w.act()
+	}
+	s := last()
+	w.t.Fatalf("the log is at %s, %d transactions have happened, and nothing goes on: %+v, feed %t", w.at.encode(), w.happened, s.core.status(), s.feed)
+}
+
+// TestWorlds plays the core against whatever can happen: every transaction comes into the log once and in order, and nothing is confirmed
+// that the log lacks.
+func TestWorlds(t *testing.T) {
+	first, count := uint64(1), *seeds
+	if *seed != 0 {
+		first, count = *seed, 1
+	}
+	for i := range uint64(count) {
+		t.Run(fmt.Sprint(first+i), func(t *testing.T) { newWorld(t, first+i).play() })
+	}
+}

@@ -1,0 +1,187 @@
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// The states of a source.
+const (
+	Running  = "running"
+	Retrying = "retrying" // nothing comes in at the moment, and it is tried again
+	Stopped  = "stopped"  // until somebody does something
+	Paused   = "paused"
+	Starting = "starting"
+)
+
+// coreStatus is what people may know of a core.
+type coreStatus struct {
+	open         bool
+	trouble, why error // of the other system; of the log
+	last         error
+	lastAt       time.Time
+	resyncs      int // without a person, in the last day or so
+}
+
+func (c *Core) status() coreStatus {
+	s := coreStatus{open: c.feed == feedOpen, trouble: c.trouble, why: c.why, last: c.last, lastAt: c.lastAt}
+	if c.trouble != nil {
+		s.resyncs = len(c.at.owned().Resyncs)
+	}
+	return s
+}
+
+// stopped is why nothing comes in until somebody does something; nil: it does, or will by itself.
+func (s *coreStatus) stopped() error {
+	var gap *Gap
+	var stop *Stop
+	if errors.As(s.trouble, &gap) || errors.As(s.trouble, &stop) {
+		return s.trouble
+	}
+	return nil
+}
+
+// state says whether facts come in, and why they do not.
+func (s *coreStatus) state(name string) (state, reason string) {
+	var gap *Gap
+	var stop *Stop
+	switch {
+	case errors.As(s.trouble, &gap):
+		return Stopped, gap.Words + s.remedy(gap, name)
+	case errors.As(s.trouble, &stop):
+		return Stopped, stop.Words
+	case s.trouble != nil:
+		return Retrying, s.trouble.Error()
+	case s.why != nil:
+		return Retrying, "cannot append to the log: " + s.why.Error()
+	case !s.open:
+		return Starting, ""
+	}
+	return Running, ""
+}
+
+func (s *coreStatus) remedy(gap *Gap, name string) string {
+	if strings.Contains(gap.Words, "gesta sources") {
+		return ""
+	}
+	text := fmt.Sprintf(". If no changes are missing, run `gesta sources resume %s --accept-history`", name)
+	if gap.Rereadable {
+		text = fmt.Sprintf(". To take a new snapshot, run `gesta sources resync %s`.%s", name, text[1:])
+	}
+	if s.resyncs >= mostResyncs {
+		text += fmt.Sprintf(". Automatic resync is suspended after %d resyncs within one day", s.resyncs)
+	}
+	return text
+}
+
+// status says how a worker is.
+func (w *worker) status(name string) *gestav1.SourceStatus {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	core := w.stands
+	s := &gestav1.SourceStatus{Commits: w.count.commits, Events: w.count.events, Refused: w.count.refused, LagSeconds: w.count.lag.Seconds()}
+	if s.State, s.Reason = core.state(name); core.last != nil {
+		s.LastError, s.Failed = core.last.Error(), timestamppb.New(core.lastAt)
+	}
+	if core.trouble != nil {
+		s.LagSeconds = max(s.LagSeconds, time.Since(w.count.newest).Seconds())
+	}
+	if w.witness != nil {
+		if why := w.witness.Trouble(); why != nil {
+			if errs.AsPanic(why) != nil {
+				s.State, s.Reason, s.LastError = Stopped, panicReason(name, why), why.Error()
+				return s
+			}
+			s.Warnings = append(s.Warnings, "appends are blocked: "+why.Error())
+		}
+	}
+	if w.open == nil {
+		if other, knows := w.origin.(Holder); knows {
+			s.HeldBytes = other.Held()
+		}
+		return s
+	}
+	f := w.open.Status()
+	s.Phase, s.RowsRead, s.RowsTotal, s.Position = f.Phase, f.Read, f.Total, f.Place
+	s.LagBytes, s.HeldBytes, s.Warnings = f.LagBytes, f.Held, append(s.Warnings, f.Warnings...)
+	if core.trouble == nil && w.count.newest.Add(-w.count.lag).Before(f.Since) {
+		s.LagSeconds = 0
+	}
+	s.LagSeconds = max(s.LagSeconds, f.Lag.Seconds())
+	return s
+}
+
+// Status says how the sources are that this node leads; an empty name stands for all.
+func (m *Sources) Status(name string) []*gestav1.SourceStatus {
+	var all []*gestav1.SourceStatus
+	for _, r := range m.led(name) {
+		all = append(all, r.status())
+	}
+	return all
+}
+
+func (r *running) status() *gestav1.SourceStatus {
+	w, why := r.work()
+	s := &gestav1.SourceStatus{State: Starting}
+	if w != nil {
+		why = r.supervisor.Guard(func() error { s = w.status(r.of.name); return nil })
+	}
+	switch {
+	case r.of.paused:
+		s.State, s.Reason = Paused, "resume it with `gesta sources resume "+r.of.name+"`; until then, "+r.of.waits()
+	case errs.AsPanic(why) != nil:
+		s.State, s.Reason, s.LastError = Stopped, panicReason(r.of.name, why), why.Error()
+	case why != nil:
+		s.State, s.Reason, s.LastError = Retrying, why.Error(), why.Error()
+	}
+	s.Source, s.Shard = r.of.name, r.shard
+	return s
+}
+
+// panicReason describes the panic that stopped a source, and the remedy.
+func panicReason(name string, cause error) string {
+	return fmt.Sprintf("stopped by an internal error (%s); the checkpoint was kept, and the stack is in the node's log. "+
+		"Report the bug, then retry with `gesta sources resume %s`", cause, name)
+}
+
+// waits says what becomes of facts while the source is paused.
+func (s *source) waits() string {
+	if s.truth != nil || s.spec.Kafka != nil {
+		return "records remain in Kafka, subject to the topic's retention"
+	}
+	return "the upstream system retains its changes"
+}
+
+// work returns the source's worker, or the reason why it has none.
+func (r *running) work() (*worker, error) {
+	if cause := r.supervisor.Err(); cause != nil {
+		return nil, cause
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.worker, r.why
+}
+
+// led gives the sources led here, in the order of their names and shards.
+func (m *Sources) led(name string) (all []*running) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range m.all {
+		if name == "" || r.of.name == name {
+			all = append(all, r)
+		}
+	}
+	slices.SortFunc(all, func(a, b *running) int {
+		return cmp.Or(cmp.Compare(a.of.name, b.of.name), cmp.Compare(a.shard, b.shard))
+	})
+	return all
+}

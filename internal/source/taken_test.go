@@ -1,0 +1,62 @@
+package source
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// state is what is declared at one time.
+type state struct {
+	change  uint64
+	changed chan struct{}
+}
+
+// A source that works as it was declared before can still bring in an event: whoever waits for the new declaration waits for
+// its end.
+func TestTakenWaitsForWhatWasDeclaredBefore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var now atomic.Pointer[state]
+		now.Store(&state{1, make(chan struct{})})
+		older := make(chan struct{})
+		s := NewSources(Options{
+			Declared: func(string) ([]resource.Resource, uint64, <-chan struct{}) {
+				d := now.Load()
+				spec := json.RawMessage(`{"topic":"copy","events":{"topic":"orders"}}`)
+				return []resource.Resource{{Kind: resource.KindSource, Name: "copy", ID: "copy_1", Shard: 1,
+					Versions: []resource.Version{{Change: d.change, Spec: spec}}}}, d.change, d.changed
+			},
+			Factories: map[string]Factory{"events": func(Place, *resource.Source) (Origin, error) {
+				<-older
+				return nil, errors.New("it ends")
+			}},
+			Logger: slog.New(slog.DiscardHandler),
+		})
+		ctx, end := context.WithCancel(t.Context())
+		go s.Lead(ctx, 1, nil)
+		synctest.Wait()
+		was := now.Swap(&state{2, make(chan struct{})})
+		close(was.changed)
+		taken := func() bool {
+			patient, cancel := context.WithTimeout(ctx, time.Second) // by the clock of this bubble
+			defer cancel()
+			s.Taken(patient)
+			return patient.Err() == nil
+		}
+		if taken() {
+			t.Error("the older one still works")
+		}
+		close(older)
+		if !taken() {
+			t.Error("nobody works as it was declared before")
+		}
+		end()
+	})
+}

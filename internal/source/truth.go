@@ -1,0 +1,108 @@
+package source
+
+import (
+	"context"
+	"math"
+
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// sourceOf reads what a resource says of a source. A topic that has its truth elsewhere has one, too, under its own name; nil: other topics have
+// none.
+func sourceOf(r *resource.Resource) (*resource.Source, *resource.KafkaTopic, error) {
+	if r.Kind == resource.KindSource {
+		s, err := r.Source()
+		return s, nil, err
+	}
+	t, err := r.Topic()
+	if err != nil || t.Kafka == nil {
+		return nil, nil, err
+	}
+	return &resource.Source{Topic: r.Name, From: resource.FromStart}, t.Kafka, nil
+}
+
+// find gives the resource that declares a source: itself, or the topic that it brings in.
+func find(s Store, name string) (r resource.Resource, declared bool) {
+	if r, declared = s.Resource(resource.KindSource, name); declared {
+		return r, true
+	}
+	if r, declared = s.Resource(resource.KindTopic, name); declared {
+		spec, _, err := sourceOf(&r)
+		declared = spec != nil && err == nil
+	}
+	return r, declared
+}
+
+// declaredSources lists those that are declared, and the topics that have one.
+func declaredSources(s Store) (all []resource.Resource) {
+	declared, _, _ := s.Declared("")
+	for i := range declared {
+		if r := &declared[i]; r.Kind == resource.KindSource || r.Kind == resource.KindTopic {
+			if spec, _, err := sourceOf(r); spec != nil || err != nil {
+				all = append(all, *r)
+			}
+		}
+	}
+	return all
+}
+
+// join adds to events that come back what decisions have left beside them: this leader knows that, and the log has it of earlier ones.
+func (w *worker) join(ctx context.Context, c *event.Commit) error {
+	w.witness.Join(c)
+	if err := w.recallAll(ctx, c); err != nil {
+		return err
+	}
+	for i := range c.Streams {
+		for j := range c.Streams[i].Beside {
+			c.Bytes += c.Streams[i].Beside[j].Size()
+		}
+	}
+	return nil
+}
+
+func (w *worker) recallAll(ctx context.Context, c *event.Commit) error {
+	for i := 1; i < len(c.Streams); i++ {
+		s := &c.Streams[i]
+		if w.noted == nil {
+			some, _, err := w.log.Streams([]byte(event.Decisions), []byte(event.NoteKey(s.Topic, nil)), nil, false, 1)
+			if err != nil {
+				return err
+			}
+			left := len(some) > 0
+			w.noted = &left
+		}
+		if !*w.noted {
+			return nil // as of all topics without entities
+		}
+		if len(s.Beside) > 0 {
+			continue
+		}
+		if err := w.recall(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recall reads what the newest decision of a stream has left.
+func (w *worker) recall(ctx context.Context, s *event.Append) error {
+	spec := event.LoadSpec{Topic: []byte(event.Decisions), Key: []byte(event.NoteKey(s.Topic, s.Key)), After: math.MaxInt64, Bytes: 1}
+	l, err := w.log.Load(ctx, spec)
+	if err != nil || l.Head.Revision == 0 {
+		return err
+	}
+	spec.After, spec.AtMost = l.Head.Revision-1, l.Head.Revision
+	if l, err = w.log.Load(ctx, spec); err != nil || len(l.Events) == 0 {
+		return err
+	}
+	for j := range s.Events {
+		if b, belongs, err := event.ReadNote(l.Events[0], &s.Events[j]); err != nil {
+			return err
+		} else if belongs {
+			b.At = j
+			s.Beside = []event.Beside{*b}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,296 @@
+package source
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// worker runs the core of one source, for one term of the shard's leader.
+type worker struct {
+	origin Origin
+	log    Log
+	core   *Core
+	build  *builder
+	// admit makes a topic where the source writes, or says why it cannot write there.
+	admit    func(ctx context.Context, topic string) error
+	admitted map[string]bool
+	witness  Witness // nil: nobody listens
+	noted    *bool   // whether decisions of earlier terms have left something; nil: that was not looked up yet
+	say      *slog.Logger
+
+	supervised context.Context // set by run; identifies the source to errs.Contain and errs.Escalate
+
+	mail  mail
+	group sync.WaitGroup
+	feed  *connection // nil: there is none
+
+	awaited []condition
+	ended   chan struct{}
+
+	mu     sync.Mutex
+	stands coreStatus
+	open   Feed // for status
+	count  counts
+}
+
+// counts are what a worker has written.
+type counts struct {
+	commits, events, refused uint64
+	newest                   time.Time     // when something was written last
+	lag                      time.Duration // from the newest fact's time over there
+}
+
+// mail is what others leave for the loop.
+type mail struct {
+	mu      sync.Mutex
+	got     []Batch
+	wrote   []*event.Call
+	calls   []func()
+	wake    chan struct{}
+	reading sync.Cond
+	// budget is how many bytes may come before the loop has looked again.
+	budget int
+}
+
+const (
+	// aheadBytes is what a feed may bring while the loop is at work, and batchBytes what a batch counts for beside its events.
+	aheadBytes, batchBytes = 4 << 20, 256
+	// lastWait bounds how long a worker that ends waits for what it has written.
+	lastWait = 500 * time.Millisecond
+)
+
+func newWorker(origin Origin, log Log, core *Core, build *builder, say *slog.Logger) *worker {
+	w := &worker{origin: origin, log: log, core: core, build: build, admitted: map[string]bool{}, say: say, ended: make(chan struct{})}
+	w.count.newest = time.Now()
+	w.mail.wake = make(chan struct{}, 1)
+	w.mail.reading.L = &w.mail.mu
+	return w
+}
+
+func (m *mail) put(what func()) {
+	m.mu.Lock()
+	what()
+	m.mu.Unlock()
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (w *worker) post(f func()) { w.mail.put(func() { w.mail.calls = append(w.mail.calls, f) }) }
+
+// run works until ctx ends, which is before the leadership does where that was planned. Then it waits a little for what is under way.
+// A panic in any of the worker's goroutines cancels ctx.
+func (w *worker) run(ctx context.Context) {
+	w.supervised = ctx
+	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	defer close(w.ended)
+	defer func() {
+		w.disconnect()
+		end()
+		w.group.Wait()
+		w.lateFeed()
+	}()
+	defer errs.Contain(ctx)
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for ctx.Err() == nil {
+		w.takeMail()
+		if at := w.step(life); at.IsZero() {
+			timer.Stop()
+		} else {
+			timer.Reset(time.Until(at))
+		}
+		select {
+		case <-w.mail.wake:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+	}
+	w.finish(life)
+}
+
+// spawn runs f in a goroutine that run waits for. A panic in f stops the source.
+func (w *worker) spawn(f func()) {
+	w.group.Go(func() {
+		defer errs.Contain(w.supervised)
+		f()
+	})
+}
+
+// takeMail brings the core what happened.
+func (w *worker) takeMail() {
+	m := &w.mail
+	m.mu.Lock()
+	got, wrote, calls := m.got, m.wrote, m.calls
+	m.got, m.wrote, m.calls = nil, nil, nil
+	m.mu.Unlock()
+	now := time.Now()
+	for _, c := range wrote {
+		done := c.User.(*Write)
+		if c.Err == nil {
+			done.Outcome = c.Outcome
+			w.tally(done)
+		}
+		errs.Escalate(w.supervised, c.Err) // schema validation runs in the shard
+		w.core.Wrote(now, done, c.Err)
+	}
+	for i := range got {
+		w.core.Got(now, got[i])
+	}
+	for _, f := range calls {
+		f()
+	}
+	if w.witness != nil {
+		for _, one := range w.core.Landed() {
+			w.witness.Wrote(one.Built.(*event.Commit), one.Outcome, one.Marks)
+		}
+	}
+}
+
+// step does what the core says, and gives the time at which it wants to be asked again.
+func (w *worker) step(ctx context.Context) time.Time {
+	do := w.core.Next(time.Now())
+	if do.Load {
+		w.spawn(func() { w.load(ctx) })
+	}
+	if do.Open != nil {
+		w.spawn(func() { w.connect(ctx, do.Open) })
+	}
+	if do.Close {
+		feed := w.feed
+		w.feed = nil
+		w.spawn(func() {
+			feed.close(w)
+			w.post(w.core.Closed)
+		})
+	}
+	w.allow(do.Take) // so that the next batch is made while these are written
+	w.write(ctx, do.Write)
+	if do.Confirm > 0 {
+		w.feed.Confirm(do.Confirm)
+	}
+	w.mu.Lock()
+	was := w.stands.stopped()
+	w.stands = w.core.status()
+	now := w.stands.stopped()
+	w.mu.Unlock()
+	if w.witness != nil && (was == nil) != (now == nil) {
+		w.witness.Stopped(now)
+	}
+	w.answer()
+	return do.Wake
+}
+
+// allow has the feed read on, or wait.
+func (w *worker) allow(take bool) {
+	m := &w.mail
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.budget = 0; take {
+		m.budget = aheadBytes
+		m.reading.Signal()
+	}
+}
+
+func (w *worker) load(ctx context.Context) {
+	s, err := load(ctx, w.log, w.build.key)
+	w.post(func() { w.core.Loaded(time.Now(), s, err) })
+}
+
+// write appends commits in their order. What follows one that cannot be made fails with it.
+func (w *worker) write(ctx context.Context, all []*Write) {
+	calls := make([]*event.Call, 0, len(all))
+	for i, one := range all {
+		if err := w.make(ctx, one); err != nil {
+			errs.Escalate(ctx, err)
+			w.core.Wrote(time.Now(), one, err)
+			for _, behind := range all[i+1:] {
+				w.core.Wrote(time.Now(), behind, errBehind)
+			}
+			w.post(func() {}) // so that the core is asked again
+			break
+		}
+		calls = append(calls, &event.Call{Commit: one.Built.(*event.Commit), Done: w.done, User: one})
+	}
+	if len(calls) > 0 {
+		w.log.Submit(calls)
+	}
+}
+
+var errBehind = errs.New(errs.Conflict, "a preceding commit failed").With("topic", event.Cursors)
+
+func (w *worker) done(c *event.Call) { w.mail.put(func() { w.mail.wrote = append(w.mail.wrote, c) }) }
+
+// make builds a commit, and looks whether its topics are here.
+func (w *worker) make(ctx context.Context, one *Write) error {
+	if one.Built != nil {
+		return nil
+	}
+	c, err := w.build.build(one)
+	if err != nil {
+		return err
+	}
+	for i := range c.Streams[1:] {
+		topic := c.Streams[i+1].Topic
+		if w.admitted[string(topic)] {
+			continue
+		}
+		if err := w.admit(ctx, string(topic)); err != nil {
+			return err
+		}
+		w.admitted[string(topic)] = true
+	}
+	if w.witness != nil {
+		if err := w.join(ctx, c); err != nil {
+			return err
+		}
+	}
+	one.Built = c
+	return nil
+}
+
+func (w *worker) tally(done *Write) {
+	refused := uint64(0)
+	for _, s := range done.Built.(*event.Commit).Streams[1:] {
+		for i := range s.Events {
+			if string(s.Events[i].Type) == Refused {
+				refused++
+			}
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.count.commits++
+	w.count.events += uint64(len(done.Events))
+	w.count.refused += refused
+	w.count.newest, w.count.lag = time.Now(), 0
+	if n := len(done.Events); n > 0 && !done.Events[n-1].Time.IsZero() {
+		w.count.lag = max(time.Since(done.Events[n-1].Time), 0)
+	}
+}
+
+// finish writes how far the source came, and waits a little for what is under way.
+func (w *worker) finish(ctx context.Context) {
+	w.allow(false)
+	w.takeMail()
+	w.write(ctx, w.core.Last())
+	timer := time.NewTimer(lastWait)
+	defer timer.Stop()
+	for w.core.Busy() {
+		select {
+		case <-w.mail.wake:
+			w.takeMail()
+		case <-timer.C:
+			return
+		}
+	}
+	if n := w.core.InLog(); w.feed != nil && n > 0 {
+		w.feed.Confirm(n)
+	}
+}

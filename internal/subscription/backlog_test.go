@@ -1,0 +1,71 @@
+package subscription
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// atRest runs a test for a subscription to each kind of receiver, which is declared while three events are there already, and paused.
+func atRest(t *testing.T, test func(t *testing.T, m *Subscriptions, log *memLog, resume func())) {
+	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d, log, to := &declared{}, newMemLog(), Receiver{Ledger: newMemTable()}
+				if name == "http" {
+					to = Receiver{Sink: &memHook{}}
+				}
+				log.append("orders", "a", "Paid", 3)
+				d.set(hook("mails", 1, true, spec))
+				m, _ := observe(t, d, log, map[string]Receiver{name: to})
+				test(t, m, log, func() {
+					d.set(hook("mails", 1, false, spec))
+					<-time.After(time.Hour)
+				})
+			})
+		})
+	}
+}
+
+func backlog(t *testing.T, m *Subscriptions, log *memLog) Backlog {
+	t.Helper()
+	all, err := m.Backlogs(t.Context(), 1, log, 3)
+	if err != nil || len(all) != 1 {
+		t.Fatalf("%+v, %v", all, err)
+	}
+	return all[0]
+}
+
+// TestGoneBeforeTheFirst stops a subscription that was paused before its first event, when events have gone that waited for it.
+func TestGoneBeforeTheFirst(t *testing.T) {
+	atRest(t, func(t *testing.T, m *Subscriptions, log *memLog, resume func()) {
+		if b := backlog(t, m, log); b.Position != 0 {
+			t.Errorf("it has had nothing: %+v", b)
+		}
+		log.trim(3)
+		resume()
+		if s := one(t, m); s.State != Stopped || !strings.HasPrefix(s.Reason, missedSome) {
+			t.Errorf("it is %s at %v: %s", s.State, s.Position, s.Reason)
+		}
+	})
+}
+
+// TestBacklogAfterARestart has events wait for a paused subscription from where a person has sent it back to.
+func TestBacklogAfterARestart(t *testing.T) {
+	atRest(t, func(t *testing.T, m *Subscriptions, log *memLog, _ func()) {
+		for _, at := range []uint64{3, 0} {
+			from := event.Point{Kind: event.AtPosition, Position: log.position(int(at))}
+			if _, err := m.Restart(t.Context(), "mails", nil, Restarting{From: from}); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(noteEvery)
+			all, err := m.Backlogs(t.Context(), 1, log, 3)
+			if waits := len(all) == 1 && all[0].Position == 0; err != nil || waits != (at == 0) {
+				t.Errorf("from offset %d: %+v, %v", at, all, err)
+			}
+		}
+	})
+}

@@ -1,0 +1,51 @@
+package subscription
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// TestGoneWhileWaiting stops a subscription whose events go since nobody takes them, although it has read them.
+func TestGoneWhileWaiting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, one := newMemLog(), usual
+		one.Batch, one.Shared = 1, true
+		for range 3 {
+			log.append("orders", "a", "Paid", 1)
+		}
+		h := &hub{attempts: newAttempts("")}
+		w, stop := startBy(t, ordersOf(Source{Sink: &share{hub: h, ending: make(chan struct{})}}), one, log)
+		defer stop()
+		<-time.After(time.Hour)
+		if s := w.status(t.Context(), 3); s.State == Stopped {
+			t.Fatalf("%+v", s)
+		}
+		log.trim(3)
+		<-time.After(2 * lookEvery)
+		synctest.Wait()
+		if s := w.status(t.Context(), 3); s.State != Stopped || !strings.Contains(s.Reason, "from offset 1 up to offset 3") || strings.Contains(s.Reason, "resume") {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+// TestGoneOnTheWay does not pass over events that have waited for too long as if they had been erased.
+func TestGoneOnTheWay(t *testing.T) {
+	log := newMemLog()
+	log.append("orders", "a", "Paid", 1)
+	log.append("orders", "b", "Paid", 1)
+	events := slices.Clone(log.events)
+	log.remove(2)
+	if some, err := left(t.Context(), log, events, false); len(some) != 1 || err != nil {
+		t.Errorf("%+v, %v", some, err)
+	}
+	log.trim(2)
+	some, err := left(t.Context(), log, events, false)
+	if f := new(Failure); !errors.As(err, &f) || f.Fault != FaultStop {
+		t.Errorf("%+v, %v", some, err)
+	}
+}

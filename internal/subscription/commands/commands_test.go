@@ -1,0 +1,129 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+func paid(t *testing.T, id, data string) subscription.Event {
+	t.Helper()
+	of := eventwire.Event{ID: id, Type: "OrderPaid", ContentType: "application/json", Data: []byte(data)}
+	recorded := eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), 1, 1, []byte("orders"), []byte("o-7"), 1)
+	e := subscription.Event{Recorded: recorded}
+	if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
+		t.Fatal(err)
+	}
+	return e
+}
+
+func open(t *testing.T, id string, to resource.Entity, execute Execute) *Sink {
+	t.Helper()
+	o, err := Open(id, &resource.Subscription{WithState: true, To: &resource.To{Entity: &to}}, execute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+func TestCommand(t *testing.T) {
+	var got *entity.Call
+	execute := func(_ context.Context, c *entity.Call) error { got = c; return nil }
+	to := resource.Entity{Kind: "invoice-{data.region}", Key: "data.customer", Command: "Open{type}"}
+	to.Data = `{"order": key, "total": data.total, "was": state.n}`
+	e := paid(t, "e1", `{"region":"eu","customer":42,"total":0.10}`)
+	e.State = &event.State{Payload: event.Payload{Data: []byte(`{"n":3}`)}}
+	send := func(o *Sink, e subscription.Event) *entity.Call {
+		t.Helper()
+		if err := o.Deliver(t.Context(), []subscription.Event{e}); err != nil {
+			t.Fatal(err)
+		}
+		return got
+	}
+	c := send(open(t, "s_1", to, execute), e)
+	data := string(c.Payload.Data)
+	if c.Kind != "invoice-eu" || c.Key != "42" || c.Command != "OpenOrderPaid" || data != `{"order":"o-7","total":0.10,"was":3}` {
+		t.Errorf("%+v with %s", c, data)
+	}
+	to.Data = ""
+	again := send(open(t, "s_1", to, execute), e)
+	if again.ID != c.ID || string(again.Payload.Data) != `{"region":"eu","customer":42,"total":0.10}` {
+		t.Errorf("declared otherwise, the same event sends %+v, and sent %s", again, c.ID)
+	}
+	other, restarted := paid(t, "e2", `{"region":"eu","customer":42}`), e
+	restarted.Restart = 5
+	ids := map[string]bool{c.ID: true, send(open(t, "s_2", to, execute), e).ID: true}
+	ids[send(open(t, "s_1", to, execute), other).ID] = true
+	ids[send(open(t, "s_1", to, execute), restarted).ID] = true
+	if len(ids) != 4 {
+		t.Errorf("another subscription, another event and a restart have ids of their own: %v", ids)
+	}
+}
+
+// TestRemovals has entities hear of removed streams only where the type of such events was asked for.
+func TestRemovals(t *testing.T) {
+	c := event.NewRemoval("orders", "o-7", "e1", event.Expect{}, time.Unix(1, 0))
+	e := subscription.Event{Recorded: eventwire.AppendRecorded(nil, c.Streams[0].Events[0].Bytes, 1, 1, []byte("orders"), []byte("o-7"), 1)}
+	if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
+		t.Fatal(err)
+	}
+	for _, types := range [][]string{nil, {"OrderPaid"}, {"OrderPaid", event.Tombstone}} {
+		var got *entity.Call
+		s := &resource.Subscription{Types: types, To: &resource.To{Entity: &resource.Entity{Kind: "invoice", Key: "key", Command: "Forget"}}}
+		o, err := Open("s_1", s, func(_ context.Context, c *entity.Call) error { got = c; return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := o.Deliver(t.Context(), []subscription.Event{e}); err != nil || (got != nil) != (len(types) == 2) || got != nil && (got.Key != "o-7" || got.Command != "Forget") {
+			t.Errorf("%v: %+v, %v", types, got, err)
+		}
+	}
+}
+
+func TestFaults(t *testing.T) {
+	var answer error
+	to := resource.Entity{Kind: "invoice", Key: "data.customer", Command: "Open", Data: "data.total"}
+	o := open(t, "s_1", to, func(context.Context, *entity.Call) error { return answer })
+	fault := func(data string) (subscription.Fault, string) {
+		var f *subscription.Failure
+		if err := o.Deliver(t.Context(), []subscription.Event{paid(t, "e1", data)}); err != nil && !errors.As(err, &f) {
+			t.Fatal(err)
+		}
+		if f == nil {
+			return 99, ""
+		}
+		return f.Fault, f.Code
+	}
+	for _, one := range []struct {
+		err  error
+		want subscription.Fault
+		code string
+	}{
+		{nil, 99, ""},
+		{errs.New(errs.Invalid, "used before for other content").With("field", "id"), 99, ""},
+		{errs.New(errs.Rejected, "no").With("rejection_code", "closed"), subscription.FaultEvent, "closed"},
+		{errs.New(errs.Gone, "deleted"), subscription.FaultEvent, "gone"},
+		{errs.New(errs.UnknownOutcome, "late"), subscription.FaultPassing, "unknown_outcome"},
+		{errs.New(errs.Unavailable, "nobody").With("reason", "no_handler"), subscription.FaultReceiver, "unavailable"},
+		{errs.New(errs.Busy, "full"), subscription.FaultReceiver, "busy"},
+		{errs.New(errs.Internal, "it fails"), subscription.FaultUnclear, "internal"},
+	} {
+		answer = one.err
+		if got, code := fault(`{"customer":"c","total":1}`); got != one.want || code != one.code {
+			t.Errorf("%v: fault %d, code %q", one.err, got, code)
+		}
+	}
+	for _, data := range []string{`{"total":1}`, `{"customer":"c"}`, `{"customer":[1],"total":1}`} {
+		if got, _ := fault(data); got != subscription.FaultEvent {
+			t.Errorf("%s has fault %d", data, got)
+		}
+	}
+}

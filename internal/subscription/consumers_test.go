@@ -1,0 +1,377 @@
+package subscription
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// crowd are consumers of both workers of a world. They are lost with what they have, answer late, or too late.
+type crowd struct {
+	*world
+	attempts map[*seat]*attempts
+}
+
+func (c *crowd) deliver(s *seat, d *Delivery) {
+	a := c.attempts[s]
+	if a == nil {
+		n := newAttempts(fmt.Sprintf("%d-%d-", s.number, len(c.attempts)))
+		a = &n
+		c.attempts[s] = a
+	}
+	a.offer(d.Events[0], nil, func(err error) { s.core.Delivered(c.now, d.ID, err) })
+	var take func()
+	take = func() {
+		a.lapse(c.now)
+		for _, t := range a.take(string(rune('x'+c.r.IntN(3))), 1+c.r.IntN(3), c.now.Add(30*time.Second)) {
+			s.ops = append(s.ops, func() { c.finish(a, t) })
+		}
+		if len(a.due) > 0 { // what is not for this consumer is for another, or for later
+			s.ops = append(s.ops, take)
+		}
+	}
+	s.ops = append(s.ops, take)
+}
+
+func (c *crowd) finish(a *attempts, t *attempt) {
+	switch {
+	case c.chance(10):
+		a.leave(t.consumer, c.r.IntN(2) == 0)
+		c.late = append(c.late, func() {
+			if c.effect(&t.event); a.settle(t.name, nil) {
+				c.t.Fatalf("step %d: a verdict on %s counted after its consumer was lost", c.steps, t.name)
+			}
+		})
+	case c.poison[t.event.View.Offset]:
+		a.settle(t.name, &Failure{Words: "the handler failed"})
+	default:
+		c.effect(&t.event)
+		a.settle(t.name, nil)
+	}
+}
+
+// TestRestartTakesBack has somebody go back while a consumer is at work: its event is not out twice at a time.
+func TestRestartTakesBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, h := newMemLog(), &hub{attempts: newAttempts("0-x-")}
+		log.append("orders", "a", "Paid", 1)
+		w, stop := start(t, ordersOf(Source{Sink: &share{hub: h, ending: make(chan struct{})}}), log)
+		defer stop()
+		synctest.Wait()
+		before := h.give("c", 5, time.Minute)
+		err := w.order(t.Context(), func(c *Core) error { c.Restart(time.Now(), position.Position{}); return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		after := h.give("c", 5, time.Minute)
+		if len(before) != 1 || len(after) != 1 || h.settle(before[0].name, nil) || !h.settle(after[0].name, nil) {
+			t.Errorf("%d events were out, then %d", len(before), len(after))
+		}
+	})
+}
+
+// TestWorldsOfConsumers holds that nothing is lost, that no event of a stream begins before the one ahead of it is done, and that late verdicts
+// change nothing.
+func TestWorldsOfConsumers(t *testing.T) {
+	for n := uint64(1); n <= uint64(*seeds); n++ {
+		w := newWorld(t, cmp.Or(*seed, n), false)
+		w.set.Batch, w.set.Strict, w.set.OnError, w.restarted = 1, false, ParkStream, true
+		w.consumers = (&crowd{w, map[*seat]*attempts{}}).deliver
+		for range cmp.Or(w.r.IntN(600), 1) {
+			w.step()
+		}
+		w.settle()
+		if *seed != 0 {
+			break
+		}
+	}
+}
+
+// TestManyConsumers has a group of consumers share a subscription in which some streams always fail: all others are at work
+// all the time.
+func TestManyConsumers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const consumers, streams = 50, 2000
+		d, log, handled := &declared{}, newMemLog(), atomic.Int64{}
+		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := observe(t, d, log, nil)
+		for i := range streams {
+			log.append("orders", fmt.Sprint(i), "Paid", 1)
+		}
+		id, began := "mails_1", time.Now()
+		ctx, leave := context.WithCancel(t.Context())
+		defer leave()
+		for i := range consumers {
+			go func() {
+				c := m.newConsumer(ctx, id, time.Minute)
+				for ctx.Err() == nil {
+					got := c.take(1)
+					if len(got) == 0 {
+						select {
+						case <-c.news:
+						case <-ctx.Done():
+						}
+						continue
+					}
+					v := verdict{Attempt: got[0].GetAttempt()}
+					if k := got[0].GetEvent().GetKey(); len(k) == 3 && k[1:] == "00" {
+						v.Failure = &Failure{Words: "the handler failed"}
+					} else {
+						handled.Add(1)
+					}
+					<-time.After(100 * time.Millisecond)
+					if _, err := m.settle(ctx, id, []verdict{v}); err != nil && ctx.Err() == nil {
+						t.Error(i, err)
+					}
+				}
+			}()
+		}
+		for handled.Load() < streams-9 {
+			<-time.After(time.Second)
+		}
+		if took, alone := time.Since(began), streams*100*time.Millisecond; took > alone/consumers*4 {
+			t.Errorf("%d consumers took %v for what one does in %v", consumers, took, alone)
+		}
+	})
+}
+
+// TestEventThatKills has an event end each program that takes it, with all that the program has in hand: that event is parked,
+// and the others are done.
+func TestEventThatKills(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, handled := &declared{}, newMemLog(), map[string]bool{}
+		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := observe(t, d, log, nil)
+		for i := range 30 {
+			log.append("orders", fmt.Sprint(i), "Paid", 1)
+		}
+		killed := 0
+		for i := range 600 {
+			ctx, end := context.WithCancel(t.Context())
+			c := m.newConsumer(ctx, "mails_1", time.Minute)
+			<-time.After(time.Second) // everything is due again
+			got := c.take(10)
+			lost := slices.ContainsFunc(got, func(e *gestav1.Delivery) bool { return e.GetEvent().GetKey() == "7" })
+			for _, e := range got {
+				if lost {
+					killed++
+					break
+				}
+				if late, err := m.settle(ctx, "mails_1", []verdict{{Attempt: e.GetAttempt()}}); err != nil || len(late) > 0 {
+					t.Fatal(late, err)
+				}
+				handled[e.GetEvent().GetKey()] = true
+			}
+			c.leave(lost)
+			end()
+			if i%20 == 0 {
+				log.append("orders", "another", "Paid", 1)
+			}
+		}
+		if s := one(t, m); len(handled) != 30 || len(s.Held) != 1 || s.Held[0].Key != "7" || !s.Held[0].Parked() || killed > 10 {
+			t.Errorf("%d streams were done, %d programs killed: %+v", len(handled), killed, s)
+		}
+	})
+}
+
+// TestGivenUpInOrder holds what becomes of an event that a consumer parks where nothing may overtake it: somebody has to
+// decide, unless the declaration did.
+func TestGivenUpInOrder(t *testing.T) {
+	for onError, want := range map[string]string{"wait": Stopped, "stop": Stopped, "skip": Running} {
+		synctest.Test(t, func(t *testing.T) {
+			d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
+			d.set(hook("mails", 1, false, `{"topic":"orders","order":"strict","on_error":"`+onError+`","to":{"http":{"url":"http://mail.example"}}}`))
+			m := lead(t, d, log, sink)
+			log.append("orders", "bad", "Paid", 1)
+			log.append("orders", "good", "Paid", 1)
+			<-time.After(time.Second)
+			if s := one(t, m); s.State != want || want == Stopped && !strings.Contains(s.Reason, "revision 1 of orders/bad failed permanently (no such customer)") {
+				t.Errorf("%s: %+v", onError, s)
+			}
+			if err := m.Skip(t.Context(), "mails", Place{Topic: "orders", Key: "bad"}, 1); err != nil && want == Stopped {
+				t.Error(err)
+			}
+			if err := m.Wait(t.Context(), "mails", upTo(2)); err != nil || sink.total() != 1 {
+				t.Errorf("%s: %v, %d events", onError, err, sink.total())
+			}
+		})
+	}
+}
+
+// TestDeletedWithConsumers holds that nothing is kept of a subscription that is deleted, and that its consumers learn of it.
+func TestDeletedWithConsumers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, topics := newMemStore(), &laid{}
+		topics.set(map[string][]uint32{"orders": {1}})
+		s, lead := placed(t, store, topics)
+		declare(store, "mails", `{"topic":"orders"}`)
+		lead(1)
+		frames := &memFrames{ctx: t.Context(), asks: make(chan *gestav1.ConsumeRequest, 1)}
+		frames.asks <- &gestav1.ConsumeRequest{Name: "mails", Max: proto.Uint32(1)}
+		ended := make(chan error)
+		go func() { ended <- s.ServeConsumer(frames) }()
+		synctest.Wait()
+		if len(s.here.hubs) != 1 {
+			t.Fatalf("%d hubs", len(s.here.hubs))
+		}
+		if err := store.Withdraw(t.Context(), "subscription", "mails", nil); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-ended; errs.CodeOf(err) != errs.NotFound {
+			t.Errorf("the consumer heard %v", err)
+		}
+		<-time.After(time.Minute)
+		if hubs, totals := len(s.here.hubs), len(s.here.totals); hubs+totals != 0 {
+			t.Errorf("%d hubs and %d totals are left", hubs, totals)
+		}
+	})
+}
+
+// memFrames is a consumer's connection.
+type memFrames struct {
+	ctx  context.Context
+	asks chan *gestav1.ConsumeRequest
+}
+
+func (f *memFrames) Context() context.Context            { return f.ctx }
+func (f *memFrames) Send(*gestav1.ConsumeResponse) error { return nil }
+func (f *memFrames) Draining() <-chan struct{}           { return nil }
+
+func (f *memFrames) Recv() (*gestav1.ConsumeRequest, error) {
+	select {
+	case q := <-f.asks:
+		return q, nil
+	case <-f.ctx.Done():
+		return nil, io.EOF
+	}
+}
+
+// TestAlone holds that an event which may have killed its consumer is taken by one that has nothing else, also where all are
+// busy, and that the others go on.
+func TestAlone(t *testing.T) {
+	a, until := newAttempts("0-x-"), time.Now()
+	offer := func(offsets ...uint64) {
+		for _, o := range offsets {
+			e := Event{}
+			e.View.Offset = o
+			a.offer(e, nil, func(error) {})
+		}
+	}
+	took := func(consumer string, want ...uint64) (all []*attempt) {
+		t.Helper()
+		due := a.isDue(consumer)
+		all = a.take(consumer, 10, until)
+		var got []uint64
+		for _, one := range all {
+			got = append(got, one.event.View.Offset)
+		}
+		if !slices.Equal(got, want) || due != (len(want) > 0) {
+			t.Fatalf("%s took %v, want %v; it was due: %v", consumer, got, want, due)
+		}
+		return all
+	}
+	offer(1, 2)
+	took("lost", 1, 2)
+	offer(3)
+	busy := took("busy", 3)
+	offer(4)
+	other := took("other", 4)
+	a.leave("lost", true)
+	offer(1, 2, 5)
+	took("busy")     // it is to finish what it has
+	took("other", 5) // the others go on
+	a.settle(busy[0].name, nil)
+	first := took("busy", 1)
+	offer(6)
+	took("busy")
+	a.settle(first[0].name, nil)
+	took("busy", 2)
+	took("other", 6)
+	a.settle(other[0].name, nil)
+	a.leave("busy", true)
+	offer(2, 7)
+	took("new", 2)
+	a.leave("new", false)
+	offer(2)
+	took("newer", 2)
+}
+
+// TestFramesOfConsumers holds that a consumer gets no more at once than fits into a frame that every client reads, and that
+
+// each event fits alone.
+func TestFramesOfConsumers(t *testing.T) {
+	a := newAttempts("0-x-")
+	for i, size := range []int{frameBytes / 2, frameBytes / 4, frameBytes / 2, 3 * frameBytes, 10} {
+		e := Event{Recorded: make([]byte, size)}
+		e.View.Offset = uint64(i + 1)
+		a.offer(e, nil, func(error) {})
+	}
+	var got []int
+	for len(a.due) > 0 {
+		got = append(got, len(a.take("c", 10, time.Now())))
+	}
+	if fmt.Sprint(got) != "[2 1 1 1]" {
+		t.Errorf("frames of %v events", got)
+	}
+}
+
+// TestConsumerThatLeaves holds that what a consumer had when it left is for the next one at once, and that its leaving is no
+// trouble of the subscription.
+func TestConsumerThatLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log := &declared{}, newMemLog()
+		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := observe(t, d, log, nil)
+		for i := range 20 {
+			log.append("orders", fmt.Sprint(i), "Paid", 1)
+		}
+		synctest.Wait()
+		for range 2 {
+			c := m.newConsumer(t.Context(), "mails_1", time.Minute)
+			if taken := c.take(20); len(taken) != 20 {
+				t.Fatalf("%d events were there", len(taken))
+			}
+			c.leave(false)
+			synctest.Wait()
+		}
+		<-time.After(time.Hour)
+		if s := one(t, m); s.State != Running || s.Reason != "no consumer is connected" {
+			t.Errorf("%s: %s", s.State, s.Reason)
+		}
+	})
+}
+
+// TestShortLeaseBesideALongOne holds that events come back in time though somebody else may have others for longer.
+func TestShortLeaseBesideALongOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &hub{attempts: newAttempts("0-x-")}
+		for range 2 {
+			h.put(Event{}, nil, func(error) {})
+		}
+		h.give("long", 1, time.Hour)
+		<-time.After(time.Second)
+		var lost error
+		h.due[0].ended = func(err error) { lost = err }
+		h.give("short", 1, streamLease)
+		<-time.After(streamLease + 2*lapseEvery)
+		synctest.Wait()
+		if lost == nil {
+			t.Error("the events of a node that died are still not free")
+		}
+		h.left("long", false)
+	})
+}

@@ -1,0 +1,187 @@
+package subscription
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// Nodes is the way to the nodes of the cluster.
+type Nodes interface {
+	Self() uint64
+	Others() []uint64
+	Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error)
+}
+
+// question is what the node that a consumer has reached asks those that lead shards.
+type question struct {
+	Do           string
+	Subscription string        // its ID
+	Consumer     string        `json:",omitempty"`
+	Most         int           `json:",omitempty"`
+	Lease        time.Duration `json:",omitempty"`
+	Wait         time.Duration `json:",omitempty"`
+	Lost         bool          `json:",omitempty"`
+	Attempts     []string      `json:",omitempty"`
+	Verdicts     []verdict     `json:",omitempty"`
+}
+
+// What nodes ask.
+const (
+	consumersMethod = "consumers"
+
+	doTake   = "take"
+	doWait   = "wait"
+	doSettle = "settle"
+	doExtend = "extend"
+	doLeave  = "leave"
+)
+
+func (m *Subscriptions) self() uint64 {
+	if m.o.Nodes == nil {
+		return 0
+	}
+	return m.o.Nodes.Self()
+}
+
+// nodes are all, this one first.
+func (m *Subscriptions) nodes() []uint64 {
+	if m.o.Nodes == nil {
+		return []uint64{0}
+	}
+	return append([]uint64{m.o.Nodes.Self()}, m.o.Nodes.Others()...)
+}
+
+func (m *Subscriptions) ask(ctx context.Context, node uint64, q *question) (*gestav1.ConsumeResponse, error) {
+	if node == m.self() {
+		return m.answer(ctx, q)
+	}
+	body, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	got, err := m.o.Nodes.Call(ctx, node, consumersMethod, body)
+	if err != nil {
+		return nil, err
+	}
+	a := new(gestav1.ConsumeResponse)
+	return a, proto.Unmarshal(got, a)
+}
+
+// answerConsumers answers another node.
+func (m *Subscriptions) answerConsumers(ctx context.Context, body []byte) ([]byte, error) {
+	var q question
+	if err := json.Unmarshal(body, &q); err != nil {
+		return nil, errs.New(errs.Invalid, "malformed peer request for a consumer group: %w", err)
+	}
+	a, err := m.answer(ctx, &q)
+	if err != nil {
+		return nil, err
+	}
+	return proto.Marshal(a)
+}
+
+func (m *Subscriptions) answer(ctx context.Context, q *question) (*gestav1.ConsumeResponse, error) {
+	if !m.isDeclared(q.Subscription) {
+		return nil, errs.New(errs.NotFound, "subscription not found on this node")
+	}
+	h, a := m.hubOf(q.Subscription), &gestav1.ConsumeResponse{}
+	if q.Do != doLeave {
+		defer h.asked()()
+	}
+	switch q.Do {
+	case doTake:
+		for _, t := range h.giveLeft(ctx, q.Consumer, q.Most, q.Lease) {
+			d, err := t.message()
+			if err != nil {
+				return nil, err
+			}
+			a.Deliveries = append(a.Deliveries, d)
+		}
+	case doWait:
+		ctx, cancel := context.WithTimeout(ctx, q.Wait)
+		defer cancel()
+		h.wait(ctx, q.Consumer)
+	case doSettle:
+		names := make([]string, len(q.Verdicts))
+		for i := range q.Verdicts {
+			names[i] = q.Verdicts[i].Attempt
+		}
+		a.Late = h.each(names, func(i int) bool { return h.settle(names[i], q.Verdicts[i].err()) })
+	case doExtend:
+		until := time.Now().Add(q.Lease)
+		a.Late = h.each(q.Attempts, func(i int) bool { return h.extend(q.Attempts[i], until) })
+	case doLeave:
+		h.left(q.Consumer, q.Lost)
+	default:
+		return nil, errs.New(errs.Unsupported, "this node does not support consumer operation %s; it may run an older version", q.Do)
+	}
+	return a, nil
+}
+
+// hubOf gives the hub of a subscription, by its ID.
+func (m *Subscriptions) hubOf(id string) *hub {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := m.hubs[id]
+	if h == nil {
+		h = &hub{attempts: newAttempts(fmt.Sprintf("%x-%s-", m.self(), rand.Text()))}
+		m.hubs[id] = h
+	}
+	return h
+}
+
+func (m *Subscriptions) isDeclared(id string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.declared[id]
+}
+
+// forgetGone drops what is kept of subscriptions that were deleted. change numbers the declarations: shards hear of them
+// at different times.
+func (m *Subscriptions) forgetGone(all []resource.Resource, change uint64) {
+	ids := make(map[string]bool, len(all))
+	for i := range all {
+		ids[all[i].ID] = true
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if change < m.declaredBy {
+		return
+	}
+	m.declared, m.declaredBy = ids, change
+	gone := func(id string) bool { return !ids[id] }
+	maps.DeleteFunc(m.hubs, func(id string, _ *hub) bool { return gone(id) })
+	maps.DeleteFunc(m.totals, func(id string, _ *totals) bool { return gone(id) })
+}
+
+// homeOf is the node that has given an attempt its name.
+func homeOf(name string) (uint64, bool) {
+	first, _, ok := strings.Cut(name, "-")
+	home, err := strconv.ParseUint(first, 16, 64)
+	return home, ok && err == nil
+}
+
+func (t *attempt) message() (*gestav1.Delivery, error) {
+	d := &gestav1.Delivery{
+		Attempt: t.name, Event: &gestav1.RecordedEvent{}, Failures: uint32(t.event.Failures),
+		Restart: t.event.Restart, Repeated: t.event.Repeated, Late: t.event.Late,
+	}
+	if s := t.event.State; s != nil {
+		d.State = &gestav1.EntityState{
+			Type: s.Type, Version: s.Version, ContentType: s.ContentType, Data: s.Data, Revision: t.event.View.Revision,
+		}
+	}
+	return d, proto.Unmarshal(t.event.Recorded, d.GetEvent())
+}

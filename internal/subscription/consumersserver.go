@@ -1,0 +1,127 @@
+package subscription
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+const (
+	// mostAtOnce bounds how many events a consumer may have.
+	mostAtOnce = 1000
+	// longestPull bounds how long a pull waits.
+	longestPull = time.Minute
+)
+
+// shared finds a subscription that consumers share, and how long they have an event.
+func (s *Server) shared(name string) (id string, ackTimeout time.Duration, err error) {
+	r, known := s.store.Resource(resource.KindSubscription, name)
+	if !known {
+		return "", 0, errNotDeclared(name)
+	}
+	spec, err := r.Subscription()
+	if err != nil {
+		return "", 0, err
+	}
+	if to := spec.To.Kind(); to != "" {
+		return "", 0, errs.New(errs.Invalid, "subscription %s delivers to %s and is not a consumer group; create a subscription without `to`", name, to).With("field", "name")
+	}
+	return r.ID, time.Duration(spec.To.Consumers.AckTimeout), nil
+}
+
+func checkMost(n uint32) error {
+	if n > mostAtOnce {
+		return errs.New(errs.TooLarge, "max is %d; a consumer can have at most %d events in flight", n, mostAtOnce).With("field", "max")
+	}
+	return nil
+}
+
+// Pull gives events to who comes without a connection of its own.
+func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.PullResponse, error) {
+	wait := q.GetWait().AsDuration()
+	if wait < 0 || wait > longestPull {
+		return nil, errs.New(errs.Invalid, "wait is %v; it must be between 0 and %v", wait, longestPull).With("field", "wait")
+	}
+	id, lease, err := s.shared(q.GetName())
+	if err := errors.Join(err, checkMost(q.GetMax())); err != nil {
+		return nil, err
+	}
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c := s.here.newConsumer(waiting, id, lease)
+	late := time.NewTimer(wait)
+	defer late.Stop()
+	for {
+		if got := c.take(int(max(q.GetMax(), 1))); len(got) > 0 || wait == 0 {
+			return &gestav1.PullResponse{Deliveries: got}, nil
+		}
+		select {
+		case <-c.news:
+		case <-late.C:
+			return &gestav1.PullResponse{}, nil
+		case <-ctx.Done():
+			if why := context.Cause(ctx); why != ctx.Err() { // it may not consume any more
+				return nil, why
+			}
+			return &gestav1.PullResponse{}, nil
+		}
+	}
+}
+
+// Settle takes what became of attempts.
+func (s *Server) Settle(ctx context.Context, q *gestav1.SettleRequest) (*gestav1.SettleResponse, error) {
+	id, _, err := s.shared(q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	verdicts, err := readVerdicts(q.GetVerdicts())
+	if err != nil {
+		return nil, err
+	}
+	late, err := s.here.settle(ctx, id, verdicts)
+	return &gestav1.SettleResponse{Late: late}, err
+}
+
+// Extend lets attempts last as if they began now.
+func (s *Server) Extend(ctx context.Context, q *gestav1.ExtendRequest) (*gestav1.ExtendResponse, error) {
+	id, lease, err := s.shared(q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	late, err := s.here.extend(ctx, id, q.GetAttempts(), lease)
+	return &gestav1.ExtendResponse{Late: late}, err
+}
+
+func readVerdicts(all []*gestav1.Verdict) ([]verdict, error) {
+	read := make([]verdict, len(all))
+	for i, v := range all {
+		after := v.GetAfter().AsDuration()
+		refuse := func(field, text string) error {
+			return errs.New(errs.Invalid, "invalid verdict: %s", text).With("field", "verdicts."+field)
+		}
+		switch {
+		case v.GetAttempt() == "":
+			return nil, refuse("attempt", "attempt is required; pass the value received with the event")
+		case v.GetRetry() && v.GetPark():
+			return nil, refuse("park", "retry and park are mutually exclusive")
+		case v.GetAfter() != nil && (!v.GetRetry() || after < 0):
+			return nil, refuse("after", "after requires retry and must not be negative")
+		case v.GetReason() != "" && !v.GetRetry() && !v.GetPark():
+			return nil, refuse("reason", "reason requires retry or park; without them, the event is acknowledged")
+		}
+		read[i].Attempt = v.GetAttempt()
+		switch {
+		case v.GetPark():
+			read[i].Failure = &Failure{Fault: FaultPark, Reason: v.GetReason()}
+		case after > 0:
+			read[i].Failure = &Failure{Fault: FaultEvent, Words: v.GetReason(), RetryAfter: after}
+		case v.GetRetry():
+			read[i].Failure = &Failure{Words: v.GetReason()}
+		}
+	}
+	return read, nil
+}

@@ -1,0 +1,35 @@
+package subscription
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// slowLog delays appends, and drops those that are cancelled meanwhile.
+type slowLog struct{ *memLog }
+
+func (l slowLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
+	if !sleep(ctx, lastWait/5) {
+		return event.Outcome{}, ctx.Err()
+	}
+	return l.memLog.Append(ctx, c)
+}
+
+// A paused subscription reports its lag from the cursor copy, so stopping the worker must not cancel that write.
+func TestCursorCopyInFlightSurvivesStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := newMemLog()
+		log.append("orders", "a", "Paid", 1)
+		src := ordersOf(Source{Ledger: &memTable{counts: map[string]int{}}, Copied: true})
+		_, stop := start(t, src, slowLog{log})
+		synctest.Wait()
+		stop()
+		copied := logCursor{log: log, key: cursorKey(src.Lane)}
+		if at, found, err := copied.load(t.Context()); !found || err != nil || at.Reached != 1 {
+			t.Errorf("cursor copy: %+v, found %t, error %v", at, found, err)
+		}
+	})
+}

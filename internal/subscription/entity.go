@@ -1,0 +1,39 @@
+package subscription
+
+import (
+	"encoding/binary"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// EntityFailure says whose fault it is that an entity gave no answer.
+func EntityFailure(err error) *Failure {
+	e := errs.As(err)
+	f := &Failure{Code: string(e.Code), Words: e.Message}
+	switch e.Code {
+	case errs.Rejected:
+		f.Fault, f.Code = FaultEvent, e.Details["rejection_code"]
+	case errs.Gone, errs.Trimmed:
+		f.Fault = FaultEvent
+	case errs.UnknownOutcome:
+		f.Fault = FaultPassing
+	case errs.Busy, errs.NoSpace, errs.NoLeader:
+		f.Fault = FaultReceiver
+	case errs.Unavailable:
+		if e.Details["reason"] == "no_handler" {
+			f.Fault = FaultReceiver
+		}
+	}
+	return f.causedBy(err)
+}
+
+// AppendName appends what names an event of a subscription to receivers that know repeats by it: its parts with their
+// lengths, so that no two events have the same, and the number of the restart, since to go back is to do things again.
+func AppendName(dst []byte, subscription string, e *eventwire.Recorded, restart int64) []byte {
+	dst = append(append(dst, subscription...), 0)
+	for _, part := range []string{e.Topic, e.Key, e.Source, e.ID} {
+		dst = append(binary.AppendUvarint(dst, uint64(len(part))), part...)
+	}
+	return binary.AppendVarint(dst, restart)
+}

@@ -1,0 +1,72 @@
+package subscription
+
+import (
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// Removes reports whether the event says that its stream was deleted with all that it had. It goes out whatever types, tags and conditions a subscription
+// has, and has no data.
+func (e *Event) Removes() bool { return removes(&e.View) }
+
+func removes(v *eventwire.View) bool {
+	return string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event)
+}
+
+// takeEvents copies the events that are wanted of what a reader gave, since that is only lent, and gives the offset of the
+// last one, wanted or not. With a nil keep all are.
+func takeEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []Event, last uint64, err error) {
+	if len(recorded) == 0 {
+		return nil, 0, nil
+	}
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(recorded[len(recorded)-1], &v); err != nil {
+		return nil, 0, err
+	}
+	last = v.Offset
+	if keep != nil {
+		if recorded, err = kept(recorded, keep); err != nil {
+			return nil, 0, err
+		}
+	}
+	size := 0
+	for _, r := range recorded {
+		size += len(r)
+	}
+	room, now := make([]byte, 0, size), time.Now()
+	events = make([]Event, len(recorded))
+	for i, r := range recorded {
+		room = append(room, r...)
+		e := &events[i]
+		e.read = now
+		e.Recorded = room[len(room)-len(r) : len(room) : len(room)]
+		if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
+			return nil, 0, err
+		}
+	}
+	return events, last, nil
+}
+
+func kept(recorded [][]byte, keep func(*eventwire.View) bool) (some [][]byte, err error) {
+	for _, r := range recorded {
+		var v eventwire.View
+		if err := eventwire.ViewRecorded(r, &v); err != nil {
+			return nil, err
+		}
+		if keep(&v) {
+			some = append(some, r)
+		}
+	}
+	return some, nil
+}
+
+// foldRecorded applies an event of a cursor's stream.
+func (c *Cursor) foldRecorded(recorded []byte) error {
+	var r eventwire.Recorded
+	if err := eventwire.DecodeRecorded(recorded, &r); err != nil {
+		return err
+	}
+	return c.Fold(r.Data)
+}

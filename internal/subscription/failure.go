@@ -1,0 +1,67 @@
+package subscription
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// What Ledger.Commit may say beside a *Failure.
+var (
+	ErrMoved   = errors.New("the checkpoint was modified concurrently")
+	ErrUnknown = errors.New("the transaction may have been committed")
+	// ErrBehind is Rebuilder.Replace's, when it has held up the live table for nothing.
+	ErrBehind = errors.New("timed out waiting for the rebuilt table to catch up")
+)
+
+// EventFailure returns the failure of an event that cannot be converted for its sink because of err.
+func EventFailure(err error) *Failure {
+	return (&Failure{Fault: FaultEvent, Words: err.Error()}).causedBy(err)
+}
+
+// Classified reports whether a sink must return err unchanged, because the worker already knows how to handle it.
+func Classified(err error) bool {
+	var f *Failure
+	return err == nil || errors.As(err, &f) || errors.Is(err, ErrMoved) || errors.Is(err, ErrUnknown) ||
+		errs.AsPanic(err) != nil
+}
+
+// causedBy keeps err in f's chain if it is a recovered panic, so that it stops the lane regardless of f.Fault.
+func (f *Failure) causedBy(err error) *Failure {
+	if errs.AsPanic(err) != nil {
+		f.panicked = err
+	}
+	return f
+}
+
+// Unwrap returns the recovered panic that caused the failure, or nil.
+func (f *Failure) Unwrap() error { return f.panicked }
+
+// Error is the failure with the receiver's own words.
+func (f *Failure) Error() string {
+	switch {
+	case f.Words == "":
+		return f.Kept()
+	case f.Code+f.Table+f.Column == "":
+		return f.Words
+	}
+	return f.Kept() + ": " + f.Words
+}
+
+// Kept is what may be stored of a failure: its reason, or code, table and column.
+func (f *Failure) Kept() string {
+	if f.Reason != "" {
+		return f.Reason
+	}
+	var parts []string
+	for _, part := range []struct{ name, value string }{{"code", f.Code}, {"table", f.Table}, {"column", f.Column}} {
+		if part.value != "" {
+			parts = append(parts, part.name+" "+part.value)
+		}
+	}
+	if len(parts) == 0 {
+		return "refused"
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,282 @@
+package subscription
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// narrowSink takes batches up to a size, and notes what came and how many requests were under way at a time.
+type narrowSink struct {
+	mu     sync.Mutex
+	most   int
+	fault  Fault
+	away   bool
+	sizes  []int
+	under  int
+	widest map[time.Time]int
+}
+
+func (n *narrowSink) Deliver(_ context.Context, events []Event) error {
+	began := time.Now()
+	n.mu.Lock()
+	n.under++
+	if n.widest == nil {
+		n.widest = map[time.Time]int{}
+	}
+	n.widest[began] = max(n.widest[began], n.under)
+	n.sizes = append(n.sizes, len(events))
+	away, large := n.away, len(events) > n.most
+	n.mu.Unlock()
+	<-time.After(100 * time.Millisecond)
+	n.mu.Lock()
+	n.under--
+	n.mu.Unlock()
+	switch {
+	case away:
+		return &Failure{Fault: FaultReceiver, Code: "503"}
+	case large:
+		return &Failure{Fault: n.fault, Code: "413"}
+	}
+	return nil
+}
+
+func (n *narrowSink) Close() {}
+
+// TestBatchesThatAreTooLarge holds that a batch which is too large comes as smaller ones, down to one event, and that an event
+// which is too large alone is to blame.
+func TestBatchesThatAreTooLarge(t *testing.T) {
+	for most, parked := range map[int]int{3: 0, 1: 0, 0: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			d, log, sink := &declared{}, newMemLog(), &narrowSink{most: most, fault: FaultSize}
+			d.set(hook("mails", 1, false, strings.Replace(mails, `example"`, `example","batch":40`, 1)))
+			log.append("orders", "a", "Paid", 40)
+			m := lead(t, d, log, sink)
+			<-time.After(10 * time.Minute)
+			if s := one(t, m); len(s.Held) != parked || parked == 0 && s.Lag() != 0 || parked > 0 && !s.Held[0].Parked() {
+				t.Errorf("up to %d events: %+v", most, s)
+			}
+			if most > 0 && len(sink.sizes) > 60 || !slices.Equal(sink.sizes[:4], []int{40, 20, 10, 5}) {
+				t.Errorf("up to %d events: sizes were %v", most, sink.sizes)
+			}
+		})
+	}
+}
+
+// TestSlowlyAfterAnOutage holds that a receiver which is back gets one request at a time first, and more after a while.
+func TestSlowlyAfterAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, sink := &declared{}, newMemLog(), &narrowSink{most: 1, away: true}
+		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"concurrency":8,`, 1)))
+		lead(t, d, log, sink)
+		for i := range 2000 {
+			log.append("orders", fmt.Sprint("k", i), "Paid", 1)
+		}
+		<-time.After(time.Hour)
+		sink.mu.Lock()
+		sink.away, sink.widest = false, nil
+		sink.mu.Unlock()
+		<-time.After(time.Minute)
+		var first time.Time
+		for at := range sink.widest {
+			first = sooner(first, at)
+		}
+		for at, n := range sink.widest {
+			if after := at.Sub(first); after < widenAfter && n > 1 || after < 2*widenAfter && n > 2 || n > 8 {
+				t.Errorf("%d requests at a time after %v", n, after)
+			}
+		}
+		if len(sink.widest) == 0 || slices.Max(widths(sink.widest)) != 8 {
+			t.Error("it never came to 8 at a time")
+		}
+	})
+}
+
+func widths(of map[time.Time]int) (all []int) {
+	for _, n := range of {
+		all = append(all, n)
+	}
+	return all
+}
+
+// TestPanicOfOne holds that a receiver's panic is its own failure: others go on, and the list shows it.
+func TestPanicOfOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, well := &declared{}, newMemLog(), &pickySink{}
+		d.set(hook("broken", 1, false, table), hook("mails", 1, false, mails))
+		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: well}, "postgres": {Ledger: panicking{}}})
+		log.append("orders", "a", "Paid", 10)
+		<-time.After(time.Minute)
+		lanes, err := m.Lanes(t.Context(), "")
+		if err != nil || len(lanes) != 2 || lanes[0].State != Stopped || !strings.Contains(lanes[0].Reason, "no such driver") {
+			t.Errorf("%+v %v", lanes, err)
+		}
+		if well.total() != 10 {
+			t.Errorf("the other one got %d events", well.total())
+		}
+	})
+}
+
+type panicking struct{ Ledger }
+
+func (panicking) Load(context.Context, Lane) (Row, error) { panic("no such driver") }
+func (panicking) Close()                                  {}
+
+// TestOneThatCannotStart holds that a subscription whose receiver cannot be opened holds up no other.
+func TestOneThatCannotStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, well := &declared{}, newMemLog(), &pickySink{}
+		d.set(hook("broken", 1, false, table), hook("mails", 1, false, mails))
+		m := NewSubscriptions(Options{
+			Declared: d.list, Logger: slog.New(slog.DiscardHandler), Shard: func(uint32) (uint64, bool) { return 0, false },
+			Factories: map[string]Factory{"http": func(*resource.Subscription) (Receiver, error) { return Receiver{Sink: well}, nil }},
+		})
+		go m.Lead(t.Context(), 1, log)
+		log.append("orders", "a", "Paid", 10)
+		<-time.After(time.Minute)
+		if lanes, _ := m.Lanes(t.Context(), "broken"); len(lanes) != 1 || lanes[0].State != Retrying || !strings.Contains(lanes[0].Reason, "postgres") || well.total() != 10 {
+			t.Errorf("%+v, and the other one got %d events", lanes, well.total())
+		}
+	})
+}
+
+// TestChangedWhileParked holds that a subscription which is declared anew keeps what is parked, and that the same
+// declaration again restarts nothing.
+func TestChangedWhileParked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
+		d.set(hook("mails", 1, false, mails))
+		m := lead(t, d, log, sink)
+		log.append("orders", "bad", "Paid", 2)
+		<-time.After(time.Minute)
+		before, _ := m.led("mails", nil)[0].state()
+		d.set(hook("mails", 1, false, mails))
+		synctest.Wait()
+		if after, _ := m.led("mails", nil)[0].state(); after != before {
+			t.Error("the same declaration began a new worker")
+		}
+		d.set(hook("mails", 2, false, strings.Replace(mails, "{", `{"concurrency":2,`, 1)))
+		<-time.After(time.Minute)
+		if s := one(t, m); len(s.Held) != 1 || !s.Held[0].Parked() || s.Held[0].Revision != 1 || s.Held[0].Reason != "no such customer" {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+// TestGone holds that a receiver which has said that it is gone is asked no more until somebody resumes the
+// subscription, which then goes on where it was.
+func TestGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultStop, Code: "410"}}
+		d.set(hook("mails", 1, false, mails))
+		m := lead(t, d, log, sink)
+		log.append("orders", "a", "Paid", 10)
+		<-time.After(24 * time.Hour)
+		if s := one(t, m); s.State != Stopped || !strings.Contains(s.Reason, "410") || sink.tried() > 8 {
+			t.Errorf("%d tries, %+v", sink.tried(), s)
+		}
+		sink.accept()
+		if err := m.Resume(t.Context(), "mails", nil); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.Wait(t.Context(), "mails", upTo(10)); err != nil || sink.total() != 10 {
+			t.Errorf("%v, %d events", err, sink.total())
+		}
+	})
+}
+
+// TestSessionThatDies holds that an event which ends the database's session each time holds up its own stream alone, as one
+// that is refused does, and that the database is not asked without a pause.
+func TestSessionThatDies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, db := &declared{}, newMemLog(), &fatalTable{memTable: memTable{counts: map[string]int{}}}
+		d.set(hook("mails", 1, false, table))
+		m, _ := observe(t, d, log, map[string]Receiver{"postgres": {Ledger: db}})
+		log.append("orders", "bad", "Paid", 2)
+		for range 10 {
+			log.append("orders", "good", "Paid", 1)
+			<-time.After(20 * time.Second)
+		}
+		if s := one(t, m); len(s.Held) != 1 || !s.Held[0].Parked() || db.len() != 10 || db.tries.Load() > 60 {
+			t.Errorf("%d events, %d tries, %+v", db.len(), db.tries.Load(), s)
+		}
+	})
+}
+
+// fatalTable is a Ledger whose session ends when it gets an event of one key.
+type fatalTable struct {
+	memTable
+	tries atomic.Int64
+}
+
+func (f *fatalTable) Commit(ctx context.Context, lane Lane, known Row, next []byte, events []Event) error {
+	<-time.After(time.Millisecond)
+	f.tries.Add(1)
+	for _, e := range events {
+		if string(e.View.Key) == "bad" {
+			return fmt.Errorf("%w: the session has ended", ErrUnknown)
+		}
+	}
+	return f.memTable.Commit(ctx, lane, known, next, events)
+}
+
+// TestLockOfSomebodyElse holds that a lock which is held for long is waited for, that this is said, and that nothing is parked.
+func TestLockOfSomebodyElse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, locked := &declared{}, newMemLog(), newMemTable()
+		tries := 0
+		locked.refuse = func(*Event) error { tries++; return &Failure{Fault: FaultPassing, Code: "55P03"} }
+		d.set(hook("mails", 1, false, table))
+		m, _ := observe(t, d, log, map[string]Receiver{"postgres": {Ledger: locked}})
+		log.append("orders", "a", "Paid", 10)
+		<-time.After(time.Hour)
+		if s := one(t, m); s.State != Retrying || !strings.Contains(s.Reason, "55P03") || len(s.Held) > 0 || tries > 3700 {
+			t.Errorf("%d tries, %+v", tries, s)
+		}
+		locked.mu.Lock()
+		locked.refuse = nil
+		locked.mu.Unlock()
+		<-time.After(time.Minute)
+		if s := one(t, m); s.State != Running || locked.len() != 10 {
+			t.Errorf("%d events, %+v", locked.len(), s)
+		}
+	})
+}
+
+// TestParkedEventsAreBounded holds that a stream whose events are parked one by one does not fill the cursor, and that the
+
+// others go on.
+func TestParkedEventsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
+		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"on_error":"park_event",`, 1)))
+		before := Cursor{Holds: map[Place]Hold{}}
+		for i := range uint64(maxHolds - 10) {
+			before.Holds[Place{Topic: "orders", Key: "earlier", Alone: i + 1}] = Hold{Revision: i + 1}
+		}
+		k := logCursor{log: log, key: cursorKey(Lane{Subscription: "mails_1"})}
+		if err := k.write(t.Context(), before); err != nil {
+			t.Fatal(err)
+		}
+		m := lead(t, d, log, sink)
+		log.append("orders", "bad", "Paid", 50)
+		log.append("orders", "good", "Paid", 10)
+		<-time.After(time.Hour)
+		s := one(t, m)
+		if len(s.Held) != maxHolds || s.State != Retrying || !strings.Contains(s.Reason, "which is the maximum") {
+			t.Errorf("%d places are held; it is %s: %s", len(s.Held), s.State, s.Reason)
+		}
+		if sink.count("good") != 10 {
+			t.Errorf("%d events of the other stream went out", sink.count("good"))
+		}
+	})
+}

@@ -1,0 +1,56 @@
+package subscription
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// mostSought is for how many held streams of a lane it is looked whether their events are still there: each takes a read.
+const mostSought = 100
+
+// sayGone adds to the reasons of what is held that the event is gone: it was removed, or has waited for longer than the subscription's hold.
+func sayGone(ctx context.Context, log Log, all []Held) {
+	for i := range all[:min(len(all), mostSought)] {
+		h := &all[i]
+		next, err := firstFrom(ctx, log, h)
+		switch {
+		case err != nil || next == h.Revision:
+		case next == 0:
+			h.Reason = "the event has been deleted and there is nothing to replay; original error: " + h.Reason
+		default:
+			h.Reason = fmt.Sprintf("the event has been deleted, so a replay starts at revision %d; original error: %s", next, h.Reason)
+		}
+	}
+}
+
+// firstFrom is the first revision that a stream has from the held one on; 0: it has none.
+func firstFrom(ctx context.Context, log Log, h *Held) (uint64, error) {
+	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(h.Topic), Key: []byte(h.Key),
+		From: event.Point{Kind: event.Number, Number: h.Revision}, Limit: 1, Stale: true})
+	if code := errs.CodeOf(err); code == errs.NotFound {
+		return 0, nil
+	} else if err != nil {
+		return 0, err
+	}
+	defer r.Close()
+	for {
+		b, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return 0, nil
+		}
+		if err != nil {
+			return 0, err
+		}
+		if len(b.Events) > 0 {
+			var v eventwire.View
+			err := eventwire.ViewRecorded(b.Events[0], &v)
+			return v.Revision, err
+		}
+	}
+}

@@ -1,0 +1,303 @@
+package subscription
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// inLanes serves a subscription with a strict order in four lanes; more is what else it declares.
+func inLanes(t *testing.T, log Log, sink Sink, more string) *Server {
+	store := newMemStore()
+	spec := `{"topic":"orders","lanes":4,"order":"strict","from":"start","to":{"http":{"url":"http://mail.example"}}` + more + "}"
+	item := resource.Item{Kind: "subscription", Name: "Mails", Spec: json.RawMessage(spec)}
+	if _, _, err := store.Declare(t.Context(), resource.Application{Items: []resource.Item{item}}); err != nil {
+		t.Fatal(err)
+	}
+	open := func(*resource.Subscription) (Receiver, error) { return Receiver{Sink: sink}, nil }
+	m := NewSubscriptions(Options{
+		Declared: store.Declared, Logger: slog.New(slog.DiscardHandler), Factories: map[string]Factory{"http": open},
+		Shard: func(uint32) (uint64, bool) {
+			_, end, _ := log.Head(context.Background(), nil, nil)
+			return end.Offset, false
+		},
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() { defer close(done); m.Lead(ctx, 1, log) }()
+	t.Cleanup(func() { cancel(); <-done })
+	return NewServer(m, store, func(context.Context, string, []byte) []Answer { return nil })
+}
+
+func (s *Server) lane(t *testing.T, number uint32) *gestav1.SubscriptionLane {
+	t.Helper()
+	list, err := s.ListSubscriptions(t.Context(), &gestav1.ListSubscriptionsRequest{Name: "Mails", Lane: &number})
+	if err != nil || len(list.GetLanes()) != 1 || list.GetLanes()[0].GetLane() != number {
+		t.Fatalf("%v %v", list, err)
+	}
+	return list.GetLanes()[0]
+}
+
+// keyIn gives a key of a lane of four.
+func keyIn(lane int) string {
+	for i := 0; ; i++ {
+		if key := "k" + strconv.Itoa(i); LaneOf([]byte(key), 4) == lane {
+			return key
+		}
+	}
+}
+
+// TestPoliciesInOrder holds what becomes of an event that its receiver refuses where nothing may overtake it, that its lane alone is
+// concerned, and that what was left behind is seen and replayed.
+func TestPoliciesInOrder(t *testing.T) {
+	for policy, want := range map[string]struct {
+		state          string
+		tries, good    int
+		held, replayed int
+	}{
+		`,"on_error":"park_event","retry":{"attempts":1,"every":"5s"}`: {state: Running, tries: 1, good: 2, held: 1, replayed: 1},
+		`,"on_error":"park_event","retry":{"attempts":6,"every":"5s"}`: {state: Running, tries: 6, good: 2, held: 1, replayed: 1},
+		`,"on_error":"skip","retry":{"attempts":6,"every":"5s"}`:       {state: Running, tries: 6, good: 2},
+		`,"on_error":"stop","retry":{"attempts":1,"every":"5s"}`:       {state: Stopped, tries: 1},
+		`,"on_error":"stop","retry":{"attempts":6,"every":"5s"}`:       {state: Stopped, tries: 6},
+		`,"retry":{"attempts":6,"every":"5s"}`:                         {state: Retrying, tries: 13},
+	} {
+		t.Run(policy, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				bad, next, other := keyIn(1), keyIn(1)+"0", keyIn(2)
+				for LaneOf([]byte(next), 4) != 1 {
+					next += "0"
+				}
+				log, sink := newMemLog(), &pickySink{refuses: bad}
+				s := inLanes(t, log, sink, policy)
+				log.append("orders", bad, "Paid", 1)
+				log.append("orders", next, "Paid", 2)
+				log.append("orders", other, "Paid", 3)
+				<-time.After(62 * time.Second)
+				lane := s.lane(t, 1)
+				if lane.GetState() != want.state || len(lane.GetHeld()) != want.held || sink.count(next) != want.good || sink.count(other) != 3 {
+					t.Errorf("%v; %d and %d were delivered", lane, sink.count(next), sink.count(other))
+				}
+				if tries := sink.tried() - sink.total(); tries != want.tries {
+					t.Errorf("it was tried %d times", tries)
+				}
+				sink.accept()
+				if _, err := s.ReplaySubscription(t.Context(), &gestav1.ReplaySubscriptionRequest{Name: "Mails"}); err != nil {
+					t.Fatal(err)
+				}
+				<-time.After(time.Second)
+				if want.held > 0 && (sink.count(bad) != want.replayed || len(s.lane(t, 1).GetHeld()) > 0) {
+					t.Errorf("the replay gave %d; %v", sink.count(bad), s.lane(t, 1))
+				}
+			})
+		})
+	}
+}
+
+// TestReplayThatFailsInOrder holds that what is replayed in vain is parked again, and holds up nobody.
+func TestReplayThatFailsInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, sink := newMemLog(), &pickySink{refuses: keyIn(1)}
+		s := inLanes(t, log, sink, `,"on_error":"park_event","retry":{"attempts":1,"every":"5s"}`)
+		log.append("orders", keyIn(1), "Paid", 1)
+		<-time.After(time.Second)
+		for range 2 {
+			if _, err := s.ReplaySubscription(t.Context(), &gestav1.ReplaySubscriptionRequest{Name: "Mails"}); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(time.Second)
+		}
+		if l := s.lane(t, 1); sink.tried() != 3 || l.GetState() != Running || len(l.GetHeld()) != 1 || !l.GetHeld()[0].GetParked() {
+			t.Errorf("%d tries, %v", sink.tried(), l)
+		}
+	})
+}
+
+// TestOneLane pauses, resumes, restarts and skips in one lane, while the others go on.
+func TestOneLane(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, sink := newMemLog(), &pickySink{}
+		s := inLanes(t, log, sink, "")
+		one, other, number := keyIn(1), keyIn(2), uint32(1)
+		pause := func(paused bool) {
+			t.Helper()
+			q := &gestav1.PauseSubscriptionRequest{Name: "Mails", Lane: &number, Paused: paused}
+			if _, err := s.PauseSubscription(t.Context(), q); err != nil {
+				t.Fatal(err)
+			}
+		}
+		pause(true)
+		log.append("orders", one, "Paid", 1)
+		log.append("orders", other, "Paid", 1)
+		<-time.After(time.Second)
+		if sink.count(one) != 0 || sink.count(other) != 1 || s.lane(t, 1).GetState() != Paused || s.lane(t, 2).GetState() != Running {
+			t.Fatalf("%v %v, %d %d", s.lane(t, 1), s.lane(t, 2), sink.count(one), sink.count(other))
+		}
+		pause(false)
+		<-time.After(time.Second)
+		if sink.count(one) != 1 {
+			t.Fatal(s.lane(t, 1))
+		}
+		if _, err := s.RestartSubscription(t.Context(), &gestav1.RestartSubscriptionRequest{Name: "Mails", Lane: &number, From: "start"}); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Second)
+		if sink.count(one) != 2 || sink.count(other) != 1 {
+			t.Errorf("after a restart of one lane: %d %d", sink.count(one), sink.count(other))
+		}
+		number = 4
+		if _, err := s.SkipEvent(t.Context(), &gestav1.SkipEventRequest{Name: "Mails", Lane: &number}); errs.CodeOf(err) != errs.Invalid {
+			t.Errorf("lane 4 of four: %v", err)
+		}
+	})
+}
+
+// TestSkipWhatFails holds that a skip passes over the event that fails, also while it is tried again, and nothing else.
+func TestSkipWhatFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, sink := newMemLog(), &pickySink{refuses: keyIn(1)}
+		s := inLanes(t, log, sink, "")
+		skip := func(lane uint32) errs.Code {
+			_, err := s.SkipEvent(t.Context(), &gestav1.SkipEventRequest{Name: "Mails", Lane: &lane})
+			return errs.CodeOf(err)
+		}
+		log.append("orders", keyIn(1), "Paid", 2)
+		log.append("orders", keyIn(2), "Paid", 1)
+		<-time.After(3 * time.Second)
+		if code := skip(2); code != errs.NotFound {
+			t.Errorf("where nothing fails, a skip gives %s", code)
+		}
+		if code := skip(1); code != "" {
+			t.Fatal(code)
+		}
+		sink.accept()
+		<-time.After(time.Minute)
+		if sink.count(keyIn(1)) != 1 || s.lane(t, 1).GetSkipped() != 1 {
+			t.Errorf("%d were delivered; %v", sink.count(keyIn(1)), s.lane(t, 1))
+		}
+	})
+}
+
+// hangingSink keeps the first event until it is told to let go.
+type hangingSink struct {
+	pickySink
+	hung chan struct{}
+}
+
+func (h *hangingSink) Deliver(ctx context.Context, events []Event) error {
+	if events[0].View.Revision == 1 {
+		<-ctx.Done()
+		close(h.hung)
+		return ctx.Err()
+	}
+	return h.pickySink.Deliver(ctx, events)
+}
+
+// TestSkipWithoutAnswer skips an event for which the receiver has no answer.
+func TestSkipWithoutAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, sink, lane := newMemLog(), &hangingSink{hung: make(chan struct{})}, uint32(1)
+		s := inLanes(t, log, sink, "")
+		log.append("orders", keyIn(1), "Paid", 2)
+		<-time.After(time.Minute)
+		if _, err := s.SkipEvent(t.Context(), &gestav1.SkipEventRequest{Name: "Mails", Lane: &lane}); err != nil {
+			t.Fatal(err)
+		}
+		<-sink.hung
+		<-time.After(time.Second)
+		if sink.count(keyIn(1)) != 1 {
+			t.Error(s.lane(t, 1))
+		}
+	})
+}
+
+// TestPolicyHeldBack holds that a policy which is held back stops nothing, until somebody resumes the subscription with it.
+func TestPolicyHeldBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, sink, no, yes := newMemLog(), &pickySink{refuses: "*"}, false, true
+		s := inLanes(t, log, sink, `,"on_error":"stop","retry":{"attempts":1,"every":"5s"}`)
+		for _, q := range []*gestav1.PauseSubscriptionRequest{{Paused: true, WithPolicy: &no}, {}} {
+			q.Name = "Mails"
+			if _, err := s.PauseSubscription(t.Context(), q); err != nil {
+				t.Fatal(err)
+			}
+		}
+		log.append("orders", keyIn(1), "Paid", 1)
+		<-time.After(time.Minute)
+		if l := s.lane(t, 1); l.GetState() != Retrying || !l.GetPolicyHeld() || sink.tried() < 5 {
+			t.Fatal(l)
+		}
+		if _, err := s.PauseSubscription(t.Context(), &gestav1.PauseSubscriptionRequest{Name: "Mails", WithPolicy: &yes}); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Minute)
+		if l := s.lane(t, 1); l.GetState() != Stopped || l.GetPolicyHeld() {
+			t.Error(l)
+		}
+	})
+}
+
+// TestDisabled holds that a subscription which is declared as disabled delivers nothing, and says why it cannot be resumed.
+func TestDisabled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, sink := newMemLog(), &pickySink{}
+		s := inLanes(t, log, sink, `,"disabled":true`)
+		log.append("orders", keyIn(1), "Paid", 1)
+		<-time.After(time.Second)
+		_, err := s.PauseSubscription(t.Context(), &gestav1.PauseSubscriptionRequest{Name: "Mails"})
+		if l := s.lane(t, 1); errs.CodeOf(err) != errs.Conflict || sink.tried() != 0 || l.GetState() != Paused {
+			t.Errorf("%v %v", l, err)
+		}
+	})
+}
+
+// watchedLog counts what is asked of it.
+type watchedLog struct {
+	*memLog
+	calls atomic.Int64
+}
+
+func (l *watchedLog) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+	l.calls.Add(1)
+	r, err := l.memLog.Read(ctx, spec)
+	return &watchedReader{r, l}, err
+}
+
+func (l *watchedLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
+	l.calls.Add(1)
+	return l.memLog.Append(ctx, c)
+}
+
+type watchedReader struct {
+	event.Reader
+	log *watchedLog
+}
+
+func (r *watchedReader) Next(ctx context.Context) (event.Batch, error) {
+	r.log.calls.Add(1)
+	return r.Reader.Next(ctx)
+}
+
+// TestIdleLanesCostNothing holds that lanes without events neither read nor write.
+func TestIdleLanesCostNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, sink := &watchedLog{memLog: newMemLog()}, &pickySink{}
+		inLanes(t, log, sink, "")
+		log.append("orders", keyIn(1), "Paid", 3)
+		<-time.After(time.Minute)
+		before := log.calls.Load()
+		if <-time.After(24 * time.Hour); sink.total() != 3 || log.calls.Load() != before {
+			t.Errorf("%d events arrived, and a day without any took %d calls", sink.total(), log.calls.Load()-before)
+		}
+	})
+}

@@ -1,0 +1,144 @@
+package subscription
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// ListSubscriptions lists the lanes of all nodes. Those for which nobody answers are there too, and say so.
+func (s *Server) ListSubscriptions(ctx context.Context, q *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error) {
+	if err := s.known(ctx, q.GetName()); err != nil {
+		return nil, err
+	}
+	body, err := proto.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	s.here.begun(ctx)
+	list, err := s.list(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range s.others(ctx, gestav1.Subscriptions_ListSubscriptions_FullMethodName, body) {
+		var there gestav1.ListSubscriptionsResponse
+		if o.unmarshal(&there, new([]uint32)) == nil {
+			list.Lanes = append(list.Lanes, there.GetLanes()...)
+		}
+	}
+	s.addMissing(q.GetName(), list)
+	if q.Lane != nil {
+		list.Lanes = slices.DeleteFunc(list.Lanes, func(l *gestav1.SubscriptionLane) bool { return l.GetLane() != q.GetLane() })
+	}
+	slices.SortStableFunc(list.GetLanes(), func(a, b *gestav1.SubscriptionLane) int {
+		return cmp.Or(cmp.Compare(a.GetSubscription(), b.GetSubscription()), cmp.Compare(a.GetShard(), b.GetShard()), cmp.Compare(a.GetLane(), b.GetLane()))
+	})
+	return list, nil
+}
+
+// known is not_found for a subscription that is not declared. Before that is said, what was declared anywhere is waited for.
+func (s *Server) known(ctx context.Context, name string) error {
+	if _, declared := s.store.Resource(resource.KindSubscription, name); declared || name == "" {
+		return nil
+	}
+	if err := s.store.Refresh(ctx); err != nil {
+		return err
+	}
+	if _, declared := s.store.Resource(resource.KindSubscription, name); !declared {
+		return errNotDeclared(name)
+	}
+	return nil
+}
+
+func errNotDeclared(name string) error {
+	return errs.New(errs.NotFound, "subscription %.80q not found; see `gesta get subscription`", name).With("field", "name")
+}
+
+func (s *Server) list(ctx context.Context, q *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error) {
+	lanes, err := s.here.Lanes(ctx, q.GetName())
+	list := &gestav1.ListSubscriptionsResponse{}
+	for i := range lanes {
+		list.Lanes = append(list.Lanes, laneMessage(&lanes[i]))
+	}
+	return list, err
+}
+
+// addMissing adds the lanes that a subscription should have, and nobody has.
+func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse) {
+	type place struct {
+		subscription string
+		shard, lane  uint32
+	}
+	there := map[place]bool{}
+	for _, l := range list.GetLanes() {
+		there[place{l.GetSubscription(), l.GetShard(), l.GetLane()}] = true
+	}
+	declared, _, _ := s.store.Declared(resource.KindSubscription)
+	topics, _ := s.here.topics()
+	for _, sub := range s.here.subscriptions(declared) {
+		if name != "" && name != sub.name {
+			continue
+		}
+		on := topics.shardsOf(sub.spec)
+		if len(on) == 0 && topics != nil {
+			list.Lanes = append(list.Lanes, missingLane(&sub, Running, "none of its topics exists yet"))
+		}
+		for _, shard := range on {
+			for lane := range uint32(sub.lanes()) {
+				if !there[place{sub.name, shard, lane}] {
+					of := sub.in(int(lane))
+					l := missingLane(&of, Starting, "status unavailable: the shard has no leader, or a node is unreachable")
+					l.Shard, l.Lane = shard, lane
+					list.Lanes = append(list.Lanes, l)
+				}
+			}
+		}
+	}
+}
+
+func missingLane(s *subscription, state, reason string) *gestav1.SubscriptionLane {
+	if s.paused {
+		state = Paused
+	}
+	return &gestav1.SubscriptionLane{Subscription: s.name, State: state, Reason: reason, PolicyHeld: s.patient}
+}
+
+func laneMessage(l *Status) *gestav1.SubscriptionLane {
+	m := &gestav1.SubscriptionLane{
+		Subscription: l.Subscription, Shard: l.Shard, Lane: uint32(l.Lane), State: l.State, Reason: l.Reason,
+		Position: l.Position.String(), Offset: l.Position.Offset, Head: l.Head, Lag: l.Lag(), WaitingSince: timeMessage(l.Oldest),
+		Delivered: l.Counts.Delivered, Failures: l.Counts.Failures, Skipped: l.Counts.Skipped, LastError: l.LastError,
+		Unanswered: l.Unanswered.Count, UnansweredTypes: l.Unanswered.Types, LastUnanswered: l.Unanswered.Last, Rate: math.Round(l.Rate*10) / 10,
+		PolicyHeld: l.PolicyHeld, NewestHandled: l.Reached,
+	}
+	for _, h := range l.Held {
+		m.Held = append(m.Held, &gestav1.HeldStream{
+			Topic: h.Topic, Key: h.Key, Revision: h.Revision, Alone: h.Alone != 0, Parked: h.Parked(), Tries: uint32(h.Tries),
+			Since: timeMessage(milli(h.Since)), Next: timeMessage(milli(h.Next)), Reason: h.Reason,
+		})
+	}
+	return m
+}
+
+func milli(at int64) time.Time {
+	if at == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(at)
+}
+
+func timeMessage(t time.Time) *timestamppb.Timestamp {
+	if t.IsZero() {
+		return nil
+	}
+	return timestamppb.New(t)
+}

@@ -1,0 +1,171 @@
+package subscription
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// What people want is done by all lanes of a subscription that this node leads. It holds, and survives the worker,
+// when the call returns without an error. It is not_found where this node leads none, or none that waits at a place.
+
+// Replay tries again at once what is held at a place; with the zero place, everything.
+func (m *Subscriptions) Replay(ctx context.Context, name string, at Place) error {
+	return m.at(ctx, name, at, func(c *Core) error { return c.Replay(time.Now(), at) })
+}
+
+// Skip passes over the event of a stream that fails, and no other.
+func (m *Subscriptions) Skip(ctx context.Context, name string, at Place, revision uint64) error {
+	return m.at(ctx, name, at, func(c *Core) error { return c.Skip(time.Now(), at, revision) })
+}
+
+// SkipFailing passes over the event that fails in a lane, whichever it is.
+func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint32) error {
+	missing, skipped := m.none(name, nil), false
+	for _, r := range inLane(m.led(name, nil), &lane) {
+		if r.of.paused {
+			missing = errs.New(errs.NotFound, "lane %d of subscription %s is paused and has no failing event", lane, name)
+			continue
+		}
+		switch err := r.order(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) }); {
+		case err == nil:
+			skipped = true
+		case errs.CodeOf(err) != errs.NotFound:
+			return err
+		default:
+			missing = err
+		}
+	}
+	if skipped {
+		return nil
+	}
+	return missing
+}
+
+// inLane leaves the lanes of one number; nil: all.
+func inLane(all []*running, lane *uint32) []*running {
+	if lane == nil {
+		return all
+	}
+	return slices.DeleteFunc(all, func(r *running) bool { return uint32(r.lane.Number) != *lane })
+}
+
+// at has done what concerns one stream: its lane does it, the others have nothing there.
+func (m *Subscriptions) at(ctx context.Context, name string, at Place, do func(*Core) error) error {
+	done, missing := at == (Place{}), m.none(name, nil)
+	for _, r := range m.led(name, nil) {
+		switch err := r.order(ctx, do); {
+		case err == nil:
+			done = true
+		case errs.CodeOf(err) != errs.NotFound:
+			return err
+		default:
+			missing = err
+		}
+	}
+	if done && len(m.led(name, nil)) > 0 {
+		return nil
+	}
+	return missing
+}
+
+// none is an error when nothing of a subscription is led here.
+func (m *Subscriptions) none(name string, shard *uint32) error {
+	if len(m.led(name, shard)) > 0 {
+		return nil
+	}
+	return errs.New(errs.NotFound, "this node does not lead any shard that subscription %s reads", name)
+}
+
+func (r *running) order(ctx context.Context, do func(*Core) error) error {
+	w, why := r.state()
+	if w == nil {
+		return errIdle(r, why)
+	}
+	return w.order(ctx, do)
+}
+
+func errIdle(r *running, why string) error {
+	if why == "" {
+		return errs.New(errs.Unavailable, "subscription %s is starting on shard %d; retry shortly", r.name(), r.lane.Shard)
+	}
+	return errs.New(errs.Unavailable, "subscription %s is not running on shard %d (%s); fix that first", r.name(), r.lane.Shard, why)
+}
+
+const (
+	firstLook = 5 * time.Millisecond
+	lastLook  = 200 * time.Millisecond
+)
+
+// Wait returns when everything up to positions is handled, or all that there is when there are none: it has its
+// effect, or was not wanted. Shards that this node does not lead are passed over. What is parked before a position is
+// an error.
+func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.List) error {
+	for _, r := range m.led(name, nil) {
+		want := startIn(upTo, r.lane.Shard).Offset
+		if len(upTo) == 0 {
+			var err error
+			if want, err = m.newest(ctx, r); err != nil {
+				return err
+			}
+		}
+		if err := m.waitFor(ctx, r, want); err != nil {
+			return err
+		}
+	}
+	return m.none(name, nil)
+}
+
+// has reports whether a lane is still led here.
+func (m *Subscriptions) has(r *running) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lanes[laneOf{r.lane.Subscription, r.lane.Shard, r.lane.Number}] == r
+}
+
+// waitFor returns when a lane has handled everything up to an offset.
+func (m *Subscriptions) waitFor(ctx context.Context, r *running, want uint64) error {
+	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+		if !m.has(r) {
+			return errs.New(errs.NoLeader, "the leader of shard %d, which subscription %s reads, has changed; retry", r.lane.Shard, r.name())
+		}
+		now := m.status(ctx, r)
+		if done, err := now.handled(want); done || err != nil {
+			return err
+		}
+		if !sleep(ctx, pause) {
+			return errs.New(errs.Unavailable, "subscription %s has not caught up on shard %d: %s", now.Subscription, now.Shard, now.missing(want))
+		}
+	}
+}
+
+func (s *Status) handled(upTo uint64) (bool, error) {
+	waits := false
+	for _, h := range s.Held {
+		if h.Offset > upTo {
+			continue
+		}
+		if h.Parked() {
+			return false, errs.New(errs.Rejected, "%s is parked at revision %d (%s): replay it, or skip the event", h.Place, h.Revision, h.Reason)
+		}
+		waits = true
+	}
+	return !waits && s.Position.Offset >= upTo, nil
+}
+
+// missing says what is waited for.
+func (s *Status) missing(upTo uint64) string {
+	for _, h := range s.Held {
+		if h.Offset <= upTo {
+			return fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.Place, h.Revision, h.Reason)
+		}
+	}
+	if s.Reason != "" {
+		return s.Reason
+	}
+	return fmt.Sprintf("it is at offset %d of %d", s.Position.Offset, upTo)
+}

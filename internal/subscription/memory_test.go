@@ -1,0 +1,55 @@
+package subscription
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// TestCommonMemory has many receivers away while events pile up: together they hold no more than is meant for all, and do not
+// hold up the one that works.
+func TestCommonMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const lanes, total = 50, 2 << 20
+		d, log, well := &declared{}, newMemLog(), &pickySink{}
+		all := []resource.Resource{hook("well", 1, false, mails)}
+		for i := range lanes {
+			all = append(all, hook(fmt.Sprint("away-", i), 1, false, strings.Replace(mails, "mail.", "away.", 1)))
+		}
+		d.set(all...)
+		m := NewSubscriptions(Options{
+			Declared: d.list, Logger: slog.New(slog.DiscardHandler), Memory: total,
+			Factories: map[string]Factory{"http": func(s *resource.Subscription) (Receiver, error) {
+				if strings.Contains(s.To.HTTP.URL.Value, "away") {
+					return Receiver{Sink: &pickySink{refuses: "*", with: &Failure{Fault: FaultReceiver}}}, nil
+				}
+				return Receiver{Sink: well}, nil
+			}},
+			Shard: func(uint32) (uint64, bool) { return 0, false },
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go m.Lead(ctx, 1, log)
+		for range 10 {
+			log.append("orders", strings.Repeat("k", 1000), "Paid", 200)
+			<-time.After(time.Minute)
+			if held := m.memory.held.Load(); held > total+total/4 { // each may be over by an event, and some by a batch
+				t.Fatalf("%d lanes hold %d bytes; %d are meant for all", lanes, held, total)
+			}
+		}
+		if well.total() != 2000 {
+			t.Errorf("%d events went to the receiver that is there", well.total())
+		}
+		cancel()
+		synctest.Wait()
+		if held, lanes := m.memory.held.Load(), m.memory.lanes.Load(); held != 0 || lanes != 0 {
+			t.Errorf("after the end %d lanes hold %d bytes", lanes, held)
+		}
+	})
+}

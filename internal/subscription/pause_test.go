@@ -1,0 +1,137 @@
+package subscription
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+const (
+	orderTable = `{"topic":"orders","to":{"postgres":{"url":"postgres://db.example/x","table":"orders"}}}`
+	balances   = `{"topic":"orders","to":{"postgres":{"url":"postgres://db.example/x","statements":{"Paid":{"sql":"update balance set total = total + 1"}}}}}`
+)
+
+func stateOf(t *testing.T, m *Subscriptions, name string) Status {
+	t.Helper()
+	lanes, err := m.Lanes(t.Context(), name)
+	if err != nil || len(lanes) != 1 {
+		t.Fatalf("%+v %v", lanes, err)
+	}
+	return lanes[0]
+}
+
+// TestPauseInTheRow holds that a worker which has not heard of a pause writes nothing, and that all goes on later.
+func TestPauseInTheRow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, table := &declared{}, newMemLog(), &memTable{counts: map[string]int{}}
+		d.set(hook("orders", 1, false, orderTable))
+		m := leadTo(t, d, log, Receiver{Ledger: table})
+		log.append("orders", "a", "Paid", 2)
+		synctest.Wait()
+		if err := m.Pause(t.Context(), "orders", nil); err != nil {
+			t.Fatal(err)
+		}
+		log.append("orders", "a", "Paid", 2)
+		synctest.Wait()
+		if s := stateOf(t, m, "orders"); table.len() != 2 || s.State != Stopped || !strings.Contains(s.Reason, "resume") {
+			t.Fatalf("%d events, %+v", table.len(), s)
+		}
+		if err := m.Replay(t.Context(), "orders", Place{}); errs.CodeOf(err) != errs.Conflict {
+			t.Errorf("a replay ends the pause: %v", err)
+		}
+		if err := m.Resume(t.Context(), "orders", nil); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		if table.len() != 4 || table.times("a/1") != 1 {
+			t.Errorf("%v", table.counts)
+		}
+	})
+}
+
+// TestAReplacedTable holds that a subscription stops when its table is another one, and that only a person lets it go
+// on with that: at the next event, or at the start.
+func TestAReplacedTable(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			d, log, table := &declared{}, newMemLog(), &memTable{counts: map[string]int{}}
+			d.set(hook("orders", 1, false, orderTable))
+			m := leadTo(t, d, log, Receiver{Ledger: table})
+			log.append("orders", "a", "Paid", 2)
+			synctest.Wait()
+			table.mu.Lock()
+			table.replaced = true
+			table.mu.Unlock()
+			log.append("orders", "a", "Paid", 1)
+			synctest.Wait()
+			if err := m.Replay(t.Context(), "orders", Place{}); errs.CodeOf(err) != errs.Conflict || table.len() != 2 {
+				t.Fatalf("%d events; a replay says %v", table.len(), err)
+			}
+			want := 1
+			if restarts {
+				want = 2
+				if _, err := m.Restart(t.Context(), "orders", nil, Restarting{From: event.Point{Kind: event.Start}}); err != nil {
+					t.Fatal(err)
+				}
+			} else if err := m.Resume(t.Context(), "orders", nil); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			if table.times("a/1") != want || table.times("a/3") != 1 {
+				t.Errorf("restarted: %v, %v", restarts, table.counts)
+			}
+		})
+	}
+}
+
+// TestStatementsGoBack holds that what counts is not counted twice: one goes back while nothing had its effect, or when
+// the tables were emptied in a pause.
+func TestStatementsGoBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, table := &declared{}, newMemLog(), &memTable{counts: map[string]int{}}
+		d.set(hook("balances", 1, false, balances))
+		m := leadTo(t, d, log, Receiver{Ledger: table})
+		back := func(to Restarting, want errs.Code) {
+			t.Helper()
+			to.From = event.Point{Kind: event.Start}
+			for _, to.Dry = range []bool{true, false} {
+				if _, err := m.Restart(t.Context(), "balances", nil, to); errs.CodeOf(err) != want {
+					t.Errorf("%+v: %v", to, err)
+				}
+			}
+			synctest.Wait()
+		}
+		log.append("others", "a", "Paid", 3)
+		synctest.Wait()
+		back(Restarting{}, "")
+		log.append("orders", "a", "Paid", 2)
+		synctest.Wait()
+		back(Restarting{}, errs.Invalid)
+		back(Restarting{Emptied: true}, errs.Invalid)
+		d.set(hook("balances", 1, true, balances))
+		synctest.Wait()
+		if err := m.Pause(t.Context(), "balances", nil); err != nil {
+			t.Fatal(err)
+		}
+		back(Restarting{}, errs.Invalid)
+		back(Restarting{Emptied: true}, "")
+		if table.times("a/1") != 1 || !table.row.Paused {
+			t.Errorf("%v %+v", table.counts, table.row)
+		}
+		var at Cursor
+		if err := at.Fold(table.row.Cursor); err != nil || at.Position.Offset != 0 {
+			t.Errorf("%+v %v", at, err)
+		}
+		d.set(hook("balances", 1, false, balances))
+		if err := m.Resume(t.Context(), "balances", nil); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		if table.times("a/1") != 2 || table.times("a/2") != 2 {
+			t.Errorf("%v", table.counts)
+		}
+	})
+}

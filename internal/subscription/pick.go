@@ -1,0 +1,65 @@
+package subscription
+
+// pick chooses the next events that are due: those of a stream in their order, none while an earlier one of its
+// stream is unfinished elsewhere, none of a stream that is held.
+func (c *Core) pick() []*item {
+	c.scan++
+	if c.set.Strict {
+		return c.pickFirst()
+	}
+	if c.health.size == 1 && c.health.doubts() {
+		return c.pickOther()
+	}
+	var picked []*item
+	bytes := 0
+	for _, it := range c.window {
+		if !c.due(it) {
+			continue
+		}
+		if bytes += len(it.event.Recorded); len(picked) > 0 && bytes > c.set.BatchBytes {
+			break
+		}
+		if picked = append(picked, it); len(picked) == c.health.size {
+			break
+		}
+	}
+	return picked
+}
+
+// due reports whether an event can go out now, with those of its stream that this scan found before it.
+func (c *Core) due(it *item) bool {
+	s := it.stream
+	return it.state == waiting && !s.held && s.out == 0
+}
+
+func (c *Core) pickFirst() []*item {
+	for _, it := range c.window {
+		if it.state != done && !it.stream.held {
+			return []*item{it}
+		}
+	}
+	return nil
+}
+
+// pickOther chooses one event, of the stream whose last failure is the longest ago: what failed is judged by what
+// others do. A suspect is judged only by those that have not failed since they passed.
+func (c *Core) pickOther() []*item {
+	var best *item
+	for _, it := range c.window {
+		s := it.stream
+		if s.scanned == c.scan || !c.due(it) {
+			continue
+		}
+		s.scanned = c.scan
+		if best == nil || s.failed < best.stream.failed {
+			best = it
+		}
+		if s.failed == 0 {
+			break
+		}
+	}
+	if best == nil || best.stream.failed != 0 && c.health.suspect != nil {
+		return nil
+	}
+	return []*item{best}
+}

@@ -1,0 +1,66 @@
+package subscription
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// A subscription has lanes only in the shards where its topics are: elsewhere it can have no events.
+
+// places are the shards of every topic; nil: all are everywhere.
+type places map[string][]uint32
+
+func (m *Subscriptions) topics() (places, <-chan struct{}) {
+	if m.o.Topics == nil {
+		return nil, nil
+	}
+	return m.o.Topics()
+}
+
+// shardsOf gives the shards where a subscription can have events, in order.
+func (p places) shardsOf(s *resource.Subscription) []uint32 {
+	on := map[uint32]bool{}
+	add := func(topic string) {
+		for _, shard := range p[topic] {
+			on[shard] = true
+		}
+	}
+	patterns := slices.DeleteFunc(slices.Clone(s.Patterns()), func(pattern string) bool {
+		name := !strings.Contains(pattern, "*")
+		if name {
+			add(pattern)
+		}
+		return name
+	})
+	if len(patterns) > 0 {
+		for topic := range p {
+			if s.Reads(topic) {
+				add(topic)
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(on))
+}
+
+// lanesOf gives the lanes that subscriptions have in some shards.
+func lanesOf(all []subscription, topics places, shards map[uint32]Log) map[laneOf]subscription {
+	want := map[laneOf]subscription{}
+	for _, s := range all {
+		on := slices.Collect(maps.Keys(shards))
+		if topics != nil {
+			on = topics.shardsOf(s.spec)
+		}
+		for _, shard := range on {
+			if _, here := shards[shard]; !here {
+				continue
+			}
+			for lane := range s.lanes() {
+				want[laneOf{s.id, shard, lane}] = s.in(lane)
+			}
+		}
+	}
+	return want
+}

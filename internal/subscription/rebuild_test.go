@@ -1,0 +1,428 @@
+package subscription
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// memStore keeps what is declared, as the meta group does.
+type memStore struct {
+	mu      sync.Mutex
+	all     map[string]resource.Resource
+	change  uint64
+	changed chan struct{}
+}
+
+func newMemStore() *memStore {
+	return &memStore{all: map[string]resource.Resource{}, changed: make(chan struct{})}
+}
+
+func (s *memStore) Refresh(context.Context) error { return nil }
+
+func (s *memStore) Pause(_ context.Context, _, name string, on bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.all[name]
+	r.Paused = on
+	s.all[name] = r
+	s.touch()
+	return nil
+}
+
+func (s *memStore) PauseLane(_ context.Context, name string, lane, _ int, on bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.all[name]
+	r.PausedLanes = slices.DeleteFunc(slices.Clone(r.PausedLanes), func(l int) bool { return l == lane })
+	if on {
+		r.PausedLanes = append(r.PausedLanes, lane)
+	}
+	s.all[name] = r
+	s.touch()
+	return nil
+}
+
+func (s *memStore) HoldPolicy(_ context.Context, name string, on bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.all[name]
+	r.Patient = on
+	s.all[name] = r
+	s.touch()
+	return nil
+}
+
+// touch tells who waits for what is declared; mu is held.
+func (s *memStore) touch() {
+	close(s.changed)
+	s.changed = make(chan struct{})
+}
+
+func (s *memStore) Resource(_, name string) (resource.Resource, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r, ok := s.all[name]
+	return r, ok
+}
+
+func (s *memStore) Declared(string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(s.all)) {
+		all = append(all, s.all[name])
+	}
+	return all, s.change, s.changed
+}
+
+func (s *memStore) Declare(_ context.Context, a resource.Application) (effects []resource.Effect, change uint64, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, item := range a.Items {
+		r, known := s.all[item.Name]
+		if known && bytes.Equal(r.Version().Spec, item.Spec) {
+			continue
+		}
+		s.change++
+		if !known {
+			r = resource.Resource{Kind: item.Kind, Name: item.Name, ID: fmt.Sprintf("%s_%d", item.Name, s.change), From: item.From}
+		}
+		if item.Scopes != nil {
+			r.Scopes = item.Scopes
+		}
+		r.Versions = append(slices.Clone(r.Versions), resource.Version{Change: s.change, Time: time.Now(), Spec: item.Spec})
+		s.all[item.Name] = r
+		s.touch()
+	}
+	return nil, s.change, nil
+}
+
+func (s *memStore) Withdraw(_ context.Context, _, name string, expect *uint64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, known := s.all[name]; !known {
+		return errs.New(errs.NotFound, "no %s", name)
+	}
+	if expect != nil && *expect != s.change {
+		return errs.New(errs.Conflict, "change %d", s.change)
+	}
+	delete(s.all, name)
+	s.change++
+	s.touch()
+	return nil
+}
+
+// memDatabase has tables and cursors.
+type memDatabase struct {
+	mu     sync.Mutex
+	rows   map[Lane]Row
+	tables map[string]map[string]int
+	// slow: no table takes another one's place.
+	slow bool
+}
+
+// memLedger fills a table of it.
+type memLedger struct {
+	*memDatabase
+	table string
+}
+
+func (m *memLedger) Load(_ context.Context, lane Lane) (Row, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if r := m.rows[lane]; !r.Paused && m.tables[m.table] == nil {
+		m.tables[m.table] = map[string]int{}
+	}
+	return m.rows[lane], nil
+}
+
+func (m *memLedger) Commit(_ context.Context, lane Lane, known Row, next []byte, events []Event) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if r := m.rows[lane]; r.Counter != known.Counter || r.Paused && len(events) > 0 {
+		return ErrMoved
+	}
+	for _, e := range events {
+		m.tables[m.table][fmt.Sprintf("%s/%d", e.View.Key, e.View.Revision)]++
+	}
+	m.rows[lane] = Row{Counter: known.Counter + 1, Cursor: next, Paused: m.rows[lane].Paused}
+	return nil
+}
+
+func (m *memLedger) Pause(context.Context, Lane, bool) error { return nil }
+
+func (m *memLedger) Close() {}
+
+func (m *memLedger) Rebuildable(context.Context) ([]string, error) { return []string{"a note"}, nil }
+
+func (m *memLedger) Shadow(name string) { m.table = name }
+
+func (m *memLedger) Replace(_ context.Context, r Replacement) (bool, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	live, rebuilt := Lane{Subscription: r.Live, Shard: 1}, Lane{Subscription: r.Rebuilt, Shard: 1}
+	behind, err := Behind(m.rows[live].Cursor, m.rows[rebuilt].Cursor)
+	if m.slow || behind > 0 || err != nil {
+		return false, err
+	}
+	m.tables["orders"] = m.tables[m.table]
+	m.rows[live] = Row{Counter: m.rows[live].Counter + 1, Cursor: m.rows[rebuilt].Cursor}
+	m.remove(rebuilt)
+	return true, nil
+}
+
+func (m *memLedger) Abandon(_ context.Context, subscription string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.remove(Lane{Subscription: subscription, Shard: 1})
+	return nil
+}
+
+func (m *memLedger) remove(lane Lane) {
+	m.rows[lane] = Row{Counter: m.rows[lane].Counter + 1, Paused: true}
+	delete(m.tables, m.table)
+}
+
+// table gives how often each event stands in the live table.
+func (m *memDatabase) live() map[string]int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.tables["orders"])
+}
+
+// spoil does what a mistake in an expression does.
+func (m *memDatabase) spoil() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	clear(m.tables["orders"])
+	m.tables["orders"]["junk"] = 7
+}
+
+// rebuilding runs a subscription that fills a table, and a server for it.
+func rebuilding(t *testing.T, with ...func(*Options)) (*Server, *memStore, *memDatabase, *memLog) {
+	store, log := newMemStore(), newMemLog()
+	db := &memDatabase{rows: map[Lane]Row{}, tables: map[string]map[string]int{}}
+	declare(store, "orders", orderTable)
+	o := Options{
+		Declared: store.Declared, Store: store, Logger: slog.New(slog.DiscardHandler),
+		Factories: map[string]Factory{"postgres": func(*resource.Subscription) (Receiver, error) {
+			return Receiver{Ledger: &memLedger{db, "orders"}}, nil
+		}},
+		Shard: func(uint32) (uint64, bool) {
+			_, end, _ := log.Head(context.Background(), nil, nil)
+			return end.Offset, false
+		},
+	}
+	for _, set := range with {
+		set(&o)
+	}
+	m := NewSubscriptions(o)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() { defer close(done); m.Lead(ctx, 1, log) }()
+	t.Cleanup(func() { cancel(); <-done })
+	return NewServer(m, store, func(context.Context, string, []byte) []Answer { return nil }), store, db, log
+}
+
+func declare(s *memStore, name, spec string) {
+	_, _, _ = s.Declare(context.Background(), resource.Application{Items: []resource.Item{{Kind: "subscription", Name: name, Spec: []byte(spec)}}})
+}
+
+func (s *Server) rebuild(t *testing.T, q *gestav1.RebuildSubscriptionRequest) *gestav1.RebuildSubscriptionResponse {
+	t.Helper()
+	q.Name = "orders"
+	a, err := s.RebuildSubscription(t.Context(), q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
+// has fails unless the live table has each event of a stream once, and nothing else is left.
+func (m *memDatabase) has(t *testing.T, events int) {
+	t.Helper()
+	want := map[string]int{}
+	for i := range events {
+		want[fmt.Sprint("a/", i+1)] = 1
+	}
+	if got := m.live(); !maps.Equal(got, want) || len(m.tables) != 1 {
+		t.Errorf("%v, and %d tables", got, len(m.tables))
+	}
+}
+
+// TestRebuild rebuilds a table twice in a row while events come, and goes on.
+func TestRebuild(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, store, db, log := rebuilding(t)
+		log.append("orders", "a", "Paid", 5)
+		synctest.Wait()
+		if a := s.rebuild(t, &gestav1.RebuildSubscriptionRequest{DryRun: true}); a.GetEvents() < 5 || len(a.GetNotes()) != 1 || len(store.all) != 1 {
+			t.Errorf("%v, and %d are declared", a, len(store.all))
+		}
+		for n := range 2 {
+			db.spoil()
+			s.rebuild(t, &gestav1.RebuildSubscriptionRequest{})
+			s.rebuild(t, &gestav1.RebuildSubscriptionRequest{}) // it is under way
+			log.append("orders", "a", "Paid", 5)
+			<-time.After(5 * time.Second)
+			synctest.Wait()
+			db.has(t, 10+5*n)
+			if len(store.all) != 1 {
+				t.Errorf("%d are declared", len(store.all))
+			}
+		}
+		log.append("orders", "a", "Paid", 5)
+		synctest.Wait()
+		db.has(t, 20)
+	})
+}
+
+// TestRebuildOfWhatIsDeclaredAnew holds that a table never gets what an older declaration made, and that a rebuild that
+// is given up leaves nothing.
+func TestRebuildOfWhatIsDeclaredAnew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, store, db, log := rebuilding(t)
+		db.slow = true
+		log.append("orders", "a", "Paid", 5)
+		synctest.Wait()
+		rebuild := s.rebuild(t, &gestav1.RebuildSubscriptionRequest{}).GetRebuild()
+		first, _ := store.Resource("", rebuild)
+		declare(store, "orders", strings.Replace(orderTable, "{", `{"key_prefix":"a",`, 1))
+		<-time.After(5 * time.Second)
+		synctest.Wait()
+		if second, under := store.Resource("", rebuild); !under || second.ID == first.ID || len(db.tables) != 2 {
+			t.Fatalf("%+v, and %d tables", second, len(db.tables))
+		}
+		s.rebuild(t, &gestav1.RebuildSubscriptionRequest{Cancel: true})
+		synctest.Wait()
+		db.has(t, 5)
+		if _, err := s.RebuildSubscription(t.Context(), &gestav1.RebuildSubscriptionRequest{Name: "orders", Cancel: true}); errs.CodeOf(err) != errs.NotFound {
+			t.Error(err)
+		}
+	})
+}
+
+// readBy is a Reading that changes nothing. Since a change it is another one.
+type readBy struct {
+	change func() uint64
+	since  atomic.Uint64
+}
+
+func (r *readBy) Change() uint64                                         { return r.change() }
+func (r *readBy) Mark(func(string) bool) uint64                          { return r.since.Load() }
+func (r *readBy) Since(_ func(string) bool, change uint64) bool          { return r.since.Load() > change }
+func (r *readBy) Names(_ []byte, types [][]byte) [][]byte                { return types }
+func (r *readBy) Is(*eventwire.View, [][]byte) bool                      { return true }
+func (r *readBy) Latest(event []byte, _ *eventwire.View) ([]byte, error) { return event, nil }
+func (r *readBy) Data(*eventwire.View) []byte                            { return nil }
+
+// A table never gets rows of which some were made by an older migration than the others.
+func TestRebuildBeginsAgainWhenEventsAreReadOtherwise(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		by := &readBy{}
+		s, store, db, log := rebuilding(t, func(o *Options) {
+			by.change = func() uint64 { _, change, _ := o.Store.Declared(""); return change }
+			o.Reading = func() event.Reading { return by }
+		})
+		db.slow = true
+		log.append("orders", "a", "Paid", 5)
+		synctest.Wait()
+		rebuild := s.rebuild(t, &gestav1.RebuildSubscriptionRequest{}).GetRebuild()
+		first, _ := store.Resource("", rebuild)
+		by.since.Store(first.Version().Change + 1)
+		declare(store, "other", strings.Replace(orderTable, "orders", "others", 1))
+		<-time.After(5 * time.Second)
+		synctest.Wait()
+		second, under := store.Resource("", rebuild)
+		if !under || second.ID == first.ID {
+			t.Fatalf("%+v", second)
+		}
+		<-time.After(5 * time.Second)
+		synctest.Wait()
+		if third, _ := store.Resource("", rebuild); third.ID != second.ID {
+			t.Error("it began again for nothing")
+		}
+	})
+}
+
+// What is appended once a change was taken up goes out as it is declared then.
+func TestTakenEndsWhatWasDeclaredBefore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, store, db, log := rebuilding(t)
+		log.append("orders", "a", "Paid", 1)
+		synctest.Wait()
+		declare(store, "orders", strings.Replace(orderTable, "orders", "payments", 1))
+		s.Taken(t.Context())
+		log.append("orders", "a", "Paid", 1)
+		log.append("payments", "b", "Paid", 1)
+		synctest.Wait()
+		if got := db.live(); !maps.Equal(got, map[string]int{"a/1": 1, "b/1": 1}) {
+			t.Errorf("the table has %v", got)
+		}
+	})
+}
+
+func TestMayRebuild(t *testing.T) {
+	shared := hook("payments", 1, false, strings.Replace(orderTable, `"topic":"orders"`, `"topic":"payments"`, 1))
+	for _, c := range []struct {
+		live   resource.Resource
+		others []resource.Resource
+		says   string
+	}{
+		{live: hook("orders", 1, false, orderTable)},
+		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{hook("orders@rebuild", 2, false, orderTable), hook("mails", 3, false, mails)}},
+		{live: hook("orders", 1, true, orderTable), says: "paused"},
+		{live: hook("mails", 1, false, mails), says: "does not write to a table"},
+		{live: hook("balances", 1, false, balances), says: "statements"},
+		{live: hook("orders@rebuild", 1, false, orderTable), says: "itself a rebuild"},
+		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{shared}, says: "payments"},
+	} {
+		err := mayRebuild(&c.live, append(c.others, c.live))
+		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%s: %v", c.live.Name, err)
+		}
+	}
+}
+
+func TestBehind(t *testing.T) {
+	at := func(offset, reached uint64, held ...string) []byte {
+		c := Cursor{Position: position.Position{Shard: 1, History: 1, Offset: offset}, Reached: reached, Holds: map[Place]Hold{}}
+		for _, key := range held {
+			c.Holds[Place{Topic: "orders", Key: key}] = Hold{Revision: 1, Offset: 1}
+		}
+		return c.Encode()
+	}
+	for _, c := range []struct {
+		live, rebuilt []byte
+		want          uint64
+	}{
+		{nil, nil, 0},
+		{at(7, 7), nil, 7},
+		{at(7, 7), at(5, 5), 2},
+		{at(7, 7), at(9, 9), 0},
+		{at(0, 7), at(5, 5), 2}, // somebody went back: the table still has everything
+		{at(7, 7), at(9, 9, "a"), math.MaxUint64},
+		{at(7, 7, "a"), at(9, 9, "a"), 0},
+	} {
+		if got, err := Behind(c.live, c.rebuilt); err != nil || got != c.want {
+			t.Errorf("%s, %s: %d %v", c.live, c.rebuilt, got, err)
+		}
+	}
+}

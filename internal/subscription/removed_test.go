@@ -1,0 +1,133 @@
+package subscription
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// picky is a receiver that decides about each event.
+type picky func(*Event) error
+
+func (p picky) Deliver(_ context.Context, events []Event) error {
+	for i := range events {
+		if err := p(&events[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (picky) Close() {}
+
+// TestRemovedWhileParked removes a stream that is parked since one of its events fails: the receiver learns of it, and gets what follows.
+func TestRemovedWhileParked(t *testing.T) {
+	for _, policy := range []Policy{ParkStream, ParkEvent} {
+		synctest.Test(t, func(t *testing.T) {
+			log, set := newMemLog(), usual
+			set.OnError = policy
+			var got []string
+			sink := picky(func(e *Event) error {
+				if string(e.View.Type) == "Bad" {
+					return &Failure{Fault: FaultEvent, Words: "Ann Example is no number"}
+				}
+				got = append(got, fmt.Sprintf("%s/%d", e.View.Key, e.View.Revision))
+				return nil
+			})
+			log.append("orders", "a", "Bad", 1)
+			log.append("orders", "b", "Paid", 1)
+			w, stop := startBy(t, ordersOf(Source{Sink: sink}), set, log)
+			defer stop()
+			<-time.After(time.Hour)
+			if s := w.status(t.Context(), 0); len(s.Held) != 1 || !s.Held[0].Parked() {
+				t.Fatalf("%+v", s.Held)
+			}
+			log.remove(1)
+			if _, err := log.Append(t.Context(), event.NewRemoval("orders", "a", "gone", event.Expect{}, time.Now())); err != nil {
+				t.Fatal(err)
+			}
+			log.append("orders", "a", "Paid", 1)
+			<-time.After(time.Minute)
+			synctest.Wait()
+			if s := w.status(t.Context(), 0); len(s.Held) != 0 || !slices.Equal(got, []string{"b/1", "a/2", "a/3"}) || s.LastError != "refused" {
+				t.Errorf("%v went out, and held is %+v after %q", got, s.Held, s.LastError)
+			}
+		})
+	}
+}
+
+// TestRemovedWhileWaiting removes an event that a subscription has read, and waits to deliver.
+func TestRemovedWhileWaiting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := newMemLog()
+		var open atomic.Bool
+		var got []string
+		door := picky(func(e *Event) error {
+			if !open.Load() {
+				return &Failure{Fault: FaultReceiver, Words: "nobody is there"}
+			}
+			got = append(got, string(e.View.Key))
+			return nil
+		})
+		h := &hub{attempts: newAttempts("")}
+		for _, key := range []string{"a", "b", "c"} {
+			log.append("orders", key, "Paid", 1)
+		}
+		_, stop := start(t, ordersOf(Source{Sink: door}), log)
+		defer stop()
+		one := usual
+		one.Batch, one.Shared = 1, true
+		_, end := startBy(t, ordersOf(Source{Sink: &share{hub: h, ending: make(chan struct{})}}), one, log)
+		defer end()
+		<-time.After(time.Minute)
+		log.remove(2)
+		open.Store(true)
+		<-time.After(time.Hour)
+		synctest.Wait()
+		if slices.Sort(got); !slices.Equal(got, []string{"a", "c"}) {
+			t.Errorf("the receiver got %v", got)
+		}
+		var taken []string
+		for range 4 {
+			synctest.Wait()
+			for _, a := range h.giveLeft(t.Context(), "program", 1, time.Minute) {
+				taken = append(taken, string(a.event.View.Key))
+			}
+		}
+		if slices.Sort(taken); !slices.Equal(taken, []string{"a", "c"}) {
+			t.Errorf("the program got %v", taken)
+		}
+	})
+}
+
+// noAnswer is a condition that reads what an event lacks.
+type noAnswer struct{}
+
+func (noAnswer) Answer([]byte, *eventwire.View) (bool, error) {
+	return false, errors.New("no such field")
+}
+
+// TestRemovedPassesConditions gives removed streams to receivers that want to know whatever the condition says, and counts them for nobody as events without
+// an answer.
+func TestRemovedPassesConditions(t *testing.T) {
+	c := event.NewRemoval("orders", "a", "gone", event.Expect{}, time.Unix(1, 0))
+	recorded := eventwire.AppendRecorded(nil, c.Streams[0].Events[0].Bytes, 1, 1, []byte("orders"), []byte("a"), 1)
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+		t.Fatal(err)
+	}
+	for _, wants := range []bool{true, false} {
+		is := &condition{all: true, where: noAnswer{}, removals: wants}
+		if got, err := is.Match(recorded, &v); got != wants || err != nil || is.unanswered.Count != 0 {
+			t.Errorf("wanted %v: %v, %v, %+v", wants, got, err, is.unanswered)
+		}
+	}
+}

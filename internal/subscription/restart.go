@@ -1,0 +1,113 @@
+package subscription
+
+import (
+	"context"
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// Restarting is where a subscription is to go on.
+type Restarting struct {
+	From event.Point
+	// Dry changes nothing.
+	Dry bool
+	// Emptied: since the subscription was paused, the tables that the user's own statements write were emptied.
+	// Otherwise these would have their effect twice.
+	Emptied bool
+	// Lane is one alone; nil: all.
+	Lane *uint32
+}
+
+// Restart goes to another place: what went out since will go out again. It gives how many events there are from there
+// on. One that a person has paused goes there too, and stays paused.
+func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32, to Restarting) (events uint64, err error) {
+	for _, r := range inLane(m.led(name, shard), to.Lane) {
+		var n uint64
+		err := r.supervisor.Guard(func() (err error) {
+			n, err = m.restart(ctx, r, to)
+			return err
+		})
+		if err != nil {
+			return 0, err
+		}
+		if !to.Dry {
+			r.supervisor.Resume()
+		}
+		events += n
+	}
+	return events, m.none(name, shard)
+}
+
+func (m *Subscriptions) restart(ctx context.Context, r *running, to Restarting) (events uint64, err error) {
+	w, why := r.state()
+	order := func(do func(*Core) error) error { return w.order(ctx, do) }
+	if w == nil && (r.of.paused || r.supervisor.Err() != nil) {
+		idle, leave, err := m.idle(r)
+		if err != nil {
+			return 0, err
+		}
+		defer leave()
+		w, order = idle, func(do func(*Core) error) error {
+			err := idle.runOnce(ctx, do)
+			if err == nil {
+				r.rest.set(idle.core.cursor.clone(), true)
+			}
+			return err
+		}
+	}
+	if w == nil {
+		return 0, errIdle(r, why)
+	}
+	at, err := resolve(ctx, w.log, w.src.Lane.Shard, to.From)
+	if err != nil {
+		return 0, err
+	}
+	newest, err := m.newest(ctx, r)
+	if err != nil {
+		return 0, err
+	}
+	if !to.Dry || r.of.counts() {
+		err = order(func(c *Core) error { return r.restartCore(c, at, to) })
+	}
+	return newest - min(at.Offset, newest), err
+}
+
+// restartCore restarts a lane's core, unless that would count things twice.
+func (r *running) restartCore(c *Core, at position.Position, to Restarting) error {
+	emptied := to.Emptied && r.of.paused
+	if r.of.counts() && at.Offset < c.cursor.Reached && !emptied {
+		return errs.New(errs.Invalid, "subscription %s uses custom statements, which would be applied twice; pause it, "+
+			"empty its tables, restart it with --emptied, and resume it", r.name()).With("field", "emptied")
+	}
+	if to.Dry {
+		return nil
+	}
+	if c.Restart(time.Now(), at); emptied {
+		c.cursor.Reached = 0
+	}
+	return nil
+}
+
+// runOnce does what a person wants of a lane whose worker does not run: it reads the cursor, and writes what became of it.
+func (w *worker) runOnce(ctx context.Context, do func(*Core) error) error {
+	at, row, err := w.loadCursor(ctx)
+	if err != nil && !row.Lost {
+		return err
+	}
+	w.core.Loaded(time.Now(), at, row, at.Position.History)
+	if err := do(w.core); err != nil || !w.core.writes.must {
+		return err
+	}
+	if next := w.core.cursor; w.src.Ledger == nil {
+		err = w.kept.write(ctx, next)
+	} else if err = w.src.Ledger.Commit(ctx, w.src.Lane, row, next.Encode(), nil); err == nil && w.src.Copied {
+		err = w.writeCopy(ctx, next)
+	}
+	if err != nil {
+		return errs.New(errs.Unavailable, "failed to move the checkpoint (%w); check `gesta subscriptions describe` and retry", err)
+	}
+	return nil
+}

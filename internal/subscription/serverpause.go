@@ -1,0 +1,82 @@
+package subscription
+
+import (
+	"context"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// PauseSubscription pauses one where it is declared, so that it stays paused, or resumes it there; then at receivers
+// that keep the cursor, and where it has stopped. What is paused otherwise, as after a recovery, no receiver is told.
+func (s *Server) PauseSubscription(ctx context.Context, q *gestav1.PauseSubscriptionRequest) (*gestav1.PauseSubscriptionResponse, error) {
+	if err := s.declarePause(ctx, q); err != nil {
+		return nil, err
+	}
+	_, err := everywhere(ctx, s, gestav1.Subscriptions_PauseSubscription_FullMethodName, q, s.pause)
+	if q.GetPaused() && errs.CodeOf(err) == errs.NotFound {
+		err = nil // it is led nowhere, and stands still
+	}
+	return &gestav1.PauseSubscriptionResponse{}, s.unlessIdle(q.GetName(), err)
+}
+
+// declarePause has the meta group keep what is wanted.
+func (s *Server) declarePause(ctx context.Context, q *gestav1.PauseSubscriptionRequest) error {
+	lanes, err := s.lanesOf(ctx, q.GetName(), q.Lane)
+	if err != nil {
+		return err
+	}
+	patiently := q.WithPolicy != nil && !q.GetWithPolicy() // which is to hold when it goes on, whenever that is
+	if r, known := s.store.Resource(resource.KindSubscription, q.GetName()); known && !q.GetPaused() && !patiently {
+		if spec, err := r.Subscription(); err == nil && spec.Disabled {
+			return errDisabled(q.GetName())
+		}
+	}
+	if q.WithPolicy != nil {
+		if err := s.store.HoldPolicy(ctx, q.GetName(), !q.GetWithPolicy()); err != nil {
+			return err
+		}
+	}
+	if q.Lane != nil {
+		return s.store.PauseLane(ctx, q.GetName(), int(q.GetLane()), lanes, q.GetPaused())
+	}
+	return s.store.Pause(ctx, resource.KindSubscription, q.GetName(), q.GetPaused())
+}
+
+func errDisabled(name string) error {
+	return errs.New(errs.Conflict, "subscription %s is disabled; apply it without disabled: true to enable it", name)
+}
+
+// lanesOf says how many lanes a subscription has in a shard. One that is asked for and is not there is invalid.
+func (s *Server) lanesOf(ctx context.Context, name string, lane *uint32) (int, error) {
+	if lane == nil {
+		return 0, nil
+	}
+	if err := s.known(ctx, name); err != nil {
+		return 0, err
+	}
+	declared, _, _ := s.store.Declared(resource.KindSubscription)
+	for _, sub := range s.here.subscriptions(declared) {
+		if sub.name != name {
+			continue
+		}
+		if all := sub.lanes(); int64(*lane) < int64(all) {
+			return all, nil
+		}
+		return 0, errs.New(errs.Invalid, "subscription %s has no lane %d; the highest lane is %d", name, *lane, sub.lanes()-1).With("field", "lane")
+	}
+	return 0, errs.New(errs.Invalid, "lane requires a subscription name").With("field", "name")
+}
+
+func (s *Server) hasLane(ctx context.Context, name string, lane *uint32) error {
+	_, err := s.lanesOf(ctx, name, lane)
+	return err
+}
+
+func (s *Server) pause(ctx context.Context, q *gestav1.PauseSubscriptionRequest) (*gestav1.PauseSubscriptionResponse, error) {
+	if q.GetPaused() {
+		return &gestav1.PauseSubscriptionResponse{}, s.here.Pause(ctx, q.GetName(), q.Lane)
+	}
+	return &gestav1.PauseSubscriptionResponse{}, s.here.Resume(ctx, q.GetName(), q.Lane)
+}

@@ -1,0 +1,476 @@
+package subscription
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+)
+
+var (
+	seeds = flag.Int("seeds", 400, "how many worlds of each kind to play")
+	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
+)
+
+// world is a shard's log, a receiver, and two workers that each believe to be the one: the old leader's and the new
+// one's. Whatever can happen between them happens in an order that the seed decides: answers are lost or late,
+// workers die, the receiver goes away, people replay, skip and restart.
+type world struct {
+	t     *testing.T
+	r     *rand.Rand
+	set   Settings
+	now   time.Time
+	log   []Event
+	steps int
+
+	poison  map[uint64]bool // offsets that the receiver refuses
+	refused map[uint64]bool // or has refused
+	outage  bool
+	workers [2]*seat
+	late    []func() // requests that are still on their way though nobody waits for them
+
+	// Ledger: the row, and what has had its effect.
+	row Row
+	// Sink: the cursor in the log, with how often it was written.
+	kept     Cursor
+	version  int
+	receiver map[string]newest
+	effects  map[uint64]int
+	skipped  map[uint64]bool
+
+	calm, restarted bool
+	// consumers, if not nil, take deliveries.
+	consumers func(*seat, *Delivery)
+}
+
+// newest is what a careful receiver keeps for each stream.
+type newest struct {
+	restart  int64
+	revision uint64
+}
+
+type seat struct {
+	number  int
+	core    *Core
+	version int // of the cursor that it knows
+	ops     []func()
+	epoch   uint64
+	wake    time.Time
+	fed     uint64
+}
+
+const simHistory = 7
+
+func newWorld(t *testing.T, seed uint64, exact bool) *world {
+	r := rand.New(rand.NewPCG(seed, 1))
+	w := &world{t: t, r: r, now: time.Unix(1_700_000_000, 0), poison: map[uint64]bool{}, receiver: map[string]newest{}, effects: map[uint64]int{}, skipped: map[uint64]bool{}}
+	w.set = Settings{Exact: exact, Concurrency: 1 + r.IntN(4), Batch: 1 + r.IntN(5), BatchBytes: 1 << 20, Attempts: 4 + r.IntN(2), AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 4 + r.IntN(20)}
+	w.set.OnError = []Policy{ParkStream, ParkStream, ParkEvent}[r.IntN(3)]
+	w.set.Strict = r.IntN(6) == 0
+	if w.set.Strict {
+		w.set.OnError = WaitForIt
+	}
+	w.grow(6 + r.IntN(30))
+	for range r.IntN(4) {
+		w.poison[1+r.Uint64N(uint64(len(w.log)))] = true
+	}
+	w.refused = w.poison
+	w.row, w.kept = Row{}, Cursor{Holds: map[Place]Hold{}}
+	return w
+}
+
+func (w *world) grow(n int) {
+	streams := 1 + w.r.IntN(5)
+	revisions := map[string]uint64{}
+	for _, e := range w.log {
+		revisions[string(e.View.Key)] = e.View.Revision
+	}
+	for range n {
+		key := string(rune('A' + w.r.IntN(streams)))
+		revisions[key]++
+		v := eventwire.View{Topic: []byte("t"), Key: []byte(key), Offset: uint64(len(w.log)) + 1, Revision: revisions[key]}
+		w.log = append(w.log, Event{View: v, Recorded: make([]byte, 50)})
+	}
+}
+
+// selects leaves out some events, as a filter does.
+func selects(e *Event) bool { return e.View.Offset%7 != 3 }
+
+func (w *world) say(format string, args ...any) {
+	if *seed != 0 {
+		w.t.Logf("%s "+format, append([]any{w.now.Format("04:05.000")}, args...)...)
+	}
+}
+
+func (w *world) chance(n int) bool { return !w.calm && w.r.IntN(n) == 0 }
+
+// step lets one thing happen.
+func (w *world) step() {
+	w.steps++
+	s := w.workers[w.r.IntN(2)]
+	switch {
+	case w.chance(60) || s == nil:
+		w.begin()
+	case w.chance(80):
+		w.outage = !w.outage
+		w.say("outage %v", w.outage)
+	case w.chance(100):
+		w.person(s)
+	case len(w.late) > 0 && w.r.IntN(10) == 0:
+		i := w.r.IntN(len(w.late))
+		op := w.late[i]
+		w.late = append(w.late[:i], w.late[i+1:]...)
+		op()
+	case len(s.ops) > 0:
+		i := w.r.IntN(len(s.ops))
+		op := s.ops[i]
+		s.ops = append(s.ops[:i], s.ops[i+1:]...)
+		op()
+		w.work(s)
+	case !w.read(s):
+		w.pass(s)
+	}
+	w.check()
+}
+
+// begin lets a worker die, with what it has sent still on its way, and another begin.
+func (w *world) begin() {
+	i := w.r.IntN(2)
+	s := &seat{number: i, core: NewCore(w.set)}
+	w.workers[i] = s
+	w.say("worker %d begins", i)
+	w.work(s)
+}
+
+// pass moves the clock to the next time that a worker waits for.
+func (w *world) pass(s *seat) {
+	if w.now = w.now.Add(time.Duration(w.r.IntN(1000)) * time.Millisecond); s.wake.After(w.now) {
+		w.now = s.wake
+	}
+	w.work(s)
+}
+
+func (w *world) read(s *seat) bool {
+	at, epoch, ok := s.core.From()
+	if !ok || !s.core.Wants() {
+		return false
+	}
+	if s.epoch != epoch {
+		s.epoch, s.fed = epoch, at.Offset
+	}
+	upTo := min(s.fed+1+w.r.Uint64N(6), uint64(len(w.log)))
+	if upTo == s.fed {
+		return false
+	}
+	var events []Event
+	for _, e := range w.log[s.fed:upTo] {
+		if selects(&e) {
+			events = append(events, e)
+		}
+	}
+	s.fed = upTo
+	s.core.Read(w.now, epoch, events, position.Position{Shard: 1, History: simHistory, Offset: upTo})
+	w.work(s)
+	return true
+}
+
+// work asks a core what to do, and puts it among what can happen.
+func (w *world) work(s *seat) {
+	for {
+		k := s.core.Next(w.now)
+		s.wake = k.Wake
+		if !k.Load && len(k.Deliver)+len(k.Streams) == 0 && k.Write == nil {
+			return
+		}
+		if k.Load {
+			s.ops = append(s.ops, func() { w.load(s) })
+		}
+		for _, d := range k.Deliver {
+			w.say("%d sends%s", s.number, offsets(d))
+			s.ops = append(s.ops, func() { w.deliver(s, d) })
+		}
+		for _, ask := range k.Streams {
+			s.ops = append(s.ops, func() { w.stream(s, ask) })
+		}
+		if k.Write != nil {
+			s.ops = append(s.ops, func() { w.write(s, k.Write) })
+		}
+	}
+}
+
+func offsets(d *Delivery) (s string) {
+	for _, e := range d.Events {
+		s += fmt.Sprintf(" %d=%s%d", e.View.Offset, e.View.Key, e.View.Revision)
+	}
+	return s
+}
+
+func (w *world) load(s *seat) {
+	if w.outage && w.set.Exact || w.chance(20) {
+		s.core.LoadFailed(w.now, &Failure{Fault: FaultReceiver})
+		return
+	}
+	at := w.cursor()
+	s.version = w.version
+	s.core.Loaded(w.now, at.clone(), w.row, simHistory)
+}
+
+// cursor is the one that is kept.
+func (w *world) cursor() Cursor {
+	if !w.set.Exact {
+		return w.kept.clone()
+	}
+	var c Cursor
+	if len(w.row.Cursor) > 0 {
+		if err := c.Fold(w.row.Cursor); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	return c
+}
+
+func (w *world) stream(s *seat, ask StreamRead) {
+	if w.chance(20) {
+		s.core.ReplayFailed(w.now, ask)
+		return
+	}
+	var events []Event
+	more := false
+	for _, e := range w.log[:ask.UpTo] {
+		if string(e.View.Key) != ask.Place.Key || e.View.Revision < ask.Revision || !selects(&e) || ask.Place.Alone != 0 && e.View.Revision > ask.Revision {
+			continue
+		}
+		if more = len(events) == 3; more {
+			break
+		}
+		events = append(events, e)
+	}
+	s.core.Replayed(w.now, ask, events, more)
+}
+
+func (w *world) write(s *seat, k *Write) {
+	switch {
+	case w.chance(10):
+		s.core.Written(w.now, k, fmt.Errorf("not written"))
+	case s.version != w.version:
+		s.core.Written(w.now, k, ErrMoved)
+	default:
+		w.version++
+		s.version = w.version
+		w.kept = k.Cursor
+		w.say("%d writes %s", s.number, k.Cursor.Encode())
+		s.core.Written(w.now, k, nil)
+	}
+}
+
+// deliver is the receiver's answer, or its absence.
+func (w *world) deliver(s *seat, d *Delivery) {
+	if w.consumers != nil {
+		w.consumers(s, d)
+		return
+	}
+	if w.set.Exact {
+		s.core.Delivered(w.now, d.ID, w.commit(d))
+		return
+	}
+	if err := w.refusal(d); err != nil {
+		w.say("%d is refused%s: %v", s.number, offsets(d), err)
+		s.core.Delivered(w.now, d.ID, err)
+		return
+	}
+	if w.chance(15) {
+		w.late = append(w.late, func() { w.arrive(d) })
+		s.core.Delivered(w.now, d.ID, fmt.Errorf("no answer"))
+		return
+	}
+	w.arrive(d)
+	s.core.Delivered(w.now, d.ID, nil)
+}
+
+func (w *world) refusal(d *Delivery) error {
+	if w.outage {
+		return []error{fmt.Errorf("away"), &Failure{Fault: FaultReceiver, Code: "503"}}[w.r.IntN(2)]
+	}
+	for _, e := range d.Events {
+		if w.poison[e.View.Offset] {
+			return &Failure{Fault: []Fault{FaultUnclear, FaultEvent}[e.View.Offset%2], Code: "500"}
+		}
+	}
+	return nil
+}
+
+func (w *world) commit(d *Delivery) error {
+	if d.Known.Counter != w.row.Counter {
+		return ErrMoved
+	}
+	if w.chance(20) {
+		return ErrUnknown
+	}
+	if err := w.refusal(d); err != nil {
+		return err
+	}
+	w.row = Row{Counter: w.row.Counter + 1, Cursor: d.Next}
+	w.say("row%s %s", offsets(d), d.Next)
+	for _, e := range d.Events {
+		w.effect(&e)
+	}
+	if w.chance(20) {
+		return ErrUnknown
+	}
+	return nil
+}
+
+func (w *world) arrive(d *Delivery) {
+	for _, e := range d.Events {
+		n := w.receiver[string(e.View.Key)]
+		if e.Restart > n.restart {
+			n = newest{restart: e.Restart}
+			for o := range w.effects {
+				if string(w.log[o-1].View.Key) == string(e.View.Key) {
+					delete(w.effects, o)
+				}
+			}
+		}
+		if e.Restart == n.restart && (e.Late || e.View.Revision > n.revision) {
+			w.effect(&e)
+			n.revision = max(n.revision, e.View.Revision)
+		}
+		w.receiver[string(e.View.Key)] = n
+	}
+}
+
+// effect notes what an event did, and holds it against the order of its stream.
+func (w *world) effect(e *Event) {
+	w.effects[e.View.Offset]++
+	if e.Late {
+		return
+	}
+	for _, b := range w.log[:e.View.Offset-1] {
+		if string(b.View.Key) == string(e.View.Key) && selects(&b) && w.effects[b.View.Offset] == 0 && !w.skipped[b.View.Offset] && !w.apart(&b) {
+			w.t.Fatalf("step %d: %s%d had its effect before revision %d", w.steps, e.View.Key, e.View.Revision, b.View.Revision)
+		}
+	}
+}
+
+// apart reports whether an event is parked alone, as the policy says.
+func (w *world) apart(e *Event) bool { return w.set.OnError == ParkEvent && w.refused[e.View.Offset] }
+
+// check holds what is kept against what has happened.
+func (w *world) check() {
+	c := w.cursor()
+	for _, e := range w.log {
+		o := e.View.Offset
+		if !selects(&e) || w.skipped[o] {
+			continue
+		}
+		finished := finished(&c, &e)
+		if w.set.Exact && w.effects[o] != map[bool]int{true: 1}[finished] {
+			w.t.Fatalf("step %d: event %d (%s%d) had its effect %d times, and the cursor says %s", w.steps, o, e.View.Key, e.View.Revision, w.effects[o], c.Encode())
+		}
+		if !w.set.Exact && finished && w.effects[o] == 0 && w.receiver[string(e.View.Key)].restart <= c.Restart {
+			w.t.Fatalf("step %d: the cursor has passed event %d, which has not arrived: %s", w.steps, o, c.Encode())
+		}
+	}
+	for p, h := range c.Holds {
+		if h.Parked() && !w.poison[h.Offset] && !w.calm {
+			w.t.Fatalf("step %d: %s is parked at revision %d, which the receiver takes", w.steps, p, h.Revision)
+		}
+	}
+}
+
+func finished(c *Cursor, e *Event) bool {
+	return e.View.Offset <= c.Position.Offset && !holds(c, e) || slices.Contains(c.Ahead, e.View.Offset)
+}
+
+func holds(c *Cursor, e *Event) bool {
+	p := Place{Topic: string(e.View.Topic), Key: string(e.View.Key)}
+	h, ok := c.Holds[p]
+	p.Alone = e.View.Revision
+	_, alone := c.Holds[p]
+	return alone || ok && e.View.Revision >= h.Revision
+}
+
+// person does what people do.
+func (w *world) person(s *seat) {
+	if !s.core.Ready() {
+		return
+	}
+	switch w.r.IntN(3) {
+	case 0:
+		w.say("replays all")
+		if err := s.core.Replay(w.now, Place{}); err != nil {
+			w.t.Fatal(err)
+		}
+	case 1:
+		if !w.set.Exact && !w.restarted {
+			w.restarted = true
+			w.say("restarts")
+			s.core.Restart(w.now, position.Position{Shard: 1, History: simHistory})
+		}
+	case 2:
+		w.grow(w.r.IntN(5))
+	}
+	w.work(s)
+}
+
+// settle mends everything, and gives the newest worker time.
+func (w *world) settle() {
+	w.calm, w.outage = true, false
+	w.poison = map[uint64]bool{}
+	for _, op := range w.late {
+		op()
+	}
+	s := &seat{core: NewCore(w.set)}
+	w.workers = [2]*seat{s, s}
+	w.work(s)
+	for n := 0; ; n++ {
+		w.step()
+		c := w.cursor()
+		if n%50 == 49 && s.core.Ready() {
+			if err := s.core.Replay(w.now, Place{}); err != nil {
+				w.t.Fatal(err)
+			}
+			w.work(s)
+		}
+		if !slices.ContainsFunc(w.log, func(e Event) bool { return selects(&e) && !finished(&c, &e) }) {
+			break
+		}
+		if n > 20_000 {
+			w.t.Fatalf("it does not come to an end: the cursor is %s, the core has %+v", c.Encode(), s.core.health)
+		}
+	}
+	for _, e := range w.log {
+		if selects(&e) && w.effects[e.View.Offset] == 0 && !w.skipped[e.View.Offset] {
+			w.t.Fatalf("event %d was lost", e.View.Offset)
+		}
+	}
+}
+
+func play(t *testing.T, exact bool) {
+	first, last := uint64(1), uint64(*seeds)
+	if *seed != 0 {
+		first, last = *seed, *seed
+	}
+	for n := first; n <= last; n++ {
+		ok := t.Run(fmt.Sprint(n), func(t *testing.T) {
+			w := newWorld(t, n, exact)
+			for range cmp.Or(w.r.IntN(600), 1) {
+				w.step()
+			}
+			w.settle()
+		})
+		if !ok {
+			t.Fatalf("play it again: go test -run '%s' -seed %d", t.Name(), n)
+		}
+	}
+}
+
+func TestWorldsOfLedgers(t *testing.T) { play(t, true) }
+
+func TestWorldsOfSinks(t *testing.T) { play(t, false) }

@@ -1,0 +1,87 @@
+package http
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// faults are whose fault a status is. All others could be both's.
+var faults = map[int]subscription.Fault{
+	http.StatusUnauthorized: subscription.FaultReceiver, http.StatusForbidden: subscription.FaultReceiver, http.StatusProxyAuthRequired: subscription.FaultReceiver,
+	http.StatusTooManyRequests: subscription.FaultReceiver, http.StatusInsufficientStorage: subscription.FaultReceiver,
+	http.StatusRequestEntityTooLarge: subscription.FaultSize, http.StatusGone: subscription.FaultStop,
+}
+
+// slow are the statuses of time-outs: of a batch, half may pass in time.
+func slow(status int) bool {
+	return status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout
+}
+
+func (o *Sink) refused(answer *http.Response, said []byte, events int) error {
+	f := &subscription.Failure{Fault: faults[answer.StatusCode], Code: itoa(answer.StatusCode), RetryAfter: retryAfter(answer.Header.Get("Retry-After"), time.Now())}
+	words := answer.Status
+	switch {
+	case answer.StatusCode/100 == 3:
+		f.Fault = subscription.FaultStop
+		words += ": the webhook redirects to " + answer.Header.Get("Location") + ", and redirects are not followed; change the URL, then resume the subscription"
+	case answer.StatusCode == http.StatusGone:
+		words += ": the webhook no longer accepts events; resume the subscription to continue from its checkpoint"
+	case slow(answer.StatusCode) && events > 1:
+		f.Fault = subscription.FaultSize
+	case f.RetryAfter > 0 && f.Fault == subscription.FaultUnclear:
+		f.Fault = subscription.FaultReceiver
+	}
+	if text := strings.TrimSpace(string(said)); text != "" && utf8.ValidString(text) {
+		words += ": " + text
+	}
+	f.Words = o.words.Cut(words)
+	if len(f.Words) > mostWords {
+		f.Words = strings.ToValidUTF8(f.Words[:mostWords], "") + "…"
+	}
+	return f
+}
+
+// mostPatience bounds what a receiver can ask for.
+const mostPatience = time.Hour
+
+// retryAfter reads seconds, or a date.
+func retryAfter(header string, now time.Time) time.Duration {
+	wait, err := time.ParseDuration(header + "s")
+	if err != nil {
+		at, err := http.ParseTime(header)
+		if err != nil {
+			return 0
+		}
+		wait = at.Sub(now)
+	}
+	return min(max(wait, 0), mostPatience)
+}
+
+// unanswered says what a request without an answer means. One that never left is no event's fault.
+func (o *Sink) unanswered(err error, events int) error {
+	f := &subscription.Failure{Words: o.words.Cut(err.Error())}
+	var dial *net.OpError
+	var name *net.DNSError
+	var certificate *tls.CertificateVerificationError
+	var authority x509.UnknownAuthorityError
+	var wait net.Error
+	switch {
+	case errors.As(err, &dial) && dial.Op == "dial", errors.As(err, &name), errors.As(err, &certificate), errors.As(err, &authority):
+		f.Fault = subscription.FaultReceiver
+	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &wait) && wait.Timeout():
+		o.client.renew()
+		if events > 1 {
+			f.Fault = subscription.FaultSize
+		}
+	}
+	return f
+}

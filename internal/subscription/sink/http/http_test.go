@@ -1,0 +1,340 @@
+package http
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// receiver answers requests, and keeps them.
+type receiver struct {
+	*httptest.Server
+	mu     sync.Mutex
+	got    []*http.Request
+	bodies []string
+}
+
+func receive(t testing.TB, answer http.HandlerFunc) *receiver {
+	t.Helper()
+	r := &receiver{}
+	r.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		body, _ := io.ReadAll(request.Body)
+		r.mu.Lock()
+		r.got, r.bodies = append(r.got, request), append(r.bodies, string(body))
+		r.mu.Unlock()
+		if answer != nil {
+			answer(w, request)
+		}
+	}))
+	t.Cleanup(r.Close)
+	return r
+}
+
+func secretOf(t resource.Text) (string, error) {
+	if t.Secret != "" {
+		return "hidden-" + t.Secret, nil
+	}
+	return t.Value, nil
+}
+
+func try(t testing.TB, url, declared string, withState bool) (*Sink, error) {
+	t.Helper()
+	to := &resource.HTTP{}
+	if err := json.Unmarshal([]byte(declared), to); err != nil {
+		t.Fatal(err)
+	}
+	to.URL = resource.Text{Value: url}
+	return Open(&resource.Subscription{To: &resource.To{HTTP: to}, WithState: withState}, secretOf)
+}
+
+func open(t testing.TB, url, declared string, withState bool) *Sink {
+	t.Helper()
+	o, err := try(t, url, declared, withState)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(o.Close)
+	return o
+}
+
+func at(t testing.TB, offset uint64, data string) subscription.Event {
+	t.Helper()
+	of := eventwire.Event{ID: fmt.Sprint("e", offset), Type: "Paid", Source: "/shop", Data: []byte(data)}
+	d := subscription.Event{Restart: 1767323045000, Recorded: eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), offset, offset, []byte("orders"), []byte("k"), 1e18)}
+	if err := eventwire.ViewRecorded(d.Recorded, &d.View); err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+const paid = `{"specversion":"1.0","id":"e1","source":"/shop","type":"Paid","subject":"k","gestatopic":"orders","gestarevision":1,"gestaoffset":1,"gestarecorded":"2001-09-09T01:46:40Z","data":{"total":1.50},"gestarestart":"1767323045000"`
+
+func TestBodies(t *testing.T) {
+	r := receive(t, nil)
+	one, two := at(t, 1, `{"total":1.50}`), at(t, 2, `{"total":2}`)
+	two.State, two.Repeated, two.Late = &event.State{}, true, true
+	two.State.Data = []byte(`{"sum": 3.10}`)
+	const second = `{"specversion":"1.0","id":"e2","source":"/shop","type":"Paid","subject":"k","gestatopic":"orders","gestarevision":2,"gestaoffset":2,"gestarecorded":"2001-09-09T01:46:40Z","data":{"total":2},"gestarestart":"1767323045000","gestarepeated":true,"gestalate":true}`
+	for _, c := range []struct {
+		declared  string
+		withState bool
+		events    []subscription.Event
+		mediaType string
+		want      string
+	}{
+		{`{}`, false, []subscription.Event{one}, "application/cloudevents+json", paid + "}"},
+		{`{"batch": 10}`, false, []subscription.Event{one, two}, "application/cloudevents-batch+json", "[" + paid + "}," + second + "]"},
+		{`{}`, true, []subscription.Event{two}, "application/json", `{"event":` + second + `,"state":{"sum": 3.10}}`},
+		{`{"batch": 10}`, true, []subscription.Event{one}, "application/json", `[{"event":` + paid + `},"state":null}]`},
+		{`{"body": "{\"order\": key, \"total\": data.total}"}`, false, []subscription.Event{one}, "application/json", `{"order":"k","total":1.50}`},
+		{`{"body": "data.total", "batch": 5}`, false, []subscription.Event{one, two}, "application/json", `[1.50,2]`},
+	} {
+		if err := open(t, r.URL, c.declared, c.withState).Deliver(t.Context(), c.events); err != nil {
+			t.Fatal(err)
+		}
+		last := len(r.got) - 1
+		if got := r.bodies[last]; got != c.want || r.got[last].Header.Get("Content-Type") != c.mediaType {
+			t.Errorf("%s: %s\n%s, want\n%s", c.declared, r.got[last].Header.Get("Content-Type"), got, c.want)
+		}
+	}
+	var f *subscription.Failure
+	if err := open(t, r.URL, `{"body": "data.none"}`, false).Deliver(t.Context(), []subscription.Event{one}); !errors.As(err, &f) || f.Fault != subscription.FaultEvent || !strings.Contains(f.Words, "to.http.body") {
+		t.Error(err)
+	}
+}
+
+// TestRemovedStream tells receivers of a stream that was removed, unless their body is made of data alone.
+func TestRemovedStream(t *testing.T) {
+	r := receive(t, nil)
+	one, gone := at(t, 1, `{"total":1.50}`), at(t, 2, "")
+	c := event.NewRemoval("orders", "k", "e2", event.Expect{}, time.Unix(1, 0))
+	gone.Recorded = eventwire.AppendRecorded(nil, c.Streams[0].Events[0].Bytes, 2, 2, []byte("orders"), []byte("k"), 1e18)
+	if err := eventwire.ViewRecorded(gone.Recorded, &gone.View); err != nil {
+		t.Fatal(err)
+	}
+	for declared, want := range map[string][]string{
+		`{"body": "data.total"}`:                              {"1.50"},
+		`{"body": "data.total", "batch": 5}`:                  {"[1.50]"},
+		`{"body": "{\"type\": type, \"total\": data.total}"}`: {`{"type":"Paid","total":1.50}`, `{"type":"gesta.deleted"}`},
+	} {
+		r.bodies = nil
+		if err := open(t, r.URL, declared, false).Deliver(t.Context(), []subscription.Event{one, gone}); err != nil || !slices.Equal(r.bodies, want) {
+			t.Errorf("%s: %q, %v", declared, r.bodies, err)
+		}
+	}
+}
+
+func TestIdempotencyKey(t *testing.T) {
+	r := receive(t, nil)
+	o := open(t, r.URL, `{"body": "key"}`, false)
+	one := at(t, 1, `{}`)
+	moved := at(t, 1, `{}`)
+	moved.View.Offset = 7
+	again := at(t, 1, `{}`)
+	again.Restart++
+	other := at(t, 1, `{}`)
+	other.Subscription = "other_1"
+	for _, e := range []subscription.Event{one, moved, again, at(t, 2, `{}`), other} {
+		if err := o.Deliver(t.Context(), []subscription.Event{e}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	key := func(i int) string { return r.got[i].Header.Get("Idempotency-Key") }
+	if len(key(0)) != 64 || key(0) != key(1) || key(0) == key(2) || key(0) == key(3) || key(0) == key(4) {
+		t.Errorf("%s %s %s %s %s", key(0), key(1), key(2), key(3), key(4))
+	}
+	if h := r.got[2].Header; h.Get("Gesta-Restart") != "1767323045001" || h.Get("Gesta-Revision") != "1" || h.Get("Gesta-Late") != "" {
+		t.Error(h)
+	}
+	if err := open(t, r.URL, `{"batch": 2}`, false).Deliver(t.Context(), []subscription.Event{one}); err != nil || key(5) != "" {
+		t.Errorf("a batch has the key %s: %v", key(5), err)
+	}
+}
+
+func TestSignatures(t *testing.T) {
+	r := receive(t, nil)
+	o := open(t, r.URL, `{"sign": ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", {"secret": "new"}], "headers": {"Authorization": {"secret": "token"}, "Host": "mail.example", "Content-Type": "text/x"}}`, false)
+	if err := o.Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); err != nil {
+		t.Fatal(err)
+	}
+	h := r.got[0].Header
+	var want []string
+	old, _ := base64.StdEncoding.DecodeString("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")
+	for _, key := range [][]byte{old, []byte("hidden-new")} {
+		mac := hmac.New(sha256.New, key)
+		fmt.Fprintf(mac, "%s.%s.%s", h.Get("webhook-id"), h.Get("webhook-timestamp"), r.bodies[0])
+		want = append(want, "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	}
+	if h.Get("webhook-signature") != strings.Join(want, " ") || h.Get("webhook-id") != h.Get("Idempotency-Key") {
+		t.Errorf("%v, want %s", h, want)
+	}
+	if h.Get("Authorization") != "hidden-token" || r.got[0].Host != "mail.example" || h.Get("Content-Type") != "text/x" {
+		t.Errorf("%s %v", r.got[0].Host, h)
+	}
+}
+
+func TestStatuses(t *testing.T) {
+	var status int
+	var header string
+	r := receive(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Location", "https://elsewhere.example/hidden-token")
+		w.Header().Set("Retry-After", header)
+		w.WriteHeader(status)
+		fmt.Fprint(w, "you sent hidden-token")
+	})
+	o := open(t, r.URL, `{"batch": 10, "headers": {"Authorization": {"secret": "token"}}}`, false)
+	one, two := []subscription.Event{at(t, 1, `{}`)}, []subscription.Event{at(t, 1, `{}`), at(t, 2, `{}`)}
+	for _, c := range []struct {
+		status int
+		header string
+		events []subscription.Event
+		fault  subscription.Fault
+		wait   time.Duration
+	}{
+		{301, "", one, subscription.FaultStop, 0}, {308, "", one, subscription.FaultStop, 0}, {410, "", one, subscription.FaultStop, 0},
+		{400, "", one, subscription.FaultUnclear, 0}, {404, "", one, subscription.FaultUnclear, 0}, {422, "", one, subscription.FaultUnclear, 0}, {500, "", one, subscription.FaultUnclear, 0},
+		{401, "", one, subscription.FaultReceiver, 0}, {403, "", one, subscription.FaultReceiver, 0}, {407, "", one, subscription.FaultReceiver, 0},
+		{429, "7", one, subscription.FaultReceiver, 7 * time.Second}, {503, "7", one, subscription.FaultReceiver, 7 * time.Second}, {503, "", one, subscription.FaultUnclear, 0},
+		{429, "999999999", one, subscription.FaultReceiver, time.Hour}, {429, "soon", one, subscription.FaultReceiver, 0}, {429, "Wed, 21 Oct 2015 07:28:00 GMT", one, subscription.FaultReceiver, 0},
+		{413, "", two, subscription.FaultSize, 0}, {413, "", one, subscription.FaultSize, 0}, {504, "", two, subscription.FaultSize, 0}, {504, "", one, subscription.FaultUnclear, 0},
+		{408, "", two, subscription.FaultSize, 0},
+	} {
+		status, header = c.status, c.header
+		var f *subscription.Failure
+		err := o.Deliver(t.Context(), c.events)
+		if !errors.As(err, &f) || f.Fault != c.fault || f.Code != fmt.Sprint(c.status) || f.RetryAfter != c.wait {
+			t.Errorf("%d %s: %+v", c.status, c.header, f)
+		}
+		if strings.Contains(err.Error(), "hidden-token") {
+			t.Errorf("%d: %v", c.status, err)
+		}
+	}
+	for _, method := range r.got {
+		if method.Method != http.MethodPost {
+			t.Errorf("a redirect was followed by a %s", method.Method)
+		}
+	}
+}
+
+func TestNobodyThere(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Close()
+	var f *subscription.Failure
+	for _, url := range []string{"http://ada:hidden-word@" + l.Addr().String(), "http://nowhere.invalid"} {
+		o := open(t, url, `{}`, false)
+		if err := o.Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultReceiver || strings.Contains(err.Error(), "hidden") {
+			t.Errorf("%s: %+v", url, f)
+		}
+		if o.Reach(t.Context()) == nil {
+			t.Errorf("%s is reached", url)
+		}
+	}
+}
+
+func TestAConnectionThatBreaks(t *testing.T) {
+	r := receive(t, func(w http.ResponseWriter, _ *http.Request) { panic(http.ErrAbortHandler) })
+	var f *subscription.Failure
+	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultUnclear {
+		t.Errorf("%+v", f)
+	}
+}
+
+func TestTimeouts(t *testing.T) {
+	late := make(chan struct{})
+	r := receive(t, func(http.ResponseWriter, *http.Request) { <-late })
+	defer close(late)
+	o := open(t, r.URL, `{"batch": 5}`, false)
+	o.timeout = 50 * time.Millisecond
+	var f *subscription.Failure
+	for events, fault := range map[int]subscription.Fault{1: subscription.FaultUnclear, 2: subscription.FaultSize} {
+		if err := o.Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`), at(t, 2, `{}`)}[:events]); !errors.As(err, &f) || f.Fault != fault {
+			t.Errorf("%d events: %+v", events, f)
+		}
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := o.Deliver(ctx, []subscription.Event{at(t, 1, `{}`)}); err == nil {
+		t.Error("the delivery was to end")
+	}
+}
+
+func TestReach(t *testing.T) {
+	r := receive(t, nil)
+	if err := open(t, r.URL, `{}`, false).Reach(t.Context()); err != nil || len(r.got) > 0 {
+		t.Errorf("%v, and %d requests", err, len(r.got))
+	}
+	secure := httptest.NewTLSServer(nil)
+	defer secure.Close()
+	if err := open(t, secure.URL, `{}`, false).Reach(t.Context()); err == nil || !strings.Contains(err.Error(), "certificate") {
+		t.Errorf("nobody knows who signed its certificate: %v", err)
+	}
+}
+
+func TestOldConnectionsAreGivenUp(t *testing.T) {
+	var c client
+	now := time.Now()
+	first := c.current(now)
+	if c.current(now.Add(oldest)) != first || c.current(now.Add(oldest+1)) == first {
+		t.Error("a connection is used for 5 minutes")
+	}
+}
+
+// embedded is what a program with a node inside may have made of all its requests.
+type embedded struct{ http.RoundTripper }
+
+// TestTransportOfTheProgram holds that events go out whatever a program with a node inside has made of http.DefaultTransport.
+func TestTransportOfTheProgram(t *testing.T) {
+	usual := http.DefaultTransport
+	t.Cleanup(func() { http.DefaultTransport = usual })
+	http.DefaultTransport = embedded{usual}
+	r := receive(t, nil)
+	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); err != nil || len(r.got) != 1 {
+		t.Errorf("%d events arrived: %v", len(r.got), err)
+	}
+}
+
+func TestRefused(t *testing.T) {
+	for _, c := range []struct{ url, declared, want string }{
+		{"ftp://x", `{}`, "to.http.url"}, {"http://", `{}`, "to.http.url"}, {"http://ada:hidden%zz@x", `{}`, "to.http.url"},
+		{"http://x", `{"headers": {"A": "b\nC: d"}}`, "to.http.headers.A"}, {"http://x", `{"headers": {"A b": "c"}}`, "to.http.headers.A b"},
+		{"http://x", `{"sign": "whsec_!"}`, "to.http.sign"}, {"http://x", `{"sign": ""}`, "to.http.sign"}, {"http://x", `{"body": "dat"}`, "to.http.body"},
+	} {
+		if _, err := try(t, c.url, c.declared, false); err == nil || !strings.HasPrefix(err.Error(), c.want) || strings.Contains(err.Error(), "hidden") {
+			t.Errorf("%s %s: %v", c.url, c.declared, err)
+		}
+	}
+}
+
+// A receiver gets a Protobuf message as JSON, where a schema describes it.
+func TestMessagesAreSentAsJSON(t *testing.T) {
+	r := receive(t, nil)
+	one := at(t, 1, "\x08\x01")
+	one.View.JSON = func(*eventwire.View) []byte { return []byte(`{"cents":1}`) }
+	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{one}); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.bodies[0]; !strings.Contains(got, `"data":{"cents":1}`) || strings.Contains(got, "base64") {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,186 @@
+package http
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/api/cloudevents"
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// message is a request's body with its headers.
+type message struct {
+	body   []byte
+	header http.Header
+	id     string
+}
+
+func (o *Sink) message(events []subscription.Event) (*message, error) {
+	m := &message{header: http.Header{"Content-Type": {o.contentType()}}}
+	names := sha256.New()
+	if o.batch {
+		m.body = append(m.body, '[')
+	}
+	for i := range events {
+		var of eventwire.Recorded
+		if err := eventwire.AliasRecorded(events[i].Recorded, &of); err != nil {
+			return nil, refused(err)
+		}
+		inJSON(&of, &events[i].View)
+		if i > 0 {
+			m.body = append(m.body, ',')
+		}
+		var err error
+		if m.body, err = o.item(m.body, &of, &events[i]); err != nil {
+			return nil, refused(err)
+		}
+		names.Write(subscription.AppendName(nil, events[i].Subscription, &of, events[i].Restart))
+	}
+	if o.batch {
+		m.body = append(m.body, ']')
+	}
+	m.id = hex.EncodeToString(names.Sum(nil))
+	// Net/http repeats a request whose connection the receiver had closed only with this header, which it does not send when it is empty.
+	m.header["Idempotency-Key"] = nil
+	if !o.batch {
+		m.header.Set("Idempotency-Key", m.id)
+		if o.body != nil {
+			describe(m.header, &events[0])
+		}
+	}
+	return m, nil
+}
+
+// inJSON gives an event its data as JSON, where they are of another form that a schema describes.
+func inJSON(of *eventwire.Recorded, v *eventwire.View) {
+	if v.JSON == nil || jsondata.IsType(of.ContentType) {
+		return
+	}
+	if doc := v.JSON(v); len(doc) > 0 {
+		of.Data, of.ContentType = doc, jsondata.TypeJSON
+	}
+}
+
+func refused(err error) error {
+	var f *subscription.Failure
+	if errors.As(err, &f) {
+		return f
+	}
+	return subscription.EventFailure(err)
+}
+
+func (o *Sink) contentType() string {
+	switch {
+	case o.body != nil || o.withState:
+		return "application/json"
+	case o.batch:
+		return "application/cloudevents-batch+json"
+	}
+	return "application/cloudevents+json"
+}
+
+// item writes one event.
+func (o *Sink) item(dst []byte, of *eventwire.Recorded, e *subscription.Event) ([]byte, error) {
+	if o.body != nil {
+		return o.custom(dst, e)
+	}
+	if !o.withState {
+		return cloudEvent(dst, of, e)
+	}
+	dst, err := cloudEvent(append(dst, `{"event":`...), of, e)
+	if err != nil {
+		return nil, err
+	}
+	return append(appendState(append(dst, `,"state":`...), e), '}'), nil
+}
+
+func appendState(dst []byte, e *subscription.Event) []byte {
+	if e.State == nil {
+		return append(dst, "null"...)
+	}
+	if value := jsondata.Value(e.State.Data); value != nil {
+		return append(dst, value...)
+	}
+	return filter.Result{Kind: filter.Bytes, Text: string(e.State.Data)}.AppendJSON(dst)
+}
+
+func (o *Sink) custom(dst []byte, e *subscription.Event) ([]byte, error) {
+	var scope filter.Scope
+	scope.Set(&e.View, e.StateData())
+	body, err := o.body.Of(&scope)
+	if err == nil && body.Kind == filter.None {
+		err = errors.New(o.body.Field() + ": the expression reads a field that the event does not have")
+	}
+	return body.AppendJSON(dst), err
+}
+
+// cloudEvent writes a CloudEvent with what is about its delivery.
+func cloudEvent(dst []byte, of *eventwire.Recorded, e *subscription.Event) ([]byte, error) {
+	dst, err := cloudevents.AppendJSON(dst, of)
+	if err != nil {
+		return nil, err
+	}
+	dst = append(dst[:len(dst)-1], `,"gestarestart":"`...) // beyond the integers of CloudEvents
+	dst = append(append(dst, itoa(e.Restart)...), '"')
+	if e.Repeated {
+		dst = append(dst, `,"gestarepeated":true`...)
+	}
+	if e.Late {
+		dst = append(dst, `,"gestalate":true`...)
+	}
+	return append(dst, '}'), nil
+}
+
+// describe says the same in headers.
+func describe(h http.Header, e *subscription.Event) {
+	h.Set("Gesta-Restart", itoa(e.Restart))
+	h.Set("Gesta-Revision", itoa(e.View.Revision))
+	if e.Repeated {
+		h.Set("Gesta-Repeated", "true")
+	}
+	if e.Late {
+		h.Set("Gesta-Late", "true")
+	}
+}
+
+// signer is a secret of Standard Webhooks.
+type signer []byte
+
+// newSigner reads a secret as the libraries of Standard Webhooks do: base64, perhaps behind whsec_. Any other text stands for its bytes.
+func newSigner(key string) (signer, error) {
+	text, marked := strings.CutPrefix(key, "whsec_")
+	bytes, err := base64.StdEncoding.DecodeString(text)
+	switch {
+	case key == "":
+		return nil, refuse("to.http.sign", "is an empty secret")
+	case err != nil && marked:
+		return nil, refuse("to.http.sign", "starts with whsec_, but the rest is not valid base64")
+	case err != nil:
+		return signer(key), nil
+	}
+	return bytes, nil
+}
+
+// sign adds the signatures of all secrets: receivers may know the old one or the new one.
+func sign(h http.Header, signers []signer, m *message, now time.Time) {
+	at := itoa(now.Unix())
+	var all []string
+	for _, key := range signers {
+		mac := hmac.New(sha256.New, key)
+		mac.Write([]byte(m.id + "." + at + "."))
+		mac.Write(m.body)
+		all = append(all, "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	}
+	h.Set("Webhook-Id", m.id)
+	h.Set("Webhook-Timestamp", at)
+	h.Set("Webhook-Signature", strings.Join(all, " "))
+}

@@ -1,0 +1,211 @@
+package http
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/redact"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Sink is a subscription's way to a URL. It may be used for several deliveries at once.
+type Sink struct {
+	url       string
+	host      string
+	header    http.Header
+	timeout   time.Duration
+	batch     bool
+	withState bool
+	body      *filter.Value
+	signers   []signer
+	words     redact.Words
+	client    client
+}
+
+var _ subscription.Sink = (*Sink)(nil)
+
+const (
+	// usualTimeout is what Standard Webhooks recommend to give a receiver.
+	usualTimeout = 30 * time.Second
+	// mostAnswer is how much of an answer is read, so that its connection can be used again.
+	mostAnswer = 64 << 10
+	// mostWords is how much of it is shown.
+	mostWords = 500
+)
+
+// Open makes a subscription's sink. text gives what a declaration wrote down, or the secret that it names. It connects when it is first used;
+// an error is one of the declaration.
+func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (*Sink, error) {
+	to := s.To.HTTP
+	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), batch: to.Batch > 0, withState: s.WithState}
+	if o.timeout <= 0 {
+		o.timeout = usualTimeout
+	}
+	var hidden []string
+	read := func(t resource.Text) (string, error) {
+		value, err := text(t)
+		if t.Secret != "" {
+			hidden = append(hidden, value)
+		}
+		return value, err
+	}
+	var err error
+	if o.url, err = read(to.URL); err != nil {
+		return nil, err
+	}
+	if err := checkURL(o.url); err != nil {
+		return nil, err
+	}
+	if err := o.readHeaders(to.Headers, read); err != nil {
+		return nil, err
+	}
+	for _, t := range to.Sign {
+		key, err := read(t)
+		if err != nil {
+			return nil, err
+		}
+		of, err := newSigner(key)
+		if err != nil {
+			return nil, err
+		}
+		o.signers = append(o.signers, of)
+	}
+	if to.Body != "" {
+		if o.body, err = filter.NewValues(s.WithState).Value(string(to.Body), "to.http.body"); err != nil {
+			return nil, err
+		}
+	}
+	o.words = redact.Of(append(hidden, redact.Passwords(o.url)...)...)
+	return o, nil
+}
+
+func refuse(field, format string, args ...any) error {
+	return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
+}
+
+// checkURL does not repeat the address: it may hold a password.
+func checkURL(address string) error {
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return refuse("to.http.url", "must be an http:// or https:// URL with a host")
+	}
+	return nil
+}
+
+// What a header can be made of (RFC 9110).
+var (
+	headerName  = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
+	headerValue = regexp.MustCompile(`^[^\x00-\x08\x0a-\x1f\x7f]*$`)
+)
+
+func (o *Sink) readHeaders(from map[string]resource.Text, text func(resource.Text) (string, error)) error {
+	for name, t := range from {
+		value, err := text(t)
+		if err != nil {
+			return err
+		}
+		if !headerName.MatchString(name) || !headerValue.MatchString(value) {
+			return refuse("to.http.headers."+name, "is not a valid header; check for line breaks, for example at the end of the secret")
+		}
+		if http.CanonicalHeaderKey(name) == "Host" {
+			o.host = value
+			continue
+		}
+		o.header.Set(name, value)
+	}
+	return nil
+}
+
+// Close lets go of connections.
+func (o *Sink) Close() { o.client.close() }
+
+// Deliver posts events: all in one request, or each in its own.
+func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
+	if events = o.sayable(events); len(events) == 0 {
+		return nil
+	}
+	if o.batch {
+		return o.post(ctx, events)
+	}
+	for i := range events {
+		if err := o.post(ctx, events[i:i+1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sayable leaves out events that only remove a stream, where the declared body needs the data that they do not have.
+func (o *Sink) sayable(events []subscription.Event) []subscription.Event {
+	mute := func(e subscription.Event) bool {
+		if o.body == nil || !e.Removes() {
+			return false
+		}
+		_, err := o.custom(nil, &e)
+		return err != nil && errs.AsPanic(err) == nil // a panic must fail the delivery, not drop the event
+	}
+	if !slices.ContainsFunc(events, mute) {
+		return events
+	}
+	return slices.DeleteFunc(slices.Clone(events), mute)
+}
+
+func (o *Sink) post(ctx context.Context, events []subscription.Event) error {
+	m, err := o.message(events)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.timeout)
+	defer cancel()
+	request, err := o.request(ctx, http.MethodPost, m)
+	if err != nil {
+		return err
+	}
+	return o.send(request, len(events))
+}
+
+func (o *Sink) request(ctx context.Context, method string, m *message) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, method, o.url, bytes.NewReader(m.body))
+	if err != nil {
+		return nil, &subscription.Failure{Fault: subscription.FaultStop, Words: o.words.Cut(err.Error()) + ": change the URL, then resume the subscription"}
+	}
+	request.Host = o.host
+	request.Header.Set("User-Agent", "gesta")
+	for name, values := range m.header {
+		request.Header[name] = values
+	}
+	for name, values := range o.header {
+		if _, ours := m.header[name]; !ours || name == "Content-Type" {
+			request.Header[name] = values
+		}
+	}
+	if len(o.signers) > 0 && m.id != "" {
+		sign(request.Header, o.signers, m, time.Now())
+	}
+	return request, nil
+}
+
+func (o *Sink) send(request *http.Request, events int) error {
+	answer, err := o.client.do(request)
+	if err != nil {
+		return o.unanswered(err, events)
+	}
+	defer answer.Body.Close()
+	said, _ := io.ReadAll(io.LimitReader(answer.Body, mostAnswer)) // the status counts, whatever became of the rest
+	if answer.StatusCode/100 == 2 {
+		return nil
+	}
+	return o.refused(answer, said, events)
+}
+
+func itoa[T int | int64 | uint64](n T) string { return strconv.FormatInt(int64(n), 10) }

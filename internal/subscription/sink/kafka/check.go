@@ -1,0 +1,121 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// checkID begins the transactional ids that are taken while something is declared, to see whether there are any.
+const checkID = "gesta-check-"
+
+// check asks the brokers for everything that deliveries need, and writes nothing. The questions go out together, since
+// whoever declares something waits.
+func (c *common) check(ctx context.Context, at declared) (notes []string, err error) {
+	var questions []func() error
+	if c.to.Exact() {
+		questions = append(questions,
+			func() error { return checkTransactions(ctx, at) },
+			func() error {
+				return checkTopic(ctx, at, c.to.Cursors, partitions, leastSettings, "READ", "WRITE", "DESCRIBE", "DESCRIBE_CONFIGS")
+			})
+	}
+	if c.maker.topic != "" {
+		questions = append(questions, func() error {
+			if err := checkTopic(ctx, at, c.maker.topic, c.to.Partitions, nil, "WRITE", "DESCRIBE"); err != nil {
+				return err
+			}
+			found, err := at.Topic(ctx, c.maker.topic)
+			if err == nil && found != nil {
+				notes, err = c.maker.suits(found)
+			}
+			return err
+		})
+	}
+	if err := first(append([]func() error{func() error { return at.Reach(ctx) }}, questions...)); err != nil {
+		return nil, err
+	}
+	if c.to.Exact() {
+		notes = append(notes, "Kafka consumers must use isolation.level=read_committed to see each event exactly once")
+	}
+	return notes, nil
+}
+
+// first asks all at once, and gives the error of the first that has one.
+func first(questions []func() error) error {
+	answers := make([]error, len(questions))
+	var asked sync.WaitGroup
+	for i, ask := range questions {
+		asked.Go(func() { answers[i] = errs.Guard(ask) })
+	}
+	asked.Wait()
+	return cmp.Or(answers...)
+}
+
+// checkTransactions takes an id that nobody works with.
+func checkTransactions(ctx context.Context, at declared) error {
+	p, _, err := at.Take(ctx, checkID+rand.Text(), nil) // other nodes take theirs at the same time
+	if err == nil {
+		p.Close()
+		return nil
+	}
+	if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return fmt.Errorf("the Kafka user cannot use transactional IDs; grant Write on the transactional ID prefix gesta-: %w", err)
+	}
+	return fmt.Errorf("Kafka transactions are unavailable; if the brokers do not support them, set exactly_once: false: %w", err)
+}
+
+// checkTopic names the rights that are missing on a topic, or what keeps it from being made.
+func checkTopic(ctx context.Context, at declared, name string, partitions int, settings map[string]string, rights ...string) error {
+	found, err := at.Topic(ctx, name)
+	if err != nil {
+		return err
+	}
+	if found == nil {
+		return at.MayCreate(ctx, name, partitions, settings)
+	}
+	if missing := found.Lacks(rights...); len(missing) > 0 {
+		return &subscription.Failure{Fault: subscription.FaultReceiver, Words: fmt.Sprintf("the Kafka user lacks permissions on topic %s: %s", name, strings.Join(missing, ", "))}
+	}
+	if settings != nil {
+		return checkCursors(name, found)
+	}
+	return nil
+}
+
+// largestEvent is what an event may have, unless a node is set to take more.
+const largestEvent = 1 << 20
+
+// suits holds a topic against what is to be written there.
+func (m *maker) suits(t *kafka.Topic) (notes []string, err error) {
+	if strings.Contains(t.Settings["cleanup.policy"], "compact") {
+		if m.key != nil {
+			if kind, _ := m.key.Kind(); kind == filter.None || kind == filter.Null {
+				return nil, &subscription.Failure{Fault: subscription.FaultReceiver, Words: fmt.Sprintf("topic %s is compacted and requires a key, "+
+					"but to.kafka.key may return null; use string(%s)", m.topic, m.key)}
+			}
+		}
+		notes = append(notes, fmt.Sprintf("topic %s is compacted and retains only the latest event of each key", m.topic))
+	}
+	if most, err := strconv.Atoi(t.Settings["max.message.bytes"]); err == nil && most < largestEvent {
+		notes = append(notes, fmt.Sprintf("topic %s limits records to %d bytes; a larger event parks its stream", m.topic, most))
+	}
+	if ms, err := strconv.ParseInt(t.Settings["retention.ms"], 10, 64); err == nil && ms > 0 && m.timestamp != nil && strings.Contains(t.Settings["cleanup.policy"], "delete") {
+		notes = append(notes, fmt.Sprintf("topic %s deletes records %s after their to.kafka.timestamp; old events may be deleted immediately",
+			m.topic, time.Duration(ms)*time.Millisecond))
+	}
+	return notes, nil
+}

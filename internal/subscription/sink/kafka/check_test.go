@@ -1,0 +1,144 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/test/servers"
+)
+
+// check asks what an apply would.
+func (k *kafkaFor) check(declared string, text func(resource.Text) (string, error)) ([]string, error) {
+	k.t.Helper()
+	r, err := Open(k.subscription(declared), text)
+	if err != nil {
+		k.t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(k.t.Context(), time.Minute)
+	defer cancel()
+	if r.Sink != nil {
+		defer r.Sink.Close()
+		return r.Sink.(*Sink).Check(ctx)
+	}
+	defer r.Ledger.Close()
+	return r.Ledger.(*Ledger).Check(ctx)
+}
+
+// TestCheck: what would not work is said when it is declared, and nothing is made then.
+func TestCheck(t *testing.T) {
+	k, topic, compacted, small := shared(t), fresh(), fresh(), fresh()
+	for name, settings := range map[string]map[string]*string{
+		compacted: {"cleanup.policy": kadm.StringPtr("compact")},
+		small:     {"max.message.bytes": kadm.StringPtr("1000"), "retention.ms": kadm.StringPtr("3600000")},
+	} {
+		if _, err := k.admin.CreateTopic(t.Context(), 1, 1, settings, name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct{ declared, notes, problem string }{
+		{"topic: " + topic, "isolation.level=read_committed", ""},
+		{"topic: " + topic + ", exactly_once: false", "", ""},
+		{"topic: " + topic + ", cursors: " + small, "", "cleanup.policy=delete"},
+		{"topic: " + compacted, "the latest event of each key", ""},
+		{"topic: " + compacted + ", key: data.id", "", "use string(data.id)"},
+		{"topic: " + compacted + ", key: string(data.id)", "the latest event of each key", ""},
+		{"topic: " + small, "limits records to 1000 bytes", ""},
+		{"topic: " + small + ", timestamp: time", "deletes records 1h0m0s after", ""},
+	} {
+		notes, err := k.check(c.declared, plainText)
+		if !strings.Contains(strings.Join(notes, "\n"), c.notes) || (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
+			t.Errorf("%s: %q, %v; want %q, %q", c.declared, notes, err, c.notes, c.problem)
+		}
+	}
+	all, err := k.admin.ListTopics(t.Context(), topic)
+	if err != nil || all[topic].Err == nil {
+		t.Errorf("the topic was made: %+v, %v", all, err)
+	}
+}
+
+// TestRights: users have none but those that they are given, and every one that is missing is named.
+func TestRights(t *testing.T) {
+	b, err := servers.StartKafka(secured...)
+	servers.Need(t, err)
+	defer b.Stop()
+	password := "wrong"
+	text := func(t resource.Text) (string, error) {
+		if t.Secret != "" {
+			return password, nil
+		}
+		return t.Value, nil
+	}
+	const as = ", sasl: {mechanism: PLAIN, user: gesta, password: {secret: p}}"
+	k := &kafkaFor{t: t, address: b.Addr}
+	admin := k.as("admin", "admin-pw")
+	try := func(want string) {
+		t.Helper()
+		for begun := time.Now(); ; <-time.After(50 * time.Millisecond) { // rights hold a moment after they were given
+			_, err := k.check("topic: t"+as, text)
+			if err != nil && strings.Contains(err.Error(), password) {
+				t.Fatalf("the password is shown: %v", err)
+			}
+			var f *subscription.Failure
+			if want == "" && err == nil || want != "" && errors.As(err, &f) && f.Fault == subscription.FaultReceiver && strings.Contains(f.Words, want) {
+				return
+			}
+			if time.Since(begun) > time.Minute {
+				t.Fatalf("%v, want %q", err, want)
+			}
+		}
+	}
+	try("SASL")
+	password = "gesta-pw"
+	allow := func(b *kadm.ACLBuilder, operations ...kadm.ACLOperation) {
+		t.Helper()
+		if _, err := admin.CreateACLs(t.Context(), b.Allow("User:gesta").AllowHosts().Operations(operations...)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	try("grant Write on the transactional ID prefix gesta-")
+	allow(kadm.NewACLs().TransactionalIDs("gesta-").ResourcePatternType(kadm.ACLPatternPrefixed), kadm.OpWrite, kadm.OpDescribe)
+	try("gesta-cursors")
+	if _, err := admin.CreateTopic(t.Context(), 8, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, "gesta-cursors"); err != nil {
+		t.Fatal(err)
+	}
+	allow(kadm.NewACLs().Topics("gesta-cursors").ResourcePatternType(kadm.ACLPatternLiteral), kadm.OpWrite, kadm.OpDescribe)
+	try("lacks permissions on topic gesta-cursors: READ, DESCRIBE_CONFIGS")
+	allow(kadm.NewACLs().Topics("gesta-cursors").ResourcePatternType(kadm.ACLPatternLiteral), kadm.OpRead, kadm.OpDescribeConfigs)
+	try("topic t")
+	allow(kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral), kadm.OpWrite, kadm.OpDescribe, kadm.OpCreate)
+	try("")
+
+	// The brokers end each session after four seconds: logging in again is no failure.
+	r, err := Open(k.subscription("topic: t"+as), text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Ledger.Close()
+	s := &sink{Ledger: r.Ledger.(*Ledger), t: t, lane: subscription.Lane{Subscription: "a"}}
+	s.load()
+	for begun, n := time.Now(), 0; time.Since(begun) < 9*time.Second; n++ {
+		s.commit(fact{"A", "a", fmt.Sprint(n)})
+	}
+
+	// They forget an id that is idle for some seconds: a worker that was only quiet reads its cursor, and goes on.
+	for there := true; there; <-time.After(100 * time.Millisecond) {
+		found, err := admin.DescribeTransactions(t.Context(), idOf(s.lane))
+		if err != nil {
+			t.Fatal(err)
+		}
+		there = found[idOf(s.lane)].Err == nil
+	}
+	if err := s.try(fact{"A", "a", "late"}); !errors.Is(err, subscription.ErrMoved) {
+		t.Errorf("a worker whose id is forgotten: %v", err)
+	}
+	s.load()
+	s.commit(fact{"A", "a", "late"})
+}

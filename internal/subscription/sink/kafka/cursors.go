@@ -1,0 +1,111 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// settings are those of the topic of cursors. Small segments are compacted soon, and a leader reads little.
+var settings = map[string]string{
+	"cleanup.policy": "compact", "segment.bytes": "16777216", "min.cleanable.dirty.ratio": "0.1", "unclean.leader.election.enable": "false",
+}
+
+// leastSettings are for brokers that let nobody choose the others.
+var leastSettings = map[string]string{"cleanup.policy": "compact"}
+
+// cursors makes the topic of cursors when it is missing, and refuses one that would forget them.
+func (l *Ledger) cursors(ctx context.Context) error {
+	name := l.to.Cursors
+	found, err := l.cluster.Topic(ctx, name)
+	if err == nil && found == nil {
+		err = l.cluster.Create(ctx, name, partitions, settings)
+		if errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.PolicyViolation) {
+			err = l.cluster.Create(ctx, name, partitions, leastSettings)
+		}
+		if err == nil {
+			found, err = l.cluster.Topic(ctx, name)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return checkCursors(name, found)
+}
+
+func checkCursors(name string, t *kafka.Topic) error {
+	f := &subscription.Failure{Fault: subscription.FaultReceiver}
+	switch {
+	case t == nil:
+		f.Fault, f.Words = subscription.FaultPassing, fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)
+	case t.Settings == nil:
+		f.Words = fmt.Sprintf("cannot verify the cleanup policy of checkpoint topic %s: "+
+			"the Kafka user lacks the DESCRIBE_CONFIGS permission on it", name)
+	case t.Settings["cleanup.policy"] != "compact":
+		f.Words = fmt.Sprintf("checkpoint topic %s has cleanup.policy=%s and would lose checkpoints; set it to compact, or specify another "+
+			"topic in to.kafka.cursors", name, t.Settings["cleanup.policy"])
+	case t.Partitions < partitions:
+		f.Words = fmt.Sprintf("checkpoint topic %s has %d partitions, but %d are required; delete it so that Gesta recreates it, or specify another topic in to.kafka.cursors",
+			name, t.Partitions, partitions)
+	default:
+		return nil
+	}
+	return f
+}
+
+// readWithin is how long others may have transactions open in front of a mark: the brokers abort them sooner.
+const readWithin = 2 * time.Minute
+
+// take takes a lane's transactional id, and reads what earlier holders have left of its cursor: up to the mark, since
+// nothing else says that they write no more. There are marks too in the topics that they may have written events to.
+func (l *Ledger) take(ctx context.Context, id string, lane subscription.Lane, topics ...string) (Producer, *place, error) {
+	written, err := l.topics.parts(ctx, topics)
+	if err != nil {
+		return nil, nil, err
+	}
+	at := kafka.Partition{Topic: l.to.Cursors, Number: partitionOf(lane)}
+	p, mark, err := l.cluster.TakeOver(ctx, id, append(written, at))
+	if err != nil {
+		return nil, nil, err
+	}
+	found, err := l.readTo(ctx, at, mark, keyOf(lane))
+	if err != nil {
+		p.Close()
+		return nil, nil, err
+	}
+	return p, found, nil
+}
+
+func (l *Ledger) readTo(ctx context.Context, at kafka.Partition, mark kafka.Mark, key string) (*place, error) {
+	ctx, cancel := context.WithTimeout(ctx, readWithin)
+	defer cancel()
+	r, err := l.cluster.Read(at.Topic, map[int32]kafka.Place{at.Number: kafka.Start})
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	found, last := &place{}, int64(-1)
+	for {
+		records, err := r.Next(ctx)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return nil, &subscription.Failure{Fault: subscription.FaultReceiver, Words: fmt.Sprintf("an open transaction blocks partition %d of topic %s "+
+				"after offset %d; find it with `kafka-transactions.sh find-hanging` and end it with `abort`", at.Number, at.Topic, last)}
+		} else if err != nil {
+			return nil, err
+		}
+		for _, one := range records {
+			if last = one.Offset; mark.Is(one) {
+				return found, nil
+			}
+			if err := found.take(key, one); err != nil {
+				return nil, err
+			}
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package kafka
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// meaning is what a code of Kafka's says of a failure, and what a person can do.
+type meaning struct {
+	fault subscription.Fault
+	hint  string
+}
+
+const (
+	hintCompression = "the brokers may not support this compression codec; try to.kafka.compression: none"
+	hintTopic       = "the topic does not exist or was deleted"
+	hintRights      = "the Kafka user needs Write and Describe on the topic, Read on the checkpoint topic, and Write on the transactional ID prefix gesta-"
+)
+
+// meanings are those of codes that no other attempt will change, or that name who is at fault. All others are the
+// brokers' own trouble.
+var meanings = map[int16]meaning{
+	kerr.MessageTooLarge.Code:    {subscription.FaultSize, "the record exceeds the topic's max.message.bytes"},
+	kerr.RecordListTooLarge.Code: {subscription.FaultSize, "the batch exceeds the topic's segment size"},
+	kerr.InvalidRecord.Code:      {subscription.FaultEvent, "a compacted topic requires a record key"},
+	kerr.CorruptMessage.Code:     {subscription.FaultEvent, "a compacted topic requires a record key"},
+
+	kerr.InvalidTimestamp.Code:            {subscription.FaultReceiver, "check the clocks of this node and the brokers"},
+	kerr.UnsupportedForMessageFormat.Code: {subscription.FaultReceiver, hintCompression},
+	kerr.UnsupportedCompressionType.Code:  {subscription.FaultReceiver, hintCompression},
+	kerr.UnknownTopicOrPartition.Code:     {subscription.FaultReceiver, hintTopic},
+	kerr.UnknownTopicID.Code:              {subscription.FaultReceiver, hintTopic},
+
+	kerr.TopicAuthorizationFailed.Code:           {subscription.FaultReceiver, hintRights},
+	kerr.TransactionalIDAuthorizationFailed.Code: {subscription.FaultReceiver, hintRights},
+	kerr.ClusterAuthorizationFailed.Code:         {subscription.FaultReceiver, hintRights},
+}
+
+// failure says whose fault an error is: Kafka's codes decide, never words.
+func (c *common) failure(err error) error {
+	if subscription.Classified(err) {
+		return err
+	}
+	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: err.Error()}
+	var said *kerr.Error
+	if errors.As(err, &said) {
+		f.Code = strconv.Itoa(int(said.Code))
+		if means, is := meanings[said.Code]; is {
+			f.Fault = means.fault
+			f.Words += "; " + means.hint
+		}
+		if said.Code == kerr.InvalidTimestamp.Code && c.maker.timestamp != nil {
+			f.Fault = subscription.FaultEvent
+		}
+	}
+	f.Words = c.words.Cut(f.Words)
+	return f
+}
+
+// fenced reports whether the transactional id is another's now, or the brokers have ended the transaction, which looks
+// the same.
+func fenced(err error) bool {
+	return slices.ContainsFunc([]*kerr.Error{
+		kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping, kerr.InvalidTxnState, kerr.UnknownProducerID, kerr.TransactionAbortable,
+	}, func(one *kerr.Error) bool { return errors.Is(err, one) })
+}

@@ -1,0 +1,232 @@
+package kafka
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Ledger is a subscription's way to Kafka, exactly once. It may be used for several lanes at once.
+type Ledger struct {
+	common
+	cluster Cluster
+	name    string // by which it knows its own records
+
+	mu    sync.Mutex
+	lanes map[subscription.Lane]*held
+}
+
+var _ subscription.Ledger = (*Ledger)(nil)
+
+func newLedger(c common, at Cluster) *Ledger {
+	return &Ledger{common: c, cluster: at, name: rand.Text(), lanes: map[subscription.Lane]*held{}}
+}
+
+// held is a lane whose transactional id was taken here. It is used by one goroutine at a time.
+type held struct {
+	producer Producer // nil: the id must be taken, and the cursor read
+	place    *place   // as the last transaction left it
+	wrote    []string // the topics in which the last transaction has events, as far as they are known
+	rivals   rivals
+	lost     bool // a person must say how to go on
+}
+
+func (h *held) leave() {
+	if h.producer != nil {
+		h.producer.Close()
+		h.producer = nil
+	}
+}
+
+func (l *Ledger) lane(of subscription.Lane) *held {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.lanes[of]
+	if h == nil {
+		h = &held{}
+		if l.maker.topic != "" {
+			h.wrote = []string{l.maker.topic}
+		}
+		l.lanes[of] = h
+	}
+	return h
+}
+
+// Close lets go of the connections.
+func (l *Ledger) Close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, h := range l.lanes {
+		h.leave()
+	}
+}
+
+// Load takes the lane's transactional id from whoever has it, and gives the row as he left it.
+func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
+	row, err := l.load(ctx, lane, l.lane(lane))
+	return row, l.failure(err)
+}
+
+func (l *Ledger) load(ctx context.Context, lane subscription.Lane, h *held) (row subscription.Row, err error) {
+	h.leave()
+	if err := h.rivals.wait(ctx); err != nil {
+		return row, err
+	}
+	if err := l.cursors(ctx); err != nil {
+		return row, err
+	}
+	var topic *kafka.Topic
+	if l.maker.topic != "" {
+		if topic, err = l.topics.describe(ctx, l.maker.topic); err != nil {
+			return row, err
+		}
+	}
+	p, found, err := l.take(ctx, idOf(lane), lane, h.wrote...)
+	if err != nil {
+		return row, err
+	}
+	stranger := h.place != nil && found.Counter > h.place.Counter && found.by != "" && found.by != l.name
+	h.producer, h.place = p, found
+	if row, err = found.row(); err != nil || row.Paused {
+		return row, err
+	}
+	if err = h.rivals.judge(idOf(lane), stranger); err == nil && topic != nil {
+		err = l.compare(found, topic)
+	}
+	h.lost = err != nil
+	return row, err
+}
+
+// compare refuses to go on in another topic than the one that has the events up to here.
+func (l *Ledger) compare(p *place, now *kafka.Topic) error {
+	if p.topic == [16]byte{} || p.topic == now.ID {
+		p.topic = now.ID
+		return nil
+	}
+	p.topic = now.ID // from the next transaction on, which a person wants
+	return &subscription.Failure{Fault: subscription.FaultStop, Words: fmt.Sprintf("Kafka topic %s was deleted and recreated, so it lacks the events delivered "+
+		"so far; restart the subscription to write them again, or resume it to continue with the next event", l.maker.topic)}
+}
+
+// Commit writes the records of events and the next cursor in one transaction.
+func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
+	return l.failure(l.commit(ctx, lane, l.lane(lane), known, next, events))
+}
+
+func (l *Ledger) commit(ctx context.Context, lane subscription.Lane, h *held, known subscription.Row, next []byte, events []subscription.Event) error {
+	if h.producer == nil || h.place.Counter != known.Counter || h.place.Paused && len(events) > 0 || h.lost && !known.Lost {
+		return subscription.ErrMoved
+	}
+	now, cursor, err := h.place.move(lane, l.to.Cursors, l.name, next)
+	if err != nil {
+		return err
+	}
+	records, err := l.maker.records(events, len(cursor), time.Now())
+	if err != nil {
+		return err
+	}
+	if err := l.topics.need(ctx, records); err != nil {
+		return err
+	}
+	if l.maker.topic == "" && len(records) > 0 {
+		h.wrote = topicsOf(records)
+	}
+	h.producer.Settled()
+	begun := time.Now()
+	if err := write(ctx, h.producer, append(records, cursor...)); err != nil {
+		return l.refused(h, err, time.Since(begun), len(events))
+	}
+	h.place, h.lost = now, false
+	h.rivals.passed()
+	return nil
+}
+
+func topicsOf(records []*kgo.Record) (names []string) {
+	seen := map[string]bool{}
+	for _, r := range records {
+		if !seen[r.Topic] {
+			seen[r.Topic] = true
+			names = append(names, r.Topic)
+		}
+	}
+	return names
+}
+
+// write is Commit that ends soon when ctx does. What became of the transaction is not known then.
+func write(ctx context.Context, p Producer, records []*kgo.Record) error {
+	defer context.AfterFunc(ctx, func() {
+		defer errs.Contain(ctx)
+		p.Close()
+	})()
+	return p.Commit(records)
+}
+
+// tooLong is when less may do better.
+const tooLong = 10 * time.Second
+
+// refused says what a transaction that failed means, and has the id taken anew where the Producer is of no use any
+// more.
+func (l *Ledger) refused(h *held, err error, took time.Duration, events int) error {
+	over := h.producer.Over()
+	if over {
+		h.leave()
+	}
+	l.topics.forget()
+	switch {
+	case errors.Is(err, kafka.ErrUnknown):
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.words.Cut(err.Error()))
+	case !over:
+		return err
+	case took > tooLong && events > 1:
+		return &subscription.Failure{Fault: subscription.FaultSize, Words: "the Kafka transaction failed after " + took.Round(time.Second).String() + ": " + err.Error()}
+	case fenced(err):
+		h.rivals.fenced = true
+		return subscription.ErrMoved
+	}
+	return err
+}
+
+// Pause lets no batch begin any more, or ends that. Who writes for the lane finds its transactional id taken, and reads
+// the row.
+func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
+	return l.failure(l.pause(ctx, lane, paused))
+}
+
+func (l *Ledger) pause(ctx context.Context, lane subscription.Lane, paused bool) error {
+	if err := l.cursors(ctx); err != nil {
+		return err
+	}
+	if !paused { // a lane that was not paused keeps its worker: to look takes another id
+		p, found, err := l.take(ctx, idOf(lane)+"-look", lane)
+		if err != nil {
+			return err
+		}
+		if p.Close(); !found.Paused {
+			return nil
+		}
+	}
+	p, found, err := l.take(ctx, idOf(lane), lane, l.lane(lane).wrote...)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	row, err := found.row()
+	if err != nil {
+		return err
+	}
+	found.Paused = paused
+	_, records, err := found.move(lane, l.to.Cursors, found.by, row.Cursor)
+	if err != nil {
+		return err
+	}
+	return write(ctx, p, records)
+}

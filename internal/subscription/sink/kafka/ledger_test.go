@@ -1,0 +1,360 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// TestOnce: records and cursor move together, and the next worker goes on where the last one was.
+func TestOnce(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open("topic: " + topic)
+	if s.row.Counter != 0 || len(s.row.Cursor) > 0 {
+		t.Errorf("a cursor that nobody wrote: %+v", s.row)
+	}
+	s.commit(fact{"Placed", "a", "1"}, fact{"Placed", "b", "2"})
+	s.commit()
+	s.commit(fact{"Paid", "a", "3"})
+	next := k.openAs(s.lane, "topic: "+topic)
+	if string(next.row.Cursor) != "3" || next.row.Counter != 3 {
+		t.Errorf("%d %s", next.row.Counter, next.row.Cursor)
+	}
+	if err := s.try(fact{"Late", "a", "4"}); !errors.Is(err, subscription.ErrMoved) {
+		t.Errorf("a worker whose id was taken: %v", err)
+	}
+	next.commit(fact{"Paid", "b", "4"})
+	if got := texts(k.records(topic)); got != "a=1 b=2 a=3 b=4" {
+		t.Error(got)
+	}
+}
+
+// TestPaused: no batch begins while a person has paused the lane, also of a worker that has not heard of it.
+func TestPaused(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s, person := k.open("topic: "+topic), k.ledger("topic: "+topic)
+	s.commit(fact{"A", "a", "1"})
+	pause := func(paused bool) {
+		t.Helper()
+		if err := person.Pause(t.Context(), s.lane, paused); err != nil {
+			t.Fatal(err)
+		}
+	}
+	pause(false)
+	s.commit(fact{"A", "a", "2"}) // nobody took the id
+	pause(true)
+	if err := s.try(fact{"A", "a", "3"}); !errors.Is(err, subscription.ErrMoved) {
+		t.Errorf("a batch began: %v", err)
+	}
+	if s.load(); !s.row.Paused || string(s.row.Cursor) != "2" {
+		t.Errorf("%+v", s.row)
+	}
+	if err := s.try(fact{"A", "a", "3"}); !errors.Is(err, subscription.ErrMoved) {
+		t.Errorf("a batch began: %v", err)
+	}
+	pause(false)
+	s.load()
+	s.commit(fact{"A", "a", "3"})
+	if got := texts(k.records(topic)); got != "a=1 a=2 a=3" {
+		t.Error(got)
+	}
+}
+
+// TestMadeAnew: a topic that somebody deleted does not have what the cursor stands for.
+func TestMadeAnew(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open("topic: " + topic)
+	s.commit(fact{"A", "a", "1"})
+	if _, err := k.admin.DeleteTopic(t.Context(), topic); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.try(fact{"A", "a", "2"}); err == nil {
+		t.Error("an event was written to a topic that is gone")
+	}
+	row, err := s.Load(t.Context(), s.lane)
+	f := stopped(t, err)
+	if !strings.Contains(f.Words, "topic "+topic+" was deleted and recreated") || string(row.Cursor) != "1" {
+		t.Errorf("%s; %s", f.Words, row.Cursor)
+	}
+	s.row = row
+	if err := s.try(fact{"A", "a", "2"}); !errors.Is(err, subscription.ErrMoved) {
+		t.Errorf("it went on, though nobody said so: %v", err)
+	}
+	s.row.Lost = true
+	s.commit(fact{"A", "a", "2"})
+	s.load()
+	s.commit(fact{"A", "a", "3"})
+	if got := texts(k.records(topic)); got != "a=2 a=3" {
+		t.Error(got)
+	}
+}
+
+// TestMadeAnewAtOnce: somebody else makes the topic again before the next event.
+func TestMadeAnewAtOnce(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open("topic: " + topic)
+	s.commit(fact{"A", "a", "1"})
+	if _, err := k.admin.DeleteTopic(t.Context(), topic); err != nil {
+		t.Fatal(err)
+	}
+	for {
+		if _, err := k.admin.CreateTopic(t.Context(), 1, 1, nil, topic); err == nil {
+			break
+		} else if !errors.Is(err, kerr.TopicAlreadyExists) {
+			t.Fatal(err)
+		}
+	}
+	if err := s.try(fact{"A", "a", "2"}); err == nil {
+		t.Fatal("an event went to another topic than the ones before it")
+	}
+	_, err := s.Load(t.Context(), s.lane)
+	stopped(t, err)
+}
+
+// TestDeletedAmongSeveral: where events name the topics, one that was deleted does not keep the others waiting.
+func TestDeletedAmongSeveral(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open(`topic: "` + topic + `-{type}"`)
+	s.commit(fact{"a", "k", "1"}, fact{"b", "k", "2"})
+	if _, err := k.admin.DeleteTopic(t.Context(), topic+"-a"); err != nil {
+		t.Fatal(err)
+	}
+	for { // the brokers may show it a little longer
+		if all, err := k.admin.ListTopics(t.Context(), topic+"-a"); err != nil || !all.Has(topic+"-a") {
+			break
+		}
+	}
+	s.load()
+	s.commit(fact{"b", "k", "3"})
+	if s.next != 3 {
+		t.Errorf("it is at %d", s.next)
+	}
+}
+
+func stopped(t *testing.T, err error) *subscription.Failure {
+	t.Helper()
+	var f *subscription.Failure
+	if !errors.As(err, &f) || f.Fault != subscription.FaultStop {
+		t.Fatalf("it has not stopped: %v", err)
+	}
+	return f
+}
+
+// TestRivals: the id is taken back once. When somebody else writes again, a person must end that.
+func TestRivals(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open("topic: " + topic)
+	s.commit(fact{"A", "a", "1"})
+	for round := range 2 {
+		k.openAs(s.lane, "topic: "+topic).commit(fact{"A", "copy", fmt.Sprint(round)})
+		if err := s.try(fact{"A", "a", "2"}); !errors.Is(err, subscription.ErrMoved) {
+			t.Errorf("round %d: %v", round, err)
+		}
+		if round == 0 {
+			s.load()
+			s.commit(fact{"A", "a", "2"})
+		}
+	}
+	_, err := s.Load(t.Context(), s.lane)
+	if f := stopped(t, err); !strings.Contains(f.Words, "another producer is using transactional ID "+idOf(s.lane)) {
+		t.Error(f.Words)
+	}
+}
+
+// TestNoLeaderAnyMore: a worker whose shard has another leader ends before it takes the id back.
+func TestNoLeaderAnyMore(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open("topic: " + topic)
+	next := k.openAs(s.lane, "topic: "+topic)
+	if err := s.try(fact{"A", "a", "1"}); !errors.Is(err, subscription.ErrMoved) {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	time.AfterFunc(100*time.Millisecond, cancel)
+	if _, err := s.Load(ctx, s.lane); err == nil {
+		t.Error("it has taken the id back")
+	}
+	next.commit(fact{"A", "a", "1"})
+}
+
+// TestOpenTransactions: a cursor counts only when nobody before it can write any more.
+func TestOpenTransactions(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open("topic: " + topic)
+	s.commit(fact{"A", "a", "1"})
+	foreign, err := kgo.NewClient(kgo.SeedBrokers(k.address), kgo.TransactionalID("foreign-"+topic), kgo.TransactionTimeout(5*time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer foreign.Close()
+	if err := foreign.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	record := &kgo.Record{Topic: "gesta-cursors", Partition: partitionOf(s.lane), Key: []byte("somebody else's"), Value: []byte("1")}
+	if err := foreign.ProduceSync(t.Context(), record).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	s.commit(fact{"A", "a", "2"}) // behind the open one: readers of committed records do not see it yet
+	read := make(chan *sink, 1)
+	go func() { read <- k.openAs(s.lane, "topic: "+topic) }()
+	select {
+	case early := <-read:
+		t.Errorf("the cursor was read although a transaction is open: %+v", early.row)
+	case <-time.After(time.Second):
+	}
+	if err := foreign.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
+		t.Fatal(err)
+	}
+	if next := <-read; string(next.row.Cursor) != "2" {
+		t.Errorf("%+v", next.row)
+	}
+}
+
+// TestForgetful: a topic that would lose cursors is refused, and a missing one is made so that it keeps them.
+func TestForgetful(t *testing.T) {
+	k := shared(t)
+	for want, make := range map[string]func(name string) (kadm.CreateTopicResponse, error){
+		"cleanup.policy=delete": func(name string) (kadm.CreateTopicResponse, error) {
+			return k.admin.CreateTopic(t.Context(), 8, 1, nil, name)
+		},
+		"has 1 partitions": func(name string) (kadm.CreateTopicResponse, error) {
+			return k.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, name)
+		},
+	} {
+		name := fresh()
+		if _, err := make(name); err != nil {
+			t.Fatal(err)
+		}
+		_, err := k.ledger("topic: "+fresh()+", cursors: "+name).Load(t.Context(), subscription.Lane{Subscription: "a"})
+		var f *subscription.Failure
+		if !errors.As(err, &f) || f.Fault != subscription.FaultReceiver || !strings.Contains(f.Words, want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+	name := fresh()
+	k.open("topic: " + fresh() + ", cursors: " + name)
+	made, err := k.admin.DescribeTopicConfigs(t.Context(), name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range made[0].Configs {
+		if want, is := settings[c.Key]; is && c.MaybeValue() != want {
+			t.Errorf("%s is %s, want %s", c.Key, c.MaybeValue(), want)
+		}
+	}
+}
+
+// TestManyWait: where many streams wait, each is a record of its own, and only what changed is written.
+func TestManyWait(t *testing.T) {
+	lane := subscription.Lane{Subscription: "a", Shard: 1, Number: 2}
+	cursor := subscription.Cursor{Position: position.Position{Shard: 1, History: 2, Offset: 3}, Holds: map[subscription.Place]subscription.Hold{}}
+	for i := range 1000 {
+		cursor.Holds[subscription.Place{Topic: "orders", Key: fmt.Sprint("order/", i)}] = subscription.Hold{Revision: uint64(i), Reason: strings.Repeat("x", 100)}
+	}
+	now := &place{}
+	var topic []*kgo.Record
+	move := func(most int) {
+		t.Helper()
+		next, records, err := now.move(lane, "cursors", "me", cursor.Encode())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(records) > most {
+			t.Errorf("%d records, want up to %d", len(records), most)
+		}
+		for _, r := range records {
+			if len(r.Value) > largeCursor {
+				t.Errorf("a record has %d bytes", len(r.Value))
+			}
+		}
+		now, topic = next, append(topic, records...)
+		read := &place{}
+		for _, r := range topic {
+			if err := read.take(keyOf(lane), r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		row, err := read.row()
+		if err != nil || row.Counter != now.Counter || string(row.Cursor) != string(cursor.Encode()) {
+			t.Fatalf("the cursor that was read is another one: %d, %v", row.Counter, err)
+		}
+		if !reflect.DeepEqual(read, now) && len(now.apart)+len(read.apart) > 0 {
+			t.Errorf("the worker knows something else than what is there: %d and %d streams", len(now.apart), len(read.apart))
+		}
+	}
+	move(1001)
+	cursor.Position.Offset++
+	move(1)
+	delete(cursor.Holds, subscription.Place{Topic: "orders", Key: "order/7"})
+	move(2)
+	cursor.Holds[subscription.Place{Topic: "orders", Key: "order/8", Alone: 5}] = subscription.Hold{Revision: 5}
+	move(2)
+	clear(cursor.Holds)
+	move(1001)
+	move(1)
+}
+
+// TestTooLarge: the topic judges sizes, and what it refuses leaves no trace.
+func TestTooLarge(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open("topic: " + topic + ", compression: none")
+	large := fact{"A", "large", strings.Repeat("x", 1<<20)}
+	for _, events := range [][]fact{{{"A", "a", "1"}, large}, {large}} {
+		err := s.try(events...)
+		var f *subscription.Failure
+		if !errors.As(err, &f) || f.Fault != subscription.FaultSize || f.Code != "10" || !strings.Contains(f.Words, "max.message.bytes") {
+			t.Errorf("%v", err)
+		}
+	}
+	s.commit(fact{"A", "a", "1"})
+	if got := texts(k.records(topic)); got != "a=1" {
+		t.Errorf("%.100s", got)
+	}
+	packed := k.openAs(s.lane, "topic: "+topic) // what counts is the size after compression
+	packed.commit(large)
+}
+
+// TestManyTopics: a topic that an event names is made before its batch.
+func TestManyTopics(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open(`topic: "` + topic + `.{data.region}", partitions: 2`)
+	s.commit(fact{"A", "a", `{"region": "eu"}`}, fact{"A", "b", `{"region": "us"}`}, fact{"A", "c", `{"region": "eu"}`})
+	if got := texts(k.records(topic + ".us")); got != `b={"region": "us"}` {
+		t.Error(got)
+	}
+	if got := k.records(topic + ".eu"); len(got) != 2 {
+		t.Error(texts(got))
+	}
+	all, err := k.admin.ListTopics(t.Context(), topic+".eu")
+	if err != nil || len(all[topic+".eu"].Partitions) != 2 {
+		t.Errorf("%+v, %v", all, err)
+	}
+}
+
+// TestCompacted: a compacted topic takes no record without a key, and that is the event's fault.
+func TestCompacted(t *testing.T) {
+	k, topic := shared(t), fresh()
+	if _, err := k.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, topic); err != nil {
+		t.Fatal(err)
+	}
+	s := k.open("topic: " + topic)
+	events := []subscription.Event{made(t, 1, eventwire.Event{Type: "KafkaRecord"}, `\N0`)}
+	err := s.Commit(t.Context(), s.lane, s.row, []byte("1"), events)
+	var f *subscription.Failure
+	if !errors.As(err, &f) || f.Fault != subscription.FaultEvent || !strings.Contains(f.Words, "requires a record key") {
+		t.Errorf("%v", err)
+	}
+	s.commit(fact{"A", "a", "1"})
+}

@@ -1,0 +1,278 @@
+package kafka
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// maker makes records of events.
+type maker struct {
+	topic                string // in Kafka; empty where expressions are in its name
+	name                 []part
+	key, data, timestamp *filter.Value
+}
+
+// part is one of the name of a topic: a text, or else an expression.
+type part struct {
+	text  string
+	value *filter.Value
+}
+
+func newMaker(to *resource.Kafka, withState bool) (*maker, error) {
+	const at = "to.kafka."
+	language := filter.NewValues(withState)
+	m := &maker{}
+	var plain bool
+	if m.topic, plain = to.Name(); !plain {
+		for text, expression := range resource.Template(to.Topic).All() {
+			p := part{text: text}
+			if expression != "" {
+				var err error
+				if p.value, err = language.Value(expression, at+"topic"); err != nil {
+					return nil, err
+				}
+			}
+			m.name = append(m.name, p)
+		}
+	}
+	for _, one := range []struct {
+		field string
+		text  resource.Expression
+		value **filter.Value
+	}{{"key", to.Key, &m.key}, {"data", to.Data, &m.data}, {"timestamp", to.Timestamp, &m.timestamp}} {
+		if one.text == "" || one.field == "key" && strings.TrimSpace(string(one.text)) == "key" {
+			continue
+		}
+		var err error
+		if *one.value, err = language.Value(string(one.text), at+one.field); err != nil {
+			return nil, err
+		}
+	}
+	return m, nil
+}
+
+// What metadata says of a record that an event was made of.
+const (
+	metaPartition = "kafka_partition"
+	metaOffset    = "kafka_offset"
+)
+
+// The attributes that say what is about a delivery, as at a webhook.
+const (
+	nameRestart  = "gestarestart"
+	nameRepeated = "gestarepeated"
+	nameLate     = "gestalate"
+)
+
+// notPassedOn is metadata of the place that an event came from: the record says its own.
+var notPassedOn = []string{metaPartition, metaOffset, kafka.OriginName, nameRestart, nameRepeated, nameLate}
+
+// records makes one for each event, in their order, with room for more. What removed its stream's events has none where expressions need their data. The error is that of the first event that has
+// none.
+func (m *maker) records(events []subscription.Event, more int, now time.Time) ([]*kgo.Record, error) {
+	room := make([]kgo.Record, len(events))
+	all := make([]*kgo.Record, 0, len(events)+more)
+	headers := kafka.NewRoom(len(events))
+	var scope filter.Scope
+	for i := range events {
+		room[i].Timestamp = now
+		err := m.fill(&room[i], &events[i], &scope, headers)
+		if err == nil {
+			all = append(all, &room[i])
+			continue
+		}
+		// A removal has no data to make a record of, so it is dropped if that fails.
+		if !events[i].Removes() || errs.AsPanic(err) != nil {
+			var f *subscription.Failure
+			if !errors.As(err, &f) {
+				f = subscription.EventFailure(err)
+			}
+			return nil, f
+		}
+	}
+	return all, nil
+}
+
+func (m *maker) fill(r *kgo.Record, e *subscription.Event, scope *filter.Scope, headers *kafka.Room) error {
+	var of eventwire.Recorded
+	if err := eventwire.AliasRecorded(e.Recorded, &of); err != nil {
+		return err
+	}
+	scope.Set(&e.View, e.StateData())
+	var err error
+	if r.Topic, err = m.topicOf(scope); err != nil {
+		return err
+	}
+	if err := m.fillKey(r, &of, scope); err != nil {
+		return err
+	}
+	if e.Removes() {
+		r.Value = nil // which deletes the key in a compacted topic
+	} else if err := m.fillValue(r, &of, scope); err != nil {
+		return err
+	}
+	if m.timestamp != nil && !e.Removes() {
+		if r.Timestamp, err = timeOf(m.timestamp, scope); err != nil {
+			return err
+		}
+	}
+	return fillHeaders(r, &of, e, headers)
+}
+
+var errNone = errors.New("the expression reads a field that the event does not have")
+
+// valueOf evaluates an expression that must have a value.
+func valueOf(x *filter.Value, scope *filter.Scope) (filter.Result, error) {
+	result, err := x.Of(scope)
+	if err == nil && result.Kind == filter.None {
+		err = errors.New(x.Field() + ": " + errNone.Error())
+	}
+	return result, err
+}
+
+func (m *maker) topicOf(scope *filter.Scope) (string, error) {
+	if m.topic != "" {
+		return m.topic, nil
+	}
+	var name strings.Builder
+	for _, p := range m.name {
+		if p.value == nil {
+			name.WriteString(p.text)
+			continue
+		}
+		result, err := valueOf(p.value, scope)
+		if err != nil {
+			return "", err
+		}
+		name.WriteString(textOf(result))
+	}
+	if err := resource.CheckKafkaTopic(name.String()); err != nil {
+		return "", errors.New("to.kafka.topic " + err.Error())
+	}
+	return name.String(), nil
+}
+
+// textOf is a value as a text without quotes.
+func textOf(r filter.Result) string {
+	switch r.Kind {
+	case filter.Text, filter.Time, filter.Bytes:
+		return r.Text
+	}
+	return string(r.AppendJSON(nil))
+}
+
+func (m *maker) fillKey(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
+	if m.key == nil {
+		partition := int32(-1)
+		if r.Key, partition = kafka.Bytes(of.Key); partition >= 0 {
+			r.Partition = kafka.In(partition)
+		}
+		return nil
+	}
+	result, err := valueOf(m.key, scope)
+	if err == nil && result.Kind != filter.Null {
+		r.Key = []byte(textOf(result))
+	}
+	return err
+}
+
+// fillValue gives the payload as it is, or what an expression makes of it.
+func (m *maker) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
+	if m.data == nil {
+		if r.Value = of.Data; of.Data == nil && of.Type != kafka.TombstoneType {
+			r.Value = []byte{} // null would delete the key in a compacted topic
+		}
+		return nil
+	}
+	result, err := valueOf(m.data, scope)
+	switch {
+	case err != nil || result.Kind == filter.Null:
+		return err
+	case isWhole(result, of.Data):
+		r.Value = of.Data
+	case result.Kind == filter.Bytes:
+		r.Value, of.ContentType = []byte(result.Text), "application/octet-stream"
+	default:
+		r.Value, of.ContentType = result.AppendJSON(nil), "application/json"
+	}
+	return nil
+}
+
+// registryPrefix is how many bytes a schema registry has put before a value: expressions do not see them.
+const registryPrefix = 5
+
+// isWhole reports whether an expression gave the payload itself, which goes out as it is then, whatever it is.
+func isWhole(r filter.Result, data []byte) bool {
+	whole := bytes.TrimSpace(data)
+	return len(data) > 0 && r.Text != "" && (string(whole) == r.Text ||
+		data[0] == 0 && len(data) > registryPrefix && string(bytes.TrimSpace(data[registryPrefix:])) == r.Text)
+}
+
+// timeOf reads a time, or a number of milliseconds since 1970.
+func timeOf(x *filter.Value, scope *filter.Scope) (time.Time, error) {
+	result, err := valueOf(x, scope)
+	if err != nil {
+		return time.Time{}, err
+	}
+	switch result.Kind {
+	case filter.Time, filter.Text:
+		if t, err := time.Parse(time.RFC3339Nano, result.Text); err == nil {
+			return t, nil
+		}
+	case filter.Number:
+		if ms, err := strconv.ParseInt(result.Text, 10, 64); err == nil {
+			return time.UnixMilli(ms), nil
+		}
+	}
+	return time.Time{}, errors.New(x.Field() + ": " + strconv.Quote(result.Text) + " is not a valid time; use RFC 3339 or Unix milliseconds")
+}
+
+// fillHeaders says what event the record is, in the attributes of CloudEvents; then come the headers that it had in
+// Kafka before.
+func fillHeaders(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, room *kafka.Room) error {
+	origin := of.Metadata[kafka.OriginName]
+	others, broken := []kgo.RecordHeader(nil), error(nil)
+	if list := of.Metadata[kafka.HeadersName]; list != "" {
+		others, broken = kafka.ParseHeaders(nil, list)
+	}
+	if broken == nil { // else the entry is somebody's own
+		delete(of.Metadata, kafka.HeadersName)
+	}
+	for _, name := range notPassedOn {
+		delete(of.Metadata, name)
+	}
+	if err := room.Headers(of); err != nil {
+		return err
+	}
+	if here := e.Cluster + "/" + of.Topic; origin == "" {
+		origin = here
+	} else if !kafka.HasBeen(origin, here) {
+		origin += " " + here
+	}
+	room.Attribute(kafka.OriginName, origin)
+	if e.Restart != 0 {
+		room.Attribute(nameRestart, strconv.FormatInt(e.Restart, 10))
+	}
+	if e.Repeated {
+		room.Attribute(nameRepeated, "true")
+	}
+	if e.Late {
+		room.Attribute(nameLate, "true")
+	}
+	room.Append(slices.DeleteFunc(others, func(h kgo.RecordHeader) bool { return kafka.IsAttribute(&h) })...) // they were another event's
+	r.Headers = room.Take()
+	return nil
+}

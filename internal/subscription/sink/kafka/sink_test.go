@@ -1,0 +1,65 @@
+package kafka
+
+import (
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// TestWithoutTransactions: a record that is refused has none pass that comes behind it in its partition.
+func TestWithoutTransactions(t *testing.T) {
+	k, topic := shared(t), fresh()
+	r, err := Open(k.subscription("topic: "+topic+", partitions: 1, compression: none, exactly_once: false"), plainText)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Sink.Close()
+	made := &sink{t: t}
+	first := made.events(fact{"A", "a", "1"}, fact{"A", "a", strings.Repeat("x", 1<<20)}, fact{"A", "a", "3"})
+	var f *subscription.Failure
+	if err := r.Sink.Deliver(t.Context(), first); !errors.As(err, &f) || f.Fault != subscription.FaultSize {
+		t.Errorf("%v", err)
+	}
+	if got := texts(k.records(topic)); got != "" {
+		t.Errorf("some have passed: %.100s", got)
+	}
+	for _, events := range [][]subscription.Event{first[:1], first[2:], made.events(fact{"A", "b", "4"}, fact{"A", "c", "5"})} {
+		if err := r.Sink.Deliver(t.Context(), events); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := texts(k.records(topic)); got != "a=1 a=3 b=4 c=5" {
+		t.Error(got)
+	}
+}
+
+// TestQuota: brokers that answer late, since the user has written much, are no failure.
+func TestQuota(t *testing.T) {
+	k, topic := shared(t), fresh()
+	s := k.open("topic: " + topic + ", compression: none")
+	quota := func(remove bool) {
+		t.Helper()
+		said, err := k.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: kadm.StringPtr("gesta")}},
+			Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 100_000, Remove: remove}},
+		}})
+		if err != nil || said[0].Err != nil {
+			t.Fatal(err, said)
+		}
+	}
+	quota(false)
+	defer quota(true)
+	noise := rand.New(rand.NewPCG(1, 2))
+	for range 4 { // each is worth four seconds
+		data := make([]byte, 400_000)
+		for i := range data {
+			data[i] = 'a' + byte(noise.IntN(26))
+		}
+		s.commit(fact{"A", "a", string(data)})
+	}
+}

@@ -1,0 +1,185 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+var (
+	seeds = flag.Int("seeds", 200, "how many worlds of each kind to play")
+	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
+)
+
+// inMemory is a cluster whose topics are there.
+type inMemory struct {
+	declared
+	of *kafkatest.World
+}
+
+func (m inMemory) Topic(_ context.Context, name string) (*kafka.Topic, error) {
+	settings := map[string]string{"cleanup.policy": "compact"}
+	return &kafka.Topic{ID: [16]byte{1}, Partitions: int(m.of.Partitions(name)), Settings: settings}, nil
+}
+
+var simulated = subscription.Lane{Subscription: "orders", Shard: 1}
+
+// mostEvents is how many events the shard has.
+const mostEvents = 12
+
+// leader is a worker as each leader of the shard has one. The one before may not know yet that it was replaced.
+type leader struct {
+	*kafkatest.Process
+	t      *testing.T
+	ledger *Ledger
+	events []subscription.Event
+	done   bool
+}
+
+func (w *worlds) lead(number int) *leader {
+	l := &leader{Process: w.Process(fmt.Sprint("leader ", number)), t: w.t, events: w.events}
+	var err error
+	if l.ledger, err = New(w.k.subscription("topic: "+w.topic), inMemory{declared{Cluster: l.Cluster()}, w.World}); err != nil {
+		w.t.Fatal(err)
+	}
+	l.Go(l.run)
+	return l
+}
+
+func (l *leader) run(ctx context.Context) {
+	defer l.ledger.Close()
+	for ctx.Err() == nil && !l.done {
+		row, err := l.ledger.Load(ctx, simulated)
+		var f *subscription.Failure
+		if errors.As(err, &f) && f.Fault == subscription.FaultStop { // a person goes on
+			row.Lost, err = true, nil
+		}
+		if err != nil {
+			select {
+			case <-time.After(100*time.Millisecond + time.Microsecond):
+			case <-ctx.Done():
+			}
+			continue
+		}
+		l.deliver(ctx, row)
+	}
+}
+
+func (l *leader) deliver(ctx context.Context, row subscription.Row) {
+	at := 0
+	if len(row.Cursor) > 0 {
+		if _, err := fmt.Sscan(string(row.Cursor), &at); err != nil {
+			l.t.Error(err)
+		}
+	}
+	for at < mostEvents {
+		next := min(at+1+at%3, mostEvents)
+		cursor := fmt.Append(nil, next)
+		if l.ledger.Commit(ctx, simulated, row, cursor, l.events[at:next]) != nil {
+			return
+		}
+		at, row = next, subscription.Row{Counter: row.Counter + 1, Cursor: cursor}
+	}
+	l.done = true
+}
+
+// worlds are those in which leaders take over from each other.
+type worlds struct {
+	*kafkatest.World
+	t      *testing.T
+	k      *kafkaFor
+	topic  string // as it is declared
+	events []subscription.Event
+}
+
+func (w *worlds) play() (seen []string) {
+	all := []*leader{w.lead(1)}
+	for range 100 + w.Random.IntN(300) {
+		if w.Forgot() {
+			w.Step()
+			continue
+		}
+		if w.Random.IntN(60) == 0 {
+			all = append(all, w.lead(len(all)+1))
+		}
+		if w.Random.IntN(60) == 0 {
+			all[w.Random.IntN(len(all))].Kill()
+		}
+		w.Step()
+	}
+	for _, l := range all { // all but one notice that they do not lead
+		l.Kill()
+	}
+	w.Calm = true
+	last := w.lead(len(all) + 1)
+	for steps := 0; !last.done; steps++ {
+		if steps > 5000 {
+			w.t.Fatal("events wait for ever")
+		}
+		w.Step()
+		synctest.Wait()
+	}
+	w.Finish()
+	target := kafka.Partition{Topic: "target"}
+	w.Committed(target, 0, w.End(target), func(_ int64, r *kafkatest.Record) {
+		if !r.Marker && string(r.Value) != "foreign" {
+			seen = append(seen, string(r.Value))
+		}
+	})
+	return seen
+}
+
+// TestWorlds: whatever happens between leaders of the shard and brokers, who reads what is committed sees each event
+// once, in order, and all come when failures stop.
+func TestWorlds(t *testing.T) {
+	k := &kafkaFor{t: t, address: "nowhere:1"}
+	var events []subscription.Event
+	var want []string
+	for i := range mostEvents {
+		value := fmt.Sprint(i + 1)
+		want = append(want, value)
+		events = append(events, made(t, uint64(i+1), eventwire.Event{Type: "made", Data: []byte(value)}, "k"))
+	}
+	first, count := uint64(1), *seeds
+	if *seed != 0 {
+		first, count = *seed, 1
+	}
+	for _, kind := range []struct {
+		old   bool
+		topic string
+	}{{false, "target"}, {true, "target"}, {false, `"{'target'}"`}} {
+		for i := range uint64(count) {
+			name := fmt.Sprintf("old brokers %t, topic %s, seed %d", kind.old, kind.topic, first+i)
+			synctest.Test(t, func(t *testing.T) {
+				w := &worlds{kafkatest.NewWorld(first+i, map[string]int32{"target": 1, k.subscription("topic: target").To.Kafka.Cursors: partitions}), t, k, kind.topic, events}
+				defer w.Stop()
+				if w.Old = kind.old; *seed != 0 {
+					w.Say = t.Logf
+				}
+				w.Foreign = w.stranger
+				if seen := w.play(); strings.Join(seen, " ") != strings.Join(want, " ") {
+					t.Fatalf("%s: readers see %s", name, seen)
+				}
+			})
+		}
+	}
+}
+
+// stranger writes to the target, or moves the cursor of another lane in the same partition.
+func (w *worlds) stranger() (kafka.Partition, kafkatest.Record) {
+	if w.Random.IntN(2) == 0 {
+		return kafka.Partition{Topic: "target"}, kafkatest.Record{Value: []byte("foreign")}
+	}
+	at := kafka.Partition{Topic: w.k.subscription("topic: target").To.Kafka.Cursors, Number: partitionOf(simulated)}
+	return at, kafkatest.Record{Key: []byte("others/1/0"), Value: []byte("7")}
+}

@@ -1,0 +1,212 @@
+package mysql
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// effects are what a batch of events does: changes to the declared table, or calls of the user's statements.
+type effects struct {
+	*Ledger
+	events int
+	batch  *sqlsink.Batch
+	keys   [][]string
+	table  *table
+	calls  []sqlsink.Call
+	own    []call
+}
+
+func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e *effects, err error) {
+	e = &effects{Ledger: l, events: len(events)}
+	switch {
+	case len(events) == 0:
+	case l.plan.Own():
+		e.calls, err = l.plan.Calls(events)
+	default:
+		if e.batch, err = l.plan.Touches(lane, events); err == nil {
+			err = checkMembers(e.batch.Columns)
+		}
+		if e.batch != nil && e.batch.Empty() {
+			e.batch = nil // no event is about a row
+		}
+	}
+	return e, err
+}
+
+// checkMembers refuses names of columns that events bring and no table can have.
+func checkMembers(names []string) error {
+	seen := make(map[string]bool, len(names))
+	for _, name := range names {
+		folded := strings.ToLower(name)
+		if !isName(name) || seen[folded] {
+			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: "+
+				"MySQL column names have 1 to %d characters and are case-insensitive", name, mostName))
+		}
+		seen[folded] = true
+	}
+	return nil
+}
+
+func isName(s string) bool {
+	return s != "" && len([]rune(s)) <= mostName && !strings.Contains(s, "\x00") && !strings.HasSuffix(s, " ")
+}
+
+// recall reports whether the catalogue is known as far as the effects need it, and nothing is to be made.
+func (e *effects) recall(s session) bool {
+	if e.batch == nil {
+		own := e.Ledger.calls.Load()
+		if own != nil {
+			e.own = *own
+		}
+		return len(e.calls) == 0 || own != nil
+	}
+	e.table = e.known.Load()
+	return e.table != nil && e.table.there && len(e.change(e.table, e.batch, s.about.maria)) == 0
+}
+
+// learn reads the catalogue, and makes what is missing.
+func (e *effects) learn(ctx context.Context, s session) (err error) {
+	if e.batch == nil {
+		e.own, err = e.prepareCalls(ctx, s)
+	} else {
+		e.table, err = e.prepare(ctx, s, e.batch)
+	}
+	return err
+}
+
+func (e *effects) keyColumns() []*column {
+	names := make([]string, len(e.plan.Keys))
+	for i, k := range e.plan.Keys {
+		names[i] = k.Name
+	}
+	return e.columns(names)
+}
+
+func (e *effects) columns(names []string) []*column {
+	columns := make([]*column, len(names))
+	for i, name := range names {
+		if columns[i] = e.table.find(name); columns[i] == nil {
+			columns[i] = &column{name: name, scale: -1} // the server says that it is not there
+		}
+	}
+	return columns
+}
+
+// clear deletes all rows of streams that were deleted.
+func (e *effects) clear(to *script) {
+	w := &writer{target: e.target(), keys: e.columns(e.batch.OfStream), script: to}
+	keys := e.batch.GoneKeys(func(i int, value filter.Result) (string, error) { return w.keys[i].key(value) })
+	if e.table.there {
+		w.delete(keys)
+	}
+}
+
+// write adds the statements that have the effects. The transaction has begun.
+func (e *effects) write(ctx context.Context, s session, to *script) (err error) {
+	w := &writer{session: s, ctx: ctx, target: e.target(), table: e.table, keys: e.keyColumns(), batch: e.batch,
+		open: e.plan.Open, script: to}
+	key := func(i int, value filter.Result) (string, error) { return w.keys[i].key(value) }
+	if e.keys, err = e.batch.Key(key); err != nil {
+		return err
+	}
+	var known map[string]*sqlsink.Version
+	if e.plan.Version != "" && len(e.keys) > 0 {
+		if known, err = e.versions(ctx, s, w); err != nil {
+			return err
+		}
+	}
+	changes, err := e.batch.Changes(e.keys, e.plan.Version, known)
+	if err != nil {
+		return err
+	}
+	e.clear(to)
+	if err := w.statements(changes); err != nil {
+		return err
+	}
+	e.remember(changes, to)
+	return w.apart(changes)
+}
+
+// mark names the table among those whose deleted rows are kept.
+func (e *effects) mark() string { return markOfRows(e.target(), e.table) }
+
+func markOfRows(target string, t *table) string { return target + " " + t.mark }
+
+// hash stands for a key in an index, which has no room for long ones.
+func hash(key string) string {
+	sum := sha256.Sum256([]byte(key))
+	return string(appendBytes(nil, sum[:]))
+}
+
+// versions reads those of the rows that a batch touches, and of those that were deleted. Workers take turns from here
+// on.
+func (e *effects) versions(ctx context.Context, s session, w *writer) (map[string]*sqlsink.Version, error) {
+	seen, hashes := map[string]bool{}, []string(nil)
+	var keys [][]string
+	for _, key := range e.keys {
+		if name := sqlsink.Name(key); !seen[name] {
+			seen[name] = true
+			keys, hashes = append(keys, key), append(hashes, hash(sqlsink.KeyText(key)))
+		}
+	}
+	guard := e.table.find(e.plan.Version)
+	if guard == nil {
+		guard = &column{name: e.plan.Version}
+	}
+	gone, mark := e.qualified(deleted), text(e.mark())
+	turn := "insert into %s values (%s, %s, '', '') on duplicate key update version = version" // until the end
+	answers, err := s.query(ctx, strings.Join([]string{
+		fmt.Sprintf(turn, gone, mark, hash("")),
+		fmt.Sprintf("select %s, %s from %s where %s", each(w.keys, "?", ", "), quote(guard.name), w.target, w.in(keys)),
+		fmt.Sprintf("select `key`, version from %s where mark = %s and hash in (%s)",
+			gone, mark, strings.Join(hashes, ", ")),
+	}, "; "))
+	if err != nil {
+		return nil, err
+	}
+	known := map[string]*sqlsink.Version{}
+	for _, row := range answers[0] {
+		key := w.keyOf(row)
+		if v := sqlsink.ReadVersion(versionText(row[len(key)].String)); v != nil {
+			known[sqlsink.Name(key)] = v
+		}
+	}
+	for _, row := range answers[1] {
+		if v := sqlsink.ReadVersion(row[1].String); v != nil {
+			known[sqlsink.Name(sqlsink.ReadKey(row[0].String))] = v
+		}
+	}
+	return known, nil
+}
+
+// versionText writes a time of a column as RFC 3339.
+func versionText(s string) string {
+	if t, err := time.Parse("2006-01-02 15:04:05", s); err == nil {
+		return t.Format(time.RFC3339Nano)
+	}
+	return s
+}
+
+// remember keeps the versions of deleted rows, and forgets those of rows that are there again.
+func (e *effects) remember(changes []*sqlsink.Change, to *script) {
+	if e.plan.Version == "" {
+		return
+	}
+	gone, mark := e.qualified(deleted), text(e.mark())
+	for _, c := range changes {
+		key := sqlsink.KeyText(c.Key)
+		if c.Write {
+			to.add(fmt.Sprintf("delete from %s where mark = %s and hash = %s", gone, mark, hash(key)))
+		} else {
+			to.add(fmt.Sprintf("insert into %s values (%s, %s, %s, %s) on duplicate key update version = values(version)",
+				gone, mark, hash(key), text(key), text(c.Version.String())))
+		}
+	}
+}

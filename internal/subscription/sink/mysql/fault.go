@@ -1,0 +1,120 @@
+package mysql
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// faults are whose fault an error is, by its number. Of all others another stream's event decides.
+var faults = map[subscription.Fault][]uint16{
+	subscription.FaultEvent: {
+		1048, 1062, 1216, 1217, 1264, 1265, 1292, 1364, 1366, 1367, 1406, 1411, 1416, 1451, 1452, 1525, 1690,
+		3140, 3141, 3157, 3158, 3819, 4025, 4038,
+	},
+	subscription.FaultPassing: {
+		1205, 1213, 1412, 1615, 3572,
+		1060, // another worker has made the column
+	},
+	subscription.FaultSize: {1153, 1317, 1969, 3024},
+	subscription.FaultReceiver: {
+		1021, 1030, 1036, 1040, 1041, 1044, 1045, 1046, 1049, 1053, 1054, 1064, 1114, 1129, 1130, 1136, 1142, 1143, 1146,
+		1180, 1203, 1226, 1227,
+		1290, 1305, 1370, 1419, 1665, 1698, 1792, 1836, 1927, 3100, 3159, 4031, 4161,
+	},
+}
+
+// readOnly are the errors of a server that takes no changes: after a failover an old connection may lead to such a one.
+var readOnly = []uint16{1290, 1792, 1836}
+
+// ended are the errors with which a server ends a session, so that nobody knows what it has done.
+var ended = []uint16{1053, 1180, 1927, 4031}
+
+var faultOf = func() map[uint16]subscription.Fault {
+	all := map[uint16]subscription.Fault{}
+	for fault, numbers := range faults {
+		for _, number := range numbers {
+			all[number] = fault
+		}
+	}
+	return all
+}()
+
+// failure says what an error means.
+func (l *Ledger) failure(err error) error {
+	if subscription.Classified(err) {
+		return err
+	}
+	oneLine := strings.ReplaceAll(err.Error(), "\n", "; ")
+	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: l.pool.words.Cut(oneLine)}
+	var said *driver.MySQLError
+	if !errors.As(err, &said) {
+		if errors.Is(err, driver.ErrPktTooLarge) {
+			f.Fault = subscription.FaultSize
+		}
+		return f
+	}
+	f.Fault, f.Code = faultOf[said.Number], strconv.Itoa(int(said.Number))
+	f.Words = l.pool.words.Cut(said.Message + l.hint(said.Number))
+	if said.Number == 1054 && l.plan.Open { // a column that is not there may be one event's mistake
+		f.Fault = subscription.FaultUnclear
+	}
+	if f.Fault == subscription.FaultEvent {
+		f.Column = l.columnIn(said.Message)
+	}
+	for _, number := range readOnly {
+		if said.Number == number {
+			l.pool.renew()
+		}
+	}
+	return f
+}
+
+// hint is what a person can do.
+func (l *Ledger) hint(number uint16) string {
+	switch number {
+	case 1044, 1142:
+		const grant = "; to grant access, run: GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON %s.* TO %s"
+		return fmt.Sprintf(grant, quote(l.database), text(l.pool.user))
+	case 1665:
+		return "; set the server's binlog_format to ROW or MIXED"
+	}
+	return ""
+}
+
+// quoted are the names in the server's words, whatever language they are in.
+var quoted = regexp.MustCompile("['`]([^'`]+)['`]")
+
+// columnIn finds the column that an error is about; there is no other way to learn it.
+func (l *Ledger) columnIn(words string) (name string) {
+	t := l.known.Load()
+	if t == nil {
+		return ""
+	}
+	for _, at := range quoted.FindAllStringSubmatch(words, -1) {
+		if t.find(at[1]) != nil {
+			name = at[1]
+		}
+	}
+	return name
+}
+
+// unanswered reports whether an error leaves open what the server did: it said nothing, or ended the session.
+func unanswered(err error) bool {
+	var said *driver.MySQLError
+	if !errors.As(err, &said) {
+		return true
+	}
+	for _, number := range ended {
+		if said.Number == number {
+			return true
+		}
+	}
+	return false
+}

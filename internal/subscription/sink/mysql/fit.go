@@ -1,0 +1,88 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// fit refuses a table that cannot keep what it is promised: whatever its engine, keys and triggers are, an event has
+// its effect once or not at all.
+func (l *Ledger) fit(ctx context.Context, s session, t *table) error {
+	switch {
+	case !t.there:
+		return nil
+	case t.view:
+		return l.refuse("%s is a view; specify the underlying table", l.target())
+	case t.engine != engine:
+		return l.refuse("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB",
+			l.target(), t.engine)
+	}
+	var keys []string
+	for _, k := range l.plan.Keys {
+		keys = append(keys, strings.ToLower(k.Name))
+		if c := t.find(k.Name); c != nil && (c.class == float || strings.HasPrefix(c.declared, "bit")) {
+			return l.refuse("key column %s has type %s, which does not compare values exactly; "+
+				"use another column or type", quote(k.Name), c.declared)
+		}
+	}
+	t.first = sameNames(t.unique["PRIMARY"], keys)
+	found := func(index []string) bool { return sameNames(index, keys) }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(t.unique)), found) {
+		return l.refuse("%s has no unique index on exactly the key columns %s; run: "+
+			"ALTER TABLE %[1]s ADD PRIMARY KEY (%[2]s)",
+			l.target(), strings.Join(keys, ", "))
+	}
+	t.clashes = len(t.unique) > 1
+	for name, trigger := range t.triggers {
+		if err := l.transactional(ctx, s, "trigger "+quote(name), trigger); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refuse is the failure of a declaration, or of the server, that a person has to mend.
+func (l *Ledger) refuse(format string, args ...any) *subscription.Failure {
+	return &subscription.Failure{Fault: subscription.FaultReceiver, Table: l.plan.Table, Words: fmt.Sprintf(format, args...)}
+}
+
+// engine is the one that takes back what a transaction did. With others a batch that failed would leave half of its
+// rows.
+const engine = "InnoDB"
+
+func sameNames(index, keys []string) bool {
+	if len(index) != len(keys) {
+		return false
+	}
+	for _, name := range index {
+		if !slices.Contains(keys, strings.ToLower(name)) {
+			return false
+		}
+	}
+	return true
+}
+
+// transactional refuses a text that names a table whose rows stay when a transaction is taken back.
+func (l *Ledger) transactional(ctx context.Context, s session, who, statement string) error {
+	answers, err := s.query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
+		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, text(l.database), engine))
+	if err != nil {
+		return err
+	}
+	for _, row := range answers[0] {
+		name := row[0].String
+		alone := regexp.MustCompile(`(?i)(^|[^\pL\pN_$])` + regexp.QuoteMeta(name) + `($|[^\pL\pN_$])`)
+		if alone.MatchString(statement) {
+			return l.refuse("%s refers to table %s, which uses the non-transactional engine %s; run: "+
+				"ALTER TABLE %[2]s ENGINE=InnoDB",
+				who, l.qualified(name), row[1].String)
+		}
+	}
+	return nil
+}

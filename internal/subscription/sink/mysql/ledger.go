@@ -1,0 +1,185 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// Ledger is a subscription's way into a database. It may be used for several lanes at once.
+type Ledger struct {
+	pools    *Pools
+	pool     *pool
+	url      string
+	database string
+	to       *resource.MySQL
+	plan     *sqlsink.Plan
+	// known is what the catalogue said last of the user's table.
+	known atomic.Pointer[table]
+	// calls are the user's statements, once the server has read them.
+	calls atomic.Pointer[[]call]
+	// live is the name of the declared table, while another one is filled beside it; else "".
+	live string
+}
+
+var _ subscription.Ledger = (*Ledger)(nil)
+
+// Open makes a subscription's ledger. url is the address, with its secrets in place. It connects when it is first used;
+// an error is one of the declaration.
+func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
+	const at = "to.mysql"
+	to := s.To.MySQL
+	plan, err := sqlsink.Compile(&to.Table, at, s.WithState)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkNames(plan, at); err != nil {
+		return nil, err
+	}
+	of, err := p.open(url, to.URL.Secret != "")
+	if err != nil {
+		return nil, err
+	}
+	l := &Ledger{pools: p, pool: of, url: url, to: to, plan: plan}
+	if l.database, _ = names(plan.Table); l.database == "" {
+		l.database = of.database
+	}
+	if l.database == "" {
+		l.Close()
+		const field = at + ".url"
+		return nil, errs.New(errs.Invalid, field+" does not specify a database; use mysql://user@host/database").
+			With("field", field)
+	}
+	return l, nil
+}
+
+// Close lets go of the connections, unless others use them.
+func (l *Ledger) Close() { l.pools.leave(l.url) }
+
+func (l *Ledger) session(ctx context.Context) (session, error) {
+	c, err := l.pool.Conn(ctx)
+	if err != nil {
+		return session{}, err
+	}
+	s := session{Conn: c, of: l.pool, made: l.pool.renewed.Load(), committed: new(bool)}
+	if s.about, err = l.pool.ask(ctx, s); err != nil {
+		_ = c.Close()
+	}
+	return s, err
+}
+
+// Load waits for transactions that hold the lane's row, and gives it. The row comes with a failure whose fault is
+// FaultStop too: a Commit with it goes on with the table as it is.
+func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
+	s, err := l.session(ctx)
+	if err != nil {
+		return subscription.Row{}, l.failure(err)
+	}
+	defer s.leave()
+	row, err := l.load(ctx, s, lane)
+	return row, l.failure(err)
+}
+
+func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (subscription.Row, error) {
+	if err := l.makeOwn(ctx, s); err != nil {
+		return subscription.Row{}, err
+	}
+	r, err := l.lock(ctx, s, lane, true)
+	if err == nil && !r.Paused && r.lost() {
+		err = l.lose(ctx, s, lane, r)
+	}
+	if err == nil {
+		l.known.Store(nil) // not before: a worker of another lane could make a table anew that a person is asked about
+		l.calls.Store(nil)
+		err = s.run(ctx, "commit")
+	}
+	if err == nil && !r.Paused && !l.plan.Own() {
+		_, err = l.prepare(ctx, s, nil)
+	}
+	return r.Row, err
+}
+
+// Commit writes the effects of events and the next cursor.
+func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte,
+	events []subscription.Event) error {
+	s, err := l.session(ctx)
+	if err != nil {
+		return l.failure(err)
+	}
+	defer s.leave()
+	return l.blame(ctx, s, l.failure(l.commit(ctx, s, lane, known, next, events)))
+}
+
+func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, known subscription.Row, next []byte,
+	events []subscription.Event) error {
+	if known.Lost {
+		l.known.Store(nil)
+	}
+	locking := l.lockAside(ctx, s, lane)
+	defer func() { _, _ = locking() }() // after a panic, the session must be idle before it is released
+	e, err := l.effects(lane, events)
+	r, failed := locking()
+	if err = cmp.Or(err, failed, r.moved(known, len(events) > 0)); err != nil {
+		return err
+	}
+	if !e.recall(s) { // what is missing is made before a batch, never within one
+		s.rollback()
+		if err := e.learn(ctx, s); err != nil {
+			return err
+		}
+		r, err = l.lock(ctx, s, lane, false)
+		if err = cmp.Or(err, r.moved(known, len(events) > 0)); err != nil {
+			return err
+		}
+	}
+	if e.calls != nil {
+		return e.callAll(ctx, s, l.move(lane, next, r.now))
+	}
+	w := &script{most: min(s.about.packet/2, mostPacket)}
+	if e.batch != nil {
+		if err := e.write(ctx, s, w); err != nil {
+			return err
+		}
+	}
+	w.add(l.move(lane, next, r.now))
+	return l.finish(ctx, s, w)
+}
+
+// lockAside locks the row while something is done that needs no server.
+func (l *Ledger) lockAside(ctx context.Context, s session, lane subscription.Lane) (wait func() (*locked, error)) {
+	var r *locked
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer errs.Recover(&err)
+		r, err = l.lock(ctx, s, lane, false)
+	}()
+	return func() (*locked, error) {
+		<-done
+		return r, err
+	}
+}
+
+// finish runs what is left of a batch and commits.
+func (l *Ledger) finish(ctx context.Context, s session, w *script) error {
+	w.add("commit")
+	w.flush()
+	last := w.packets[len(w.packets)-1]
+	w.packets = w.packets[:len(w.packets)-1]
+	if err := w.send(ctx, s); err != nil {
+		return err
+	}
+	err := s.run(ctx, last)
+	if err != nil && unanswered(err) {
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.pool.words.Cut(err.Error()))
+	}
+	*s.committed = err == nil
+	return err
+}

@@ -1,0 +1,240 @@
+package mysql
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// size is what a column of numbers must hold.
+type size struct {
+	// scale is how many digits come after the point; large: there are more before it than an integer has.
+	scale int
+	large bool
+}
+
+const mostDigits, mostScale = 65, 30
+
+func (z *size) add(v filter.Result) {
+	s := v.Text
+	if strings.ContainsAny(s, "eE") {
+		if s = sqlsink.Integer(v); s == v.Text {
+			z.scale = mostScale
+			return
+		}
+	}
+	s, fraction, _ := strings.Cut(s, ".")
+	z.scale = max(z.scale, min(len(fraction), mostScale))
+	if len(s) > len(strconv.Itoa(math.MaxInt64))-1 {
+		z.large = true
+	}
+}
+
+func (z size) String() string {
+	if z.scale == 0 && !z.large {
+		return "bigint"
+	}
+	scale := z.scale
+	if scale == 1 { // sums of money have two, and may begin with one
+		scale = 2
+	}
+	return fmt.Sprintf("decimal(%d,%d)", mostDigits, scale)
+}
+
+// wanted is what a batch asks of a column.
+type wanted struct {
+	kind filter.Kind
+	size size
+}
+
+// wants looks at the values of a batch that are for columns which are missing, or may have to grow. They are sorted by
+// their names.
+func (l *Ledger) wants(t *table, b *sqlsink.Batch) (names []string, all map[string]*wanted) {
+	kinds := b.Kinds(l.plan, func(name string) bool { c := t.find(name); return c == nil || c.scale >= 0 })
+	all = make(map[string]*wanted, len(kinds))
+	for _, name := range kinds.Names() {
+		all[name] = &wanted{kind: kinds[name]}
+	}
+	sized := func(name string, of func(*sqlsink.Touch) filter.Result) {
+		if w := all[name]; w != nil && w.kind == filter.Number {
+			for i := range b.Touches {
+				if v := of(&b.Touches[i]); v.Kind == filter.Number {
+					w.size.add(v)
+				}
+			}
+		}
+	}
+	for i, name := range b.Columns {
+		sized(name, func(t *sqlsink.Touch) (v filter.Result) {
+			if i < len(t.Values) {
+				v = t.Values[i]
+			}
+			return v
+		})
+	}
+	for i, c := range l.plan.Keys {
+		sized(c.Name, func(t *sqlsink.Touch) filter.Result { return t.Key[i] })
+	}
+	return kinds.Names(), all
+}
+
+// typeOf is the type of a column that is made, with its comment; "" while nothing says which.
+func (l *Ledger) typeOf(c *sqlsink.Column, w *wanted, maria bool) string {
+	if w == nil {
+		w = &wanted{}
+	}
+	kind := c.Kind
+	if kind == filter.None {
+		kind = w.kind
+	}
+	key := slices.ContainsFunc(l.plan.Keys, func(k sqlsink.Column) bool { return k.Name == c.Name })
+	switch {
+	case c.Type != "":
+		return c.Type + " comment 'Gesta'"
+	case c.Document:
+		return "longtext comment 'Gesta: JSON'" // takes what the type json refuses, and keeps all digits
+	case c.Whole:
+		return "bigint comment 'Gesta'"
+	case kind == filter.Number:
+		return w.size.String() + " comment 'Gesta: any number'"
+	case key && (kind == filter.Text || kind == filter.JSON):
+		const of = "varchar(%d) character set utf8mb4 collate %s comment 'Gesta'"
+		return fmt.Sprintf(of, mostKey/4/len(l.plan.Keys), exact[maria])
+	case key && kind == filter.Bytes:
+		return fmt.Sprintf("varbinary(%d) comment 'Gesta'", mostKey/len(l.plan.Keys))
+	}
+	return map[filter.Kind]string{
+		filter.Bool: "boolean comment 'Gesta'", filter.Text: "longtext comment 'Gesta'",
+		filter.Time: "datetime(6) comment 'Gesta'", filter.Bytes: "longblob comment 'Gesta'",
+		filter.JSON: "json comment 'Gesta: JSON'",
+	}[kind]
+}
+
+// mostKey is how many bytes an index has room for.
+const mostKey = 3072
+
+// exact are the collations that take no two texts for one, by whether the server is MariaDB.
+var exact = map[bool]string{false: "utf8mb4_0900_bin", true: "utf8mb4_nopad_bin"}
+
+const options = " engine=InnoDB default charset=utf8mb4"
+
+// create makes the table, with the columns whose types are known. It is empty while a column of the key has none.
+func (l *Ledger) create(names []string, wants map[string]*wanted, maria bool) string {
+	var columns, keys []string
+	for _, c := range l.plan.Keys {
+		of := l.typeOf(&c, wants[c.Name], maria)
+		if of == "" {
+			return ""
+		}
+		columns, keys = append(columns, quote(c.Name)+" "+notNull(of)), append(keys, quote(c.Name))
+	}
+	others := slices.Clone(l.plan.Columns)
+	for _, name := range names {
+		named := func(c sqlsink.Column) bool { return strings.EqualFold(c.Name, name) }
+		if !slices.ContainsFunc(l.plan.Keys, named) && !slices.ContainsFunc(others, named) {
+			others = append(others, sqlsink.Column{Name: name}) // events bring it
+		}
+	}
+	for _, c := range others {
+		if of := l.typeOf(&c, wants[c.Name], maria); of != "" {
+			columns = append(columns, quote(c.Name)+" "+of)
+		}
+	}
+	comment := text(commentOf(rand.Text(), len(columns)))
+	return fmt.Sprintf("create table if not exists %s (%s, primary key (%s))%s comment=%s",
+		l.target(), strings.Join(columns, ", "), strings.Join(keys, ", "), options, comment)
+}
+
+func notNull(of string) string { return strings.Replace(of, " comment ", " not null comment ", 1) }
+
+// change are the definitions that a batch needs and that may be made; without a batch, those that need no events.
+func (l *Ledger) change(t *table, b *sqlsink.Batch, maria bool) []string {
+	switch {
+	case l.live != "" && !t.there:
+		return l.copyTable()
+	case l.to.NoCreate || t.there && (b == nil || !t.ours):
+		return nil
+	}
+	if b == nil {
+		b = &sqlsink.Batch{}
+	}
+	names, wants := l.wants(t, b)
+	if !t.there {
+		if made := l.create(names, wants, maria); made != "" {
+			return []string{made}
+		}
+		return nil
+	}
+	return l.alter(t, names, wants, maria)
+}
+
+// alter adds the columns that a batch brings, and makes room for numbers with more digits.
+func (l *Ledger) alter(t *table, names []string, wants map[string]*wanted, maria bool) (all []string) {
+	var parts []string
+	added := 0
+	for _, name := range names {
+		c, has := l.column(name), t.find(name)
+		switch w := wants[name]; {
+		case has == nil:
+			parts, added = append(parts, fmt.Sprintf("add column %s %s", quote(name), l.typeOf(&c, w, maria))), added+1
+		case has.scale >= 0 && w.kind == filter.Number && !has.holds(w.size):
+			w.size.scale = max(w.size.scale, min(2*has.scale, mostScale)) // a large table is not to grow often
+			of := l.typeOf(&c, w, maria)
+			if has.needed {
+				of = notNull(of)
+			}
+			parts = append(parts, fmt.Sprintf("modify column %s %s", quote(has.name), of))
+		}
+	}
+	if len(parts) > 0 {
+		all = append(all, "alter table "+l.target()+" "+strings.Join(parts, ", "))
+	}
+	if added > 0 { // by itself, since the first is done at once only alone
+		all = append(all, fmt.Sprintf("alter table %s comment=%s", l.target(), text(commentOf(t.mark, t.made+added))))
+	}
+	return all
+}
+
+// holds reports whether a made column has room for numbers.
+func (c *column) holds(z size) bool { return z.scale <= c.scale && (!z.large || c.class != whole) }
+
+// column is what the declaration says of a column.
+func (l *Ledger) column(name string) sqlsink.Column {
+	for _, c := range slices.Concat(l.plan.Keys, l.plan.Columns) {
+		if c.Name == name {
+			return c
+		}
+	}
+	return sqlsink.Column{Name: name}
+}
+
+// prepare makes the table, or the columns, that a batch needs and that may be made, and reads the catalogue. Without a
+// batch it makes the table if that needs no events. Another worker may do the same.
+func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
+	t, err := l.read(ctx, s, l.name())
+	if err != nil {
+		return nil, err
+	}
+	if change := l.change(t, b, s.about.maria); len(change) > 0 {
+		for _, definition := range change {
+			if err := s.run(ctx, definition); err != nil {
+				return nil, err
+			}
+		}
+		if t, err = l.read(ctx, s, l.name()); err != nil {
+			return nil, err
+		}
+	}
+	if err := l.fit(ctx, s, t); err != nil {
+		return nil, err
+	}
+	l.known.Store(t)
+	return t, nil
+}

@@ -1,0 +1,186 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"database/sql/driver"
+	"errors"
+	"regexp"
+	"strings"
+
+	mysqldriver "github.com/go-sql-driver/mysql"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// call is a statement of the user's, taken apart where its parameters stand.
+type call []string
+
+// beside is what a question mark may stand in without being a parameter.
+var beside = regexp.MustCompile(`'(?:[^'\\]|\\(?s:.)|'')*'|"(?:[^"\\]|\\(?s:.)|"")*"|` + "`[^`]*`" +
+	`|--(?:\n|[^\S\n][^\n]*)|#[^\n]*|(?s:/\*.*?\*/)|\?`)
+
+func apart(statement string) (c call) {
+	statement = strings.TrimRight(statement, "; \t\r\n")
+	from := 0
+	for _, at := range beside.FindAllStringIndex(statement, -1) {
+		if statement[at[0]:at[1]] == "?" {
+			c, from = append(c, statement[from:at[0]]), at[1]
+		}
+	}
+	return append(c, statement[from:])
+}
+
+// with puts an event's values in their places.
+func (c call) with(args []filter.Result) (string, error) {
+	dst := []byte(c[0])
+	for i, arg := range args {
+		var err error
+		if dst, err = appendValue(dst, arg); err != nil {
+			return "", err
+		}
+		dst = append(dst, c[i+1]...)
+	}
+	return string(dst), nil
+}
+
+// anyNumber is how JSON writes one.
+var anyNumber = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
+
+// appendValue writes a value as it is, since nobody says what it is for.
+func appendValue(dst []byte, v filter.Result) ([]byte, error) {
+	switch {
+	case v.Kind == filter.Bool:
+		return append(dst, v.Text...), nil
+	case v.Kind == filter.Number && anyNumber.MatchString(v.Text):
+		if v.Text[0] == '-' { // behind another one it would begin a comment
+			return append(append(append(dst, '('), v.Text...), ')'), nil
+		}
+		return append(dst, v.Text...), nil
+	case v.Kind == filter.Time:
+		return (&column{class: instant, precision: 6}).write(dst, v)
+	}
+	return (&column{}).write(dst, v)
+}
+
+// prepareCalls lets the server read the user's statements: each must be one, with as many parameters as it is given
+// values.
+func (l *Ledger) prepareCalls(ctx context.Context, s session) ([]call, error) {
+	if known := l.calls.Load(); known != nil {
+		return *known, nil
+	}
+	all := []call{}
+	for _, statement := range l.plan.Statements() {
+		c := apart(statement.SQL)
+		if len(c) == 1 && statement.Args() > 0 && strings.Contains(statement.SQL, "$1") {
+			return nil, l.inStatement(statement, l.refuse("MySQL does not support $1 placeholders; use one ? for each of the args, in order"))
+		}
+		takes, err := s.parameters(ctx, strings.Join(c, "?"))
+		if err != nil {
+			return nil, l.inStatement(statement, err)
+		}
+		if takes != statement.Args() || len(c) != takes+1 {
+			return nil, l.inStatement(statement, l.refuse(
+				"the statement has %d parameters but %d args; specify one expression for each ?", takes, statement.Args()))
+		}
+		if err := l.transactional(ctx, s, statement.Field, statement.SQL); err != nil {
+			return nil, err
+		}
+		all = append(all, c)
+	}
+	l.calls.Store(&all)
+	return all, nil
+}
+
+// parameters has the server read a single statement, and says how many parameters it has. Rights and names are looked
+// at; nothing is done.
+func (s session) parameters(ctx context.Context, statement string) (n int, err error) {
+	err = s.Raw(func(c any) error {
+		read, err := c.(driver.ConnPrepareContext).PrepareContext(ctx, statement)
+		if err != nil {
+			return err
+		}
+		n = read.NumInput()
+		return read.Close()
+	})
+	return n, err
+}
+
+func (l *Ledger) inStatement(s *sqlsink.Statement, err error) error {
+	var f *subscription.Failure
+	if err = l.failure(err); errors.As(err, &f) {
+		f.Words = s.Field + ": " + f.Words
+	}
+	return err
+}
+
+// A savepoint is gone when something has ended the transaction: a procedure can, by a COMMIT or a definition. Then what
+// came before it stands, whatever follows.
+const (
+	savepoint = "savepoint gesta_batch"
+	release   = "release savepoint gesta_batch"
+	missing   = 1305
+)
+
+// callAll runs the user's statements, then moves the cursor and commits.
+func (e *effects) callAll(ctx context.Context, s session, move string) error {
+	if err := e.runCalls(ctx, s); err != nil {
+		return err
+	}
+	if err := s.run(ctx, move); err != nil {
+		return err
+	}
+	if err := s.run(ctx, release); err != nil {
+		var f *subscription.Failure
+		if err = e.ended(ctx, s, err); errors.As(err, &f) {
+			err = cmp.Or(s.run(ctx, "commit"), err) // all have been run: with the cursor behind them nothing is done twice
+		}
+		return err
+	}
+	return e.finish(ctx, s, &script{})
+}
+
+// runCalls sends the statements of many events together. Those of one go out one by one, so that a failure has its
+// statement's name.
+func (e *effects) runCalls(ctx context.Context, s session) error {
+	w := &script{most: min(s.about.packet/2, mostPacket)}
+	w.add(savepoint)
+	for _, c := range e.calls {
+		statement, err := e.own[c.Number()].with(c.Args)
+		if err != nil {
+			return e.inStatement(c.Statement, err)
+		}
+		if e.events > 1 {
+			w.add(statement)
+			continue
+		}
+		w.flush()
+		if err := w.send(ctx, s); err != nil {
+			return err
+		}
+		if err := s.run(ctx, statement); err != nil {
+			return e.inStatement(c.Statement, e.ended(ctx, s, err))
+		}
+	}
+	w.flush()
+	if err := w.send(ctx, s); err != nil {
+		return e.ended(ctx, s, err)
+	}
+	return nil
+}
+
+// ended finds out whether something has ended the transaction of a batch.
+func (e *effects) ended(ctx context.Context, s session, err error) error {
+	var said *mysqldriver.MySQLError
+	if !errors.As(err, &said) || said.Number == 1213 || said.Number == 1205 || unanswered(err) {
+		return err // these end it too, and take all of it back
+	}
+	if !errors.As(s.run(ctx, release), &said) || said.Number != missing {
+		return err
+	}
+	return &subscription.Failure{Fault: subscription.FaultStop, Words: "a statement ended the transaction, " +
+		"as COMMIT and DDL do, so its changes are committed and may be applied again; " +
+		"fix the statement, check the tables, then resume the subscription"}
+}

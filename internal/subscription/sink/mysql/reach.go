@@ -1,0 +1,82 @@
+package mysql
+
+import (
+	"context"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// Reach tries what a declaration needs, by the code that delivers: the server reads the statements that make tables and
+// write rows, and runs none of them.
+func (l *Ledger) Reach(ctx context.Context) error {
+	s, err := l.session(ctx)
+	if err != nil {
+		return l.failure(err)
+	}
+	defer s.leave()
+	return l.failure(l.check(ctx, s))
+}
+
+func (l *Ledger) check(ctx context.Context, s session) error {
+	if err := s.run(ctx, begin+"rollback"); err != nil {
+		return err
+	}
+	if l.plan.Own() {
+		if _, err := l.prepareCalls(ctx, s); err != nil {
+			return err
+		}
+		return s.reads(ctx, l.missing(nil, s.about.maria))
+	}
+	t, err := l.read(ctx, s, l.name())
+	if err == nil {
+		err = l.fit(ctx, s, t)
+	}
+	switch {
+	case err != nil:
+		return err
+	case t.there:
+		return s.reads(ctx, append(l.missing(nil, s.about.maria), l.trial(t)...))
+	case l.to.NoCreate:
+		return sqlsink.Missing(l.plan.Table, l.target())
+	}
+	found, err := s.query(ctx, "select 1 from information_schema.schemata where schema_name = "+text(l.database))
+	if err != nil {
+		return err
+	}
+	if len(found[0]) == 0 {
+		return l.refuse("database %s does not exist, or user %s cannot access it", quote(l.database), text(l.pool.user))
+	}
+	names, wants := []string(nil), map[string]*wanted{}
+	for _, c := range append(l.plan.Keys[:len(l.plan.Keys):len(l.plan.Keys)], l.plan.Columns...) {
+		names, wants[c.Name] = append(names, c.Name), &wanted{kind: filter.Text} // nothing is known of events
+	}
+	return s.reads(ctx, append(l.missing(nil, s.about.maria), l.create(names, wants, s.about.maria)))
+}
+
+func (s session) reads(ctx context.Context, statements []string) error {
+	for _, statement := range statements {
+		if _, err := s.parameters(ctx, statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// trial are the statements of a batch that has no values.
+func (l *Ledger) trial(t *table) []string {
+	var names, set []string
+	for _, c := range append(l.plan.Keys[:len(l.plan.Keys):len(l.plan.Keys)], l.plan.Columns...) {
+		if !t.ours || t.find(c.Name) != nil {
+			names, set = append(names, quote(c.Name)), append(set, quote(c.Name)+" = null")
+		}
+	}
+	key := quote(l.plan.Keys[0].Name)
+	nulls := strings.TrimSuffix(strings.Repeat("null, ", len(names)), ", ")
+	return []string{
+		"insert into " + l.target() + " (" + strings.Join(names, ", ") + ") values (" + nulls + ")",
+		"update " + l.target() + " set " + strings.Join(set, ", ") + " where " + key + " = 0",
+		"delete from " + l.target() + " where " + key + " = 0",
+	}
+}

@@ -1,0 +1,255 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// A rebuilt table gives its rows to the one that is in use, and not its name. So whatever knows that one stays with it:
+// grants, views, foreign keys, triggers, and columns that others fill. Only rows that differ are written.
+
+var _ subscription.Rebuilder = (*Ledger)(nil)
+
+// Shadow has the ledger fill another table, made like the declared one.
+func (l *Ledger) Shadow(name string) {
+	other := *l.plan
+	other.Table = l.database + "." + name
+	l.live, l.plan = l.name(), &other
+}
+
+// copyTable makes the shadow table. It gets new columns as the declared one does.
+func (l *Ledger) copyTable() []string {
+	return []string{fmt.Sprintf("create table if not exists %s like %s", l.target(), l.qualified(l.live))}
+}
+
+// Rebuildable makes the shadow table, and removes it again.
+func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
+	s, err := l.session(ctx)
+	if err != nil {
+		return nil, l.failure(err)
+	}
+	defer s.leave()
+	t, err := l.read(ctx, s, l.name())
+	switch {
+	case err != nil:
+		return nil, l.failure(err)
+	case !t.there:
+		const how = "table %s does not exist; restart the subscription to populate it from the start"
+		return nil, errs.New(errs.Invalid, how, l.target())
+	case t.view:
+		return nil, errs.New(errs.Invalid, "%s is not a base table", l.target())
+	}
+	if len(t.triggers) > 0 {
+		names := strings.Join(slices.Sorted(maps.Keys(t.triggers)), ", ")
+		notes = append(notes, fmt.Sprintf("triggers on %s will fire for changed rows: %s", l.target(), names))
+	}
+	answers, err := s.query(ctx, fmt.Sprintf(`select distinct table_schema, table_name
+		from information_schema.key_column_usage
+		where referenced_table_schema = %s and referenced_table_name = %s
+		and not (table_schema = %[1]s and table_name = %[2]s)`, text(l.database), text(l.name())))
+	if err != nil {
+		return nil, l.failure(err)
+	}
+	for _, row := range answers[0] {
+		notes = append(notes, "the rebuild is blocked if it must delete a row that a foreign key references; see "+
+			quote(row[0].String)+"."+quote(row[1].String))
+	}
+	trial := Ledger{pool: l.pool, plan: l.plan, to: l.to, database: l.database}
+	trial.Shadow("gesta_rebuild_trial")
+	return notes, l.failure(s.run(ctx, trial.copyTable()[0]+"; "+trial.drop()))
+}
+
+func (l *Ledger) drop() string { return "drop table if exists " + l.target() }
+
+// Replace gives the live table the rows of the rebuilt one. The live cursors are locked meanwhile.
+func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
+	s, err := l.session(ctx)
+	if err != nil {
+		return false, l.failure(err)
+	}
+	defer s.leave()
+	done, err = l.replace(ctx, s, &r)
+	if err == nil && done {
+		s.rollback()
+		err = s.run(ctx, l.drop()) // by itself: a definition ends a transaction
+	}
+	return done && err == nil, l.failure(err)
+}
+
+func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replacement) (done bool, err error) {
+	p, err := l.progress(ctx, s, r, "")
+	if err != nil || p.Done {
+		return err == nil, err
+	}
+	if behind, err := p.Behind(); err != nil || behind > subscription.Soon {
+		return false, err
+	}
+	if _, err := l.share(ctx, s, true); err != nil {
+		return false, err
+	}
+	lock := fmt.Sprintf("select 1 from %s where subscription = %s order by shard, lane for update",
+		l.qualified(cursors), text(r.Live))
+	if _, err := s.query(ctx, begin+lock); err != nil {
+		var said *driver.MySQLError
+		if errors.As(err, &said) && said.Number == 1205 {
+			return false, nil // another node does it
+		}
+		return false, err
+	}
+	look := func() (*sqlsink.Progress, error) { return l.progress(ctx, s, r, "") }
+	if p, err = sqlsink.CatchUp(ctx, look); err != nil || p.Done {
+		return err == nil, err
+	}
+	if p, err = l.progress(ctx, s, r, " for update"); err != nil || p.Done {
+		return err == nil, err
+	}
+	if behind, err := p.Behind(); err != nil || behind > 0 {
+		return false, err // somebody has restarted it meanwhile
+	}
+	both, err := l.share(ctx, s, false)
+	if err != nil || both == nil {
+		return false, err
+	}
+	return l.takePlace(ctx, s, both, r)
+}
+
+// progress compares the cursors of both subscriptions.
+func (l *Ledger) progress(ctx context.Context, s session, r *subscription.Replacement, how string) (*sqlsink.Progress, error) {
+	const both = "select subscription, concat(shard, '/', lane), `cursor`, table_name from %s " +
+		"where subscription in (%s, %s) and lane < %d order by subscription, shard, lane%s"
+	answers, err := s.query(ctx, fmt.Sprintf(both, l.qualified(cursors), text(r.Live), text(r.Rebuilt), r.Lanes, how))
+	if err != nil {
+		return nil, err
+	}
+	p := &sqlsink.Progress{Replacement: *r, Table: l.qualified(l.live)}
+	for _, row := range answers[0] {
+		p.Add(row[0].String, row[1].String, []byte(row[2].String), row[3].String)
+	}
+	return p, nil
+}
+
+// shared are the tables, and the columns that the live one gets from the rebuilt one.
+type shared struct {
+	live, rebuilt *table
+	keys, others  []*column
+}
+
+// share finds those columns. The live table may lack some: with add they are made, if the table was made here;
+// otherwise nothing can be done, since a definition would end the transaction, and the answer is nil.
+func (l *Ledger) share(ctx context.Context, s session, add bool) (*shared, error) {
+	live, err := l.read(ctx, s, l.live)
+	if err != nil {
+		return nil, err
+	}
+	rebuilt, err := l.read(ctx, s, l.name())
+	if err != nil {
+		return nil, err
+	}
+	both := &shared{live: live, rebuilt: rebuilt}
+	for i := range rebuilt.columns {
+		c := &rebuilt.columns[i]
+		named := func(of sqlsink.Column) bool { return strings.EqualFold(of.Name, c.name) }
+		has := live.find(c.name)
+		change := ""
+		switch {
+		case slices.ContainsFunc(l.plan.Keys, named):
+			both.keys = append(both.keys, c)
+			continue
+		case c.generated || !l.plan.Open && !slices.ContainsFunc(l.plan.Columns, named) || has == nil && !live.ours:
+			continue
+		case has == nil:
+			change = "add"
+		case has.declared != c.declared && live.ours: // it has grown
+			change = "modify"
+		}
+		both.others = append(both.others, c)
+		switch {
+		case change == "":
+		case !add:
+			return nil, nil
+		default:
+			comment := "Gesta"
+			if c.scale >= 0 {
+				comment = "Gesta: any number"
+			} else if c.class == document {
+				comment = "Gesta: JSON"
+			}
+			alter := fmt.Sprintf("alter table %s %s column %s %s comment '%s'",
+				l.qualified(l.live), change, quote(c.name), c.declared, comment)
+			if err := s.run(ctx, alter); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return both, nil
+}
+
+// takePlace makes the live table like the rebuilt one, and moves its cursors.
+func (l *Ledger) takePlace(ctx context.Context, s session, both *shared, r *subscription.Replacement) (bool, error) {
+	w, live := &script{most: mostPacket}, l.qualified(l.live)
+	for _, statement := range merge(live, l.target(), both.keys, both.others) {
+		w.add(statement)
+	}
+	if l.plan.Version != "" {
+		was, now := text(markOfRows(live, both.live)), text(markOfRows(l.target(), both.rebuilt))
+		w.add(fmt.Sprintf("delete from %s where mark = %s", l.qualified(deleted), was))
+		w.add(fmt.Sprintf("update %s set mark = %s where mark = %s", l.qualified(deleted), was, now))
+	}
+	of := l.qualified(cursors)
+	w.add(fmt.Sprintf("insert into %s (subscription, shard, lane, counter, `cursor`, table_name, mark) "+
+		"select %s, r.shard, r.lane, 1, r.`cursor`, %s, %s from %[1]s as r "+
+		"where r.subscription = %[5]s and r.`cursor` <> '' on duplicate key update counter = %[1]s.counter + 1, "+
+		"`cursor` = values(`cursor`), table_name = values(table_name), mark = values(mark)",
+		of, text(r.Live), text(live), text(both.live.mark), text(r.Rebuilt)))
+	w.add(l.retire(r.Rebuilt, live))
+	err := l.finish(ctx, s, w)
+	return err == nil, err
+}
+
+// merge makes the rows of a table like those of another one. They are compared byte by byte, since collations take
+// different texts for one.
+func merge(into, from string, keys, others []*column) (all []string) {
+	same := each(keys, "t.? = n.?", " and ")
+	all = append(all, fmt.Sprintf("delete t from %s as t left join %s as n on %s where %s",
+		into, from, same, each(keys[:1], "n.? is null", "")))
+	if len(others) > 0 {
+		equal := each(others, "cast(t.? as binary) <=> cast(n.? as binary)", " and ")
+		all = append(all, fmt.Sprintf("update %s as t join %s as n on %s set %s where not (%s)",
+			into, from, same, each(others, "t.? = n.?", ", "), equal))
+	}
+	columns := slices.Concat(keys, others)
+	return append(all, fmt.Sprintf("insert into %s (%s) select %s from %s as n "+
+		"where not exists (select 1 from %s as t where %s)",
+		into, each(columns, "?", ", "), each(columns, "n.?", ", "), from, into, same))
+}
+
+// Abandon removes the shadow table.
+func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
+	s, err := l.session(ctx)
+	if err != nil {
+		return l.failure(err)
+	}
+	defer s.leave()
+	if err := l.makeOwn(ctx, s); err != nil {
+		return l.failure(err)
+	}
+	return l.failure(s.run(ctx, begin+l.retire(subscription, "")+"; commit; "+l.drop()))
+}
+
+// retire keeps the cursors of a shadow table, paused, so that no worker that is late makes it again; they name the
+// table that has its rows.
+func (l *Ledger) retire(subscription, into string) string {
+	const pause = "update %s set counter = counter + 1, paused = true, `cursor` = '', table_name = %s, mark = null " +
+		"where subscription = %s"
+	return fmt.Sprintf(pause, l.qualified(cursors), text(into), text(subscription))
+}

@@ -1,0 +1,227 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// mostName is how many characters a name may have.
+const mostName = 64
+
+// table is what the catalogue says of the user's. It is not changed once it was read.
+type table struct {
+	there, view bool
+	engine      string
+	columns     []column
+	// mark names a made table.
+	mark string
+	// ours: it was made here, and nobody has removed a column since. Columns that events bring are added.
+	ours bool
+	// made is how many columns were.
+	made int
+	// unique are the columns of each unique index, by its name.
+	unique map[string][]string
+	// strict: something looks at rows that are inserted beyond their types.
+	strict bool
+	// clashes: an insert can meet another row than that of its key. first: not before it has met that one.
+	clashes, first bool
+	// triggers are their texts, by their names.
+	triggers map[string]string
+}
+
+type column struct {
+	name, declared string
+	class          class
+	precision      int // of a time
+	// scale is how many digits a made column has after the point, while it takes any number; else -1.
+	scale int
+	// needed: an insert must have a value for it. generated: it has its value by itself.
+	needed, generated bool
+	// folds: texts that differ may be the same value.
+	folds bool
+	// textual: documents are texts, as MariaDB keeps them, and so come as texts from there.
+	textual bool
+}
+
+// find knows names as the server does, whatever their case is.
+func (t *table) find(name string) *column {
+	i := slices.IndexFunc(t.columns, func(c column) bool { return strings.EqualFold(c.name, name) })
+	if i < 0 {
+		return nil
+	}
+	return &t.columns[i]
+}
+
+// names takes apart database and table.
+func names(declared string) (database, name string) {
+	database, name, ok := strings.Cut(declared, ".")
+	if !ok {
+		return "", declared
+	}
+	return database, name
+}
+
+// qualified is the quoted name of a table in the database of the declared one.
+func (l *Ledger) qualified(name string) string { return quote(l.database) + "." + quote(name) }
+
+// name is that of the table that is filled, without its database.
+func (l *Ledger) name() string {
+	_, name := names(l.plan.Table)
+	return name
+}
+
+// target is its quoted name.
+func (l *Ledger) target() string { return l.qualified(l.name()) }
+
+// whereTable is the condition by which the catalogue finds it.
+func (l *Ledger) whereTable() string {
+	return " where table_schema = " + text(l.database) + " and table_name = " + text(l.name())
+}
+
+// checkNames refuses names that the server does not take, or takes for one.
+func checkNames(p *sqlsink.Plan, at string) error {
+	refuse := func(field, format string, args ...any) error {
+		field = at + "." + field
+		return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
+	}
+	database, name := names(p.Table)
+	if most := max(len([]rune(database)), len([]rune(name))); most > mostName {
+		return refuse("table", "has %d characters; names in MySQL have at most %d", most, mostName)
+	}
+	seen := map[string]bool{}
+	for _, c := range slices.Concat(p.Keys, p.Columns) {
+		folded := strings.ToLower(c.Name)
+		switch {
+		case len([]rune(c.Name)) > mostName:
+			return refuse("columns."+c.Name, "has %d characters; names in MySQL have at most %d", len([]rune(c.Name)), mostName)
+		case seen[folded]:
+			return refuse("columns."+c.Name, "is a duplicate; MySQL column names are case-insensitive")
+		}
+		seen[folded] = true
+	}
+	return nil
+}
+
+// The comments by which made tables and columns are known.
+var (
+	tableComment  = regexp.MustCompile(`^Made by Gesta as ([A-Z0-9]+), with (\d+) columns`)
+	columnComment = regexp.MustCompile(`^Gesta(?:: (JSON|any number))?$`)
+)
+
+func commentOf(mark string, columns int) string {
+	const made = "Made by Gesta as %s, with %d columns; it adds those that events bring until one is removed"
+	return fmt.Sprintf(made, mark, columns)
+}
+
+// markIn gives the word by which a made table is known.
+func markIn(comment string) string {
+	if at := tableComment.FindStringSubmatch(comment); at != nil {
+		return at[1]
+	}
+	return ""
+}
+
+// describe are the queries that read the catalogue.
+func (l *Ledger) describe(name string, maria bool) string {
+	at := func(schema, table string) string {
+		return fmt.Sprintf(" where %s = %s and %s = %s", schema, text(l.database), table, text(name))
+	}
+	usual := at("table_schema", "table_name")
+	checks := "select check_clause from information_schema.check_constraints" + at("constraint_schema", "table_name")
+	if !maria {
+		checks = `select check_clause from information_schema.table_constraints t
+			join information_schema.check_constraints c using (constraint_schema, constraint_name)` +
+			at("t.table_schema", "t.table_name") + " and t.constraint_type = 'CHECK' and t.enforced = 'YES'"
+	}
+	return strings.Join([]string{
+		"select table_type <> 'BASE TABLE', coalesce(engine, ''), table_comment from information_schema.tables" + usual,
+		`select column_name, data_type, column_type, coalesce(datetime_precision, 0), coalesce(collation_name, ''),
+			is_nullable = 'NO' and column_default is null and extra not like '%auto_increment%',
+			coalesce(generation_expression, '') <> '', column_comment
+			from information_schema.columns` + usual + " order by ordinal_position",
+		`select index_name, concat(coalesce(column_name, ''), coalesce(concat(' ', sub_part), ''))
+			from information_schema.statistics` + usual + " and non_unique = 0 order by index_name, seq_in_index",
+		"select trigger_name, action_statement from information_schema.triggers" +
+			at("event_object_schema", "event_object_table"),
+		checks,
+	}, "; ")
+}
+
+// read describes a table of the declared one's database.
+func (l *Ledger) read(ctx context.Context, s session, name string) (*table, error) {
+	answers, err := s.query(ctx, l.describe(name, s.about.maria))
+	if err != nil {
+		return nil, err
+	}
+	return described(answers), nil
+}
+
+func described(answers []result) *table {
+	t := &table{triggers: map[string]string{}, unique: map[string][]string{}}
+	if len(answers[0]) == 0 {
+		return t
+	}
+	yes := func(row result, i, k int) bool { return row[i][k].String == "1" }
+	t.there, t.view, t.engine = true, yes(answers[0], 0, 0), answers[0][0][1].String
+	if at := tableComment.FindStringSubmatch(answers[0][0][2].String); at != nil {
+		t.mark = at[1]
+		t.made, _ = strconv.Atoi(at[2])
+	}
+	commented := 0
+	for i, row := range answers[1] {
+		c := column{name: row[0].String, declared: row[2].String, class: classes[row[1].String], scale: -1}
+		c.needed, c.generated = yes(answers[1], i, 5), yes(answers[1], i, 6)
+		c.precision, _ = strconv.Atoi(row[3].String)
+		collation := row[4].String
+		c.folds = collation != "" && collation != "utf8mb4_0900_bin" && collation != "utf8mb4_nopad_bin"
+		if at := columnComment.FindStringSubmatch(row[7].String); at != nil {
+			commented++
+			c.note(at[1])
+		}
+		t.columns = append(t.columns, c)
+	}
+	t.ours = t.mark != "" && commented >= t.made
+	for _, row := range answers[2] {
+		t.unique[row[0].String] = append(t.unique[row[0].String], row[1].String)
+	}
+	for _, row := range answers[3] {
+		t.triggers[row[0].String] = row[1].String
+	}
+	for _, row := range answers[4] {
+		t.check(row[0].String)
+	}
+	t.strict = t.strict || len(t.triggers) > 0
+	return t
+}
+
+// note takes what a made column's comment says.
+func (c *column) note(said string) {
+	switch said {
+	case "JSON":
+		c.class = document
+	case "any number":
+		c.scale = 0
+		if _, scale, ok := strings.Cut(c.declared, ","); ok {
+			c.scale, _ = strconv.Atoi(strings.TrimRight(scale, ") "))
+		}
+	}
+}
+
+// validJSON is the check by which MariaDB has columns of the type json.
+var validJSON = regexp.MustCompile("^\\(?json_valid\\(`([^`]+)`\\)\\)?$")
+
+func (t *table) check(clause string) {
+	at := validJSON.FindStringSubmatch(clause)
+	if at == nil {
+		t.strict = true
+	} else if c := t.find(at[1]); c != nil && c.class != document {
+		c.class, c.textual = document, true
+	}
+}

@@ -1,0 +1,177 @@
+package mysql
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"regexp"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// class is how values are written for a type.
+type class uint8
+
+const (
+	plain class = iota // as it stands
+	whole
+	decimal
+	float
+	document
+	instant
+	date
+	binary
+	set
+	uuid
+)
+
+var classes = map[string]class{
+	"tinyint": whole, "smallint": whole, "mediumint": whole, "int": whole, "bigint": whole, "bit": whole, "year": whole,
+	"decimal": decimal, "float": float, "double": float, "json": document, "set": set, "uuid": uuid,
+	"datetime": instant, "timestamp": instant, "date": date,
+	"binary": binary, "varbinary": binary, "tinyblob": binary, "blob": binary, "mediumblob": binary, "longblob": binary,
+	"vector": binary, "geometry": binary, "point": binary, "linestring": binary, "polygon": binary, "multipoint": binary,
+	"multilinestring": binary, "multipolygon": binary, "geometrycollection": binary, "geomcollection": binary,
+}
+
+var (
+	errHalf    = errors.New("the string contains an unpaired surrogate, which this column cannot store; use a json column")
+	errWhole   = errors.New("the column requires an integer value")
+	errNoTime  = errors.New("the key column requires a time value")
+	wholeDigit = regexp.MustCompile(`^-?[0-9]+$`)
+	anyDigits  = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`)
+)
+
+// write appends a value as a literal for the column.
+func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
+	if v.Kind <= filter.Null {
+		return append(dst, "null"...), nil
+	}
+	if c.class == document {
+		if c.textual && v.Kind == filter.Text && isDocument(v.Text) {
+			return appendText(dst, v.Text), nil
+		}
+		return appendText(dst, string(v.AppendJSON(nil))), nil
+	}
+	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
+		return dst, sqlsink.Refuse(c.name, errHalf)
+	}
+	switch s := c.form(v); c.class {
+	case whole:
+		if !wholeDigit.MatchString(s) {
+			return dst, sqlsink.Refuse(c.name, errWhole)
+		}
+		return append(dst, s...), nil
+	case binary:
+		return appendBytes(dst, []byte(s)), nil
+	default:
+		if v.Kind == filter.Bytes {
+			return appendBytes(dst, []byte(s)), nil
+		}
+		return appendText(dst, s), nil
+	}
+}
+
+// isDocument reports whether a text is JSON that nobody takes for an ordinary one.
+func isDocument(s string) bool {
+	return s != "" && strings.IndexByte(`{["`, s[0]) >= 0 && json.Valid([]byte(s))
+}
+
+// form gives a value as the column writes it.
+func (c *column) form(v filter.Result) string {
+	switch c.class {
+	case whole, decimal, float:
+		if v.Kind == filter.Bool {
+			return map[string]string{"true": "1", "false": "0"}[v.Text]
+		}
+		if c.class == whole {
+			return sqlsink.Integer(v)
+		}
+	case instant:
+		return c.moment(v.Text)
+	case date:
+		return sqlsink.Moment(v.Text, "2006-01-02")
+	case set:
+		if v.Kind == filter.JSON {
+			var names []string
+			for _, one := range v.Members() {
+				names = append(names, one.Text)
+			}
+			return strings.Join(names, ",")
+		}
+	case binary:
+		if digits, is := strings.CutPrefix(v.Text, `\x`); is && v.Kind == filter.Text {
+			if b, err := hex.DecodeString(digits); err == nil {
+				return string(b)
+			}
+		}
+	case uuid:
+		return strings.ToLower(v.Text)
+	}
+	return v.Text
+}
+
+// moment cuts a time to the digits that the column has, which the server would round.
+func (c *column) moment(s string) string {
+	layout := "2006-01-02 15:04:05"
+	if c.precision > 0 {
+		layout += "." + strings.Repeat("0", c.precision)
+	}
+	if t, err := time.Parse("2006-01-02T15:04:05.999999999", s); err == nil { // without a zone, as a column has it too
+		return t.Format(layout)
+	}
+	return sqlsink.Moment(s, layout)
+}
+
+// key writes a column that names the row, so that what is the same to the server is the same text.
+func (c *column) key(v filter.Result) (string, error) {
+	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
+		return "", sqlsink.Refuse(c.name, errHalf)
+	}
+	s := c.form(v)
+	switch c.class {
+	case whole:
+		return s, sqlsink.WholeKey(c.name, s)
+	case decimal:
+		return sqlsink.ShortDecimal(s), nil
+	case instant, date:
+		if s == v.Text && v.Kind != filter.Time && !readable(s) {
+			return "", sqlsink.Refuse(c.name, errNoTime)
+		}
+	case binary:
+		return `\x` + hex.EncodeToString([]byte(s)), nil
+	}
+	return s, nil
+}
+
+// readable reports whether a text is a time as a column gives it.
+func readable(s string) bool { return givenTime.MatchString(s) }
+
+var givenTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d( \d\d:\d\d:\d\d(\.\d{1,6})?)?$`)
+
+// given is key for what the server says that a row has.
+func (c *column) given(s string) string {
+	switch c.class {
+	case decimal:
+		return sqlsink.ShortDecimal(s)
+	case binary:
+		return `\x` + hex.EncodeToString([]byte(s))
+	}
+	return s
+}
+
+// appendKey writes what key gave as a literal that is compared with the column. A number is none as a text: both would
+// become doubles.
+func (c *column) appendKey(dst []byte, s string) []byte {
+	switch {
+	case c.class == whole, c.class == decimal && anyDigits.MatchString(s):
+		return append(dst, s...)
+	case c.class == binary:
+		return append(append(append(dst, "x'"...), strings.TrimPrefix(s, `\x`)...), '\'')
+	}
+	return appendText(dst, s)
+}

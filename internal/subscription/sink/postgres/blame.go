@@ -1,0 +1,94 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"reflect"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// blame looks twice before an event is called faulty. Where the table is not as it was known, the batch is to be written anew. Of an event
+// alone it finds the column, which the server names for few errors.
+func (l *Ledger) blame(ctx context.Context, s session, e *effects, err error) error {
+	var f *subscription.Failure
+	if errors.As(err, &f) && f.Code == "57014" && e.events == 1 {
+		f.Fault = subscription.FaultUnclear // a smaller batch there is not, and the server may be slow for all
+	}
+	if !errors.As(err, &f) || f.Code == "" || f.Fault == subscription.FaultPassing || f.Fault == subscription.FaultSize {
+		return err
+	}
+	s.rollback()
+	switch l.outdated(ctx, s) {
+	case replacedTable:
+		return subscription.ErrMoved
+	case otherColumns:
+		f.Fault = subscription.FaultPassing
+		return f
+	}
+	if f.Fault == subscription.FaultEvent && f.Column == "" && e.batch != nil && e.events == 1 {
+		f.Column = e.refused(ctx, s, f.Code)
+	}
+	return f
+}
+
+// difference is how far the catalogue is from what was known.
+type difference uint8
+
+const (
+	asKnown difference = iota
+	otherColumns
+	replacedTable
+)
+
+// outdated reads the catalogue anew. That the table was replaced is for Load to judge.
+func (l *Ledger) outdated(ctx context.Context, s session) difference {
+	if takes := l.takes.Swap(nil); takes != nil {
+		if now, err := l.parameters(ctx, s); err == nil && !reflect.DeepEqual(takes, now) {
+			return otherColumns
+		}
+	}
+	known := l.known.Load()
+	if known == nil || known.oid == "" {
+		return asKnown
+	}
+	answers, err := s.run(ctx, l.describe())
+	if err != nil {
+		return asKnown
+	}
+	now := described(answers[0])
+	if now.oid != known.oid {
+		return replacedTable
+	}
+	l.known.Store(now)
+	if reflect.DeepEqual(known, now) {
+		return asKnown
+	}
+	return otherColumns
+}
+
+// refused finds the column whose value the server refuses with a code, by reading each value as the table's columns do.
+func (e *effects) refused(ctx context.Context, s session, code string) string {
+	t := e.batch.Touches[0]
+	for i, value := range t.Values {
+		c := e.table.find(e.batch.Columns[i])
+		if c == nil {
+			continue
+		}
+		written, null, err := c.write(value)
+		if err != nil || null {
+			continue
+		}
+		read := query{sql: "select jsonb_populate_record(null::" + e.target() + ", jsonb_build_object($1::text, $2::text))", params: []param{text(c.name), text(written)}}
+		if c.class == document {
+			read = query{sql: "select $1::text::" + c.cast, params: []param{text(written)}}
+		}
+		var said *pgconn.PgError
+		if _, err := s.run(ctx, read); errors.As(err, &said) && said.Code == code {
+			return c.name
+		}
+	}
+	return ""
+}

@@ -1,0 +1,153 @@
+package postgres
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// own are the tables of this package.
+var own = []struct{ name, columns string }{
+	{"gesta_cursors", `subscription text not null, shard bigint not null, lane bigint not null, counter bigint not null default 0,
+		cursor bytea not null default '', paused boolean not null default false, table_name text, table_oid oid, primary key (subscription, shard, lane)`},
+	{"gesta_deleted", `table_oid oid not null, key text not null, version numeric not null, primary key (table_oid, key)`},
+}
+
+// ownStatements make what is missing of them.
+func (l *Ledger) ownStatements(have *pgconn.Result) (all []query) {
+	for i, t := range own {
+		if have.Rows[0][i] == nil && (i == 0 || l.plan.Version != "") {
+			all = append(all, query{sql: fmt.Sprintf("create table if not exists %s (%s)", l.qualified(t.name), t.columns)})
+		}
+	}
+	return all
+}
+
+func (l *Ledger) haveOwn() query {
+	return query{sql: "select to_regclass($1), to_regclass($2)", params: []param{text(l.qualified(own[0].name)), text(l.qualified(own[1].name))}}
+}
+
+// makeOwn makes this package's tables. That they are there is asked first: an ordinary user may not even say "if not exists".
+func (l *Ledger) makeOwn(ctx context.Context, s session) error {
+	answers, err := s.run(ctx, l.haveOwn())
+	if err != nil || len(l.ownStatements(answers[0])) == 0 {
+		return err
+	}
+	turn := query{sql: "select pg_advisory_xact_lock(hashtextextended('gesta', 0))"}
+	if answers, err = s.run(ctx, append(begin(), turn, l.haveOwn())...); err != nil {
+		return err
+	}
+	_, err = s.run(ctx, append(l.ownStatements(answers[len(answers)-1]), query{sql: "commit"})...)
+	return l.explain(err)
+}
+
+// locked is a lane's row while its transaction lasts.
+type locked struct {
+	subscription.Row
+	// table and oid are what the cursor stands for, now is the oid of the declared table; empty: none.
+	table, oid, now string
+}
+
+// lost reports whether the cursor's table is gone, or another one.
+func (r *locked) lost() bool { return r.oid != "" && r.oid != r.now }
+
+func place(lane subscription.Lane) []param {
+	return []param{text(lane.Subscription), number(lane.Shard), number(lane.Number)}
+}
+
+const ofLane = " where subscription = $1 and shard = $2 and lane = $3"
+
+// ensure makes the lane's row if it is missing.
+func (l *Ledger) ensure(lane subscription.Lane) query {
+	return query{sql: "insert into " + l.qualified(own[0].name) + " (subscription, shard, lane) values ($1, $2, $3) on conflict do nothing", params: place(lane)}
+}
+
+// lock begins a transaction with the lane's row. Without a row there is ErrMoved. A row that another transaction has is waited
+// for only if wait says so: connections are few, and whoever has it may need others to come to an end.
+func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*locked, error) {
+	forUpdate := " for update nowait"
+	if wait {
+		forUpdate = " for update"
+	}
+	answers, err := s.run(ctx, append(begin(),
+		query{sql: "select counter, encode(cursor, 'hex'), paused, table_name, table_oid::text from " + l.qualified(own[0].name) + ofLane + forUpdate, params: place(lane)},
+		query{sql: "select to_regclass($1)::oid::text", params: []param{text(l.target())}}, // when the lock is there, not when it was asked for
+	)...)
+	r := &locked{}
+	var said *pgconn.PgError
+	if errors.As(err, &said) && said.Code == "42P01" {
+		return r, subscription.ErrMoved // somebody dropped the cursors: there is none any more
+	} else if err != nil {
+		return r, err
+	}
+	rows, now := answers[len(answers)-2].Rows, answers[len(answers)-1].Rows
+	if len(rows) != 1 {
+		return r, subscription.ErrMoved
+	}
+	r.table, r.oid, r.now = string(rows[0][3]), string(rows[0][4]), string(now[0][0])
+	if l.plan.Own() {
+		r.oid = "" // the user's statements name their tables themselves
+	}
+	r.Paused = string(rows[0][2]) == "t"
+	if r.Counter, err = strconv.ParseUint(string(rows[0][0]), 10, 64); err == nil && len(rows[0][1]) > 0 {
+		r.Cursor, err = hex.AppendDecode(nil, rows[0][1])
+	}
+	return r, err
+}
+
+// moved reports whether the row is not as a worker knows it, or lets no batch begin.
+func (r *locked) moved(known subscription.Row, batch bool) error {
+	if r.Counter != known.Counter || r.Paused && batch || r.lost() && !known.Lost {
+		return subscription.ErrMoved
+	}
+	return nil
+}
+
+// move writes the cursor at the end of a batch. Should the table have been replaced since the row was locked, then the counter has no value
+// and the transaction fails: from the batch's own statements on nobody can replace it.
+func (l *Ledger) move(lane subscription.Lane, next []byte, table string) query {
+	return query{
+		sql: "update " + l.qualified(own[0].name) + ` set counter = case when to_regclass($5)::oid::text is not distinct from nullif($6, '') then counter + 1 end,
+			cursor = $4, table_name = $5, table_oid = nullif($6, '')::oid` + ofLane,
+		params: append(place(lane), raw(next), text(l.target()), text(table)),
+	}
+}
+
+// replaced reports whether move found another table.
+func replaced(err error) bool {
+	var said *pgconn.PgError
+	return errors.As(err, &said) && said.Code == "23502" && said.TableName == own[0].name
+}
+
+// lose decides what becomes of a cursor whose table is gone, or another one.
+func (l *Ledger) lose(ctx context.Context, s session, lane subscription.Lane, r *locked) error {
+	if l.to.OnLoss == "refill" {
+		r.Counter, r.Cursor = r.Counter+1, nil
+		_, err := s.run(ctx, query{params: place(lane),
+			sql: "update " + l.qualified(own[0].name) + " set counter = counter + 1, cursor = '', table_name = null, table_oid = null" + ofLane})
+		return err
+	}
+	return sqlsink.Lost(l.plan.Table, l.target(), r.now == "")
+}
+
+// Pause lets no batch begin any more, or ends that. A row that was not paused stays as it is when it is resumed.
+func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
+	s, err := l.session(ctx)
+	if err != nil {
+		return l.failure(err)
+	}
+	defer s.leave()
+	if err := l.makeOwn(ctx, s); err != nil {
+		return l.failure(err)
+	}
+	change := query{params: place(lane), sql: fmt.Sprintf("update %s set counter = counter + 1, paused = %t%s and (paused or %[2]t)", l.qualified(own[0].name), paused, ofLane)}
+	_, err = s.run(ctx, append(begin(), l.ensure(lane), change, query{sql: "commit"})...)
+	return l.failure(err)
+}

@@ -1,0 +1,228 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// effects are what a batch of events does: changes to the declared table, or calls of the user's statements.
+type effects struct {
+	*Ledger
+	events int
+	batch  *sqlsink.Batch
+	keys   [][]string
+	table  *table
+	calls  []sqlsink.Call
+	takes  *[][]column
+}
+
+func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e *effects, err error) {
+	e = &effects{Ledger: l, events: len(events)}
+	switch {
+	case len(events) == 0:
+	case l.plan.Own():
+		e.calls, err = l.plan.Calls(events)
+	default:
+		if e.batch, err = l.plan.Touches(lane, events); err == nil {
+			err = checkMembers(e.batch.Columns[len(l.plan.Columns):])
+		}
+		if e.batch != nil && e.batch.Empty() {
+			e.batch = nil // no event is about a row
+		}
+	}
+	return e, err
+}
+
+// checkMembers refuses names of columns that events bring and no table can have.
+func checkMembers(names []string) error {
+	for _, name := range names {
+		if name == "" || len(name) > mostName || strings.Contains(name, "\x00") || slices.Contains(taken, name) {
+			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, mostName))
+		}
+	}
+	return nil
+}
+
+// taken are the names of columns that each table has already, though nobody sees them.
+var taken = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
+
+// recall reports whether the catalogue is known as far as the effects need it, and nothing is to be made.
+func (e *effects) recall() bool {
+	e.table, e.takes = e.known.Load(), e.Ledger.takes.Load()
+	if e.batch == nil {
+		return len(e.calls) == 0 || e.takes != nil
+	}
+	return e.table != nil && e.table.oid != "" && len(e.change(e.table, e.batch)) == 0
+}
+
+// learn reads the catalogue, and makes what is missing.
+func (e *effects) learn(ctx context.Context, s session) (err error) {
+	if e.batch == nil {
+		e.takes, err = e.parameters(ctx, s)
+	} else {
+		e.table, err = e.prepare(ctx, s, e.batch)
+	}
+	return err
+}
+
+func (e *effects) keyColumns() []*column {
+	names := make([]string, len(e.plan.Keys))
+	for i, k := range e.plan.Keys {
+		names[i] = k.Name
+	}
+	return e.columns(names)
+}
+
+func (e *effects) columns(names []string) []*column {
+	columns := make([]*column, len(names))
+	for i, name := range names {
+		if columns[i] = e.table.find(name); columns[i] == nil {
+			columns[i] = &column{name: name, cast: "text"} // the server says that it is not there
+		}
+	}
+	return columns
+}
+
+// guarded reports whether versions are to be read before it is known what a batch does.
+func (e *effects) guarded() bool { return e.plan.Version != "" && e.table.oid != "" }
+
+// reads asks for the versions of the rows that a batch touches, and of those that were deleted. Workers take turns from here on.
+func (e *effects) reads() []query {
+	w := writer{target: e.target(), table: e.table, keys: e.keyColumns()}
+	shape, names := w.shape(nil), texts{}
+	seen := map[string]bool{}
+	for _, key := range e.keys {
+		if name := sqlsink.Name(key); !seen[name] {
+			seen[name] = true
+			shape.addKey(&sqlsink.Change{Key: key})
+			names.add(sqlsink.KeyText(key))
+		}
+	}
+	version := "t." + quote(e.plan.Version) + "::text"
+	if c := e.table.find(e.plan.Version); c != nil && c.class == instant {
+		version = "(extract(epoch from t." + quote(e.plan.Version) + ") * 1000000)::text"
+	}
+	from, params := shape.given()
+	var key []string
+	for i := range w.keys {
+		key = append(key, "n."+sent(i))
+	}
+	return []query{
+		e.turn(),
+		{sql: fmt.Sprintf("select %s, %s from %s as t join %s on %s", strings.Join(key, ", "), version, w.target, from, each(w.keys, "t.? = n.?", " and ")), params: params},
+		{sql: "select key, version::text from " + e.qualified(own[1].name) + " where table_oid = $1::oid and key = any($2)", params: []param{text(e.table.oid), names.param()}},
+	}
+}
+
+// versions reads the answers to reads.
+func (e *effects) versions(answers []*pgconn.Result) map[string]*sqlsink.Version {
+	known := map[string]*sqlsink.Version{}
+	for _, row := range answers[1].Rows {
+		key := make([]string, len(row)-1)
+		for i := range key {
+			key[i] = string(row[i])
+		}
+		if v, ok := sqlsink.NumberVersion(string(row[len(key)])); ok {
+			known[sqlsink.Name(key)] = v
+		}
+	}
+	for _, row := range answers[2].Rows {
+		if v, ok := sqlsink.NumberVersion(string(row[1])); ok {
+			known[sqlsink.Name(sqlsink.ReadKey(string(row[0])))] = v
+		}
+	}
+	return known
+}
+
+// statements are those that have the effects. The transaction has begun.
+func (e *effects) statements(ctx context.Context, s session) ([]query, error) {
+	if e.batch == nil {
+		return e.callAll()
+	}
+	columns := e.keyColumns()
+	var err error
+	if e.keys, err = e.batch.Key(func(i int, value filter.Result) (string, error) { return columns[i].key(value) }); err != nil {
+		return nil, err
+	}
+	var known map[string]*sqlsink.Version
+	if e.guarded() {
+		answers, err := s.run(ctx, e.reads()...)
+		if err != nil {
+			return nil, err
+		}
+		known = e.versions(answers)
+	}
+	changes, err := e.batch.Changes(e.keys, e.plan.Version, known)
+	if err != nil {
+		return nil, err
+	}
+	w := writer{target: e.target(), table: e.table, keys: columns, batch: e.batch, open: e.plan.Open}
+	all, err := w.statements(changes)
+	return slices.Concat(e.clear(), all, e.remember(changes)), err
+}
+
+// clear deletes all rows of streams that were deleted.
+func (e *effects) clear() []query {
+	columns := e.columns(e.batch.OfStream)
+	keys := e.batch.GoneKeys(func(i int, value filter.Result) (string, error) { return columns[i].key(value) })
+	if len(keys) == 0 || e.table.oid == "" {
+		return nil
+	}
+	w := writer{target: e.target(), table: e.table, keys: columns}
+	gone := w.shape(nil)
+	for _, key := range keys {
+		gone.addKey(&sqlsink.Change{Key: key})
+	}
+	return []query{w.delete(gone)}
+}
+
+// remember keeps the versions of deleted rows, and forgets those of rows that are there again.
+func (e *effects) remember(changes []*sqlsink.Change) []query {
+	if e.plan.Version == "" {
+		return nil
+	}
+	var gone, versions, back texts
+	for _, c := range changes {
+		if c.Write {
+			back.add(sqlsink.KeyText(c.Key))
+		} else {
+			gone.add(sqlsink.KeyText(c.Key))
+			versions.add(c.Version.String())
+		}
+	}
+	deleted := e.qualified(own[1].name)
+	return []query{
+		{sql: "delete from " + deleted + " where table_oid = $1::oid and key = any($2)", params: []param{text(e.table.oid), back.param()}},
+		{sql: "insert into " + deleted + " select $1::oid, k, v::numeric from unnest($2, $3) as u(k, v) on conflict (table_oid, key) do update set version = excluded.version",
+			params: []param{text(e.table.oid), gone.param(), versions.param()}},
+	}
+}
+
+// callAll writes each value as the statement takes it.
+func (e *effects) callAll() (all []query, err error) {
+	for _, call := range e.calls {
+		own := call.Number()
+		q := query{sql: call.SQL, own: own + 1}
+		for i, arg := range call.Args {
+			s, null, err := (*e.takes)[own][i].write(arg)
+			if err != nil {
+				return nil, err
+			}
+			p := param{}
+			if !null {
+				p.value = []byte(s)
+			}
+			q.params = append(q.params, p)
+		}
+		all = append(all, q)
+	}
+	return all, nil
+}

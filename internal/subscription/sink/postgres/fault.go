@@ -1,0 +1,86 @@
+package postgres
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// faults are whose fault an SQLSTATE is: the longest beginning counts.
+var faults = map[string]subscription.Fault{
+	"22": subscription.FaultEvent, "23": subscription.FaultEvent, "54000": subscription.FaultEvent, "44": subscription.FaultEvent,
+
+	"40001": subscription.FaultPassing, "40P01": subscription.FaultPassing, "55P03": subscription.FaultPassing, "26000": subscription.FaultPassing,
+	"42P05": subscription.FaultPassing, "25P03": subscription.FaultPassing,
+
+	"57014": subscription.FaultSize, // cancelled, also by a time-out
+	"21000": subscription.FaultSize, // two keys that are written differently name the same row
+
+	"08": subscription.FaultReceiver, "28": subscription.FaultReceiver, "3D": subscription.FaultReceiver, "3F": subscription.FaultReceiver,
+	"42": subscription.FaultReceiver, "53": subscription.FaultReceiver, "57P": subscription.FaultReceiver, "58": subscription.FaultReceiver,
+	"25006": subscription.FaultReceiver,
+}
+
+func faultOf(e *pgconn.PgError) subscription.Fault {
+	if e.Code == "0A000" && e.Routine == "RevalidateCachedQuery" {
+		return subscription.FaultPassing
+	}
+	for n := len(e.Code); n >= 2; n-- {
+		if fault, ok := faults[e.Code[:n]]; ok {
+			return fault
+		}
+	}
+	return subscription.FaultUnclear
+}
+
+// failure says what an error means. After one of a server that only reads, all connections are made anew.
+func (l *Ledger) failure(err error) error {
+	if subscription.Classified(err) {
+		return err
+	}
+	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: l.pool.words.Cut(reason(err))}
+	var said *pgconn.PgError
+	if errors.As(err, &said) {
+		f.Fault, f.Code, f.Table, f.Column = faultOf(said), said.Code, said.TableName, said.ColumnName
+		f.Words = l.pool.words.Cut(words(said))
+	}
+	if f.Code == "42703" && l.plan.Open { // a column that is not there may be one event's mistake
+		f.Fault = subscription.FaultUnclear
+	}
+	if f.Code == "25006" {
+		l.pool.Reset()
+	}
+	var at *failedQuery
+	if errors.As(err, &at) && at.own > 0 {
+		f.Words = l.plan.Statements()[at.own-1].Field + ": " + f.Words
+	}
+	return f
+}
+
+// reason leaves out what a failed connection repeats of the address, and gives one line.
+func reason(err error) string {
+	var connecting *pgconn.ConnectError
+	if errors.As(err, &connecting) {
+		err = connecting.Unwrap()
+	}
+	return strings.ReplaceAll(err.Error(), "\n", "; ")
+}
+
+func words(e *pgconn.PgError) string {
+	parts := []string{e.Message}
+	for _, more := range []string{e.Detail, e.Hint} {
+		if more != "" {
+			parts = append(parts, more)
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+// unanswered reports whether an error leaves open what the server did: it said nothing, or ended the session.
+func unanswered(err error) bool {
+	var said *pgconn.PgError
+	return !errors.As(err, &said) || said.SeverityUnlocalized == "FATAL" || said.SeverityUnlocalized == "PANIC"
+}

@@ -1,0 +1,86 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// parameters asks what the user's statements take.
+func (l *Ledger) parameters(ctx context.Context, s session) (*[][]column, error) {
+	if known := l.takes.Load(); known != nil {
+		return known, nil
+	}
+	var all [][]uint32
+	for i, statement := range l.plan.Statements() {
+		of, err := s.Conn.Conn().PgConn().Prepare(ctx, "", statement.SQL, nil)
+		if err != nil {
+			return nil, &failedQuery{err, i + 1}
+		}
+		if len(of.ParamOIDs) != statement.Args() {
+			return nil, &failedQuery{&pgconn.PgError{Code: "08P01", Message: "the number of args does not match the statement; specify one expression for each of $1, $2, …"}, i + 1}
+		}
+		all = append(all, of.ParamOIDs)
+	}
+	takes, err := l.types(ctx, s, all)
+	if err == nil {
+		l.takes.Store(&takes)
+	}
+	return &takes, err
+}
+
+// types finds how values of types are written.
+func (l *Ledger) types(ctx context.Context, s session, all [][]uint32) ([][]column, error) {
+	takes := make([][]column, len(all))
+	for i, oids := range all {
+		takes[i] = make([]column, len(oids))
+		for k, oid := range oids {
+			answers, err := s.run(ctx, query{sql: "select format_type($1::oid, -1), typcategory = 'A' from pg_type where oid = $1::oid", params: []param{number(oid)}})
+			if err != nil {
+				return nil, err
+			}
+			for _, row := range answers[0].Rows {
+				takes[i][k] = column{cast: string(row[0]), class: classOf(string(row[0]), string(row[1]) == "t")}
+			}
+		}
+	}
+	return takes, nil
+}
+
+// Reach tries what a declaration needs, by the code that delivers: it reaches the server, makes what is missing, writes no row, and takes
+// all of it back.
+func (l *Ledger) Reach(ctx context.Context) error {
+	s, err := l.session(ctx)
+	if err != nil {
+		return l.failure(err)
+	}
+	defer s.leave()
+	return l.failure(l.check(ctx, s))
+}
+
+func (l *Ledger) check(ctx context.Context, s session) error {
+	answers, err := s.run(ctx, append(begin(), l.haveOwn(), l.describe())...)
+	if err != nil {
+		return err
+	}
+	if _, err := s.run(ctx, append(l.ownStatements(answers[len(answers)-2]), query{sql: "select"})...); err != nil {
+		return l.explain(err)
+	}
+	if l.plan.Own() {
+		_, err := l.parameters(ctx, s)
+		return err
+	}
+	t := described(answers[len(answers)-1])
+	if t.oid == "" {
+		if l.to.NoCreate {
+			return sqlsink.Missing(l.plan.Table, l.target())
+		}
+		if answers, err = s.run(ctx, append(l.create(l.anything()), l.describe())...); err != nil {
+			return l.explain(err)
+		}
+		t = described(answers[len(answers)-1])
+	}
+	return l.tryWrite(ctx, s, t)
+}

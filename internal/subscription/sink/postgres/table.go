@@ -1,0 +1,245 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// mostName is how many bytes a name may have: the server cuts longer ones without a word.
+const mostName = 63
+
+// table is what the catalogue says of the user's. It is not changed once it was read.
+type table struct {
+	oid     string // empty: there is none
+	columns []column
+	// strict: something looks at rows that are inserted beyond their types, so that what is an update must not begin as an insert.
+	strict bool
+	// ours: it was made here, and nobody has removed a column since. Columns that events bring are added.
+	ours bool
+}
+
+type column struct {
+	name, cast string
+	class      class
+	// needed: an insert must have a value for it. generated: it has its value by itself.
+	needed, generated bool
+	// folds: texts that differ may be the same value.
+	folds bool
+}
+
+func (t *table) find(name string) *column {
+	i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == name })
+	if i < 0 {
+		return nil
+	}
+	return &t.columns[i]
+}
+
+func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+// names takes apart schema and table.
+func names(declared string) (schema, name string) {
+	schema, name, ok := strings.Cut(declared, ".")
+	if !ok {
+		return "", declared
+	}
+	return schema, name
+}
+
+// qualified is the quoted name of a table in the schema of the declared one.
+func (l *Ledger) qualified(name string) string {
+	if schema, _ := names(l.plan.Table); schema != "" {
+		return quote(schema) + "." + quote(name)
+	}
+	return quote(name)
+}
+
+// target is the quoted name of the table that is filled.
+func (l *Ledger) target() string {
+	_, name := names(l.plan.Table)
+	return l.qualified(name)
+}
+
+// checkNames refuses names that the server would cut.
+func checkNames(p *sqlsink.Plan, at string) error {
+	schema, name := names(p.Table)
+	all := map[string]string{schema: "table", name: "table"}
+	for _, c := range slices.Concat(p.Keys, p.Columns) {
+		all[c.Name] = "columns." + c.Name
+	}
+	for name, field := range all {
+		if len(name) > mostName {
+			return errs.New(errs.Invalid, "%s.%s has %d bytes; names in PostgreSQL have at most %d", at, field, len(name), mostName).With("field", at+"."+field)
+		}
+	}
+	return nil
+}
+
+// describe reads the catalogue. The casts are without lengths, since a cast to varchar(3) would cut a text that an assignment refuses.
+const describe = `
+select c.oid::text, a.attname, format_type(a.atttypid, -1), case t.typtype when 'd' then format_type(t.typbasetype, -1) else format_type(a.atttypid, -1) end,
+	t.typcategory = 'A', a.attnotnull and not a.atthasdef and a.attidentity = '',
+	exists (select from pg_constraint where conrelid = c.oid and contype = 'c') or exists (select from pg_trigger where tgrelid = c.oid and not tgisinternal)
+		or exists (select from pg_attribute d join pg_type on pg_type.oid = d.atttypid and typtype = 'd' where d.attrelid = c.oid) or c.relkind not in ('r', 'p'),
+	a.attgenerated <> '', coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false),
+	coalesce(obj_description(c.oid, 'pg_class') like 'Made by Gesta%', false) and not exists (select from pg_attribute d where d.attrelid = c.oid and d.attisdropped)
+from pg_class c left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped left join pg_type t on t.oid = a.atttypid
+where c.oid = to_regclass($1) order by a.attnum`
+
+func (l *Ledger) describe() query { return describeTable(l.target()) }
+
+func describeTable(name string) query {
+	return query{sql: describe, params: []param{text(name)}}
+}
+
+func described(r *pgconn.Result) *table {
+	t := &table{}
+	for _, row := range r.Rows {
+		yes := func(i int) bool { return string(row[i]) == "t" }
+		t.oid, t.strict, t.ours = string(row[0]), yes(6), yes(9)
+		if row[1] != nil {
+			c := column{name: string(row[1]), cast: string(row[2]), class: classOf(string(row[3]), yes(4)), needed: yes(5), generated: yes(7)}
+			c.folds = yes(8) || !slices.Contains([]class{whole, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
+			t.columns = append(t.columns, c)
+		}
+	}
+	return t
+}
+
+// typeOf is the type of a column that is made; "" while nothing says which.
+func typeOf(c *sqlsink.Column, seen filter.Kind) string {
+	kind := c.Kind
+	if kind == filter.None {
+		kind = seen
+	}
+	switch {
+	case c.Type != "":
+		return c.Type
+	case c.Document:
+		return "json" // takes what text and jsonb refuse
+	case c.Whole:
+		return "bigint"
+	}
+	return map[filter.Kind]string{filter.Bool: "boolean", filter.Number: "numeric", filter.Text: "text", filter.Time: "timestamptz",
+		filter.Bytes: "bytea", filter.JSON: "jsonb"}[kind]
+}
+
+// ourComment marks tables that were made here; describe looks for its beginning.
+const ourComment = "Made by Gesta, which adds columns as events bring them until one is removed"
+
+// create makes the table, with the columns whose types are known. It is empty while a column of the key has none.
+func (l *Ledger) create(seen sqlsink.Kinds) []query {
+	var columns, keys []string
+	for _, c := range l.plan.Keys {
+		of := typeOf(&c, seen[c.Name])
+		if of == "" {
+			return nil
+		}
+		columns, keys = append(columns, quote(c.Name)+" "+of+" not null"), append(keys, quote(c.Name))
+	}
+	others := l.plan.Columns
+	for _, name := range seen.Names() {
+		named := func(c sqlsink.Column) bool { return c.Name == name }
+		if !slices.ContainsFunc(l.plan.Keys, named) && !slices.ContainsFunc(others, named) {
+			others = append(others[:len(others):len(others)], sqlsink.Column{Name: name}) // events bring it
+		}
+	}
+	for _, c := range others {
+		if of := typeOf(&c, seen[c.Name]); of != "" {
+			columns = append(columns, quote(c.Name)+" "+of)
+		}
+	}
+	return []query{
+		{sql: fmt.Sprintf("create table %s (%s, primary key (%s))", l.target(), strings.Join(columns, ", "), strings.Join(keys, ", "))},
+		{sql: fmt.Sprintf("comment on table %s is '%s'", l.target(), ourComment)},
+	}
+}
+
+// add makes the columns that a batch brings: those without a declared type get that of their first value.
+func (l *Ledger) add(t *table, seen sqlsink.Kinds) []query {
+	var add []string
+	for _, name := range seen.Names() {
+		c := sqlsink.Column{Name: name}
+		if i := slices.IndexFunc(l.plan.Columns, func(c sqlsink.Column) bool { return c.Name == name }); i >= 0 {
+			c = l.plan.Columns[i]
+		}
+		if t.find(name) == nil {
+			add = append(add, fmt.Sprintf("add column if not exists %s %s", quote(name), typeOf(&c, seen[name])))
+		}
+	}
+	if len(add) == 0 {
+		return nil
+	}
+	return []query{{sql: "alter table " + l.target() + " " + strings.Join(add, ", ")}}
+}
+
+// prepare makes the table, or the columns, that a batch needs and that may be made, and reads the catalogue. Without a batch it makes the
+// table if that needs no events.
+func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
+	t := l.known.Load()
+	if t == nil || t.oid == "" {
+		answers, err := s.run(ctx, l.describe())
+		if err != nil {
+			return nil, err
+		}
+		t = described(answers[0])
+	}
+	if change := l.change(t, b); len(change) > 0 {
+		made, err := l.make(ctx, s, t.oid == "", change)
+		if err != nil {
+			return nil, err
+		}
+		t = made
+	}
+	l.known.Store(t)
+	return t, nil
+}
+
+func (l *Ledger) change(t *table, b *sqlsink.Batch) []query {
+	switch {
+	case l.live != "" && t.oid == "":
+		return l.copyTable()
+	case l.to.NoCreate || t.oid != "" && (b == nil || !t.ours):
+		return nil
+	}
+	absent := func(name string) bool { return t.find(name) == nil }
+	if t.oid != "" {
+		if !slices.ContainsFunc(b.Columns, absent) {
+			return nil
+		}
+		return l.add(t, b.Kinds(l.plan, absent))
+	}
+	if b == nil {
+		b = &sqlsink.Batch{}
+	}
+	return l.create(b.Kinds(l.plan, absent))
+}
+
+// make changes the user's table in a transaction of its own. Workers of several shards take turns: who comes second finds it made.
+func (l *Ledger) make(ctx context.Context, s session, create bool, change []query) (*table, error) {
+	answers, err := s.run(ctx, append(begin(), l.turn(), l.describe())...)
+	if err != nil {
+		return nil, err
+	}
+	if last := answers[len(answers)-1]; create && len(last.Rows) > 0 {
+		change = nil
+	}
+	answers, err = s.run(ctx, append(change, l.describe(), query{sql: "commit"})...)
+	if err != nil {
+		return nil, l.explain(err)
+	}
+	return described(answers[len(change)]), nil
+}
+
+// turn waits for others that make the same table, or write to it where a version guards its rows. It ends with the transaction.
+func (l *Ledger) turn() query {
+	return query{sql: "select pg_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta " + l.target())}}
+}

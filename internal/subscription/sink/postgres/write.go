@@ -1,0 +1,209 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// writer makes statements of changes to rows.
+type writer struct {
+	target string
+	table  *table
+	keys   []*column
+	batch  *sqlsink.Batch
+	// open: the columns are what events bring.
+	open bool
+}
+
+// shape is a set of columns that some rows have in common: one statement writes them all.
+type shape struct {
+	columns []*column // those of the key first
+	at      []int     // where the others are in the batch
+	values  []texts
+}
+
+// statements delete what goes, then write what stays.
+func (w *writer) statements(changes []*sqlsink.Change) (all []query, err error) {
+	gone := w.shape(nil)
+	var shapes []*shape
+	by := map[string]*shape{}
+	for _, c := range changes {
+		if c.Clear {
+			gone.addKey(c)
+		}
+		if !c.Write {
+			continue
+		}
+		set, name := w.columns(c)
+		s := by[name]
+		if s == nil {
+			s = w.shape(set)
+			by[name], shapes = s, append(shapes, s)
+		}
+		if err := s.add(c); err != nil {
+			return nil, err
+		}
+	}
+	if len(changes) > 1 && slices.ContainsFunc(w.keys, func(c *column) bool { return c.folds }) {
+		all = append(all, w.apart(changes))
+	}
+	if gone.values[0].count > 0 {
+		all = append(all, w.delete(gone))
+	}
+	for _, s := range shapes {
+		all = append(all, w.upsert(s)...)
+	}
+	return all, nil
+}
+
+// columns gives the places of the values that a change has, and a name for them.
+func (w *writer) columns(c *sqlsink.Change) (set []int, name string) {
+	var b strings.Builder
+	for i, v := range c.Values {
+		if v.Kind == filter.None {
+			continue
+		}
+		of := w.table.find(w.batch.Columns[i])
+		if of == nil && v.Kind == filter.Null && w.table.ours || of != nil && of.generated && w.open {
+			continue // it is made with its first value, or has one by itself
+		}
+		set = append(set, i)
+		fmt.Fprint(&b, i, " ")
+	}
+	return set, b.String()
+}
+
+func (w *writer) shape(at []int) *shape {
+	s := &shape{columns: append([]*column(nil), w.keys...), at: at}
+	for _, i := range at {
+		c := w.table.find(w.batch.Columns[i])
+		if c == nil {
+			c = &column{name: w.batch.Columns[i], cast: "text"} // the server says that it is not there
+		}
+		s.columns = append(s.columns, c)
+	}
+	s.values = make([]texts, len(s.columns))
+	return s
+}
+
+func (s *shape) addKey(c *sqlsink.Change) {
+	for i, part := range c.Key {
+		s.values[i].add(part)
+	}
+}
+
+func (s *shape) add(c *sqlsink.Change) error {
+	s.addKey(c)
+	for i, at := range s.at {
+		column, values := s.columns[len(c.Key)+i], &s.values[len(c.Key)+i]
+		switch text, null, err := column.write(c.Values[at]); {
+		case err != nil:
+			return err
+		case null:
+			values.addNull()
+		default:
+			values.add(text)
+		}
+	}
+	return nil
+}
+
+// given is the list of values as a table n, whose columns are called as those that they are for. The texts are there too, as sent.
+func (s *shape) given() (from string, params []param) {
+	var cast, names, unnest []string
+	for i, c := range s.columns {
+		names, unnest = append(names, sent(i)), append(unnest, fmt.Sprint("$", i+1))
+		cast = append(cast, fmt.Sprintf("%s::%s as %s", sent(i), c.cast, quote(c.name)))
+		params = append(params, s.values[i].param())
+	}
+	return fmt.Sprintf("(select u.*, %s from unnest(%s) as u(%s)) as n", strings.Join(cast, ", "), strings.Join(unnest, ", "), strings.Join(names, ", ")), params
+}
+
+func sent(i int) string { return quote(fmt.Sprint("sent ", i)) }
+
+// each joins what a format makes of the columns' names.
+func each(columns []*column, format, between string) string {
+	parts := make([]string, len(columns))
+	for i, c := range columns {
+		parts[i] = strings.ReplaceAll(format, "?", quote(c.name))
+	}
+	return strings.Join(parts, between)
+}
+
+// apart fails with 21000 when several keys name the same row, which only the server can tell: then a smaller batch is written.
+func (w *writer) apart(changes []*sqlsink.Change) query {
+	s := w.shape(nil)
+	for _, c := range changes {
+		s.addKey(c)
+	}
+	from, params := s.given()
+	return query{params: params, sql: fmt.Sprintf("select case when count(*) > count(distinct (%s)) then (select 1 from (values (1), (2)) as two) end from %s", each(w.keys, "n.?", ", "), from)}
+}
+
+func (w *writer) delete(s *shape) query {
+	from, params := s.given()
+	return query{sql: fmt.Sprintf("delete from %s as t using %s where %s", w.target, from, each(w.keys, "t.? = n.?", " and ")), params: params}
+}
+
+// upsert writes rows. Where an insert would be held against more than types, those that exist are updated first.
+func (w *writer) upsert(s *shape) (all []query) {
+	from, params := s.given()
+	others := s.columns[len(w.keys):]
+	same := each(w.keys, "t.? = n.?", " and ")
+	conflict, only := "nothing", ""
+	if len(others) > 0 {
+		conflict = "update set " + each(others, "? = excluded.?", ", ")
+	}
+	if w.table.strict || w.lacks(s) {
+		if len(others) > 0 {
+			all = append(all, query{sql: fmt.Sprintf("update %s as t set %s from %s where %s", w.target, each(others, "? = n.?", ", "), from, same), params: params})
+		}
+		only = fmt.Sprintf(" where not exists (select from %s as t where %s)", w.target, same)
+	}
+	return append(all, query{params: params, sql: fmt.Sprintf("insert into %s (%s) overriding system value select %s from %s%s on conflict (%s) do %s",
+		w.target, each(s.columns, "?", ", "), each(s.columns, "n.?", ", "), from, only, each(w.keys, "?", ", "), conflict)})
+}
+
+// lacks reports whether a new row needs a value that the shape has not.
+func (w *writer) lacks(s *shape) bool {
+	for _, c := range w.table.columns {
+		found := !c.needed
+		for _, has := range s.columns {
+			found = found || has.name == c.name
+		}
+		if !found {
+			return true
+		}
+	}
+	return false
+}
+
+// tryWrite runs the statements of a batch that has no rows: the server looks at names, rights and the key's unique index all the same.
+func (l *Ledger) tryWrite(ctx context.Context, s session, t *table) error {
+	e := effects{Ledger: l, table: t}
+	w := writer{target: l.target(), table: t, keys: e.keyColumns(), batch: &sqlsink.Batch{}}
+	var set []int
+	for i, c := range l.plan.Columns {
+		w.batch.Columns = append(w.batch.Columns, c.Name)
+		if !t.ours || t.find(c.Name) != nil {
+			set = append(set, i)
+		}
+	}
+	all := append(w.upsert(w.shape(set)), w.delete(w.shape(nil)))
+	_, err := s.run(ctx, all...)
+	return err
+}
+
+// anything stands for events of which nothing is known: texts.
+func (l *Ledger) anything() sqlsink.Kinds {
+	k := sqlsink.Kinds{}
+	for _, c := range slices.Concat(l.plan.Keys, l.plan.Columns) {
+		k[c.Name] = filter.Text
+	}
+	return k
+}

@@ -1,0 +1,44 @@
+package sqlite
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+
+	driver "modernc.org/sqlite"
+	lib "modernc.org/sqlite/lib"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// faults are whose fault a result code is. All others are the receiver's.
+var faults = map[int]subscription.Fault{
+	lib.SQLITE_CONSTRAINT: subscription.FaultEvent, lib.SQLITE_MISMATCH: subscription.FaultEvent, lib.SQLITE_TOOBIG: subscription.FaultEvent,
+	lib.SQLITE_BUSY: subscription.FaultPassing, lib.SQLITE_LOCKED: subscription.FaultPassing, lib.SQLITE_SCHEMA: subscription.FaultPassing,
+}
+
+// inWords finds table and column in SQLite's words; it has no other way to name them.
+var inWords = regexp.MustCompile(`([^\s.,]+)\.([^\s.,]+?)(?:, .*)?(?: \(\d+\))?$`)
+
+// failure says what an error means. running is for one of a statement that was understood: then it may be about a value.
+func failure(err error, running bool) error {
+	if subscription.Classified(err) {
+		return err
+	}
+	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: err.Error()}
+	var said *driver.Error
+	if !errors.As(err, &said) {
+		return f
+	}
+	f.Code = strconv.Itoa(said.Code())
+	primary := said.Code() & 0xff
+	if fault, ok := faults[primary]; ok {
+		f.Fault = fault
+	} else if primary == lib.SQLITE_ERROR && running {
+		f.Fault = subscription.FaultUnclear
+	}
+	if at := inWords.FindStringSubmatch(said.Error()); at != nil && f.Fault == subscription.FaultEvent {
+		f.Table, f.Column = at[1], at[2]
+	}
+	return f
+}

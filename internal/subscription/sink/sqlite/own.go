@@ -1,0 +1,58 @@
+package sqlite
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// quoted is what a semicolon may stand in.
+var quoted = regexp.MustCompile(`'(?:[^']|'')*'|"(?:[^"]|"")*"|` + "`[^`]*`" + `|\[[^\]]*\]|--[^\n]*|(?s:/\*.*?\*/)`)
+
+// single refuses a text with several statements, all of which the driver would run.
+func single(s *sqlsink.Statement) error {
+	if _, more, _ := strings.Cut(quoted.ReplaceAllString(s.SQL, " "), ";"); strings.TrimSpace(more) != "" {
+		return errs.New(errs.Invalid, "%s contains multiple statements; use a list instead", s.Field).With("field", s.Field)
+	}
+	return nil
+}
+
+// callAll runs the user's statements.
+func (w *writer) callAll(calls []sqlsink.Call) error {
+	plain := &column{}
+	for _, call := range calls {
+		args := make([]any, len(call.Args))
+		for i, arg := range call.Args {
+			var err error
+			if args[i], err = plain.write(arg); err != nil {
+				return err
+			}
+		}
+		if _, err := w.run(call.SQL, args...); err != nil {
+			return inStatement(call.Statement, err)
+		}
+	}
+	return nil
+}
+
+// tryCalls lets SQLite read the user's statements with as many values as they are given.
+func (w *writer) tryCalls() error {
+	for _, s := range w.plan.Statements() {
+		found, err := w.tx.QueryContext(w.ctx, "explain "+s.SQL, make([]any, s.Args())...)
+		if err != nil {
+			return inStatement(s, failure(err, false))
+		}
+		found.Close()
+	}
+	return nil
+}
+
+func inStatement(s *sqlsink.Statement, err error) error {
+	if f, ok := err.(*subscription.Failure); ok {
+		f.Words = s.Field + ": " + f.Words
+	}
+	return err
+}

@@ -1,0 +1,192 @@
+package sqlite
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// table is what the file says of the user's.
+type table struct {
+	there   bool
+	columns []column
+	// mark names a made table; columns that events bring are added to it.
+	mark string
+	// strict: something looks at rows that are inserted beyond their types.
+	strict bool
+}
+
+type column struct {
+	name     string
+	declared string // its type
+	affinity affinity
+	needed   bool
+}
+
+func (t *table) find(name string) *column {
+	i := slices.IndexFunc(t.columns, func(c column) bool { return strings.EqualFold(c.name, name) }) // as SQLite compares names
+	if i < 0 {
+		return nil
+	}
+	return &t.columns[i]
+}
+
+func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+var (
+	markOf = regexp.MustCompile(`/\* made by Gesta: (\w+) \*/`)
+	checks = regexp.MustCompile(`(?i)\bcheck\s*\(`)
+)
+
+func (l *Ledger) describe(ctx context.Context, tx *sql.Tx) (*table, error) {
+	return describe(ctx, tx, l.plan.Table)
+}
+
+func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
+	t, declared, triggers := &table{}, "", 0
+	err := tx.QueryRowContext(ctx, `select coalesce(sql, ''), (select count(*) from sqlite_schema where type = 'trigger' and tbl_name = s.name)
+		from sqlite_schema s where type in ('table', 'view') and name = ? collate nocase`, name).Scan(&declared, &triggers)
+	if err == sql.ErrNoRows {
+		return t, nil
+	} else if err != nil {
+		return nil, err
+	}
+	t.there, t.strict = true, triggers > 0 || checks.MatchString(declared)
+	if at := markOf.FindStringSubmatch(declared); at != nil {
+		t.mark = at[1]
+	}
+	found, err := tx.QueryContext(ctx, `select name, type, "notnull" and dflt_value is null from pragma_table_info(?)`, name)
+	if err != nil {
+		return nil, err
+	}
+	defer found.Close()
+	for found.Next() {
+		var c column
+		if err := found.Scan(&c.name, &c.declared, &c.needed); err != nil {
+			return nil, err
+		}
+		c.affinity = affinityOf(c.declared)
+		if c.declared == "" {
+			c.affinity = blob
+		}
+		t.columns = append(t.columns, c)
+	}
+	return t, found.Err()
+}
+
+// typeOf is the type of a column that is made: any keeps each value as it is.
+func typeOf(c *sqlsink.Column) string {
+	switch {
+	case c.Type != "":
+		return strict[affinityOf(c.Type)]
+	case c.Whole:
+		return "integer"
+	case c.Kind == filter.Text, c.Kind == filter.Time, c.Kind == filter.JSON:
+		return "text"
+	}
+	return "any"
+}
+
+// make creates the table, or adds the columns that are new in the declaration or that a batch brings, where that is allowed.
+func (l *Ledger) make(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
+	if err := apart(names); err != nil {
+		return nil, err
+	}
+	t, err := l.describe(ctx, tx)
+	if err == nil && l.live != "" && !t.there {
+		t, err = l.copyTable(ctx, tx)
+	}
+	if err != nil || l.to.NoCreate || t.there && t.mark == "" {
+		return t, err
+	}
+	made := !t.there
+	if made {
+		if _, err := tx.ExecContext(ctx, l.create()); err != nil {
+			return nil, err
+		}
+		if t, err = l.describe(ctx, tx); err != nil {
+			return nil, err
+		}
+	}
+	columns := slices.Clone(l.plan.Columns)
+	for _, name := range names[min(len(columns), len(names)):] { // those that events brought
+		columns = append(columns, sqlsink.Column{Name: name})
+	}
+	changed := false
+	for _, c := range columns {
+		if there := t.find(c.Name) != nil; there && !made {
+			continue
+		}
+		added, err := l.add(ctx, tx, t, &c)
+		if err != nil {
+			return nil, err
+		}
+		changed = changed || added
+	}
+	if !changed {
+		return t, nil
+	}
+	return l.describe(ctx, tx)
+}
+
+// add notes that a table has a column, and makes it unless it is there. One that it had before was removed by somebody, and stays away.
+func (l *Ledger) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Column) (added bool, err error) {
+	noted, err := tx.ExecContext(ctx, "insert into gesta_columns values (?, ?) on conflict do nothing", t.mark, c.Name)
+	if err != nil || t.find(c.Name) != nil {
+		return false, err
+	}
+	if n, err := noted.RowsAffected(); n == 0 || err != nil {
+		return false, err
+	}
+	_, err = tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", quote(l.plan.Table), quote(c.Name), typeOf(c)))
+	return true, err
+}
+
+// apart refuses an event with two members that SQLite takes for one column.
+func apart(names []string) error {
+	seen := make(map[string]bool, len(names))
+	for _, name := range names {
+		if folded := strings.ToLower(name); seen[folded] || name == "" || strings.Contains(name, "\x00") {
+			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: its name is invalid or differs from another only in case", name))
+		} else {
+			seen[folded] = true
+		}
+	}
+	return nil
+}
+
+func (l *Ledger) create() string {
+	var columns, keys []string
+	for _, c := range l.plan.Keys {
+		of := typeOf(&c)
+		if of == "any" {
+			of = "text"
+		}
+		columns, keys = append(columns, quote(c.Name)+" "+of+" not null"), append(keys, quote(c.Name))
+	}
+	for _, c := range l.plan.Columns {
+		columns = append(columns, quote(c.Name)+" "+typeOf(&c))
+	}
+	return fmt.Sprintf("create table %s ( /* made by Gesta: %s */ %s, primary key (%s)) strict", quote(l.plan.Table), rand.Text(), strings.Join(columns, ", "), strings.Join(keys, ", "))
+}
+
+// checkKeys refuses a table whose key would change what it is given.
+func (l *Ledger) checkKeys(t *table) error {
+	for _, k := range l.plan.Keys {
+		c := t.find(k.Name)
+		if c == nil || t.mark != "" || c.affinity == text || c.affinity == blob || c.affinity == integer && (k.Whole || k.Type != "") {
+			continue
+		}
+		return &subscription.Failure{Fault: subscription.FaultReceiver, Table: l.plan.Table, Column: k.Name, Words: fmt.Sprintf(
+			"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", quote(k.Name))}
+	}
+	return nil
+}

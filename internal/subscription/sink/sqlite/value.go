@@ -1,0 +1,135 @@
+package sqlite
+
+import (
+	"errors"
+	"math/big"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// affinity is what a column makes of its values.
+type affinity uint8
+
+const (
+	anything affinity = iota // ANY, NUMERIC and the like
+	integer
+	float
+	text
+	blob
+)
+
+// affinityOf follows SQLite's own rules for the names of types.
+func affinityOf(declared string) affinity {
+	declared = strings.ToUpper(declared)
+	has := func(parts ...string) bool {
+		for _, part := range parts {
+			if strings.Contains(declared, part) {
+				return true
+			}
+		}
+		return false
+	}
+	switch {
+	case has("INT"):
+		return integer
+	case has("CHAR", "CLOB", "TEXT"):
+		return text
+	case has("BLOB"):
+		return blob
+	case has("REAL", "FLOA", "DOUB"):
+		return float
+	}
+	return anything
+}
+
+// strict are the types that a made table may have.
+var strict = map[affinity]string{anything: "any", integer: "integer", float: "real", text: "text", blob: "blob"}
+
+// sortable has all digits, so that times sort as text, and SQLite's functions read them.
+const sortable = "2006-01-02T15:04:05.000000Z"
+
+var errHalf = errors.New("the string contains an unpaired surrogate, which SQLite cannot store")
+
+// write gives a value as a column keeps it.
+func (c *column) write(v filter.Result) (any, error) {
+	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
+		return nil, sqlsink.Refuse(c.name, errHalf)
+	}
+	switch v.Kind {
+	case filter.None, filter.Null:
+		return nil, nil
+	case filter.Bytes:
+		return []byte(v.Text), nil
+	case filter.Bool:
+		if c.affinity != text {
+			return v.Text == "true", nil
+		}
+	case filter.Time:
+		return sqlsink.Moment(v.Text, sortable), nil
+	case filter.Number:
+		if c.affinity != text && c.affinity != blob {
+			return number(v.Text, c.affinity == float), nil
+		}
+	}
+	return v.Text, nil
+}
+
+// number is an integer or a double where one holds all digits, else their text.
+func number(digits string, float bool) any {
+	if n, err := strconv.ParseInt(digits, 10, 64); err == nil && !float {
+		return n
+	}
+	f, err := strconv.ParseFloat(digits, 64)
+	if err != nil || !float && !sameNumber(digits, strconv.FormatFloat(f, 'e', -1, 64)) {
+		return digits
+	}
+	return f
+}
+
+// exactDigits is how many digits every double keeps.
+const exactDigits = 15
+
+// sameNumber compares a text with that of the double next to it, digit by digit.
+func sameNumber(a, b string) bool {
+	if len(a) <= exactDigits && !strings.ContainsAny(a, "eE") {
+		return true
+	}
+	const bits = 4096
+	if len(a) > 300 {
+		return false
+	}
+	x, _, err1 := big.ParseFloat(a, 10, bits, big.ToNearestEven)
+	y, _, err2 := big.ParseFloat(b, 10, bits, big.ToNearestEven)
+	return err1 == nil && err2 == nil && x.Cmp(y) == 0
+}
+
+// key writes a column that names the row. One that keeps integers takes only what is written as it would write it: 007 is not 7.
+func (c *column) key(v filter.Result) (string, error) {
+	value, err := c.write(v)
+	switch value := value.(type) {
+	case nil:
+		return "", err
+	case string:
+		if n, err := strconv.ParseInt(value, 10, 64); c.affinity != integer || err == nil && strconv.FormatInt(n, 10) == value {
+			return value, nil
+		}
+	case int64:
+		return strconv.FormatInt(value, 10), nil
+	case []byte:
+		return string(value), nil
+	case bool:
+		return v.Text, nil
+	case float64:
+		if c.affinity != integer {
+			return strconv.FormatFloat(value, 'g', -1, 64), nil
+		}
+		if whole := int64(value); float64(whole) == value {
+			return strconv.FormatInt(whole, 10), nil
+		}
+	}
+	return "", sqlsink.Refuse(c.name, errors.New("the key is not an integer in canonical form (for example, 007 would collide with 7)"))
+}

@@ -1,0 +1,168 @@
+package sqlsink
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// Plan is a table's declaration made ready for events. It is safe for concurrent use.
+type Plan struct {
+	// Table is the name as it was declared; empty with statements.
+	Table string
+	// Keys name a row. The other columns are those declared, in the order of their names; events may bring more if Open.
+	Keys, Columns []Column
+	// Open: the columns are the members of an object.
+	Open bool
+	// Version is the name of the column that only grows, or "".
+	Version string
+
+	// stream are the columns that have the same values in all rows of a stream, and in no other's: places in Keys, and behind them in Columns.
+	stream     []int
+	members    *filter.Value
+	delete     *filter.Value
+	unchanged  *filter.Value
+	statements map[string][]*Statement
+	all        []*Statement
+}
+
+// Column is one whose value is an expression.
+type Column struct {
+	Name string
+	// Type is the declared one, or "".
+	Type string
+	// Kind is that of its values, when they all have one; Whole if they are whole numbers.
+	Kind  filter.Kind
+	Whole bool
+	// Document: its value is an event's whole data.
+	Document bool
+
+	value source
+}
+
+// Compile makes a declaration ready. at is the field that it stands in, like to.postgres; errors begin with the field that is wrong.
+// Without withState expressions have no state.
+func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
+	c := compiler{language: filter.NewValues(withState), at: at}
+	p := &Plan{Table: t.Table, Version: t.Version, Open: t.Columns.Members != ""}
+	switch {
+	case len(t.Statements) > 0:
+		c.statements(p, t.Statements)
+	case len(t.Upsert) == 0:
+		p.Keys, p.Columns = c.everyEvent()
+		p.stream = ofStream(slices.Concat(p.Keys, p.Columns))
+	default:
+		p.Keys = c.columns("upsert", t.Upsert)
+		p.stream = ofStream(p.Keys)
+		p.Columns = c.columns("columns", t.Columns.Each)
+		p.members = c.value("columns", t.Columns.Members)
+		p.delete = c.condition("delete", t.Delete)
+		p.unchanged = c.value("columns", "data.unchanged")
+		c.version(p)
+	}
+	return p, c.err
+}
+
+// ofStream finds the columns by which a stream's rows are known. Without its key there are none.
+func ofStream(columns []Column) (places []int) {
+	known := false
+	for i, c := range columns {
+		if e, is := c.value.(expression); is && e.Value != nil {
+			if same, named := e.OfStream(); same {
+				places, known = append(places, i), known || named
+			}
+		}
+	}
+	if !known {
+		return nil
+	}
+	return places
+}
+
+// compiler keeps the first mistake.
+type compiler struct {
+	language *filter.Language
+	at       string
+	err      error
+}
+
+func (c *compiler) value(field string, text resource.Expression) *filter.Value {
+	return c.compile(c.language.Value, field, text)
+}
+
+func (c *compiler) condition(field string, text resource.Expression) *filter.Value {
+	return c.compile(c.language.Condition, field, text)
+}
+
+func (c *compiler) compile(as func(text, field string) (*filter.Value, error), field string, text resource.Expression) *filter.Value {
+	if text == "" || c.err != nil {
+		return nil
+	}
+	v, err := as(string(text), c.at+"."+field)
+	c.err = err
+	return v
+}
+
+func (c *compiler) columns(field string, from map[string]resource.Column) []Column {
+	columns := make([]Column, 0, len(from))
+	for _, name := range slices.Sorted(maps.Keys(from)) {
+		columns = append(columns, c.column(field, name, from[name]))
+	}
+	return columns
+}
+
+func (c *compiler) column(field, name string, from resource.Column) Column {
+	column := Column{Name: name, Type: from.Type}
+	if from.Type != "" && !typeName.MatchString(from.Type) {
+		c.refuse(field+"."+name+".type", "is %.60q, which is not a valid SQL type such as numeric(12,2)", from.Type)
+	}
+	switch v := c.value(field+"."+name, from.Value); {
+	case v != nil:
+		column.Kind, column.Whole = v.Kind()
+		column.value, column.Document = expression{v}, strings.TrimSpace(v.String()) == "data"
+	case c.err == nil:
+		c.refuse(field+"."+name, "has no expression; specify one, for example data.%s", name)
+	}
+	return column
+}
+
+// typeName keeps what is no type out of statements. Whether there is such a type, the database says.
+var typeName = regexp.MustCompile(`^[\pL_][\pL\pN_ .]*(\([0-9]+( ?, ?[0-9]+)?\))?[\pL ]*(\[\])?$`)
+
+func (c *compiler) refuse(field, format string, args ...any) {
+	if c.err == nil {
+		field = c.at + "." + field
+		c.err = errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
+	}
+}
+
+// version finds the column that guards the rows. One that is named like what every event has, and is declared nowhere, is that.
+func (c *compiler) version(p *Plan) {
+	named := func(column Column) bool { return column.Name == p.Version }
+	if p.Version == "" || p.Open || slices.ContainsFunc(p.Columns, named) {
+		return
+	}
+	if !resource.Grows(p.Version) {
+		c.refuse("version", "is %.60q, which is not listed in columns", p.Version)
+		return
+	}
+	p.Columns = append(p.Columns, c.column("version", p.Version, resource.Column{Value: resource.Expression(p.Version)}))
+	slices.SortFunc(p.Columns, func(a, b Column) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// everyEvent is the plan of a table that has a row for each event: the names that filters use, and the shard.
+func (c *compiler) everyEvent() (keys, columns []Column) {
+	keys = []Column{
+		{Name: "shard", Kind: filter.Number, Whole: true, value: shard{}},
+		c.column("table", "offset", resource.Column{Value: "offset"}),
+	}
+	for _, name := range []string{"topic", "key", "revision", "id", "type", "schema_version", "recorded", "time", "source", "content_type", "tags", "metadata"} {
+		columns = append(columns, c.column("table", name, resource.Column{Value: resource.Expression(name)}))
+	}
+	return keys, append(columns, Column{Name: "data", Kind: filter.JSON, Document: true, value: payload{}})
+}

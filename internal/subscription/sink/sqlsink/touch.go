@@ -1,0 +1,296 @@
+package sqlsink
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Batch is what events do to rows, in their order.
+type Batch struct {
+	// Columns are the names that Touch.Values follow: the plan's, then those that events brought.
+	Columns []string
+	Touches []Touch
+	// Gone are streams that were deleted, by the values of the columns OfStream: before anything is written, all rows go that have them.
+	Gone     [][]filter.Result
+	OfStream []string
+}
+
+// Touch is what one event does to a row.
+type Touch struct {
+	// Event is the number of the event in its batch.
+	Event  int
+	Key    []filter.Result
+	Delete bool
+	// Forget: the row goes whatever its version, since all that it was made of is gone.
+	Forget bool
+	// Values are those of the batch's columns. One of the kind None, or beyond the end, leaves the column alone.
+	Values []filter.Result
+}
+
+// source gives a column's value.
+type source interface {
+	of(m *mapping) (filter.Result, error)
+}
+
+// mapping is a plan at work on one event after another.
+type mapping struct {
+	*Plan
+	lane  subscription.Lane
+	scope filter.Scope
+	batch *Batch
+}
+
+type expression struct{ *filter.Value }
+
+func (e expression) of(m *mapping) (filter.Result, error) { return e.Of(&m.scope) }
+
+type shard struct{}
+
+func (shard) of(m *mapping) (filter.Result, error) {
+	return filter.Whole(int64(m.lane.Shard)), nil
+}
+
+// payload is an event's data, whatever it is.
+type payload struct{}
+
+func (payload) of(m *mapping) (filter.Result, error) { return m.scope.Payload(), nil }
+
+var errNoVersion = errors.New("the row version must be a number or a time")
+
+// Touches maps events. An error is a *subscription.Failure.
+func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Batch, error) {
+	b := &Batch{Touches: make([]Touch, len(events))}
+	for _, c := range p.Columns {
+		b.Columns = append(b.Columns, c.Name)
+	}
+	half := 0
+	if !p.Open && len(events) >= worthHalving {
+		half = len(events) / 2
+	}
+	first := make(chan error, 1)
+	go func() { first <- errs.Guard(func() error { return p.touchAll(lane, b, events, 0, half) }) }()
+	err := p.touchAll(lane, b, events, half, len(events))
+	if err = cmp.Or(<-first, err); err == nil {
+		err = p.clear(b, events)
+	}
+	b.Touches = slices.DeleteFunc(b.Touches, func(t Touch) bool { return t.Key == nil })
+	return b, err
+}
+
+// worthHalving is how many events are mapped by two processors: the database waits meanwhile.
+const worthHalving = 100
+
+func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.Event, from, to int) (err error) {
+	m := mapping{Plan: p, lane: lane, batch: b}
+	for i := from; i < to; i++ {
+		if p.unchanged != nil && resource.NamesNoRow(string(events[i].View.Type)) {
+			continue // the touch stays without a key
+		}
+		m.see(&events[i])
+		if events[i].Removes() && !p.everyEvent() {
+			if len(p.stream) == len(p.Keys) {
+				if b.Touches[i], err = m.forget(); err != nil {
+					return err
+				}
+				b.Touches[i].Event = i
+			}
+			continue // else clear has its rows deleted, as far as they are known
+		}
+		if b.Touches[i], err = m.touch(); err != nil {
+			return err
+		}
+		b.Touches[i].Event = i
+	}
+	return nil
+}
+
+func (m *mapping) see(e *subscription.Event) {
+	m.scope.Set(&e.View, e.StateData())
+}
+
+// everyEvent reports whether the table has a row for each event.
+func (p *Plan) everyEvent() bool { return len(p.Keys) > 0 && p.Keys[0].value == shard{} }
+
+// forget deletes the row of a stream that was deleted, where a stream has one row. Without a value for the key there is none.
+func (m *mapping) forget() (Touch, error) {
+	t := Touch{Key: make([]filter.Result, len(m.Keys)), Delete: true, Forget: true}
+	for i, c := range m.Keys {
+		var err error
+		if t.Key[i], err = c.value.of(m); errs.AsPanic(err) != nil {
+			return Touch{}, Refuse(c.Name, err)
+		}
+		if err != nil || t.Key[i].Kind <= filter.Null {
+			return Touch{}, nil
+		}
+	}
+	return t, nil
+}
+
+// clear deletes the rows of streams that were deleted, where a stream has several: those of the batch here, and those of the table by Gone.
+func (p *Plan) clear(b *Batch, events []subscription.Event) (err error) {
+	if len(p.stream) == 0 || len(p.stream) == len(p.Keys) && !p.everyEvent() {
+		return nil
+	}
+	m := mapping{Plan: p, batch: b}
+	columns := slices.Concat(p.Keys, p.Columns)
+	for i := range events {
+		if !events[i].Removes() {
+			continue
+		}
+		m.see(&events[i])
+		gone := make([]filter.Result, len(p.stream))
+		for n, at := range p.stream {
+			if gone[n], err = columns[at].value.of(&m); err != nil {
+				return Refuse(columns[at].Name, err)
+			}
+		}
+		for t := range b.Touches[:i] {
+			if p.has(&b.Touches[t], gone) {
+				b.Touches[t] = Touch{Event: t, Key: b.Touches[t].Key, Delete: true, Forget: true}
+			}
+		}
+		b.Gone = append(b.Gone, gone)
+	}
+	if len(b.Gone) > 0 {
+		for _, at := range p.stream {
+			b.OfStream = append(b.OfStream, columns[at].Name)
+		}
+	}
+	return nil
+}
+
+// has reports whether a touch is for a row of a stream.
+func (p *Plan) has(t *Touch, stream []filter.Result) bool {
+	for n, at := range p.stream {
+		values := t.Key
+		if at >= len(p.Keys) {
+			at, values = at-len(p.Keys), t.Values
+		}
+		if at >= len(values) || values[at] != stream[n] {
+			return false
+		}
+	}
+	return true
+}
+
+// GoneKeys writes Gone as the columns OfStream have it. What a column cannot have is left out: there are no such rows.
+func (b *Batch) GoneKeys(write func(column int, value filter.Result) (string, error)) (keys [][]string) {
+next:
+	for _, gone := range b.Gone {
+		key := make([]string, len(gone))
+		for i, value := range gone {
+			var err error
+			if key[i], err = write(i, value); err != nil || value.Kind <= filter.Null {
+				continue next
+			}
+		}
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+// Empty reports whether no row is changed.
+func (b *Batch) Empty() bool { return len(b.Touches)+len(b.Gone) == 0 }
+
+func (m *mapping) touch() (t Touch, err error) {
+	t.Key = make([]filter.Result, len(m.Keys))
+	for i, c := range m.Keys {
+		if t.Key[i], err = c.value.of(m); err != nil {
+			return t, Refuse(c.Name, err)
+		}
+		if t.Key[i].Kind <= filter.Null {
+			return t, Refuse(c.Name, errors.New("the event has no value for this key column"))
+		}
+	}
+	if m.delete != nil {
+		if t.Delete, err = m.delete.Holds(&m.scope); err != nil {
+			return t, Refuse("", err)
+		}
+	}
+	if !t.Delete || m.Version != "" {
+		t.Values, err = m.values()
+	}
+	return t, err
+}
+
+func (m *mapping) values() (values []filter.Result, err error) {
+	values = make([]filter.Result, len(m.batch.Columns))
+	for i, c := range m.Columns {
+		if values[i], err = c.value.of(m); err != nil {
+			return nil, Refuse(c.Name, err)
+		}
+	}
+	if m.members != nil {
+		if values, err = m.open(values); err != nil {
+			return nil, err
+		}
+	}
+	return values, m.keep(values)
+}
+
+// open adds the members of an object. Those that name the row have their values already.
+func (m *mapping) open(values []filter.Result) ([]filter.Result, error) {
+	object, err := m.members.Of(&m.scope)
+	switch {
+	case err != nil:
+		return nil, Refuse("", err)
+	case object.Kind <= filter.Null:
+		return values, nil
+	case !object.IsObject():
+		return nil, Refuse("", errors.New(m.members.Field()+": the expression must return an object whose fields are the columns"))
+	}
+	for name, value := range object.Members() {
+		if slices.ContainsFunc(m.Keys, func(c Column) bool { return c.Name == name }) {
+			continue
+		}
+		at := slices.Index(m.batch.Columns, name)
+		if at < 0 {
+			at = len(m.batch.Columns)
+			m.batch.Columns = append(m.batch.Columns, name)
+		}
+		for len(values) <= at {
+			values = append(values, filter.Result{})
+		}
+		values[at] = value
+	}
+	return values, nil
+}
+
+// keep takes out the values that the event says it does not know: it names them, or the field that they come from, in data.unchanged.
+func (m *mapping) keep(values []filter.Result) error {
+	if m.unchanged == nil || !m.scope.Mentions(`"unchanged"`) {
+		return nil
+	}
+	names, err := m.unchanged.Of(&m.scope)
+	if err != nil {
+		return Refuse("", err)
+	}
+	for _, name := range names.Members() {
+		for i := range values {
+			if m.batch.Columns[i] == name.Text || i < len(m.Columns) && m.Columns[i].last() == name.Text {
+				values[i] = filter.Result{}
+			}
+		}
+	}
+	return nil
+}
+
+func (c *Column) last() string {
+	if e, ok := c.value.(expression); ok {
+		return e.Last()
+	}
+	return ""
+}
+
+// Refuse is the failure of an event that cannot be mapped.
+func Refuse(column string, why error) *subscription.Failure {
+	f := subscription.EventFailure(why)
+	f.Column = column
+	return f
+}

@@ -1,0 +1,92 @@
+package subscription
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+func jsonState(text string) *event.State {
+	of := event.Payload{Type: "order", ContentType: "application/json", Data: []byte(text)}
+	return &event.State{Version: 1, Payload: of}
+}
+
+// TestStates delivers events with the states after them: carried by their commits, folded, and none after a deletion.
+func TestStates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, hook := newMemLog(), &memHook{}
+		log.append("orders", "a", "Paid", 3)
+		last := event.Event{ID: "last", Type: "Paid"}
+		carrying := event.NewSystem("orders", "a", event.Expect{}, &last, jsonState(`"carried"`))
+		if _, err := log.Append(t.Context(), carrying); err != nil {
+			t.Fatal(err)
+		}
+		log.append("orders", "b", event.Tombstone, 1)
+		log.append("orders", "c", "Paid", 1)
+		var served atomic.Bool
+		fold := func(_ context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error) {
+			switch {
+			case carried != nil:
+				return carried, nil
+			case !served.Load():
+				return nil, errs.New(errs.Unavailable, "no handler serves %s", kind).With("reason", "no_handler")
+			case key == "c":
+				return nil, errs.New(errs.Gone, "it is deleted")
+			}
+			return jsonState(fmt.Sprintf(`"%s at %d"`, key, revision)), nil
+		}
+		w, stop := start(t, ordersOf(Source{Sink: hook, State: fold}), log)
+		defer stop()
+		<-time.After(10 * time.Minute)
+		s := w.status(t.Context(), 10)
+		if s.State != Retrying || !strings.Contains(s.Reason, "no handler serves orders") || len(s.Held) > 0 {
+			t.Fatalf("without a handler: %+v", s)
+		}
+		served.Store(true)
+		<-time.After(time.Minute)
+		got := map[string]string{}
+		for i := range hook.got {
+			e := &hook.got[i]
+			got[fmt.Sprintf("%s/%d", e.View.Key, e.View.Revision)] = string(e.StateData())
+		}
+		want := map[string]string{
+			"a/1": `"a at 1"`, "a/2": `"a at 2"`, "a/3": `"a at 3"`, "a/4": `"carried"`, "b/1": "", "c/1": "",
+		}
+		if fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Fatalf("%v, want %v", got, want)
+		}
+	})
+}
+
+// TestLargeStates sends fewer events at a time when their states are large.
+func TestLargeStates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, hook, most := newMemLog(), &memHook{}, 0
+		log.append("orders", "a", "Paid", 200)
+		large := jsonState(strings.Repeat(" ", 1<<20) + "1")
+		fold := func(context.Context, string, string, uint64, *event.State) (*event.State, error) { return large, nil }
+		_, stop := start(t, ordersOf(Source{Sink: countBatches{hook, &most}, State: fold}), log)
+		defer stop()
+		<-time.After(time.Hour)
+		if len(hook.got) != 200 || most > 32 {
+			t.Fatalf("%d events, up to %d at once", len(hook.got), most)
+		}
+	})
+}
+
+type countBatches struct {
+	*memHook
+	most *int
+}
+
+func (c countBatches) Deliver(ctx context.Context, events []Event) error {
+	*c.most = max(*c.most, len(events))
+	return c.memHook.Deliver(ctx, events)
+}

@@ -1,0 +1,269 @@
+package subscription
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// The states of a lane.
+const (
+	Running  = "running"
+	Retrying = "retrying" // nothing goes out at the moment, and it is tried again
+	Stopped  = "stopped"  // until somebody resumes it
+	Paused   = "paused"
+	Starting = "starting"
+)
+
+// Status is how a lane is.
+type Status struct {
+	Subscription string
+	Shard        uint32
+	Lane         int
+	State        string
+	// Reason says why nothing goes out, and what to do where somebody must.
+	Reason string
+	// Position is what is handled; Head where the shard ends, in events of users.
+	Position position.Position
+	Head     uint64
+	// Reached is the newest event that was handled; 0: none was.
+	Reached uint64
+	// Oldest is when the first event was recorded that waits, Held left out; zero: none does.
+	Oldest time.Time
+	Counts Counts
+	// LastError is the last failure with the receiver's own words, which may quote data.
+	LastError  string
+	Held       []Held
+	Unanswered Unanswered
+	// Rate is how many events go out per second.
+	Rate float64
+	// PolicyHeld: what fails is tried again for as long as it takes, whatever the declaration says.
+	PolicyHeld bool
+
+	// loaded: the worker has its cursor. Otherwise last is the one that it had before, if any.
+	loaded bool
+	last   *Cursor
+}
+
+// Lag is how many events of the shard are not handled, at the time of asking.
+func (s *Status) Lag() uint64 { return s.Head - min(s.Position.Offset, s.Head) }
+
+// Undelivered is when the oldest event was recorded that has not had its effect, parked or not; zero: there is none.
+func (s *Status) Undelivered() time.Time {
+	oldest := s.Oldest
+	for _, h := range s.Held {
+		if h.Recorded != 0 {
+			oldest = sooner(oldest, time.Unix(0, h.Recorded))
+		}
+	}
+	return oldest
+}
+
+// Held is a stream, or an event of one, that waits.
+type Held struct {
+	Place
+	Hold
+}
+
+// Status says how the lane is, as far as its core knows.
+func (c *Core) Status(now time.Time) Status {
+	s := Status{State: Running, Counts: c.counts, Rate: c.pace.on(now), loaded: c.load == have}
+	if s.stand(&c.cursor); !s.loaded && c.loads > 0 {
+		last := c.cursor.clone()
+		s.last = &last
+	}
+	h := &c.health
+	if h.last != nil {
+		s.LastError = h.last.Error()
+	}
+	switch {
+	case h.stopped != "":
+		s.State, s.Reason = Stopped, h.stopped
+	case h.trouble, h.tries > 0, h.stuck(now):
+		s.State, s.Reason = Retrying, c.waitsFor()
+	case c.load != have:
+		s.State, s.Reason = Starting, s.LastError
+	case h.unproven:
+		s.State, s.Reason = Retrying, c.unproven()
+	default:
+		if stale := c.writes.stale(now); stale != "" {
+			s.State, s.Reason = Retrying, stale
+		} else if since := c.oldestOut(); !since.IsZero() && now.Sub(since) >= slowAnswer && !c.set.Shared { // consumers take their time
+			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
+		}
+	}
+	if len(c.window) > 0 {
+		s.Oldest = time.Unix(0, c.window[0].event.View.Recorded)
+	}
+	return s
+}
+
+// stand takes from a cursor how far the lane came.
+func (s *Status) stand(at *Cursor) {
+	s.Position, s.Reached, s.Held = at.Position, at.Reached, nil
+	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), comparePlaces) {
+		s.Held = append(s.Held, Held{p, at.Holds[p]})
+	}
+}
+
+// oldestOut is when the first delivery went out that has no answer; zero: there is none.
+func (c *Core) oldestOut() (at time.Time) {
+	for _, d := range c.out {
+		at = sooner(at, d.at)
+	}
+	return at
+}
+
+func (c *Core) waitsFor() string {
+	h := &c.health
+	text := fmt.Sprintf("delivery is stalled: %s", h.last)
+	if h.revision > 0 && h.last.Fault != FaultReceiver && h.last.Fault != FaultPassing {
+		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, c.skips(h.at, h.revision))
+	}
+	return text
+}
+
+func (c *Core) unproven() string {
+	return fmt.Sprintf("revision %d of %s is failing, and no other stream has events to show whether the event or the sink is the cause; retrying; skip it with %s",
+		c.health.revision, c.health.at, c.skips(c.health.at, c.health.revision))
+}
+
+// skips is the command that passes over an event.
+func (c *Core) skips(at Place, revision uint64) string {
+	stream := at.Stream().String()
+	if strings.ContainsFunc(stream, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-:@", r)
+	}) {
+		stream = "'" + strings.ReplaceAll(stream, "'", `'\''`) + "'" // for a shell
+	}
+	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", c.set.Name, stream, revision)
+}
+
+// Lanes says how the lanes of a subscription are that this node leads; an empty name stands for all.
+func (m *Subscriptions) Lanes(ctx context.Context, name string) ([]Status, error) {
+	led := m.led(name, nil)
+	all := m.statuses(ctx, led)
+	for i := range all {
+		if name != "" {
+			sayGone(ctx, led[i].log, all[i].Held)
+		}
+	}
+	return all, ctx.Err()
+}
+
+// askedAtOnce bounds how many lanes are asked at a time: one that does not answer must not hold up the others.
+const askedAtOnce = 64
+
+func (m *Subscriptions) statuses(ctx context.Context, lanes []*running) []Status {
+	all := make([]Status, len(lanes))
+	var asked sync.WaitGroup
+	room := make(chan struct{}, askedAtOnce)
+	for i, r := range lanes {
+		room <- struct{}{}
+		asked.Go(func() {
+			defer func() { <-room }()
+			defer errs.Contain(ctx)
+			all[i] = m.status(ctx, r)
+		})
+	}
+	asked.Wait()
+	return all
+}
+
+// led gives the lanes led here, in order; shard nil: of all shards.
+func (m *Subscriptions) led(name string, shard *uint32) (all []*running) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range m.lanes {
+		if (name == "" || r.name() == name) && (shard == nil || *shard == r.lane.Shard) {
+			all = append(all, r)
+		}
+	}
+	slices.SortFunc(all, func(a, b *running) int {
+		return cmp.Or(cmp.Compare(a.name(), b.name()), cmp.Compare(a.lane.Shard, b.lane.Shard), a.lane.Number-b.lane.Number)
+	})
+	return all
+}
+
+func (r *running) name() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.of.name
+}
+
+// state returns the lane's worker, or the reason why it has none.
+func (r *running) state() (w *worker, why string) {
+	if cause := r.supervisor.Err(); cause != nil && !r.of.paused {
+		return nil, fmt.Sprintf("stopped by an internal error (%s); no event was parked or skipped, and the stack is in the "+
+			"node's log. Report the bug, then retry with `gesta subscriptions resume %s`", cause, r.name())
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.worker, r.why
+}
+
+// status says how a lane is now, whether or not it has a worker.
+func (m *Subscriptions) status(ctx context.Context, r *running) Status {
+	ctx, cancel := context.WithTimeout(ctx, statusWait)
+	defer cancel()
+	s := Status{State: Starting}
+	head, lost := m.newest(ctx, r)
+	if lost == nil {
+		r.head.Store(head)
+	}
+	w, why := r.state()
+	if w != nil {
+		s = w.status(ctx, head)
+		s.Unanswered = w.src.unanswered()
+	}
+	if s.last != nil {
+		r.rest.set(*s.last, true)
+	}
+	if !s.loaded {
+		lost = errors.Join(lost, r.supervisor.Guard(func() error { return m.atRest(ctx, r, &s) }))
+	}
+	cause := r.supervisor.Err()
+	if cause != nil {
+		_, why = r.state()
+		s.LastError = cause.Error()
+	}
+	s.Subscription, s.Shard, s.Lane, s.Head = r.name(), r.lane.Shard, r.lane.Number, r.head.Load()
+	s.PolicyHeld = r.of.patient
+	switch {
+	case why == Paused && r.of.spec.Disabled:
+		s.State, s.Reason = Paused, errDisabled(s.Subscription).Error()
+	case why == Paused:
+		s.State, s.Reason = Paused, "paused by an operator; resume it with `gesta subscriptions resume`"
+	case cause != nil:
+		s.State, s.Reason = Stopped, why
+	case why != "":
+		s.State, s.Reason = Retrying, why
+	case lost != nil && s.Reason == "":
+		s.Reason = "the log is unavailable: " + lost.Error()
+	case s.State == Running && s.Reason == "" && w != nil:
+		if shared, is := w.src.Sink.(*share); is {
+			s.Reason = shared.waitsFor(time.Now())
+		}
+	}
+	return s
+}
+
+// newest is the offset of a shard's newest event of users. Of one that may be led elsewhere, its leader says so.
+func (m *Subscriptions) newest(ctx context.Context, r *running) (uint64, error) {
+	if !r.far {
+		newest, _ := m.o.Shard(r.lane.Shard)
+		return newest, nil
+	}
+	return firstOf(ctx, r.log, event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.End}, Backwards: true})
+}

@@ -1,0 +1,480 @@
+package subscription
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// evenRevisions is a condition that has no answer for broken events.
+type evenRevisions struct{}
+
+func (evenRevisions) Answer(_ []byte, v *eventwire.View) (bool, error) {
+	if string(v.Type) == "Broken" {
+		return false, errors.New("no such key: total")
+	}
+	return v.Revision%2 == 0, nil
+}
+
+// observe runs subscriptions on a log in memory, with a receiver for each name.
+func observe(t *testing.T, d *declared, log *memLog, receivers map[string]Receiver) (*Subscriptions, func()) {
+	factories := map[string]Factory{}
+	for name, r := range receivers {
+		factories[name] = func(*resource.Subscription) (Receiver, error) { return r, nil }
+	}
+	m := NewSubscriptions(Options{
+		Declared: d.list, Logger: slog.New(slog.DiscardHandler), Factories: factories,
+		Compile: func(string) (Condition, error) { return evenRevisions{}, nil },
+		Mine:    func(string) bool { return true },
+		Shard: func(uint32) (uint64, bool) {
+			_, end, _ := log.Head(context.Background(), nil, nil)
+			return end.Offset, false
+		},
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		go m.Follow(ctx, func() map[uint32]Log { return map[uint32]Log{1: log} })
+		m.Lead(ctx, 1, log)
+	}()
+	stop := func() { cancel(); <-done; synctest.Wait() }
+	t.Cleanup(stop)
+	synctest.Wait()
+	return m, stop
+}
+
+func one(t *testing.T, m *Subscriptions) Status {
+	t.Helper()
+	lanes, err := m.Lanes(t.Context(), "")
+	if err != nil || len(lanes) != 1 {
+		t.Fatalf("%+v %v", lanes, err)
+	}
+	return lanes[0]
+}
+
+const file = `{"topic":"orders","to":{"sqlite":{"file":"x.db","table":"t"}}}`
+
+const table = `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"t"}}}`
+
+// TestLagAtRest holds that the lag of a subscription grows while it is paused, and is known to a leader that never saw it
+// run.
+func TestLagAtRest(t *testing.T) {
+	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d, log := &declared{}, newMemLog()
+				receivers := map[string]Receiver{"http": {Sink: &memHook{}}, "postgres": {Ledger: newMemTable()}, "sqlite": {Ledger: newMemTable()}}
+				d.set(hook("mails", 1, false, spec))
+				m, stop := observe(t, d, log, receivers)
+				log.append("orders", "a", "Paid", 10)
+				synctest.Wait()
+				d.set(hook("mails", 1, true, spec))
+				synctest.Wait()
+				at := one(t, m).Position
+				log.append("others", "a", "Paid", 3)
+				<-time.After(time.Hour)
+				if s := one(t, m); s.State != Paused || !s.Oldest.IsZero() {
+					t.Errorf("nothing waits: %+v", s)
+				}
+				due := time.Now()
+				log.append("orders", "a", "Paid", 5)
+				<-time.After(time.Hour)
+				held := func(m *Subscriptions) {
+					t.Helper()
+					if s := one(t, m); at.Offset < 10 || s.Position != at || s.Lag() < 8 || !s.Oldest.Equal(due) {
+						t.Errorf("at %v, due since %v: %+v", at, due, s)
+					}
+				}
+				held(m)
+				stop()
+				m, _ = observe(t, d, log, receivers)
+				held(m)
+			})
+		})
+	}
+}
+
+func newMemTable() *memTable { return &memTable{counts: map[string]int{}} }
+
+// fragileTable is a Ledger whose connection can break.
+type fragileTable struct {
+	memTable
+	away atomic.Bool
+}
+
+func (f *fragileTable) Load(ctx context.Context, lane Lane) (Row, error) {
+	if f.away.Load() {
+		return Row{}, &Failure{Fault: FaultReceiver, Words: "connection refused"}
+	}
+	return f.memTable.Load(ctx, lane)
+}
+
+func (f *fragileTable) Commit(ctx context.Context, lane Lane, known Row, next []byte, events []Event) error {
+	if f.away.Load() {
+		return ErrUnknown
+	}
+	return f.memTable.Commit(ctx, lane, known, next, events)
+}
+
+// TestLagWithoutReceiver holds that the lag is known while the table that has the cursor is away, also to a new leader.
+func TestLagWithoutReceiver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, broken := &declared{}, newMemLog(), &fragileTable{memTable: memTable{counts: map[string]int{}}}
+		d.set(hook("mails", 1, false, table))
+		receivers := map[string]Receiver{"postgres": {Ledger: broken}}
+		m, stop := observe(t, d, log, receivers)
+		log.append("orders", "a", "Paid", 100)
+		<-time.After(time.Minute)
+		broken.away.Store(true)
+		due := time.Now()
+		log.append("orders", "a", "Paid", 1)
+		for range 2 {
+			<-time.After(time.Hour)
+			s := one(t, m)
+			away := s.State == Retrying && strings.Contains(s.Reason, "connection refused")
+			if !away || s.Lag() == 0 || s.Lag() > 3 || !s.Oldest.Equal(due) {
+				t.Errorf("%+v, lag %d, due since %v", s, s.Lag(), due)
+			}
+			stop()
+			m, stop = observe(t, d, log, receivers)
+		}
+	})
+}
+
+// TestRefusedFromTheStart holds that a table which took nothing yet does not look like one that has lost its cursor.
+func TestRefusedFromTheStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, full := &declared{}, newMemLog(), newMemTable()
+		full.refuse = func(*Event) error { return &Failure{Fault: FaultReceiver, Code: "53100"} }
+		d.set(hook("mails", 1, false, table))
+		receivers := map[string]Receiver{"postgres": {Ledger: full}}
+		_, stop := observe(t, d, log, receivers)
+		log.append("orders", "a", "Paid", 10)
+		<-time.After(time.Minute)
+		stop()
+		full.refuse = nil
+		m, _ := observe(t, d, log, receivers)
+		<-time.After(time.Minute)
+		if s := one(t, m); s.State != Running || full.len() != 10 {
+			t.Errorf("%d events, %+v", full.len(), s)
+		}
+	})
+}
+
+// TestCursorNotWritten holds that a cursor which cannot be written for long is known, and that the writes are repeated.
+func TestCursorNotWritten(t *testing.T) {
+	c, now := NewCore(usual), time.Now()
+	c.Next(now)
+	c.Loaded(now, Cursor{}, Row{}, 1)
+	c.writes.must = true
+	for range 20 {
+		if k := c.Next(now); k.Write != nil {
+			c.Written(now, k.Write, errors.New("no leader"))
+		}
+		now = now.Add(10 * time.Second)
+	}
+	if s := c.Status(now); s.State != Retrying || !strings.Contains(s.Reason, "no leader") {
+		t.Errorf("%+v", s)
+	}
+	now = now.Add(maxWait)
+	c.Written(now, c.Next(now).Write, nil)
+	if s := c.Status(now); s.State != Running || s.Reason != "" {
+		t.Errorf("%+v", s)
+	}
+}
+
+// TestReceiverBack holds that a subscription does not go on to call its receiver away when that has given the cursor, and
+// nothing is due.
+func TestReceiverBack(t *testing.T) {
+	c, now := NewCore(usual), time.Now()
+	c.Next(now)
+	c.LoadFailed(now, errors.New("connection refused"))
+	if s := c.Status(now); s.State != Retrying {
+		t.Errorf("%+v", s)
+	}
+	now = now.Add(time.Minute)
+	c.Next(now)
+	c.Loaded(now, Cursor{}, Row{}, 1)
+	if s := c.Status(now); s.State != Running || s.Reason != "" {
+		t.Errorf("%+v", s)
+	}
+}
+
+// silent takes events, and never answers.
+type silent struct{}
+
+func (silent) Deliver(ctx context.Context, _ []Event) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func (silent) Close() {}
+
+// TestNoAnswer holds that a status says when a receiver has been silent for long.
+func TestNoAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log := &declared{}, newMemLog()
+		d.set(hook("mails", 1, false, mails))
+		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: silent{}}})
+		log.append("orders", "a", "Paid", 1)
+		began := time.Now().UTC().Format(time.RFC3339)
+		<-time.After(5 * time.Second)
+		if s := one(t, m); s.State != Running || s.Reason != "" {
+			t.Errorf("%+v", s)
+		}
+		<-time.After(15 * time.Second)
+		if s := one(t, m); s.Reason != "waiting for the sink to respond since "+began {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+// TestSkipIsNamed holds that the command which passes over an event can be copied from the status.
+func TestSkipIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log := &declared{}, newMemLog()
+		d.set(hook("mails", 1, false, mails))
+		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: &pickySink{refuses: "Ann's"}}})
+		log.append("orders", "Ann's", "Paid", 1)
+		<-time.After(20 * time.Second)
+		if s := one(t, m); !strings.Contains(s.Reason, "`gesta subscriptions skip mails 'orders/Ann'\\''s' 1`") {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+// TestUndelivered holds that the age of what is parked counts, though the place of the subscription has passed it.
+func TestUndelivered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad"}
+		d.set(hook("mails", 1, false, mails))
+		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: sink}})
+		began := time.Now()
+		log.append("orders", "bad", "Paid", 1)
+		for range 10 {
+			log.append("orders", "good", "Paid", 1)
+			<-time.After(20 * time.Second)
+		}
+		s := one(t, m)
+		if len(s.Held) != 1 || !s.Held[0].Parked() || !s.Oldest.IsZero() || !s.Undelivered().Equal(began) {
+			t.Errorf("%+v", s)
+		}
+		if sums := m.Summaries(t.Context(), 1); len(sums) != 2 || sums[1].Parked != 1 || !sums[1].Undelivered.Equal(began) {
+			t.Errorf("%+v", sums[len(sums)-1])
+		}
+	})
+}
+
+// TestUnanswered holds that events for which a condition has no answer are counted once each, however often they are
+// read.
+func TestUnanswered(t *testing.T) {
+	for _, lanes := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			d, log, sink := &declared{}, newMemLog(), &memHook{}
+			spec := `{"topic":"orders","where":"data.total > 1","lanes":%d,"to":{"http":{"url":"http://m.example"}}}`
+			d.set(hook("mails", 1, false, fmt.Sprintf(spec, lanes)))
+			m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: sink}})
+			for i := range 6 {
+				log.append("orders", fmt.Sprint("k", i), "Paid", 2)
+				log.append("orders", fmt.Sprint("k", i), "Broken", 1)
+				if _, err := m.Lanes(t.Context(), ""); err != nil {
+					t.Fatal(err)
+				}
+			}
+			synctest.Wait()
+			all, err := m.Lanes(t.Context(), "mails")
+			if err != nil || len(all) != lanes {
+				t.Fatalf("%+v %v", all, err)
+			}
+			count, last := uint64(0), ""
+			for _, s := range all {
+				if count += s.Unanswered.Count; s.Unanswered.Count > 0 && !slices.Equal(s.Unanswered.Types, []string{"Broken"}) {
+					t.Errorf("%+v", s.Unanswered)
+				}
+				last += s.Unanswered.Last + "\n"
+			}
+			if count != 6 || !strings.Contains(last, "revision 3 of orders/k5: no such key: total\n") {
+				t.Errorf("%d events had no answer, the last: %s", count, last)
+			}
+			if s := m.Summaries(t.Context(), 1)[1]; s.Unanswered != 6 || s.Delivered != 6 {
+				t.Errorf("%+v", s)
+			}
+		})
+	}
+}
+
+// TestNoConsumer holds that a subscription says when nobody is there to take its events.
+func TestNoConsumer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log := &declared{}, newMemLog()
+		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := observe(t, d, log, nil)
+		log.append("orders", "a", "Paid", 1)
+		<-time.After(time.Minute)
+		if s := one(t, m); s.Reason != "no consumer is connected" {
+			t.Errorf("%+v", s)
+		}
+		ctx, leave := context.WithCancel(t.Context())
+		c := m.newConsumer(ctx, "mails_1", time.Minute)
+		taken := c.take(2)
+		<-time.After(30 * time.Second)
+		if s := one(t, m); len(taken) != 1 || s.Reason != "" {
+			t.Errorf("%d events, %+v", len(taken), s)
+		}
+		for range 4 {
+			<-time.After(20 * time.Second)
+			if _, err := m.extend(ctx, "mails_1", []string{taken[0].GetAttempt()}, time.Minute); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if s := one(t, m); !strings.Contains(s.Reason, "1 events are unacknowledged, the oldest since 2000-01-01T00:01:00Z") {
+			t.Errorf("%+v", s)
+		}
+		leave()
+		c.leave(false)
+		<-time.After(time.Minute)
+		if s := one(t, m); s.Reason != "no consumer is connected" {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+// TestSummaries holds that counters never fall when a subscription is declared anew, and that names are bounded.
+func TestSummaries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log := &declared{}, newMemLog()
+		d.set()
+		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: &memHook{}}})
+		for change := range uint64(3) {
+			d.set(hook("c", change+1, false, mails), hook("a", change+1, false, mails), hook("b", change+1, change == 2, mails))
+			synctest.Wait()
+			log.append("orders", "a", "Paid", 10)
+			<-time.After(time.Minute)
+		}
+		var got []string
+		for _, s := range m.Summaries(t.Context(), 1) {
+			got = append(got, fmt.Sprintf("%s %d %v", s.Subscription, s.Delivered, s.States))
+		}
+		if want := []string{"(other) 50 map[paused:1 running:1]", "a 30 map[running:1]"}; !slices.Equal(got, want) {
+			t.Errorf("%q", got)
+		}
+	})
+}
+
+func TestPace(t *testing.T) {
+	p, now := pace{}, time.Now()
+	for range 600 {
+		now = now.Add(100 * time.Millisecond)
+		p.add(now, 10)
+	}
+	if busy, later := p.on(now), p.on(now.Add(time.Minute)); busy < 95 || busy > 105 || later > 1 {
+		t.Errorf("%v events per second, a minute later %v", busy, later)
+	}
+}
+
+// TestOrderOfNobody holds that what could not begin while somebody waited for it is not done later.
+func TestOrderOfNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := &fragileTable{memTable: memTable{counts: map[string]int{}}}
+		table.away.Store(true)
+		w, stop := start(t, ordersOf(Source{Ledger: table}), newMemLog())
+		defer stop()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		done := false
+		err := w.order(ctx, func(c *Core) error { done = true; c.Restart(time.Now(), position.Position{}); return nil })
+		table.away.Store(false)
+		<-time.After(time.Hour)
+		if errs.CodeOf(err) != errs.Unavailable || done {
+			t.Errorf("it was done: %v; the caller heard %v", done, err)
+		}
+	})
+}
+
+// fullLog takes no writes while its disk is full.
+type fullLog struct {
+	*memLog
+	full atomic.Bool
+}
+
+func (l *fullLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
+	if l.full.Load() {
+		return event.Outcome{}, errs.New(errs.NoSpace, "the disk is full")
+	}
+	return l.memLog.Append(ctx, c)
+}
+
+// TestCursorOnAFullDisk holds that people learn why the place of a subscription is not written, and that it is as soon as
+
+// there is room.
+func TestCursorOnAFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, sink := &fullLog{memLog: newMemLog()}, &pickySink{}
+		log.append("orders", "a", "Paid", 10)
+		log.full.Store(true)
+		w, stop := start(t, ordersOf(Source{Sink: sink}), log)
+		defer stop()
+		<-time.After(5 * time.Minute)
+		if s := w.status(t.Context(), 10); s.State != Retrying || !strings.Contains(s.Reason, "the disk is full") {
+			t.Errorf("%s: %q", s.State, s.Reason)
+		}
+		log.full.Store(false)
+		<-time.After(time.Minute)
+		if s := w.status(t.Context(), 10); s.State != Running || log.writes != 1 {
+			t.Errorf("%s: %q after %d writes", s.State, s.Reason, log.writes)
+		}
+	})
+}
+
+// TestLagCountsEventsOfUsers: what the server itself writes into a shard's log waits for nobody.
+func TestLagCountsEventsOfUsers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log := &declared{}, newMemLog()
+		d.set(hook("mails", 1, true, file))
+		m, _ := observe(t, d, log, map[string]Receiver{"sqlite": {Ledger: newMemTable()}})
+		log.append("orders", "a", "Paid", 1)
+		log.append(event.Cursors, "others_1/0", "cursor.moved", 10)
+		if s := one(t, m); s.Lag() != 1 {
+			t.Errorf("one event waits: lag %d", s.Lag())
+		}
+	})
+}
+
+// TestStoppedSaysHowToGoOn: a receiver that stops a subscription says itself what to do, and nothing contradicts it.
+func TestStoppedSaysHowToGoOn(t *testing.T) {
+	const gone = "the table is gone; restart the subscription, or resume it to go on with the next event"
+	for policy, want := range map[string]string{"": gone, `,"on_error":"stop"`: "(attempts: 5): refused" + thenResume} {
+		synctest.Test(t, func(t *testing.T) {
+			d, log := &declared{}, newMemLog()
+			d.set(hook("mails", 1, false, strings.TrimSuffix(mails, "}")+policy+"}"))
+			m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: picky(func(e *Event) error {
+				switch {
+				case policy == "":
+					return &Failure{Fault: FaultStop, Words: gone}
+				case string(e.View.Key) == "bad":
+					return &Failure{Fault: FaultEvent, Words: "no number"}
+				}
+				return nil
+			})}})
+			log.append("orders", "bad", "Paid", 1)
+			<-time.After(time.Hour)
+			if s := one(t, m); s.State != Stopped || !strings.HasSuffix(s.Reason, want) {
+				t.Errorf("it is %s: %s; want %s", s.State, s.Reason, want)
+			}
+		})
+	}
+}

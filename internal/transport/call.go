@@ -1,0 +1,82 @@
+package transport
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+	grpcpeer "google.golang.org/grpc/peer"
+
+	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/limits"
+)
+
+// largestBody bounds a question and an answer: what is larger is a file or a read.
+const largestBody = 8 * limits.MiB
+
+// Call asks an incarnation and waits for its answer; ctx's deadline holds there too. Errors of the peer's handler come as they
+// were made. Otherwise: too_large for a body over 8 MiB; unavailable when nothing reached the peer; unknown_outcome when it may
+// have.
+func (t *Transport) Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error) {
+	l, err := t.way(to)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := l.conn(Work)
+	if err != nil {
+		return nil, err
+	}
+	return t.call(ctx, conn, to, hex(to), method, body)
+}
+
+// CallAddr is Call for whoever answers at an address, host:port: before anybody knows the members. The handler sees a Peer that
+// is not Addressed. Clusters must be the same when both nodes have one.
+func (t *Transport) CallAddr(ctx context.Context, addr, method string, body []byte) ([]byte, error) {
+	conn, err := t.dial(addr, Work)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close() }()
+	answer, err := t.call(ctx, conn, 0, addr, method, body)
+	if err != nil && slices.ContainsFunc(strangeSigns, func(sign string) bool { return strings.Contains(err.Error(), sign) }) {
+		return nil, errs.New(errs.Unavailable, "%s does not serve the peer protocol; use the other node's --peer-listen address, not its client address", addr)
+	}
+	return answer, err
+}
+
+// strangeSigns are what gRPC reports when it meets a port for clients: that of gRPC, and that of HTTP.
+var strangeSigns = []string{"unknown service gesta.peer.", "looked like an HTTP/1.1 header", "unexpected HTTP status code"}
+
+func (t *Transport) call(ctx context.Context, conn *grpc.ClientConn, to uint64, name, method string, body []byte) ([]byte, error) {
+	if len(body) > largestBody {
+		return nil, errs.New(errs.TooLarge, "%s: peer request of %d bytes exceeds the limit of %d", method, len(body), largestBody)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(t.ctx, cancel)()
+	var used grpcpeer.Peer
+	var a peerv1.CallResponse
+	q := &peerv1.CallRequest{Method: method, Body: body}
+	err := conn.Invoke(t.addressed(ctx, to), peerv1.Peer_Call_FullMethodName, q, &a, grpc.Peer(&used))
+	switch {
+	case err == nil:
+		return a.GetBody(), nil
+	case used.Addr == nil: // it never had a connection
+		return nil, broken(err, errs.Unavailable, "%s: node %s is unreachable; the request was not sent", method, name)
+	}
+	return nil, broken(err, errs.UnknownOutcome, "%s: node %s did not respond; the request may have been applied", method, name)
+}
+
+// Call answers a question.
+func (s server) Call(ctx context.Context, q *peerv1.CallRequest) (*peerv1.CallResponse, error) {
+	body, err := s.t.o.Handler.Call(ctx, caller(ctx), q.GetMethod(), q.GetBody())
+	if err == nil && len(body) > largestBody {
+		err = errs.New(errs.TooLarge, "%s: response of %d bytes exceeds the limit of %d; request less data", q.GetMethod(), len(body), largestBody)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &peerv1.CallResponse{Body: body}, nil
+}

@@ -1,0 +1,65 @@
+package transport
+
+import (
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// command is a host's command on its way to the node that is to execute it.
+type command struct {
+	parcel
+	body []byte
+	done func(answer []byte, err error)
+}
+
+// Execute gives a command to another node's handler. Those for one node come to it in their order. It does not block;
+// done is called once, must not block, and may not keep the answer. An error is what the transport has to say:
+// unavailable means that the command was not sent, busy that too much is on its way to that node, unknown_outcome that
+// it may have been executed.
+func (t *Transport) Execute(to uint64, body []byte, deadline time.Time, done func(answer []byte, err error)) {
+	l, err := t.way(to)
+	if err != nil {
+		done(nil, err)
+		return
+	}
+	c := &command{body: body, done: done}
+	c.parcel = parcel{size: len(body), deadline: deadline, cargo: c}
+	l.commands.submit(&c.parcel)
+}
+
+func (c *command) say(w *forwarded) {
+	if w.command = c.body; w.command == nil {
+		w.command = []byte{} // a command, all the same
+	}
+}
+
+func (c *command) end(r *reply) {
+	if r.err == nil && r.answer == nil {
+		r.err = errUnclear()
+	}
+	c.done(r.answer, r.err)
+}
+
+// execute has the host execute a command that came.
+func (in *intake) execute(w *forwarded) {
+	id, size := w.id, len(w.command)+callOverhead
+	in.open(size)
+	done := func(answer []byte, err error) {
+		if most := in.t.largestFrame() / 2; len(answer) > most {
+			err = errs.New(errs.UnknownOutcome, "command was executed, but its response of %d bytes exceeds the peer limit of %d; request less data, or connect to the node that owns the entity", len(answer), most)
+		}
+		if answer == nil {
+			answer = []byte{} // it is an answer, too
+		}
+		in.reply(size, func(dst []byte) []byte { return (&reply{id: id, err: err, answer: answer}).append(dst) })
+	}
+	switch {
+	case w.err != nil:
+		done(nil, w.err)
+	case in.t.draining.Err() != nil:
+		done(nil, in.t.errDraining())
+	default:
+		in.t.o.Handler.Execute(in.from, w.command, in.deadline(w), done)
+	}
+}

@@ -1,0 +1,129 @@
+package transport
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/limits"
+)
+
+// told is what came of a command.
+type told struct {
+	answer string
+	err    error
+}
+
+// execute sends commands; their ends come on the channel.
+func (n *node) execute(to uint64, deadline time.Time, bodies ...string) <-chan told {
+	ends := make(chan told, 2*len(bodies))
+	for _, body := range bodies {
+		n.Execute(to, []byte(body), deadline, func(answer []byte, err error) { ends <- told{string(answer), err} })
+	}
+	return ends
+}
+
+// holding makes a host keep commands until they are asked for.
+func (n *node) holding() <-chan func([]byte, error) {
+	held := make(chan func([]byte, error), 100)
+	n.h.execute = func(_ []byte, _ time.Time, done func([]byte, error)) { held <- done }
+	return held
+}
+
+// Commands arrive in their order; each is answered as soon as it can be, also one that waits for none of those before it.
+func TestCommandsAreAnsweredOneByOne(t *testing.T) {
+	t.Parallel()
+	a, b := pair(t)
+	var first func([]byte, error)
+	var got []string
+	b.h.execute = func(body []byte, deadline time.Time, done func([]byte, error)) {
+		if got = append(got, string(body)); first == nil {
+			first = done
+			return
+		}
+		if time.Until(deadline) > patience {
+			t.Error("the deadline is", deadline)
+		}
+		if string(body) == "3" {
+			done(nil, errs.New(errs.Unsupported, "not 3"))
+			first(nil, nil)
+			return
+		}
+		done(append([]byte("done "), body...), nil)
+	}
+	ends := a.execute(2, time.Now().Add(patience), "1", "2", "3", "4")
+	if e := receive(t, ends); e.err != nil || e.answer != "done 2" {
+		t.Errorf("%+v", e)
+	}
+	wantCode(t, receive(t, ends).err, errs.Unsupported)
+	if e := receive(t, ends); e.err != nil || e.answer != "" {
+		t.Errorf("%+v", e)
+	}
+	receive(t, ends)
+	if fmt.Sprint(got) != "[1 2 3 4]" {
+		t.Error("they came as", got)
+	}
+}
+
+// The answers to what was sent at once may come to more than a message may have.
+func TestLargeAnswersToCommands(t *testing.T) {
+	t.Parallel()
+	a, b := pair(t)
+	held := b.holding()
+	ends := a.execute(2, time.Time{}, make([]string, 40)...)
+	for range 40 {
+		receive(t, held)(make([]byte, limits.MiB), nil)
+	}
+	for range 40 {
+		if e := receive(t, ends); e.err != nil || len(e.answer) != limits.MiB {
+			t.Fatal(len(e.answer), e.err)
+		}
+	}
+	ends = a.execute(2, time.Time{}, "too large by itself", "beside it")
+	receive(t, held)(make([]byte, b.largestFrame()), nil)
+	receive(t, held)(nil, nil)
+	wantCode(t, receive(t, ends).err, errs.UnknownOutcome)
+	if e := receive(t, ends); e.err != nil {
+		t.Error(e.err)
+	}
+}
+
+// What did not get there was not executed, what did and was not answered may have been.
+func TestCommandsTellWhetherTheyMayHaveBeenExecuted(t *testing.T) {
+	t.Parallel()
+	a, b := pair(t)
+	wantCode(t, receive(t, a.execute(9, time.Time{}, "nobody knows 9")).err, errs.Unavailable)
+	held := b.holding()
+	late := a.execute(2, time.Now().Add(20*time.Millisecond), "late")
+	receive(t, held)
+	wantCode(t, receive(t, late).err, errs.UnknownOutcome)
+	lost := a.execute(2, time.Time{}, "lost")
+	receive(t, held)
+	b.kill(t)
+	wantCode(t, receive(t, lost).err, errs.UnknownOutcome)
+	wantCode(t, receive(t, a.execute(2, time.Time{}, "nobody listens")).err, errs.Unavailable)
+	if a.link(2).commands.bytes != 0 {
+		t.Error("bytes in flight are left over")
+	}
+}
+
+// Commands that hang do not take the room of commits, nor beyond their own.
+func TestCommandsOnTheirWayAreBounded(t *testing.T) {
+	t.Parallel()
+	l := limits.Default()
+	l.InFlightBytes = 64 * limits.KiB
+	a, b := pair(t, func(o *Options) { o.Limits = &l })
+	held := b.holding()
+	ends := a.execute(2, time.Time{}, string(make([]byte, 60*limits.KiB)), string(make([]byte, 10*limits.KiB)))
+	wantCode(t, receive(t, ends).err, errs.Busy)
+	list, done := calls(commitOf("1", exactly(0), 10*limits.KiB))
+	a.Submit(2, 1, list)
+	if c := receive(t, done); c.Err != nil {
+		t.Error(c.Err)
+	}
+	receive(t, held)(nil, nil)
+	if e := receive(t, ends); e.err != nil {
+		t.Error(e.err)
+	}
+}

@@ -1,0 +1,74 @@
+package transport
+
+import (
+	"errors"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// commit is a call on its way to the leader of its shard.
+type commit struct {
+	parcel
+	t     *Transport
+	to    uint64
+	shard uint32
+	call  *event.Call
+}
+
+// Submit forwards calls, in their order, to the node that leads their shard. It does not block; each call is done once,
+// like one that is submitted to a shard: no_leader means that it was not sent or that the node does not lead (the
+// detail "leader" says who does, when it is known), unknown_outcome that it may have been written, busy that too much
+// is on its way to that node.
+func (t *Transport) Submit(to uint64, shard uint32, calls []*event.Call) {
+	l, err := t.way(to)
+	var few [4]*parcel
+	parcels := few[:0]
+	for _, call := range calls {
+		c := &commit{t: t, to: to, shard: shard, call: call}
+		c.parcel = parcel{size: call.Commit.Bytes, deadline: call.Deadline, cargo: c}
+		switch {
+		case err != nil:
+			c.end(&reply{err: errs.New(errs.NoLeader, "shard leader is unreachable; nothing was written: %w", err)})
+		case cameFromPeer(call):
+			c.end(&reply{err: errs.New(errs.NoLeader, "commit was forwarded to a node that no longer leads its shard; nothing was written, retry")})
+		default:
+			parcels = append(parcels, &c.parcel)
+		}
+	}
+	if len(parcels) > 0 {
+		l.commits.submit(parcels...)
+	}
+}
+
+// Recall ends the calls for a shard that were handed to a node and have no answer yet, because the shard has another
+// leader: those that may have been sent with unknown_outcome, the others with no_leader. That node would answer too,
+// but may be out of reach.
+func (t *Transport) Recall(to uint64, shard uint32) {
+	if l := t.link(to); l != nil {
+		l.commits.giveUp(func(p *parcel) bool { return p.cargo.(*commit).shard == shard }, errors.New("shard leader changed"))
+	}
+}
+
+func (c *commit) say(w *forwarded) {
+	m := c.call.Commit
+	w.shard, w.commit, w.reply, w.rests, w.lives = c.shard, m, m.Reply, m.RestsOn, m.NewLife
+	w.state, w.states = m.State, m.EarlierStates
+	if m.Request != nil {
+		w.digest = m.Request[:]
+	}
+}
+
+// end is the one place where a forwarded commit is done.
+func (c *commit) end(r *reply) {
+	if r.err == nil && len(r.outcome.Streams) != len(c.call.Commit.Streams) {
+		r.err = errUnclear()
+	}
+	if c.call.Err = r.err; r.err == nil {
+		c.call.Outcome = r.outcome
+	}
+	if told := c.t.o.Listener.Forwarded; told != nil {
+		told(c.to, c.call.Commit.Bytes, r.err)
+	}
+	c.call.Done(c.call)
+}

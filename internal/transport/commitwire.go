@@ -1,0 +1,187 @@
+package transport
+
+import (
+	"math"
+	"time"
+	"unsafe"
+
+	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// forwarded is a ForwardCall: a commit, or a command in its place.
+type forwarded struct {
+	id      uint64
+	shard   uint32
+	timeout time.Duration // 0: none
+	commit  *event.Commit // that is written
+	request []byte        // that was read: a gesta.v1.AppendRequest, in the frame
+	// what the commit has beside its events
+	digest []byte
+	reply  *event.Payload
+	state  *event.State
+	states []event.State // after the events before the last
+	rests  []byte
+	lives  [][]byte // topics whose streams it may continue behind their deletion
+
+	command []byte
+	err     error // it alone is malformed
+}
+
+func (w *forwarded) fields(c *wire.Codec) {
+	var caller []byte // for whom: nobody asks
+	for c.Fields("forwarded commit") {
+		wire.Number(c, 1, &w.id)
+		small(c, 2, &w.shard)
+		if w.commit != nil {
+			c.OpenAbout(3, w.commit.Bytes)
+			appendCommit(c, w.commit)
+			c.Close()
+		}
+		c.Part(3, &w.request)
+		wire.Number(c, 4, &w.timeout)
+		c.Part(5, &caller)
+		c.Part(6, &w.digest)
+		payload(c, 7, &w.reply)
+		carried(c, 8, &w.state)
+		c.Data(9, &w.rests)
+		c.Part(10, &w.command)
+		c.List(11, &w.lives)
+		for i := 0; c.Open(12, i < len(w.states)); i++ {
+			carriedState(c, wire.Item(c, &w.states, i))
+			c.Close()
+		}
+	}
+}
+
+// frameOf is a ForwardRequest. A deadline that has passed leaves the least there is: the peer says what became of it.
+func frameOf(batch []*parcel, size int, now time.Time) rpc.Encoded {
+	b := newFrame(size)
+	var w forwarded // one for all: it is on the heap
+	for _, p := range batch {
+		w = forwarded{id: p.id}
+		if !p.deadline.IsZero() {
+			w.timeout = max(1, p.deadline.Sub(now))
+		}
+		p.say(&w)
+		c := wire.Write(*b)
+		c.OpenAbout(1, p.size)
+		w.fields(&c)
+		c.Close()
+		*b = c.Bytes()
+	}
+	return sealed(b)
+}
+
+// appendCommit writes the gesta.v1.AppendRequest that asks for a commit. Events are copied as they are.
+func appendCommit(c *wire.Codec, commit *event.Commit) {
+	for i := range commit.Streams {
+		s := &commit.Streams[i]
+		size := len(s.Topic) + len(s.Key)
+		for j := range s.Events {
+			size += len(s.Events[j].Bytes) + 2
+		}
+		c.BeginStream(alias(s.Topic), alias(s.Key), s.Expect.OnWire(), size)
+		c.BeginAt(s.FirstRevision)
+		for j := range s.Events {
+			c.Part(4, &s.Events[j].Bytes)
+		}
+		c.Close()
+	}
+	c.EndAppend(alias(commit.CommandID), commit.NoCreate, false)
+}
+
+// alias gives bytes that nobody changes any more as a string.
+func alias(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// mostCalls bounds the calls of a frame: each costs memory beyond its bytes.
+const mostCalls = 65_536
+
+// splitCalls cuts a ForwardRequest into its calls. They point into b.
+func splitCalls(b []byte, calls []forwarded) ([]forwarded, error) {
+	for f := (wire.Field{}); len(b) > 0; {
+		rest, ok := f.Next(b)
+		switch {
+		case !ok:
+			return calls, malformed("a message")
+		case !f.Is(1, wire.Bytes):
+			return calls, errs.New(errs.Unsupported,
+				"commit frame has a field that this version does not support; upgrade this node")
+		case len(calls) == mostCalls:
+			return calls, errs.New(errs.TooLarge, "frame exceeds the limit of %d commits", mostCalls)
+		}
+		calls = append(calls, splitCall(f.Bytes))
+		b = rest
+	}
+	return calls, nil
+}
+
+func splitCall(b []byte) (w forwarded) {
+	c := wire.Read(b, fromPeer)
+	w.fields(&c)
+	if w.err = readError(&c); w.err == nil && w.digest != nil && len(w.digest) != 32 {
+		w.err = malformed("a forwarded commit")
+	}
+	if w.timeout < 0 { // it did not fit
+		w.timeout = math.MaxInt64
+	}
+	return w
+}
+
+// made is the gate for what peers forward: the same as for what clients send.
+func (w *forwarded) made(lim *limits.Limits, newID func() string) (*event.Commit, error) {
+	if w.err != nil {
+		return nil, w.err
+	}
+	c, err := event.DecodeAppendRequest(w.request, lim, newID)
+	if err != nil {
+		return nil, err
+	}
+	return c, w.dress(c, lim)
+}
+
+// dress gives a commit what its call has beside the events, within the limits.
+func (w *forwarded) dress(c *event.Commit, lim *limits.Limits) error {
+	if w.digest != nil {
+		digest := [32]byte(w.digest)
+		c.Request = &digest
+	}
+	c.RestsOn, c.NewLife, c.Reply, c.State = w.rests, append(c.NewLife, w.lives...), w.reply, w.state
+	if c.Reply != nil {
+		if n := len(c.Reply.Data); n > lim.ReplyBytes {
+			return tooMuch("reply", n, "reply_bytes", lim.ReplyBytes)
+		}
+		c.Bytes += len(c.Reply.Data)
+	}
+	if c.State != nil {
+		if n := len(c.State.Data); n > lim.StateBytes {
+			return tooMuch("state", n, "state_bytes", lim.StateBytes)
+		}
+		c.Bytes += len(c.State.Data)
+	}
+	return w.dressEarlier(c, lim)
+}
+
+func (w *forwarded) dressEarlier(c *event.Commit, lim *limits.Limits) error {
+	if len(w.states) == 0 {
+		return nil
+	}
+	if c.State == nil || len(w.states) != len(c.Streams[0].Events)-1 {
+		return malformed("a forwarded commit")
+	}
+	for i := range w.states {
+		if n := len(w.states[i].Data); n > lim.StateBytes {
+			return tooMuch("state", n, "state_bytes", lim.StateBytes)
+		}
+	}
+	c.EarlierStates = w.states
+	c.Bytes += c.EarlierBytes()
+	return nil
+}
+
+func tooMuch(what string, n int, limit string, most int) error {
+	return errs.New(errs.TooLarge, "%s has %d bytes, exceeding the %s limit of %d", what, n, limit, most).With("limit", limit)
+}

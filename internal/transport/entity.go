@@ -1,0 +1,133 @@
+package transport
+
+import (
+	"context"
+
+	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// The calls about entities: what a node needs that runs one whose log is elsewhere.
+const (
+	methodLoad = "shard.load"
+	methodLook = "shard.look"
+)
+
+// Load reads an entity there.
+func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.Loaded, err error) {
+	q, a := &peerv1.LoadQuestion{
+		Shard: r.number, Topic: spec.Topic, Key: spec.Key, AtMost: spec.AtMost, StateType: spec.Accept.Type, StateVersions: spec.Accept.Versions,
+		Below: spec.Below, After: spec.After, Bytes: uint32(spec.Bytes), Barrier: spec.Barrier, StateAlone: spec.StateAlone,
+	}, new(peerv1.LoadAnswer)
+	if err := r.exchange(ctx, methodLoad, q, a); err != nil {
+		return l, err
+	}
+	l = event.Loaded{
+		Head: headOf(a.GetHead()).Head, Base: a.GetBase(), Events: a.GetEvents(), Revision: a.GetRevision(), Position: placeOf(a.GetPlace()),
+		More: a.GetMore(), Deleted: a.GetDeleted(),
+	}
+	if s := a.GetCarried(); s != nil {
+		p := s.GetPayload()
+		l.Carried = &event.State{Version: s.GetVersion(), Payload: event.Payload{ContentType: p.GetContentType(), Type: p.GetType(), Data: p.GetData()}}
+	}
+	return l, nil
+}
+
+func answerLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv1.LoadAnswer, error) {
+	l, err := s.Load(ctx, event.LoadSpec{
+		Topic: q.GetTopic(), Key: q.GetKey(), AtMost: q.GetAtMost(), Accept: event.States{Type: q.GetStateType(), Versions: q.GetStateVersions()},
+		Below: q.GetBelow(), After: q.GetAfter(), Bytes: min(int(q.GetBytes()), largestBody/4), Barrier: q.GetBarrier(), StateAlone: q.GetStateAlone(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	a := &peerv1.LoadAnswer{
+		Head: streamHead(event.StreamHead{Head: l.Head}), Base: l.Base, Events: l.Events, Revision: l.Revision, Place: placeMessage(l.Position),
+		More: l.More, Deleted: l.Deleted,
+	}
+	if c := l.Carried; c != nil {
+		a.Carried = &peerv1.CarriedState{Version: c.Version, Payload: &peerv1.Payload{ContentType: c.ContentType, Type: c.Type, Data: c.Data}}
+	}
+	return a, nil
+}
+
+// Look asks where streams end there, and what became of commands.
+func (r *RemoteShard) Look(ctx context.Context, looks []*event.Look) error {
+	q, a := &peerv1.LookQuestion{Shard: r.number, Looks: make([]*peerv1.Look, len(looks))}, new(peerv1.LookAnswer)
+	for i, l := range looks {
+		q.Looks[i] = &peerv1.Look{Topic: l.Topic, Key: l.Key, Ids: l.IDs}
+	}
+	if err := r.exchange(ctx, methodLook, q, a); err != nil {
+		return err
+	}
+	if len(a.GetLooked()) != len(looks) {
+		return malformed("a stream lookup response")
+	}
+	for i, got := range a.GetLooked() {
+		if err := takeLooked(looks[i], got); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func takeLooked(l *event.Look, got *peerv1.Looked) error {
+	l.Head, l.Known = got.GetRevision(), nil
+	for _, k := range got.GetKnown() {
+		known := event.Known{Place: int(k.GetPlace()), Outcome: outcomeOf(k.GetOutcome())}
+		if int(k.GetPlace()) >= len(l.IDs) || len(known.Outcome.Streams) == 0 || copy(known.Digest[:], k.GetDigest()) != len(known.Digest) {
+			return malformed("a command result")
+		}
+		l.Known = append(l.Known, known)
+	}
+	return nil
+}
+
+func answerLook(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*peerv1.LookAnswer, error) {
+	looks := make([]*event.Look, len(q.GetLooks()))
+	for i, l := range q.GetLooks() {
+		looks[i] = &event.Look{Topic: l.GetTopic(), Key: l.GetKey(), IDs: l.GetIds()}
+	}
+	if err := s.Look(ctx, looks); err != nil {
+		return nil, err
+	}
+	a := &peerv1.LookAnswer{Looked: make([]*peerv1.Looked, len(looks))}
+	for i, l := range looks {
+		a.Looked[i] = &peerv1.Looked{Revision: l.Head}
+		for _, k := range l.Known {
+			a.Looked[i].Known = append(a.Looked[i].Known, &peerv1.KnownCommand{Place: uint32(k.Place), Outcome: outcomeMessage(&k.Outcome), Digest: k.Digest[:]})
+		}
+	}
+	return a, nil
+}
+
+func outcomeMessage(o *event.Outcome) *peerv1.Outcome {
+	m := &peerv1.Outcome{Place: placeMessage(o.Position), Repeated: o.Repeated, Overtaken: o.Overtaken}
+	for _, s := range o.Streams {
+		m.Streams = append(m.Streams, &peerv1.Written{FirstRevision: s.FirstRevision, LastRevision: s.LastRevision, FirstOffset: s.FirstOffset, LastOffset: s.LastOffset})
+	}
+	if p := o.Reply; p != nil {
+		m.Reply = &peerv1.Payload{ContentType: p.ContentType, Type: p.Type, Data: p.Data}
+	}
+	return m
+}
+
+func outcomeOf(m *peerv1.Outcome) event.Outcome {
+	o := event.Outcome{Position: placeOf(m.GetPlace()), Repeated: m.GetRepeated()}
+	for _, s := range m.GetStreams() {
+		o.Streams = append(o.Streams, event.StreamOutcome{FirstRevision: s.GetFirstRevision(), LastRevision: s.GetLastRevision(), FirstOffset: s.GetFirstOffset(), LastOffset: s.GetLastOffset()})
+	}
+	if p := m.GetReply(); p != nil {
+		o.Reply = &event.Payload{ContentType: p.GetContentType(), Type: p.GetType(), Data: p.GetData()}
+	}
+	return o
+}
+
+func placeMessage(p position.Position) *peerv1.Place {
+	return &peerv1.Place{Shard: p.Shard, History: p.History, Offset: p.Offset}
+}
+
+func placeOf(p *peerv1.Place) position.Position {
+	return position.Position{Shard: p.GetShard(), History: p.GetHistory(), Offset: p.GetOffset()}
+}

@@ -1,0 +1,279 @@
+package transport
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// intake is one Forward stream at the leader: a goroutine that takes frames in and submits their calls, and the stream's own,
+// which sends the replies that have gathered since it last sent some.
+type intake struct {
+	t      *Transport
+	stream grpc.ServerStream
+	from   Peer
+
+	mu      sync.Mutex
+	replies []*[]byte // encoded, frames to be sent
+	waiting int       // calls without a reply
+	bytes   int64     // of calls without a reply, and of replies that were not sent
+	over    bool      // no call comes any more
+	gone    bool      // nobody sends replies any more
+	wake    chan struct{}
+	freed   chan struct{}
+}
+
+// arrived is a forwarded call; it is its event.Call's User, by which it is known not to be forwarded again.
+type arrived struct {
+	event.Call
+	in    *intake
+	id    uint64
+	size  int
+	shard uint32
+}
+
+func cameFromPeer(c *event.Call) bool {
+	_, ok := c.User.(*arrived)
+	return ok
+}
+
+// Forward takes commits for shards that this node leads, or commands for its host.
+func (s server) Forward(stream grpc.BidiStreamingServer[peerv1.ForwardRequest, peerv1.ForwardResponse]) error {
+	if err := s.t.accept(stream); err != nil {
+		return err
+	}
+	in := &intake{t: s.t, stream: stream, from: caller(stream.Context()), wake: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
+	ended := make(chan error, 1)
+	s.t.wg.Add(1)
+	go func() {
+		defer s.t.wg.Done()
+		ended <- in.takeIn(stream.Context())
+	}()
+	return in.sendOut(ended)
+}
+
+// takeIn submits frames until the peer has no more.
+func (in *intake) takeIn(ctx context.Context) error {
+	var calls []forwarded
+	for {
+		var f rpc.Received
+		err := in.stream.RecvMsg(&f)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if calls, err = splitCalls(f.Bytes(), calls[:0]); err == nil {
+			err = in.takeFrame(ctx, calls)
+		}
+		clear(calls)
+		f.Free()
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (in *intake) takeFrame(ctx context.Context, calls []forwarded) error {
+	if err := in.room(ctx); err != nil {
+		return err
+	}
+	var batch []*event.Call
+	var at *arrived // the batch's first
+	for i := range calls {
+		if calls[i].command != nil {
+			in.execute(&calls[i])
+			continue
+		}
+		a := in.arrive(&calls[i])
+		if a.Err != nil {
+			answer(&a.Call)
+			continue
+		}
+		if len(batch) > 0 && a.shard != at.shard {
+			in.submit(at, batch)
+			batch = nil
+		}
+		if len(batch) == 0 {
+			at = a
+		}
+		batch = append(batch, &a.Call)
+	}
+	in.submit(at, batch)
+	return nil
+}
+
+func (in *intake) submit(at *arrived, batch []*event.Call) {
+	if len(batch) > 0 {
+		in.t.o.Handler.Submit(in.from, at.shard, batch)
+	}
+}
+
+// arrive counts a call in and makes it what the handler takes. It keeps nothing of the frame.
+func (in *intake) arrive(w *forwarded) *arrived {
+	a := &arrived{in: in, id: w.id, size: len(w.request) + callOverhead, shard: w.shard}
+	in.open(a.size)
+	a.Done, a.User, a.Deadline = answer, a, in.deadline(w)
+	if in.t.draining.Err() != nil {
+		a.Err = errs.New(errs.NoLeader, "%w", in.t.errDraining()) // there will be another leader, and the caller can wait for it
+	} else {
+		a.Commit, a.Err = w.made(in.t.o.Limits, rand.Text)
+	}
+	return a
+}
+
+// open counts a call in.
+func (in *intake) open(size int) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.waiting++
+	in.bytes += int64(size)
+}
+
+// deadline is when a call's caller stops waiting; zero: never.
+func (in *intake) deadline(w *forwarded) (t time.Time) {
+	if w.timeout > 0 {
+		t = in.t.clock.Now().Add(w.timeout)
+	}
+	return t
+}
+
+// answer is every forwarded commit's Done.
+func answer(c *event.Call) {
+	a := c.User.(*arrived)
+	a.in.reply(a.size, func(dst []byte) []byte {
+		return (&reply{id: a.id, err: a.Err, outcome: a.Outcome}).append(dst)
+	})
+}
+
+// room waits while too much is without a reply, or replies are not taken. The peer bounds itself by its own limit; this is for one with
+// another, and for large answers.
+func (in *intake) room(ctx context.Context) error {
+	for {
+		in.mu.Lock()
+		full := in.bytes > in.t.o.Limits.InFlightBytes
+		in.mu.Unlock()
+		if !full {
+			return nil
+		}
+		select {
+		case <-in.freed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// reply puts the reply to a call of a size with those that are about to be sent. It does not block.
+func (in *intake) reply(size int, encode func(dst []byte) []byte) {
+	in.mu.Lock()
+	in.waiting--
+	in.bytes -= int64(size)
+	if !in.gone {
+		frame := in.frame()
+		before := len(*frame)
+		*frame = encode(*frame)
+		in.bytes += int64(len(*frame) - before)
+	}
+	in.mu.Unlock()
+	tell(in.wake)
+	tell(in.freed)
+}
+
+func tell(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// frame gives the frame that the next reply goes into. in.mu is held.
+func (in *intake) frame() *[]byte {
+	if n := len(in.replies); n > 0 && len(*in.replies[n-1]) < callsFrame {
+		return in.replies[n-1]
+	}
+	frame := newFrame(1 << 10)
+	in.replies = append(in.replies, frame)
+	return frame
+}
+
+// sendOut sends replies until the stream has ended and everything that came is answered.
+func (in *intake) sendOut(ended <-chan error) (err error) {
+	defer in.leave()
+	draining, gone := in.t.draining.Done(), in.stream.Context().Done()
+	for {
+		select {
+		case <-in.wake:
+		case err = <-ended:
+			ended = nil
+			in.finish()
+		case <-draining:
+			draining = nil
+			in.askToClose()
+		case <-gone:
+			return context.Cause(in.stream.Context())
+		}
+		frames, done := in.gathered()
+		for _, frame := range frames {
+			if err := in.send(frame); err != nil {
+				return err
+			}
+		}
+		if done {
+			return err
+		}
+	}
+}
+
+func (in *intake) send(frame *[]byte) error {
+	size := len(*frame)
+	if err := in.stream.SendMsg(sealed(frame)); err != nil {
+		return err
+	}
+	in.mu.Lock()
+	in.bytes -= int64(size)
+	in.mu.Unlock()
+	tell(in.freed)
+	return nil
+}
+
+func (in *intake) finish() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.over = true
+}
+
+// askToClose tells the peer, with the next frame, to send nothing more.
+func (in *intake) askToClose() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	frame := in.frame()
+	before := len(*frame)
+	*frame = appendClosing(*frame)
+	in.bytes += int64(len(*frame) - before)
+}
+
+func (in *intake) gathered() (frames []*[]byte, done bool) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	frames, in.replies = in.replies, nil
+	return frames, in.over && in.waiting == 0
+}
+
+// leave lets replies go that nobody can be told.
+func (in *intake) leave() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.gone, in.replies = true, nil
+}

@@ -1,0 +1,198 @@
+package transport
+
+import (
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// envelope is a message on its way.
+type envelope struct {
+	group uint32
+	m     *raftpb.Message
+	size  int
+}
+
+// sizeOf estimates what a message takes, in memory and on the wire, without walking all of it.
+func sizeOf(m *raftpb.Message) int {
+	n := 96 + len(m.GetContext())
+	for _, e := range m.GetEntries() {
+		n += 32 + len(e.GetData())
+	}
+	if s := m.GetSnapshot(); s != nil {
+		n += 256 + len(s.GetData())
+	}
+	return n
+}
+
+// The parts of an ExchangeRequest are written one after another.
+
+// appendClass says for which messages a stream is.
+func appendClass(dst []byte, class Class) []byte { return append(dst, 1<<3, byte(class)+1) }
+
+// appendEnvelope adds a message for a group.
+func appendEnvelope(dst []byte, e envelope) (_ []byte, err error) {
+	c, size := wire.Write(dst), proto.Size(e.m)
+	c.OpenAbout(2, size)
+	wire.Number(&c, 1, &e.group)
+	c.Encoded(2, size, func(dst []byte) []byte {
+		dst, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(dst, e.m)
+		return dst
+	})
+	c.Close()
+	return c.Bytes(), err
+}
+
+func appendPing(dst []byte, number uint64) []byte {
+	c := wire.Write(dst)
+	c.Open(3, true)
+	wire.Number(&c, 1, &number)
+	c.Close()
+	return c.Bytes()
+}
+
+func appendHealth(dst, payload []byte) []byte {
+	c := wire.Write(dst)
+	c.Open(4, true)
+	c.Data(1, &payload)
+	c.Close()
+	return c.Bytes()
+}
+
+// pong describes an ExchangeResponse.
+func pong(c *wire.Codec, number, unixNanos *uint64) (there bool) {
+	for c.Fields("frame") {
+		if !c.Open(1, true) {
+			continue
+		}
+		there = true
+		for c.Fields("pong") {
+			wire.Number(c, 1, number)
+			c.Fixed(2, unixNanos)
+		}
+		c.Close()
+	}
+	return there
+}
+
+func pongFrame(number uint64, unixNanos int64) rpc.Encoded {
+	b, at := newFrame(32), uint64(unixNanos)
+	c := wire.Write(*b)
+	pong(&c, &number, &at)
+	*b = c.Bytes()
+	return sealed(b)
+}
+
+// decodePong takes an ExchangeResponse apart; ok is false when it holds no pong.
+func decodePong(b []byte) (number uint64, unixNanos int64, ok bool, err error) {
+	var at uint64
+	c := wire.Read(b, fromPeer)
+	ok = pong(&c, &number, &at)
+	return number, int64(at), ok, readError(&c)
+}
+
+// exchanged is an ExchangeRequest taken apart. Nothing of it points into the frame.
+type exchanged struct {
+	class    Class
+	ping     uint64
+	pinged   bool
+	health   []byte
+	groups   []delivery
+	messages int
+}
+
+// delivery is what a frame has for one group, in order.
+type delivery struct {
+	group uint32
+	ms    []*raftpb.Message
+}
+
+func malformed(what string) error {
+	return errs.New(errs.Invalid, "cannot decode %s from a peer; check that all nodes run the same or consecutive releases", what)
+}
+
+// decodeExchange takes an ExchangeRequest apart. Unknown fields are passed over: what a message must be understood by
+// is Raft's.
+func decodeExchange(b []byte) (x exchanged, err error) {
+	c := wire.Read(b, fromPeer)
+	for c.Fields("frame") {
+		class, given := uint64(0), false
+		if wire.Optional(&c, 1, &class, &given); given {
+			if class == 0 || class > uint64(Log)+1 {
+				return x, malformed("a message class")
+			}
+			x.class = Class(class - 1)
+		}
+		for c.Open(2, false) {
+			x.envelope(&c)
+			c.Close()
+		}
+		if c.Open(3, false) {
+			x.pinged = true
+			for c.Fields("ping") {
+				wire.Number(&c, 1, &x.ping)
+			}
+			c.Close()
+		}
+		if c.Open(4, false) {
+			x.health = []byte{}
+			for c.Fields("health") {
+				c.Data(1, &x.health)
+			}
+			c.Close()
+		}
+	}
+	return x, readError(&c)
+}
+
+func (x *exchanged) envelope(c *wire.Codec) {
+	var group uint32
+	var message []byte
+	for c.Fields("envelope") {
+		small(c, 1, &group)
+		c.Part(2, &message)
+	}
+	if c.Err() != nil {
+		return
+	}
+	m := new(raftpb.Message)
+	if message == nil || proto.Unmarshal(message, m) != nil {
+		c.Fail(malformed("a Raft message"))
+		return
+	}
+	x.add(group, m)
+}
+
+// add puts a message with those of its group: groups know no order among each other.
+func (x *exchanged) add(group uint32, m *raftpb.Message) {
+	x.messages++
+	for i := len(x.groups) - 1; i >= 0; i-- {
+		if x.groups[i].group == group {
+			x.groups[i].ms = append(x.groups[i].ms, m)
+			return
+		}
+	}
+	x.groups = append(x.groups, delivery{group, []*raftpb.Message{m}})
+}
+
+// mayTravel reports whether a message is one that replicas say to each other: others are of a replica with itself.
+func mayTravel(m *raftpb.Message) bool {
+	switch m.GetType() {
+	case raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgSnap, raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp,
+		raftpb.MsgTransferLeader, raftpb.MsgTimeoutNow, raftpb.MsgReadIndex, raftpb.MsgReadIndexResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp:
+		return true
+	}
+	return false
+}
+
+// classOf tells with which messages one travels. All of a leader's MsgApp keep their order, also those without entries:
+// one that overtakes would be refused by the follower and make the leader probe.
+func classOf(m *raftpb.Message) Class {
+	if t := m.GetType(); t == raftpb.MsgApp || t == raftpb.MsgSnap {
+		return Log
+	}
+	return Control
+}

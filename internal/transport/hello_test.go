@@ -1,0 +1,200 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+
+	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// knock opens an exchange with a hello of its own making, and gives how it is refused.
+func (n *node) knock(t *testing.T, to *node, change func(*peerv1.Hello)) error {
+	t.Helper()
+	conn, err := n.dial(to.addr, Control)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	h := n.hello(to.o.Self.Incarnation)
+	change(h)
+	b, err := proto.Marshal(h)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(within(t), metadata.Pairs(helloHeader, string(b))))
+	defer cancel()
+	s, err := conn.NewStream(ctx, &bothWays, peerv1.Peer_Exchange_FullMethodName)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if md, err := s.Header(); err == nil && md != nil {
+		return nil
+	}
+	err = s.RecvMsg(&peerv1.Pong{})
+	e, ok := rpc.FromStatus(err)
+	if !ok {
+		t.Fatalf("refused without a code: %v", err)
+	}
+	return e
+}
+
+func TestThoseThatDoNotBelongAreRefused(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	refused := map[string]int{}
+	known := newBook()
+	a := start(t, known, 1, "")
+	b := start(t, known, 2, "", func(o *Options) {
+		o.Listener = &Listener{Refused: func(why string) {
+			mu.Lock()
+			defer mu.Unlock()
+			refused[why]++
+		}}
+		o.Level = func() uint32 { return 2 }
+		o.Admit = func(p Peer) error {
+			if p.Node == "removed" {
+				return errs.New(errs.Gone, "node %s was removed", p.Node)
+			}
+			return nil
+		}
+	})
+	for _, c := range []struct {
+		name   string
+		change func(*peerv1.Hello)
+		code   errs.Code
+		why    string
+	}{
+		{"as it is", func(*peerv1.Hello) {}, "", ""},
+		{"another cluster", func(h *peerv1.Hello) { h.Cluster = "d" }, errs.Forbidden, "cluster"},
+		{"what was recovered out of this cluster", func(h *peerv1.Hello) { h.Cluster = "c-1" }, errs.Forbidden, "cluster"},
+		{"no cluster", func(h *peerv1.Hello) { h.Cluster = "" }, errs.Unavailable, "forming"},
+		{"another incarnation is meant", func(h *peerv1.Hello) { h.Addressee = 99 }, errs.Gone, "addressee"},
+		{"nobody is meant", func(h *peerv1.Hello) { h.Addressee = 0 }, errs.Gone, "addressee"},
+		{"an old protocol", func(h *peerv1.Hello) { h.Protocol, h.OldestProtocol = 0, 0 }, errs.Unsupported, "protocol"},
+		{"a new protocol", func(h *peerv1.Hello) { h.Protocol, h.OldestProtocol = 9, 8 }, errs.Unsupported, "protocol"},
+		{"a newer one that still speaks ours", func(h *peerv1.Hello) { h.Protocol, h.OldestProtocol = 9, 1 }, "", ""},
+		{"too few features", func(h *peerv1.Hello) { h.Feature = 1 }, errs.Unsupported, "feature"},
+		{"too many features", func(h *peerv1.Hello) { h.Feature, h.Level = 5, 4 }, errs.Unsupported, "feature"},
+		{"a removed node", func(h *peerv1.Hello) { h.Node = "removed" }, errs.Gone, "admission"},
+		{"no incarnation", func(h *peerv1.Hello) { h.Incarnation = 0 }, errs.Invalid, "protocol"},
+	} {
+		err := a.knock(t, b, c.change)
+		if errs.CodeOf(err) != c.code {
+			t.Errorf("%s: %v, want %q", c.name, err, c.code)
+			continue
+		}
+		mu.Lock()
+		if err != nil && (errs.As(err).Details[reason] != c.why || refused[c.why] == 0) {
+			t.Errorf("%s: %+v, counted %v, want the reason %q", c.name, errs.As(err).Details, refused, c.why)
+		}
+		clear(refused)
+		mu.Unlock()
+	}
+}
+
+// A member that gesta recover made a cluster of its own tells the others by refusing them. They are the old ones, and say so once.
+func TestAMemberSecedes(t *testing.T) {
+	t.Parallel()
+	known := newBook()
+	old := start(t, known, 1, "")
+	made := start(t, known, 2, "", func(o *Options) { o.Self.Cluster = event.RecoveredCluster("c", "1") })
+	old.SetPeers([]uint64{2})
+	made.SetPeers([]uint64{1})
+	testkit.Eventually(t, "the old one knows", func() bool { return old.Seceded(2) })
+	testkit.Eventually(t, "the new one has been refused as well", func() bool { return made.logs.count("retrying") > 0 })
+	if made.Seceded(1) || old.Seceded(3) {
+		t.Error("the wrong one seceded")
+	}
+	made.SetCluster("c")
+	testkit.Eventually(t, "they are of one cluster again", func() bool { return old.Connected(2) && !old.Seceded(2) })
+	if n := old.logs.count("level=ERROR"); n != 1 {
+		t.Errorf("it was told %d times", n)
+	}
+}
+
+// A node that nobody has heard of yet is named by its address.
+func TestANodeWithoutANameIsToldByItsAddress(t *testing.T) {
+	t.Parallel()
+	known := newBook()
+	a, b := start(t, known, 1, ""), start(t, known, 2, "")
+	b.kill(t)
+	a.SetPeers([]uint64{2})
+	testkit.Eventually(t, "it cannot be reached", func() bool { return a.logs.count("cannot be reached") > 0 })
+	if a.logs.count(`node=""`) > 0 || a.logs.count("addr="+b.addr) == 0 {
+		t.Error("it is not named by its address")
+	}
+}
+
+// Of two clusters that were both recovered nobody knows which is the newer one.
+func TestSuccessors(t *testing.T) {
+	for _, c := range [][3]string{{"c", "c-1", "c-1"}, {"c-1", "c", "c-1"}, {"c-1", "c-2", ""}} {
+		if got := successorOf(c[0], c[1]); got != c[2] {
+			t.Errorf("of %s and %s: %q", c[0], c[1], got)
+		}
+	}
+}
+
+func TestANodesNameIsForOneIncarnation(t *testing.T) {
+	t.Parallel()
+	known := newBook()
+	a, b := start(t, known, 1, ""), start(t, known, 2, "")
+	a.connectTo(t, 2)
+	a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
+	testkit.Eventually(t, "the first is in", func() bool { return b.count(1) == 1 })
+	twin := start(t, known, 11, "", func(o *Options) { o.Self.Node = "n1" })
+	wantCode(t, twin.knock(t, b, func(*peerv1.Hello) {}), errs.Conflict)
+	a.kill(t)
+	testkit.Eventually(t, "the name is free again", func() bool { return twin.knock(t, b, func(*peerv1.Hello) {}) == nil })
+}
+
+func TestStrangersAreNotAnswered(t *testing.T) {
+	t.Parallel()
+	a := start(t, newBook(), 1, "")
+	conn, err := a.dial(a.addr, Work)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	_, err = peerv1.NewPeerClient(conn).Call(within(t), &peerv1.CallRequest{Method: "x"})
+	if e, ok := rpc.FromStatus(err); !ok || e.Code != errs.Invalid {
+		t.Error(err)
+	}
+	s, err := conn.NewStream(within(t), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, peerv1.Peer_Forward_FullMethodName)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if e, ok := rpc.FromStatus(s.RecvMsg(&peerv1.Pong{})); !ok || e.Code != errs.Invalid {
+		t.Error(e)
+	}
+}
+
+func TestOptionsAreChecked(t *testing.T) {
+	_, err := New(Options{})
+	wantCode(t, err, errs.Invalid)
+}
+
+func FuzzHello(f *testing.F) {
+	b, _ := proto.Marshal(&peerv1.Hello{Cluster: "c", Node: "n", Incarnation: 1})
+	f.Add(string(b))
+	f.Fuzz(func(t *testing.T, b string) {
+		h, err := helloOf(metadata.Pairs(helloHeader, b))
+		if err == nil && h.GetIncarnation() == 0 {
+			t.Error("nobody was let in")
+		}
+		var e *errs.Error
+		if err != nil && !errors.As(err, &e) {
+			t.Error("no code", err)
+		}
+	})
+}

@@ -1,0 +1,49 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"testing"
+
+	"google.golang.org/grpc/metadata"
+
+	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// TestEveryCallIsForNodesAlone makes each call that the description of the nodes' protocol has, as a node and as a client: one whose certificate the
+// same authority signed, and who sends an admin's token and the hello of a node.
+func TestEveryCallIsForNodesAlone(t *testing.T) {
+	t.Parallel()
+	ca, known := newAuthority(t), newBook()
+	prove := func(_ context.Context, shown *tls.ConnectionState) error {
+		if shown == nil || shown.PeerCertificates[0].Subject.CommonName != "node-1" {
+			return errs.New(errs.Unavailable, "only node-1 is a node")
+		}
+		return nil
+	}
+	to := start(t, known, 2, "", with(ca.config(t, "node-2")), func(o *Options) { o.Prove = prove })
+	calls := peerv1.File_gesta_peer_v1_peer_proto.Services().ByName("Peer").Methods()
+	for name, refused := range map[string]bool{"node-1": false, "client": true} {
+		from := start(t, known, 1, "", with(ca.config(t, name)))
+		conn, err := from.dial(to.addr, Work)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = conn.Close() }()
+		for i := range calls.Len() {
+			ctx, cancel := context.WithCancel(from.addressed(within(t), to.o.Self.Incarnation))
+			s, err := conn.NewStream(metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer admin"), &bothWays, "/gesta.peer.v1.Peer/"+string(calls.Get(i).Name()))
+			if err == nil {
+				_ = s.SendMsg(&peerv1.CallRequest{}) // empty is a request of any call
+				_ = s.CloseSend()
+				err = s.RecvMsg(&peerv1.Pong{})
+			}
+			cancel()
+			if e, _ := rpc.FromStatus(err); (e != nil && e.Details[reason] == "certificate") != refused {
+				t.Errorf("%s by %s: %v", calls.Get(i).Name(), name, err)
+			}
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package transport
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// remoteWait bounds questions that come without a context.
+const remoteWait = 5 * time.Second
+
+// RemoteShard is a shard whose replica is at another node. Its methods are those of a shard here; what they fail with besides is
+// no_leader when nobody is known to have it, and unavailable when that node cannot be reached.
+type RemoteShard struct {
+	t      *Transport
+	number uint32
+	at     func() (incarnation uint64, ok bool)
+}
+
+// RemoteShard gives a shard that is elsewhere; at tells, at every call, who leads it or has a replica. It must be quick.
+func (t *Transport) RemoteShard(number uint32, at func() (incarnation uint64, ok bool)) event.Log {
+	return &RemoteShard{t: t, number: number, at: at}
+}
+
+func (r *RemoteShard) where() (uint64, error) {
+	to, ok := r.at()
+	if !ok {
+		return 0, errs.New(errs.NoLeader, "shard %d has no known leader; retry", r.number)
+	}
+	return to, nil
+}
+
+// Head tells where a stream ends, linearizably.
+func (r *RemoteShard) Head(ctx context.Context, topic, key []byte) (h event.Head, at position.Position, err error) {
+	a, err := r.ask(ctx, methodHead, &peerv1.ShardQuestion{Topic: topic, Key: key})
+	if err != nil {
+		return h, at, err
+	}
+	if len(a.GetHeads()) != 1 {
+		return h, at, malformed("a stream head")
+	}
+	return headOf(a.GetHeads()[0]).Head, placeOf(a.GetPlace()), nil
+}
+
+// Streams lists streams of a topic. An answer has a bound, so more may be true with fewer than limit.
+func (r *RemoteShard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), remoteWait)
+	defer cancel()
+	a, err := r.ask(ctx, methodStreams, &peerv1.ShardQuestion{Topic: topic, Prefix: prefix, After: after, HasAfter: hasAfter, Limit: uint32(limit)})
+	if err != nil {
+		return nil, false, err
+	}
+	streams = make([]event.StreamHead, len(a.GetHeads()))
+	for i, h := range a.GetHeads() {
+		streams[i] = headOf(h)
+	}
+	return streams, a.GetMore(), nil
+}
+
+// TopicEvents counts the events a topic has now.
+func (r *RemoteShard) TopicEvents(topic []byte) (uint64, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), remoteWait)
+	defer cancel()
+	a, err := r.ask(ctx, methodEvents, &peerv1.ShardQuestion{Topic: topic})
+	if err != nil {
+		return 0, err
+	}
+	if len(a.GetCounts()) != 1 {
+		return 0, malformed("a topic's event count")
+	}
+	return a.GetCounts()[0], nil
+}
+
+// Counts tells how many events were recorded in each of some even parts of a time.
+func (r *RemoteShard) Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
+	a, err := r.ask(ctx, methodCounts, &peerv1.ShardQuestion{Topic: topic, FromUnixNanos: uint64(from.UnixNano()), ToUnixNanos: uint64(to.UnixNano()), Buckets: uint32(buckets)})
+	if err != nil {
+		return nil, err
+	}
+	if len(a.GetCounts()) != buckets {
+		return nil, malformed("event counts")
+	}
+	return a.GetCounts(), nil
+}
+
+func (r *RemoteShard) ask(ctx context.Context, method string, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
+	q.Shard = r.number
+	a := new(peerv1.ShardAnswer)
+	if err := r.exchange(ctx, method, q, a); err != nil {
+		return nil, err
+	}
+	return a, nil
+}
+
+// exchange asks whoever has the shard. A question changes nothing, so one without an answer can be asked again.
+func (r *RemoteShard) exchange(ctx context.Context, method string, q, a proto.Message) error {
+	to, err := r.where()
+	if err != nil {
+		return err
+	}
+	body, err := proto.Marshal(q)
+	if err != nil {
+		return errs.New(errs.Internal, "%s: %w", method, err)
+	}
+	answer, err := r.t.Call(ctx, to, method, body)
+	if errs.CodeOf(err) == errs.UnknownOutcome {
+		return errs.New(errs.Unavailable, "%w", err)
+	}
+	if err != nil {
+		return err
+	}
+	if proto.Unmarshal(answer, a) != nil {
+		return malformed("a shard response")
+	}
+	return nil
+}
+
+func headOf(h *peerv1.StreamHead) event.StreamHead {
+	return event.StreamHead{Key: h.GetKey(), Head: event.Head{Revision: h.GetRevision(), Offset: h.GetOffset(), Time: int64(h.GetUnixNanos())}}
+}

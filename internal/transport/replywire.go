@@ -1,0 +1,88 @@
+package transport
+
+import (
+	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// reply is a ForwardReply, what came of a call: err, or the answer to a command, or a commit's outcome.
+type reply struct {
+	id      uint64
+	err     error
+	answer  []byte // one that was read points into the frame
+	outcome event.Outcome
+}
+
+func (r *reply) fields(c *wire.Codec) {
+	for c.Fields("reply") {
+		wire.Number(c, 1, &r.id)
+		if c.Open(2, r.err == nil && r.answer == nil) {
+			outcome(c, &r.outcome)
+			c.Close()
+		}
+		if c.Open(3, r.err != nil) {
+			r.failure(c)
+			c.Close()
+		}
+		if r.err == nil { // else it is nobody's
+			c.Part(4, &r.answer)
+		}
+	}
+}
+
+func outcome(c *wire.Codec, o *event.Outcome) {
+	for c.Fields("outcome") {
+		for i := 0; c.Open(1, i < len(o.Streams)); i++ {
+			wire.Written(c, wire.Item(c, &o.Streams, i))
+			c.Close()
+		}
+		place(c, 2, &o.Position)
+		c.Flag(3, &o.Repeated)
+		payload(c, 4, &o.Reply)
+		c.Flag(5, &o.Overtaken)
+	}
+}
+
+// failure has the fields of a gesta.v1.Error.
+func (r *reply) failure(c *wire.Codec) {
+	var m wire.Error
+	if !c.Reading() {
+		e := errs.As(r.err)
+		m = wire.Error{Code: string(e.Code), Message: sentence(e.Message), Details: make(map[string]string, len(e.Details))}
+		for name, value := range e.Details {
+			m.Details[sentence(name)] = sentence(value)
+		}
+	}
+	if m.Fields(c); c.Reading() {
+		r.err = failure(m.Code, m.Message, m.Details)
+	}
+}
+
+// append adds the reply to a ForwardResponse.
+func (r *reply) append(dst []byte) []byte {
+	c := wire.Write(dst)
+	c.Open(1, true)
+	r.fields(&c)
+	c.Close()
+	return c.Bytes()
+}
+
+// appendClosing asks, in a ForwardResponse, to send nothing more.
+func appendClosing(dst []byte) []byte { return append(dst, 2<<3, 1) }
+
+// decodeReplies takes a ForwardResponse apart, reply by reply.
+func decodeReplies(b []byte, each func(*reply)) (closing bool, err error) {
+	c := wire.Read(b, fromPeer)
+	for c.Fields("frame") {
+		for c.Open(1, false) {
+			var r reply
+			if r.fields(&c); c.Err() == nil {
+				each(&r)
+			}
+			c.Close()
+		}
+		c.Flag(2, &closing)
+	}
+	return closing, readError(&c)
+}

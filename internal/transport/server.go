@@ -1,0 +1,82 @@
+package transport
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+
+	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// server is the transport as peers see it.
+type server struct {
+	peerv1.UnimplementedPeerServer
+	t *Transport
+}
+
+func (t *Transport) newServer() *grpc.Server {
+	settings := rpc.Settings{
+		Pool: pool, Largest: t.largestFrame(), Buffer: bulkBuffer, Streams: streamsPerConnection,
+		PingAfter: time.Second, PingWait: pingWait, LeastPing: pingAfter / 2,
+	}
+	settings.Credentials = t.reception()
+	s := grpc.NewServer(append(settings.Options(),
+		grpc.StaticStreamWindowSize(streamWindow),
+		grpc.StaticConnWindowSize(connectionWindow),
+		grpc.ConnectionTimeout(handshakeWait),
+		grpc.UnaryInterceptor(t.unary),
+		grpc.StreamInterceptor(t.stream),
+	)...)
+	peerv1.RegisterPeerServer(s, server{t: t})
+	return s
+}
+
+// callerKey is where a context keeps the Peer that calls.
+type callerKey struct{}
+
+func caller(ctx context.Context) Peer {
+	p, _ := ctx.Value(callerKey{}).(Peer)
+	return p
+}
+
+// unary is around every call.
+func (t *Transport) unary(ctx context.Context, q any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	from, err := t.welcome(ctx, true)
+	if err != nil {
+		return nil, toStatus(err)
+	}
+	a, err := next(context.WithValue(ctx, callerKey{}, from), q)
+	return a, toStatus(err)
+}
+
+// stream is around every stream.
+func (t *Transport) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	from, err := t.welcome(s.Context(), false)
+	if err == nil && t.draining.Err() != nil {
+		err = t.errDraining()
+	}
+	if err != nil {
+		return toStatus(err)
+	}
+	return toStatus(next(srv, greeted{s, context.WithValue(s.Context(), callerKey{}, from)}))
+}
+
+// greeted is a stream whose context knows who calls.
+type greeted struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+func (g greeted) Context() context.Context { return g.ctx }
+
+// accept tells the peer that its stream was accepted, and by whom. A refusal has no header.
+func (t *Transport) accept(s grpc.ServerStream) error {
+	return s.SendHeader(t.header(caller(s.Context()).Incarnation))
+}
+
+func (t *Transport) errDraining() *errs.Error {
+	return errs.New(errs.Unavailable, "node %s is shutting down; retry, or use another node", t.o.Self.Node).With(reason, "draining")
+}

@@ -1,0 +1,161 @@
+package transport
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"math/big"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// authority signs certificates of one test.
+type authority struct {
+	cert *x509.Certificate
+	key  *ecdsa.PrivateKey
+	pool *x509.CertPool
+}
+
+func newAuthority(t *testing.T) *authority {
+	t.Helper()
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "ca"}, NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
+	key, der := sign(t, template, nil)
+	cert, err := x509.ParseCertificate(der)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &authority{cert: cert, key: key, pool: x509.NewCertPool()}
+	a.pool.AddCert(cert)
+	return a
+}
+
+func sign(t *testing.T, template *x509.Certificate, by *authority) (*ecdsa.PrivateKey, []byte) {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	parent, signer := template, key
+	if by != nil {
+		parent, signer = by.cert, by.key
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), signer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return key, der
+}
+
+func (a *authority) config(t *testing.T, name string) *tls.Config {
+	t.Helper()
+	template := &x509.Certificate{SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth}}
+	key, der := sign(t, template, a)
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, RootCAs: a.pool}
+}
+
+func with(c *tls.Config) func(*Options) {
+	return func(o *Options) { o.TLS = func() *tls.Config { return c } }
+}
+
+func TestCertificatesAreAskedForAtBothEnds(t *testing.T) {
+	t.Parallel()
+	ca, other := newAuthority(t), newAuthority(t)
+	known := newBook()
+	a := start(t, known, 1, "", with(ca.config(t, "node-1")))
+	b := start(t, known, 2, "", with(ca.config(t, "node-2")))
+	a.connectTo(t, 2)
+	a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
+	testkit.Eventually(t, "the message", func() bool { return b.count(1) == 1 })
+	names := make(chan string, 1)
+	b.h.call = nameOf(names)
+	if _, err := a.Call(within(t), 2, "x", nil); err != nil {
+		t.Fatal(err)
+	}
+	if name := receive(t, names); name != "node-1" {
+		t.Errorf("the certificate says %q", name)
+	}
+	for id, change := range map[uint64]func(*Options){
+		3: func(*Options) {},                    // none
+		4: with(other.config(t, "node-4")),      // of another authority
+		5: with(&tls.Config{RootCAs: ca.pool}),  // trusts, and has none
+		6: with(expired(t, ca.config(t, "n6"))), // trusts another's
+	} {
+		n := start(t, known, id, "", change)
+		_, err := n.Call(within(t), 2, "x", nil)
+		if errs.CodeOf(err) != errs.Unavailable && errs.CodeOf(err) != errs.UnknownOutcome {
+			t.Errorf("node %d: %v", id, err)
+		}
+	}
+	if b.count(1) != 1 || len(names) != 0 {
+		t.Error("a node without a certificate was heard")
+	}
+}
+
+// What a connection must prove can change while it is open.
+func TestCallersProveThemselvesWhileTheyAreConnected(t *testing.T) {
+	t.Parallel()
+	ca, known := newAuthority(t), newBook()
+	var only atomic.Pointer[string]
+	prove := func(_ context.Context, shown *tls.ConnectionState) error {
+		if name := only.Load(); name != nil && (shown == nil || shown.PeerCertificates[0].Subject.CommonName != *name) {
+			return errs.New(errs.Unavailable, "only %s is a node", *name)
+		}
+		return nil
+	}
+	b := start(t, known, 2, "", with(ca.config(t, "node-2")), func(o *Options) { o.Prove = prove })
+	a, stranger := start(t, known, 1, "", with(ca.config(t, "node-1"))), start(t, known, 3, "", with(ca.config(t, "stranger")))
+	a.connectTo(t, 2)
+	stranger.connectTo(t, 2)
+	name := "node-1"
+	only.Store(&name)
+	b.Review(t.Context())
+	testkit.Eventually(t, "the stranger is cut off", func() bool { return !stranger.peer(2).Connected })
+	if _, err := stranger.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
+		t.Errorf("the stranger is heard: %v", err)
+	}
+	if _, err := a.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unsupported { // it answers that it knows no such method
+		t.Errorf("the node is cut off: %v", err)
+	}
+}
+
+// expired trusts nobody that is here.
+func expired(t *testing.T, c *tls.Config) *tls.Config {
+	c = c.Clone()
+	c.RootCAs = newAuthority(t).pool
+	return c
+}
+
+// Certificates and authorities that change while nodes run hold for the connections that are made from then on, at both ends.
+func TestCertificatesAreRenewed(t *testing.T) {
+	t.Parallel()
+	ca, next := newAuthority(t), newAuthority(t)
+	known := newBook()
+	var now atomic.Pointer[tls.Config]
+	now.Store(ca.config(t, "old"))
+	old := start(t, known, 1, "", func(o *Options) { o.TLS = now.Load })
+	fresh := start(t, known, 2, "", with(next.config(t, "new")))
+	reaches := func(n *node, to uint64) func() bool {
+		return func() bool {
+			_, err := n.Call(within(t), to, "x", nil)
+			return errs.CodeOf(err) == errs.Unsupported // it answers that it knows no such method
+		}
+	}
+	if reaches(fresh, 1)() {
+		t.Fatal("a certificate of another authority was taken")
+	}
+	now.Store(next.config(t, "renewed"))
+	testkit.Eventually(t, "the new node reaches the old one", reaches(fresh, 1))
+	testkit.Eventually(t, "the old node reaches the new one", reaches(old, 2))
+}

@@ -1,0 +1,74 @@
+package arch
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// A program that has a node inside links the packages that reach other products only when it names them: it may have
+// drivers of its own, and two of one database end a Go program when it starts.
+func TestANodeLinksNoOtherProduct(t *testing.T) {
+	imports := ownImports(t)
+	for _, root := range []string{"internal/node", "."} {
+		if len(imports[root]) == 0 {
+			t.Fatalf("%s imports nothing", root)
+		}
+		if chain := reach(imports, root, isOutward); chain != nil {
+			t.Errorf("%s: internal/cli gives such packages to a node, as options", strings.Join(chain, " → "))
+		}
+	}
+}
+
+func TestReach(t *testing.T) {
+	imports := map[string][]string{"a": {"b", "c"}, "b": {"a"}, "c": {"internal/subscription/sink/x"}, "d": {"internal/sinking"}}
+	if chain := reach(imports, "a", isOutward); !slices.Equal(chain, []string{"a", "c", "internal/subscription/sink/x"}) {
+		t.Error(chain)
+	}
+	if chain := reach(imports, "d", isOutward); chain != nil {
+		t.Error(chain)
+	}
+}
+
+func isOutward(pkg string) bool {
+	return slices.ContainsFunc(outward, func(prefix string) bool { return within(pkg, prefix) })
+}
+
+// ownImports are the module's packages and which of its others each links.
+func ownImports(t *testing.T) map[string][]string {
+	t.Helper()
+	imports := map[string][]string{}
+	every(t, func(s source) {
+		for _, spec := range s.ast.Imports {
+			path, err := strconv.Unquote(spec.Path.Value)
+			if to, own := strings.CutPrefix(path, module); err == nil && own && !s.test() {
+				imports[s.pkg()] = append(imports[s.pkg()], to)
+			}
+		}
+	})
+	return imports
+}
+
+// reach returns the shortest way from a package to one that is wanted; nil: there is none.
+func reach(imports map[string][]string, from string, wanted func(string) bool) []string {
+	before, queue := map[string]string{from: ""}, []string{from}
+	for len(queue) > 0 {
+		at := queue[0]
+		queue = queue[1:]
+		if wanted(at) {
+			var chain []string
+			for ; at != ""; at = before[at] {
+				chain = append([]string{at}, chain...)
+			}
+			return chain
+		}
+		for _, to := range imports[at] {
+			if _, seen := before[to]; !seen {
+				before[to] = at
+				queue = append(queue, to)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package chaos
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+)
+
+// socket is where a faulty node is told what to do wrong.
+func (n *node) socket() string { return filepath.Join(filepath.Dir(n.data), n.name+".control") }
+
+// fault tells a faulty node to do something wrong, or to be well; see test/chaos/faulty.
+func (n *node) fault(format string, values ...any) {
+	n.t.Helper()
+	line := fmt.Sprintf(format, values...)
+	n.story.tell("%s: %s", n.name, line)
+	conn, err := net.DialTimeout("unix", n.socket(), time.Second)
+	if err != nil {
+		n.t.Errorf("%s cannot be told %q: %v", n.name, line, err)
+		return
+	}
+	defer conn.Close()
+	fmt.Fprintln(conn, line)
+	if said, err := bufio.NewReader(conn).ReadString('\n'); err != nil || said != "ok\n" {
+		n.t.Errorf("%s was told %q: %s %v", n.name, line, strings.TrimSpace(said), err)
+	}
+}
+
+// faults happen to clusters of faulty nodes.
+var faults = []event{
+	{name: "the leader's disk is slow", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.leader(), 300*time.Millisecond) }},
+	{name: "a follower's disk is slow", bar: 2 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.follower(), 300*time.Millisecond) }},
+	{name: "the leader's disk hangs", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.leader(), 5*time.Second) }},
+	{name: "a follower's disk hangs", bar: 2 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.follower(), 5*time.Second) }},
+	{name: "the leader cannot sync", bar: 8 * time.Second, do: func(r *round, _ *rand.Rand) { r.unsynced(r.c.leader(), 1) }},
+	{name: "a follower cannot sync", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.unsynced(r.c.follower(), 1) }},
+	{name: "the leader cannot sync its meta group", bar: 8 * time.Second, do: func(r *round, _ *rand.Rand) { r.unsynced(r.c.leader(), 0) }},
+	{name: "the leader's clock is an hour ahead", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "clock 1h") }},
+	{name: "the leader's clock is ten minutes behind", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "clock -10m") }},
+	{name: "a follower's clock is an hour ahead", bar: 2 * time.Second, do: func(r *round, _ *rand.Rand) {
+		n, led := r.c.follower(), r.c.leader()
+		n.fault("clock 1h")
+		pass(r.span())
+		if r.c.leader() != led {
+			r.t.Errorf("%s does not lead any more, although its clock is right", led.name)
+		}
+		n.fault("clock 0s")
+	}},
+	{name: "the leader's clock drifts", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "drift 900000") }},
+}
+
+// slow lets every sync of a node take that much longer.
+func (r *round) slow(n *node, by time.Duration) {
+	n.fault("delay sync * %v", by)
+	n.fault("delay syncdir * %v", by)
+	pass(r.span())
+	n.fault("heal")
+}
+
+// unsynced fails one sync of a group on a node, which must then say that the group stopped there. An operator restarts it. Group 0 is the meta
+// group, which writes only when something is changed.
+func (r *round) unsynced(n *node, group uint32) {
+	folder, stopped := "shards/0001", "shard 1 stopped"
+	if group == 0 {
+		folder, stopped = "meta", "the meta group stopped"
+	}
+	n.fault("fail sync %s/%s/* EIO 1", n.data, folder)
+	if group == 0 {
+		r.changed("change the meta group's state", func(ctx context.Context) error { return r.all.DrainNode(ctx, n.name, false) })
+	}
+	r.eventually(n.name+" tells that "+stopped, func() error {
+		status, body, err := n.get("/ready")
+		if err != nil {
+			return err
+		}
+		if status == 200 || !strings.Contains(body, stopped) {
+			return fmt.Errorf("it says %d: %s", status, body)
+		}
+		return nil
+	})
+	r.eventually("the others tell that it stopped on "+n.name, func() error { return r.c.told(n, group) })
+	r.until(200, "without the replica of "+n.name)
+	n.stop()
+	r.c.start(n)
+}
+
+// wrongClock sets the leader's clock wrong, which must hand the leadership over.
+func (r *round) wrongClock(n *node, how string) {
+	n.fault("%s", how)
+	began := time.Now()
+	r.eventually(n.name+" leads nothing with its wrong clock", func() error {
+		if leader := r.c.leader(); leader == n {
+			return fmt.Errorf("%s leads", n.name)
+		}
+		return nil
+	})
+	r.told += fmt.Sprintf(" handed over in %v;", time.Since(began).Round(time.Millisecond))
+	r.until(200, "while the clock is wrong")
+	n.fault("clock 0s")
+}
+
+// told asks another node whether it knows that a node's replica of a group has stopped.
+func (c *cluster) told(n *node, group uint32) error {
+	other := c.nodes[(slices.Index(c.nodes, n)+1)%len(c.nodes)]
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	cl, err := client.New(client.Options{Addrs: []string{other.addr()}, TLS: c.keys.config()})
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	s, err := cl.Cluster(ctx)
+	for _, m := range s.Nodes {
+		if m.NodeID != n.name {
+			continue
+		}
+		for _, r := range m.Replicas {
+			if r.Shard == group && r.Stopped != "" {
+				return nil
+			}
+		}
+		return fmt.Errorf("%s says: %+v", other.name, m)
+	}
+	return err
+}

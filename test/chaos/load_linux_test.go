@@ -1,0 +1,315 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+)
+
+// The topics of the load: one on each shard, and one divided over all of them where there are several.
+const partedTopic = "parted"
+
+func topicOn(shard uint32) string { return fmt.Sprint("hostile", shard) }
+
+func (c *cluster) topics() (all []string) {
+	for _, s := range c.shards {
+		all = append(all, topicOn(s))
+	}
+	if len(c.shards) > 1 {
+		all = append(all, partedTopic)
+	}
+	return all
+}
+
+const (
+	writers = 9
+	keys    = 5
+	// pace is a writer's rest between two operations: enough of them to meet every moment, few enough for two cores.
+	pace = 4 * time.Millisecond
+	// patient is how long a writer waits for one answer; a hasty one gives up much earlier, to leave outcomes open.
+	patient = 10 * time.Second
+	hasty   = 60 * time.Millisecond
+	// attempts is how often a writer that was left without an outcome asks again, with the same ids.
+	attempts = 3
+)
+
+// round is a time under load, with one thing that happens in it.
+type round struct {
+	t      *testing.T
+	c      *cluster
+	number int64
+	begun  time.Time
+	first  map[uint32]uint64 // offsets of the events that begin the round, by shard
+	last   map[uint32]uint64 // of those that end it
+	all    *client.Client
+
+	mu       sync.Mutex
+	history  []*op
+	heads    map[string]uint64 // what somebody saw of the streams' revisions
+	acks     []time.Duration   // when appends to shard 1 were acknowledged
+	patients []*op             // of writers that know every node and wait: what an application sees
+
+	counted  atomic.Int64 // acks
+	writing  sync.WaitGroup
+	stop     chan struct{}
+	watching sync.WaitGroup
+	watchers []*watcher
+	unwatch  context.CancelFunc
+	told     string        // what the round measured
+	lasts    time.Duration // how long what happens in it lasts at least
+}
+
+var rounds atomic.Int64
+
+// begin starts writers and watchers.
+func (c *cluster) begin(t *testing.T) *round {
+	t.Helper()
+	r := &round{t: t, c: c, number: rounds.Add(1), heads: map[string]uint64{}, stop: make(chan struct{})}
+	r.all = c.dial(c.addrs(0)...)
+	r.skip()
+	r.first = r.mark("begin")
+	r.begun = time.Now()
+	c.story.begin(r.begun)
+	for number := range writers {
+		cl, wait := r.all, patient
+		switch {
+		case number%3 == 1: // knows one node only
+			cl = c.dial(c.nodes[number/3].addr())
+		case number%3 == 2: // begins with another node
+			cl = c.dial(c.addrs(number / 3)...)
+		}
+		if number == writers-2 {
+			wait = hasty
+		}
+		r.writing.Go(func() { r.write(number, cl, wait) })
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	r.unwatch = cancel
+	t.Cleanup(cancel)
+	for _, shard := range c.shards {
+		for _, n := range c.nodes {
+			r.watch(ctx, n.name, shard, n.addr())
+		}
+		r.watch(ctx, "any node", shard, c.addrs(int(shard))...)
+	}
+	if len(c.shards) > 1 {
+		r.watch(ctx, "any node", 0, c.addrs(2)...)
+	}
+	r.until(200, "before anything happens")
+	return r
+}
+
+// mark appends one event to each shard that all can find, and gives their offsets.
+func (r *round) mark(what string) map[uint32]uint64 {
+	r.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), ready)
+	defer cancel()
+	at := map[uint32]uint64{}
+	for _, shard := range r.c.shards {
+		res, err := r.all.Append(ctx, client.Append{Topic: topicOn(shard), Key: "marks", Events: []client.Event{{ID: r.id(fmt.Sprint(what, shard)), Type: "Marked"}}})
+		if err != nil {
+			r.t.Fatalf("mark %s: %v", what, err)
+		}
+		at[shard] = res.Streams[0].FirstOffset
+	}
+	return at
+}
+
+// skip brings the place from which the partitioned topic is followed to its end.
+func (r *round) skip() {
+	r.t.Helper()
+	if len(r.c.shards) < 2 {
+		return
+	}
+	reader := r.all.Read(r.t.Context(), client.TopicScope(partedTopic), client.ReadOptions{From: r.c.parted})
+	defer reader.Close()
+	for _, err := range reader.All() {
+		if err != nil {
+			r.t.Fatalf("read %s: %v", partedTopic, err)
+		}
+	}
+	if token := reader.Position(); token != "" {
+		r.c.parted = "pos:" + token
+	}
+}
+
+func (r *round) id(rest string) string { return fmt.Sprintf("r%d-%s", r.number, rest) }
+
+// until waits for so many more acknowledged appends to shard 1.
+func (r *round) until(more int64, when string) {
+	r.t.Helper()
+	goal, tick := r.counted.Load()+more, time.NewTicker(time.Millisecond)
+	defer tick.Stop()
+	end := time.After(ready)
+	for r.counted.Load() < goal {
+		select {
+		case <-tick.C:
+		case <-end:
+			r.t.Fatalf("%s: not %d more appends within %v", when, more, ready)
+		}
+	}
+}
+
+// knowsAll tells that a writer knows every node and waits for its answers.
+func knowsAll(number int) bool { return number%3 != 1 && number != writers-2 }
+
+func (r *round) write(number int, c *client.Client, wait time.Duration) {
+	rng := rand.New(rand.NewPCG(uint64(r.number), uint64(number)))
+	rest := time.NewTicker(pace)
+	defer rest.Stop()
+	for sequence := 0; ; sequence++ {
+		select {
+		case <-r.stop:
+			return
+		case <-rest.C:
+		}
+		o := r.invent(rng, number, sequence)
+		o.invoked = time.Since(r.begun)
+		r.perform(c, o, wait)
+		o.returned = time.Since(r.begun)
+		r.note(o)
+	}
+}
+
+func (r *round) note(o *op) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.history = append(r.history, o)
+	if knowsAll(o.writer) {
+		r.patients = append(r.patients, o)
+	}
+	if o.outcome == conflict || o.read && o.outcome == acked {
+		r.heads[o.key] = o.actual
+	}
+	if o.outcome != acked || o.read {
+		return
+	}
+	for i, p := range o.parts {
+		r.heads[p.key] = o.results[i].LastRevision
+	}
+	if o.parts[0].topic == topicOn(1) {
+		r.acks = append(r.acks, o.returned)
+		r.counted.Add(1)
+	}
+}
+
+// finish lets the writers end what they do, and the cluster become whole: every node takes an append and tells of it.
+func (r *round) finish() {
+	r.t.Helper()
+	healed := time.Now()
+	for _, n := range r.c.nodes {
+		ctx, cancel := context.WithTimeout(context.Background(), ready)
+		_, err := r.c.dial(n.addr()).Append(ctx, client.Append{Topic: topicOn(1), Key: "marks", Events: []client.Event{{ID: r.id("healed-" + n.name), Type: "Healed"}}})
+		cancel()
+		if took := time.Since(healed); err != nil || took > heal {
+			r.t.Errorf("%s took an append %v after everything was well again: %v", n.name, took, err)
+		}
+	}
+	r.told += fmt.Sprintf(" healed in %v;", time.Since(healed).Round(time.Millisecond))
+	close(r.stop)
+	r.writing.Wait()
+	r.last = r.mark("end")
+}
+
+// longest is the longest time without an acknowledged append to shard 1, between two moments of the round.
+func (r *round) longest(from, to time.Duration) (gap time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := from
+	for _, at := range r.acks {
+		if at <= from {
+			continue
+		}
+		if at >= to {
+			break
+		}
+		gap, before = max(gap, at-before), at
+	}
+	return max(gap, to-before)
+}
+
+// worst is the slowest operation of those of writers that know every node.
+func (r *round) worst() *op {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	worst := &op{}
+	for _, o := range r.patients {
+		if o.returned-o.invoked > worst.returned-worst.invoked {
+			worst = o
+		}
+	}
+	return worst
+}
+
+// waited is how long a client that knows every node waited for an answer, or a reader for the next event, at most.
+func (r *round) waited() time.Duration {
+	worst := r.worst()
+	took := worst.returned - worst.invoked
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, w := range r.watchers {
+		if w.free {
+			took = max(took, w.longest)
+		}
+	}
+	return took
+}
+
+func (r *round) slowest() string {
+	worst := r.worst()
+	what := "append"
+	if worst.read {
+		what = "read"
+	}
+	return fmt.Sprintf("%v (%s %s, %d tries, from %v, writer %d)", (worst.returned - worst.invoked).Round(time.Millisecond), what, worst.outcome, worst.tries, worst.invoked.Round(time.Millisecond), worst.writer)
+}
+
+// counts tells how the operations ended.
+func (r *round) counts() map[outcome]int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := map[outcome]int{}
+	for _, o := range r.history {
+		n[o.outcome]++
+	}
+	return maps.Clone(n)
+}
+
+// mostTroubles bounds what is printed of a round that broke a promise.
+const mostTroubles = 60
+
+// troubles lists the newest operations that were neither acknowledged nor in conflict, or took long.
+func (r *round) troubles() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var lines []string
+	for _, o := range r.history {
+		if o.outcome == open || o.outcome == refused || o.returned-o.invoked > time.Second {
+			lines = append(lines, o.String())
+		}
+	}
+	return strings.Join(lines[max(0, len(lines)-mostTroubles):], "\n")
+}
+
+func (o *op) String() string {
+	what := "reads " + o.key
+	if !o.read {
+		what = "appends"
+		for _, p := range o.parts {
+			what += fmt.Sprintf(" %d to %s expecting %v", len(p.ids), p.key, p.expect)
+		}
+	}
+	said := fmt.Sprintf("%9s to %9s  writer %d %s: %s", o.invoked.Round(time.Millisecond), o.returned.Round(time.Millisecond), o.writer, what, o.outcome)
+	if o.err != nil {
+		said += ": " + o.err.Error()
+	}
+	return said
+}

@@ -1,0 +1,36 @@
+package chaos
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+)
+
+// story is what was done to a cluster, for people who look for why a promise broke.
+type story struct {
+	mu    sync.Mutex
+	begun time.Time
+	lines []string
+}
+
+func newStory() *story { return &story{begun: time.Now()} }
+
+// begin forgets what was before; times count from now on.
+func (s *story) begin(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.begun, s.lines = now, nil
+}
+
+func (s *story) tell(format string, values ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lines = append(s.lines, fmt.Sprintf("%9s  ", time.Since(s.begun).Round(time.Millisecond))+fmt.Sprintf(format, values...))
+}
+
+func (s *story) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return strings.Join(s.lines, "\n")
+}

@@ -1,0 +1,123 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+)
+
+// fact is an event as a reader got it.
+type fact struct {
+	shard            uint32
+	offset, revision uint64
+	topic, key, id   string
+	recorded         time.Time
+}
+
+func factOf(shard uint32, e *client.Recorded) fact {
+	return fact{shard: shard, offset: e.Offset, revision: e.Revision, topic: e.Topic, key: e.Key, id: e.ID, recorded: e.RecordedTime}
+}
+
+// watcher follows one shard, or the partitioned topic, all the while.
+type watcher struct {
+	name  string
+	free  bool   // it knows every node
+	shard uint32 // 0: the partitioned topic
+	from  string // where it goes on
+	facts map[uint32][]fact
+	wrong error
+	again int // how often its reader ended and was made anew
+
+	came    time.Time // when the newest event did
+	longest time.Duration
+}
+
+// watch follows a shard from the round's first event on, or the partitioned topic, for ever again from where it was.
+func (r *round) watch(ctx context.Context, name string, shard uint32, addrs ...string) {
+	c := r.c.dial(addrs...)
+	w := &watcher{name: fmt.Sprintf("shard %d at %s", shard, name), free: len(addrs) > 1, shard: shard, facts: map[uint32][]fact{}, came: time.Now()}
+	scope := client.ShardScope(shard)
+	if w.from = strconv.FormatUint(r.first[shard], 10); shard == 0 {
+		w.name, w.from, scope = partedTopic+" at "+name, r.c.parted, client.TopicScope(partedTopic)
+	}
+	r.watchers = append(r.watchers, w)
+	r.watching.Go(func() {
+		for ctx.Err() == nil && w.wrong == nil {
+			reader := c.Read(ctx, scope, client.ReadOptions{From: w.from, Follow: true})
+			w.follow(r, reader)
+			if token := reader.Position(); token != "" {
+				w.from = "pos:" + token
+			}
+			_ = reader.Close()
+			w.again++
+		}
+	})
+}
+
+// follow notes what comes until the reader ends.
+func (w *watcher) follow(r *round, reader *client.Reader) {
+	for {
+		e, err := reader.Next()
+		if err != nil {
+			if code := client.CodeOf(err); err == io.EOF || code != client.CodeUnavailable && code != client.CodeNoLeader {
+				w.wrong = fmt.Errorf("the read ended: %w", err)
+			}
+			return
+		}
+		f := factOf(reader.Shard(), e)
+		if w.wrong = w.due(r, f); w.wrong != nil {
+			return
+		}
+		r.mu.Lock()
+		w.facts[f.shard] = append(w.facts[f.shard], f)
+		now := time.Now()
+		w.longest, w.came = max(w.longest, now.Sub(w.came)), now
+		r.mu.Unlock()
+	}
+}
+
+// due refuses what comes out of turn: a gap or a repeat.
+func (w *watcher) due(r *round, f fact) error {
+	seen := w.facts[f.shard]
+	switch {
+	case w.shard != 0:
+		if due := r.first[w.shard] + uint64(len(seen)); f.offset != due || f.shard != w.shard {
+			return fmt.Errorf("got offset %d of shard %d where %d of %d was due", f.offset, f.shard, due, w.shard)
+		}
+	case len(seen) > 0 && f.offset <= seen[len(seen)-1].offset:
+		return fmt.Errorf("got offset %d of shard %d after %d", f.offset, f.shard, seen[len(seen)-1].offset)
+	}
+	return nil
+}
+
+// wanted are the facts that a watcher must have seen in the end.
+func (w *watcher) wanted(all map[uint32][]fact) map[uint32][]fact {
+	if w.shard != 0 {
+		return map[uint32][]fact{w.shard: all[w.shard]}
+	}
+	of := map[uint32][]fact{}
+	for shard, facts := range all {
+		for _, f := range facts {
+			if f.topic == partedTopic {
+				of[shard] = append(of[shard], f)
+			}
+		}
+	}
+	return of
+}
+
+// misses tells which shard a watcher has not all of yet; 0: none.
+func (w *watcher) misses(r *round, wanted map[uint32][]fact) uint32 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for shard, facts := range wanted {
+		if len(w.facts[shard]) < len(facts) && w.wrong == nil {
+			return shard
+		}
+	}
+	return 0
+}

@@ -1,0 +1,141 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// world says what a cluster is made of.
+type world struct {
+	flags  []string
+	faulty bool // its nodes can be told to fail
+	secure bool // TLS with clients, and mutual TLS between nodes
+	shards int  // 0: one
+}
+
+func (w world) String() string {
+	said := []string{fmt.Sprint(max(1, w.shards), " shards")}
+	if w.faulty {
+		said = append(said, "faulty disks and clocks")
+	}
+	if w.secure {
+		said = append(said, "mutual TLS")
+	}
+	return strings.Join(said, ", ")
+}
+
+// cluster is three nodes, or what is left of them, and a place for one that may come in.
+type cluster struct {
+	t     *testing.T
+	world world
+	wire  *wire
+	nodes []*node
+	spare *node
+	story *story
+	keys  *keyring // nil: plain text
+
+	shards []uint32
+	parted string // position in the partitioned topic at the end of the round before
+}
+
+// needs skips the test where the world cannot be built.
+func needs(t *testing.T) {
+	t.Helper()
+	testkit.Slow(t, "kills, freezes and partitions real nodes")
+	if os.Geteuid() != 0 {
+		t.Skip("SKIPPED: namespaces for nodes need root")
+	}
+	for _, program := range []string{"ip", "unshare", "nsenter"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skipf("SKIPPED: the program %s is not there", program)
+		}
+	}
+	f, err := os.OpenFile("/dev/net/tun", os.O_RDWR, 0)
+	if err != nil {
+		t.Skipf("SKIPPED: no TUN devices: %v", err)
+	}
+	_ = f.Close()
+	if out, err := exec.Command("unshare", "--net", "--mount", "true").CombinedOutput(); err != nil {
+		t.Skipf("SKIPPED: no namespaces: %v: %s", err, out)
+	}
+}
+
+// newCluster makes the world, starts three nodes in it and makes the topics.
+func newCluster(t *testing.T, w world) *cluster {
+	t.Helper()
+	c := place(t, w)
+	c.start(c.nodes...)
+	c.furnish()
+	return c
+}
+
+// place makes the world with three places for nodes and one to spare.
+func place(t *testing.T, w world) *cluster {
+	t.Helper()
+	needs(t)
+	binary(t, "gesta")
+	c := &cluster{t: t, world: w, story: newStory(), shards: []uint32{1}, parted: "start"}
+	dir := t.TempDir()
+	var holders []int
+	for number := 1; number < ports; number++ {
+		n := &node{t: t, number: number, name: fmt.Sprint("n", number), holder: hold(t), flags: w.flags, story: c.story, faulty: w.faulty}
+		n.data = filepath.Join(dir, n.name)
+		if err := os.Mkdir(n.data, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		holders = append(holders, n.holder)
+		c.nodes = append(c.nodes, n)
+	}
+	c.wire = newWire(t, holders, c.story)
+	for _, n := range c.nodes {
+		n.ip = fmt.Sprintf("%s.%d", c.wire.net, n.number)
+	}
+	c.nodes, c.spare = c.nodes[:ports-2], c.nodes[ports-2]
+	var list []string
+	for _, n := range c.nodes {
+		list = append(list, fmt.Sprintf("%s=%s:%d", n.name, n.ip, peerPort))
+	}
+	for _, n := range c.nodes {
+		n.begins = []string{"--initial-members", strings.Join(list, ",")}
+	}
+	if w.secure {
+		c.keys = newKeyring(t, dir, c.wire.net)
+	}
+	for _, n := range append(c.nodes, c.spare) {
+		n.keys = c.keys
+	}
+	t.Cleanup(func() { c.end() })
+	return c
+}
+
+// furnish makes the shards and the topics on them, beside those that are made by their first append.
+func (c *cluster) furnish() {
+	c.t.Helper()
+	if c.world.shards < 2 {
+		return
+	}
+	cl := c.dial(c.addrs(0)...)
+	ctx, cancel := context.WithTimeout(context.Background(), ready)
+	defer cancel()
+	for len(c.shards) < c.world.shards {
+		s, err := cl.AddShard(ctx, 3)
+		if err != nil {
+			c.t.Fatalf("add a shard: %v", err)
+		}
+		c.shards = append(c.shards, s.Shard)
+		if _, err := cl.CreateTopic(ctx, topicOn(s.Shard), client.OnShards(s.Shard)); err != nil {
+			c.t.Fatalf("create a topic on shard %d: %v", s.Shard, err)
+		}
+	}
+	if _, err := cl.CreateTopic(ctx, partedTopic, client.OnShards(c.shards...)); err != nil {
+		c.t.Fatalf("create a partitioned topic: %v", err)
+	}
+}

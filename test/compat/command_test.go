@@ -1,0 +1,68 @@
+package compat
+
+import (
+	"bytes"
+	"context"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/cli"
+)
+
+// inProcess stands for the current command line, run inside the test process. Starting a process for each of several
+// hundred commands would take most of the tests' time.
+const inProcess = ""
+
+// result is the outcome of a command.
+type result struct {
+	stdout, stderr string
+	exit           int
+}
+
+// execute runs a command of program, which is a file or inProcess, with the given environment.
+func execute(t *testing.T, program string, env []string, stdin string, args ...string) result {
+	t.Helper()
+	var stdout, stderr bytes.Buffer
+	if program == inProcess {
+		exit := cli.Run(t.Context(), withAddrFlag(args, env), cli.World{
+			In: strings.NewReader(stdin), Out: &stdout, Err: &stderr,
+			Width: 100, Environ: env, Version: todayVersion, Called: todayName,
+		})
+		return result{stdout.String(), stderr.String(), exit}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append([]string{"COLUMNS=100"}, env...), strings.NewReader(stdin), &stdout, &stderr
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
+}
+
+// offline are the commands of the scripts that have no --addr flag.
+var offline = []string{"--version", "version", "help", "completion", "check", "recover", "nonsense"}
+
+// withAddrFlag passes GESTA_ADDR of env as a flag. The flag parser reads the environment of the process, which
+// parallel tests share, so without the flag a command would connect to the default address.
+func withAddrFlag(args, env []string) []string {
+	for _, variable := range env {
+		addr, ok := strings.CutPrefix(variable, "GESTA_ADDR=")
+		if ok && len(args) > 0 && !slices.Contains(offline, args[0]) && !slices.Contains(args, "--addr") {
+			return slices.Concat(args, []string{"--addr", addr})
+		}
+	}
+	return args
+}
+
+// gesta runs a current command against the node at addr, and returns its output. The command must succeed.
+func gesta(t *testing.T, addr, stdin string, args ...string) string {
+	t.Helper()
+	r := execute(t, inProcess, []string{"GESTA_ADDR=" + addr}, stdin, append(args, "--timeout", patience.String())...)
+	if r.exit != 0 {
+		t.Fatalf("gesta %s at %s: exit code %d\n%s", strings.Join(args, " "), addr, r.exit, r.stderr)
+	}
+	return r.stdout
+}

@@ -1,0 +1,129 @@
+package compat
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// commands are a program's commands as its help has them: their arguments, flags and variables.
+func commands(t *testing.T, program string) any {
+	all := map[string]any{}
+	learn(t, program, nil, all)
+	return all
+}
+
+var (
+	subcommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*(?: [a-z][a-z-]*)*)(?:  |$)`)
+	flagLine   = regexp.MustCompile(`(?m)^(?:  (-\w), |      )(--[a-z][a-z-]*)(=?)`)
+	variable   = regexp.MustCompile(`\$GESTA_\w+`)
+)
+
+// learn adds the command at path and its subcommands to all.
+func learn(t *testing.T, program string, path []string, all map[string]any) {
+	help := execute(t, program, nil, "", slices.Concat(path, []string{"--help"})...)
+	if help.exit != 0 {
+		t.Fatalf("gesta %s --help: %s", strings.Join(path, " "), help.stderr)
+	}
+	all[strings.Join(append([]string{"gesta"}, path...), " ")] = parseHelp(help.stdout)
+	usage, _, _ := strings.Cut(help.stdout, "\n")
+	if !strings.Contains(usage, "<command>") || strings.Contains(usage, "<command> ...") || strings.Contains(usage, "/key>") {
+		return
+	}
+	for _, name := range subcommand.FindAllStringSubmatch(help.stdout, -1) {
+		if sub := strings.Fields(name[1]); len(sub) == len(path)+1 {
+			learn(t, program, sub, all)
+		}
+	}
+}
+
+// currentCommand describes the current form of a recorded command, or returns nil if it is rejected. The command and
+// its flags may have become hidden aliases, so a flag that the help does not list is tried.
+func currentCommand(t *testing.T, name string, recorded map[string]any) map[string]any {
+	path := strings.Fields(name)[1:]
+	cached, _ := currentHelp.LoadOrStore(name, sync.OnceValue(func() result {
+		return execute(t, inProcess, nil, "", slices.Concat(path, []string{"--help"})...)
+	}))
+	help := cached.(func() result)()
+	if help.exit != 0 {
+		return nil
+	}
+	c := parseHelp(help.stdout)
+	for flag, kind := range object(recorded["flags"]) {
+		if object(c["flags"])[flag] == nil && accepts(t, path, flag, kind == "value") {
+			object(c["flags"])[flag] = kind
+		}
+	}
+	return c
+}
+
+// currentHelp caches the help of each command, which all releases share.
+var currentHelp sync.Map
+
+// accepts reports whether the command's parser accepts the flag. --help keeps the command from running.
+func accepts(t *testing.T, path []string, flag string, takesValue bool) bool {
+	forms := [][]string{{flag}}
+	if takesValue {
+		forms = [][]string{{flag, "1"}, {flag, "1s"}, {flag, "1MiB"}, {flag, "json"}, {flag, "token:a"}}
+	}
+	return slices.ContainsFunc(forms, func(form []string) bool {
+		return execute(t, inProcess, nil, "", slices.Concat(path, form, []string{"--help"})...).exit == 0
+	})
+}
+
+// TestHiddenNamesAreProbed checks that --help does not make the parser accept unknown names.
+func TestHiddenNamesAreProbed(t *testing.T) {
+	if !accepts(t, []string{"read"}, "--limit", true) || !accepts(t, []string{"read"}, "--stale", false) {
+		t.Error("an existing flag was not detected")
+	}
+	if accepts(t, []string{"read"}, "--nonsense", true) || accepts(t, []string{"read"}, "--nonsense", false) {
+		t.Error("an unknown flag was accepted")
+	}
+	if currentCommand(t, "gesta access nonsense", nil) != nil {
+		t.Error("an unknown command was accepted")
+	}
+}
+
+// parseHelp returns the arguments, flags and variables that a help text lists.
+func parseHelp(text string) map[string]any {
+	usage, _, _ := strings.Cut(text, "\n")
+	c := map[string]any{"flags": map[string]any{}, "variables": map[string]any{}}
+	needs(usage, c)
+	for _, f := range flagLine.FindAllStringSubmatch(text, -1) {
+		kind := "switch"
+		if f[3] != "" {
+			kind = "value"
+		}
+		for _, name := range []string{f[1], f[2]} {
+			if name != "" {
+				c["flags"].(map[string]any)[name] = kind
+			}
+		}
+	}
+	for _, name := range variable.FindAllString(text, -1) {
+		c["variables"].(map[string]any)[name] = true
+	}
+	return c
+}
+
+// needs notes what a command line must have: its arguments and flags without brackets.
+func needs(usage string, c map[string]any) {
+	var arguments, optional, flags []any
+	for _, word := range strings.Fields(usage)[2:] {
+		switch {
+		case strings.HasPrefix(word, "<"):
+			arguments = append(arguments, "needed")
+		case strings.HasPrefix(word, "[<"):
+			optional = append(optional, "optional")
+		case strings.HasPrefix(word, "--"):
+			name, _, _ := strings.Cut(word, "=")
+			flags = append(flags, name)
+		}
+	}
+	c["needs"], c["needs_flags"] = arguments, flags
+	if len(optional) > 0 {
+		c["takes"] = optional
+	}
+}

@@ -1,0 +1,34 @@
+// Package compat tests backward compatibility: programs written against a release keep working, and its stored data
+// still opens.
+//
+// testdata has one directory for each release, named after its tag or commit, and recorded from its own source and
+// binary:
+//
+//	api/            a program that uses every exported name of the public packages; it must still compile
+//	commands.json   the commands, with their arguments, flags and variables
+//	settings.json   settings passed by file, variable and flag, and their effective values
+//	session.json    commands and requests to one node, with exit codes, statuses and JSON members; the routes
+//	resources.json  the same for resources (with every YAML field), schemas, access control and deletion
+//	metrics.json    all metrics, with their labels
+//	members.json    the JSON member names of the structs that reach disk, another node or another program
+//	literals.json   names of peer calls, error reasons, and the variables and protocols of the "gesta as" modes
+//	folders/        data directories of a stopped node, a killed node and a cluster, with a list of their contents
+//	stored.tar.gz   a data directory with resources, tokens, checkpoints, and trimmed, compacted and erased segments
+//	stored.json     what the release returned after reopening that directory
+//	corrected.json  differences that correct a fault: a regular expression for the test's message, and the reason
+//
+// A test fails if something is missing or has changed its meaning. Additions are allowed. The wording of messages and
+// help is not compared; codes, reasons, member names and exit codes are. A renamed command or flag passes if its old
+// name is still accepted, even if it is hidden. Add a renamed setting to renamedSettings.
+//
+// The upgrade tests run the release's binary: a rolling upgrade of three nodes under load, sources and sinks on
+// PostgreSQL, MySQL, MariaDB and Kafka, and the "gesta as" modes. The binary is built from the git history and cached
+// in bin/released. Without the history these tests are skipped, or fail in CI. They are also skipped with -short.
+//
+// To record a release, run
+//
+//	make baseline RELEASE=TAG
+//
+// Scripts are played several times, and values that differ between runs are recorded as placeholders (…). Do not
+// record a release again to make a test pass.
+package compat

@@ -1,0 +1,194 @@
+package compat
+
+import (
+	"archive/tar"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// A data folder of a release opens, holds everything that it held, and knows what it is told a second time.
+func TestDataFolders(t *testing.T) {
+	t.Parallel()
+	everyRelease(t, func(t *testing.T, r release) {
+		t.Parallel()
+		for _, name := range []string{"stopped", "killed", "cluster"} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				if name == "cluster" {
+					testkit.Slow(t, "starts a cluster")
+				}
+				was, err := readListing(r.path("folders/" + name + ".ndjson"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				dir := t.TempDir()
+				unpackFolder(t, r.path("folders/"+name+".tar.gz"), dir)
+				was.compare(t, open(t, dir, was.newest()))
+			})
+		}
+	})
+}
+
+func unpackFolder(t *testing.T, archive, dir string) {
+	f, err := os.Open(archive)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	packed, err := gzip.NewReader(f)
+	if err == nil {
+		err = unpack(tar.NewReader(packed), dir)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// open starts the nodes of a folder at the time at which it was recorded, since ids are known for a day.
+func open(t *testing.T, dir string, newest time.Time) *teller {
+	t.Helper()
+	members := []member{{ID: "n1"}}
+	if text, err := os.ReadFile(filepath.Join(dir, "nodes.json")); err == nil {
+		members = nil
+		if err := json.Unmarshal(text, &members); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	clock, net := &since{newest, time.Now()}, &wires{}
+	if clock.began.Before(newest) { // the machine's clock is behind: deadlines are in its time
+		clock.stood = clock.began
+	}
+	var starting sync.WaitGroup
+	nodes := make([]*node.Node, len(members))
+	for i, m := range members {
+		starting.Go(func() {
+			c := node.DefaultConfig()
+			c.Data, c.GRPC, c.HTTP, c.Cluster.PeerListen = filepath.Join(dir, m.ID), "127.0.0.1:0", "127.0.0.1:0", m.Peer
+			n, err := node.Start(ctx, c, node.WithClock(clock), node.WithNetwork(net))
+			if err != nil {
+				t.Errorf("%s does not start: %v", m.ID, err)
+				return
+			}
+			nodes[i] = n
+		})
+	}
+	starting.Wait()
+	var addrs []string
+	for _, n := range nodes {
+		if n != nil {
+			addrs = append(addrs, n.Addr())
+			t.Cleanup(func() { closeNode(t, n) })
+		}
+	}
+	if t.Failed() {
+		t.FailNow()
+	}
+	return &teller{dial(t, addrs...), nodes[0].HTTPAddr()}
+}
+
+func closeNode(t *testing.T, n *node.Node) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	if err := n.Close(ctx); err != nil {
+		t.Error(err)
+	}
+}
+
+// patience is how long a test waits for what takes a second or two.
+const patience = time.Minute
+
+type member struct{ ID, Peer string }
+
+// since is a clock that stood somewhere when it began.
+type since struct{ stood, began time.Time }
+
+func (s *since) Now() time.Time { return s.stood.Add(time.Since(s.began)) }
+
+// wires is a network in which nodes have the addresses that they had, wherever they listen.
+type wires struct{ real sync.Map }
+
+func (w *wires) Listen(addr string) (net.Listener, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err == nil && !strings.HasSuffix(addr, ":0") {
+		w.real.Store(addr, l.Addr().String())
+	}
+	return l, err
+}
+
+func (w *wires) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if real, ok := w.real.Load(addr); ok {
+		addr = real.(string)
+	}
+	var d net.Dialer
+	return d.DialContext(ctx, "tcp", addr)
+}
+
+// newest is when the newest event was recorded.
+func (l listing) newest() (at time.Time) {
+	for _, line := range l {
+		if e, ok := line["event"].(map[string]any); ok {
+			if recorded, err := time.Parse(time.RFC3339Nano, e["recorded"].(string)); err == nil && recorded.After(at) {
+				at = recorded
+			}
+		}
+	}
+	return at
+}
+
+// compare asks today's code for what the folder held.
+func (l listing) compare(t *testing.T, s *teller) {
+	decide(t, s.Client)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	is, err := s.list(ctx, l.cursor())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, was := range l {
+		for len(is) > 0 && is[0].loaded() != nil && differs("", map[string]any(was), map[string]any(is[0])) != "" {
+			is = is[1:] // it was written, and not acknowledged, when the server was killed
+		}
+		if len(is) == 0 {
+			t.Fatalf("this is missing, with what followed: %s", shown(was))
+		}
+		if why := differs("", map[string]any(was), map[string]any(is[0])); why != "" {
+			t.Fatalf("%s\nit was %s\nit is  %s", why, shown(was), shown(is[0]))
+		}
+		is = is[1:]
+	}
+	if len(is) > 0 && is[0].loaded() == nil {
+		t.Errorf("there are %d things more, the first of them %s", len(is), shown(is[0]))
+	}
+	for e := range l.loaded() {
+		id := e["id"].(string)
+		again, err := s.Append(ctx, client.Append{Topic: loaded, Key: e["key"].(string), Events: []client.Event{{ID: id, Type: "Loaded", Data: []byte(id)}}})
+		if err != nil || !again.Repeated || fmt.Sprint(again.Streams[0].FirstRevision) != fmt.Sprint(e["revision"]) {
+			t.Fatalf("%s was appended again: %+v, %v", shown(e), again, err)
+		}
+	}
+}
+
+// cursor is where the release's cursor stood.
+func (l listing) cursor() string {
+	for _, line := range l {
+		if c, ok := line["cursor"].(map[string]any); ok {
+			return c["position"].(string)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,205 @@
+package compat
+
+import (
+	"archive/tar"
+	"compress/gzip"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cli/localcluster"
+)
+
+// small segments are quick to make, and full after a few large events.
+var small = []string{"--limits-segment-bytes", "4MiB", "--limits-commit-bytes", "960000", "--limits-commit-events", "8", "--limits-event-bytes", "930000", "--limits-state-bytes", "64KiB", "--limits-entry-bytes", "64KiB"}
+
+// recordFolders has the release's binary make data folders, and keeps them with what they hold.
+func recordFolders(t *testing.T, program, into string) {
+	if err := errorsOf(os.RemoveAll(into), os.MkdirAll(into, 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	recordStopped(t, program, filepath.Join(into, "stopped"))
+	recordKilled(t, program, filepath.Join(into, "killed"))
+	recordCluster(t, program, filepath.Join(into, "cluster"))
+}
+
+func recordStopped(t *testing.T, program, into string) {
+	dir := t.TempDir()
+	p := serve(t, program, filepath.Join(dir, "n1"), small...)
+	s := &teller{dial(t, p.grpc), p.http}
+	fill(t, s)
+	keepListing(t, into, s)
+	p.stop(t)
+	keepFolder(t, into, dir)
+}
+
+// recordKilled kills the server while it writes. What it had acknowledged is listed by the same binary, which opens a copy.
+func recordKilled(t *testing.T, program, into string) {
+	dir, copied := t.TempDir(), t.TempDir()
+	p := serve(t, program, filepath.Join(dir, "n1"), small...)
+	s := &teller{dial(t, p.grpc), p.http}
+	fill(t, s)
+	acknowledged := load(t, s.Client, 400, func() { p.kill(t) })
+	if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	keepFolder(t, into, dir)
+	p = serve(t, program, filepath.Join(copied, "n1"), small...)
+	s = &teller{dial(t, p.grpc), p.http}
+	decide(t, s.Client)
+	l := keepListing(t, into, s)
+	p.stop(t)
+	l = slices.DeleteFunc(l, func(one line) bool {
+		e := one.loaded()
+		return e != nil && !acknowledged[e["key"].(string)+"/"+e["id"].(string)]
+	})
+	if err := l.write(into + ".ndjson"); err != nil {
+		t.Fatal(err)
+	}
+	if n := len(slices.Collect(l.loaded())); n != len(acknowledged) {
+		t.Fatalf("%d events were acknowledged, and %d are there", len(acknowledged), n)
+	}
+}
+
+func recordCluster(t *testing.T, program, into string) {
+	dir := t.TempDir()
+	f, err := localcluster.New(localcluster.Options{Program: program, Args: small, Dir: dir, Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close(t.Context())
+	if err := f.StartAll(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s := &teller{dial(t, f.Addrs()...), f.Nodes()[0].HTTP}
+	fill(t, s)
+	keepListing(t, into, s)
+	f.Close(t.Context())
+	keepFolder(t, into, dir)
+}
+
+func dial(t *testing.T, addrs ...string) *client.Client {
+	t.Helper()
+	c, err := client.New(client.Options{Addrs: addrs})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() }) // has nothing to say
+	return c
+}
+
+// fill tells a new server the story.
+func fill(t *testing.T, s *teller) {
+	decide(t, s.Client)
+	if err := s.begin(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.tell(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// keepListing tells the story again, and writes down what the server has.
+func keepListing(t *testing.T, into string, s *teller) listing {
+	cursor, err := s.Cursor(t.Context(), "billing")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := s.list(t.Context(), cursor.Position)
+	if err == nil {
+		err = l.write(into + ".ndjson")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// loaded is the topic that is written to while a server is killed.
+const loaded = "load"
+
+// load appends from several callers at once, and does something when so many appends have been acknowledged. It returns which were.
+func load(t *testing.T, c *client.Client, enough int, then func()) map[string]bool {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	acknowledged, reached := map[string]bool{}, make(chan struct{})
+	var mu sync.Mutex
+	var callers sync.WaitGroup
+	for caller := range 16 {
+		callers.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				key, id := fmt.Sprint(caller), fmt.Sprint(i)
+				_, err := c.Append(ctx, client.Append{Topic: loaded, Key: key, Events: []client.Event{{ID: id, Type: "Loaded", Data: []byte(id)}}})
+				mu.Lock()
+				if err == nil {
+					acknowledged[key+"/"+id] = true
+				}
+				if err == nil && len(acknowledged) == enough {
+					close(reached)
+				}
+				mu.Unlock()
+			}
+		})
+	}
+	<-reached
+	then()
+	stop()
+	callers.Wait()
+	return acknowledged
+}
+
+// keepFolder packs a folder. Segments are mostly zeros, so it gets small.
+func keepFolder(t *testing.T, into, dir string) {
+	f, err := os.Create(into + ".tar.gz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	packed, err := gzip.NewWriterLevel(f, gzip.BestCompression)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := tar.NewWriter(packed)
+	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || path == dir || filepath.Ext(path) == ".log" && filepath.Dir(path) == dir {
+			return err
+		}
+		if entry.Name() == "admin.token" { // a credential, which the node creates again at every start
+			return nil
+		}
+		return pack(files, dir, path, entry)
+	})
+	if err := errorsOf(err, files.Close(), packed.Close(), f.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func pack(files *tar.Writer, dir, path string, entry fs.DirEntry) error {
+	info, err := entry.Info()
+	if err != nil {
+		return err
+	}
+	name, err := filepath.Rel(dir, path)
+	if err != nil {
+		return err
+	}
+	h := &tar.Header{Name: filepath.ToSlash(name), Mode: int64(info.Mode().Perm()), Typeflag: tar.TypeDir}
+	if !entry.IsDir() {
+		h.Typeflag, h.Size = tar.TypeReg, info.Size()
+	}
+	if err := files.WriteHeader(h); err != nil || entry.IsDir() {
+		return err
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(files, f)
+	return errorsOf(err, f.Close())
+}

@@ -1,0 +1,121 @@
+package compat
+
+import (
+	"archive/tar"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// source unpacks the source of a release from the git history into a temporary folder.
+func (r release) source(t *testing.T) string {
+	t.Helper()
+	r.known(t)
+	dir := t.TempDir()
+	archive := exec.CommandContext(t.Context(), "git", "archive", "--format=tar", r.name+":./")
+	archive.Dir, archive.Stderr = "../..", os.Stderr
+	out, err := archive.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := archive.Start(); err != nil {
+		t.Fatal(err)
+	}
+	if err := errorsOf(unpack(tar.NewReader(out), dir), archive.Wait()); err != nil {
+		t.Fatalf("the source of %s: %v", r.name, err)
+	}
+	return dir
+}
+
+// known ends the test where the history does not have the release: in CI as a failure.
+func (r release) known(t *testing.T) {
+	t.Helper()
+	look := exec.CommandContext(t.Context(), "git", "rev-parse", "--verify", "--quiet", r.name+"^{commit}")
+	look.Dir = "../.."
+	if look.Run() == nil {
+		return
+	}
+	why := "the release " + r.name + " cannot be built, since its commit is not in the git history here: it takes a clone with the whole history"
+	if os.Getenv("CI") != "" || *record != "" {
+		t.Fatal(why)
+	}
+	t.Skip(why)
+}
+
+// binary returns the path of the release's gesta.
+func (r release) binary(t *testing.T) string {
+	t.Helper()
+	return r.build(t, "cmd/gesta")
+}
+
+// buildMu prevents parallel tests from building the same program twice.
+var buildMu sync.Mutex
+
+// build returns the path of a program that is built from the release's source. It is cached in bin/released.
+func (r release) build(t *testing.T, pkg string) string {
+	t.Helper()
+	testkit.Slow(t, "runs a released binary")
+	buildMu.Lock()
+	defer buildMu.Unlock()
+	path, err := filepath.Abs(filepath.Join("../../bin/released", filepath.Base(pkg)+"-"+r.name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(path); err == nil {
+		return path
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	building := fmt.Sprint(path, ".", os.Getpid())
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-ldflags", "-s -w -X main.version="+r.name, "-o", building, "./"+pkg)
+	build.Dir, build.Env = r.source(t), append(os.Environ(), "CGO_ENABLED=0")
+	if said, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", r.name, err, said)
+	}
+	if err := os.Rename(building, path); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// unpack writes the files of an archive into a folder. What is zero at a file's end takes no space.
+func unpack(files *tar.Reader, dir string) error {
+	for {
+		h, err := files.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		path := filepath.Join(dir, filepath.FromSlash(h.Name))
+		switch h.Typeflag {
+		case tar.TypeDir:
+			err = os.MkdirAll(path, 0o755)
+		case tar.TypeReg:
+			err = unpackFile(files, path, h)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func unpackFile(from io.Reader, path string, h *tar.Header) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_EXCL, h.FileInfo().Mode().Perm())
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, from)
+	return errorsOf(err, f.Close())
+}

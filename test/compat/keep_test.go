@@ -1,0 +1,180 @@
+package compat
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cli/localcluster"
+)
+
+// beats is a topic of which little is kept once all nodes can follow that. It has a shard of its own, and its events are named as their revisions.
+const (
+	beats     = "beats"
+	keepBeats = "kind: topic\nname: beats\nkeep: {events: 50}\n"
+)
+
+// pumps are its streams that are there from the beginning, of several segments together; live is the one that grows all the time.
+var pumps = []string{"pump-1", "pump-2", "pump-3"}
+
+const live = "live"
+
+// beating is what became of the topic.
+type beating struct {
+	shard uint32
+	live  atomic.Uint64 // the newest revision of the stream that was acknowledged
+	seen  atomic.Uint64 // how many events a reader that follows has had
+}
+
+const (
+	pumped   = 64 // events of each pump
+	together = 8  // in a commit
+)
+
+// fill writes what is to go later.
+func (b *beating) fill(t *testing.T, ctx context.Context, c *client.Client) {
+	t.Helper()
+	s, err := c.AddShard(ctx, 0)
+	must(t, err)
+	b.shard = s.Shard
+	_, err = c.CreateTopic(ctx, beats, client.OnShards(b.shard))
+	must(t, err)
+	for first := 1; first <= pumped; first += together {
+		for _, pump := range pumps {
+			a := client.Append{Topic: beats, Key: pump}
+			for i := range together {
+				a.Events = append(a.Events, client.Event{ID: fmt.Sprint(first + i), Type: "Beat", Data: bytes.Repeat([]byte{'b'}, 100_000)})
+			}
+			_, err := c.Append(ctx, a)
+			must(t, err)
+		}
+	}
+}
+
+// beat adds an event to the stream that grows.
+func (b *beating) beat(ctx context.Context, c *client.Client) error {
+	next := b.live.Load() + 1
+	r, err := c.Append(ctx, client.Append{Topic: beats, Key: live, Events: []client.Event{{ID: fmt.Sprint(next), Type: "Beat"}}})
+	if err != nil {
+		return err
+	}
+	if r.Streams[0].FirstRevision != next {
+		return fmt.Errorf("event %d of %s got revision %d", next, live, r.Streams[0].FirstRevision)
+	}
+	b.live.Store(next)
+	return nil
+}
+
+// refused tries to have events removed while a node could not follow that.
+func (b *beating) refused(t *testing.T, ctx context.Context, f *localcluster.Fleet) {
+	t.Helper()
+	for _, n := range f.Nodes() {
+		c := reach(t, n)
+		_, _, ruled := c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.Immediately())
+		_, deleted := c.DeleteStream(ctx, beats, pumps[0], false)
+		_, erased := c.Erase(ctx, beats, pumps[:1], client.EraseOptions{Now: true})
+		for _, err := range []error{ruled, deleted, erased} {
+			if client.CodeOf(err) != client.CodeUnsupported {
+				t.Errorf("%s was to remove events while another node could not follow it: %v", n.ID, err)
+			}
+		}
+	}
+}
+
+// reach connects to one node of a cluster, and none of the others that it names.
+func reach(t *testing.T, n *localcluster.Node) *client.Client {
+	t.Helper()
+	c, err := client.New(client.Options{Addrs: []string{n.GRPC}, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr != n.GRPC {
+			return nil, errors.New("another node is not asked")
+		}
+		var d net.Dialer
+		return d.DialContext(ctx, "tcp", addr)
+	}})
+	must(t, err)
+	t.Cleanup(func() { _ = c.Close() }) // has nothing to say
+	return c
+}
+
+// remove deletes a stream and lets most events go, while everything goes on.
+func (b *beating) remove(t *testing.T, ctx context.Context, c *client.Client) {
+	t.Helper()
+	until(t, ctx, "a reader has all that is to go", func() bool { return b.seen.Load() > uint64(len(pumps))*pumped })
+	e, err := c.DeleteStream(ctx, beats, pumps[0], false)
+	if err != nil || e.Revision != pumped+1 {
+		t.Fatalf("%s was deleted: %+v, %v", pumps[0], e, err)
+	}
+	r, err := c.Append(ctx, client.Append{Topic: beats, Key: pumps[0], Events: []client.Event{{ID: fmt.Sprint(pumped + 2), Type: "Beat"}}})
+	if err != nil || r.Streams[0].FirstRevision != pumped+2 {
+		t.Fatalf("%s went on behind its deletion: %+v, %v", pumps[0], r, err)
+	}
+	_, _, err = c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.Immediately())
+	must(t, err)
+	until(t, ctx, "events have gone", func() bool {
+		topic, err := c.Topic(ctx, beats)
+		return err == nil && topic.Keep != nil && len(topic.Keep.Shards) == 1 && !topic.Keep.Shards[0].Trimmed.IsZero()
+	})
+}
+
+// until waits for a condition.
+func until(t *testing.T, ctx context.Context, what string, holds func() bool) {
+	t.Helper()
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for !holds() {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			t.Fatalf("it was waited in vain until %s", what)
+		}
+	}
+}
+
+// check finds the same on all nodes, and on each all that is to be there.
+func (b *beating) check(t *testing.T, ctx context.Context, f *localcluster.Fleet) {
+	t.Helper()
+	var left [][]string
+	var clients []*client.Client
+	for _, n := range f.Nodes() {
+		clients = append(clients, reach(t, n))
+	}
+	until(t, ctx, "all nodes have the same events", func() bool { // more may go between two answers
+		left = nil
+		for _, c := range clients {
+			left = append(left, b.left(t, ctx, c))
+		}
+		return left[0] != nil && slices.Equal(left[0], left[1]) && slices.Equal(left[0], left[2])
+	})
+	if n := len(left[0]); n < 50 || n >= len(pumps)*pumped+int(b.live.Load()) {
+		t.Errorf("%d events are left, of %d and %d", n, len(pumps)*pumped, b.live.Load())
+	}
+}
+
+// left lists what a node has of the topic: of each stream the end, without a gap. It is nil when events went while they were read.
+func (b *beating) left(t *testing.T, ctx context.Context, c *client.Client) (all []string) {
+	t.Helper()
+	revisions, offset := map[string]uint64{}, uint64(0)
+	for e, err := range c.Read(ctx, client.TopicScope(beats), client.ReadOptions{}).All() {
+		if client.CodeOf(err) == client.CodeTrimmed {
+			return nil
+		}
+		must(t, err)
+		if was := revisions[e.Key]; was != 0 && e.Revision != was+1 || e.Offset <= offset || e.Type == "Beat" && e.ID != strconv.FormatUint(e.Revision, 10) {
+			t.Fatalf("event %s of %s has revision %d and offset %d, after %d and %d", e.ID, e.Key, e.Revision, e.Offset, was, offset)
+		}
+		revisions[e.Key], offset = e.Revision, e.Offset
+		all = append(all, fmt.Sprint(e.Offset, e.Key, e.Revision, e.Type, len(e.Data), e.RecordedTime))
+	}
+	if end := revisions[pumps[0]]; revisions[live] != b.live.Load() || end != 0 && end != pumped+2 {
+		t.Fatalf("%d events of %s were acknowledged, and the streams end at %v", b.live.Load(), live, revisions)
+	}
+	return all
+}

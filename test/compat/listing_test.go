@@ -1,0 +1,212 @@
+package compat
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"os"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/client"
+)
+
+// listing is everything that a data folder holds, a line for each thing.
+type listing []line
+
+type line map[string]any
+
+// loaded is the event of a line that was written while the server was killed; nil: it is another line.
+func (l line) loaded() map[string]any {
+	if e, ok := l["event"].(map[string]any); ok && e["topic"] == loaded {
+		return e
+	}
+	return nil
+}
+
+func (l listing) loaded() iter.Seq[map[string]any] {
+	return func(yield func(map[string]any) bool) {
+		for _, one := range l {
+			if e := one.loaded(); e != nil && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// listed is an event as a listing has it.
+type listed struct {
+	Shard         uint32            `json:"shard"`
+	Offset        uint64            `json:"offset"`
+	Topic         string            `json:"topic"`
+	Key           string            `json:"key"`
+	Revision      uint64            `json:"revision"`
+	ID            string            `json:"id"`
+	Type          string            `json:"type"`
+	SchemaVersion uint32            `json:"schema_version,omitempty"`
+	ContentType   string            `json:"content_type,omitempty"`
+	Data          string            `json:"data"`
+	Time          *time.Time        `json:"time,omitempty"`
+	Recorded      time.Time         `json:"recorded"`
+	Source        string            `json:"source,omitempty"`
+	Metadata      map[string]string `json:"metadata,omitempty"`
+	Tags          []string          `json:"tags,omitempty"`
+}
+
+func listedOf(shard uint32, r *client.Recorded) listed {
+	e := listed{
+		Shard: shard, Offset: r.Offset, Topic: r.Topic, Key: r.Key, Revision: r.Revision, ID: r.ID, Type: r.Type, SchemaVersion: r.SchemaVersion,
+		ContentType: r.ContentType, Data: textOf(r.Data), Recorded: r.RecordedTime, Source: r.Source, Metadata: r.Metadata, Tags: r.Tags,
+	}
+	if !r.Time.IsZero() {
+		e.Time = &r.Time
+	}
+	return e
+}
+
+// textOf shows data: long ones by their checksum.
+func textOf(data []byte) string {
+	switch {
+	case len(data) > 1000:
+		return fmt.Sprintf("%d bytes, SHA-256 %x", len(data), sha256.Sum256(data))
+	case !utf8.Valid(data):
+		return "base64 " + base64.StdEncoding.EncodeToString(data)
+	}
+	return string(data)
+}
+
+// add appends a line, as JSON has it.
+func (l *listing) add(name string, v any) error {
+	text, err := json.Marshal(map[string]any{name: v})
+	if err != nil {
+		return err
+	}
+	line, err := parse(text)
+	*l = append(*l, line)
+	return err
+}
+
+// parse reads a JSON object; its numbers stay as they are written.
+func parse(text []byte) (object line, err error) {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	return object, d.Decode(&object)
+}
+
+// tell tells the story, and lists the answers.
+func (s *teller) tell(ctx context.Context) (l listing, err error) {
+	for _, st := range story {
+		answer, err := st.tell(ctx, s)
+		if err == nil {
+			err = l.add("answer", map[string]any{"step": st.name, "is": answer})
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", st.name, err)
+		}
+		unsettle(map[string]any(l[len(l)-1]), "position")
+	}
+	return l, nil
+}
+
+// unsettle leaves members open whose text is nobody's business.
+func unsettle(v any, member string) {
+	switch v := v.(type) {
+	case map[string]any:
+		for name := range v {
+			if name == member {
+				v[name] = unsettled
+			}
+			unsettle(v[name], member)
+		}
+	case []any:
+		for _, one := range v {
+			unsettle(one, member)
+		}
+	}
+}
+
+// list tells the story and lists what the server then has. token is a position that a program has kept: what follows it is listed too.
+func (s *teller) list(ctx context.Context, token string) (l listing, err error) {
+	if l, err = s.tell(ctx); err != nil {
+		return nil, err
+	}
+	var topics []string
+	if err := addAll(&l, "topic", s.Topics(ctx, ""), func(t client.Topic) any {
+		topics = append(topics, t.Name)
+		return map[string]any{"name": t.Name, "created": t.Created, "partitions": t.Partitions}
+	}); err != nil {
+		return nil, err
+	}
+	for _, topic := range topics {
+		if topic == loaded {
+			continue // its events are listed
+		}
+		if err := addAll(&l, "stream", s.Streams(ctx, topic, ""), func(o client.Stream) any { return map[string]any{"topic": topic, "is": o} }); err != nil {
+			return nil, err
+		}
+	}
+	if err := l.add("cursor", map[string]any{"name": "billing", "position": token}); err != nil {
+		return nil, err
+	}
+	following := s.Read(ctx, client.TopicScope("orders"), client.ReadOptions{From: "pos:" + token})
+	if err := addAll(&l, "after_cursor", following.All(), func(r *client.Recorded) any { return r.ID }); err != nil {
+		return nil, err
+	}
+	shards, err := s.Shards(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, shard := range shards {
+		events := s.Read(ctx, client.ShardScope(shard.Shard), client.ReadOptions{})
+		if err := addAll(&l, "event", events.All(), func(r *client.Recorded) any { return listedOf(shard.Shard, r) }); err != nil {
+			return nil, err
+		}
+	}
+	return l, nil
+}
+
+func addAll[T any](l *listing, name string, all iter.Seq2[T, error], line func(T) any) error {
+	for v, err := range all {
+		if err != nil {
+			return fmt.Errorf("list each %s: %w", name, err)
+		}
+		if err := l.add(name, line(v)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l listing) write(path string) error {
+	var text bytes.Buffer
+	lines := json.NewEncoder(&text)
+	lines.SetEscapeHTML(false)
+	for _, line := range l {
+		if err := lines.Encode(line); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(path, text.Bytes(), 0o644)
+}
+
+func readListing(path string) (l listing, err error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	lines := bufio.NewScanner(bytes.NewReader(text))
+	lines.Buffer(nil, len(text)+1)
+	for lines.Scan() {
+		line, err := parse(lines.Bytes())
+		if err != nil {
+			return nil, err
+		}
+		l = append(l, line)
+	}
+	return l, nil
+}

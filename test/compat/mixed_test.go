@@ -1,0 +1,133 @@
+package compat
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cli/localcluster"
+)
+
+// pipelines are a source and two subscriptions that read the load during a rolling upgrade. The source writes to
+// another shard, and the SQLite file is on one node, so that their work crosses nodes.
+type pipelines struct {
+	w   *work
+	f   *localcluster.Fleet
+	dir string
+
+	mu       sync.Mutex
+	consumed map[string]bool // by stream and id
+}
+
+const pipelineResources = `
+{kind: topic, name: copies, shards: [%d]}
+---
+{kind: source, name: copies, topic: copies, events: {topic: load}}
+---
+{kind: subscription, name: table, topic: load, to: {sqlite: {file: load.db, node_id: n2, table: load}}}
+---
+{kind: subscription, name: consumed, topic: load, from: start, to: {consumers: {ack_timeout: 2s}}}
+---
+{kind: schema, name: loaded, topic: load, type: Loaded, versions: {0: {json: {type: number}}}}
+`
+
+// startPipelines applies the resources and consumes until the test ends. dir contains the nodes' data directories.
+func startPipelines(t *testing.T, ctx context.Context, w *work, f *localcluster.Fleet, dir string) *pipelines {
+	p := &pipelines{w: w, f: f, dir: dir, consumed: map[string]bool{}}
+	shard, err := w.c.AddShard(ctx, 0)
+	must(t, err)
+	gesta(t, f.Addrs()[0], fmt.Sprintf(pipelineResources, shard.Shard), "apply", "-")
+	ctx, stop := context.WithCancel(ctx)
+	var consumer sync.WaitGroup
+	consumer.Go(func() {
+		err := w.c.Subscribe(ctx, "consumed", func(_ context.Context, d *client.Delivery) error {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.consumed[d.Key+"/"+d.ID] = true
+			return nil
+		}, client.SubscribeOptions{Concurrency: 8})
+		if ctx.Err() == nil {
+			t.Errorf("the consumer stopped: %v", err)
+		}
+	})
+	t.Cleanup(func() { stop(); consumer.Wait() })
+	return p
+}
+
+// leadFrom moves the leadership of all groups to leader, and sends to other, which runs the other version, the
+// requests that it must forward to the leader or collect from all nodes.
+func (p *pipelines) leadFrom(t *testing.T, ctx context.Context, leader, other *localcluster.Node) {
+	t.Helper()
+	until(t, ctx, leader.ID+" leads all groups", func() bool {
+		status, err := p.w.c.Cluster(ctx)
+		leads := err == nil
+		for _, g := range status.Groups {
+			if g.Leader != leader.ID {
+				leads = false
+				_ = p.w.c.TransferShard(ctx, g.Shard, leader.ID) // retried until it has taken effect
+			}
+		}
+		return leads
+	})
+	p.w.more(t, ctx, leader.ID+" led all groups")
+
+	c, name := reach(t, other), leader.ID+"-"+other.ID
+	subscriber := fmt.Sprintf("{kind: subscription, name: %s, topic: load, from: end}", name)
+	gesta(t, other.GRPC, subscriber, "apply", "-")
+	for _, args := range [][]string{
+		{"subscriptions", "wait", "table"}, {"subscriptions", "describe", "consumed"}, {"sources", "describe", "copies"},
+		{"schemas", "describe", "loaded"}, {"topics", "describe", loaded}, {"access", "status"}, {"tokens", "create", name},
+		{"append", "people/" + name, "Seen"}, {"erase", "people/" + name, "--yes"}, {"erasures", "people/" + name},
+		{"delete", "subscription", name},
+	} {
+		gesta(t, other.GRPC, "", args...)
+	}
+	until(t, ctx, other.ID+" has the health reports of all nodes", func() bool {
+		status, err := c.Cluster(ctx)
+		return err == nil && !slices.ContainsFunc(status.Nodes, func(n client.ClusterNode) bool {
+			return n.Version == "" || n.DiskFreeBytes == 0 || len(n.Replicas) != len(status.Groups)
+		})
+	})
+
+	// The new replicas of a shard with sealed segments receive them from the leader.
+	for _, replicas := range []string{"1", "3"} {
+		gesta(t, other.GRPC, "", "shards", "replicate", fmt.Sprint(p.w.beats.shard), replicas)
+	}
+	must(t, p.f.Settled(ctx))
+}
+
+// check verifies that every acknowledged event was copied and stored exactly once, and consumed at least once.
+func (p *pipelines) check(t *testing.T, ctx context.Context) {
+	want := slices.Sorted(maps.Keys(p.w.at))
+	var copied []string
+	until(t, ctx, "the source has copied all events", func() bool {
+		copied = nil
+		for e, err := range p.w.c.Read(ctx, client.TopicScope("copies"), client.ReadOptions{}).All() {
+			must(t, err)
+			copied = append(copied, e.Key+"/"+string(e.Data))
+		}
+		return len(copied) >= len(want)
+	})
+	if slices.Sort(copied); !slices.Equal(copied, want) {
+		t.Errorf("the source's %d events are not the %d acknowledged ones", len(copied), len(want))
+	}
+
+	gesta(t, p.f.Addrs()[0], "", "subscriptions", "wait", "table")
+	db, err := sql.Open("sqlite", "file:"+filepath.Join(p.dir, "n2/sqlite/load.db")+"?_pragma=busy_timeout(60000)")
+	must(t, err)
+	defer db.Close()
+	expectRows(t, db, "select count(*) || ' ' || count(distinct key || '/' || id) from load", fmt.Sprint(len(want), len(want)))
+
+	gesta(t, p.f.Addrs()[0], "", "subscriptions", "wait", "consumed")
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if missing := slices.DeleteFunc(want, func(id string) bool { return p.consumed[id] }); len(missing) > 0 {
+		t.Errorf("the consumer received %d events and missed %d: %v", len(p.consumed), len(missing), missing[:min(len(missing), 50)])
+	}
+}

@@ -1,0 +1,35 @@
+package compat
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// release is one whose folder is under testdata. Its name is what git knows it by: a tag or a commit.
+type release struct{ name string }
+
+func (r release) path(name string) string { return filepath.Join("testdata", r.name, name) }
+
+// predatesResources reports whether the release lacks resources, access control, imported histories and deletion
+// (feature levels 3 and higher).
+func (r release) predatesResources() bool { return r.name == "956b377" }
+
+func everyRelease(t *testing.T, check func(*testing.T, release)) {
+	folders, err := os.ReadDir("testdata")
+	if err != nil || len(folders) == 0 {
+		t.Fatal("there is no release under testdata: ", err)
+	}
+	for _, f := range folders {
+		t.Run(f.Name(), func(t *testing.T) { check(t, release{f.Name()}) })
+	}
+}
+
+// everyReleaseWithResources is everyRelease for the parts that are not recorded for releases without resources.
+func everyReleaseWithResources(t *testing.T, check func(*testing.T, release)) {
+	everyRelease(t, func(t *testing.T, r release) {
+		if !r.predatesResources() {
+			check(t, r)
+		}
+	})
+}

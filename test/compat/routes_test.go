@@ -1,0 +1,114 @@
+package compat
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// routes are the calls that an OpenAPI document describes: their parameters, bodies and answers, without words for people.
+func routes(t *testing.T, document map[string]any) any {
+	d := openAPI(document)
+	all := map[string]any{}
+	for address, item := range object(document["paths"]) {
+		item := object(item)
+		for method, call := range item {
+			if method == "parameters" {
+				continue
+			}
+			call := object(call)
+			parameters := map[string]any{}
+			for _, p := range append(list(item["parameters"]), list(call["parameters"])...) {
+				p := d.resolve(p)
+				parameters[p["in"].(string)+" "+p["name"].(string)] = d.members(p["schema"], 0)
+			}
+			one := map[string]any{"parameters": parameters, "body": d.contents(call["requestBody"])}
+			answers := map[string]any{}
+			for status, answer := range object(call["responses"]) {
+				answers[status] = d.contents(answer)
+			}
+			one["answers"] = answers
+			all[strings.ToUpper(method)+" "+address] = one
+		}
+	}
+	if len(all) == 0 {
+		t.Fatal("the document describes no call")
+	}
+	return all
+}
+
+type openAPI map[string]any
+
+func object(v any) map[string]any { o, _ := v.(map[string]any); return o }
+func list(v any) []any            { l, _ := v.([]any); return l }
+
+// resolve follows references within the document.
+func (d openAPI) resolve(v any) map[string]any {
+	ref, ok := object(v)["$ref"].(string)
+	if !ok {
+		return object(v)
+	}
+	target := map[string]any(d)
+	for _, name := range strings.Split(ref, "/")[1:] {
+		target = object(target[name])
+	}
+	return d.resolve(target)
+}
+
+func (d openAPI) contents(v any) any {
+	all := map[string]any{}
+	for kind, content := range object(d.resolve(v)["content"]) {
+		all[kind] = d.members(object(content)["schema"], 0)
+	}
+	return all
+}
+
+// deepest ends descriptions of things that contain their like.
+const deepest = 8
+
+// members are what a schema allows: the names of an object's members, the values of an enumeration. A member that may be left out says so,
+// since it may not become one that is needed.
+func (d openAPI) members(v any, depth int) any {
+	s, all := d.resolve(v), map[string]any{}
+	if depth == deepest {
+		return all
+	}
+	needed := map[string]bool{}
+	for _, name := range list(s["required"]) {
+		needed[name.(string)] = true
+	}
+	for name, member := range object(s["properties"]) {
+		m := map[string]any{"is": d.members(member, depth+1)}
+		if !needed[name] {
+			m["optional"] = true
+		}
+		all[name] = m
+	}
+	for _, value := range list(s["enum"]) {
+		all["= "+shown(value)] = true
+	}
+	for _, one := range slices.Concat(list(s["oneOf"]), list(s["anyOf"])) {
+		merge(all, object(d.members(one, depth+1)))
+	}
+	if value, ok := s["default"]; ok {
+		all["default "+shown(value)] = true
+	}
+	if values := object(s["additionalProperties"]); values != nil {
+		all["each member"] = d.members(values, depth+1)
+	}
+	if items, ok := s["items"]; ok {
+		all["each"] = d.members(items, depth+1)
+	}
+	return all
+}
+
+// merge adds what another alternative allows.
+func merge(all, more map[string]any) {
+	for name, member := range more {
+		if known, ok := all[name].(map[string]any); ok {
+			merge(known, object(member))
+		} else {
+			all[name] = member
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package compat
+
+import (
+	"bufio"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"maps"
+	"math/big"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// given are settings, none at its default.
+var given = map[string]any{
+	"data": "./elsewhere", "grpc": "127.0.0.1:0", "http": "127.0.0.1:0", "drain_timeout": "3s", "disk_floor": "65MiB", "memory_limit": "1GiB", "insecure": "true",
+	"tls.cert": "cert.pem", "tls.key": "key.pem", "tls.peer_ca": "cert.pem", "log.level": "debug", "log.format": "json",
+	"node_id": "node-7", "peer_listen": "127.0.0.1:0", "peer_advertise": "127.0.0.1:7091", "advertise": "127.0.0.1:7071", "http_advertise": "127.0.0.1:7081",
+	"initial_members": "node-7=127.0.0.1:7091", "zone": "east", "replication": "5", "webhooks": "webhooks.json", "admin": "127.0.0.1:0", "trace.stream_every": "7",
+	"http_header_timeout": "6s", "http_body_timeout": "11s", "http_answer_timeout": "31s", "http_idle_timeout": "3m0s", "http_heartbeat": "16s",
+	"cors_origins": "https://example.org", "join": "", "join_wait": "false", "discover": "",
+	"limits.event_bytes": "2MiB", "limits.commit_bytes": "5MiB", "limits.commit_events": "1000", "limits.commit_streams": "99", "limits.entry_bytes": "2MiB",
+	"limits.key_bytes": "2KiB", "limits.topic_bytes": "99B", "limits.id_bytes": "99B", "limits.type_bytes": "99B", "limits.metadata_entries": "65",
+	"limits.metadata_bytes": "17KiB", "limits.tags": "33", "limits.tag_bytes": "99B", "limits.state_bytes": "2MiB", "limits.reply_bytes": "257KiB",
+	"limits.segment_bytes": "65MiB", "limits.uncommitted_bytes": "65MiB", "limits.in_flight_bytes": "17MiB", "limits.shards": "65", "limits.topics": "9999",
+	"limits.heads_cache_bytes": "129MiB", "limits.block_cache_bytes": "65MiB", "limits.entity_cache_bytes": "257MiB", "limits.id_window_events": "9999999",
+	"limits.id_window": "25h0m0s", "paused": "true", "tls.mode": "prefer", "tls.client_ca": "cert.pem", "tls.peer_cert": "cert.pem",
+	"tls.peer_key": "key.pem", "initial_access": "closed", "admin_token_file": "first.token", "door_caller": "token:shop", "secrets": ".",
+	"sqlite": "tables", "founders": "0", "http_hosts": "gesta.example.org", "metrics_private": "true", "http_client_certificates": "true",
+}
+
+// renamedSettings maps released names to the names under which the server logs those settings now.
+var renamedSettings = map[string]string{
+	"http_answer_timeout": "http_write_timeout", "disk_floor": "min_free_disk", "door_caller": "compat_subject",
+}
+
+// settings gives a server settings by file, variable and flag, and returns what it says is in force.
+func settings(t *testing.T, program string, given map[string]any) any {
+	dir := t.TempDir()
+	certificate(t, dir)
+	must(t, os.WriteFile(filepath.Join(dir, "webhooks.json"), []byte(`{"handlers":[]}`), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "first.token"), []byte(strings.Repeat("test", 16)), 0o600))
+	var variables, flags []string
+	nested := map[string]any{}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		value := fmt.Sprint(given[name])
+		word := strings.NewReplacer(".", "_").Replace(name)
+		variables = append(variables, "GESTA_"+strings.ToUpper(word)+"="+value)
+		flags = append(flags, "--"+strings.ReplaceAll(word, "_", "-")+"="+value)
+		if group, member, ok := strings.Cut(name, "."); ok {
+			if nested[group] == nil {
+				nested[group] = map[string]any{}
+			}
+			nested[group].(map[string]any)[member] = value
+		} else {
+			nested[name] = value
+		}
+	}
+	file, err := json.Marshal(nested) // which is YAML
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(dir, "gesta.yaml"), file, 0o600))
+	return map[string]any{
+		"given":        given,
+		"by file":      inForce(t, program, dir, nil, "--config", "gesta.yaml"),
+		"by variables": inForce(t, program, dir, variables),
+		"by flags":     inForce(t, program, dir, nil, flags...),
+		"by default":   inForce(t, program, dir, nil),
+		"by all":       inForce(t, program, dir, []string{"GESTA_CONFIG=gesta.yaml", "GESTA_ZONE=variable", "GESTA_REPLICATION=3"}, "--zone", "flag"),
+	}
+}
+
+// inForce starts a server, and ends it as soon as it has said what its settings are.
+func inForce(t *testing.T, program, dir string, variables []string, flags ...string) any {
+	t.Helper()
+	flags = append([]string{"serve"}, flags...)
+	serve := exec.CommandContext(t.Context(), program, flags...)
+	serve.Dir, serve.Env = dir, append([]string{"GESTA_LOG_FORMAT=json"}, variables...)
+	log, err := serve.StderrPipe()
+	must(t, err)
+	must(t, serve.Start())
+	defer func() { _, _ = serve.Process.Kill(), serve.Wait() }() // it may have ended
+	for lines := bufio.NewScanner(log); lines.Scan(); {
+		if line, err := parse(lines.Bytes()); err == nil && line["drain_timeout"] != nil {
+			delete(line, "time")
+			delete(line, "msg")
+			delete(line, "limits_at_default")
+			for old, name := range renamedSettings {
+				if value, ok := line[name]; ok {
+					line[old] = value
+				}
+			}
+			return map[string]any(line)
+		}
+		t.Log(lines.Text())
+	}
+	t.Fatalf("gesta %s did not say what its settings are", strings.Join(flags, " "))
+	return nil
+}
+
+// certificate makes cert.pem and key.pem.
+func certificate(t *testing.T, dir string) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	must(t, err)
+	about := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"localhost"}, IsCA: true, BasicConstraintsValid: true}
+	cert, err := x509.CreateCertificate(rand.Reader, about, about, key.Public(), key)
+	must(t, err)
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	must(t, err)
+	for name, block := range map[string]*pem.Block{"cert.pem": {Type: "CERTIFICATE", Bytes: cert}, "key.pem": {Type: "PRIVATE KEY", Bytes: private}} {
+		must(t, os.WriteFile(filepath.Join(dir, name), pem.EncodeToMemory(block), 0o600))
+	}
+}

@@ -1,0 +1,69 @@
+package compat
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/cli"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/retention"
+)
+
+const (
+	todayVersion = "v0.0.0-today"
+	// todayName is by which this program is called as today's gesta, and hastyName as one for which events are old enough to go as soon as they are written.
+	todayName = "gesta"
+	hastyName = "gesta-hasty"
+)
+
+// TestMain makes this program today's gesta when it is called by one of its names.
+func TestMain(m *testing.M) {
+	world := cli.Process(todayVersion)
+	switch strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe") {
+	case hastyName:
+		now := time.Now()
+		ahead := &since{now.Add(5 * time.Minute), now}
+		world.Node = append(world.Node, node.WithRetention(func(o *retention.Options) { o.Clock = ahead }))
+		fallthrough
+	case todayName:
+		os.Exit(cli.Main(os.Args[1:], world))
+	}
+	// A command that runs in this process without --addr must fail instead of reaching a server of the developer.
+	if err := os.Setenv("GESTA_ADDR", "no address"); err != nil {
+		panic(err)
+	}
+	os.Exit(m.Run())
+}
+
+// program is a name under which a binary is called. It can be given to another one while processes of the first run.
+type program string
+
+func newProgram(t *testing.T, name, binary string) program {
+	p := program(filepath.Join(t.TempDir(), name))
+	p.become(t, binary)
+	return p
+}
+
+func (p program) become(t *testing.T, binary string) {
+	t.Helper()
+	next := string(p) + ".next"
+	if err := errorsOf(os.Symlink(binary, next), os.Rename(next, string(p))); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// today is the binary that has today's gesta in it.
+func today(t *testing.T) string {
+	t.Helper()
+	path, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// current returns the path of a program that behaves as the current gesta.
+func current(t *testing.T) string { return string(newProgram(t, todayName, today(t))) }

@@ -1,0 +1,259 @@
+package compat
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cli/localcluster"
+)
+
+// TestRollingUpgrade upgrades three nodes one after another under load, and checks that no acknowledged write is lost.
+// If the release has resources, a source and subscriptions run meanwhile, and old and new nodes take turns as leader.
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	everyRelease(t, func(t *testing.T, r release) {
+		t.Parallel()
+		program, dir := newProgram(t, hastyName, r.binary(t)), t.TempDir()
+		ctx, cancel := context.WithTimeout(t.Context(), 6*patience)
+		defer cancel()
+		f, err := localcluster.New(localcluster.Options{Program: string(program), Args: small, Dir: dir, Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { f.Close(context.Background()) })
+		must(t, f.StartAll(ctx))
+		w := &work{c: dial(t, f.Addrs()...)}
+		decide(t, w.c)
+		w.beats.fill(t, ctx, w.c)
+		end := w.begin(t, ctx)
+		t.Cleanup(end)
+		var p *pipelines
+		if !r.predatesResources() {
+			p = startPipelines(t, ctx, w, f, dir)
+		}
+		w.more(t, ctx, "with all nodes of the release")
+		program.become(t, today(t))
+		for i, n := range f.Nodes() {
+			must(t, f.Stop(n))
+			w.more(t, ctx, n.ID+" was away")
+			must(t, f.Start(n))
+			must(t, f.Ready(ctx, n))
+			must(t, f.Settled(ctx))
+			w.more(t, ctx, fmt.Sprintf("%d of 3 nodes were today's", i+1))
+			if n := w.upgraded(t, ctx); n != i+1 {
+				t.Fatalf("%d nodes are today's, not %d", n, i+1)
+			}
+			w.bringHistory(t, ctx, i+1 == len(f.Nodes()) || !r.predatesResources())
+			if i+1 < len(f.Nodes()) && r.predatesResources() {
+				w.beats.refused(t, ctx, f)
+			}
+			if old := f.Nodes()[len(f.Nodes())-1]; n != old && p != nil {
+				p.leadFrom(t, ctx, n, old)
+				p.leadFrom(t, ctx, old, n)
+			}
+		}
+		w.beats.remove(t, ctx, w.c)
+		again := f.Nodes()[1]
+		must(t, f.Kill(again))
+		w.more(t, ctx, again.ID+" was killed")
+		must(t, f.Start(again))
+		must(t, f.Ready(ctx, again))
+		must(t, f.Settled(ctx))
+		end()
+		w.check(t, ctx)
+		w.beats.check(t, ctx, f)
+		if p != nil {
+			p.check(t, ctx)
+		}
+	})
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// work is what programs do meanwhile: callers that append, each to a stream of its own, and callers that send commands.
+type work struct {
+	c    *client.Client
+	done atomic.Int64
+	mu   sync.Mutex
+	at   map[string]uint64 // revisions of the events that were acknowledged, by stream and id
+	sent int               // commands that had an outcome
+
+	seen  atomic.Uint64 // events that a reader has had who follows
+	beats beating
+}
+
+const callers = 8
+
+func (w *work) begin(t *testing.T, ctx context.Context) (end func()) {
+	w.at = map[string]uint64{}
+	ctx, stop := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for caller := range callers {
+		running.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				w.do(t, ctx, func(ctx context.Context) error { return w.append(ctx, fmt.Sprint(caller), fmt.Sprint(i)) })
+			}
+		})
+	}
+	running.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			w.do(t, ctx, func(ctx context.Context) error { return w.send(ctx, fmt.Sprint(i)) })
+		}
+	})
+	running.Go(func() {
+		for ctx.Err() == nil {
+			w.do(t, ctx, func(ctx context.Context) error { return w.beats.beat(ctx, w.c) })
+		}
+	})
+	w.do(t, ctx, func(ctx context.Context) error { return w.append(ctx, "first", "0") }) // makes the topic
+	running.Go(func() { w.follow(t, ctx, loaded, callers+1, &w.seen) })
+	running.Go(func() { w.follow(t, ctx, beats, len(pumps)+1, &w.beats.seen) })
+	return func() { stop(); running.Wait() }
+}
+
+// do does something until it is done. It is begun before the end, and then finished.
+func (w *work) do(t *testing.T, ctx context.Context, what func(context.Context) error) {
+	for {
+		err := what(context.WithoutCancel(ctx))
+		if err != nil && t.Failed() {
+			return
+		}
+		switch client.CodeOf(err) {
+		case "":
+			w.done.Add(1)
+			return
+		case client.CodeUnknownOutcome, client.CodeUnavailable, client.CodeNoLeader, client.CodeBusy:
+			t.Logf("again: %v", err)
+		default:
+			t.Errorf("while nodes were exchanged: %v", err)
+			return
+		}
+	}
+}
+
+func (w *work) append(ctx context.Context, key, id string) error {
+	r, err := w.c.Append(ctx, client.Append{Topic: loaded, Key: key, Events: []client.Event{{ID: id, Type: "Loaded", Data: []byte(id)}}})
+	if err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.at[key+"/"+id] = r.Streams[0].FirstRevision
+	return nil
+}
+
+func (w *work) send(ctx context.Context, id string) error {
+	if _, err := tally.Send(ctx, w.c, "all", add{1}, id); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.sent++
+	return nil
+}
+
+// follow reads a topic all the time, from the beginning: each stream in its order, without gap or repeat. It counts the events.
+func (w *work) follow(t *testing.T, ctx context.Context, topic string, streams int, seen *atomic.Uint64) {
+	revisions := map[string]uint64{}
+	for e, err := range w.c.Read(ctx, client.TopicScope(topic), client.ReadOptions{Follow: true}).All() {
+		if ctx.Err() != nil {
+			break
+		}
+		if err != nil {
+			t.Errorf("a reader that follows ended: %v", err)
+			return
+		}
+		if revisions[e.Key]++; revisions[e.Key] != e.Revision {
+			t.Errorf("a reader that follows got revision %d of %s after %d", e.Revision, e.Key, revisions[e.Key]-1)
+			return
+		}
+		seen.Add(1)
+	}
+	if len(revisions) != streams {
+		t.Errorf("a reader that follows saw %d streams of %d", len(revisions), streams)
+	}
+}
+
+// more waits until the programs have got on.
+func (w *work) more(t *testing.T, ctx context.Context, when string) {
+	t.Helper()
+	const enough = 300
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for began := w.done.Load(); w.done.Load() < began+enough; {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			t.Fatalf("while %s, programs did %d things, and %d were waited for", when, w.done.Load()-began, enough)
+		}
+	}
+}
+
+// upgraded counts the nodes that are today's.
+func (w *work) upgraded(t *testing.T, ctx context.Context) (n int) {
+	t.Helper()
+	s, err := w.c.Cluster(ctx)
+	must(t, err)
+	for _, one := range s.Nodes {
+		if one.Version == todayVersion {
+			n++
+		}
+	}
+	return n
+}
+
+// bringHistory appends what is left of a stream whose beginning is gone. Nobody takes it while one node is the release's.
+func (w *work) bringHistory(t *testing.T, ctx context.Context, upgraded bool) {
+	t.Helper()
+	left := client.Append{Topic: "history", Key: "a", FirstRevision: 57, Events: []client.Event{{ID: "57", Type: "Kept"}}}
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		r, err := w.c.Append(ctx, left)
+		switch code := client.CodeOf(err); {
+		case err == nil && upgraded && r.Streams[0].FirstRevision == 57:
+			return
+		case code == client.CodeUnsupported && !upgraded:
+			return
+		case code != client.CodeUnsupported || ctx.Err() != nil: // else the last node has not said yet what it is
+			t.Fatalf("a history, with all nodes upgraded: %v: %+v, %v", upgraded, r, err)
+		}
+		<-tick.C
+	}
+}
+
+// check finds all that was acknowledged where it was, and nothing twice.
+func (w *work) check(t *testing.T, ctx context.Context) {
+	found := map[string]uint64{}
+	for e, err := range w.c.Read(ctx, client.TopicScope(loaded), client.ReadOptions{}).All() {
+		must(t, err)
+		found[e.Key+"/"+e.ID] = e.Revision
+		if string(e.Data) != e.ID || e.Revision > uint64(len(found)) {
+			t.Errorf("the event %s/%s has revision %d and the data %q", e.Key, e.ID, e.Revision, e.Data)
+		}
+	}
+	if !maps.Equal(found, w.at) {
+		for _, id := range slices.Sorted(maps.Keys(w.at)) {
+			if found[id] != w.at[id] {
+				t.Fatalf("%s was acknowledged at revision %d and is at %d", id, w.at[id], found[id])
+			}
+		}
+		t.Fatalf("%d events were acknowledged and %d are there", len(w.at), len(found))
+	}
+	sum, _, err := tally.State(ctx, w.c, "all")
+	if err != nil || sum.Sum != w.sent {
+		t.Errorf("%d commands had an outcome, and the state is %+v (%v)", w.sent, sum, err)
+	}
+}

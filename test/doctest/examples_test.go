@@ -1,0 +1,66 @@
+//go:build unix
+
+package doctest
+
+import (
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/testbin"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// tools are programs that a machine may lack; a page that uses one is then passed over.
+var tools = regexp.MustCompile(`\b(curl|jq|openssl|python3|sqlite3|tar|gzip|psql)\b`)
+
+// TestExamples runs what the pages show.
+func TestExamples(t *testing.T) {
+	built := build(t)
+	for _, p := range pages(t, "README.md", "docs/getting-started", "docs/concepts", "docs/guides", "docs/operations", "docs/migration", "examples") {
+		steps := p.steps(t)
+		if len(steps) == 0 {
+			continue
+		}
+		t.Run(strings.TrimSuffix(p.name, ".md"), func(t *testing.T) {
+			if p.name != "README.md" {
+				testkit.Slow(t, "runs every command of a page")
+			}
+			t.Parallel()
+			needTools(t, steps)
+			s := newSession(t, built)
+			s.startDatabase(steps)
+			for _, st := range steps {
+				if err := s.run(st); err != nil {
+					t.Fatalf("%s:%d: %s\n%v%s", p.name, st.line, st.command, err, s.logs())
+				}
+			}
+		})
+	}
+}
+
+// build builds the binary and the other programs that pages run, and returns their directory. The quick tier runs only
+// the README, which needs the binary alone.
+func build(t *testing.T) string {
+	t.Helper()
+	if !testing.Short() {
+		for _, pkg := range []string{"internal/compat/chiefofstate/cosbank", "internal/compat/goethe/goethecall",
+			"examples/bank", "examples/embedded", "examples/orders", "examples/search"} {
+			testbin.Build(t, pkg)
+		}
+	}
+	return filepath.Dir(testbin.Gesta(t))
+}
+
+func needTools(t *testing.T, steps []step) {
+	t.Helper()
+	for _, st := range steps {
+		for _, tool := range tools.FindAllString(st.command, -1) {
+			if _, err := exec.LookPath(tool); err != nil {
+				t.Skip("this machine has no " + tool)
+			}
+		}
+	}
+}

@@ -1,0 +1,216 @@
+//go:build unix
+
+package doctest
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// usualPrograms are what a machine has that has neither Go nor a compiler.
+var usualPrograms = strings.Fields("sh make git curl tar gzip sha256sum uname mkdir mktemp rm mv cp cut grep head dirname cat env awk ls test")
+
+// fresh is a machine without Go, with Gesta's source, and a place that Go's archive can be had from.
+type fresh struct {
+	t       *testing.T
+	dir     string // the source
+	path    string // where its programs are
+	archive atomic.Pointer[[]byte]
+	fetched atomic.Int64
+	from    string
+}
+
+func freshMachine(t *testing.T, source func(name string) bool) *fresh {
+	t.Helper()
+	f := &fresh{t: t, dir: t.TempDir(), path: t.TempDir()}
+	for _, name := range usualPrograms {
+		if at, err := exec.LookPath(name); err != nil {
+			t.Skipf("there is no %s here", name)
+		} else if err := os.Symlink(at, filepath.Join(f.path, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	list := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
+	list.Dir = root
+	names, err := list.Output()
+	if err != nil {
+		t.Skipf("the source is in no clone: %v", err)
+	}
+	for name := range strings.SplitSeq(string(names), "\x00") {
+		if text, err := os.ReadFile(filepath.Join(root, name)); err == nil && name != "" && source(name) {
+			f.write(filepath.Join(f.dir, name), text)
+		}
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if f.fetched.Add(1); filepath.Base(r.URL.Path) == f.archiveName() {
+			_, _ = w.Write(*f.archive.Load())
+		} else {
+			http.NotFound(w, r)
+		}
+	}))
+	t.Cleanup(server.Close)
+	f.from = server.URL + "/dl"
+	return f
+}
+
+func (f *fresh) write(name string, text []byte) {
+	f.t.Helper()
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		f.t.Fatal(err)
+	}
+	if err := os.WriteFile(name, text, 0o755); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+var archiveVersion = regexp.MustCompile(`(?m)^version=(.+)$`)
+
+func (f *fresh) archiveName() string {
+	return fmt.Sprintf("go%s.%s-%s.tar.gz", archiveVersion.FindStringSubmatch(readFile(f.t, "tools/golang"))[1], runtime.GOOS, runtime.GOARCH)
+}
+
+// offers has the archive served, and its checksum known as that of the official one.
+func (f *fresh) offers(archive []byte) {
+	f.archive.Store(&archive)
+	f.write(filepath.Join(f.dir, "tools/golang.sums"), fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(archive), f.archiveName()))
+}
+
+// run gives what a command writes, with an error of its own.
+func (f *fresh) run(name string, args ...string) (string, error) {
+	cmd := exec.Command(name, args...)
+	cmd.Dir = f.dir
+	for _, v := range os.Environ() {
+		if !strings.HasPrefix(v, "PATH=") && !strings.HasPrefix(v, "MAKE") && !strings.HasPrefix(v, "GOROOT=") {
+			cmd.Env = append(cmd.Env, v)
+		}
+	}
+	cmd.Env = append(cmd.Env, "PATH="+f.path, "GO_ARCHIVES="+f.from)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// packed is a tar.gz of files, which are quick to pack: most of them are programs.
+func packed(t *testing.T, files func(add func(name string, text []byte))) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	squeezed, err := gzip.NewWriterLevel(&b, gzip.NoCompression)
+	if err != nil {
+		t.Fatal(err)
+	}
+	archive := tar.NewWriter(squeezed)
+	files(func(name string, text []byte) {
+		err := archive.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: int64(len(text))})
+		if err == nil {
+			_, err = archive.Write(text)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+	if err := archive.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := squeezed.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+// golang packs the Go that runs this test as the official archive is, without what no build needs.
+func golang(t *testing.T) []byte {
+	t.Helper()
+	out, err := exec.Command("go", "env", "GOROOT").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	from := strings.TrimSpace(string(out))
+	return packed(t, func(add func(string, []byte)) {
+		for _, part := range []string{"VERSION", "go.env", "bin", "pkg", "src"} {
+			real, err := filepath.EvalSymlinks(filepath.Join(from, part))
+			if err != nil {
+				t.Fatal(err)
+			}
+			err = filepath.WalkDir(real, func(path string, d fs.DirEntry, err error) error {
+				switch {
+				case err != nil:
+					return err
+				case d.IsDir() && (d.Name() == "testdata" || path == filepath.Join(real, "cmd")):
+					return filepath.SkipDir
+				case d.IsDir() || strings.HasSuffix(path, "_test.go"):
+					return nil
+				}
+				text, err := os.ReadFile(path)
+				add("go/"+part+strings.TrimPrefix(path, real), text)
+				return err
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+// The README's commands are all that a machine without Go needs.
+func TestBuildsWithoutGo(t *testing.T) {
+	testkit.Slow(t, "builds the binary with a downloaded toolchain")
+	tests := regexp.MustCompile(`_test\.go$|(^|/)testdata/|^(docs|deploy|examples|bench)/`)
+	f := freshMachine(t, func(name string) bool { return !tests.MatchString(name) })
+	f.offers(golang(t))
+	out, err := f.run("make", "build")
+	if err != nil || !strings.Contains(out, "Go is not installed; downloading "+f.from) {
+		t.Fatalf("make build: %v\n%s", err, out)
+	}
+	if out, err := f.run(filepath.Join(f.dir, "bin", "gesta"), "version"); err != nil || !strings.Contains(out, "go"+f.archiveName()[2:6]) {
+		t.Errorf("gesta version: %v\n%s", err, out)
+	}
+	if out, err := f.run("make", "-n", "test"); err != nil || f.fetched.Load() != 1 {
+		t.Errorf("after that Go was fetched %d times, %v\n%s", f.fetched.Load(), err, out)
+	}
+	if out, err := f.run(filepath.Join(f.dir, "bin/tools/go/bin/go"), "list", "./..."); err != nil || strings.Contains(out, "/bin/") {
+		t.Errorf("what Go consists of is among Gesta's packages, %v:\n%s", err, out)
+	}
+}
+
+// What a machine has decides whether Go is fetched; an archive that is not the official one is never used.
+func TestFetchesGoWhereItMust(t *testing.T) {
+	const works, old = "#!/bin/sh\necho github.com/gesta-db/gesta\n", "#!/bin/sh\n[ \"$1\" = version ] && echo go version go1.18.1\nexit 1\n"
+	f := freshMachine(t, func(name string) bool { return name == "Makefile" || strings.HasPrefix(name, "tools/go") })
+	f.write(filepath.Join(f.path, "go"), []byte(works))
+	if out, err := f.run("tools/golang"); err != nil || strings.TrimSpace(out) != f.path || f.fetched.Load() != 0 {
+		t.Errorf("with a Go that builds Gesta: %v, fetched %d times\n%s", err, f.fetched.Load(), out)
+	}
+	f.write(filepath.Join(f.path, "go"), []byte(old))
+	archive := packed(t, func(add func(string, []byte)) { add("go/bin/go", []byte(works)) })
+	f.offers(archive)
+	altered := append([]byte{}, archive...)
+	altered[len(altered)-1]++
+	f.archive.Store(&altered)
+	out, err := f.run("make", "build")
+	if err == nil || !strings.Contains(out, "checksum mismatch") || !strings.Contains(out, "install Go") {
+		t.Errorf("with another archive: %v\n%s", err, out)
+	}
+	if left, _ := filepath.Glob(filepath.Join(f.dir, "bin/tools/*")); len(left) != 0 {
+		t.Errorf("of another archive there is %v", left)
+	}
+	f.archive.Store(&archive)
+	out, err = f.run("tools/golang")
+	if err != nil || !strings.Contains(out, "go1.18.1); downloading") || !strings.HasSuffix(out, "/bin/tools/go/bin:"+f.path+"\n") {
+		t.Errorf("with an old Go: %v\n%s", err, out)
+	}
+}
