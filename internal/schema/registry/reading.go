@@ -98,7 +98,7 @@ func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) err
 	if f, is := c.versions[from].(asMessage); is && !jsondata.IsType(e.ContentType) {
 		doc, ok := f.JSON(e.Data, true)
 		if !ok && f.TooLarge(e.Data) {
-			return errs.New(errs.TooLarge, "the Protobuf payload is too large to decode").With("limit", "decoded_bytes")
+			return errs.New(errs.TooLarge, "the Protobuf payload exceeds the fixed limit on decoded size").With("limit", "decoded_bytes")
 		}
 		if !ok {
 			return errs.New(errs.Invalid, "the data is not a valid Protobuf message for version %d", from)
