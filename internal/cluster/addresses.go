@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// What a node tells of itself comes before what the meta group's state has: a node that was started elsewhere can register that only with a
-// leader, and there may be none before the others reach it. And what the state has may be old, and come late. While the two differ, the node
-// is asked again (see strangers), so the right one of them prevails.
+// A node's self-reported address takes precedence over the one registered in the meta group. A node that restarts at a
+// new address needs a leader to register it, and there may be no leader until the others can reach that node. The
+// registered address may also be stale or arrive late. While the two differ, the node is probed again (see
+// hasUnresolvedPeers), so the correct address eventually wins.
 
-// hear remembers where a node says that it and others listen.
+// recordAddrs records the addresses that a node reported for itself and for other members.
 func (h *Host) hear(p *presence) {
 	for id, addr := range p.Members {
 		h.learn(id, addr)
@@ -21,7 +22,7 @@ func (h *Host) hear(p *presence) {
 	}
 }
 
-// learn remembers where a replica listens.
+// learnAddr records a replica's address.
 func (h *Host) learn(replica uint64, addr string) {
 	if addr == "" {
 		return
@@ -31,7 +32,7 @@ func (h *Host) learn(replica uint64, addr string) {
 	h.known[replica] = addr
 }
 
-// Addr tells where a replica's node listens.
+// Addr returns the peer address of a replica's node, and whether it is known.
 func (h *Host) Addr(replica uint64) (string, bool) {
 	var registered string
 	if m, err := h.ready(); err == nil {
@@ -47,7 +48,7 @@ func (h *Host) Addr(replica uint64) (string, bool) {
 	return addr, addr != ""
 }
 
-// Agreed tells where a replica's node listens, when what it has registered and what it was heard to say are the same.
+// Agreed returns the peer address of a replica's node, provided that its registered and self-reported addresses agree.
 func (h *Host) Agreed(replica uint64) (string, bool) {
 	m, err := h.ready()
 	if err != nil || h.displaced(replica) {
@@ -57,7 +58,7 @@ func (h *Host) Agreed(replica uint64) (string, bool) {
 	return o.Peer, known && o.Peer != ""
 }
 
-// displaced tells that a node has told another address than it has registered.
+// addrMismatch reports whether a node's self-reported address differs from its registered one.
 func (h *Host) displaced(replica uint64) bool {
 	m, member := h.meta.Member(replica)
 	h.mu.RLock()
@@ -66,7 +67,8 @@ func (h *Host) displaced(replica uint64) bool {
 	return member && heard && told != m.Peer
 }
 
-// deaf are nodes that can be reached and say nothing: they may look for this one where it was before they stopped.
+// silentPeers returns the nodes that are reachable but send no health reports. They may still be dialing a previous
+// address of this node.
 func (h *Host) deaf() (ids []uint64) {
 	for _, id := range h.others() {
 		if h.reached(id) && !h.hears(id) {
@@ -76,17 +78,17 @@ func (h *Host) deaf() (ids []uint64) {
 	return ids
 }
 
-// greet says to nodes where this one and the others are, and rests for a while.
+// announceTo sends the known peer addresses, including this node's, to the given nodes, and then pauses.
 func (h *Host) greet(ids []uint64) {
 	for _, id := range ids {
 		if addr, known := h.Addr(id); known {
-			_, _ = h.probe(h.context, addr) // who does not answer is asked again
+			_, _ = h.probe(h.context, addr) // an unresponsive node is probed again later
 		}
 	}
 	h.rest(silentAfter)
 }
 
-// rest waits, but not for who closes the host.
+// sleep waits for d, or until the host is closed.
 func (h *Host) rest(d time.Duration) {
 	select {
 	case <-h.context.Done():

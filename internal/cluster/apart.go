@@ -2,7 +2,7 @@ package cluster
 
 import "time"
 
-// Apart is for how long nothing could be heard here of what the meta group decides; 0: it is led by a node that this one hears.
+// Apart returns how long this node has been out of contact with the meta group's leader, or 0 if it is in contact.
 func (h *Host) Apart() time.Duration {
 	at := h.ledAt.Load()
 	if at == nil || h.hears(h.meta.Status().Leader) {

@@ -11,29 +11,29 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// The questions that nodes ask each other.
+// Methods of the RPCs between nodes, with their request and response types.
 const (
-	methodProbe    = "cluster.probe"    // presence → presence
-	methodJoin     = "cluster.join"     // joining → joined
-	methodPropose  = "cluster.propose"  // a meta command → proposal
-	methodRemove   = "cluster.remove"   // naming → nothing
-	methodTransfer = "cluster.transfer" // transfer → nothing
-	methodSpare    = "cluster.spare"    // sparing → []replica.Member
-	methodRuns     = "cluster.runs"     // asked → nothing
-	methodLend     = "cluster.lend"     // nothing → the meta group's state
+	methodProbe    = "cluster.probe"    // probeInfo → probeInfo
+	methodJoin     = "cluster.join"     // joinRequest → joinResponse
+	methodPropose  = "cluster.propose"  // a meta command → proposeResponse
+	methodRemove   = "cluster.remove"   // removeRequest → empty
+	methodTransfer = "cluster.transfer" // transferRequest → empty
+	methodSpare    = "cluster.spare"    // removalLockRequest → []replica.Member
+	methodRuns     = "cluster.runs"     // shardRequest → empty
+	methodLend     = "cluster.lend"     // empty → the meta group's state
 
-	methodInstalled = "shard.installed" // installed → nothing
-	methodDigests   = "shard.digests"   // asked → []shard.Piece
-	methodOffer     = "shard.offer"     // asked → a shard.Manifest, encoded
-	methodRemnant   = "shard.remnant"   // asked → remnant
+	methodInstalled = "shard.installed" // installResult → empty
+	methodDigests   = "shard.digests"   // shardRequest → []shard.Piece
+	methodOffer     = "shard.offer"     // shardRequest → an encoded shard.Manifest
+	methodRemnant   = "shard.remnant"   // shardRequest → survivorInfo
 )
 
-// proposal is the entry that holds a change.
+// proposeResponse identifies the log entry that holds a proposed change.
 type proposal struct {
 	Index uint64 `json:"index"`
 }
 
-// Call answers a peer's question. Handled is false for a method that is not the cluster's.
+// Call serves a peer's RPC. It returns handled == false if the method does not belong to this package.
 func (h *Host) Call(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	serve, ok := map[string]func(context.Context, []byte) (any, error){
 		methodProbe: h.answerProbe, methodJoin: h.answerJoin, methodPropose: h.answerPropose, methodRemove: h.answerRemove, methodTransfer: h.answerTransfer, methodSpare: h.answerSpare, methodRuns: h.answerRuns, methodLend: h.answerLend,
@@ -50,7 +50,7 @@ func (h *Host) Call(ctx context.Context, method string, body []byte) (answer []b
 	return answer, true, err
 }
 
-// ask puts a question to a node, which may be this one, and reads its answer; nil: nothing is said in it.
+// call sends an RPC to a node, which may be this one, and decodes the reply into response unless that is nil.
 func (h *Host) ask(ctx context.Context, to uint64, method string, question, answer any) error {
 	body, err := json.Marshal(question)
 	if err != nil {
@@ -67,7 +67,7 @@ func (h *Host) ask(ctx context.Context, to uint64, method string, question, answ
 	return json.Unmarshal(body, answer)
 }
 
-// askWithin is ask for one who does not wait longer than that.
+// callWithTimeout is like call, but gives up after limit.
 func (h *Host) askWithin(ctx context.Context, limit time.Duration, to uint64, method string, question, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -89,7 +89,7 @@ func (h *Host) answerProbe(_ context.Context, body []byte) (any, error) {
 	return h.presence(), err
 }
 
-// presence is what this node tells of itself.
+// probeInfo returns this node's description of itself for a probe.
 func (h *Host) presence() presence {
 	h.mu.RLock()
 	p := presence{Node: h.o.Self.Node, Replica: h.id.Replica, Cluster: h.id.Cluster, Founders: h.id.Founders, Initial: h.initial(), Chosen: h.chosen, Members: maps.Clone(h.known)}
@@ -102,7 +102,7 @@ func (h *Host) presence() presence {
 			p.Founders = []Founder{h.self()}
 		}
 	}
-	p.Members[p.Replica] = h.o.Self.Peer // it may be another than the one that it has registered
+	p.Members[p.Replica] = h.o.Self.Peer // may differ from the registered address
 	return p
 }
 
@@ -128,7 +128,8 @@ func (h *Host) answerJoin(ctx context.Context, body []byte) (any, error) {
 	if err := h.mayJoin(m, &j); err != nil {
 		return nil, err
 	}
-	if err := m.BeginClosed(ctx); err != nil { // or it would answer strangers before it knows
+	// Otherwise the new node would serve unauthenticated callers until it learned that access control is enforced.
+	if err := m.BeginClosed(ctx); err != nil {
 		return nil, err
 	}
 	if err := m.PutMember(ctx, j.Member); err != nil {
@@ -141,7 +142,8 @@ func foreign(node, theirs, ours string) *errs.Error {
 	return errs.New(errs.Invalid, "node %s belongs to cluster %s, not %s; to move a node to another cluster, start it with an empty data directory", node, theirs, ours)
 }
 
-// mayJoin holds a new node against what was said of it when it was added. One that is a member, or was one, is judged by the meta group.
+// checkJoin validates a joining node against the name and address with which it was added. Current and former members
+// are left for the meta group to validate.
 func (h *Host) mayJoin(m *meta.Meta, j *joining) error {
 	o := &j.Member
 	_, known := m.Member(o.Replica)
@@ -161,7 +163,7 @@ func (h *Host) mayJoin(m *meta.Meta, j *joining) error {
 	return nil
 }
 
-// Absent are the founders that have not described themselves yet, and were not removed.
+// Absent returns the founders that have neither registered nor been removed.
 func (h *Host) Absent() (absent []Founder) {
 	for _, f := range h.identity().Founders {
 		_, known := h.meta.Member(f.Replica)
@@ -172,7 +174,8 @@ func (h *Host) Absent() (absent []Founder) {
 	return absent
 }
 
-// foundersKnown holds back who joins until the founders have described themselves: their names are theirs.
+// checkFoundersRegistered blocks joins until every founder has registered, so that a new node cannot take a founder's
+// name.
 func (h *Host) foundersKnown() error {
 	for _, f := range h.Absent() {
 		return errs.New(errs.Unavailable, "initial member %s (%s) has not started since the cluster was bootstrapped; start it, or remove it if its data directory is lost (gesta cluster remove %s)", f.Node, f.Peer, f.Node).With("node", f.Node)
@@ -189,7 +192,7 @@ func (h *Host) answerPropose(ctx context.Context, body []byte) (any, error) {
 	return proposal{index}, err
 }
 
-// proposeAt makes a change of the meta group's state at its leader; 0: at the one that the others tell of.
+// proposeAt forwards a meta command to the given leader. If leader is 0, it looks the leader up.
 func (h *Host) proposeAt(ctx context.Context, leader uint64, payload []byte) (uint64, error) {
 	var p proposal
 	var err error
@@ -202,7 +205,8 @@ func (h *Host) proposeAt(ctx context.Context, leader uint64, payload []byte) (ui
 	return p.Index, err
 }
 
-// metaLeader is who leads the meta group. Where the replica here has stopped, the other nodes tell.
+// metaLeader returns the meta group's leader. If the local replica has stopped, it uses the other nodes' health
+// reports.
 func (h *Host) metaLeader() (uint64, error) {
 	leader, why := h.meta.Status().Leader, h.meta.Stopped()
 	if why != nil && h.Alone() {
@@ -217,7 +221,7 @@ func (h *Host) metaLeader() (uint64, error) {
 	return leader, nil
 }
 
-// borrow gets the meta group's state from its leader, for the replica here that has stopped.
+// fetchMetaState fetches the meta group's state from its leader, for use while the local replica is stopped.
 func (h *Host) borrow(ctx context.Context) ([]byte, error) {
 	leader, err := h.metaLeader()
 	if err != nil {
@@ -237,7 +241,8 @@ func (h *Host) answerLend(ctx context.Context, _ []byte) (any, error) {
 	return json.RawMessage(state), err
 }
 
-// atLeader asks the node that leads the meta group, which may be this one. It waits for one as long as a change of the group's state does.
+// retryAtLeader sends an RPC to the meta group's leader, which may be this node. It waits for a leader as long as a
+// meta proposal would.
 func (h *Host) atLeader(ctx context.Context, method string, question any) error {
 	for began, unsure := time.Now(), false; ; {
 		err := h.askLeader(ctx, method, question)
@@ -246,11 +251,11 @@ func (h *Host) atLeader(ctx context.Context, method string, question any) error 
 			if !unsure && time.Since(began) > meta.Patience {
 				return err
 			}
-		case errs.UnknownOutcome: // to ask again does no harm
+		case errs.UnknownOutcome: // the request is safe to repeat
 			unsure = true
 		case errs.NotFound:
 			if unsure {
-				return nil // it was done
+				return nil // an earlier attempt succeeded
 			}
 			return err
 		case "":
@@ -272,7 +277,8 @@ func (h *Host) atLeader(ctx context.Context, method string, question any) error 
 	}
 }
 
-// errUnsure is about a change of which an earlier try was not answered, and the last one was not taken.
+// errOutcomeUnknown returns the error for a change whose last attempt was rejected after an earlier attempt went
+// unanswered.
 func errUnsure(err error) error {
 	return errs.New(errs.UnknownOutcome, "the change may have been applied; check the cluster status before retrying (%w)", err)
 }
@@ -286,13 +292,15 @@ func (h *Host) askLeader(ctx context.Context, method string, question any) error
 		return err
 	}
 	err = h.ask(ctx, leader, method, question, nil)
-	if leader != h.id.Replica && errs.CodeOf(err) == errs.Unavailable { // it is gone, or going: there will be another
+	// The leader is down or stopping, so another will be elected.
+	if leader != h.id.Replica && errs.CodeOf(err) == errs.Unavailable {
 		err = errs.New(errs.NoLeader, "cluster leader is unreachable; retry (%w)", err)
 	}
 	return err
 }
 
-// Submit takes commits that a peer sends to this node as the leader of a shard. They are never sent on: a peer that was wrong asks again.
+// Submit accepts commits that a peer forwarded to this node as the shard's leader. They are never forwarded again: if
+// this node is not the leader, the peer retries.
 func (h *Host) Submit(number uint32, calls []*event.Call) {
 	if s := h.Local(number); s != nil && s.Running() {
 		if s.Leader() == h.id.Replica {
@@ -306,7 +314,7 @@ func (h *Host) Submit(number uint32, calls []*event.Call) {
 	}
 }
 
-// Read reads from the replica here, for a peer that has none.
+// Read reads from the local replica on behalf of a peer that has none.
 func (h *Host) Read(ctx context.Context, number uint32, spec event.ReadSpec) (event.Reader, error) {
 	s := h.Local(number)
 	if s == nil {
@@ -315,7 +323,7 @@ func (h *Host) Read(ctx context.Context, number uint32, spec event.ReadSpec) (ev
 	return s.Read(ctx, spec)
 }
 
-// Level is the feature level that the cluster follows.
+// Level returns the cluster's feature level.
 func (h *Host) Level() uint32 {
 	m, err := h.ready()
 	if err != nil {
@@ -324,12 +332,13 @@ func (h *Host) Level() uint32 {
 	return m.Feature()
 }
 
-// Admit refuses a peer that was removed from the cluster, or poses under another's name. What that peer asks for somebody else is not
-// refused by what it says, as an append would be that exists already: it is unavailable there.
+// Admit rejects a peer that was removed from the cluster or that uses another node's name. The code is always
+// Unavailable, because the peer may be forwarding a client's request, and a code such as Exists would be mistaken for
+// the result of that request.
 func (h *Host) Admit(node string, replica uint64) error {
 	m, err := h.ready()
 	if err != nil {
-		return nil // nothing is known yet
+		return nil // membership is not known yet
 	}
 	if name, gone := m.Gone(replica); gone {
 		return errs.New(errs.Unavailable, "node %s was removed from the cluster; use another node. It can rejoin as a new node with an empty data directory", name).With("node", name)

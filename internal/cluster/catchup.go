@@ -11,17 +11,19 @@ import (
 )
 
 const (
-	// catchUpBeside bounds, in bytes a second, what this node fetches of segments for all its shards together while clients append somewhere
-	// in the cluster: a part of the processor and of a usual disk, so that appends and heartbeats keep most of both. On a slower disk at most
-	// two pieces of it are ahead of them; see vfs.Push.
+	// catchUpRateBusy limits this node's segment fetches, in bytes per second across all shards, while clients are
+	// appending anywhere in the cluster. It leaves most of the CPU and of a typical disk to appends and heartbeats. On
+	// a slower disk, at most two chunks are queued ahead of them; see vfs.Push.
 	catchUpBeside = 128 << 20
-	// catchUpAlone bounds the same while nobody is disturbed. It leaves heartbeats their part of the processor and of a fast network.
+	// catchUpRateIdle is the limit while the cluster is idle. It leaves heartbeats enough CPU and bandwidth on a fast
+	// network.
 	catchUpAlone = 1 << 30
-	// fewAppends a second are nobody who is disturbed: what the server writes by itself, and now and then a client.
+	// idleAppendRate is the number of appends per second up to which the cluster counts as idle. It covers the server's
+	// own writes and an occasional client.
 	fewAppends = 50
 )
 
-// catchUpRate is how fast segments may be fetched, by what the nodes last told of their load.
+// catchUpRate returns the rate limit for segment fetches, based on the load that the nodes last reported.
 func catchUpRate(nodes []Node) int64 {
 	appends := 0.0
 	for _, n := range nodes {
@@ -33,26 +35,27 @@ func catchUpRate(nodes []Node) int64 {
 	return catchUpAlone
 }
 
-// source is another replica that segments are fetched from.
+// peerSource fetches segments from another replica.
 type source struct {
 	t     Transport
 	to    uint64
 	group uint32
 }
 
-// Fetch gives the bytes of a file from an offset on.
+// Fetch streams a file, starting at the given byte offset.
 func (s source) Fetch(ctx context.Context, file string, from int64, take func([]byte) error) error {
 	return s.t.Fetch(ctx, s.to, s.group, file, from, take)
 }
 
-// installed tells a leader how a replica fared with its offer.
+// installResult reports to a leader whether a replica installed the snapshot that it offered.
 type installed struct {
 	Shard   uint32 `json:"shard"`
 	Replica uint64 `json:"replica"`
 	OK      bool   `json:"ok"`
 }
 
-// offered hears that the replica here is too far behind for entries. One offer is followed at a time; it comes again.
+// onSnapshotOffer starts catching up from segments when the local replica is too far behind for log replication. An
+// offer that arrives while the shard's directory is claimed is dropped; the leader repeats it.
 func (h *Host) offered(number uint32, m shard.Manifest) {
 	if !h.claim(number) {
 		return
@@ -67,7 +70,8 @@ func (h *Host) offered(number uint32, m shard.Manifest) {
 	})
 }
 
-// claim keeps others off a shard's folder while it is being changed as a whole; false when somebody does that already.
+// claim takes exclusive use of a shard's directory for an operation that changes it as a whole. It returns false if the
+// directory is already claimed or the host is closing.
 func (h *Host) claim(number uint32) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -90,7 +94,8 @@ func (h *Host) isClaimed(number uint32) bool {
 	return h.claimed[number]
 }
 
-// catchUp fetches what the manifest lists while the replica goes on, and then opens it again with it.
+// catchUp fetches the segments in the manifest while the replica keeps running, then installs them and reopens the
+// replica.
 func (h *Host) catchUp(number uint32, m shard.Manifest) error {
 	o := h.shardOptions(number)
 	h.o.Logger.Info("replica is far behind; fetching segments", "shard", number, "segments", len(m.Segments), "from", h.name(m.Sender))
@@ -117,7 +122,7 @@ func (h *Host) catchUp(number uint32, m shard.Manifest) error {
 	return err
 }
 
-// OthersOf are the other replicas of a shard.
+// OthersOf returns the replicas of a shard other than this node's.
 func (h *Host) OthersOf(number uint32) []uint64 {
 	s, _ := h.meta.Shard(number)
 	return slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == h.id.Replica })
@@ -137,7 +142,7 @@ func (h *Host) answerInstalled(_ context.Context, body []byte) (any, error) {
 	return struct{}{}, err
 }
 
-// SnapshotLost tells that an offer did not reach a replica.
+// SnapshotLost reports that a snapshot offer did not reach a replica.
 func (h *Host) SnapshotLost(group uint32, to uint64) {
 	if group == metaGroup {
 		if m, err := h.ready(); err == nil {
@@ -150,15 +155,15 @@ func (h *Host) SnapshotLost(group uint32, to uint64) {
 	}
 }
 
-// File is a sealed segment of a shard here, for a peer that fetches it.
+// File is a sealed segment of a local shard, opened for a peer to fetch.
 type File struct {
 	vfs.File
 	Bytes int64
-	// Digest names its content.
+	// Digest is the hash of the segment's content.
 	Digest [32]byte
 }
 
-// OpenFile opens a sealed segment, or the index table beside one, by its file's name.
+// OpenFile opens a sealed segment, or its index table, by file name.
 func (h *Host) OpenFile(number uint32, name string) (*File, error) {
 	s := h.Local(number)
 	if s == nil {

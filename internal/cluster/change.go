@@ -23,7 +23,7 @@ func (h *Host) member(node string) (meta.Member, bool) {
 	return meta.Member{}, false
 }
 
-// DrainNode lets a node lead nothing and get no new replica, or ends that.
+// DrainNode starts or stops draining a node. A draining node leads no group and receives no new replicas.
 func (h *Host) DrainNode(ctx context.Context, node string, on bool) error {
 	m, err := h.ready()
 	if err != nil {
@@ -32,7 +32,7 @@ func (h *Host) DrainNode(ctx context.Context, node string, on bool) error {
 	return m.DrainMember(ctx, node, on)
 }
 
-// TransferShard lets a node lead a shard; shard 0 is the meta group.
+// TransferShard makes a node the leader of a shard. Shard 0 is the meta group.
 func (h *Host) TransferShard(ctx context.Context, number uint32, node string) error {
 	m, err := h.ready()
 	if err != nil {
@@ -78,7 +78,7 @@ func (h *Host) answerTransfer(ctx context.Context, body []byte) (any, error) {
 	return struct{}{}, m.Transfer(to.Replica)
 }
 
-// mayLead refuses a node that would not come to lead a group: it would be waited for in vain.
+// checkCanLead rejects a node that could not become the group's leader, so that the caller does not wait in vain.
 func (h *Host) mayLead(ctx context.Context, number uint32, to meta.Member) error {
 	if to.Draining {
 		return errs.New(errs.Conflict, "node %s is draining and cannot become a leader; undrain it first (gesta cluster undrain %s)", to.Node, to.Node).With("node", to.Node)
@@ -95,8 +95,8 @@ func (h *Host) mayLead(ctx context.Context, number uint32, to meta.Member) error
 	return h.checkVote(number, to)
 }
 
-// checkVote refuses a node that cannot lead a group, because its replica has no vote there. The group's leader tells, up to a second late; the
-// replica here may know better.
+// checkVoter rejects a node whose replica is not a voter in the group. The leader's report can be up to a second old,
+// so the local replica's configuration is consulted too.
 func (h *Host) checkVote(number uint32, to meta.Member) error {
 	rs, known := h.leadersWord(number)
 	if !known || slices.ContainsFunc(rs, func(r ReplicaHealth) bool { return r.Node == to.Node && !r.Learner }) {
@@ -115,13 +115,14 @@ func (h *Host) checkVote(number uint32, to meta.Member) error {
 		With("node", to.Node)
 }
 
-// AddShard declares one more shard and places it on the nodes that hold least.
+// AddShard creates a shard and places it on the nodes with the fewest replicas.
 func (h *Host) AddShard(ctx context.Context, factor int) (meta.Shard, error) {
 	m, err := h.ready()
 	if err != nil {
 		return meta.Shard{}, err
 	}
-	s := meta.Shard{Number: firstShard + 1, Factor: factor} // the first is declared with the cluster, a moment after it was founded
+	// The first shard is reserved: it is created shortly after bootstrap.
+	s := meta.Shard{Number: firstShard + 1, Factor: factor}
 	for _, o := range m.Shards() {
 		s.Number = max(s.Number, o.Number+1)
 	}
@@ -131,7 +132,7 @@ func (h *Host) AddShard(ctx context.Context, factor int) (meta.Shard, error) {
 	return s, m.PutShard(ctx, s, h.o.Limits.Shards)
 }
 
-// foundShard places a new shard, and refuses one that could not decide.
+// placeNewShard places a new shard. It fails if the shard would have no reachable quorum.
 func (h *Host) foundShard(s meta.Shard, members []meta.Member) (meta.Shard, error) {
 	s, missing := found(s, members, h.meta.Shards(), h.reached)
 	switch {

@@ -2,7 +2,8 @@ package cluster
 
 import "time"
 
-// beginClosed has everybody know that this node founded the cluster closed, as soon as there is a leader and all founders have come up.
+// proposeEnforcedMode records in the meta group that this node bootstrapped the cluster with access control enforced.
+// It retries until there is a leader and all founders have started.
 func (h *Host) beginClosed() {
 	for h.meta.BeginClosed(h.context) != nil {
 		select {

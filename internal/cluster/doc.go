@@ -1,28 +1,34 @@
-// Package cluster makes one of many nodes: it finds out which cluster a data folder belongs to, opens the groups that have a replica
-// here, keeps each group's members what the meta group says they shall be, and brings appends and reads to the replica that can
-// serve them.
+// Package cluster manages a node's membership in a cluster. It determines which cluster the data directory belongs to,
+// opens the Raft groups that have a local replica, reconciles each group's membership and leadership with the meta
+// group's state, and exchanges health reports with the other nodes. Package router uses it to find a shard's leader.
 //
-// There is one mechanism for every change: the meta group's state says what shall be (members, shards and their places), and each
-// node compares it, now and then and when it changes, with what is: the leader of a group changes the group's configuration, a
-// node opens what it shall hold. Whoever asks for a change writes the wish and is done; a crash in between loses nothing.
+// Every change uses the same mechanism. The meta group stores the desired state (members, shards and their placement),
+// and each node reconciles it with the actual state, periodically and on every change: a group's leader changes the
+// group's configuration, and a node opens the replicas assigned to it. An administrative call only writes the desired
+// state, so a crash before the change completes loses nothing.
 //
-// # Forming
+// Start with [Host] in host.go and the loop in reconcile.go. placement.go and membership.go hold the pure decision
+// functions.
 //
-// A folder knows its cluster by three things in its identity: the cluster's id, and the founders, which are the meta group's first
-// voters, and its own number. A new folder gets them in one of four ways:
+// # Bootstrap
 //
-//   - Alone: it founds a cluster of one.
-//   - Founding together (initial members): every node asks all others who they are. Only when each of them has answered, under the
-//     name it was listed with, that its folder is new, the numbers of all are known, and every node computes the same cluster id and
-//     the same founders from them, which it keeps with their names and addresses: so one that is lost before it has described itself
-//     can be named, and removed. A node that is asked makes its number durable before it answers, so who comes later finds either
-//     new folders with the same numbers, or a cluster that names its founders. A folder that is not among those, because it was
-//     lost and made anew, does not found: it asks to be taken in, and its name is refused until the lost one is removed.
-//   - Gathering: as founding together, but by number: of the new nodes that are found, those with the lowest numbers found, once as many as
-//     are wanted have answered, and all who answered have chosen the same. Where one belongs to a cluster already, the others join it.
-//   - Joining: it asks any node of the cluster, which has it written to the meta group, and answers with the cluster's id and founders.
+// A data directory's [Identity] ties it to a cluster through the cluster ID, the founders (the meta group's initial
+// voters) and its own replica ID. A new directory obtains its identity in one of four ways:
 //
-// # What it does not know
+//   - Single node: it bootstraps a cluster of one.
+//   - Static bootstrap (initial members): every node probes all the others. Once each has answered, under its listed
+//     name, that its directory is new, all replica IDs are known, and every node derives the same cluster ID and
+//     founders from them. Founders are stored with their names and addresses, so that one that is lost before it
+//     registers can still be named and removed. A node persists its replica ID before it answers a probe, so a
+//     latecomer finds either new directories with the same IDs or a cluster that lists its founders. A directory that
+//     is not among them, because it was lost and recreated, does not bootstrap. It asks to join, and its name is
+//     rejected until the lost node is removed.
+//   - Discovery bootstrap: like a static bootstrap, but with a node count instead of a list. The new nodes with the
+//     lowest replica IDs become the founders once enough nodes have answered and all of them have chosen the same set.
+//     If a discovered node already belongs to a cluster, the others join that cluster.
+//   - Join: it contacts any member, which records it in the meta group and replies with the cluster ID and founders.
 //
-// How nodes reach each other (Transport), what callers may do, what an event is.
+// # Out of scope
+//
+// The package does not implement the network (see [Transport]) or authorization, and it does not interpret events.
 package cluster

@@ -11,12 +11,14 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// silentAfter is how long a node may say nothing of itself, which it does once a second, before it counts as not there.
+// silenceTimeout is how long a node may go without a health report before it counts as down. Nodes report once a
+// second.
 const silentAfter = 3 * time.Second
 
-// Owner tells which node runs an entity: of the processes that serve its kind at nodes that are there, the one that its name falls to by
-// rendezvous hashing says which. So when a process or node comes or goes, only the entities move that come to it or were there. Without
-// any, it is this node: a handler may attach yet. Nodes may disagree for a moment; the log's conditions are what keeps entities right.
+// Owner returns the node that runs an entity. It uses rendezvous hashing over the handler processes that serve the kind
+// on live nodes, so when a process or node joins or leaves, only the entities that it gains or loses move. If there are
+// no handlers, the owner is this node, since one may still attach. Nodes may disagree briefly; correctness relies on
+// the conditions of each commit, not on ownership.
 func (h *Host) Owner(kind, key string) (local bool, node uint64) {
 	best, most := uint64(0), uint64(0)
 	for _, s := range (*h.serving.Load())[kind].at {
@@ -29,39 +31,41 @@ func (h *Host) Owner(kind, key string) (local bool, node uint64) {
 	return best == 0 || best == h.id.Replica, best
 }
 
-// Service tells which service serves a kind, and at which node: where it has done so for longest. Empty: none is known to.
+// Service returns the service that serves a kind, and the node on which it has done so the longest. The service is
+// empty if none is known.
 func (h *Host) Service(kind string) (service string, node uint64) {
 	k := (*h.serving.Load())[kind]
 	return k.service, k.holder
 }
 
-// AllowsNewLife reports whether the handlers of a kind let deleted entities begin anew.
+// AllowsNewLife reports whether a kind's handlers allow deleted entities to be recreated.
 func (h *Host) AllowsNewLife(kind string) bool { return (*h.serving.Load())[kind].newLife }
 
-// Writes names the type and version of the states that the handlers of a kind write, the newest where they differ;
-// empty: none is known.
+// Writes returns the type and version of the states that a kind's handlers write, using the newest version if they
+// differ. The type is empty if no handler is known.
 func (h *Host) Writes(kind string) (state string, version uint32) {
 	k := (*h.serving.Load())[kind]
 	return k.state, k.version
 }
 
-// Reads names the states from which all handlers of a kind load its entities, whatever their builds are; nil: none serves it.
+// Reads returns the state versions that every handler of a kind can load, across all builds, or nil if the kind is not
+// served.
 func (h *Host) Reads(kind string) *event.States { return (*h.serving.Load())[kind].reads }
 
-// served is who serves a kind. Only one service does: that which has done so for longest. Two may have begun at the same time at nodes
-// that had not heard of each other yet.
+// kindInfo describes the handlers of an entity kind. Only the service that has served the kind the longest counts. Two
+// services can start at the same time on nodes that have not yet exchanged health reports.
 type served struct {
 	service string
 	holder  uint64
 	since   time.Time
 	newLife bool
-	state   string // the type of its states, and the newest version
+	state   string // state type and its newest version
 	version uint32
 	reads   *event.States
-	at      []serves // by node
+	at      []serves // sorted by node
 }
 
-// serves is a node that has handlers for a kind.
+// handlerNode is a node that has handlers for a kind.
 type serves struct {
 	node      uint64
 	processes int
@@ -70,13 +74,14 @@ type serves struct {
 func weigh(id uint64, process int, kind, key string) uint64 {
 	var d xxhash.Digest
 	d.ResetWithSeed(id + uint64(process)<<32)
-	_, _ = d.WriteString(kind) // a hash never fails
+	_, _ = d.WriteString(kind) // writing to a hash never fails
 	_, _ = d.WriteString("/")
 	_, _ = d.WriteString(key)
 	return d.Sum64()
 }
 
-// noteSaid works out anew what every append and command asks: who leads the shards, and who serves the kinds, by what the nodes say.
+// digestReports recomputes the shard leaders and the handlers of each kind from the nodes' health reports. Every append
+// and command reads the results.
 func (h *Host) noteSaid() {
 	h.counting.Lock()
 	defer h.counting.Unlock()
@@ -106,13 +111,13 @@ func (h *Host) noteSaid() {
 	}
 }
 
-// placed is where a shard's replicas shall be, and since when as far as this node knows.
+// placementRecord is a shard's desired replica set and the time at which this node first saw it.
 type placed struct {
 	replicas []uint64
 	at       time.Time
 }
 
-// servedBy finds which nodes have handlers for which kinds.
+// handlersByKind returns the nodes that have handlers for each kind.
 func (h *Host) servedBy(nodes []Node) map[string]served {
 	serving := map[string]served{}
 	for _, n := range nodes {
@@ -149,7 +154,8 @@ func (h *Host) servedBy(nodes []Node) map[string]served {
 	return serving
 }
 
-// readsToo leaves those of some states that the handlers of a node read, too; nil: all.
+// intersectReads returns the subset of the given states that this node's handlers can also read. Nil stands for all
+// states.
 func (s *Serving) readsToo(of *event.States) *event.States {
 	own := event.States{Type: s.State, Versions: s.Reads}
 	if own.Versions == nil {
@@ -161,7 +167,7 @@ func (s *Serving) readsToo(of *event.States) *event.States {
 	return &own
 }
 
-// mostProcesses bounds what is counted for each command.
+// maxProcesses limits the processes counted per node, and with it the hashing done for each command.
 const mostProcesses = 64
 
 func earlier(a time.Time, at uint64, b time.Time, bt uint64) bool {

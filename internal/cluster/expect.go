@@ -6,8 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Expect lets a node be a member when it asks to be: under this name, from this address. Whoever answers there now must be that node, with
-// a folder of no cluster; it may also not have been started yet.
+// Expect allows a node to join later under the given name and address. The node need not be running yet, but if the
+// address answers, it must be that node, and its data directory must not belong to another cluster.
 func (h *Host) Expect(ctx context.Context, node, addr string) error {
 	m, err := h.ready()
 	if err != nil {
@@ -22,7 +22,7 @@ func (h *Host) Expect(ctx context.Context, node, addr string) error {
 		return errs.New(errs.Invalid, "the node at %s belongs to another cluster; to move it, start it with an empty data directory (%w)", addr, err).With("field", "peer_address")
 	case code == errs.Unsupported:
 		return err
-	case err != nil: // nobody is there yet
+	case err != nil: // not running yet
 	case p.Node != node:
 		return errs.New(errs.Invalid, "found node %s at %s, expected %s; correct the node ID or the address", p.Node, addr, node).With("field", "peer_address")
 	case p.Cluster != "" && p.Cluster != h.identity().Cluster:

@@ -17,29 +17,29 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// askTimeout bounds one question to one node while the cluster forms; askAgain is the rest between two rounds.
+// callTimeout limits one RPC to a node. probeRetryInterval is the pause between two rounds of probes.
 const (
 	askTimeout = 2 * time.Second
 	askAgain   = 300 * time.Millisecond
-	// tellEvery is how often a node that waits logs what for, at most.
+	// waitLogInterval is the minimum interval between log messages about an ongoing wait.
 	tellEvery = 5 * time.Second
 )
 
-// presence is what a node answers to probe: who it is, and what its folder belongs to.
+// probeInfo is the request and the response of a probe. It identifies a node and the cluster of its data directory.
 type presence struct {
 	Node     string    `json:"node"`
 	Replica  uint64    `json:"replica"`
 	Cluster  string    `json:"cluster,omitempty"`
 	Founders []Founder `json:"founders,omitempty"`
-	// Initial are the names of the initial members, sorted, as this node was told them.
+	// Initial lists the names of the initial members that the node was started with, sorted.
 	Initial []string `json:"initial,omitempty"`
-	// Chosen are those with whom this node would found a cluster, of the nodes that it has found.
+	// Chosen lists the discovered nodes with which the node would bootstrap a cluster.
 	Chosen []uint64 `json:"chosen,omitempty"`
-	// Members are addresses that it knows, by replica.
+	// Members holds the addresses that the node knows, by replica ID.
 	Members map[uint64]string `json:"members,omitempty"`
 }
 
-// form finds out which cluster the folder belongs to.
+// bootstrapOrJoin assigns the data directory to a cluster, unless it already belongs to one.
 func (h *Host) form(ctx context.Context) error {
 	f := h.o.Forming
 	switch {
@@ -53,14 +53,14 @@ func (h *Host) form(ctx context.Context) error {
 		return h.join(ctx, f.Join)
 	}
 	id := make([]byte, 16)
-	_, _ = rand.Read(id) // never fails: it ends the program rather
+	_, _ = rand.Read(id) // never fails; it crashes the program instead
 	return h.adopt(hex.EncodeToString(id), []Founder{h.self()})
 }
 
-// self is this node as a founder.
+// selfAsFounder returns this node as a Founder.
 func (h *Host) self() Founder { return Founder{h.id.Replica, h.o.Self.Node, h.o.Self.Peer} }
 
-// adopt makes the folder belong to a cluster, durably.
+// adopt durably assigns the data directory to a cluster.
 func (h *Host) adopt(cluster string, founders []Founder) error {
 	closed := h.o.Closed && slices.ContainsFunc(founders, func(f Founder) bool { return f.Replica == h.id.Replica })
 	if err := h.o.Keep(cluster, founders, closed); err != nil {
@@ -75,21 +75,21 @@ func (h *Host) adopt(cluster string, founders []Founder) error {
 	return nil
 }
 
-// waits is what a node waits for that belongs to no cluster yet.
+// waitState records why a node has not joined a cluster yet.
 type waits struct {
 	why  string
-	told string // in the log
+	told string // the reason last logged
 	at   time.Time
 }
 
-// Waits tells what this node waits for before it belongs to a cluster; empty: nothing.
+// Waits returns the reason why this node has not joined a cluster yet, or "" if it is not waiting.
 func (h *Host) Waits() string {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	return h.waits.why
 }
 
-// await notes what this node waits for, and logs it when it is new, with what else is given.
+// setWaitReason records why this node is waiting, and logs a changed reason with the given attributes.
 func (h *Host) await(why string, with ...any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -100,7 +100,7 @@ func (h *Host) await(why string, with ...any) {
 	}
 }
 
-// found founds a cluster together with the other initial members, or finds it founded.
+// bootstrapStatic bootstraps a cluster with the other initial members, or joins it if it already exists.
 func (h *Host) found(ctx context.Context) error {
 	for {
 		missing, err := h.foundRound(ctx)
@@ -115,7 +115,7 @@ func (h *Host) found(ctx context.Context) error {
 	}
 }
 
-// foundRound asks every initial member once. It founds when all of them are new.
+// staticRound probes every initial member once, and bootstraps the cluster if all of them are new.
 func (h *Host) foundRound(ctx context.Context) (missing []string, err error) {
 	all := []Founder{h.self()}
 	var last error
@@ -144,7 +144,7 @@ func (h *Host) foundRound(ctx context.Context) (missing []string, err error) {
 	return nil, h.adopt(foundedBy(all), all)
 }
 
-// checkPresence refuses what can never become one cluster.
+// checkSeed rejects a configuration with which the nodes could never form one cluster.
 func (h *Host) checkPresence(s Seed, p *presence) error {
 	switch {
 	case p.Node != s.Node:
@@ -157,7 +157,8 @@ func (h *Host) checkPresence(s Seed, p *presence) error {
 	return nil
 }
 
-// meet handles an initial member that belongs to a cluster already: with this folder among its founders, or before its time.
+// adoptOrJoinSeed handles an initial member that already belongs to a cluster. The data directory adopts that cluster
+// if it is one of the founders, and otherwise asks to join.
 func (h *Host) meet(ctx context.Context, s Seed, p *presence) error {
 	if slices.Contains(founders(p.Founders), h.id.Replica) {
 		return h.adopt(p.Cluster, p.Founders)
@@ -166,7 +167,8 @@ func (h *Host) meet(ctx context.Context, s Seed, p *presence) error {
 	return h.join(ctx, func(context.Context) ([]string, error) { return []string{s.Addr}, nil })
 }
 
-// foundedBy is the id of the cluster that founders, in the order of their numbers, found: all of them compute the same.
+// deriveClusterID derives the cluster ID from the founders, sorted by replica ID, so that all of them compute the same
+// ID.
 func foundedBy(all []Founder) (cluster string) {
 	sum := sha256.New()
 	for _, f := range all {
@@ -193,9 +195,10 @@ func (h *Host) probe(ctx context.Context, addr string) (p presence, err error) {
 	return p, err
 }
 
-// strangers tells that a member, or who leads a group here, or votes in it, is not known by its address: the power may have gone before its
-// node had described itself, the meta group's state was lost with its own, or it joined while this node was down, which can only tell the new
-// leader what it lacks when it can reach it. Nor is one that has moved, until it has registered its address.
+// hasUnresolvedPeers reports whether the address of any member, or of a leader or voter of a local group, is unknown.
+// This happens if power failed before that node registered, if its registration was lost with the meta group's state,
+// or if it joined while this node was down. This node must reach a new leader to report which entries it lacks. A node
+// that has moved also counts as unresolved until it registers its new address.
 func (h *Host) strangers() bool {
 	if slices.ContainsFunc(h.others(), h.stranger) {
 		return true
@@ -214,7 +217,7 @@ func (h *Host) stranger(id uint64) bool {
 	return (!known || h.displaced(id)) && !gone && id != 0 && id != h.id.Replica
 }
 
-// seek asks all nodes that this one has ever been told of, and is told of meanwhile, where the members of the cluster are.
+// discoverPeers asks every known node for the members' addresses, including nodes that it learns of along the way.
 func (h *Host) seek() {
 	var addrs []string
 	for _, s := range h.o.Forming.Initial {
@@ -247,12 +250,12 @@ func (h *Host) seek() {
 	h.rest(askAgain)
 }
 
-// joining is a node's wish to be a member, and joined the answer.
+// joinRequest asks to join a cluster. The reply is a joinResponse.
 type joining struct {
 	Member meta.Member `json:"member"`
-	// Cluster is what the folder belongs to; empty for a new one.
+	// Cluster is the cluster of the node's data directory, or empty if the directory is new.
 	Cluster string `json:"cluster,omitempty"`
-	// Wait: it shall be taken in only when it is expected.
+	// Wait asks to be admitted only after the node has been added with Expect.
 	Wait bool `json:"wait,omitempty"`
 }
 
@@ -262,7 +265,7 @@ type joined struct {
 	Members  map[uint64]string `json:"members"`
 }
 
-// join asks nodes of a cluster to be taken in, until one has done it.
+// join asks the seed nodes to admit this node, and retries until one does.
 func (h *Host) join(ctx context.Context, seeds func(context.Context) ([]string, error)) error {
 	for {
 		done, why := h.joinRound(ctx, seeds)
@@ -278,7 +281,7 @@ func (h *Host) join(ctx context.Context, seeds func(context.Context) ([]string, 
 	}
 }
 
-// permanent tells that asking again is no use.
+// isPermanent reports whether retrying after err is pointless.
 func permanent(err error) bool {
 	switch errs.CodeOf(err) {
 	case errs.Exists, errs.Unsupported, errs.Invalid, errs.Forbidden, errs.Unauthenticated:

@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// gather founds a cluster together with the nodes that Join finds, once there are enough, or finds one founded.
+// bootstrapByDiscovery bootstraps a cluster once Forming.Join has discovered enough nodes, or joins an existing
+// cluster.
 func (h *Host) gather(ctx context.Context) error {
 	for {
 		why, err := h.gatherRound(ctx)
@@ -27,8 +28,8 @@ func (h *Host) gather(ctx context.Context) error {
 	}
 }
 
-// gatherRound asks everybody once. Of those who are new, the ones with the lowest numbers found. They do when all have answered that they
-// chose the same, so that nobody who was found late founds with others.
+// discoveryRound probes every discovered node once. The new nodes with the lowest replica IDs become the founders, but
+// only after all nodes report the same choice, so that a node discovered late cannot bootstrap a second cluster.
 func (h *Host) gatherRound(ctx context.Context) (why string, err error) {
 	addrs, err := h.o.Forming.Join(ctx)
 	if err != nil {
@@ -55,13 +56,14 @@ func (h *Host) gatherRound(ctx context.Context) (why string, err error) {
 	return "", h.adopt(foundedBy(founding), founding)
 }
 
-// answered is a new node, and with whom it would found.
+// candidate is a new node and the founders that it has chosen.
 type answered struct {
 	Founder
 	chosen []uint64
 }
 
-// askAll gives the nodes that are new, this one among them, by their numbers. Where it meets a cluster, the folder belongs to that.
+// probeAll returns the new nodes, including this one, sorted by replica ID. If it finds an existing cluster, it assigns
+// the data directory to that cluster instead.
 func (h *Host) askAll(ctx context.Context, addrs []string) (present []answered, silent []string, err error) {
 	present = []answered{{Founder: h.self()}}
 	for _, addr := range addrs {
@@ -74,7 +76,8 @@ func (h *Host) askAll(ctx context.Context, addrs []string) (present []answered, 
 			silent = append(silent, addr)
 		case p.Cluster != "":
 			return nil, nil, h.belong(ctx, &p)
-		case slices.ContainsFunc(present, func(a answered) bool { return a.Replica == p.Replica }): // or this node, at another address
+		// A known node, possibly this one, at another address.
+		case slices.ContainsFunc(present, func(a answered) bool { return a.Replica == p.Replica }):
 		case slices.ContainsFunc(present, func(a answered) bool { return a.Node == p.Node }):
 			return nil, nil, errs.New(errs.Invalid, "duplicate node ID %s; give each node its own --node-id", p.Node).With("field", "node_id")
 		default:
@@ -85,7 +88,8 @@ func (h *Host) askAll(ctx context.Context, addrs []string) (present []answered, 
 	return present, silent, nil
 }
 
-// belong has the folder belong to the cluster that another node has founded already, with this one or without it.
+// adoptOrJoin assigns the data directory to the cluster that another node has already bootstrapped, with or without
+// this node as a founder.
 func (h *Host) belong(ctx context.Context, p *presence) error {
 	if slices.Contains(founders(p.Founders), h.id.Replica) {
 		return h.adopt(p.Cluster, p.Founders)
@@ -93,7 +97,7 @@ func (h *Host) belong(ctx context.Context, p *presence) error {
 	return h.join(ctx, h.o.Forming.Join)
 }
 
-// choose notes with whom this node would found, for those who ask.
+// choose records this node's choice of founders, which probes report.
 func (h *Host) choose(with []uint64) {
 	h.mu.Lock()
 	h.chosen = with

@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// group is a group with a replica here, as it is at the moment.
+// group is a point-in-time view of a Raft group that has a local replica.
 type group struct {
 	Group
 	number  uint32
@@ -15,14 +15,14 @@ type group struct {
 	control control
 }
 
-// control changes a group; it works only where it leads.
+// groupControl changes a group's membership or leadership. It works only on the leader.
 type control interface {
 	ChangeConf(...replica.ConfChange) error
 	Transfer(to uint64) error
 	Settled() ([]replica.Member, error)
 }
 
-// groups lists the groups here, the meta group first.
+// groups returns the local groups, with the meta group first.
 func (h *Host) groups() []group {
 	m := h.meta.Status()
 	gs := []group{h.group(metaGroup, m.Status, m.Commit, m.Members, m.Conf, h.meta)}
@@ -42,7 +42,7 @@ func (h *Host) group(number uint32, st replica.Status, committed uint64, members
 
 func (g *group) leads() bool { return g.status.Role == replica.Leader }
 
-// OtherVoters are the other nodes that vote in groups with a replica here: without a majority of them this node decides nothing.
+// OtherVoters returns the other nodes that vote in the local groups. This node cannot commit without a quorum of them.
 func (h *Host) OtherVoters() (nodes []string) {
 	for _, g := range h.groups() {
 		for _, id := range g.conf.Voters {

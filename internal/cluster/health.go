@@ -10,56 +10,57 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// Health is what a node tells all others of itself, once a second.
+// Health is the report that a node sends to all other nodes once a second.
 type Health struct {
 	Node    string `json:"node"`
 	Version string `json:"version"`
 	Ready   bool   `json:"ready"`
-	// Reasons tell why it is not ready, and what is wrong with its shards even if it is.
+	// Reasons explains why the node is not ready. It also lists problems with the shards of a ready node.
 	Reasons []string  `json:"reasons,omitempty"`
 	Started time.Time `json:"started"`
 	Disk    Disk      `json:"disk"`
-	// Pace is what a write to the disk takes, in the slowest of the shards.
+	// Pace is the disk write latency of the slowest shard.
 	Pace   time.Duration `json:"pace_nanos,omitempty"`
 	Memory uint64        `json:"memory_bytes"`
 	Load   Load          `json:"load"`
-	// Serving are the kinds of entities that handlers here serve.
+	// Serving lists the entity kinds that the node's handlers serve.
 	Serving []Serving `json:"serving,omitempty"`
-	// Stopping: it takes on nothing more.
+	// Stopping is set when the node is shutting down and accepts no new work.
 	Stopping bool          `json:"stopping,omitempty"`
 	Shards   []ShardHealth `json:"shards,omitempty"` // the meta group is number 0
 }
 
-// Serving is a kind of entities that handlers of one service serve at a node.
+// Serving describes the handlers of one service for one entity kind on a node.
 type Serving struct {
 	Kind    string `json:"kind"`
 	Service string `json:"service"`
-	// Processes is how many take commands: those that drain do not.
+	// Processes is the number of processes that accept commands, which excludes draining ones.
 	Processes int `json:"processes,omitempty"`
-	// Since is when the service came to serve the kind at this node.
+	// Since is when the service started to serve the kind on this node.
 	Since time.Time `json:"since"`
-	// NewLife: deleted entities may begin anew.
+	// NewLife is set if deleted entities may be recreated.
 	NewLife bool `json:"new_life,omitempty"`
-	// State and Version are how states are written, and Reads are the versions that all handlers read; nil: an older node does not say.
+	// State and Version identify the states that the handlers write. Reads lists the versions that all of them can
+	// read; older nodes leave it nil.
 	State   string   `json:"state,omitempty"`
 	Version uint32   `json:"version,omitempty"`
 	Reads   []uint32 `json:"reads,omitzero"`
 }
 
-// Load is what a node does, on the average of the last seconds.
+// Load is a node's load, averaged over the last few seconds.
 type Load struct {
-	// Appends are those that it answered well each second, Processors how many it kept busy.
+	// Appends is the rate of successful appends per second. Processors is the number of CPUs kept busy.
 	Appends    float64 `json:"appends_per_second"`
 	Processors float64 `json:"processors"`
 }
 
-// Disk is the volume of a node's data folder, in bytes.
+// Disk describes the volume of a node's data directory, in bytes.
 type Disk struct {
 	Free  uint64 `json:"free_bytes"`
 	Floor uint64 `json:"floor_bytes"`
 }
 
-// ShardHealth is one replica as its node sees it.
+// ShardHealth is the state of one replica, as reported by its own node.
 type ShardHealth struct {
 	Shard   uint32 `json:"shard"`
 	Role    string `json:"role"`
@@ -69,35 +70,36 @@ type ShardHealth struct {
 	Applied uint64 `json:"applied_index"`
 	Offset  uint64 `json:"last_offset,omitempty"`
 	Stopped string `json:"stopped,omitempty"`
-	// Changing: the group is between two sets of voters, and both must decide.
+	// Changing is set during joint consensus, when a commit needs a quorum of both the old and the new voters.
 	Changing bool `json:"changing,omitempty"`
-	// Replicas are told by the leader only.
+	// Replicas is reported only by the leader.
 	Replicas []ReplicaHealth `json:"replicas,omitempty"`
 }
 
-// ReplicaHealth is a replica as its group's leader sees it.
+// ReplicaHealth is the state of a replica, as reported by its group's leader.
 type ReplicaHealth struct {
 	Node    string `json:"node"`
 	Learner bool   `json:"learner,omitempty"`
 	Active  bool   `json:"active"`
 	Match   uint64 `json:"match_index"`
-	// Behind: it lacks what the leader had a second or two ago, because its disk is full, hangs, or is slow, or it has been away.
+	// Behind is set if the replica lacks entries that the leader had a second or two ago, because its disk is full,
+	// hung or slow, or because it was down.
 	Behind bool `json:"behind,omitempty"`
 }
 
-// Node is a member of the cluster and what was last heard of it.
+// Node is a cluster member with its latest health report.
 type Node struct {
 	Member meta.Member
 	Health Health
-	// Self: it is this node. Otherwise HeardAt is when its health came, zero for never.
+	// Self is set for this node. For other nodes, HeardAt is when the latest report arrived, or zero if none has.
 	Self    bool
 	HeardAt time.Time
-	// Silent: it cannot be reached, or has said nothing of itself for a while.
+	// Silent is set if the node is unreachable or has not reported recently.
 	Silent bool
 	Link   Link
 }
 
-// Troubles are what is wrong with a node. What one that is silent last said of itself is true no more.
+// Troubles returns a node's problems. It ignores the last report of a silent node, which is stale.
 func (n *Node) Troubles() []string {
 	switch {
 	case !n.Silent:
@@ -110,16 +112,17 @@ func (n *Node) Troubles() []string {
 	return nil
 }
 
-// Link is the way to another node.
+// Link describes the connection to another node.
 type Link struct {
 	Connected bool
-	// Addr is where the other is looked for; Reason is why it cannot be reached there, with what to do.
+	// Addr is the address being dialed. Reason explains why it is unreachable and suggests a remedy.
 	Addr, Reason string
-	// RoundTrip is the shortest of the newest; ClockOffset how far its clock is ahead of this node's.
+	// RoundTrip is the shortest recent round-trip time. ClockOffset is how far the peer's clock is ahead of this
+	// node's.
 	RoundTrip, ClockOffset time.Duration
 }
 
-// health tells how this node is; base has what the host does not know.
+// health returns the parts of this node's health report that the host knows.
 func (h *Host) health() Health {
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
@@ -160,19 +163,20 @@ func (h *Host) health() Health {
 	return out
 }
 
-// stop marks a replica that takes part in nothing until its node is restarted: what it was last, it is no more.
+// markStopped marks a replica that is out of service until its node restarts, and clears its stale Raft state.
 func (s *ShardHealth) stop(why string) {
 	s.Role, s.Leader, s.Replicas, s.Stopped = replica.Follower.String(), "", nil, why
 }
 
-// seat is a replica of a group.
+// replicaKey identifies one replica of one group.
 type seat struct {
 	group   uint32
 	replica uint64
 }
 
-// activeFor is how long a replica counts as heard of. Raft forgets it at the end of each election timeout, and knows it again only with
-// the next answer: who looks at such a moment would take all to be lost.
+// activeGrace is how long a replica still counts as active after it was last seen. Raft clears the active flag at the
+// end of every election timeout and sets it again on the next response, so a check in between would see all replicas as
+// lost.
 const activeFor = 6 * lookEvery
 
 func (h *Host) noteActive(g *group) {
@@ -192,12 +196,14 @@ func (h *Host) isActive(number uint32, m replica.Member) bool {
 	return m.Active || h.o.Clock.Now().Sub(h.active[seat{number, m.ID}]) < activeFor
 }
 
-// Health is this node's health as the others get it. Base tells what only the house knows: readiness, disk, start.
+// Health returns this node's encoded health report. The caller supplies the fields that the host does not know in base,
+// such as readiness, disk space and start time.
 func (h *Host) Health(base Health) []byte {
 	own := h.health()
 	own.Ready, own.Reasons, own.Disk, own.Started, own.Serving, own.Load = base.Ready, base.Reasons, base.Disk, base.Started, base.Serving, base.Load
 	own.Stopping = h.stopping.Load()
-	if _, err := h.ready(); err == nil && !h.Alone() { // a node alone is not ready for these reasons
+	// On a single node, these are already among the readiness reasons.
+	if _, err := h.ready(); err == nil && !h.Alone() {
 		own.Reasons = append(own.Reasons, h.troubles()...)
 	}
 	h.mu.Lock()
@@ -211,7 +217,7 @@ func (h *Host) Health(base Health) []byte {
 	return b
 }
 
-// Heard notes what a peer tells of itself, as it comes.
+// Heard records a health report received from a peer.
 func (h *Host) Heard(replica uint64, body []byte, at time.Time) {
 	var got Health
 	if json.Unmarshal(body, &got) != nil {
@@ -223,7 +229,7 @@ func (h *Host) Heard(replica uint64, body []byte, at time.Time) {
 	h.noteSaid()
 }
 
-// Linked notes how the way to a peer is.
+// Linked records the state of the connection to a peer.
 func (h *Host) Linked(replica uint64, link Link) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -238,7 +244,7 @@ type heard struct {
 	link   Link
 }
 
-// Nodes lists the members of the cluster with what was last heard of each.
+// Nodes returns the cluster's members with their latest health reports.
 func (h *Host) Nodes() []Node {
 	m, err := h.ready()
 	if err != nil {

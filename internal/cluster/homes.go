@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// Closed reports whether the cluster is closed, as far as this node has heard.
+// Closed reports whether access control is enforced, according to this node's copy of the metadata.
 func (h *Host) Closed() bool {
 	m, err := h.ready()
 	return err == nil && m.Access().Closed
 }
 
-// Homes are the hosts at which the cluster has nodes, or expects them: those of members, founders, initial members and announced nodes.
+// Homes returns the hosts on which the cluster has or expects nodes: those of members, founders, initial members and
+// added nodes.
 func (h *Host) Homes() []string {
 	var addrs []string
 	if m, err := h.ready(); err == nil {
@@ -31,7 +32,7 @@ func (h *Host) Homes() []string {
 	return HostsOf(addrs)
 }
 
-// HostsOf are the hosts of addresses, each once.
+// HostsOf returns the distinct hosts of the addresses.
 func HostsOf(addrs []string) (hosts []string) {
 	for _, addr := range addrs {
 		if host, _, err := net.SplitHostPort(addr); err == nil && host != "" && !slices.Contains(hosts, host) {

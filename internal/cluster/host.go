@@ -16,53 +16,54 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// Host is one node's part of a cluster.
+// Host is one node's part of a cluster. It owns the node's replicas of the meta group and of the shards.
 type Host struct {
 	o    Options
 	meta *meta.Meta
 
 	mu       sync.RWMutex
 	id       Identity
-	known    map[uint64]string // addresses of replicas, as far as the meta group does not tell
-	told     map[uint64]string // those that nodes gave of themselves
+	known    map[uint64]string // replica addresses, used if the meta group has none
+	told     map[uint64]string // addresses that nodes reported for themselves
 	shards   map[uint32]*hosted
-	stopped  map[uint32]stopped // replicas that do not open
-	opened   bool               // the meta group is
+	stopped  map[uint32]stopped // replicas that failed to open
+	opened   bool               // whether the meta group is open
 	waits    waits
-	chosen   []uint64 // with whom this node would found a cluster; see gather
+	chosen   []uint64 // this node's choice of founders; see discoveryRound
 	own      Health
 	heard    map[uint64]heard
 	tallies  map[uint32]*tally
-	active   map[seat]time.Time  // when a replica was last seen to be, where its group is led here
-	left     map[uint32]bool     // shards that do without the replica whose folder is here
-	forsaken map[uint32]forsaken // run's alone
+	active   map[seat]time.Time  // when each replica of a locally led group was last active
+	left     map[uint32]bool     // shards that have dropped the replica whose directory is here
+	forsaken map[uint32]forsaken // owned by run
 
-	removing chan struct{}     // holds something while it is decided whether a node may go
-	tending  sync.Mutex        // while the members of a group are changed, or asked for
-	spared   map[uint32]spared // by group; tending is held
+	removing chan struct{}     // semaphore that serializes node removals
+	tending  sync.Mutex        // held while changing or querying a group's membership
+	spared   map[uint32]spared // by group; guarded by membershipMu
 
 	lineages map[uint32]*shard.Lineage
-	claimed  map[uint32]bool // shards whose folders are being changed as a whole; see claim
-	pace     shard.Pace      // of catching up
+	claimed  map[uint32]bool // shards whose directory is claimed; see claim
+	pace     shard.Pace      // rate limit for catching up
 	scrubs   shard.Pace
 	turns    *replica.Turns
 
-	leads   map[uint32]leadership // by group; run's alone
-	waited  time.Time             // when it was last told that a shard cannot be rescued yet; run's alone
+	leads   map[uint32]leadership // by group; owned by run
+	waited  time.Time             // when a blocked shard rescue was last logged; owned by run
 	arrival arrival
-	opening time.Time // when Open began to open the groups
+	opening time.Time // when Open started to open the groups
 
 	stopping   atomic.Bool
-	recovering atomic.Bool  // until a forced recovery has ended, which removes all other nodes
-	unmarked   atomic.Int64 // when topics could not be marked, in nanoseconds; 0: they could
+	recovering atomic.Bool  // set until a forced recovery has removed all other nodes
+	unmarked   atomic.Int64 // when marking topics as used last failed, in Unix nanoseconds, or 0
 	low        atomic.Pointer[errs.Error]
 	serving    atomic.Pointer[map[string]served] // by kind
-	leaders    atomic.Pointer[map[uint32]uint64] // by shard, as the other nodes say
-	counting   sync.Mutex                        // while what is said is noted
-	placed     map[uint32]placed                 // counting is held
-	words      map[uint32]word                   // what the newest leader of each shard has said of it, however long ago; counting is held
+	leaders    atomic.Pointer[map[uint32]uint64] // by shard, as reported by the other nodes
+	counting   sync.Mutex                        // held by digestReports
+	placed     map[uint32]placed                 // guarded by reportsMu
+	// The latest report from each shard's newest leader, however old. Guarded by reportsMu.
+	words map[uint32]word
 
-	// ledAt is when the meta group's leader was heard last.
+	// leaderSeenAt is when this node was last in contact with the meta group's leader.
 	ledAt atomic.Pointer[time.Time]
 
 	nudged  chan struct{}
@@ -72,7 +73,7 @@ type Host struct {
 	once    sync.Once
 }
 
-// New makes a host that answers its peers from now on; Open makes it one of them.
+// New returns a host that can already answer its peers. Call Open to make it a cluster member.
 func New(o Options) *Host {
 	h := &Host{
 		o: o, id: o.Identity, known: map[uint64]string{}, told: map[uint64]string{}, shards: map[uint32]*hosted{}, stopped: map[uint32]stopped{}, claimed: map[uint32]bool{}, lineages: map[uint32]*shard.Lineage{},
@@ -87,8 +88,8 @@ func New(o Options) *Host {
 	return h
 }
 
-// Open forms or finds the cluster, and opens what this node holds of it. A founder of a cluster of one returns when its groups serve;
-// any other may return before there is a leader.
+// Open bootstraps or joins the cluster and opens this node's replicas. In a single-node cluster it returns once the
+// groups are serving. Otherwise it may return before a leader is elected.
 func (h *Host) Open(ctx context.Context) error {
 	if err := h.form(ctx); err != nil {
 		return err
@@ -97,7 +98,7 @@ func (h *Host) Open(ctx context.Context) error {
 	h.o.Transport.SetCluster(id.Cluster)
 	voters := founders(id.Founders)
 	if len(voters) == 0 {
-		voters = []uint64{id.Replica} // a folder from before there were clusters
+		voters = []uint64{id.Replica} // the data directory predates clustering
 	}
 	h.opening = h.o.Clock.Now()
 	var err error
@@ -141,13 +142,13 @@ func (h *Host) identity() Identity {
 	return h.id
 }
 
-// Identity is what the folder knows of itself and its cluster.
+// Identity returns the identity of the data directory and its cluster.
 func (h *Host) Identity() Identity { return h.identity() }
 
-// Meta is the meta group; nil before Open.
+// Meta returns the meta group, or nil before Open.
 func (h *Host) Meta() *meta.Meta { return h.meta }
 
-// ready gives the meta group once the node belongs to a cluster.
+// openedMeta returns the meta group, or an error if the node has not joined a cluster yet.
 func (h *Host) ready() (*meta.Meta, error) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
@@ -161,7 +162,7 @@ func (h *Host) sender(group uint32) func([]*pb.Message) {
 	return func(ms []*pb.Message) { h.o.Transport.Send(group, ms) }
 }
 
-// Local is the replica of a shard on this node; nil: there is none.
+// Local returns this node's replica of a shard, or nil if it has none.
 func (h *Host) Local(number uint32) *shard.Shard {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
@@ -181,7 +182,7 @@ func (h *Host) locals() map[uint32]*shard.Shard {
 	return all
 }
 
-// Deliver takes messages for a group here; without one they are lost.
+// Deliver passes Raft messages to a group's local replica. It drops them if there is none.
 func (h *Host) Deliver(group uint32, ms []*pb.Message) {
 	if group == metaGroup {
 		if m, err := h.ready(); err == nil {
@@ -194,7 +195,7 @@ func (h *Host) Deliver(group uint32, ms []*pb.Message) {
 	}
 }
 
-// Unreachable tells that messages to a replica may be lost.
+// Unreachable reports that messages to a replica may have been lost.
 func (h *Host) Unreachable(group uint32, to uint64) {
 	if group == metaGroup {
 		if m, err := h.ready(); err == nil {
@@ -207,7 +208,7 @@ func (h *Host) Unreachable(group uint32, to uint64) {
 	}
 }
 
-// Serving waits until a shard has a replica here that answers, or is known not to, or ctx ends.
+// Serving waits until a shard's local replica is serving, has failed to open, or ctx is done.
 func (h *Host) Serving(ctx context.Context, number uint32) error {
 	tick := time.NewTicker(lookEvery / 20)
 	defer tick.Stop()
@@ -231,7 +232,7 @@ func (h *Host) nudge() {
 	}
 }
 
-// Close stops this node's part. Leadership is handed over before, by Drain.
+// Close stops the host and closes its replicas. Call Drain first to transfer leadership.
 func (h *Host) Close() error {
 	var err error
 	h.once.Do(func() {
@@ -249,13 +250,15 @@ func (h *Host) Close() error {
 	return err
 }
 
-// Drain hands the leadership of every group here to others. It returns when none is led here for which there is another leader, or ctx ends.
+// Drain transfers the leadership of every locally led group to another node. It returns when no such group has an
+// eligible successor, or when ctx is done.
 func (h *Host) Drain(ctx context.Context) error {
 	h.stopping.Store(true)
 	if h.meta == nil || h.Alone() {
 		return nil
 	}
-	// The others must know first: the leader that is wanted would get the leadership back.
+	// Announce the shutdown first. Otherwise the new leaders would hand leadership back to this node as the preferred
+	// leader.
 	h.complain("announce shutdown to the cluster", h.registerWithin(ctx))
 	tick := time.NewTicker(lookEvery / 10)
 	defer tick.Stop()
@@ -263,7 +266,8 @@ func (h *Host) Drain(ctx context.Context) error {
 		led := 0
 		for _, g := range h.groups() {
 			next := h.heir(&g)
-			if next != 0 || g.leads() && g.Members == nil { // it leads since a moment, and does not know yet how the others are
+			// A newly elected leader does not know its followers' progress yet.
+			if next != 0 || g.leads() && g.Members == nil {
 				led++
 			}
 			if next != 0 && h.yields(&g) {

@@ -7,15 +7,16 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// Listener hears what a host does. Every field may be nil; none may block. Group 0 is the meta group.
+// Listener receives notifications from a host. Any field may be nil, and no callback may block. Group 0 is the meta
+// group.
 type Listener struct {
-	// Elected tells by how much the term of a group has risen that has a replica here: each is an election somewhere. It is told once
-	// with 0 when a group is first seen.
+	// Elected reports by how many terms a local group has advanced; each term is one election. It is called once with 0
+	// when a group is first seen.
 	Elected func(group uint32, terms uint64)
-	// Repaired tells of a damaged segment that was replaced by another replica's, Damaged of damage that the scrubber found and nobody
-	// could help with.
+	// Repaired reports that a corrupt segment was replaced with another replica's copy. Damaged reports corruption that
+	// the scrubber found and could not repair.
 	Repaired, Damaged func(shard uint32)
-	// Poisoned tells that a write or sync of the meta group's log has failed. Those of the shards have listeners of their own.
+	// Poisoned reports a failed write or sync of the meta group's log. Shards have their own listeners.
 	Poisoned func(error)
 }
 
@@ -44,25 +45,25 @@ func (l *Listener) poisoned(err error) {
 }
 
 const (
-	// markEvery is how finely, and markMost how far back, a leader remembers where its log ended when: to tell how long ago a replica had
-	// everything.
+	// A leader samples its last log index every sampleInterval and keeps up to maxSamples samples, to compute how long
+	// ago a replica was fully caught up.
 	markEvery = time.Second
 	markMost  = 600
 )
 
-// mark is where a log ended at a time.
+// logSample is the last index of a log at a point in time.
 type mark struct {
 	at   time.Time
 	last uint64
 }
 
-// tally is what is counted of a group here.
+// groupStats holds the statistics of a local group.
 type tally struct {
 	term  uint64
-	marks []mark // oldest first; none where the group is not led here
+	marks []mark // oldest first; empty unless this node leads the group
 }
 
-// count notes a group's term, and where its log ends while it is led here.
+// sampleGroup records a group's term and, if this node leads it, its last log index.
 func (h *Host) count(g *group) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -92,7 +93,8 @@ func (h *Host) due(number uint32, commit uint64) uint64 {
 	return h.tallies[number].due(h.o.Clock.Now(), commit)
 }
 
-// lately is the last entry that a leader here had a second or two ago, committed or not; 0: it did not lead then.
+// recentIndex returns the last index, committed or not, that the local leader had a second or two ago. It returns 0 if
+// this node was not the leader then.
 func (h *Host) lately(number uint32) uint64 {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
@@ -111,8 +113,9 @@ func (t *tally) lately(now time.Time) uint64 {
 	return 0
 }
 
-// due is what a replica must have to count as caught up: what was committed a second or two ago. It gets the rest within a moment. A number
-// of entries would not tell: a thousand may be little, or gigabytes.
+// catchUpIndex returns the index that a replica must reach to count as caught up: the commit index of a second or two
+// ago. The replica will receive the rest shortly. A fixed number of entries would not work, since a thousand entries
+// may be tiny or gigabytes.
 func (t *tally) due(now time.Time, commit uint64) uint64 {
 	if last := t.lately(now); last != 0 {
 		return min(commit, last)
@@ -120,23 +123,24 @@ func (t *tally) due(now time.Time, commit uint64) uint64 {
 	return commit
 }
 
-// Lag is how far a replica is behind its group's leader, which is here.
+// Lag describes how far a replica is behind its group's leader, which is on this node.
 type Lag struct {
 	Group   uint32
 	Node    string
 	Entries uint64
-	// Time is how long ago the leader's log ended where the replica's does now, to the second and at most ten minutes; 0: it has everything.
+	// Time is how long ago the leader's log ended where the replica's log ends now, with a resolution of one second and
+	// a maximum of ten minutes. It is 0 if the replica is caught up.
 	Time time.Duration
 }
 
-// Lags tells of the other replicas of the groups that are led here.
+// Lags returns the lag of the other replicas of every locally led group.
 func (h *Host) Lags() (all []Lag) {
 	if _, err := h.ready(); err != nil {
 		return nil
 	}
 	for _, g := range h.groups() {
 		for _, m := range g.Members {
-			if m.ID != h.id.Replica && h.Name(m.ID) != "" { // one that was removed is of no interest
+			if m.ID != h.id.Replica && h.Name(m.ID) != "" { // skip removed nodes
 				all = append(all, h.lag(&g, m))
 			}
 		}

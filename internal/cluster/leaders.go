@@ -2,10 +2,10 @@ package cluster
 
 import "github.com/gesta-db/gesta/internal/replica"
 
-// Alone reports that the cluster has one node, which is this: what leads, leads here.
+// Alone reports whether this is the only node in the cluster, in which case every leader is local.
 func (h *Host) Alone() bool {
 	switch h.meta.Size() {
-	case 0: // the meta group's state is not there yet
+	case 0: // the meta group has no state yet
 		founders := h.identity().Founders
 		return len(founders) == 0 || len(founders) == 1 && founders[0].Replica == h.id.Replica
 	case 1:
@@ -15,8 +15,8 @@ func (h *Host) Alone() bool {
 	return false
 }
 
-// Leader is the replica that leads a shard, as far as is known here: the replica here knows, or else another node says
-// so; 0: unknown.
+// Leader returns a shard's leader according to the local replica or, without one, the other nodes' health reports. It
+// returns 0 if the leader is unknown.
 func (h *Host) Leader(number uint32) uint64 {
 	if s := h.Local(number); s != nil && s.Running() {
 		return s.Leader()
@@ -24,11 +24,11 @@ func (h *Host) Leader(number uint32) uint64 {
 	return h.leaderElsewhere(number)
 }
 
-// leaderElsewhere is the leader of a shard without a replica here.
+// remoteLeader returns a shard's leader according to the other nodes' health reports.
 func (h *Host) leaderElsewhere(number uint32) uint64 { return (*h.leaders.Load())[number] }
 
-// leadersElsewhere finds the leaders of the shards by what the other nodes last said of themselves. What this one said
-// may be of a replica that is closed by now.
+// remoteLeaders returns the leader of each shard according to the other nodes' latest reports. It ignores this node's
+// own report, which may describe a replica that has since been closed.
 func leadersElsewhere(nodes []Node) map[uint32]uint64 {
 	leaders, terms := map[uint32]uint64{}, map[uint32]uint64{}
 	for i := range nodes {

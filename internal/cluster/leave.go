@@ -9,16 +9,17 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// leftFor is how long a shard has done without the replica here, and has had all that it shall have, before the replica's log is given up. By
-// then all others know that it is gone, and none asks for its vote any more.
+// moveGracePeriod is how long a shard must have all its desired replicas, without the local one, before the local log
+// is deleted. By then every other replica knows of the removal, and none will request this replica's vote.
 const leftFor = 30 * time.Second
 
-// A shard that moves is wished elsewhere at once, and its group follows: until it has, it may need the replica that shall go, and without it
-// have no majority. So that replica stays open, and is opened again when the node was restarted meanwhile.
+// When a shard moves, its desired placement changes at once and its Raft group follows later. Until then, the group may
+// need the departing replica for quorum. That replica therefore stays open, and is reopened if the node restarts.
 
-// closeShards closes replicas that have moved elsewhere, once their group's leader says that it does without them. That a replica has applied
-// its own removal is not enough: the others may not have heard yet that it is decided, and still need its word. What is left of their folders
-// remembers what they promised, should they come back; see forsake.
+// closeShards closes replicas that have moved elsewhere, once their leader reports that they have left the group. It is
+// not enough that a replica has applied its own removal: the others may not know yet that the removal is committed, and
+// may still need its vote. The directory retains the replica's Raft hard state in case the replica returns; see
+// deleteMovedLogs.
 func (h *Host) closeShards() {
 	for number := range h.locals() {
 		sh, known := h.meta.Shard(number)
@@ -32,7 +33,8 @@ func (h *Host) closeShards() {
 	}
 }
 
-// remains tells that a replica which shall not be here, and is not open, is one that its group still counts.
+// stillInGroup reports whether a closed replica that is no longer placed on this node still counts as a member of its
+// group.
 func (h *Host) remains(number uint32) bool {
 	if h.left[number] || !slices.Contains(h.identity().Groups, number) {
 		return false
@@ -43,26 +45,27 @@ func (h *Host) remains(number uint32) bool {
 		return false
 	}
 	counts, dismissed := conf.Counts(h.id.Replica), h.dismissed(number)
-	if _, led := h.leadersWord(number); !led && !counts { // those who shall lead it may not know yet that they do without this one
+	if _, led := h.leadersWord(number); !led && !counts { // The remaining replicas may not know of the removal yet.
 		return h.o.Clock.Now().Sub(h.opening) > 2*silentAfter
 	}
 	h.left[number] = dismissed && !counts
 	return !dismissed
 }
 
-// dismissed tells that the group's leader counts the replica here no more, who may have missed the word of that: it gets no other.
+// droppedByLeader reports whether the group's leader no longer lists the local replica. The replica itself may have
+// missed its removal, and receives no further messages.
 func (h *Host) dismissed(number uint32) bool {
 	rs, known := h.leadersWord(number)
 	return known && !slices.ContainsFunc(rs, func(r ReplicaHealth) bool { return r.Node == h.o.Self.Node })
 }
 
-// forsaken is a shard whose replica has moved elsewhere, while all that it shall have are there.
+// movedShard tracks a shard whose local replica has moved elsewhere and whose desired replicas are all in place.
 type forsaken struct {
-	since time.Time // zero: the log here was given up
-	upTo  uint64    // where the newest log ended then
+	since time.Time // zero once the local log has been deleted
+	upTo  uint64    // the highest last index among the replicas at that time
 }
 
-// forsake gives up the logs of replicas that have moved elsewhere, for their space.
+// deleteMovedLogs deletes the logs of replicas that have moved elsewhere, to reclaim disk space.
 func (h *Host) forsake() {
 	for _, number := range h.identity().Groups {
 		f, waits := h.forsaken[number]
@@ -73,13 +76,14 @@ func (h *Host) forsake() {
 		case !waits:
 			h.forsaken[number] = forsaken{h.o.Clock.Now(), newest}
 		case !f.since.IsZero() && oldest >= f.upTo && h.o.Clock.Now().Sub(f.since) > leftFor && h.claim(number):
-			h.forsaken[number] = forsaken{} // once is enough, until it has been here again
+			h.forsaken[number] = forsaken{} // delete only once, unless the replica returns
 			h.running.Go(func() { h.giveUp(number) })
 		}
 	}
 }
 
-// elsewhere tells where the logs of a shard's replicas end, and whether these are all that it shall have, and none is here.
+// remoteProgress returns the lowest and highest last index among a shard's replicas. The result is complete if these
+// are exactly the desired replicas, all are active, and none is local.
 func (h *Host) elsewhere(number uint32) (oldest, newest uint64, complete bool) {
 	s, known := h.meta.Shard(number)
 	rs, led := h.leadersWord(number)

@@ -13,20 +13,21 @@ import (
 )
 
 const (
-	// wishTimeout bounds one change of the meta group's state.
+	// proposeTimeout limits one change to the meta group's state.
 	wishTimeout = 2 * time.Second
-	// mostVoters is how many of the meta group's replicas vote: two may fail.
+	// maxMetaVoters is the maximum number of voters in the meta group. It tolerates two failures.
 	mostVoters = 5
-	// lostAfter is how long a node hears no leader of the meta group before it asks where the others are, and whether it was removed.
+	// leaderLostTimeout is how long a node goes without contact with the meta group's leader before it rediscovers its
+	// peers and asks whether it was removed.
 	lostAfter = 3 * time.Second
 )
 
-// run compares what shall be with what is, now and then and when what shall be has changed.
+// run reconciles actual with desired state, periodically and on every change.
 func (h *Host) run() {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	began := h.o.Clock.Now()
-	heard := began // of the meta group's leader
+	heard := began // last contact with the meta group's leader
 	h.ledAt.Store(&began)
 	var sought, greeting atomic.Bool
 	for {
@@ -94,15 +95,15 @@ func (h *Host) look() {
 	}
 }
 
-// tickApart spreads the moments at which the nodes tick over the time between two ticks.
+// staggerTicks spreads the Raft ticks of the nodes evenly over the tick interval.
 func (h *Host) tickApart() {
 	ids := append(h.others(), h.id.Replica)
 	slices.Sort(ids)
 	h.turns.Shift(shard.TickEvery * time.Duration(slices.Index(ids, h.id.Replica)) / time.Duration(len(ids)))
 }
 
-// peers are whom this node stays connected with: the others, and those that its groups name. A node that was away may learn only from a leader
-// that has come meanwhile who that is.
+// peers returns the nodes to stay connected to: the other members and every replica that a local group refers to. After
+// downtime, a node may be able to learn of a new member only from that member, if it has become the leader.
 func (h *Host) peers() []uint64 {
 	ids := h.others()
 	for _, g := range h.groups() {
@@ -121,7 +122,7 @@ func (h *Host) others() (ids []uint64) {
 			ids = append(ids, m.Replica)
 		}
 	}
-	for _, id := range founders(h.identity().Founders) { // some may not have described themselves yet
+	for _, id := range founders(h.identity().Founders) { // some may not have registered yet
 		if _, gone := h.meta.Gone(id); !gone && id != h.id.Replica && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
@@ -134,7 +135,7 @@ func (h *Host) others() (ids []uint64) {
 	return ids
 }
 
-// learnRemains learns where the other nodes were from what is left of the meta group's state after damage.
+// learnSalvagedAddrs recovers peer addresses from the meta group state that was salvaged after corruption.
 func (h *Host) learnRemains() {
 	for _, m := range h.meta.Remains() {
 		if _, known := h.Addr(m.Replica); !known {
@@ -143,7 +144,7 @@ func (h *Host) learnRemains() {
 	}
 }
 
-// complain tells of what did not work; it is tried again at the next look. What only has to wait is not worth a word.
+// logFailure logs a failed step, which the next reconciliation retries. It ignores transient errors.
 func (h *Host) complain(what string, err error) {
 	switch errs.CodeOf(err) {
 	case "", errs.NoLeader, errs.Busy, errs.UnknownOutcome, errs.Conflict:
@@ -156,14 +157,14 @@ func (h *Host) wish() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(h.context, wishTimeout)
 }
 
-// refresh learns what was decided elsewhere.
+// refresh brings the local copy of the metadata up to date.
 func (h *Host) refresh() error {
 	ctx, cancel := h.wish()
 	defer cancel()
 	return h.meta.Refresh(ctx)
 }
 
-// register has the meta group know this node as it describes itself now.
+// register writes this node's current description to the meta group.
 func (h *Host) register() error { return h.registerWithin(h.context) }
 
 func (h *Host) registerWithin(ctx context.Context) error {
@@ -189,9 +190,10 @@ func (h *Host) removed(node string) {
 	}
 }
 
-// askRemoved asks other nodes whether this one was removed: a group that has dropped a replica tells it nothing any more.
+// checkRemoved asks the other nodes whether this node was removed. A group sends nothing to a replica that it has
+// dropped.
 func (h *Host) askRemoved() {
-	for _, id := range h.others() { // the founders too: it may not have learned yet who the members are
+	for _, id := range h.others() { // includes the founders, since the members may not be known yet
 		addr, known := h.Addr(id)
 		if !known {
 			continue
@@ -204,7 +206,8 @@ func (h *Host) askRemoved() {
 	}
 }
 
-// govern decides what shall be, where the meta group is led: places for shards, leaders, the feature level.
+// updateDesiredState runs on the meta group's leader. It chooses shard placements, preferred leaders and the feature
+// level.
 func (h *Host) govern() error {
 	ctx, cancel := h.wish()
 	defer cancel()
@@ -234,7 +237,7 @@ func (h *Host) govern() error {
 	return h.raise(ctx)
 }
 
-// firstShard declares the shard that every cluster begins with, on its founders.
+// createFirstShard creates the cluster's initial shard on the founders.
 func (h *Host) firstShard(ctx context.Context) error {
 	members, told := h.founders()
 	if !told && len(members) > h.o.Factor && h.o.Clock.Now().Sub(h.opening) < foundersTell {
@@ -247,7 +250,8 @@ func (h *Host) firstShard(ctx context.Context) error {
 	return h.meta.PutShard(ctx, s, 0)
 }
 
-// raise lets the cluster use the highest feature level that every member knows and nobody need ask for. Founders are members before they have said so.
+// raiseFeatureLevel raises the feature level to the highest one that every member supports and that needs no operator
+// request. It waits for all founders, which are members even before they register.
 func (h *Host) raise(ctx context.Context) error {
 	level := min(h.meta.Lowest(), meta.FeatureUnasked)
 	if level <= h.meta.Feature() || len(h.Absent()) > 0 {
@@ -260,12 +264,13 @@ func (h *Host) raise(ctx context.Context) error {
 	return nil
 }
 
-// tend brings the members of a group that is led here one step nearer to what they shall be.
+// reconcileMembers moves the membership of a locally led group one step toward the desired state.
 func (h *Host) tend(g *group) error {
 	h.tending.Lock()
 	defer h.tending.Unlock()
 	wanted, most := h.wanted(g)
-	if h.spares(g.number) || slices.ContainsFunc(wanted, h.gone) { // a place on a node that was removed is given to another at once: wait for that
+	// A replica on a removed node is about to be reassigned, so wait for the new placement.
+	if h.spares(g.number) || slices.ContainsFunc(wanted, h.gone) {
 		return nil
 	}
 	step := g.Next(wanted, most)
@@ -304,13 +309,13 @@ func (h *Host) gone(id uint64) bool {
 	return gone
 }
 
-// wanted are the replicas that a group shall have, and how many of them may vote.
+// desiredReplicas returns a group's desired replicas and the maximum number of voters among them.
 func (h *Host) wanted(g *group) (ids []uint64, most int) {
 	if g.number != metaGroup {
 		s, _ := h.meta.Shard(g.number)
 		return s.Replicas, len(s.Replicas)
 	}
-	for _, m := range g.Members { // founders that have not described themselves yet stay
+	for _, m := range g.Members { // keep founders that have not registered yet
 		if _, gone := h.meta.Gone(m.ID); !gone {
 			ids = append(ids, m.ID)
 		}
@@ -323,17 +328,18 @@ func (h *Host) wanted(g *group) (ids []uint64, most int) {
 	return ids, mostVoters
 }
 
-// settled is how long a leader leads before it gives the leadership back to the replica that shall have it: what made that one lose it is
-// told by its health, which may be a second old, and one that comes and goes is not followed at every turn.
+// minLeadTime is how long a leader waits before it hands leadership back to the preferred leader. The health report
+// that shows why that replica lost leadership may be a second late, and the delay keeps leadership from following a
+// flapping node.
 const settled = 2 * time.Second
 
-// leadership is since when a group is led here.
+// leadership records when this node became a group's leader.
 type leadership struct {
 	term  uint64
 	since time.Time
 }
 
-// ledFor is for how long a group has been led here in its present term. Only run asks.
+// ledFor returns how long this node has led a group in the current term. Only run may call it.
 func (h *Host) ledFor(g *group) time.Duration {
 	now := h.o.Clock.Now()
 	if h.leads[g.number].term != g.status.Term {
@@ -342,7 +348,8 @@ func (h *Host) ledFor(g *group) time.Duration {
 	return now.Sub(h.leads[g.number].since)
 }
 
-// handOver lets another replica lead a group that is led here: the one that shall, or any when this node is reluctant.
+// transferLeadership hands a locally led group to its preferred leader, or to any eligible voter if this node should
+// step down.
 func (h *Host) handOver(g *group) {
 	reluctant, led := h.reluctant(), h.ledFor(g)
 	shall := uint64(0)
@@ -359,13 +366,14 @@ func (h *Host) handOver(g *group) {
 	_ = g.control.Transfer(next)
 }
 
-// yields ends what lives with the leader of a group here, and reports whether the leadership may be handed over. When it
-// may not be yet, the next look tries again.
+// prepareTransfer stops the work that runs on a group's local leader, and reports whether leadership can be transferred
+// now. If not, the next reconciliation retries.
 func (h *Host) yields(g *group) bool {
 	return g.number == metaGroup || h.o.Yield == nil || h.o.Yield(g.number)
 }
 
-// heir is the best voter that is not reluctant itself; 0 when the group is not led here or nobody else can.
+// successor returns the best voter that is fit to take over, or 0 if this node is not the leader or there is no such
+// voter.
 func (h *Host) heir(g *group) uint64 {
 	if !g.leads() {
 		return 0
@@ -388,7 +396,7 @@ func (h *Host) name(id uint64) string {
 	return "unknown"
 }
 
-// Known is Name for who may ask before the node belongs to a cluster.
+// Known is like Name, but is safe to call before the node has joined a cluster.
 func (h *Host) Known(id uint64) string {
 	if _, err := h.ready(); err != nil {
 		return ""
@@ -396,7 +404,7 @@ func (h *Host) Known(id uint64) string {
 	return h.Name(id)
 }
 
-// Name is the name of a replica's node; empty when it is not known.
+// Name returns the name of a replica's node, or "" if it is unknown.
 func (h *Host) Name(id uint64) string {
 	if id == h.id.Replica {
 		return h.o.Self.Node

@@ -9,8 +9,9 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// MoveShard lets one node hold a replica of a shard in the place of another. The wish is all that is written: the new replica learns and
-// votes before the old one is dropped, as when a node is replaced, so the shard never has fewer voters than before.
+// MoveShard moves a shard's replica from one node to another. It only writes the desired placement. As when a node is
+// replaced, the new replica catches up and becomes a voter before the old one is removed, so the number of voters never
+// drops.
 func (h *Host) MoveShard(ctx context.Context, number uint32, from, to string) error {
 	m, err := h.ready()
 	if err != nil {
@@ -30,8 +31,8 @@ func (h *Host) MoveShard(ctx context.Context, number uint32, from, to string) er
 	return m.PlaceShard(ctx, next, s.Replicas)
 }
 
-// patiently waits a moment until a shard's places may change: of a node that has just come, or a leader that was just elected, nothing is
-// heard yet.
+// retryBriefly retries a precondition check for a few seconds, because a node that has just started or a newly elected
+// leader has not sent a health report yet.
 func patiently(ctx context.Context, may func() error) error {
 	late := time.After(silentAfter)
 	for {
@@ -49,7 +50,7 @@ func patiently(ctx context.Context, may func() error) error {
 	}
 }
 
-// moved is the shard with a replica on one node in the place of another's.
+// withReplicaMoved returns the shard with its replica on node from replaced by one on node to.
 func (h *Host) moved(s meta.Shard, from, to string) (meta.Shard, error) {
 	var ends [2]meta.Member
 	for i, name := range []string{from, to} {
@@ -76,8 +77,8 @@ func (h *Host) moved(s meta.Shard, from, to string) (meta.Shard, error) {
 	return s, nil
 }
 
-// mayMove refuses a move for which the shard is not in a state. What it looks at was told within the last seconds; that nothing is lost
-// when it is no longer true is Raft's to see to.
+// checkMove rejects a move that is unsafe in the shard's current state. It uses health reports that can be a few
+// seconds old; Raft still prevents data loss if they are stale.
 func (h *Host) mayMove(s meta.Shard, from, to string) error {
 	nodes := h.Nodes()
 	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Member.Node == to })
@@ -89,7 +90,7 @@ func (h *Host) mayMove(s meta.Shard, from, to string) error {
 		return err
 	}
 	if v.Tolerates == 0 && len(v.Voters) > 1 && slices.Contains(v.Voters, from) && !slices.Contains(v.Lost, from) {
-		// From a node that is lost it moves: that mends it.
+		// Moving away from a lost node is allowed, because that repairs the shard.
 		return errs.New(errs.Conflict, "shard %d cannot tolerate another failure, and its quorum depends on node %s; restore the other replicas first", s.Number, from).With("node", from)
 	}
 	return nil

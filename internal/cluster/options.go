@@ -15,61 +15,64 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Transport is how nodes speak to each other.
+// Transport carries messages between nodes.
 type Transport interface {
-	// Send never blocks; what cannot be sent is lost, and Raft repeats it.
+	// Send never blocks. It drops messages that it cannot send, and Raft retransmits them.
 	Send(group uint32, ms []*pb.Message)
-	// Call asks a member, CallAddr whoever listens at an address.
+	// Call sends an RPC to a member. CallAddr sends one to the node at an address.
 	Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error)
 	CallAddr(ctx context.Context, addr, method string, body []byte) ([]byte, error)
-	// Fetch reads a file of a group from an offset to its end, piece by piece; an error of take ends it.
+	// Fetch streams a group's file in chunks, from an offset to the end. It stops if the callback returns an error.
 	Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, take func([]byte) error) error
-	// SetCluster tells which cluster this node belongs to, once it is known; SetPeers who else does, this node not among them.
+	// SetCluster sets this node's cluster ID once it is known. SetPeers sets the other members.
 	SetCluster(id string)
 	SetPeers(replicas []uint64)
-	// Connected reports whether a member can be reached at the moment.
+	// Connected reports whether a member is currently reachable.
 	Connected(to uint64) bool
-	// Seceded tells that a member was made a cluster of its own by force, which continues this one's data.
+	// Seceded reports whether a forced recovery turned a member into a separate cluster that continues this cluster's
+	// data.
 	Seceded(member uint64) bool
 }
 
-// Seed is a node that is listed by its name and address.
+// Seed is the name and address of an initial member.
 type Seed struct{ Node, Addr string }
 
-// Forming is how a new folder comes to its cluster; it is not looked at once it has one.
+// Forming configures how a new data directory bootstraps or joins a cluster. It does not affect a directory that
+// already belongs to one.
 type Forming struct {
-	// Initial are the nodes that found the cluster together, this one among them.
+	// Initial lists the nodes that bootstrap the cluster together, including this one.
 	Initial []Seed
-	// Join gives addresses of nodes of a cluster to be taken into; nil: none.
+	// Join returns the addresses of nodes to join. It may be nil.
 	Join func(context.Context) ([]string, error)
-	// Count is how many of the nodes that Join finds found a cluster when they meet none; 0: this one founds none.
+	// Count is the number of discovered nodes that bootstrap a cluster if they find no existing one. If it is 0, this
+	// node only joins.
 	Count int
-	// Wait: the node is taken in only when it was added, by Expect.
+	// Wait makes the node join only after it has been added with Expect.
 	Wait bool
 }
 
-// Identity is what a folder knows of itself.
+// Identity is the persistent identity of a data directory.
 type Identity struct {
 	Node    string
 	Replica uint64
-	// Cluster is empty while the folder belongs to none; Founders are the replicas that founded it.
+	// Cluster is empty until the directory belongs to a cluster. Founders are the replicas that bootstrapped it.
 	Cluster  string
 	Founders []Founder
-	// Closed: the folder founded its cluster closed.
+	// Closed is set if the directory bootstrapped its cluster with access control enforced.
 	Closed bool
-	// Groups are those of which the folder has ever had a replica, the meta group being 0. One whose own folder is gone has forgotten what
-	// it acknowledged and voted for, and must not begin anew.
+	// Groups lists every group of which the directory has ever held a replica; 0 is the meta group. If a listed group's
+	// directory is missing, the replica has lost its acknowledgments and votes, and must not start as a new one.
 	Groups []uint32
 }
 
-// Founder is one of the nodes that founded a cluster, by the name and address that it was listed with.
+// Founder is a node that bootstrapped a cluster, with the name and address that it had then.
 type Founder struct {
 	Replica uint64 `json:"replica"`
 	Node    string `json:"node,omitempty"`
 	Peer    string `json:"peer,omitempty"`
 }
 
-// founders gives the numbers of founders.
+// founderIDs returns the founders' replica IDs.
 func founders(fs []Founder) []uint64 {
 	ids := make([]uint64, len(fs))
 	for i, f := range fs {
@@ -78,82 +81,84 @@ func founders(fs []Founder) []uint64 {
 	return ids
 }
 
-// Options is what a host is made of.
+// Options configures a Host.
 type Options struct {
 	FS  vfs.FS
 	Dir func(parts ...string) string
-	// Self describes this node to the others. Its Feature is the level that this node can follow.
+	// Self describes this node to the others. Its Feature is the highest level that this node supports.
 	Self     meta.Member
 	Identity Identity
-	// Closed: a cluster that this node founds begins closed.
+	// Closed enforces access control from the start if this node bootstraps a cluster.
 	Closed bool
-	// Keep makes the cluster's id and founders durable in the folder's identity, and whether it founded the cluster closed, before anything is
-	// built on them.
+	// Keep persists the cluster ID, the founders and the initial access mode in the directory's identity. It is called
+	// before anything depends on them.
 	Keep func(cluster string, founders []Founder, closed bool) error
-	// Hold adds a group to the folder's identity, durably.
+	// Hold durably adds a group to the directory's identity.
 	Hold    func(group uint32) error
 	Forming Forming
-	// Factor is how many replicas a shard shall have.
+	// Factor is the replication factor of a shard.
 	Factor    int
 	Limits    *limits.Limits
 	Transport Transport
-	// Shard gives the options of a shard's replica here, but for its voters and its way to peers.
+	// Shard returns the options for a local shard replica. The host fills in the voters and the transport.
 	Shard  func(number uint32) shard.Options
 	Clock  clock.Clock
 	Logger *slog.Logger
 	// Listener may be nil.
 	Listener *Listener
-	// Recovered is set when the folder was made the only one of its cluster by force: Open ends the recovery, and then calls it.
+	// Recovered is set if a forced recovery made this directory the cluster's only member. Open completes the recovery
+	// and then calls it.
 	Recovered func() error
-	// DropTokens revokes all tokens when such a recovery ends.
+	// DropTokens revokes all tokens when a forced recovery completes.
 	DropTokens bool
-	// Yield, which may be nil, ends what lives with the leader of a shard here, and reports whether the leadership may be handed over. It
-	// must not block; it is called again soon when it may not be, and before each further try.
+	// Yield, if set, stops the work that runs on a shard's local leader and reports whether leadership can be
+	// transferred. It must not block. It is called before every transfer attempt, and again soon after it returns
+	// false.
 	Yield func(shard uint32) bool
-	// Removed, which may be nil, hears that this node was removed from the cluster: then it can only stop.
+	// Removed, if set, is called when this node has been removed from the cluster. The node must then shut down.
 	Removed func(error)
 }
 
-// lookEvery is how often what shall be is compared with what is, beside each change.
+// reconcileInterval is the interval between periodic reconciliations. Every change also triggers one.
 const lookEvery = 200 * time.Millisecond
 
-// metaGroup is the meta group's number among the groups; a shard's is its own.
+// metaGroup is the group number of the meta group. A shard's group number is its shard number.
 const metaGroup = 0
 
-// Feature is the highest feature level that this release can follow.
+// Feature is the highest feature level that this release supports.
 const Feature = meta.Feature
 
-// Alone is the transport of a node that has no peers.
+// Alone is the Transport of a node that has no peers.
 type Alone struct{}
 
 func errAlone() error {
 	return errs.New(errs.Unavailable, "this node has no peer listener; start it with --peer-listen")
 }
 
-// Send loses everything.
+// Send drops all messages.
 func (Alone) Send(uint32, []*pb.Message) {}
 
-// Call fails.
+// Call always fails.
 func (Alone) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, errAlone() }
 
-// CallAddr fails.
+// CallAddr always fails.
 func (Alone) CallAddr(context.Context, string, string, []byte) ([]byte, error) {
 	return nil, errAlone()
 }
 
-// Fetch fails.
+// Fetch always fails.
 func (Alone) Fetch(context.Context, uint64, uint32, string, int64, func([]byte) error) error {
 	return errAlone()
 }
 
-// Connected is never so.
+// Connected always returns false.
 func (Alone) Connected(uint64) bool { return false }
 
-// Seceded is never so.
+// Seceded always returns false.
 func (Alone) Seceded(uint64) bool { return false }
 
-// SetCluster has nobody to tell.
+// SetCluster does nothing.
 func (Alone) SetCluster(string) {}
 
-// SetPeers has nobody to tell.
+// SetPeers does nothing.
 func (Alone) SetPeers([]uint64) {}

@@ -8,10 +8,11 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// Placement is decided by pure functions of the meta group's state, on the node that leads it.
+// Placement is computed on the meta group's leader, by pure functions of the meta group's state.
 
-// place chooses where a shard's replicas shall be: those that are there stay, unless their node was removed; what is missing goes to
-// nodes that may take it and are not draining: to those with few replicas, in zones where the shard has none.
+// place chooses the nodes for a shard's replicas. Existing replicas stay unless their node was removed. Missing ones go
+// to eligible nodes that are not draining, preferring zones without a replica of the shard and then nodes with few
+// replicas.
 func place(s meta.Shard, members []meta.Member, shards []meta.Shard, gone, may func(uint64) bool) []uint64 {
 	kept := slices.DeleteFunc(slices.Clone(s.Replicas), gone)
 	for len(kept) < s.Factor {
@@ -25,9 +26,9 @@ func place(s meta.Shard, members []meta.Member, shards []meta.Shard, gone, may f
 	return kept
 }
 
-// shrink chooses which replicas stay when a shard has more than it shall have. First go those on nodes that drain, then those that are
-// silent; of the others, one that shares its zone with most, then one whose node holds most. A leader stays among equals, and before it one that
-// was chosen by hand.
+// shrink chooses the replicas to keep when a shard has too many. It drops replicas on draining nodes first, and then
+// silent ones. Among the rest it keeps a pinned leader and then the current leader, and drops from the most crowded
+// zone and then from the most loaded node.
 func shrink(s meta.Shard, leader uint64, members []meta.Member, shards []meta.Shard, silent func(uint64) bool) []uint64 {
 	kept, load := slices.Clone(s.Replicas), loads(shards)
 	for len(kept) > s.Factor {
@@ -49,7 +50,7 @@ func shrink(s meta.Shard, leader uint64, members []meta.Member, shards []meta.Sh
 	return kept
 }
 
-// first orders what is so above what is not.
+// compareBool orders true after false.
 func first(a, b bool) int {
 	switch {
 	case a == b:
@@ -60,7 +61,7 @@ func first(a, b bool) int {
 	return -1
 }
 
-// loads is how many replicas each node is to hold.
+// replicaCounts returns the number of replicas placed on each node.
 func loads(shards []meta.Shard) map[uint64]int {
 	load := map[uint64]int{}
 	for _, s := range shards {
@@ -71,13 +72,13 @@ func loads(shards []meta.Shard) map[uint64]int {
 	return load
 }
 
-// foundersTell is how long the first shard waits for founders that have not described themselves: only they know their zones.
+// founderWaitTimeout is how long the first shard waits for founders to register, which is how their zones become known.
 const foundersTell = 3 * time.Second
 
-// founders are those that can hold the first shard, and whether all of them have described themselves.
+// founderMembers returns the nodes that can hold the first shard, and whether all of them have registered.
 func (h *Host) founders() (members []meta.Member, told bool) {
 	ids := founders(h.identity().Founders)
-	if len(ids) == 0 || h.o.Recovered != nil { // a folder from before there were clusters, or the only one left
+	if len(ids) == 0 || h.o.Recovered != nil { // The directory predates clustering, or is the only survivor.
 		return []meta.Member{h.o.Self}, true
 	}
 	told = true
@@ -92,8 +93,8 @@ func (h *Host) founders() (members []meta.Member, told bool) {
 	return members, told
 }
 
-// found places a new shard: on nodes that answer, and on others only where there are too few of those. It gives those that are missing for a
-// majority of the first voters.
+// initialPlacement places a new shard on reachable nodes, and uses unreachable ones only if there are too few. If a
+// majority of the initial voters is not reachable, it also returns the unreachable replicas.
 func found(s meta.Shard, members []meta.Member, shards []meta.Shard, answers func(uint64) bool) (placed meta.Shard, missing []uint64) {
 	none, all := func(uint64) bool { return false }, func(uint64) bool { return true }
 	s.Replicas = place(s, members, shards, none, answers)
@@ -105,7 +106,7 @@ func found(s meta.Shard, members []meta.Member, shards []meta.Shard, answers fun
 			order = append(order, id)
 		}
 	}
-	// The first voters are an odd number too; the rest begins as learners.
+	// The number of initial voters is odd too. The remaining replicas start as learners.
 	s.Initial = order[:min(len(order), voters(len(order), len(order)))]
 	if alive <= len(s.Initial)/2 {
 		missing = order[alive:]
@@ -113,7 +114,7 @@ func found(s meta.Shard, members []meta.Member, shards []meta.Shard, answers fun
 	return s, missing
 }
 
-// emptiest finds the best node for one more replica beside those that are chosen.
+// bestNodeForReplica returns the best node for one more replica, in addition to those already chosen.
 func emptiest(chosen []uint64, members []meta.Member, shards []meta.Shard, may func(uint64) bool) (uint64, bool) {
 	zones, load := map[string]int{}, loads(shards)
 	for _, m := range members {
@@ -131,8 +132,8 @@ func emptiest(chosen []uint64, members []meta.Member, shards []meta.Shard, may f
 	return best.Replica, true
 }
 
-// lead chooses who shall lead each shard: leaders are spread over the nodes that do not drain, and as few as possible move; none that was
-// chosen by hand, as long as it can.
+// chooseLeaders returns the preferred leader of each shard. It spreads leaders over the nodes that are not draining and
+// moves as few as possible. A pinned leader stays as long as it is able to lead.
 func lead(shards []meta.Shard, members []meta.Member) map[uint32]uint64 {
 	able := map[uint64]bool{}
 	for _, m := range members {
@@ -171,8 +172,8 @@ func idlest(s meta.Shard, able map[uint64]bool, led map[uint64]int) (best uint64
 	return best, ok
 }
 
-// voters is how many of a group's replicas shall vote: an odd number, because one more voter that makes it even tolerates no more
-// failures and can itself fail.
+// voterCount returns how many of a group's replicas should vote. The number is odd, because an extra voter that makes
+// it even tolerates no more failures and can itself fail.
 func voters(replicas, most int) int {
 	n := min(replicas, most)
 	if n%2 == 0 {

@@ -8,25 +8,25 @@ import (
 	"time"
 )
 
-// firstShard is the number of the shard that every cluster begins with.
+// firstShard is the number of a cluster's initial shard.
 const firstShard = 1
 
-// unservedAfter is how long a node that has started waits for a group without a leader, once another group has shown that leaders can be
-// found: an election takes about a second.
+// leaderlessTimeout is how long a starting node waits for a leaderless group after another group has shown that
+// elections can succeed. An election takes about a second.
 const unservedAfter = 5 * time.Second
 
-// arrival is what a node that starts has yet to catch up with.
+// startupProgress tracks the groups that a starting node still has to catch up with.
 type arrival struct {
-	behind map[uint32]bool // groups whose replica here has not had everything yet
-	since  time.Time       // when the first of them had
+	behind map[uint32]bool // groups whose local replica has not caught up yet
+	since  time.Time       // when the first group caught up
 }
 
-// arrive waits, on its own, until each replica here has once had everything that was committed. Until then the node is not ready, so that
-// nobody who restarts one node after another stops the next while appends need what this one lacks.
+// trackStartup waits in the background until every local replica has caught up once. The node is not ready until then,
+// so that a rolling restart does not stop the next node while appends depend on entries that this one lacks.
 func (h *Host) arrive() {
 	numbers := append(slices.Collect(maps.Keys(h.locals())), metaGroup)
 	if _, founded := h.meta.Shard(firstShard); !founded {
-		numbers = append(numbers, firstShard) // which is still to come
+		numbers = append(numbers, firstShard) // not created yet
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -54,8 +54,8 @@ func (h *Host) follow(number uint32) {
 	}
 }
 
-// caughtUp waits until a group's replica here has everything that was committed when it was asked. Nothing waits for one that has moved
-// away, has stopped, or does not vote: no append needs it.
+// waitCaughtUp waits until a group's local replica has every entry that was committed at the time of the call. It does
+// not wait for a replica that has moved, has stopped or is not a voter, because no append depends on it.
 func (h *Host) caughtUp(number uint32) (done, caught bool) {
 	if number == metaGroup {
 		caught = h.meta.Refresh(h.context) == nil
@@ -77,8 +77,8 @@ func (h *Host) caughtUp(number uint32) (done, caught bool) {
 	return caught || h.Local(number) == s && !s.Running(), caught
 }
 
-// Ready reports whether this node can take calls, and why not. It is about this node alone: a shard that nobody leads is none of its reasons,
-// or no node would be left to serve the others.
+// Ready reports whether this node can serve requests, and if not, why. It considers only this node. A leaderless shard
+// does not count, because otherwise no node would be left to serve the other shards.
 func (h *Host) Ready() (bool, []string) {
 	m, err := h.ready()
 	if err != nil {
@@ -90,19 +90,21 @@ func (h *Host) Ready() (bool, []string) {
 	var why []string
 	switch {
 	case h.Alone():
-		why = h.troubles() // nobody else serves what is not served here
+		why = h.troubles() // no other node can serve these groups
 	case h.cutOff():
 		why = append(why, h.whyCutOff(m.Size()))
 	default:
 		why = append(h.awaited(), h.lame()...)
-		if o, known := m.Member(h.id.Replica); known && o.Peer != h.o.Self.Peer { // the next node that restarts would look for it where it was
+		// The next node to restart would dial the old address.
+		if o, known := m.Member(h.id.Replica); known && o.Peer != h.o.Self.Peer {
 			why = append(why, "new peer address "+h.o.Self.Peer+" is not registered with the leader yet")
 		}
 	}
 	return len(why) == 0, why
 }
 
-// continued tells of members that gesta recover made clusters of their own. Theirs took over from this one, so clients belong there.
+// secededReasons describes the members that gesta recover turned into separate clusters. Such a cluster supersedes this
+// one, so clients should go there.
 func (h *Host) continued() (why []string) {
 	for _, id := range h.others() {
 		if node := h.name(id); h.o.Transport.Seceded(id) {
@@ -112,7 +114,7 @@ func (h *Host) continued() (why []string) {
 	return why
 }
 
-// troubles tells what is wrong with the groups here.
+// groupProblems describes the problems of the local groups.
 func (h *Host) troubles() (why []string) {
 	if err := h.meta.Stopped(); err != nil {
 		why = append(why, fmt.Sprintf("meta group stopped: %v", err))
@@ -130,7 +132,8 @@ func (h *Host) troubles() (why []string) {
 	return slices.Compact(why)
 }
 
-// lame tells of groups that others serve while the replica here is stopped: who restarts or replaces one node after another shall not go on.
+// stoppedReplicaReasons describes the groups that other nodes serve while the local replica is stopped. A rolling
+// restart or replacement must not proceed in that state.
 func (h *Host) lame() (why []string) {
 	leaders := *h.leaders.Load()
 	groups := []uint32{metaGroup}
@@ -145,7 +148,7 @@ func (h *Host) lame() (why []string) {
 	return why
 }
 
-// awaited tells of the groups that this node has yet to catch up with.
+// catchUpReasons describes the groups that this node still has to catch up with.
 func (h *Host) awaited() (why []string) {
 	h.mu.RLock()
 	behind, since := slices.Sorted(maps.Keys(h.arrival.behind)), h.arrival.since
@@ -159,7 +162,7 @@ func (h *Host) awaited() (why []string) {
 	return why
 }
 
-// leaderOf is who leads a group by the replica here, if that is open.
+// leaderOf returns a group's leader according to the local replica, and whether that replica is open.
 func (h *Host) leaderOf(number uint32) (leader uint64, open bool) {
 	if number == metaGroup {
 		return h.meta.Status().Leader, true
@@ -171,7 +174,7 @@ func (h *Host) leaderOf(number uint32) (leader uint64, open bool) {
 	return s.Leader(), true
 }
 
-// whyCutOff names the cause, and what to do.
+// isolationReason explains why this node is isolated and suggests a remedy.
 func (h *Host) whyCutOff(size int) string {
 	answers := false
 	var causes []string
@@ -194,7 +197,8 @@ func (h *Host) whyCutOff(size int) string {
 	return why
 }
 
-// cutOff tells that calls can go nowhere from here: this node hears no leader of any group, nor most nodes, among which there would soon be one.
+// isIsolated reports whether this node cannot route any request: it is in contact with neither the leader of any group
+// nor a majority of nodes, which would soon elect one.
 func (h *Host) cutOff() bool {
 	leaders := slices.Collect(maps.Values(*h.leaders.Load()))
 	for _, g := range h.groups() {

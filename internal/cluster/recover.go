@@ -10,9 +10,9 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// recover ends what Recover began in a folder that is open now: each shard gets a new history, so that positions beyond what this folder
-// has are refused for ever, and all other nodes are removed, so that none of them comes back with what was. Nothing is served before. A
-// crash on the way has it done again.
+// recover completes a forced recovery after the data directory has been opened. Every shard gets a new history, so that
+// positions beyond this directory's data are rejected permanently, and all other nodes are removed, so that none can
+// return with the old state. The node serves nothing until then. The steps are repeated after a crash.
 func (h *Host) recover(ctx context.Context) error {
 	if len(h.meta.Shards()) == 0 {
 		if err := h.firstShard(ctx); err != nil {
@@ -42,7 +42,8 @@ func (h *Host) recover(ctx context.Context) error {
 			return err
 		}
 	}
-	// What is left may be a copy beside the real cluster: it neither reaches other systems nor takes its place there until somebody says so.
+	// This may be a copy that runs alongside the real cluster. It must not contact external systems, or displace the
+	// real cluster there, until an operator resumes it.
 	if err := h.meta.PauseOutward(ctx); err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func (h *Host) recover(ctx context.Context) error {
 	return h.o.Recovered()
 }
 
-// fork gives a shard a new history from its last event on.
+// fork starts a new history for a shard after its last event.
 func (h *Host) fork(ctx context.Context, s meta.Shard) error {
 	local := h.Local(s.Number)
 	if err := h.Stopped(s.Number); local == nil && err != nil {
@@ -79,16 +80,16 @@ func (h *Host) fork(ctx context.Context, s meta.Shard) error {
 	return nil
 }
 
-// newHistory draws a history's number; 0 means none.
+// newHistory returns a random history ID. It is never 0, which means no history.
 func newHistory() uint64 {
 	var b [8]byte
 	for binary.LittleEndian.Uint64(b[:]) == 0 {
-		_, _ = rand.Read(b[:]) // never fails: it ends the program rather
+		_, _ = rand.Read(b[:]) // never fails; it crashes the program instead
 	}
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// noteLineage tells a shard here of its history.
+// updateLineage passes a shard's history and forks to its local replica.
 func (h *Host) noteLineage(s meta.Shard) {
 	forks := make([]shard.Fork, len(s.Forks))
 	for i, f := range s.Forks {
@@ -97,7 +98,7 @@ func (h *Host) noteLineage(s meta.Shard) {
 	h.lineage(s.Number).Set(s.History, forks)
 }
 
-// lineage is the one of a shard, kept as long as the host.
+// lineage returns a shard's lineage, which lives as long as the host.
 func (h *Host) lineage(number uint32) *shard.Lineage {
 	h.mu.Lock()
 	defer h.mu.Unlock()

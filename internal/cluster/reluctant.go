@@ -7,17 +7,18 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// clockApart is how far a node's clock may be from that of most others before it leads nothing: recorded times are the leader's.
+// maxClockSkew is how far a node's clock may differ from the majority's before the node gives up leadership. It matters
+// because the leader assigns recorded times.
 const clockApart = time.Second
 
-// LowDisk tells that this node's disk is nearly full, or by nil that it has space again. What is led here is handed over; where nobody
-// else can lead, appends are refused with the error.
+// LowDisk reports that this node's disk is nearly full or, if the error is nil, that it has space again. The node
+// transfers its leadership. Shards that no other node can lead reject appends with the error.
 func (h *Host) LowDisk(why *errs.Error) {
 	h.low.Store(why)
 	h.nudge()
 }
 
-// reluctant tells why this node should lead nothing, if there is a reason.
+// stepDownReason returns the reason why this node should not lead any group, or "" if there is none.
 func (h *Host) reluctant() string {
 	self, _ := h.meta.Member(h.id.Replica)
 	nodes := h.Nodes()
@@ -26,7 +27,7 @@ func (h *Host) reluctant() string {
 		return "the node is draining"
 	case self.Stopping || h.stopping.Load():
 		return "the node is stopping"
-	case h.meta.Stopped() != nil: // the first event of a topic waits for it
+	case h.meta.Stopped() != nil: // a topic's first event needs the meta group
 		return "the meta group has stopped on this node"
 	case h.low.Load() != nil:
 		return "the disk is nearly full"
@@ -38,18 +39,18 @@ func (h *Host) reluctant() string {
 	return ""
 }
 
-// slowDisk is what a write may take on a disk that keeps up, however loaded. What is appended waits for the leader's disk, so a leader
-// with a slow one holds up everybody; a follower with one holds up nobody.
+// slowDiskLatency is the highest write latency expected of a healthy disk, even under load. Every append waits for the
+// leader's disk, so a slow leader delays all clients, whereas a slow follower delays none.
 const slowDisk = 250 * time.Millisecond
 
 const diskSlow = "the disk is slower than another node's"
 
-// quicker is how many times quicker another disk must be to be worth a change of the leader.
+// minDiskSpeedup is how many times faster another disk must be to justify a leadership transfer.
 const quicker = 4
 
 func slow(pace time.Duration) bool { return pace > slowDisk }
 
-// diskPace is what a write takes on this node's disk.
+// diskLatency returns the write latency of this node's slowest shard.
 func (h *Host) diskPace() (slowest time.Duration) {
 	for _, s := range h.locals() {
 		if st := s.Status(); st.Stopped == nil {
@@ -59,8 +60,8 @@ func (h *Host) diskPace() (slowest time.Duration) {
 	return slowest
 }
 
-// clockWrong tells that a majority of the members have another time than this node. They must agree with each other: where all clocks are
-// apart, none is known to be right, and the leadership would go round for ever.
+// isClockSkewed reports whether a majority of members disagree with a node's clock. That majority must agree among
+// itself: if all clocks differ, none is known to be right, and leadership would move forever.
 func clockWrong(of *Node, members []Node) bool {
 	if !of.timed() {
 		return false
@@ -81,15 +82,16 @@ func clockWrong(of *Node, members []Node) bool {
 	return false
 }
 
-// timed tells that the time of a node is known here, as an offset from this one's.
+// hasClockOffset reports whether the node's clock offset from this node is known.
 func (n *Node) timed() bool { return n.Self || n.Link.Connected && n.Link.RoundTrip > 0 }
 
-// apart tells that two nodes have different times. Half the way of a message may be part of each offset.
+// clocksDiffer reports whether the clocks of two nodes differ by more than maxClockSkew. Each offset may be wrong by
+// half a round trip.
 func apart(a, b *Node) bool {
 	return (a.Link.ClockOffset-b.Link.ClockOffset).Abs()-(a.Link.RoundTrip+b.Link.RoundTrip)/2 > clockApart
 }
 
-// refuseAppends lets the shards here refuse appends while the disk is nearly full and nobody else can lead them.
+// refuseAppends makes a local shard reject appends while the disk is nearly full and no other node can lead it.
 func (h *Host) refuseAppends(g *group, heir uint64) {
 	s := h.Local(g.number)
 	if s == nil || g.number == metaGroup {
@@ -97,23 +99,23 @@ func (h *Host) refuseAppends(g *group, heir uint64) {
 	}
 	why := h.low.Load()
 	if why != nil && g.leads() && heir != 0 {
-		return // it goes to the heir
+		return // leadership is about to move to the successor
 	}
 	s.Refuse("disk", why)
 }
 
-// full tells that a node says its disk is below the floor.
+// isDiskFull reports whether the node's reported free disk space is below its minimum.
 func (n *Node) full() bool {
 	return n.Health.Disk.Floor > 0 && n.Health.Disk.Free < n.Health.Disk.Floor
 }
 
-// estranged tells that a node says its replica of the meta group has stopped.
+// isMetaStopped reports whether the node has reported its meta group replica as stopped.
 func (n *Node) estranged() bool {
 	return slices.ContainsFunc(n.Health.Shards, func(s ShardHealth) bool { return s.Shard == metaGroup && s.Stopped != "" })
 }
 
-// unfit are the replicas that should not be given the leadership now. Whoever must give it away, whatever its disk is like, does not look
-// at theirs.
+// unfitLeaders returns the replicas that should not receive leadership now. If must is set, this node has to step down
+// regardless of disk speed, so the speed of the other disks is ignored.
 func (h *Host) unfit(must bool) map[uint64]bool {
 	ids, nodes, own := map[uint64]bool{}, h.Nodes(), h.diskPace()
 	for _, n := range nodes {

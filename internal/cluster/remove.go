@@ -14,12 +14,13 @@ import (
 
 type naming struct {
 	Node string `json:"node"`
-	// AcceptLoss: a shard that cannot decide without the node may lose what only lost nodes have.
+	// AcceptLoss allows a shard that has no quorum without the node to lose events that exist only on lost nodes.
 	AcceptLoss bool `json:"accept_loss,omitempty"`
 }
 
-// Remove takes a node out of the cluster for good, alive or dead, or expects it no more. It is refused where the rest of a group could not
-// decide without it; with acceptLoss that is for the meta group alone, and shards go on with what is left of them.
+// Remove permanently removes a node, running or not, or cancels the addition of a node that has not joined yet. It
+// fails if a group would lose its quorum. With acceptLoss, that check applies only to the meta group, and shards
+// continue from their surviving replicas.
 func (h *Host) Remove(ctx context.Context, node string, acceptLoss bool) error {
 	return h.atLeader(ctx, methodRemove, naming{node, acceptLoss})
 }
@@ -33,7 +34,7 @@ func (h *Host) answerRemove(ctx context.Context, body []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	select { // of two at once, each would be told that the other is there
+	select { // Serialize removals. Otherwise each of two concurrent checks would count on the other node.
 	case h.removing <- struct{}{}:
 		defer func() { <-h.removing }()
 	case <-ctx.Done():
@@ -61,7 +62,7 @@ func (h *Host) answerRemove(ctx context.Context, body []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Who asks may stop waiting. The next one must not be judged before this is decided.
+	// Continue even if the caller stops waiting: the next removal must not be checked until this one is decided.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*meta.Patience)
 	defer cancel()
 	if !ok {
@@ -79,7 +80,8 @@ func (h *Host) absent(node string) (Founder, bool) {
 	return absent[i], true
 }
 
-// strike takes out a founder that never described itself: only who was a member can be removed, so it becomes one before.
+// removeAbsentFounder removes a founder that never registered. Only members can be removed, so it registers the founder
+// first.
 func (h *Host) strike(ctx context.Context, f Founder, places map[uint32][]uint64, checked ...uint32) error {
 	if err := h.meta.PutMember(ctx, meta.Member{Node: f.Node, Replica: f.Replica, Peer: f.Peer, Feature: h.meta.Feature()}); err != nil {
 		return err
@@ -87,8 +89,9 @@ func (h *Host) strike(ctx context.Context, f Founder, places map[uint32][]uint64
 	return h.meta.RemoveMember(ctx, f.Node, f.Replica, places, checked...)
 }
 
-// checkRemoval refuses what would leave a group without a quorum. A node that is removed takes no part any more, so the others must be
-// enough to change the group that it still counts in. It gives the groups that can do without it.
+// checkRemoval rejects a removal that would leave a group without a quorum. A removed node stops participating at once,
+// so the others must form a quorum of the configuration that still includes it. It returns the groups that passed the
+// check.
 func (h *Host) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
 	if len(h.meta.Members()) == 1 {
 		return nil, errs.New(errs.Conflict, "cannot remove node %s: it is the only node in the cluster; stop it instead", member.Node).With("node", member.Node)
@@ -102,14 +105,14 @@ func (h *Host) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, 
 		return groups, nil
 	}
 	_ = atOnce(ctx, groups, func(ctx context.Context, number uint32) error {
-		_, _ = h.spare(ctx, number, 0) // they need not wait for it
+		_, _ = h.spare(ctx, number, 0) // release the removal locks early
 		return nil
 	})
 	return nil, err
 }
 
-// acceptLoss is checkRemoval for a node that is lost for good: of a shard that has no majority without it, what is left goes on. It is refused
-// while the node answers, for then nothing need be lost.
+// checkLossyRemoval is like checkRemoval, but for a permanently lost node: a shard that has no quorum without the node
+// continues from its surviving replicas. It fails while the node is reachable, because data loss is then avoidable.
 func (h *Host) acceptLoss(ctx context.Context, member meta.Member) ([]uint32, error) {
 	if h.reached(member.Replica) {
 		return nil, errs.New(errs.Conflict, "node %s is reachable, so data loss is avoidable; run gesta cluster remove without --accept-data-loss, or stop the node first if its disk was lost", member.Node).With("node", member.Node)
@@ -118,7 +121,8 @@ func (h *Host) acceptLoss(ctx context.Context, member meta.Member) ([]uint32, er
 		return nil, err
 	}
 	groups := h.groupsWith(member)
-	return groups, atOnce(ctx, groups[1:], func(ctx context.Context, number uint32) error { // the first is the meta group
+	// The first entry is the meta group.
+	return groups, atOnce(ctx, groups[1:], func(ctx context.Context, number uint32) error {
 		err := h.checkGroup(ctx, number, member)
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Conflict {
 			return err
@@ -128,8 +132,8 @@ func (h *Host) acceptLoss(ctx context.Context, member meta.Member) ([]uint32, er
 	})
 }
 
-// atOnce asks groups at the same time: a node may have replicas of many, and the way to their leaders may be long. The first that fails ends
-// the others.
+// forEachGroup calls fn for all groups concurrently, since a node may have many replicas and their leaders may be far
+// away. The first error cancels the other calls.
 func atOnce(ctx context.Context, groups []uint32, ask func(context.Context, uint32) error) (err error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -167,8 +171,9 @@ func (h *Host) checkGroup(ctx context.Context, number uint32, member meta.Member
 	return nil
 }
 
-// groupsWith are the groups in which a node's replica counts, or shall. One that it has left to others may count it for a while yet, and may
-// have no leader at the moment: then its last one's word counts. Of one that was placed a moment ago no word may have come since.
+// groupsWith returns the groups that include a node's replica, or are about to. A group from which the replica has
+// moved may still count it, and may currently have no leader; the last leader's report is used then. Recently placed
+// shards are always included, because their reports may be out of date.
 func (h *Host) groupsWith(member meta.Member) []uint32 {
 	h.noteSaid()
 	h.counting.Lock()
@@ -189,13 +194,13 @@ func (h *Host) groupsWith(member meta.Member) []uint32 {
 	return numbers
 }
 
-// word is what a group's leader said of it, and when.
+// leaderReport is a leader's report on its group, with the time at which it arrived.
 type word struct {
 	ShardHealth
 	at time.Time
 }
 
-// leadersWord is what a group's newest leader said of its replicas, a moment ago.
+// reportedReplicas returns a group's replicas as reported by its newest leader, and whether that report is recent.
 func (h *Host) leadersWord(number uint32) (rs []ReplicaHealth, known bool) {
 	h.noteSaid()
 	h.counting.Lock()
@@ -204,11 +209,11 @@ func (h *Host) leadersWord(number uint32) (rs []ReplicaHealth, known bool) {
 	return w.Replicas, len(w.Replicas) > 0 && h.o.Clock.Now().Sub(w.at) <= silentAfter
 }
 
-// sole tells that a replica is the only one that there is.
+// isOnlyReplica reports whether id is the group's only replica.
 func sole(ms []replica.Member, id uint64) bool { return len(ms) == 1 && ms[0].ID == id }
 
-// quorumWithout reports whether a group's voters decide without one of them, which still counts as one. Those that were removed before, and
-// are not out yet, take no part either.
+// quorumWithout reports whether a group has a quorum if the given voter stops participating but remains in the
+// configuration. Voters on nodes that were removed earlier do not participate either.
 func (h *Host) quorumWithout(ctx context.Context, group uint32, ms []replica.Member, id uint64) bool {
 	voters, active := 0, 0
 	for _, m := range ms {
@@ -226,7 +231,8 @@ func (h *Host) reached(id uint64) bool {
 	return id == h.id.Replica || id != 0 && h.o.Transport.Connected(id)
 }
 
-// hears reports whether a node can be reached and tells of itself. One that has removed this node does not, though the connection to it stands.
+// inContact reports whether a node is reachable and sends health reports. A node that has removed this one stops
+// sending them, although the connection stays up.
 func (h *Host) hears(id uint64) bool {
 	h.mu.RLock()
 	at := h.heard[id].at
@@ -234,7 +240,7 @@ func (h *Host) hears(id uint64) bool {
 	return h.reached(id) && (id == h.id.Replica || h.o.Clock.Now().Sub(at) <= silentAfter)
 }
 
-// lastResort says what helps a group whose majority does not come back.
+// quorumLossHint returns the remedy for a group that has permanently lost its quorum.
 func lastResort(number uint32) string {
 	if number == metaGroup {
 		return "If a majority of nodes is permanently lost, see gesta recover"

@@ -11,23 +11,23 @@ import (
 )
 
 const (
-	// scrubRate bounds, in bytes a second, what this node reads to find damage in all its shards together: a terabyte takes a day.
+	// scrubRate limits the scrubber's reads, in bytes per second across all local shards. A terabyte takes about a day.
 	scrubRate = 12 << 20
-	// scrubEvery is the pause between two rounds through a shard's segments.
+	// scrubInterval is the pause between two passes over a shard's segments.
 	scrubEvery = 6 * time.Hour
-	// digestsTimeout bounds the question which segments another replica has.
+	// digestsTimeout limits the RPC that lists another replica's segments.
 	digestsTimeout = 10 * time.Second
 )
 
-// replicas are a shard's other replicas, as its scrubber sees them.
+// scrubPeers gives a shard's scrubber access to the other replicas.
 type replicas struct{ h *Host }
 
-// Source is one of them.
+// Source returns a source that fetches from the given replica.
 func (r replicas) Source(number uint32, replica uint64) shard.Source {
 	return source{r.h.o.Transport, replica, number}
 }
 
-// Digests asks those that answer which sealed segments they have.
+// Digests returns the sealed segments of every replica that responds.
 func (r replicas) Digests(ctx context.Context, number uint32) (map[uint64][]shard.Piece, error) {
 	all, last := map[uint64][]shard.Piece{}, error(nil)
 	for _, id := range r.h.OthersOf(number) {
@@ -44,7 +44,8 @@ func (r replicas) Digests(ctx context.Context, number uint32) (map[uint64][]shar
 	return all, nil
 }
 
-// Offers asks those that answer for all that they have sealed. Nodes of earlier releases do not know the question.
+// Offers returns a manifest of all sealed segments from every replica that responds. Nodes of earlier releases do not
+// support this RPC.
 func (r replicas) Offers(ctx context.Context, number uint32) (map[uint64]shard.Manifest, error) {
 	all, last := map[uint64]shard.Manifest{}, error(nil)
 	for _, id := range r.h.OthersOf(number) {
@@ -120,12 +121,12 @@ func (h *Host) scrubbing(o *shard.Options) shard.Scrubbing {
 	return s
 }
 
-// mendable reports whether other replicas may help one that did not open with this error.
+// isRepairable reports whether other replicas might be able to repair a replica that failed to open with this error.
 func (h *Host) mendable(number uint32, cause error) bool {
 	return cause != nil && errs.CodeOf(cause) == errs.Corrupt && len(h.OthersOf(number)) > 0
 }
 
-// mend tries to make a damaged shard open again with what other replicas have.
+// repair restores a corrupt shard from other replicas and tries to open it again.
 func (h *Host) mend(o shard.Options, cause error) (*shard.Shard, error) {
 	if !h.mendable(o.Number, cause) {
 		return nil, cause
@@ -140,12 +141,12 @@ func (h *Host) mend(o shard.Options, cause error) (*shard.Shard, error) {
 	o.Logger.Warn("restored missing or corrupt segments from other replicas", "segments", n)
 	s, err := shard.Open(o)
 	if err != nil {
-		return h.mend(o, err) // each open finds one damaged segment
+		return h.mend(o, err) // each open detects one corrupt segment
 	}
 	return s, nil
 }
 
-// hosted is a replica that is open, with who looks after its segments.
+// hostedShard is an open replica with the function that stops its scrubber.
 type hosted struct {
 	*shard.Shard
 	stop context.CancelFunc
@@ -155,7 +156,7 @@ func (h *Host) shardOptions(number uint32) shard.Options {
 	sh, _ := h.meta.Shard(number)
 	o := h.o.Shard(number)
 	o.Voters, o.Hold = h.begins(number, sh.Initial), func() error { return h.hold(number) }
-	o.Send, o.Salvage = h.sender(number), true // which nobody alone does
+	o.Send, o.Salvage = h.sender(number), true // a sole replica never salvages
 	h.noteLineage(sh)
 	o.Lineage = h.lineage(number)
 	o.Used, o.Use = h.meta.Used, h.useTopics
@@ -165,10 +166,11 @@ func (h *Host) shardOptions(number uint32) shard.Options {
 	return o
 }
 
-// host opens a replica, which is mended before when that is asked, and has its segments looked after.
+// startReplica opens a replica, repairing it if necessary and allowed, and starts its scrubber.
 func (h *Host) host(number uint32, mends bool) error {
 	o := h.shardOptions(number)
-	var scrubber atomic.Pointer[shard.Scrubber] // the shard may meet damage before there is one; its first round meets it again
+	// The shard may hit corruption before the scrubber exists. The scrubber's first pass finds it again.
+	var scrubber atomic.Pointer[shard.Scrubber]
 	if l := o.Listener; l != nil {
 		heard := *l
 		heard.Damaged = func(err error) {
@@ -201,7 +203,7 @@ func (h *Host) host(number uint32, mends bool) error {
 	return nil
 }
 
-// takeOut closes a replica; appends and reads go elsewhere meanwhile.
+// closeReplica closes a replica. Appends and reads go to other nodes while it is closed.
 func (h *Host) takeOut(number uint32) error {
 	h.mu.Lock()
 	s := h.shards[number]

@@ -8,8 +8,9 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// ReplicateShard changes how many replicas a shard shall have. As for a move, the wish is all that is written: new replicas learn before they
-// vote, and those that go are dropped once the others decide without them. With fewer nodes than that, the rest is placed when more come.
+// ReplicateShard changes a shard's replication factor. Like MoveShard, it only writes the desired placement: new
+// replicas catch up before they vote, and old ones are removed once the others have a quorum without them. If there are
+// too few nodes, the remaining replicas are placed as nodes join.
 func (h *Host) ReplicateShard(ctx context.Context, number uint32, factor int) (meta.Shard, error) {
 	m, err := h.ready()
 	if err != nil {
@@ -32,19 +33,22 @@ func (h *Host) ReplicateShard(ctx context.Context, number uint32, factor int) (m
 	return next, m.ReplicateShard(ctx, next, s.Replicas)
 }
 
-// refreshed makes sure that a number which was just changed through another node does not pass for the one that is wanted.
+// refreshMeta updates the local metadata, so that a factor just changed through another node is not mistaken for the
+// requested one.
 func refreshed(ctx context.Context, m *meta.Meta) error {
 	ctx, cancel := context.WithTimeout(ctx, meta.Patience)
 	defer cancel()
 	return m.Refresh(ctx)
 }
 
-// replicated is the shard with as many replicas as it shall have, or as there are nodes for; refused while its places may not change.
+// withFactor returns the shard with the given number of replicas, or as many as there are nodes for. It fails while the
+// placement cannot change.
 func (h *Host) replicated(s meta.Shard, factor int) (meta.Shard, error) {
 	nodes := h.Nodes()
 	v := h.viewShard(s, nodes)
 	may := v.changeable
-	if factor > s.Factor { // also when the shard was to shrink, and waits for a node that shall stay and is lost
+	// Allow growth even if an earlier shrink is stuck waiting for a lost node that was meant to stay.
+	if factor > s.Factor {
 		may = v.decides
 	}
 	if err := may(); err != nil {

@@ -10,26 +10,29 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// A shard that has lost most of its replicas for good never decides again: Raft cannot know that they do not come back. An operator can, and
-// says so by removing their nodes although events may be lost. The node that leads the meta group then looks for the best copy that is left,
-// and its node goes on with that alone, in a new history. Every member must answer or be removed before, so that no better copy is passed
-// over; and since removed nodes are heard no more, the old group never comes back beside the new one.
+// A shard that has permanently lost a majority of its replicas can never commit again, and Raft cannot know that they
+// will not return. An operator declares this by removing their nodes and accepting data loss. The meta group's leader
+// then finds the best surviving replica, which continues alone under a new history. Every member must first respond or
+// be removed, so that no better replica is overlooked. Messages from removed nodes are rejected, so the old group can
+// never run alongside the new one.
 
-// rescueTimeout bounds how long a copy may take to go on alone: an election, and a change of the meta group.
+// rescueTimeout limits how long a surviving replica may take to continue alone, which needs an election and a metadata
+// change.
 const rescueTimeout = 10 * time.Second
 
-// remnant is what a node has of a shard that nobody leads.
+// survivorInfo describes a node's replica of a leaderless shard.
 type remnant struct {
 	Held bool `json:"held"`
-	// Led tells that it has a leader after all.
+	// Led is set if the shard has a leader after all.
 	Led bool `json:"led"`
-	// Orphaned: most voters that it knows of were removed from the cluster, so it will never have a leader.
+	// Orphaned is set if too many of the replica's voters were removed from the cluster for it ever to have a leader.
 	Orphaned bool   `json:"orphaned"`
 	Term     uint64 `json:"term"`
 	Last     uint64 `json:"last"`
 }
 
-// better tells which copy holds all that the other may know to be acknowledged: the rule by which voters elect.
+// isNewerThan reports whether r's log is more up to date than o's, by Raft's election rule. If so, r has every entry
+// that o may know to be acknowledged.
 func (r *remnant) better(o *remnant) bool {
 	return r.Held && (!o.Held || r.Term > o.Term || r.Term == o.Term && r.Last > o.Last)
 }
@@ -44,26 +47,27 @@ func (h *Host) answerRemnant(ctx context.Context, body []byte) (any, error) {
 		return nil, errs.New(errs.Unavailable, "shard %d is being repaired or is catching up on node %s; retry later", q.Shard, h.o.Self.Node)
 	}
 	if s == nil {
-		return remnant{}, h.Stopped(q.Shard) // one that does not open may hold more than all others
+		return remnant{}, h.Stopped(q.Shard) // A replica that fails to open may have more entries than any other.
 	}
 	term, last, err := s.Newest()
 	leader := s.Leader()
 	_, gone := h.meta.Gone(leader)
 	conf := s.Status().Conf
-	orphaned := h.mostGone(conf.Voters) || h.mostGone(conf.VotersOutgoing) // a leader that lost the others does not know it at once
+	// A leader does not notice at once that it has lost its quorum.
+	orphaned := h.mostGone(conf.Voters) || h.mostGone(conf.VotersOutgoing)
 	led := leader != 0 && !gone && !orphaned && confirmed(ctx, s)
 	return remnant{Held: true, Led: led, Orphaned: orphaned, Term: term, Last: last}, err
 }
 
-// confirmed tells that a shard has a leader that others follow. One that has just lost them still takes itself for it, and by its word what is
-// left of the shard would not go on.
+// hasConfirmedLeader reports whether a shard has a leader that a quorum still follows. A leader that has just lost its
+// quorum still claims leadership, and trusting it would cancel the rescue.
 func confirmed(ctx context.Context, s *shard.Shard) bool {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout/4)
 	defer cancel()
 	return s.Barrier(ctx) == nil
 }
 
-// mostGone tells that no majority is left of some voters.
+// quorumRemoved reports whether the voters that have not been removed from the cluster are too few for a majority.
 func (h *Host) mostGone(voters []uint64) bool {
 	left := 0
 	for _, id := range voters {
@@ -74,7 +78,7 @@ func (h *Host) mostGone(voters []uint64) bool {
 	return len(voters) > 0 && left <= len(voters)/2
 }
 
-// rescue finds who goes on with the shards whose loss was accepted.
+// rescue chooses the surviving replica for every shard whose data loss was accepted.
 func (h *Host) rescue(ctx context.Context) error {
 	for _, s := range h.meta.Shards() {
 		if _, gone := h.meta.Gone(s.Survivor); !s.Lost || s.Survivor != 0 && !gone {
@@ -101,10 +105,11 @@ func (h *Host) rescueShard(ctx context.Context, number uint32) error {
 	case best.Orphaned:
 		return h.meta.RescueShard(ctx, number, true, node)
 	}
-	return nil // others may still elect with it; or a new, empty replica is on its way, because none is left
+	return nil // Either an election is still possible, or no replica survived and an empty one is being created.
 }
 
-// bestCopy asks every member for its copy of a shard, and gives the best, or one that has a leader.
+// bestSurvivor asks every member about its replica of a shard. It returns the most up-to-date replica, or one that has
+// a leader.
 func (h *Host) bestCopy(ctx context.Context, number uint32) (node uint64, best remnant, err error) {
 	for _, m := range h.meta.Members() {
 		var r remnant
@@ -121,7 +126,8 @@ func (h *Host) bestCopy(ctx context.Context, number uint32) (node uint64, best r
 	return node, best, nil
 }
 
-// survive goes on with the shards of which this node has the best copy. A crash on the way has it done again.
+// recoverAsSurvivor recovers the shards for which this node was chosen as the survivor. The steps are repeated after a
+// crash.
 func (h *Host) survive() error {
 	for _, s := range h.meta.Shards() {
 		if !s.Lost || s.Survivor != h.id.Replica || h.isClaimed(s.Number) {
@@ -154,7 +160,7 @@ func (h *Host) goOnAlone(s meta.Shard) error {
 	return nil
 }
 
-// unforked is why a shard takes no appends between the moment when its last copy goes on and the one when it has a new history.
+// errRescueInProgress returns the error with which a surviving replica rejects appends until it has a new history.
 func unforked(s meta.Shard) *errs.Error {
 	return errs.New(errs.NoLeader, "shard %d is recovering from its surviving replica; nothing was written, retry", s.Number)
 }

@@ -9,28 +9,30 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// A node that is removed takes no part from that moment on, and what its groups have told of themselves is up to a second old. So their
-// leaders are asked who counts now, and change nothing about that until they have heard of the removal: a shard that lets the node vote
-// meanwhile, in the place of one that goes, could never decide again.
+// A removed node stops participating immediately, but health reports are up to a second old. A removal therefore asks
+// each group's leader for the current membership, and the leader freezes that membership until it learns of the
+// removal. Otherwise a shard could meanwhile promote the node in place of a departing voter, and lose its quorum
+// permanently.
 
-// spareFor is how long a leader waits for the removal that it was asked about.
+// removalLockTimeout is how long a leader keeps the membership frozen while it waits for an announced removal.
 const spareFor = 5 * time.Second
 
-// sparing asks who leads a group for its members, one of which may be removed; 0: none will be.
+// removalLockRequest asks a group's leader to return and freeze its membership, because Replica may be removed. A
+// Replica of 0 releases the lock.
 type sparing struct {
 	Group   uint32 `json:"group"`
 	Replica uint64 `json:"replica"`
-	// Wanted are the replicas that a shard shall have. Its leader may not know it yet.
+	// Wanted lists the shard's desired replicas, which its leader may not know yet.
 	Wanted []uint64 `json:"wanted,omitempty"`
 }
 
-// spared is a replica that a group may lose at any moment.
+// removalLock identifies a replica that a group may lose at any moment.
 type spared struct {
 	id uint64
 	at time.Time
 }
 
-// awaitSpare asks until the group has a leader and settled members, for a moment.
+// lockForRemoval takes a group's removal lock. It retries briefly until the group has a leader and a stable membership.
 func (h *Host) awaitSpare(ctx context.Context, number uint32, id uint64) (ms []replica.Member, err error) {
 	for late := time.After(silentAfter); ; {
 		ms, err = h.spare(ctx, number, id)
@@ -48,7 +50,7 @@ func (h *Host) awaitSpare(ctx context.Context, number uint32, id uint64) (ms []r
 }
 
 func (h *Host) spare(ctx context.Context, number uint32, id uint64) (ms []replica.Member, err error) {
-	leader := h.id.Replica // of the meta group: only who leads it removes
+	leader := h.id.Replica // removals run only on the meta group's leader
 	if number != metaGroup {
 		leader = h.Leader(number)
 	}
@@ -57,7 +59,8 @@ func (h *Host) spare(ctx context.Context, number uint32, id uint64) (ms []replic
 	}
 	s, _ := h.meta.Shard(number)
 	err = h.askWithin(ctx, askTimeout, leader, methodSpare, sparing{number, id, s.Replicas}, &ms)
-	if code := errs.CodeOf(err); leader != h.id.Replica && (code == errs.Unavailable || code == errs.UnknownOutcome) { // it was a question: nothing became of it
+	// The request changes no stored state, so it is safe to retry.
+	if code := errs.CodeOf(err); leader != h.id.Replica && (code == errs.Unavailable || code == errs.UnknownOutcome) {
 		err = errs.New(errs.NoLeader, "the leader of %s is unreachable: %w", groupName(number), err)
 	}
 	return ms, err
@@ -92,14 +95,14 @@ func (h *Host) answerSpare(_ context.Context, body []byte) (any, error) {
 	return nil, errs.New(errs.NoLeader, "node %s is not the leader of %s", h.o.Self.Node, groupName(q.Group))
 }
 
-// leansOn tells that a group is about to be left to fewer voters, of which this one is heard of. It may be the only one, and whoever leads next
-// does not know that it is spared.
+// shrinksOnto reports whether the group is about to shrink to fewer voters that include the given active replica. That
+// replica may become the only voter, and the next leader would not know about the removal lock.
 func (g *Group) leansOn(id uint64, wanted []uint64) bool {
 	_, shrinks := g.shrink(wanted, len(wanted))
 	return shrinks && slices.Contains(wanted, id) && slices.ContainsFunc(g.Members, func(m replica.Member) bool { return m.ID == id && m.Active })
 }
 
-// spares tells that a group's members must not change yet. h.tending is held.
+// isRemovalLocked reports whether a group's membership is frozen. The caller must hold h.membershipMu.
 func (h *Host) spares(group uint32) bool {
 	s, asked := h.spared[group]
 	if !asked {
@@ -112,7 +115,8 @@ func (h *Host) spares(group uint32) bool {
 	return true
 }
 
-// runs asks a node whether its replica of a group runs, and has what it had. What it said last is older.
+// probeReplica asks a node whether its replica of a group is running and has lost no entries. The node's last health
+// report may be too old for this.
 func (h *Host) runs(ctx context.Context, id uint64, group uint32) bool {
 	if _, member := h.meta.Member(id); !member || !h.reached(id) {
 		return false
@@ -128,8 +132,8 @@ func (h *Host) answerRuns(_ context.Context, body []byte) (any, error) {
 	return struct{}{}, err
 }
 
-// holds reports whether this node has a replica of a group that runs and is in no doubt: one that is in doubt may wait
-// for the very node that goes.
+// hasIntactReplica reports whether this node has a running replica of a group that is not in doubt about the end of its
+// log. A replica in doubt may depend on the very node that is being removed.
 func (h *Host) holds(group uint32) bool {
 	if group == metaGroup {
 		m, err := h.ready()

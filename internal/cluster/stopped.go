@@ -7,17 +7,18 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// openAgain is after how long a replica that did not open is tried again: other nodes that can mend it may have come, or space.
+// openRetryInterval is the delay before retrying a replica that failed to open. Peers that can repair it, or disk
+// space, may have become available.
 const openAgain = 5 * time.Second
 
-// stopped is a replica that shall be here and does not open.
+// openFailure records why and when a replica assigned to this node failed to open.
 type stopped struct {
 	why error
 	at  time.Time
 }
 
-// openShards opens the replicas that this node shall hold, or must still, and does not yet. One that does not open is stopped, and the others
-// go on.
+// openShards opens the closed replicas that are assigned to this node or that their group still needs. A replica that
+// fails to open is marked as stopped and does not affect the others.
 func (h *Host) openShards() {
 	for _, s := range h.meta.Shards() {
 		if h.isClaimed(s.Number) || h.Local(s.Number) != nil {
@@ -34,12 +35,12 @@ func (h *Host) openShards() {
 	}
 }
 
-// openOrMend opens a replica. One that is damaged is mended beside the rest of the node, because it may lack so much that fetching it takes long. What a
-// forced recovery goes on with is known only when that has been tried.
+// openOrRepair opens a replica. A corrupt one is repaired in the background, because fetching its segments can take a
+// long time. A forced recovery skips this, since it needs the outcome before it can continue.
 func (h *Host) openOrMend(s meta.Shard) {
 	err := h.host(s.Number, false)
 	if !h.mendable(s.Number, err) || h.recovering.Load() || !h.claim(s.Number) {
-		_ = h.noteOpened(s, err) // it is noted
+		_ = h.noteOpened(s, err) // the error is recorded
 		return
 	}
 	h.running.Go(func() {
@@ -48,10 +49,10 @@ func (h *Host) openOrMend(s meta.Shard) {
 	})
 }
 
-// openShard opens a replica, and mends it before when it is damaged.
+// openShard opens a replica, repairing it first if it is corrupt.
 func (h *Host) openShard(s meta.Shard) error { return h.noteOpened(s, h.host(s.Number, true)) }
 
-// noteOpened notes how it went.
+// recordOpenResult records and returns the result of opening a replica.
 func (h *Host) noteOpened(s meta.Shard, err error) error {
 	h.noteStopped(s.Number, err)
 	if err == nil {
@@ -80,7 +81,8 @@ func (h *Host) noteStopped(number uint32, why error) {
 	}
 }
 
-// Stopped tells why a replica that shall be here does not run; nil when it does, or none shall be.
+// Stopped returns the reason why a replica assigned to this node is not running. It returns nil if the replica is
+// running or none is assigned.
 func (h *Host) Stopped(number uint32) error {
 	if number == metaGroup {
 		return h.meta.Stopped()
@@ -93,7 +95,8 @@ func (h *Host) Stopped(number uint32) error {
 	return h.stopped[number].why
 }
 
-// useless tells why nothing can be served: the node is alone, and none of its shards opens.
+// checkAnyShardOpen returns an error if nothing can be served, because this is the only node and none of its shards
+// opens.
 func (h *Host) useless() error {
 	if !h.Alone() {
 		return nil
@@ -109,7 +112,8 @@ func (h *Host) useless() error {
 	return nil
 }
 
-// begins gives the first voters of a group to a replica that this node has never had, and none to another: see package replica.
+// initialVoters returns a group's initial voters if this node has never had a replica of it, and nil otherwise. See
+// package replica.
 func (h *Host) begins(group uint32, voters []uint64) []uint64 {
 	if slices.Contains(h.identity().Groups, group) {
 		return nil
@@ -117,8 +121,9 @@ func (h *Host) begins(group uint32, voters []uint64) []uint64 {
 	return slices.Clone(voters)
 }
 
-// hold notes that this node has a replica of a group. The folder of the replica is whole by then, and the replica has not said anything yet:
-// whenever the power goes, a group that is noted and has no folder is one whose replica was lost.
+// recordGroup durably records that this node has a replica of a group. At this point the replica's directory is
+// complete and it has sent no messages. So even after a power failure, a recorded group without a directory means that
+// the replica was lost.
 func (h *Host) hold(group uint32) error {
 	if slices.Contains(h.identity().Groups, group) {
 		return nil

@@ -6,28 +6,28 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// Group is a group as its leader sees it. What becomes of its members is decided by pure functions of it and of what shall be; the
-// simulator follows the same ones as a host.
+// Group is a leader's view of its Raft group. Membership changes are pure functions of this view and the desired state,
+// so the simulator uses the same logic as a Host.
 type Group struct {
-	// Self is the replica that looks; Due is the entry up to which a replica must have the log to count as caught up.
+	// Self is the local replica. Due is the index that a replica must have reached to count as caught up.
 	Self, Due uint64
-	// Members are the group's replicas as their leader sees them; empty where it does not lead.
+	// Members is the leader's view of the group's replicas. It is empty if Self is not the leader.
 	Members []replica.Member
 }
 
-// Step is what a leader does next about its group: changes of the configuration that go together, or a transfer of the leadership, or
-// nothing.
+// Step is a leader's next action: an atomic set of configuration changes, a leadership transfer, or nothing.
 type Step struct {
 	Changes  []replica.ConfChange
 	Transfer uint64
 }
 
-// follows reports whether a replica is heard of and nearly up to date. A new one counts as heard of before it was, but has nothing.
+// isCaughtUp reports whether a replica is active and nearly up to date. Raft marks a new replica active before it has
+// responded, but its match index is 0.
 func (g *Group) follows(m replica.Member) bool {
 	return m.Active && !m.Snapshot && m.Match > 0 && m.Match >= g.Due
 }
 
-// Next brings the members one step nearer to the replicas that are wanted, of which at most so many vote.
+// Next returns the next step toward the wanted replicas, of which at most maxVoters vote.
 func (g *Group) Next(wanted []uint64, most int) Step {
 	if len(wanted) == 0 || len(g.Members) == 0 {
 		return Step{}
@@ -46,9 +46,9 @@ func (g *Group) Next(wanted []uint64, most int) Step {
 	return g.dismiss(wanted, most)
 }
 
-// shrink takes out several voters in one step, as when a shard shall have fewer replicas: of two that were left for a while, the loss of either
-// would end the group, also of the one that goes. One that stays leads first, and most of those that stay have everything: until then the
-// step is empty, and nobody goes.
+// shrink removes several voters in one step, for example when the replication factor is reduced. An intermediate group
+// of two voters would lose its quorum if either failed, even the departing one. A remaining voter must lead first, and
+// a majority of the remaining voters must be caught up. Until then, no voter is removed.
 func (g *Group) shrink(wanted []uint64, most int) (step Step, shrinks bool) {
 	out, going := []replica.ConfChange(nil), map[uint64]bool{}
 	stay, follow := 0, 0
@@ -74,8 +74,9 @@ func (g *Group) shrink(wanted []uint64, most int) (step Step, shrinks bool) {
 	return Step{Changes: out}, true
 }
 
-// exchange lets learners vote, and those that they replace go, in the same step: if both counted for a while, and the old voter is gone
-// already, the group would end with the next node that it loses. A leader that shall not stay lets another lead before it goes.
+// swapVoters promotes learners and removes the voters that they replace, in one step. If both counted for a while and
+// the old voter were already dead, the next failure would cost the group its quorum. A departing leader is not removed
+// here; it transfers leadership first.
 func (g *Group) exchange(wanted, ready []uint64) (changes []replica.ConfChange) {
 	for _, id := range ready {
 		changes = append(changes, replica.ConfChange{Change: replica.AddVoter, ID: id})
@@ -99,7 +100,8 @@ func (g *Group) exchange(wanted, ready []uint64) (changes []replica.ConfChange) 
 	return changes
 }
 
-// promotable are the learners that shall vote now: as many as make the number of voters what it shall be, all at once.
+// promotable returns the learners to promote now. It returns either enough to reach the desired number of voters, or
+// none.
 func (g *Group) promotable(wanted []uint64, most int) (ready []uint64) {
 	for _, m := range g.Members {
 		if m.Learner && slices.Contains(wanted, m.ID) && g.follows(m) {
@@ -113,7 +115,7 @@ func (g *Group) promotable(wanted []uint64, most int) (ready []uint64) {
 	return ready[:missing]
 }
 
-// voting is how many of the replicas that are wanted vote.
+// countVoters returns how many of the wanted replicas are voters.
 func (g *Group) voting(wanted []uint64) (n int) {
 	for _, m := range g.Members {
 		if !m.Learner && slices.Contains(wanted, m.ID) {
@@ -123,7 +125,8 @@ func (g *Group) voting(wanted []uint64) (n int) {
 	return n
 }
 
-// dismiss takes out a replica that shall not be there, once the others can do without it; a leader lets another lead first.
+// removeUnwanted removes an unwanted replica once the others can do without it. An unwanted leader transfers leadership
+// first.
 func (g *Group) dismiss(wanted []uint64, most int) Step {
 	for _, m := range g.Members {
 		if slices.Contains(wanted, m.ID) || !m.Learner && !g.replaced(wanted, most, m) {
@@ -139,8 +142,9 @@ func (g *Group) dismiss(wanted []uint64, most int) Step {
 	return Step{}
 }
 
-// replaced tells that a voter may go: those that stay decide without it, and none that shall vote in its place is still catching up. One that
-// is not heard of may be restarting, and a voter that answers waits for it; a voter that is lost is of no use meanwhile.
+// canRemoveVoter reports whether a voter can be removed: the remaining voters have a quorum, and no replacement is
+// still catching up. An inactive replacement may be restarting, so an active voter waits for it. An inactive voter is
+// of no use meanwhile and does not wait.
 func (g *Group) replaced(wanted []uint64, most int, old replica.Member) bool {
 	awaited := slices.ContainsFunc(g.Members, func(m replica.Member) bool {
 		return m.Learner && (m.Active || old.Active) && slices.Contains(wanted, m.ID)
@@ -148,7 +152,7 @@ func (g *Group) replaced(wanted []uint64, most int, old replica.Member) bool {
 	return g.QuorumWithout(old.ID) && (!awaited || g.voting(wanted) >= voters(len(wanted), most))
 }
 
-// QuorumWithout reports whether the voters that are heard of would still decide if one replica were taken out.
+// QuorumWithout reports whether the active voters would form a quorum if the given replica were removed.
 func (g *Group) QuorumWithout(id uint64) bool {
 	voters, active := 0, 0
 	for _, m := range g.Members {
@@ -162,7 +166,7 @@ func (g *Group) QuorumWithout(id uint64) bool {
 	return voters > 0 && active > voters/2
 }
 
-// Successor is the voter that would best lead in the place of this one; 0 when nobody can. Those that are unfit do not count.
+// Successor returns the best voter to take over leadership, excluding unfit ones, or 0 if there is none.
 func (g *Group) Successor(unfit map[uint64]bool) (best uint64) {
 	match := uint64(0)
 	for _, m := range g.Members {
@@ -173,7 +177,8 @@ func (g *Group) Successor(unfit map[uint64]bool) (best uint64) {
 	return best
 }
 
-// Leader is who shall lead in the place of this replica: the one that is wanted, or, when this one is reluctant, any other; 0: it goes on.
+// Leader returns the replica that should take over leadership: the preferred one or, if stepDown is set, any eligible
+// voter. It returns 0 if this replica should remain the leader.
 func (g *Group) Leader(shall uint64, unfit map[uint64]bool, reluctant bool) uint64 {
 	for _, m := range g.Members {
 		if m.ID == shall && g.mayLead(m, unfit) {

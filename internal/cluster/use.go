@@ -9,14 +9,16 @@ import (
 )
 
 const (
-	// useTimeout bounds how long a shard's appends wait for a topic to be marked: a few times what a change of the meta group takes.
+	// useTimeout limits how long a shard's appends wait for a topic to be marked as used. It is a few times the latency
+	// of a metadata change.
 	useTimeout = 500 * time.Millisecond
-	// useAgain is how long topics are not tried to be marked after that failed: appends to other topics shall not wait for each of them.
+	// useRetryInterval is the pause after a failure to mark topics, so that appends to other topics do not wait for
+	// every attempt to time out.
 	useAgain = time.Second
 )
 
-// useTopics has topics marked before their first events are written to a shard that is led here; see meta.UseTopics. A failure says that
-// nothing was written: no_leader when the meta group does not answer.
+// useTopics marks topics as used before their first events are written to a locally led shard; see meta.UseTopics. An
+// error means that nothing was written. Its code is no_leader if the meta group does not respond.
 func (h *Host) useTopics(names []string) error {
 	if failed := h.unmarked.Load(); failed != 0 && h.o.Clock.Now().UnixNano()-failed < int64(useAgain) {
 		return errNotMarked(errs.New(errs.Unavailable, "a recent attempt failed"))

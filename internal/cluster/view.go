@@ -8,23 +8,23 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// GroupView is a group as its leader last told.
+// GroupView is the state of a group, as last reported by its leader.
 type GroupView struct {
 	Number uint32 // 0 is the meta group
-	// Leader is the node that leads; empty: nobody is known to, and nothing else is known.
+	// Leader is the leading node. If it is empty, no leader is known and there is no report on the group.
 	Leader           string
-	Voters, Learners []string // nodes
-	// Lost are the voters that do not answer.
+	Voters, Learners []string // node names
+	// Lost lists the unresponsive voters.
 	Lost []string
-	// Behind are voters that answer and lack what the leader has: until they have it, nothing is stored with their help.
+	// Behind lists the responsive voters that lag behind the leader. They cannot help to commit until they catch up.
 	Behind []string
-	// Tolerates is how many nodes may fail, whichever they are, and the group still decides; -1: it does not now.
+	// Tolerates is the number of arbitrary node failures that the group can survive, or -1 if it has no quorum now.
 	Tolerates int
-	// Settled: the replicas are where they shall be, and as many vote as shall.
+	// Settled is set if the replicas and the number of voters match the desired state.
 	Settled bool
 }
 
-// Groups tells of every group what is known here, the meta group first.
+// Groups returns this node's view of every group, with the meta group first.
 func (h *Host) Groups() []GroupView {
 	m, err := h.ready()
 	if err != nil {
@@ -50,7 +50,7 @@ func (h *Host) viewShard(s meta.Shard, nodes []Node) GroupView {
 	return viewOf(s.Number, nodes, wanted, len(wanted))
 }
 
-// changeable refuses a change of a shard's places while the last one is under way, or nothing can be decided.
+// checkChangeable rejects a placement change while the previous one is in progress or the shard has no quorum.
 func (v *GroupView) changeable() error {
 	if err := v.decides(); err != nil || v.Settled {
 		return err
@@ -65,7 +65,7 @@ func (v *GroupView) decides() error {
 	return nil
 }
 
-// viewOf finds the newest leader's word on a group, and holds it against what shall be.
+// viewOf finds the newest leader's report on a group and compares it with the desired state.
 func viewOf(number uint32, nodes []Node, wanted []string, most int) GroupView {
 	v, term := GroupView{Number: number, Tolerates: -1}, uint64(0)
 	lost := map[string]bool{}
@@ -99,7 +99,7 @@ func viewOf(number uint32, nodes []Node, wanted []string, most int) GroupView {
 		return v
 	}
 	v.Tolerates = max(len(v.Voters)-len(v.Lost)-len(v.Behind)-(len(v.Voters)/2+1), -1)
-	if changing { // those before decide as well, and nobody says how many they were
+	if changing { // The outgoing voters must also agree, and the report does not include their number.
 		v.Tolerates = min(v.Tolerates, 0)
 	}
 	v.Settled = !changing && len(told) == len(wanted) && len(v.Voters) >= voters(len(wanted), most) &&
