@@ -14,13 +14,13 @@ const (
 	// catchUpRateBusy limits this node's segment fetches, in bytes per second across all shards, while clients are
 	// appending anywhere in the cluster. It leaves most of the CPU and of a typical disk to appends and heartbeats. On
 	// a slower disk, at most two chunks are queued ahead of them; see vfs.Push.
-	catchUpBeside = 128 << 20
+	catchUpRateBusy = 128 << 20
 	// catchUpRateIdle is the limit while the cluster is idle. It leaves heartbeats enough CPU and bandwidth on a fast
 	// network.
-	catchUpAlone = 1 << 30
+	catchUpRateIdle = 1 << 30
 	// idleAppendRate is the number of appends per second up to which the cluster counts as idle. It covers the server's
 	// own writes and an occasional client.
-	fewAppends = 50
+	idleAppendRate = 50
 )
 
 // catchUpRate returns the rate limit for segment fetches, based on the load that the nodes last reported.
@@ -29,26 +29,26 @@ func catchUpRate(nodes []Node) int64 {
 	for _, n := range nodes {
 		appends += n.Health.Load.Appends
 	}
-	if appends > fewAppends {
-		return catchUpBeside
+	if appends > idleAppendRate {
+		return catchUpRateBusy
 	}
-	return catchUpAlone
+	return catchUpRateIdle
 }
 
 // peerSource fetches segments from another replica.
-type source struct {
+type peerSource struct {
 	t     Transport
 	to    uint64
 	group uint32
 }
 
 // Fetch streams a file, starting at the given byte offset.
-func (s source) Fetch(ctx context.Context, file string, from int64, take func([]byte) error) error {
+func (s peerSource) Fetch(ctx context.Context, file string, from int64, take func([]byte) error) error {
 	return s.t.Fetch(ctx, s.to, s.group, file, from, take)
 }
 
 // installResult reports to a leader whether a replica installed the snapshot that it offered.
-type installed struct {
+type installResult struct {
 	Shard   uint32 `json:"shard"`
 	Replica uint64 `json:"replica"`
 	OK      bool   `json:"ok"`
@@ -56,7 +56,7 @@ type installed struct {
 
 // onSnapshotOffer starts catching up from segments when the local replica is too far behind for log replication. An
 // offer that arrives while the shard's directory is claimed is dropped; the leader repeats it.
-func (h *Host) offered(number uint32, m shard.Manifest) {
+func (h *Host) onSnapshotOffer(number uint32, m shard.Manifest) {
 	if !h.claim(number) {
 		return
 	}
@@ -66,7 +66,7 @@ func (h *Host) offered(number uint32, m shard.Manifest) {
 			h.o.Logger.Warn("failed to catch up from segments; retrying", "shard", number, "error", err)
 		}
 		h.unclaim(number)
-		h.tellInstalled(m.Sender, installed{number, h.id.Replica, err == nil})
+		h.reportInstalled(m.Sender, installResult{number, h.id.Replica, err == nil})
 	})
 }
 
@@ -99,16 +99,16 @@ func (h *Host) isClaimed(number uint32) bool {
 func (h *Host) catchUp(number uint32, m shard.Manifest) error {
 	o := h.shardOptions(number)
 	h.o.Logger.Info("replica is far behind; fetching segments", "shard", number, "segments", len(m.Segments), "from", h.name(m.Sender))
-	sources := []shard.Source{source{h.o.Transport, m.Sender, number}}
+	sources := []shard.Source{peerSource{h.o.Transport, m.Sender, number}}
 	for _, id := range h.OthersOf(number) {
 		if id != m.Sender {
-			sources = append(sources, source{h.o.Transport, id, number})
+			sources = append(sources, peerSource{h.o.Transport, id, number})
 		}
 	}
-	if err := shard.Fetch(h.context, shard.Fetching{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Pace: h.pace}); err != nil {
+	if err := shard.Fetch(h.context, shard.Fetching{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Pace: h.catchUpLimiter}); err != nil {
 		return err
 	}
-	if err := h.takeOut(number); err != nil {
+	if err := h.closeReplica(number); err != nil {
 		return err
 	}
 	_, err := shard.Install(o.Config, o.FS, o.Dir, m)
@@ -128,14 +128,14 @@ func (h *Host) OthersOf(number uint32) []uint64 {
 	return slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == h.id.Replica })
 }
 
-func (h *Host) tellInstalled(leader uint64, in installed) {
-	if err := h.askWithin(h.context, askTimeout, leader, methodInstalled, in, nil); err != nil {
+func (h *Host) reportInstalled(leader uint64, in installResult) {
+	if err := h.callWithTimeout(h.context, callTimeout, leader, methodInstalled, in, nil); err != nil {
 		h.o.Logger.Debug("failed to report installed segments to the leader; it will offer them again", "error", err)
 	}
 }
 
-func (h *Host) answerInstalled(_ context.Context, body []byte) (any, error) {
-	in, err := decode[installed](body)
+func (h *Host) handleInstalled(_ context.Context, body []byte) (any, error) {
+	in, err := decode[installResult](body)
 	if s := h.Local(in.Shard); err == nil && s != nil {
 		s.ReportSnapshot(in.Replica, in.OK)
 	}
@@ -145,7 +145,7 @@ func (h *Host) answerInstalled(_ context.Context, body []byte) (any, error) {
 // SnapshotLost reports that a snapshot offer did not reach a replica.
 func (h *Host) SnapshotLost(group uint32, to uint64) {
 	if group == metaGroup {
-		if m, err := h.ready(); err == nil {
+		if m, err := h.openedMeta(); err == nil {
 			m.ReportSnapshot(to, false)
 		}
 		return

@@ -13,18 +13,18 @@ import (
 
 // silenceTimeout is how long a node may go without a health report before it counts as down. Nodes report once a
 // second.
-const silentAfter = 3 * time.Second
+const silenceTimeout = 3 * time.Second
 
 // Owner returns the node that runs an entity. It uses rendezvous hashing over the handler processes that serve the kind
 // on live nodes, so when a process or node joins or leaves, only the entities that it gains or loses move. If there are
 // no handlers, the owner is this node, since one may still attach. Nodes may disagree briefly; correctness relies on
 // the conditions of each commit, not on ownership.
 func (h *Host) Owner(kind, key string) (local bool, node uint64) {
-	best, most := uint64(0), uint64(0)
+	best, maxWeight := uint64(0), uint64(0)
 	for _, s := range (*h.serving.Load())[kind].at {
 		for n := range s.processes {
-			if weight := weigh(s.node, n, kind, key); best == 0 || weight > most {
-				best, most = s.node, weight
+			if weight := rendezvousWeight(s.node, n, kind, key); best == 0 || weight > maxWeight {
+				best, maxWeight = s.node, weight
 			}
 		}
 	}
@@ -39,7 +39,7 @@ func (h *Host) Service(kind string) (service string, node uint64) {
 }
 
 // AllowsNewLife reports whether a kind's handlers allow deleted entities to be recreated.
-func (h *Host) AllowsNewLife(kind string) bool { return (*h.serving.Load())[kind].newLife }
+func (h *Host) AllowsNewLife(kind string) bool { return (*h.serving.Load())[kind].allowsRecreate }
 
 // Writes returns the type and version of the states that a kind's handlers write, using the newest version if they
 // differ. The type is empty if no handler is known.
@@ -54,24 +54,24 @@ func (h *Host) Reads(kind string) *event.States { return (*h.serving.Load())[kin
 
 // kindInfo describes the handlers of an entity kind. Only the service that has served the kind the longest counts. Two
 // services can start at the same time on nodes that have not yet exchanged health reports.
-type served struct {
-	service string
-	holder  uint64
-	since   time.Time
-	newLife bool
-	state   string // state type and its newest version
-	version uint32
-	reads   *event.States
-	at      []serves // sorted by node
+type kindInfo struct {
+	service        string
+	holder         uint64
+	since          time.Time
+	allowsRecreate bool
+	state          string // state type and its newest version
+	version        uint32
+	reads          *event.States
+	at             []handlerNode // sorted by node
 }
 
 // handlerNode is a node that has handlers for a kind.
-type serves struct {
+type handlerNode struct {
 	node      uint64
 	processes int
 }
 
-func weigh(id uint64, process int, kind, key string) uint64 {
+func rendezvousWeight(id uint64, process int, kind, key string) uint64 {
 	var d xxhash.Digest
 	d.ResetWithSeed(id + uint64(process)<<32)
 	_, _ = d.WriteString(kind) // writing to a hash never fails
@@ -82,11 +82,11 @@ func weigh(id uint64, process int, kind, key string) uint64 {
 
 // digestReports recomputes the shard leaders and the handlers of each kind from the nodes' health reports. Every append
 // and command reads the results.
-func (h *Host) noteSaid() {
-	h.counting.Lock()
-	defer h.counting.Unlock()
+func (h *Host) digestReports() {
+	h.reportsMu.Lock()
+	defer h.reportsMu.Unlock()
 	nodes := h.Nodes()
-	leaders, serving := leadersElsewhere(nodes), h.servedBy(nodes)
+	leaders, serving := remoteLeaders(nodes), h.handlersByKind(nodes)
 	h.leaders.Store(&leaders)
 	h.serving.Store(&serving)
 	for _, n := range nodes {
@@ -95,39 +95,39 @@ func (h *Host) noteSaid() {
 			at = h.o.Clock.Now()
 		}
 		for _, s := range n.Health.Shards {
-			if s.Role == replica.Leader.String() && len(s.Replicas) > 0 && s.Term >= h.words[s.Shard].Term {
-				h.words[s.Shard] = word{s, at}
+			if s.Role == replica.Leader.String() && len(s.Replicas) > 0 && s.Term >= h.leaderReports[s.Shard].Term {
+				h.leaderReports[s.Shard] = leaderReport{s, at}
 			}
 		}
 	}
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return
 	}
 	for _, s := range m.Shards() {
-		if p, known := h.placed[s.Number]; !known || !slices.Equal(p.replicas, s.Replicas) {
-			h.placed[s.Number] = placed{s.Replicas, h.o.Clock.Now()}
+		if p, known := h.placements[s.Number]; !known || !slices.Equal(p.replicas, s.Replicas) {
+			h.placements[s.Number] = placementRecord{s.Replicas, h.o.Clock.Now()}
 		}
 	}
 }
 
 // placementRecord is a shard's desired replica set and the time at which this node first saw it.
-type placed struct {
+type placementRecord struct {
 	replicas []uint64
 	at       time.Time
 }
 
 // handlersByKind returns the nodes that have handlers for each kind.
-func (h *Host) servedBy(nodes []Node) map[string]served {
-	serving := map[string]served{}
+func (h *Host) handlersByKind(nodes []Node) map[string]kindInfo {
+	serving := map[string]kindInfo{}
 	for _, n := range nodes {
 		for _, s := range n.Health.Serving {
 			k, known := serving[s.Kind]
 			if n.Silent || known && !earlier(s.Since, n.Member.Replica, k.since, k.holder) {
 				continue
 			}
-			serving[s.Kind] = served{
-				service: s.Service, holder: n.Member.Replica, since: s.Since, newLife: s.NewLife,
+			serving[s.Kind] = kindInfo{
+				service: s.Service, holder: n.Member.Replica, since: s.Since, allowsRecreate: s.NewLife,
 				state: s.State, version: s.Version,
 			}
 		}
@@ -138,9 +138,9 @@ func (h *Host) servedBy(nodes []Node) map[string]served {
 			if n.Silent || s.Service != k.service {
 				continue
 			}
-			k.reads = s.readsToo(k.reads)
+			k.reads = s.intersectReads(k.reads)
 			if s.Processes > 0 && !n.Health.Stopping {
-				k.at = append(k.at, serves{n.Member.Replica, min(s.Processes, mostProcesses)})
+				k.at = append(k.at, handlerNode{n.Member.Replica, min(s.Processes, maxProcesses)})
 				if s.Version > k.version {
 					k.state, k.version = s.State, s.Version
 				}
@@ -149,26 +149,26 @@ func (h *Host) servedBy(nodes []Node) map[string]served {
 		}
 	}
 	for _, k := range serving {
-		slices.SortFunc(k.at, func(a, b serves) int { return cmp.Compare(a.node, b.node) })
+		slices.SortFunc(k.at, func(a, b handlerNode) int { return cmp.Compare(a.node, b.node) })
 	}
 	return serving
 }
 
 // intersectReads returns the subset of the given states that this node's handlers can also read. Nil stands for all
 // states.
-func (s *Serving) readsToo(of *event.States) *event.States {
+func (s *Serving) intersectReads(states *event.States) *event.States {
 	own := event.States{Type: s.State, Versions: s.Reads}
 	if own.Versions == nil {
 		own.Versions = []uint32{s.Version}
 	}
-	if of != nil {
-		own.Versions = slices.DeleteFunc(slices.Clone(own.Versions), func(v uint32) bool { return !of.Has(own.Type, v) })
+	if states != nil {
+		own.Versions = slices.DeleteFunc(slices.Clone(own.Versions), func(v uint32) bool { return !states.Has(own.Type, v) })
 	}
 	return &own
 }
 
 // maxProcesses limits the processes counted per node, and with it the hashing done for each command.
-const mostProcesses = 64
+const maxProcesses = 64
 
 func earlier(a time.Time, at uint64, b time.Time, bt uint64) bool {
 	return cmp.Or(a.Compare(b), cmp.Compare(at, bt)) < 0

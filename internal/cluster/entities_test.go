@@ -36,12 +36,12 @@ func TestStatesThatAllRead(t *testing.T) {
 		{[]Node{node(1, older), node(2, newer)}, []uint32{3}},
 		{[]Node{node(1, newer), node(2, apart)}, nil},
 	} {
-		serving := (&Host{}).servedBy(c.nodes)
+		serving := (&Host{}).handlersByKind(c.nodes)
 		if got := serving["order"].reads; got == nil || got.Type != "order" || !slices.Equal(got.Versions, c.want) {
 			t.Errorf("all read %+v, want %v", got, c.want)
 		}
 	}
-	if got := (&Host{}).servedBy(nil)["order"].reads; got != nil {
+	if got := (&Host{}).handlersByKind(nil)["order"].reads; got != nil {
 		t.Errorf("nobody reads %+v", got)
 	}
 }

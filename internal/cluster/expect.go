@@ -9,7 +9,7 @@ import (
 // Expect allows a node to join later under the given name and address. The node need not be running yet, but if the
 // address answers, it must be that node, and its data directory must not belong to another cluster.
 func (h *Host) Expect(ctx context.Context, node, addr string) error {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (h *Host) Expect(ctx context.Context, node, addr string) error {
 	case p.Node != node:
 		return errs.New(errs.Invalid, "found node %s at %s, expected %s; correct the node ID or the address", p.Node, addr, node).With("field", "peer_address")
 	case p.Cluster != "" && p.Cluster != h.identity().Cluster:
-		return foreign(node, p.Cluster, h.identity().Cluster).With("field", "peer_address")
+		return errForeignCluster(node, p.Cluster, h.identity().Cluster).With("field", "peer_address")
 	}
 	return m.Expect(ctx, node, addr)
 }

@@ -12,11 +12,11 @@ type group struct {
 	number  uint32
 	status  replica.Status
 	conf    replica.Conf
-	control control
+	control groupControl
 }
 
 // groupControl changes a group's membership or leadership. It works only on the leader.
-type control interface {
+type groupControl interface {
 	ChangeConf(...replica.ConfChange) error
 	Transfer(to uint64) error
 	Settled() ([]replica.Member, error)
@@ -36,8 +36,8 @@ func (h *Host) groups() []group {
 	return gs
 }
 
-func (h *Host) group(number uint32, st replica.Status, committed uint64, members []replica.Member, conf replica.Conf, c control) group {
-	return group{Group: Group{Self: h.id.Replica, Due: h.due(number, committed), Members: members}, number: number, status: st, conf: conf, control: c}
+func (h *Host) group(number uint32, st replica.Status, committed uint64, members []replica.Member, conf replica.Conf, c groupControl) group {
+	return group{Group: Group{Self: h.id.Replica, Due: h.catchUpIndex(number, committed), Members: members}, number: number, status: st, conf: conf, control: c}
 }
 
 func (g *group) leads() bool { return g.status.Role == replica.Leader }

@@ -126,8 +126,8 @@ type Link struct {
 func (h *Host) health() Health {
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
-	out := Health{Node: h.o.Self.Node, Version: h.o.Self.Version, Memory: memory.Sys - memory.HeapReleased, Pace: h.diskPace()}
-	if _, err := h.ready(); err != nil {
+	out := Health{Node: h.o.Self.Node, Version: h.o.Self.Version, Memory: memory.Sys - memory.HeapReleased, Pace: h.diskLatency()}
+	if _, err := h.openedMeta(); err != nil {
 		return out
 	}
 	for _, g := range h.groups() {
@@ -139,17 +139,17 @@ func (h *Host) health() Health {
 			s.Offset = local.Status().LastOffset
 		}
 		for _, m := range g.Members {
-			s.Replicas = append(s.Replicas, ReplicaHealth{Node: h.name(m.ID), Learner: m.Learner, Active: h.isActive(g.number, m), Match: m.Match, Behind: m.Match < h.lately(g.number)})
+			s.Replicas = append(s.Replicas, ReplicaHealth{Node: h.name(m.ID), Learner: m.Learner, Active: h.isActive(g.number, m), Match: m.Match, Behind: m.Match < h.recentIndex(g.number)})
 		}
-		if ok, why := h.meta.Ready(); !ok && g.number == metaGroup {
-			s.stop(why)
+		if ok, reason := h.meta.Ready(); !ok && g.number == metaGroup {
+			s.markStopped(reason)
 		}
 		out.Shards = append(out.Shards, s)
 	}
 	for number, local := range h.locals() {
 		if st := local.Status(); st.Stopped != nil {
 			s := ShardHealth{Shard: number, Term: st.Term, Last: st.Last, Applied: st.Applied, Offset: st.LastOffset}
-			s.stop(st.Stopped.Error())
+			s.markStopped(st.Stopped.Error())
 			out.Shards = append(out.Shards, s)
 		}
 	}
@@ -157,19 +157,19 @@ func (h *Host) health() Health {
 	defer h.mu.RUnlock()
 	for number, closed := range h.stopped {
 		s := ShardHealth{Shard: number}
-		s.stop(closed.why.Error())
+		s.markStopped(closed.reason.Error())
 		out.Shards = append(out.Shards, s)
 	}
 	return out
 }
 
 // markStopped marks a replica that is out of service until its node restarts, and clears its stale Raft state.
-func (s *ShardHealth) stop(why string) {
-	s.Role, s.Leader, s.Replicas, s.Stopped = replica.Follower.String(), "", nil, why
+func (s *ShardHealth) markStopped(reason string) {
+	s.Role, s.Leader, s.Replicas, s.Stopped = replica.Follower.String(), "", nil, reason
 }
 
 // replicaKey identifies one replica of one group.
-type seat struct {
+type replicaKey struct {
 	group   uint32
 	replica uint64
 }
@@ -177,15 +177,15 @@ type seat struct {
 // activeGrace is how long a replica still counts as active after it was last seen. Raft clears the active flag at the
 // end of every election timeout and sets it again on the next response, so a check in between would see all replicas as
 // lost.
-const activeFor = 6 * lookEvery
+const activeGrace = 6 * reconcileInterval
 
-func (h *Host) noteActive(g *group) {
+func (h *Host) recordActive(g *group) {
 	now := h.o.Clock.Now()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, m := range g.Members {
 		if m.Active {
-			h.active[seat{g.number, m.ID}] = now
+			h.active[replicaKey{g.number, m.ID}] = now
 		}
 	}
 }
@@ -193,7 +193,7 @@ func (h *Host) noteActive(g *group) {
 func (h *Host) isActive(number uint32, m replica.Member) bool {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return m.Active || h.o.Clock.Now().Sub(h.active[seat{number, m.ID}]) < activeFor
+	return m.Active || h.o.Clock.Now().Sub(h.active[replicaKey{number, m.ID}]) < activeGrace
 }
 
 // Health returns this node's encoded health report. The caller supplies the fields that the host does not know in base,
@@ -203,13 +203,13 @@ func (h *Host) Health(base Health) []byte {
 	own.Ready, own.Reasons, own.Disk, own.Started, own.Serving, own.Load = base.Ready, base.Reasons, base.Disk, base.Started, base.Serving, base.Load
 	own.Stopping = h.stopping.Load()
 	// On a single node, these are already among the readiness reasons.
-	if _, err := h.ready(); err == nil && !h.Alone() {
-		own.Reasons = append(own.Reasons, h.troubles()...)
+	if _, err := h.openedMeta(); err == nil && !h.Alone() {
+		own.Reasons = append(own.Reasons, h.groupProblems()...)
 	}
 	h.mu.Lock()
-	h.own = own
+	h.ownHealth = own
 	h.mu.Unlock()
-	h.noteSaid()
+	h.digestReports()
 	b, err := json.Marshal(own)
 	if err != nil {
 		return nil
@@ -224,21 +224,21 @@ func (h *Host) Heard(replica uint64, body []byte, at time.Time) {
 		return
 	}
 	h.mu.Lock()
-	h.heard[replica] = heard{got, at, h.heard[replica].link}
+	h.peerReports[replica] = peerReport{got, at, h.peerReports[replica].link}
 	h.mu.Unlock()
-	h.noteSaid()
+	h.digestReports()
 }
 
 // Linked records the state of the connection to a peer.
 func (h *Host) Linked(replica uint64, link Link) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	was := h.heard[replica]
+	was := h.peerReports[replica]
 	was.link = link
-	h.heard[replica] = was
+	h.peerReports[replica] = was
 }
 
-type heard struct {
+type peerReport struct {
 	health Health
 	at     time.Time
 	link   Link
@@ -246,7 +246,7 @@ type heard struct {
 
 // Nodes returns the cluster's members with their latest health reports.
 func (h *Host) Nodes() []Node {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return nil
 	}
@@ -256,15 +256,15 @@ func (h *Host) Nodes() []Node {
 	for i, o := range members {
 		nodes[i] = Node{Member: o, Self: o.Replica == h.id.Replica}
 		if nodes[i].Self {
-			nodes[i].Health = h.own
-		} else if got, ok := h.heard[o.Replica]; ok {
+			nodes[i].Health = h.ownHealth
+		} else if got, ok := h.peerReports[o.Replica]; ok {
 			nodes[i].Health, nodes[i].HeardAt, nodes[i].Link = got.health, got.at, got.link
 		}
 	}
 	h.mu.RUnlock()
 	for i := range nodes {
 		n := &nodes[i]
-		n.Silent = !n.Self && (now.Sub(n.HeardAt) > silentAfter || !h.o.Transport.Connected(n.Member.Replica))
+		n.Silent = !n.Self && (now.Sub(n.HeardAt) > silenceTimeout || !h.o.Transport.Connected(n.Member.Replica))
 	}
 	return nodes
 }

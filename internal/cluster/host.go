@@ -21,52 +21,52 @@ type Host struct {
 	o    Options
 	meta *meta.Meta
 
-	mu       sync.RWMutex
-	id       Identity
-	known    map[uint64]string // replica addresses, used if the meta group has none
-	told     map[uint64]string // addresses that nodes reported for themselves
-	shards   map[uint32]*hosted
-	stopped  map[uint32]stopped // replicas that failed to open
-	opened   bool               // whether the meta group is open
-	waits    waits
-	chosen   []uint64 // this node's choice of founders; see discoveryRound
-	own      Health
-	heard    map[uint64]heard
-	tallies  map[uint32]*tally
-	active   map[seat]time.Time  // when each replica of a locally led group was last active
-	left     map[uint32]bool     // shards that have dropped the replica whose directory is here
-	forsaken map[uint32]forsaken // owned by run
+	mu           sync.RWMutex
+	id           Identity
+	knownAddrs   map[uint64]string // replica addresses, used if the meta group has none
+	selfReported map[uint64]string // addresses that nodes reported for themselves
+	shards       map[uint32]*hostedShard
+	stopped      map[uint32]openFailure // replicas that failed to open
+	opened       bool                   // whether the meta group is open
+	wait         waitState
+	chosen       []uint64 // this node's choice of founders; see discoveryRound
+	ownHealth    Health
+	peerReports  map[uint64]peerReport
+	stats        map[uint32]*groupStats
+	active       map[replicaKey]time.Time // when each replica of a locally led group was last active
+	dropped      map[uint32]bool          // shards that have dropped the replica whose directory is here
+	movedShards  map[uint32]movedShard    // owned by run
 
-	removing chan struct{}     // semaphore that serializes node removals
-	tending  sync.Mutex        // held while changing or querying a group's membership
-	spared   map[uint32]spared // by group; guarded by membershipMu
+	removing     chan struct{}          // semaphore that serializes node removals
+	membershipMu sync.Mutex             // held while changing or querying a group's membership
+	removalLocks map[uint32]removalLock // by group; guarded by membershipMu
 
-	lineages map[uint32]*shard.Lineage
-	claimed  map[uint32]bool // shards whose directory is claimed; see claim
-	pace     shard.Pace      // rate limit for catching up
-	scrubs   shard.Pace
-	turns    *replica.Turns
+	lineages       map[uint32]*shard.Lineage
+	claimed        map[uint32]bool // shards whose directory is claimed; see claim
+	catchUpLimiter shard.Pace      // rate limit for catching up
+	scrubLimiter   shard.Pace
+	turns          *replica.Turns
 
-	leads   map[uint32]leadership // by group; owned by run
-	waited  time.Time             // when a blocked shard rescue was last logged; owned by run
-	arrival arrival
-	opening time.Time // when Open started to open the groups
+	leads          map[uint32]leadership // by group; owned by run
+	rescueLoggedAt time.Time             // when a blocked shard rescue was last logged; owned by run
+	startup        startupProgress
+	openedAt       time.Time // when Open started to open the groups
 
-	stopping   atomic.Bool
-	recovering atomic.Bool  // set until a forced recovery has removed all other nodes
-	unmarked   atomic.Int64 // when marking topics as used last failed, in Unix nanoseconds, or 0
-	low        atomic.Pointer[errs.Error]
-	serving    atomic.Pointer[map[string]served] // by kind
-	leaders    atomic.Pointer[map[uint32]uint64] // by shard, as reported by the other nodes
-	counting   sync.Mutex                        // held by digestReports
-	placed     map[uint32]placed                 // guarded by reportsMu
+	stopping    atomic.Bool
+	recovering  atomic.Bool  // set until a forced recovery has removed all other nodes
+	useFailedAt atomic.Int64 // when marking topics as used last failed, in Unix nanoseconds, or 0
+	lowDisk     atomic.Pointer[errs.Error]
+	serving     atomic.Pointer[map[string]kindInfo] // by kind
+	leaders     atomic.Pointer[map[uint32]uint64]   // by shard, as reported by the other nodes
+	reportsMu   sync.Mutex                          // held by digestReports
+	placements  map[uint32]placementRecord          // guarded by reportsMu
 	// The latest report from each shard's newest leader, however old. Guarded by reportsMu.
-	words map[uint32]word
+	leaderReports map[uint32]leaderReport
 
 	// leaderSeenAt is when this node was last in contact with the meta group's leader.
-	ledAt atomic.Pointer[time.Time]
+	leaderSeenAt atomic.Pointer[time.Time]
 
-	nudged  chan struct{}
+	wakeCh  chan struct{}
 	stop    context.CancelFunc
 	context context.Context
 	running sync.WaitGroup
@@ -76,13 +76,13 @@ type Host struct {
 // New returns a host that can already answer its peers. Call Open to make it a cluster member.
 func New(o Options) *Host {
 	h := &Host{
-		o: o, id: o.Identity, known: map[uint64]string{}, told: map[uint64]string{}, shards: map[uint32]*hosted{}, stopped: map[uint32]stopped{}, claimed: map[uint32]bool{}, lineages: map[uint32]*shard.Lineage{},
-		scrubs: shard.Budget(scrubRate), heard: map[uint64]heard{}, leads: map[uint32]leadership{}, active: map[seat]time.Time{}, left: map[uint32]bool{}, forsaken: map[uint32]forsaken{}, spared: map[uint32]spared{}, removing: make(chan struct{}, 1), words: map[uint32]word{}, placed: map[uint32]placed{},
-		tallies: map[uint32]*tally{}, nudged: make(chan struct{}, 1), arrival: arrival{behind: map[uint32]bool{}},
+		o: o, id: o.Identity, knownAddrs: map[uint64]string{}, selfReported: map[uint64]string{}, shards: map[uint32]*hostedShard{}, stopped: map[uint32]openFailure{}, claimed: map[uint32]bool{}, lineages: map[uint32]*shard.Lineage{},
+		scrubLimiter: shard.Budget(scrubRate), peerReports: map[uint64]peerReport{}, leads: map[uint32]leadership{}, active: map[replicaKey]time.Time{}, dropped: map[uint32]bool{}, movedShards: map[uint32]movedShard{}, removalLocks: map[uint32]removalLock{}, removing: make(chan struct{}, 1), leaderReports: map[uint32]leaderReport{}, placements: map[uint32]placementRecord{},
+		stats: map[uint32]*groupStats{}, wakeCh: make(chan struct{}, 1), startup: startupProgress{behind: map[uint32]bool{}},
 	}
-	h.pace = shard.Varying(func() int64 { return catchUpRate(h.Nodes()) })
+	h.catchUpLimiter = shard.Varying(func() int64 { return catchUpRate(h.Nodes()) })
 	h.turns = replica.NewTurns()
-	h.serving.Store(&map[string]served{})
+	h.serving.Store(&map[string]kindInfo{})
 	h.leaders.Store(&map[uint32]uint64{})
 	h.context, h.stop = context.WithCancel(context.Background())
 	return h
@@ -91,21 +91,21 @@ func New(o Options) *Host {
 // Open bootstraps or joins the cluster and opens this node's replicas. In a single-node cluster it returns once the
 // groups are serving. Otherwise it may return before a leader is elected.
 func (h *Host) Open(ctx context.Context) error {
-	if err := h.form(ctx); err != nil {
+	if err := h.bootstrapOrJoin(ctx); err != nil {
 		return err
 	}
 	id := h.identity()
 	h.o.Transport.SetCluster(id.Cluster)
-	voters := founders(id.Founders)
+	voters := founderIDs(id.Founders)
 	if len(voters) == 0 {
 		voters = []uint64{id.Replica} // the data directory predates clustering
 	}
-	h.opening = h.o.Clock.Now()
+	h.openedAt = h.o.Clock.Now()
 	var err error
 	h.meta, err = meta.Open(meta.Options{
-		FS: h.o.FS, Dir: h.o.Dir("meta"), Replica: id.Replica, Voters: h.begins(metaGroup, voters), Topics: h.o.Limits.Topics, Clock: h.o.Clock,
-		Logger: h.o.Logger.With("group", "meta"), Send: h.sender(metaGroup), Forward: h.proposeAt, Borrow: h.borrow, Poisoned: h.o.Listener.poisoned, Changed: h.nudge,
-		Hold: func() error { return h.hold(metaGroup) }, Complete: func() bool { return len(h.Absent()) == 0 }, Closed: id.Closed,
+		FS: h.o.FS, Dir: h.o.Dir("meta"), Replica: id.Replica, Voters: h.initialVoters(metaGroup, voters), Topics: h.o.Limits.Topics, Clock: h.o.Clock,
+		Logger: h.o.Logger.With("group", "meta"), Send: h.sender(metaGroup), Forward: h.proposeAt, Borrow: h.fetchMetaState, Poisoned: h.o.Listener.poisoned, Changed: h.wake,
+		Hold: func() error { return h.recordGroup(metaGroup) }, Complete: func() bool { return len(h.Absent()) == 0 }, Closed: id.Closed,
 	})
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (h *Host) Open(ctx context.Context) error {
 	h.opened = true
 	h.mu.Unlock()
 	h.openShards()
-	if err := h.useless(); err != nil && h.o.Recovered == nil {
+	if err := h.checkAnyShardOpen(); err != nil && h.o.Recovered == nil {
 		return err
 	}
 	if h.o.Recovered != nil {
@@ -128,11 +128,11 @@ func (h *Host) Open(ctx context.Context) error {
 		}
 		h.recovering.Store(false)
 	}
-	h.arrive()
+	h.trackStartup()
 	h.running.Go(h.run)
-	h.running.Go(h.beginClosed)
-	h.learnRemains()
-	h.running.Go(h.seek)
+	h.running.Go(h.proposeEnforcedMode)
+	h.learnSalvagedAddrs()
+	h.running.Go(h.discoverPeers)
 	return nil
 }
 
@@ -149,7 +149,7 @@ func (h *Host) Identity() Identity { return h.identity() }
 func (h *Host) Meta() *meta.Meta { return h.meta }
 
 // openedMeta returns the meta group, or an error if the node has not joined a cluster yet.
-func (h *Host) ready() (*meta.Meta, error) {
+func (h *Host) openedMeta() (*meta.Meta, error) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	if !h.opened {
@@ -185,7 +185,7 @@ func (h *Host) locals() map[uint32]*shard.Shard {
 // Deliver passes Raft messages to a group's local replica. It drops them if there is none.
 func (h *Host) Deliver(group uint32, ms []*pb.Message) {
 	if group == metaGroup {
-		if m, err := h.ready(); err == nil {
+		if m, err := h.openedMeta(); err == nil {
 			m.Deliver(ms)
 		}
 		return
@@ -198,7 +198,7 @@ func (h *Host) Deliver(group uint32, ms []*pb.Message) {
 // Unreachable reports that messages to a replica may have been lost.
 func (h *Host) Unreachable(group uint32, to uint64) {
 	if group == metaGroup {
-		if m, err := h.ready(); err == nil {
+		if m, err := h.openedMeta(); err == nil {
 			m.Unreachable(to)
 		}
 		return
@@ -210,11 +210,11 @@ func (h *Host) Unreachable(group uint32, to uint64) {
 
 // Serving waits until a shard's local replica is serving, has failed to open, or ctx is done.
 func (h *Host) Serving(ctx context.Context, number uint32) error {
-	tick := time.NewTicker(lookEvery / 20)
+	tick := time.NewTicker(reconcileInterval / 20)
 	defer tick.Stop()
 	for h.Local(number) == nil {
 		if h.Stopped(number) != nil {
-			return h.useless()
+			return h.checkAnyShardOpen()
 		}
 		select {
 		case <-ctx.Done():
@@ -225,9 +225,9 @@ func (h *Host) Serving(ctx context.Context, number uint32) error {
 	return h.Local(number).Barrier(ctx)
 }
 
-func (h *Host) nudge() {
+func (h *Host) wake() {
 	select {
-	case h.nudged <- struct{}{}:
+	case h.wakeCh <- struct{}{}:
 	default:
 	}
 }
@@ -259,18 +259,18 @@ func (h *Host) Drain(ctx context.Context) error {
 	}
 	// Announce the shutdown first. Otherwise the new leaders would hand leadership back to this node as the preferred
 	// leader.
-	h.complain("announce shutdown to the cluster", h.registerWithin(ctx))
-	tick := time.NewTicker(lookEvery / 10)
+	h.logFailure("announce shutdown to the cluster", h.registerWithin(ctx))
+	tick := time.NewTicker(reconcileInterval / 10)
 	defer tick.Stop()
 	for {
 		led := 0
 		for _, g := range h.groups() {
-			next := h.heir(&g)
+			next := h.successor(&g)
 			// A newly elected leader does not know its followers' progress yet.
 			if next != 0 || g.leads() && g.Members == nil {
 				led++
 			}
-			if next != 0 && h.yields(&g) {
+			if next != 0 && h.prepareTransfer(&g) {
 				_ = g.control.Transfer(next)
 			}
 		}

@@ -47,30 +47,30 @@ func (l *Listener) poisoned(err error) {
 const (
 	// A leader samples its last log index every sampleInterval and keeps up to maxSamples samples, to compute how long
 	// ago a replica was fully caught up.
-	markEvery = time.Second
-	markMost  = 600
+	sampleInterval = time.Second
+	maxSamples     = 600
 )
 
 // logSample is the last index of a log at a point in time.
-type mark struct {
+type logSample struct {
 	at   time.Time
 	last uint64
 }
 
 // groupStats holds the statistics of a local group.
-type tally struct {
-	term  uint64
-	marks []mark // oldest first; empty unless this node leads the group
+type groupStats struct {
+	term    uint64
+	samples []logSample // oldest first; empty unless this node leads the group
 }
 
 // sampleGroup records a group's term and, if this node leads it, its last log index.
-func (h *Host) count(g *group) {
+func (h *Host) sampleGroup(g *group) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	t := h.tallies[g.number]
+	t := h.stats[g.number]
 	if t == nil {
-		t = &tally{term: g.status.Term}
-		h.tallies[g.number] = t
+		t = &groupStats{term: g.status.Term}
+		h.stats[g.number] = t
 		h.o.Listener.elected(g.number, 0)
 	}
 	if g.status.Term > t.term {
@@ -78,35 +78,35 @@ func (h *Host) count(g *group) {
 		t.term = g.status.Term
 	}
 	if !g.leads() {
-		t.marks = nil
+		t.samples = nil
 		return
 	}
 	now := h.o.Clock.Now()
-	if n := len(t.marks); n == 0 || now.Sub(t.marks[n-1].at) >= markEvery {
-		t.marks = append(t.marks[max(0, n+1-markMost):], mark{now, g.status.Last})
+	if n := len(t.samples); n == 0 || now.Sub(t.samples[n-1].at) >= sampleInterval {
+		t.samples = append(t.samples[max(0, n+1-maxSamples):], logSample{now, g.status.Last})
 	}
 }
 
-func (h *Host) due(number uint32, commit uint64) uint64 {
+func (h *Host) catchUpIndex(number uint32, commit uint64) uint64 {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return h.tallies[number].due(h.o.Clock.Now(), commit)
+	return h.stats[number].catchUpIndex(h.o.Clock.Now(), commit)
 }
 
 // recentIndex returns the last index, committed or not, that the local leader had a second or two ago. It returns 0 if
 // this node was not the leader then.
-func (h *Host) lately(number uint32) uint64 {
+func (h *Host) recentIndex(number uint32) uint64 {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return h.tallies[number].lately(h.o.Clock.Now())
+	return h.stats[number].recentIndex(h.o.Clock.Now())
 }
 
-func (t *tally) lately(now time.Time) uint64 {
+func (t *groupStats) recentIndex(now time.Time) uint64 {
 	if t == nil {
 		return 0
 	}
-	for _, k := range slices.Backward(t.marks) {
-		if now.Sub(k.at) >= markEvery {
+	for _, k := range slices.Backward(t.samples) {
+		if now.Sub(k.at) >= sampleInterval {
 			return k.last
 		}
 	}
@@ -116,8 +116,8 @@ func (t *tally) lately(now time.Time) uint64 {
 // catchUpIndex returns the index that a replica must reach to count as caught up: the commit index of a second or two
 // ago. The replica will receive the rest shortly. A fixed number of entries would not work, since a thousand entries
 // may be tiny or gigabytes.
-func (t *tally) due(now time.Time, commit uint64) uint64 {
-	if last := t.lately(now); last != 0 {
+func (t *groupStats) catchUpIndex(now time.Time, commit uint64) uint64 {
+	if last := t.recentIndex(now); last != 0 {
 		return min(commit, last)
 	}
 	return commit
@@ -135,7 +135,7 @@ type Lag struct {
 
 // Lags returns the lag of the other replicas of every locally led group.
 func (h *Host) Lags() (all []Lag) {
-	if _, err := h.ready(); err != nil {
+	if _, err := h.openedMeta(); err != nil {
 		return nil
 	}
 	for _, g := range h.groups() {
@@ -156,10 +156,10 @@ func (h *Host) lag(g *group, m replica.Member) Lag {
 	l.Entries = g.status.Last - m.Match
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	if t := h.tallies[g.number]; t != nil {
-		i, _ := slices.BinarySearchFunc(t.marks, m.Match+1, func(k mark, want uint64) int { return int(int64(k.last - want)) })
-		if i < len(t.marks) {
-			l.Time = h.o.Clock.Now().Sub(t.marks[i].at)
+	if t := h.stats[g.number]; t != nil {
+		i, _ := slices.BinarySearchFunc(t.samples, m.Match+1, func(k logSample, want uint64) int { return int(int64(k.last - want)) })
+		if i < len(t.samples) {
+			l.Time = h.o.Clock.Now().Sub(t.samples[i].at)
 		}
 	}
 	return l

@@ -21,15 +21,15 @@ func (h *Host) Leader(number uint32) uint64 {
 	if s := h.Local(number); s != nil && s.Running() {
 		return s.Leader()
 	}
-	return h.leaderElsewhere(number)
+	return h.remoteLeader(number)
 }
 
 // remoteLeader returns a shard's leader according to the other nodes' health reports.
-func (h *Host) leaderElsewhere(number uint32) uint64 { return (*h.leaders.Load())[number] }
+func (h *Host) remoteLeader(number uint32) uint64 { return (*h.leaders.Load())[number] }
 
 // remoteLeaders returns the leader of each shard according to the other nodes' latest reports. It ignores this node's
 // own report, which may describe a replica that has since been closed.
-func leadersElsewhere(nodes []Node) map[uint32]uint64 {
+func remoteLeaders(nodes []Node) map[uint32]uint64 {
 	leaders, terms := map[uint32]uint64{}, map[uint32]uint64{}
 	for i := range nodes {
 		n := &nodes[i]

@@ -17,7 +17,7 @@ func TestLeadersElsewhere(t *testing.T) {
 	leads := func(shard uint32, term uint64) ShardHealth {
 		return ShardHealth{Shard: shard, Role: "leader", Term: term}
 	}
-	got := leadersElsewhere([]Node{
+	got := remoteLeaders([]Node{
 		says(1, true, leads(1, 9), leads(3, 1)),
 		says(2, false, leads(1, 4), leads(2, 2)),
 		says(3, false, leads(1, 5), ShardHealth{Shard: 2, Role: "follower", Term: 7}),

@@ -13,7 +13,7 @@ import (
 // replaced, the new replica catches up and becomes a voter before the old one is removed, so the number of voters never
 // drops.
 func (h *Host) MoveShard(ctx context.Context, number uint32, from, to string) error {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return err
 	}
@@ -21,11 +21,11 @@ func (h *Host) MoveShard(ctx context.Context, number uint32, from, to string) er
 	if !ok {
 		return errs.New(errs.NotFound, "shard %d not found", number).With("field", "shard")
 	}
-	next, err := h.moved(s, from, to)
+	next, err := h.withReplicaMoved(s, from, to)
 	if err != nil {
 		return err
 	}
-	if err := patiently(ctx, func() error { return h.mayMove(s, from, to) }); err != nil {
+	if err := retryBriefly(ctx, func() error { return h.checkMove(s, from, to) }); err != nil {
 		return err
 	}
 	return m.PlaceShard(ctx, next, s.Replicas)
@@ -33,25 +33,25 @@ func (h *Host) MoveShard(ctx context.Context, number uint32, from, to string) er
 
 // retryBriefly retries a precondition check for a few seconds, because a node that has just started or a newly elected
 // leader has not sent a health report yet.
-func patiently(ctx context.Context, may func() error) error {
-	late := time.After(silentAfter)
+func retryBriefly(ctx context.Context, check func() error) error {
+	timeout := time.After(silenceTimeout)
 	for {
-		err := may()
+		err := check()
 		if err == nil {
 			return nil
 		}
 		select {
-		case <-late:
+		case <-timeout:
 			return err
 		case <-ctx.Done():
 			return err
-		case <-time.After(lookEvery):
+		case <-time.After(reconcileInterval):
 		}
 	}
 }
 
 // withReplicaMoved returns the shard with its replica on node from replaced by one on node to.
-func (h *Host) moved(s meta.Shard, from, to string) (meta.Shard, error) {
+func (h *Host) withReplicaMoved(s meta.Shard, from, to string) (meta.Shard, error) {
 	var ends [2]meta.Member
 	for i, name := range []string{from, to} {
 		m, ok := h.member(name)
@@ -79,14 +79,14 @@ func (h *Host) moved(s meta.Shard, from, to string) (meta.Shard, error) {
 
 // checkMove rejects a move that is unsafe in the shard's current state. It uses health reports that can be a few
 // seconds old; Raft still prevents data loss if they are stale.
-func (h *Host) mayMove(s meta.Shard, from, to string) error {
+func (h *Host) checkMove(s meta.Shard, from, to string) error {
 	nodes := h.Nodes()
 	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Member.Node == to })
 	if i < 0 || nodes[i].Silent {
 		return errs.New(errs.Conflict, "node %s is unreachable; start it first", to).With("node", to)
 	}
 	v := h.viewShard(s, nodes)
-	if err := v.changeable(); err != nil {
+	if err := v.checkChangeable(); err != nil {
 		return err
 	}
 	if v.Tolerates == 0 && len(v.Voters) > 1 && slices.Contains(v.Voters, from) && !slices.Contains(v.Lost, from) {

@@ -73,7 +73,7 @@ type Founder struct {
 }
 
 // founderIDs returns the founders' replica IDs.
-func founders(fs []Founder) []uint64 {
+func founderIDs(fs []Founder) []uint64 {
 	ids := make([]uint64, len(fs))
 	for i, f := range fs {
 		ids[i] = f.Replica
@@ -120,7 +120,7 @@ type Options struct {
 }
 
 // reconcileInterval is the interval between periodic reconciliations. Every change also triggers one.
-const lookEvery = 200 * time.Millisecond
+const reconcileInterval = 200 * time.Millisecond
 
 // metaGroup is the group number of the meta group. A shard's group number is its shard number.
 const metaGroup = 0

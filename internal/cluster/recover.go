@@ -15,7 +15,7 @@ import (
 // return with the old state. The node serves nothing until then. The steps are repeated after a crash.
 func (h *Host) recover(ctx context.Context) error {
 	if len(h.meta.Shards()) == 0 {
-		if err := h.firstShard(ctx); err != nil {
+		if err := h.createFirstShard(ctx); err != nil {
 			return err
 		}
 		h.openShards()
@@ -38,7 +38,7 @@ func (h *Host) recover(ctx context.Context) error {
 		if f.Replica == h.id.Replica {
 			continue
 		}
-		if err := h.strike(ctx, f, nil); err != nil {
+		if err := h.removeAbsentFounder(ctx, f, nil); err != nil {
 			return err
 		}
 	}
@@ -75,7 +75,7 @@ func (h *Host) fork(ctx context.Context, s meta.Shard) error {
 	if err := h.meta.PutShard(ctx, next, 0); err != nil {
 		return err
 	}
-	h.noteLineage(next)
+	h.updateLineage(next)
 	h.o.Logger.Warn("shard started a new history; older positions beyond this offset are rejected", "shard", s.Number, "offset", st.LastOffset)
 	return nil
 }
@@ -90,7 +90,7 @@ func newHistory() uint64 {
 }
 
 // updateLineage passes a shard's history and forks to its local replica.
-func (h *Host) noteLineage(s meta.Shard) {
+func (h *Host) updateLineage(s meta.Shard) {
 	forks := make([]shard.Fork, len(s.Forks))
 	for i, f := range s.Forks {
 		forks[i] = shard.Fork(f)

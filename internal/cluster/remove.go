@@ -12,25 +12,25 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-type naming struct {
+type removeRequest struct {
 	Node string `json:"node"`
 	// AcceptLoss allows a shard that has no quorum without the node to lose events that exist only on lost nodes.
 	AcceptLoss bool `json:"accept_loss,omitempty"`
 }
 
 // Remove permanently removes a node, running or not, or cancels the addition of a node that has not joined yet. It
-// fails if a group would lose its quorum. With acceptLoss, that check applies only to the meta group, and shards
+// fails if a group would lose its quorum. With checkLossyRemoval, that check applies only to the meta group, and shards
 // continue from their surviving replicas.
 func (h *Host) Remove(ctx context.Context, node string, acceptLoss bool) error {
-	return h.atLeader(ctx, methodRemove, naming{node, acceptLoss})
+	return h.retryAtLeader(ctx, methodRemove, removeRequest{node, acceptLoss})
 }
 
-func (h *Host) answerRemove(ctx context.Context, body []byte) (any, error) {
-	n, err := decode[naming](body)
+func (h *Host) handleRemove(ctx context.Context, body []byte) (any, error) {
+	n, err := decode[removeRequest](body)
 	if err != nil {
 		return nil, err
 	}
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (h *Host) answerRemove(ctx context.Context, body []byte) (any, error) {
 	}
 	check := h.checkRemoval
 	if n.AcceptLoss {
-		check = h.acceptLoss
+		check = h.checkLossyRemoval
 	}
 	places := map[uint32][]uint64{}
 	for _, s := range m.Shards() {
@@ -66,7 +66,7 @@ func (h *Host) answerRemove(ctx context.Context, body []byte) (any, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*meta.Patience)
 	defer cancel()
 	if !ok {
-		return struct{}{}, h.strike(ctx, founder, places, checked...)
+		return struct{}{}, h.removeAbsentFounder(ctx, founder, places, checked...)
 	}
 	return struct{}{}, m.RemoveMember(ctx, n.Node, member.Replica, places, checked...)
 }
@@ -82,7 +82,7 @@ func (h *Host) absent(node string) (Founder, bool) {
 
 // removeAbsentFounder removes a founder that never registered. Only members can be removed, so it registers the founder
 // first.
-func (h *Host) strike(ctx context.Context, f Founder, places map[uint32][]uint64, checked ...uint32) error {
+func (h *Host) removeAbsentFounder(ctx context.Context, f Founder, places map[uint32][]uint64, checked ...uint32) error {
 	if err := h.meta.PutMember(ctx, meta.Member{Node: f.Node, Replica: f.Replica, Peer: f.Peer, Feature: h.meta.Feature()}); err != nil {
 		return err
 	}
@@ -97,15 +97,15 @@ func (h *Host) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, 
 		return nil, errs.New(errs.Conflict, "cannot remove node %s: it is the only node in the cluster; stop it instead", member.Node).With("node", member.Node)
 	}
 	began, groups := h.o.Clock.Now(), h.groupsWith(member)
-	err := atOnce(ctx, groups, func(ctx context.Context, number uint32) error { return h.checkGroup(ctx, number, member) })
-	if err == nil && h.o.Clock.Now().Sub(began) > spareFor/2 {
+	err := forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error { return h.checkGroup(ctx, number, member) })
+	if err == nil && h.o.Clock.Now().Sub(began) > removalLockTimeout/2 {
 		err = errs.New(errs.Busy, "checking the Raft groups of node %s took too long, and their membership may have changed; retry", member.Node).With("node", member.Node)
 	}
 	if err == nil {
 		return groups, nil
 	}
-	_ = atOnce(ctx, groups, func(ctx context.Context, number uint32) error {
-		_, _ = h.spare(ctx, number, 0) // release the removal locks early
+	_ = forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error {
+		_, _ = h.requestRemovalLock(ctx, number, 0) // release the removal locks early
 		return nil
 	})
 	return nil, err
@@ -113,8 +113,8 @@ func (h *Host) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, 
 
 // checkLossyRemoval is like checkRemoval, but for a permanently lost node: a shard that has no quorum without the node
 // continues from its surviving replicas. It fails while the node is reachable, because data loss is then avoidable.
-func (h *Host) acceptLoss(ctx context.Context, member meta.Member) ([]uint32, error) {
-	if h.reached(member.Replica) {
+func (h *Host) checkLossyRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
+	if h.isReachable(member.Replica) {
 		return nil, errs.New(errs.Conflict, "node %s is reachable, so data loss is avoidable; run gesta cluster remove without --accept-data-loss, or stop the node first if its disk was lost", member.Node).With("node", member.Node)
 	}
 	if err := h.checkGroup(ctx, metaGroup, member); err != nil {
@@ -122,7 +122,7 @@ func (h *Host) acceptLoss(ctx context.Context, member meta.Member) ([]uint32, er
 	}
 	groups := h.groupsWith(member)
 	// The first entry is the meta group.
-	return groups, atOnce(ctx, groups[1:], func(ctx context.Context, number uint32) error {
+	return groups, forEachGroup(ctx, groups[1:], func(ctx context.Context, number uint32) error {
 		err := h.checkGroup(ctx, number, member)
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Conflict {
 			return err
@@ -134,38 +134,38 @@ func (h *Host) acceptLoss(ctx context.Context, member meta.Member) ([]uint32, er
 
 // forEachGroup calls fn for all groups concurrently, since a node may have many replicas and their leaders may be far
 // away. The first error cancels the other calls.
-func atOnce(ctx context.Context, groups []uint32, ask func(context.Context, uint32) error) (err error) {
+func forEachGroup(ctx context.Context, groups []uint32, fn func(context.Context, uint32) error) (err error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	var once sync.Once
 	for _, number := range groups {
-		asking.Go(func() {
-			if e := ask(ctx, number); e != nil {
+		wg.Go(func() {
+			if e := fn(ctx, number); e != nil {
 				once.Do(func() { err = e })
 				stop()
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	return err
 }
 
 func (h *Host) checkGroup(ctx context.Context, number uint32, member meta.Member) error {
-	ms, err := h.awaitSpare(ctx, number, member.Replica)
+	ms, err := h.lockForRemoval(ctx, number, member.Replica)
 	switch {
 	case errs.CodeOf(err) == errs.NoLeader:
-		return errs.New(errs.Conflict, "%s has no leader, which is required to remove its replica on node %s. %s", groupName(number), member.Node, lastResort(number)).
+		return errs.New(errs.Conflict, "%s has no leader, which is required to remove its replica on node %s. %s", groupName(number), member.Node, quorumLossHint(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
 	case err != nil:
 		return err
 	case !slices.ContainsFunc(ms, func(m replica.Member) bool { return m.ID == member.Replica }):
 		return nil
-	case sole(ms, member.Replica):
-		return errs.New(errs.Conflict, "node %s has the only replica of %s; move it to another node first (gesta shards move). %s", member.Node, groupName(number), lastResort(number)).
+	case isOnlyReplica(ms, member.Replica):
+		return errs.New(errs.Conflict, "node %s has the only replica of %s; move it to another node first (gesta shards move). %s", member.Node, groupName(number), quorumLossHint(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
 	case !h.quorumWithout(ctx, number, ms, member.Replica):
-		return errs.New(errs.Conflict, "without node %s, %s would lose quorum: too few other voters are reachable and caught up; restore them or add a node first. %s", member.Node, groupName(number), lastResort(number)).
+		return errs.New(errs.Conflict, "without node %s, %s would lose quorum: too few other voters are reachable and caught up; restore them or add a node first. %s", member.Node, groupName(number), quorumLossHint(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
 	}
 	return nil
@@ -175,14 +175,14 @@ func (h *Host) checkGroup(ctx context.Context, number uint32, member meta.Member
 // moved may still count it, and may currently have no leader; the last leader's report is used then. Recently placed
 // shards are always included, because their reports may be out of date.
 func (h *Host) groupsWith(member meta.Member) []uint32 {
-	h.noteSaid()
-	h.counting.Lock()
-	defer h.counting.Unlock()
+	h.digestReports()
+	h.reportsMu.Lock()
+	defer h.reportsMu.Unlock()
 	numbers := []uint32{metaGroup}
 	for _, s := range h.meta.Shards() {
-		recent := h.o.Clock.Now().Sub(h.placed[s.Number].at) < 2*silentAfter
+		recent := h.o.Clock.Now().Sub(h.placements[s.Number].at) < 2*silenceTimeout
 		if slices.Contains(s.Replicas, member.Replica) || recent ||
-			slices.ContainsFunc(h.words[s.Number].Replicas, func(r ReplicaHealth) bool { return r.Node == member.Node }) {
+			slices.ContainsFunc(h.leaderReports[s.Number].Replicas, func(r ReplicaHealth) bool { return r.Node == member.Node }) {
 			numbers = append(numbers, s.Number)
 		}
 	}
@@ -195,22 +195,22 @@ func (h *Host) groupsWith(member meta.Member) []uint32 {
 }
 
 // leaderReport is a leader's report on its group, with the time at which it arrived.
-type word struct {
+type leaderReport struct {
 	ShardHealth
 	at time.Time
 }
 
 // reportedReplicas returns a group's replicas as reported by its newest leader, and whether that report is recent.
-func (h *Host) leadersWord(number uint32) (rs []ReplicaHealth, known bool) {
-	h.noteSaid()
-	h.counting.Lock()
-	defer h.counting.Unlock()
-	w := h.words[number]
-	return w.Replicas, len(w.Replicas) > 0 && h.o.Clock.Now().Sub(w.at) <= silentAfter
+func (h *Host) reportedReplicas(number uint32) (rs []ReplicaHealth, known bool) {
+	h.digestReports()
+	h.reportsMu.Lock()
+	defer h.reportsMu.Unlock()
+	w := h.leaderReports[number]
+	return w.Replicas, len(w.Replicas) > 0 && h.o.Clock.Now().Sub(w.at) <= silenceTimeout
 }
 
 // isOnlyReplica reports whether id is the group's only replica.
-func sole(ms []replica.Member, id uint64) bool { return len(ms) == 1 && ms[0].ID == id }
+func isOnlyReplica(ms []replica.Member, id uint64) bool { return len(ms) == 1 && ms[0].ID == id }
 
 // quorumWithout reports whether a group has a quorum if the given voter stops participating but remains in the
 // configuration. Voters on nodes that were removed earlier do not participate either.
@@ -220,28 +220,28 @@ func (h *Host) quorumWithout(ctx context.Context, group uint32, ms []replica.Mem
 		if m.Learner {
 			continue
 		}
-		if voters++; m.ID != id && h.runs(ctx, m.ID, group) {
+		if voters++; m.ID != id && h.probeReplica(ctx, m.ID, group) {
 			active++
 		}
 	}
 	return active > voters/2
 }
 
-func (h *Host) reached(id uint64) bool {
+func (h *Host) isReachable(id uint64) bool {
 	return id == h.id.Replica || id != 0 && h.o.Transport.Connected(id)
 }
 
 // inContact reports whether a node is reachable and sends health reports. A node that has removed this one stops
 // sending them, although the connection stays up.
-func (h *Host) hears(id uint64) bool {
+func (h *Host) inContact(id uint64) bool {
 	h.mu.RLock()
-	at := h.heard[id].at
+	at := h.peerReports[id].at
 	h.mu.RUnlock()
-	return h.reached(id) && (id == h.id.Replica || h.o.Clock.Now().Sub(at) <= silentAfter)
+	return h.isReachable(id) && (id == h.id.Replica || h.o.Clock.Now().Sub(at) <= silenceTimeout)
 }
 
 // quorumLossHint returns the remedy for a group that has permanently lost its quorum.
-func lastResort(number uint32) string {
+func quorumLossHint(number uint32) string {
 	if number == metaGroup {
 		return "If a majority of nodes is permanently lost, see gesta recover"
 	}

@@ -17,7 +17,7 @@ func TestGroupsAreAskedAtOnce(t *testing.T) {
 	all.Add(len(groups))
 	asked := make(chan struct{})
 	go func() { all.Wait(); close(asked) }()
-	err := atOnce(ctx, groups, func(ctx context.Context, number uint32) error {
+	err := forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error {
 		all.Done()
 		select {
 		case <-asked:
@@ -31,7 +31,7 @@ func TestGroupsAreAskedAtOnce(t *testing.T) {
 	}
 
 	no := errors.New("no")
-	err = atOnce(ctx, groups, func(ctx context.Context, number uint32) error {
+	err = forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error {
 		if number == 2 {
 			return no
 		}

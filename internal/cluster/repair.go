@@ -14,25 +14,25 @@ const (
 	// scrubRate limits the scrubber's reads, in bytes per second across all local shards. A terabyte takes about a day.
 	scrubRate = 12 << 20
 	// scrubInterval is the pause between two passes over a shard's segments.
-	scrubEvery = 6 * time.Hour
+	scrubInterval = 6 * time.Hour
 	// digestsTimeout limits the RPC that lists another replica's segments.
 	digestsTimeout = 10 * time.Second
 )
 
 // scrubPeers gives a shard's scrubber access to the other replicas.
-type replicas struct{ h *Host }
+type scrubPeers struct{ h *Host }
 
 // Source returns a source that fetches from the given replica.
-func (r replicas) Source(number uint32, replica uint64) shard.Source {
-	return source{r.h.o.Transport, replica, number}
+func (r scrubPeers) Source(number uint32, replica uint64) shard.Source {
+	return peerSource{r.h.o.Transport, replica, number}
 }
 
 // Digests returns the sealed segments of every replica that responds.
-func (r replicas) Digests(ctx context.Context, number uint32) (map[uint64][]shard.Piece, error) {
+func (r scrubPeers) Digests(ctx context.Context, number uint32) (map[uint64][]shard.Piece, error) {
 	all, last := map[uint64][]shard.Piece{}, error(nil)
 	for _, id := range r.h.OthersOf(number) {
 		var pieces []shard.Piece
-		if err := r.h.askWithin(ctx, digestsTimeout, id, methodDigests, asked{number}, &pieces); err != nil {
+		if err := r.h.callWithTimeout(ctx, digestsTimeout, id, methodDigests, shardRequest{number}, &pieces); err != nil {
 			last = err
 			continue
 		}
@@ -46,11 +46,11 @@ func (r replicas) Digests(ctx context.Context, number uint32) (map[uint64][]shar
 
 // Offers returns a manifest of all sealed segments from every replica that responds. Nodes of earlier releases do not
 // support this RPC.
-func (r replicas) Offers(ctx context.Context, number uint32) (map[uint64]shard.Manifest, error) {
+func (r scrubPeers) Offers(ctx context.Context, number uint32) (map[uint64]shard.Manifest, error) {
 	all, last := map[uint64]shard.Manifest{}, error(nil)
 	for _, id := range r.h.OthersOf(number) {
 		var b []byte
-		err := r.h.askWithin(ctx, digestsTimeout, id, methodOffer, asked{number}, &b)
+		err := r.h.callWithTimeout(ctx, digestsTimeout, id, methodOffer, shardRequest{number}, &b)
 		if err == nil {
 			all[id], err = shard.DecodeManifest(b)
 		}
@@ -65,12 +65,12 @@ func (r replicas) Offers(ctx context.Context, number uint32) (map[uint64]shard.M
 	return all, nil
 }
 
-type asked struct {
+type shardRequest struct {
 	Shard uint32 `json:"shard"`
 }
 
-func (h *Host) answerDigests(_ context.Context, body []byte) (any, error) {
-	q, err := decode[asked](body)
+func (h *Host) handleDigests(_ context.Context, body []byte) (any, error) {
+	q, err := decode[shardRequest](body)
 	if err != nil {
 		return nil, err
 	}
@@ -87,8 +87,8 @@ func (h *Host) answerDigests(_ context.Context, body []byte) (any, error) {
 	return pieces, nil
 }
 
-func (h *Host) answerOffer(_ context.Context, body []byte) (any, error) {
-	q, err := decode[asked](body)
+func (h *Host) handleOffer(_ context.Context, body []byte) (any, error) {
+	q, err := decode[shardRequest](body)
 	if err != nil {
 		return nil, err
 	}
@@ -103,9 +103,9 @@ func (h *Host) answerOffer(_ context.Context, body []byte) (any, error) {
 	return m.Encode(), nil
 }
 
-func (h *Host) scrubbing(o *shard.Options) shard.Scrubbing {
+func (h *Host) scrubOptions(o *shard.Options) shard.Scrubbing {
 	s := shard.Scrubbing{
-		FS: o.FS, Dir: o.Dir, Number: o.Number, Pace: h.scrubs, CatchUp: h.pace, Every: scrubEvery, Logger: o.Logger,
+		FS: o.FS, Dir: o.Dir, Number: o.Number, Pace: h.scrubLimiter, CatchUp: h.catchUpLimiter, Every: scrubInterval, Logger: o.Logger,
 		Repaired: func(first uint64) {
 			o.Logger.Info("repaired a corrupt segment from another replica", "segment", first)
 			h.o.Listener.repaired(o.Number)
@@ -116,22 +116,22 @@ func (h *Host) scrubbing(o *shard.Options) shard.Scrubbing {
 		},
 	}
 	if len(h.OthersOf(o.Number)) > 0 {
-		s.Peers = replicas{h}
+		s.Peers = scrubPeers{h}
 	}
 	return s
 }
 
 // isRepairable reports whether other replicas might be able to repair a replica that failed to open with this error.
-func (h *Host) mendable(number uint32, cause error) bool {
+func (h *Host) isRepairable(number uint32, cause error) bool {
 	return cause != nil && errs.CodeOf(cause) == errs.Corrupt && len(h.OthersOf(number)) > 0
 }
 
 // repair restores a corrupt shard from other replicas and tries to open it again.
-func (h *Host) mend(o shard.Options, cause error) (*shard.Shard, error) {
-	if !h.mendable(o.Number, cause) {
+func (h *Host) repair(o shard.Options, cause error) (*shard.Shard, error) {
+	if !h.isRepairable(o.Number, cause) {
 		return nil, cause
 	}
-	n, err := shard.Mend(h.context, o.Config, h.scrubbing(&o), cause)
+	n, err := shard.Mend(h.context, o.Config, h.scrubOptions(&o), cause)
 	if err != nil {
 		return nil, fmt.Errorf("%w; repair from other replicas failed: %w", cause, err)
 	}
@@ -141,13 +141,13 @@ func (h *Host) mend(o shard.Options, cause error) (*shard.Shard, error) {
 	o.Logger.Warn("restored missing or corrupt segments from other replicas", "segments", n)
 	s, err := shard.Open(o)
 	if err != nil {
-		return h.mend(o, err) // each open detects one corrupt segment
+		return h.repair(o, err) // each open detects one corrupt segment
 	}
 	return s, nil
 }
 
 // hostedShard is an open replica with the function that stops its scrubber.
-type hosted struct {
+type hostedShard struct {
 	*shard.Shard
 	stop context.CancelFunc
 }
@@ -155,25 +155,25 @@ type hosted struct {
 func (h *Host) shardOptions(number uint32) shard.Options {
 	sh, _ := h.meta.Shard(number)
 	o := h.o.Shard(number)
-	o.Voters, o.Hold = h.begins(number, sh.Initial), func() error { return h.hold(number) }
+	o.Voters, o.Hold = h.initialVoters(number, sh.Initial), func() error { return h.recordGroup(number) }
 	o.Send, o.Salvage = h.sender(number), true // a sole replica never salvages
-	h.noteLineage(sh)
+	h.updateLineage(sh)
 	o.Lineage = h.lineage(number)
 	o.Used, o.Use = h.meta.Used, h.useTopics
 	o.Node = h.name
 	o.Turns = h.turns
-	o.Offered = func(m shard.Manifest) { h.offered(number, m) }
+	o.Offered = func(m shard.Manifest) { h.onSnapshotOffer(number, m) }
 	return o
 }
 
 // startReplica opens a replica, repairing it if necessary and allowed, and starts its scrubber.
-func (h *Host) host(number uint32, mends bool) error {
+func (h *Host) startReplica(number uint32, allowRepair bool) error {
 	o := h.shardOptions(number)
 	// The shard may hit corruption before the scrubber exists. The scrubber's first pass finds it again.
 	var scrubber atomic.Pointer[shard.Scrubber]
 	if l := o.Listener; l != nil {
-		heard := *l
-		heard.Damaged = func(err error) {
+		listener := *l
+		listener.Damaged = func(err error) {
 			if l.Damaged != nil {
 				l.Damaged(err)
 			}
@@ -181,30 +181,30 @@ func (h *Host) host(number uint32, mends bool) error {
 				s.Suspect(err)
 			}
 		}
-		o.Listener = &heard
+		o.Listener = &listener
 	}
 	s, err := shard.Open(o)
-	if err != nil && mends {
-		s, err = h.mend(o, err)
+	if err != nil && allowRepair {
+		s, err = h.repair(o, err)
 	}
 	if err != nil {
 		return err
 	}
 	if sh, _ := h.meta.Shard(number); sh.Lost && sh.Survivor == h.id.Replica {
-		s.Refuse("rescue", unforked(sh))
+		s.Refuse("rescue", errRescueInProgress(sh))
 	}
 	ctx, stop := context.WithCancel(h.context)
-	scrubs := shard.NewScrubber(h.scrubbing(&o), s)
+	scrubs := shard.NewScrubber(h.scrubOptions(&o), s)
 	scrubber.Store(scrubs)
 	h.running.Go(func() { scrubs.Run(ctx) })
 	h.mu.Lock()
-	h.shards[number] = &hosted{s, stop}
+	h.shards[number] = &hostedShard{s, stop}
 	h.mu.Unlock()
 	return nil
 }
 
 // closeReplica closes a replica. Appends and reads go to other nodes while it is closed.
-func (h *Host) takeOut(number uint32) error {
+func (h *Host) closeReplica(number uint32) error {
 	h.mu.Lock()
 	s := h.shards[number]
 	delete(h.shards, number)

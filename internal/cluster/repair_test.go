@@ -17,7 +17,7 @@ func TestShardsShareTheScrubbersBudget(t *testing.T) {
 	pace := func(number uint32, bytes int) error {
 		soon, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
-		s := h.scrubbing(&shard.Options{Config: shard.Config{Number: number}})
+		s := h.scrubOptions(&shard.Options{Config: shard.Config{Number: number}})
 		return s.Pace(soon, bytes)
 	}
 	if err := pace(1, scrubRate/8); err != nil {
@@ -37,10 +37,10 @@ func TestCatchingUpGivesWayToAppends(t *testing.T) {
 		}
 		return nodes
 	}
-	if got := catchUpRate(load(0, fewAppends, 0)); got != catchUpAlone {
+	if got := catchUpRate(load(0, idleAppendRate, 0)); got != catchUpRateIdle {
 		t.Errorf("with hardly an append: %d", got)
 	}
-	if got := catchUpRate(load(0, fewAppends, 1)); got != catchUpBeside {
+	if got := catchUpRate(load(0, idleAppendRate, 1)); got != catchUpRateBusy {
 		t.Errorf("beside appends: %d", got)
 	}
 }

@@ -12,11 +12,11 @@ import (
 // replicas catch up before they vote, and old ones are removed once the others have a quorum without them. If there are
 // too few nodes, the remaining replicas are placed as nodes join.
 func (h *Host) ReplicateShard(ctx context.Context, number uint32, factor int) (meta.Shard, error) {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return meta.Shard{}, err
 	}
-	if err := refreshed(ctx, m); err != nil {
+	if err := refreshMeta(ctx, m); err != nil {
 		return meta.Shard{}, err
 	}
 	s, ok := m.Shard(number)
@@ -27,7 +27,7 @@ func (h *Host) ReplicateShard(ctx context.Context, number uint32, factor int) (m
 		return s, nil
 	}
 	next := s
-	if err := patiently(ctx, func() (err error) { next, err = h.replicated(s, factor); return err }); err != nil {
+	if err := retryBriefly(ctx, func() (err error) { next, err = h.withFactor(s, factor); return err }); err != nil {
 		return s, err
 	}
 	return next, m.ReplicateShard(ctx, next, s.Replicas)
@@ -35,7 +35,7 @@ func (h *Host) ReplicateShard(ctx context.Context, number uint32, factor int) (m
 
 // refreshMeta updates the local metadata, so that a factor just changed through another node is not mistaken for the
 // requested one.
-func refreshed(ctx context.Context, m *meta.Meta) error {
+func refreshMeta(ctx context.Context, m *meta.Meta) error {
 	ctx, cancel := context.WithTimeout(ctx, meta.Patience)
 	defer cancel()
 	return m.Refresh(ctx)
@@ -43,15 +43,15 @@ func refreshed(ctx context.Context, m *meta.Meta) error {
 
 // withFactor returns the shard with the given number of replicas, or as many as there are nodes for. It fails while the
 // placement cannot change.
-func (h *Host) replicated(s meta.Shard, factor int) (meta.Shard, error) {
+func (h *Host) withFactor(s meta.Shard, factor int) (meta.Shard, error) {
 	nodes := h.Nodes()
 	v := h.viewShard(s, nodes)
-	may := v.changeable
+	check := v.checkChangeable
 	// Allow growth even if an earlier shrink is stuck waiting for a lost node that was meant to stay.
 	if factor > s.Factor {
-		may = v.decides
+		check = v.checkQuorum
 	}
-	if err := may(); err != nil {
+	if err := check(); err != nil {
 		return s, err
 	}
 	silent := func(id uint64) bool {
@@ -61,7 +61,7 @@ func (h *Host) replicated(s meta.Shard, factor int) (meta.Shard, error) {
 	leader, _ := h.member(v.Leader)
 	members, shards := h.meta.Members(), h.meta.Shards()
 	s.Factor = factor
-	s.Replicas = place(s, members, shards, h.gone, h.reached)
+	s.Replicas = place(s, members, shards, h.isRemoved, h.isReachable)
 	if len(s.Replicas) <= factor {
 		return s, nil
 	}

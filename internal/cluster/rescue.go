@@ -21,7 +21,7 @@ import (
 const rescueTimeout = 10 * time.Second
 
 // survivorInfo describes a node's replica of a leaderless shard.
-type remnant struct {
+type survivorInfo struct {
 	Held bool `json:"held"`
 	// Led is set if the shard has a leader after all.
 	Led bool `json:"led"`
@@ -33,12 +33,12 @@ type remnant struct {
 
 // isNewerThan reports whether r's log is more up to date than o's, by Raft's election rule. If so, r has every entry
 // that o may know to be acknowledged.
-func (r *remnant) better(o *remnant) bool {
+func (r *survivorInfo) isNewerThan(o *survivorInfo) bool {
 	return r.Held && (!o.Held || r.Term > o.Term || r.Term == o.Term && r.Last > o.Last)
 }
 
-func (h *Host) answerRemnant(ctx context.Context, body []byte) (any, error) {
-	q, err := decode[asked](body)
+func (h *Host) handleSurvivorInfo(ctx context.Context, body []byte) (any, error) {
+	q, err := decode[shardRequest](body)
 	if err != nil {
 		return nil, err
 	}
@@ -47,28 +47,28 @@ func (h *Host) answerRemnant(ctx context.Context, body []byte) (any, error) {
 		return nil, errs.New(errs.Unavailable, "shard %d is being repaired or is catching up on node %s; retry later", q.Shard, h.o.Self.Node)
 	}
 	if s == nil {
-		return remnant{}, h.Stopped(q.Shard) // A replica that fails to open may have more entries than any other.
+		return survivorInfo{}, h.Stopped(q.Shard) // A replica that fails to open may have more entries than any other.
 	}
 	term, last, err := s.Newest()
 	leader := s.Leader()
 	_, gone := h.meta.Gone(leader)
 	conf := s.Status().Conf
 	// A leader does not notice at once that it has lost its quorum.
-	orphaned := h.mostGone(conf.Voters) || h.mostGone(conf.VotersOutgoing)
-	led := leader != 0 && !gone && !orphaned && confirmed(ctx, s)
-	return remnant{Held: true, Led: led, Orphaned: orphaned, Term: term, Last: last}, err
+	orphaned := h.quorumRemoved(conf.Voters) || h.quorumRemoved(conf.VotersOutgoing)
+	led := leader != 0 && !gone && !orphaned && hasConfirmedLeader(ctx, s)
+	return survivorInfo{Held: true, Led: led, Orphaned: orphaned, Term: term, Last: last}, err
 }
 
 // hasConfirmedLeader reports whether a shard has a leader that a quorum still follows. A leader that has just lost its
 // quorum still claims leadership, and trusting it would cancel the rescue.
-func confirmed(ctx context.Context, s *shard.Shard) bool {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout/4)
+func hasConfirmedLeader(ctx context.Context, s *shard.Shard) bool {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout/4)
 	defer cancel()
 	return s.Barrier(ctx) == nil
 }
 
 // quorumRemoved reports whether the voters that have not been removed from the cluster are too few for a majority.
-func (h *Host) mostGone(voters []uint64) bool {
+func (h *Host) quorumRemoved(voters []uint64) bool {
 	left := 0
 	for _, id := range voters {
 		if _, gone := h.meta.Gone(id); !gone {
@@ -92,11 +92,11 @@ func (h *Host) rescue(ctx context.Context) error {
 }
 
 func (h *Host) rescueShard(ctx context.Context, number uint32) error {
-	node, best, err := h.bestCopy(ctx, number)
+	node, best, err := h.bestSurvivor(ctx, number)
 	switch {
 	case err != nil:
-		if now := h.o.Clock.Now(); now.Sub(h.waited) > tellEvery {
-			h.waited = now
+		if now := h.o.Clock.Now(); now.Sub(h.rescueLoggedAt) > waitLogInterval {
+			h.rescueLoggedAt = now
 			h.o.Logger.Warn("cannot recover shard until every node reports its replica; start the unreachable node, or remove it too", "shard", number, "error", err)
 		}
 		return nil
@@ -110,16 +110,16 @@ func (h *Host) rescueShard(ctx context.Context, number uint32) error {
 
 // bestSurvivor asks every member about its replica of a shard. It returns the most up-to-date replica, or one that has
 // a leader.
-func (h *Host) bestCopy(ctx context.Context, number uint32) (node uint64, best remnant, err error) {
+func (h *Host) bestSurvivor(ctx context.Context, number uint32) (node uint64, best survivorInfo, err error) {
 	for _, m := range h.meta.Members() {
-		var r remnant
-		if err := h.askWithin(ctx, askTimeout/2, m.Replica, methodRemnant, asked{number}, &r); err != nil {
+		var r survivorInfo
+		if err := h.callWithTimeout(ctx, callTimeout/2, m.Replica, methodSurvivorInfo, shardRequest{number}, &r); err != nil {
 			return 0, best, fmt.Errorf("node %s: %w", m.Node, err)
 		}
 		if r.Led {
 			return 0, r, nil
 		}
-		if r.better(&best) {
+		if r.isNewerThan(&best) {
 			node, best = m.Replica, r
 		}
 	}
@@ -128,20 +128,20 @@ func (h *Host) bestCopy(ctx context.Context, number uint32) (node uint64, best r
 
 // recoverAsSurvivor recovers the shards for which this node was chosen as the survivor. The steps are repeated after a
 // crash.
-func (h *Host) survive() error {
+func (h *Host) recoverAsSurvivor() error {
 	for _, s := range h.meta.Shards() {
 		if !s.Lost || s.Survivor != h.id.Replica || h.isClaimed(s.Number) {
 			continue
 		}
-		if err := h.goOnAlone(s); err != nil {
+		if err := h.recoverShardAlone(s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (h *Host) goOnAlone(s meta.Shard) error {
-	if err := h.takeOut(s.Number); err != nil {
+func (h *Host) recoverShardAlone(s meta.Shard) error {
+	if err := h.closeReplica(s.Number); err != nil {
 		h.o.Logger.Warn("failed to close shard", "shard", s.Number, "error", err)
 	}
 	o := h.o.Shard(s.Number)
@@ -161,6 +161,6 @@ func (h *Host) goOnAlone(s meta.Shard) error {
 }
 
 // errRescueInProgress returns the error with which a surviving replica rejects appends until it has a new history.
-func unforked(s meta.Shard) *errs.Error {
+func errRescueInProgress(s meta.Shard) *errs.Error {
 	return errs.New(errs.NoLeader, "shard %d is recovering from its surviving replica; nothing was written, retry", s.Number)
 }

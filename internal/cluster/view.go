@@ -26,7 +26,7 @@ type GroupView struct {
 
 // Groups returns this node's view of every group, with the meta group first.
 func (h *Host) Groups() []GroupView {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (h *Host) Groups() []GroupView {
 	for _, n := range nodes {
 		members = append(members, n.Member.Node)
 	}
-	views := []GroupView{viewOf(metaGroup, nodes, members, mostVoters)}
+	views := []GroupView{viewOf(metaGroup, nodes, members, maxMetaVoters)}
 	for _, s := range m.Shards() {
 		views = append(views, h.viewShard(s, nodes))
 	}
@@ -51,14 +51,14 @@ func (h *Host) viewShard(s meta.Shard, nodes []Node) GroupView {
 }
 
 // checkChangeable rejects a placement change while the previous one is in progress or the shard has no quorum.
-func (v *GroupView) changeable() error {
-	if err := v.decides(); err != nil || v.Settled {
+func (v *GroupView) checkChangeable() error {
+	if err := v.checkQuorum(); err != nil || v.Settled {
 		return err
 	}
 	return errs.New(errs.Conflict, "a membership change of shard %d is in progress; retry when it completes", v.Number)
 }
 
-func (v *GroupView) decides() error {
+func (v *GroupView) checkQuorum() error {
 	if v.Tolerates < 0 {
 		return errs.New(errs.Conflict, "a majority of the replicas of shard %d is unreachable or not storing new entries; restore their nodes, or free disk space on them", v.Number)
 	}
@@ -66,10 +66,10 @@ func (v *GroupView) decides() error {
 }
 
 // viewOf finds the newest leader's report on a group and compares it with the desired state.
-func viewOf(number uint32, nodes []Node, wanted []string, most int) GroupView {
+func viewOf(number uint32, nodes []Node, wanted []string, maxVoters int) GroupView {
 	v, term := GroupView{Number: number, Tolerates: -1}, uint64(0)
 	lost := map[string]bool{}
-	var told []ReplicaHealth
+	var reported []ReplicaHealth
 	changing := false
 	for i := range nodes {
 		n := &nodes[i]
@@ -78,11 +78,11 @@ func viewOf(number uint32, nodes []Node, wanted []string, most int) GroupView {
 		}
 		for _, s := range n.Health.Shards {
 			if s.Shard == number && s.Role == replica.Leader.String() && s.Term >= term && len(s.Replicas) > 0 {
-				v.Leader, term, told, changing = n.Member.Node, s.Term, s.Replicas, s.Changing
+				v.Leader, term, reported, changing = n.Member.Node, s.Term, s.Replicas, s.Changing
 			}
 		}
 	}
-	for _, r := range told {
+	for _, r := range reported {
 		if r.Learner {
 			v.Learners = append(v.Learners, r.Node)
 			continue
@@ -102,8 +102,8 @@ func viewOf(number uint32, nodes []Node, wanted []string, most int) GroupView {
 	if changing { // The outgoing voters must also agree, and the report does not include their number.
 		v.Tolerates = min(v.Tolerates, 0)
 	}
-	v.Settled = !changing && len(told) == len(wanted) && len(v.Voters) >= voters(len(wanted), most) &&
-		!slices.ContainsFunc(told, func(r ReplicaHealth) bool { return !slices.Contains(wanted, r.Node) })
+	v.Settled = !changing && len(reported) == len(wanted) && len(v.Voters) >= voterCount(len(wanted), maxVoters) &&
+		!slices.ContainsFunc(reported, func(r ReplicaHealth) bool { return !slices.Contains(wanted, r.Node) })
 	slices.Sort(v.Voters)
 	slices.Sort(v.Learners)
 	return v

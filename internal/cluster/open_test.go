@@ -20,7 +20,7 @@ import (
 // slowPeers is a network on which the answers of peers are long in coming.
 type slowPeers struct {
 	Alone
-	asked, answer chan struct{}
+	asked, response chan struct{}
 }
 
 func (s slowPeers) Call(context.Context, uint64, string, []byte) ([]byte, error) {
@@ -28,7 +28,7 @@ func (s slowPeers) Call(context.Context, uint64, string, []byte) ([]byte, error)
 	case s.asked <- struct{}{}:
 	default:
 	}
-	<-s.answer
+	<-s.response
 	return nil, errors.New("nobody knows")
 }
 
@@ -51,7 +51,7 @@ func damagedLog(t *testing.T, dir string) {
 
 // TestMendBesideTheRest has a damaged shard whose peers take their time: the node goes on opening others, and says of the damaged one neither that it is lost nor that it has none.
 func TestMendBesideTheRest(t *testing.T) {
-	dir, net := t.TempDir(), slowPeers{asked: make(chan struct{}, 1), answer: make(chan struct{})}
+	dir, net := t.TempDir(), slowPeers{asked: make(chan struct{}, 1), response: make(chan struct{})}
 	damagedLog(t, dir)
 	h := New(Options{
 		Transport: net, Logger: slog.New(slog.DiscardHandler), Clock: clock.System(), Identity: Identity{Replica: 1, Groups: []uint32{1}},
@@ -68,10 +68,10 @@ func TestMendBesideTheRest(t *testing.T) {
 		t.Fatalf("the node waited until the shard was mended, or not: %v", h.Stopped(1))
 	}
 	<-net.asked
-	if _, err := h.answerRemnant(t.Context(), []byte(`{"shard":1}`)); errs.CodeOf(err) != errs.Unavailable {
+	if _, err := h.handleSurvivorInfo(t.Context(), []byte(`{"shard":1}`)); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("asked for what it holds of the shard, the node says %v", err)
 	}
-	close(net.answer)
+	close(net.response)
 	h.running.Wait()
 	if errs.CodeOf(h.Stopped(1)) != errs.Corrupt || h.isClaimed(1) {
 		t.Errorf("nobody could help, and the shard's replica is stopped because of %v", h.Stopped(1))

@@ -14,89 +14,89 @@ import (
 
 const (
 	// proposeTimeout limits one change to the meta group's state.
-	wishTimeout = 2 * time.Second
+	proposeTimeout = 2 * time.Second
 	// maxMetaVoters is the maximum number of voters in the meta group. It tolerates two failures.
-	mostVoters = 5
+	maxMetaVoters = 5
 	// leaderLostTimeout is how long a node goes without contact with the meta group's leader before it rediscovers its
 	// peers and asks whether it was removed.
-	lostAfter = 3 * time.Second
+	leaderLostTimeout = 3 * time.Second
 )
 
 // run reconciles actual with desired state, periodically and on every change.
 func (h *Host) run() {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	began := h.o.Clock.Now()
-	heard := began // last contact with the meta group's leader
-	h.ledAt.Store(&began)
-	var sought, greeting atomic.Bool
+	lastContact := began // last contact with the meta group's leader
+	h.leaderSeenAt.Store(&began)
+	var discovering, announcing atomic.Bool
 	for {
 		select {
 		case <-h.context.Done():
 			return
 		case <-tick.C:
-		case <-h.nudged:
+		case <-h.wakeCh:
 		}
 		leader, now := h.meta.Status().Leader, h.o.Clock.Now()
-		led := h.hears(leader)
-		lost := !led && now.Sub(heard) > lostAfter
-		if (lost || h.strangers()) && sought.CompareAndSwap(false, true) {
+		led := h.inContact(leader)
+		lost := !led && now.Sub(lastContact) > leaderLostTimeout
+		if (lost || h.hasUnresolvedPeers()) && discovering.CompareAndSwap(false, true) {
 			h.running.Go(func() {
-				h.seek()
-				sought.Store(false)
+				h.discoverPeers()
+				discovering.Store(false)
 			})
 		}
-		if deaf := h.deaf(); len(deaf) > 0 && greeting.CompareAndSwap(false, true) {
+		if silentPeers := h.silentPeers(); len(silentPeers) > 0 && announcing.CompareAndSwap(false, true) {
 			h.running.Go(func() {
-				h.greet(deaf)
-				greeting.Store(false)
+				h.announceTo(silentPeers)
+				announcing.Store(false)
 			})
 		}
 		switch {
 		case lost && h.meta.Stopped() != nil:
 			err := h.refresh()
 			if err == nil {
-				h.ledAt.Store(&now)
+				h.leaderSeenAt.Store(&now)
 			}
-			h.complain("refresh cluster metadata", err)
+			h.logFailure("refresh cluster metadata", err)
 		case led:
-			h.ledAt.Store(&now)
+			h.leaderSeenAt.Store(&now)
 		case lost:
-			h.askRemoved()
+			h.checkRemoved()
 		}
 		if lost || led {
-			heard = now
+			lastContact = now
 		}
-		h.look()
+		h.reconcile()
 	}
 }
 
-func (h *Host) look() {
-	h.learnRemains()
+func (h *Host) reconcile() {
+	h.learnSalvagedAddrs()
 	h.o.Transport.SetPeers(h.peers())
-	h.tickApart()
-	h.noteSaid()
-	h.complain("register this node", h.register())
-	h.complain("recover a shard from its surviving replica", h.survive())
+	h.staggerTicks()
+	h.digestReports()
+	h.logFailure("register this node", h.register())
+	h.logFailure("recover a shard from its surviving replica", h.recoverAsSurvivor())
 	h.openShards()
 	h.closeShards()
-	h.forsake()
+	h.deleteMovedLogs()
 	if h.meta.Status().Role == replica.Leader {
-		h.complain("place shards", h.govern())
+		h.logFailure("place shards", h.updateDesiredState())
 	}
 	for _, g := range h.groups() {
-		h.count(&g)
+		h.sampleGroup(&g)
 		if g.leads() {
-			h.noteActive(&g)
-			h.complain("change Raft group membership", h.tend(&g))
-			h.handOver(&g)
+			h.recordActive(&g)
+			h.logFailure("change Raft group membership", h.reconcileMembers(&g))
+			h.transferLeadership(&g)
 		}
-		h.refuseAppends(&g, h.heir(&g))
+		h.refuseAppends(&g, h.successor(&g))
 	}
 }
 
 // staggerTicks spreads the Raft ticks of the nodes evenly over the tick interval.
-func (h *Host) tickApart() {
+func (h *Host) staggerTicks() {
 	ids := append(h.others(), h.id.Replica)
 	slices.Sort(ids)
 	h.turns.Shift(shard.TickEvery * time.Duration(slices.Index(ids, h.id.Replica)) / time.Duration(len(ids)))
@@ -122,7 +122,7 @@ func (h *Host) others() (ids []uint64) {
 			ids = append(ids, m.Replica)
 		}
 	}
-	for _, id := range founders(h.identity().Founders) { // some may not have registered yet
+	for _, id := range founderIDs(h.identity().Founders) { // some may not have registered yet
 		if _, gone := h.meta.Gone(id); !gone && id != h.id.Replica && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
@@ -136,30 +136,30 @@ func (h *Host) others() (ids []uint64) {
 }
 
 // learnSalvagedAddrs recovers peer addresses from the meta group state that was salvaged after corruption.
-func (h *Host) learnRemains() {
+func (h *Host) learnSalvagedAddrs() {
 	for _, m := range h.meta.Remains() {
 		if _, known := h.Addr(m.Replica); !known {
-			h.learn(m.Replica, m.Peer)
+			h.learnAddr(m.Replica, m.Peer)
 		}
 	}
 }
 
 // logFailure logs a failed step, which the next reconciliation retries. It ignores transient errors.
-func (h *Host) complain(what string, err error) {
+func (h *Host) logFailure(action string, err error) {
 	switch errs.CodeOf(err) {
 	case "", errs.NoLeader, errs.Busy, errs.UnknownOutcome, errs.Conflict:
 	default:
-		h.o.Logger.Warn("failed to "+what+"; retrying", "error", err)
+		h.o.Logger.Warn("failed to "+action+"; retrying", "error", err)
 	}
 }
 
-func (h *Host) wish() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(h.context, wishTimeout)
+func (h *Host) proposeContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(h.context, proposeTimeout)
 }
 
 // refresh brings the local copy of the metadata up to date.
 func (h *Host) refresh() error {
-	ctx, cancel := h.wish()
+	ctx, cancel := h.proposeContext()
 	defer cancel()
 	return h.meta.Refresh(ctx)
 }
@@ -176,15 +176,15 @@ func (h *Host) registerWithin(ctx context.Context) error {
 		return nil
 	}
 	if node, gone := h.meta.Gone(h.id.Replica); gone {
-		h.removed(node)
+		h.notifyRemoved(node)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, wishTimeout)
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	return h.meta.PutMember(ctx, now)
 }
 
-func (h *Host) removed(node string) {
+func (h *Host) notifyRemoved(node string) {
 	if h.o.Removed != nil {
 		h.o.Removed(errs.New(errs.Unavailable, "node %s was removed from the cluster and is shutting down; it can rejoin as a new node with an empty data directory", node))
 	}
@@ -192,15 +192,15 @@ func (h *Host) removed(node string) {
 
 // checkRemoved asks the other nodes whether this node was removed. A group sends nothing to a replica that it has
 // dropped.
-func (h *Host) askRemoved() {
+func (h *Host) checkRemoved() {
 	for _, id := range h.others() { // includes the founders, since the members may not be known yet
 		addr, known := h.Addr(id)
 		if !known {
 			continue
 		}
-		err := h.callAddr(h.context, addr, methodJoin, joining{Member: h.o.Self, Cluster: h.identity().Cluster}, &joined{})
+		err := h.callAddr(h.context, addr, methodJoin, joinRequest{Member: h.o.Self, Cluster: h.identity().Cluster}, &joinResponse{})
 		if e := errs.As(err); err != nil && e.Code == errs.Exists && e.Details["removed"] != "" {
-			h.removed(h.o.Self.Node)
+			h.notifyRemoved(h.o.Self.Node)
 			return
 		}
 	}
@@ -208,18 +208,18 @@ func (h *Host) askRemoved() {
 
 // updateDesiredState runs on the meta group's leader. It chooses shard placements, preferred leaders and the feature
 // level.
-func (h *Host) govern() error {
-	ctx, cancel := h.wish()
+func (h *Host) updateDesiredState() error {
+	ctx, cancel := h.proposeContext()
 	defer cancel()
 	shards, members := h.meta.Shards(), h.meta.Members()
 	if _, founded := h.meta.Shard(firstShard); !founded {
-		return h.firstShard(ctx)
+		return h.createFirstShard(ctx)
 	}
 	before := slices.Clone(shards)
 	for i, s := range shards {
-		shards[i].Replicas = place(s, members, shards, h.gone, h.reached)
+		shards[i].Replicas = place(s, members, shards, h.isRemoved, h.isReachable)
 	}
-	leaders := lead(shards, members)
+	leaders := chooseLeaders(shards, members)
 	for i, s := range shards {
 		was := before[i]
 		s.Leader = leaders[s.Number]
@@ -234,16 +234,16 @@ func (h *Host) govern() error {
 	if err := h.rescue(ctx); err != nil {
 		return err
 	}
-	return h.raise(ctx)
+	return h.raiseFeatureLevel(ctx)
 }
 
 // createFirstShard creates the cluster's initial shard on the founders.
-func (h *Host) firstShard(ctx context.Context) error {
-	members, told := h.founders()
-	if !told && len(members) > h.o.Factor && h.o.Clock.Now().Sub(h.opening) < foundersTell {
+func (h *Host) createFirstShard(ctx context.Context) error {
+	members, registered := h.founderMembers()
+	if !registered && len(members) > h.o.Factor && h.o.Clock.Now().Sub(h.openedAt) < founderWaitTimeout {
 		return nil
 	}
-	s, err := h.foundShard(meta.Shard{Number: firstShard, Factor: h.o.Factor}, members)
+	s, err := h.placeNewShard(meta.Shard{Number: firstShard, Factor: h.o.Factor}, members)
 	if err != nil {
 		return err
 	}
@@ -252,7 +252,7 @@ func (h *Host) firstShard(ctx context.Context) error {
 
 // raiseFeatureLevel raises the feature level to the highest one that every member supports and that needs no operator
 // request. It waits for all founders, which are members even before they register.
-func (h *Host) raise(ctx context.Context) error {
+func (h *Host) raiseFeatureLevel(ctx context.Context) error {
 	level := min(h.meta.Lowest(), meta.FeatureUnasked)
 	if level <= h.meta.Feature() || len(h.Absent()) > 0 {
 		return nil
@@ -265,17 +265,17 @@ func (h *Host) raise(ctx context.Context) error {
 }
 
 // reconcileMembers moves the membership of a locally led group one step toward the desired state.
-func (h *Host) tend(g *group) error {
-	h.tending.Lock()
-	defer h.tending.Unlock()
-	wanted, most := h.wanted(g)
+func (h *Host) reconcileMembers(g *group) error {
+	h.membershipMu.Lock()
+	defer h.membershipMu.Unlock()
+	wanted, maxVoters := h.desiredReplicas(g)
 	// A replica on a removed node is about to be reassigned, so wait for the new placement.
-	if h.spares(g.number) || slices.ContainsFunc(wanted, h.gone) {
+	if h.isRemovalLocked(g.number) || slices.ContainsFunc(wanted, h.isRemoved) {
 		return nil
 	}
-	step := g.Next(wanted, most)
+	step := g.Next(wanted, maxVoters)
 	if step.Transfer != 0 {
-		if !h.yields(g) {
+		if !h.prepareTransfer(g) {
 			return nil
 		}
 		return g.control.Transfer(step.Transfer)
@@ -283,34 +283,34 @@ func (h *Host) tend(g *group) error {
 	if len(step.Changes) == 0 {
 		return nil
 	}
-	h.tellChanges(g, step.Changes)
+	h.logChanges(g, step.Changes)
 	return g.control.ChangeConf(step.Changes...)
 }
 
-func (h *Host) tellChanges(g *group, changes []replica.ConfChange) {
+func (h *Host) logChanges(g *group, changes []replica.ConfChange) {
 	names := map[replica.Change][]string{}
 	for _, c := range changes {
 		names[c.Change] = append(names[c.Change], h.name(c.ID))
 	}
-	for _, does := range []struct {
+	for _, entry := range []struct {
 		change replica.Change
 		what   string
 	}{
 		{replica.AddLearner, "adding a replica"}, {replica.AddVoter, "promoting caught-up replicas to voters"}, {replica.Remove, "removing a replica"},
 	} {
-		if names := names[does.change]; len(names) > 0 {
-			h.o.Logger.Info(does.what, "group", g.number, "replicas", names)
+		if names := names[entry.change]; len(names) > 0 {
+			h.o.Logger.Info(entry.what, "group", g.number, "replicas", names)
 		}
 	}
 }
 
-func (h *Host) gone(id uint64) bool {
+func (h *Host) isRemoved(id uint64) bool {
 	_, gone := h.meta.Gone(id)
 	return gone
 }
 
 // desiredReplicas returns a group's desired replicas and the maximum number of voters among them.
-func (h *Host) wanted(g *group) (ids []uint64, most int) {
+func (h *Host) desiredReplicas(g *group) (ids []uint64, maxVoters int) {
 	if g.number != metaGroup {
 		s, _ := h.meta.Shard(g.number)
 		return s.Replicas, len(s.Replicas)
@@ -325,13 +325,13 @@ func (h *Host) wanted(g *group) (ids []uint64, most int) {
 			ids = append(ids, m.Replica)
 		}
 	}
-	return ids, mostVoters
+	return ids, maxMetaVoters
 }
 
 // minLeadTime is how long a leader waits before it hands leadership back to the preferred leader. The health report
 // that shows why that replica lost leadership may be a second late, and the delay keeps leadership from following a
 // flapping node.
-const settled = 2 * time.Second
+const minLeadTime = 2 * time.Second
 
 // leadership records when this node became a group's leader.
 type leadership struct {
@@ -350,35 +350,35 @@ func (h *Host) ledFor(g *group) time.Duration {
 
 // transferLeadership hands a locally led group to its preferred leader, or to any eligible voter if this node should
 // step down.
-func (h *Host) handOver(g *group) {
-	reluctant, led := h.reluctant(), h.ledFor(g)
-	shall := uint64(0)
-	if s, ok := h.meta.Shard(g.number); ok && g.number != metaGroup && (led > settled || reluctant != "") {
-		shall = s.Leader
+func (h *Host) transferLeadership(g *group) {
+	reason, led := h.stepDownReason(), h.ledFor(g)
+	preferred := uint64(0)
+	if s, ok := h.meta.Shard(g.number); ok && g.number != metaGroup && (led > minLeadTime || reason != "") {
+		preferred = s.Leader
 	}
-	next := g.Leader(shall, h.unfit(reluctant != "" && reluctant != diskSlow), reluctant != "")
-	if next == 0 || !h.yields(g) {
+	next := g.Leader(preferred, h.unfitLeaders(reason != "" && reason != reasonSlowDisk), reason != "")
+	if next == 0 || !h.prepareTransfer(g) {
 		return
 	}
-	if next != shall {
-		h.o.Logger.Warn("transferring leadership", "group", g.number, "to", h.name(next), "reason", reluctant)
+	if next != preferred {
+		h.o.Logger.Warn("transferring leadership", "group", g.number, "to", h.name(next), "reason", reason)
 	}
 	_ = g.control.Transfer(next)
 }
 
 // prepareTransfer stops the work that runs on a group's local leader, and reports whether leadership can be transferred
 // now. If not, the next reconciliation retries.
-func (h *Host) yields(g *group) bool {
+func (h *Host) prepareTransfer(g *group) bool {
 	return g.number == metaGroup || h.o.Yield == nil || h.o.Yield(g.number)
 }
 
 // successor returns the best voter that is fit to take over, or 0 if this node is not the leader or there is no such
 // voter.
-func (h *Host) heir(g *group) uint64 {
+func (h *Host) successor(g *group) uint64 {
 	if !g.leads() {
 		return 0
 	}
-	return g.Successor(h.unfit(true))
+	return g.Successor(h.unfitLeaders(true))
 }
 
 func (h *Host) name(id uint64) string {
@@ -398,7 +398,7 @@ func (h *Host) name(id uint64) string {
 
 // Known is like Name, but is safe to call before the node has joined a cluster.
 func (h *Host) Known(id uint64) string {
-	if _, err := h.ready(); err != nil {
+	if _, err := h.openedMeta(); err != nil {
 		return ""
 	}
 	return h.Name(id)

@@ -17,22 +17,22 @@ func TestLeadersChosenByHandStay(t *testing.T) {
 		}
 		return s
 	}
-	count := func(leaders map[uint32]uint64) (most int) {
+	count := func(leaders map[uint32]uint64) (maxVoters int) {
 		led := map[uint64]int{}
 		for _, l := range leaders {
 			led[l]++
-			most = max(most, led[l])
+			maxVoters = max(maxVoters, led[l])
 		}
-		return most
+		return maxVoters
 	}
-	if got := lead(shards(false), members); count(got) != 1 {
+	if got := chooseLeaders(shards(false), members); count(got) != 1 {
 		t.Errorf("not spread: %v", got)
 	}
-	if got := lead(shards(true), members); got[1] != 1 || got[2] != 1 || got[3] != 1 {
+	if got := chooseLeaders(shards(true), members); got[1] != 1 || got[2] != 1 || got[3] != 1 {
 		t.Errorf("moved against somebody's wish: %v", got)
 	}
 	members[0].Draining = true
-	for shard, leader := range lead(shards(true), members) {
+	for shard, leader := range chooseLeaders(shards(true), members) {
 		if leader == 1 {
 			t.Errorf("shard %d stays with a node that drains", shard)
 		}
@@ -60,7 +60,7 @@ func TestNewShardsArePlacedOnNodesThatAnswer(t *testing.T) {
 		{"the silent one learns", in("", ""), 3, []uint64{1}, []uint64{1, 2}, []uint64{2}, nil},
 		{"two too few", in("", "", ""), 3, []uint64{1, 3}, []uint64{1, 2, 3}, []uint64{2, 1, 3}, []uint64{1, 3}},
 	} {
-		s, missing := found(meta.Shard{Factor: c.factor}, c.members, nil, func(id uint64) bool { return !slices.Contains(c.silent, id) })
+		s, missing := initialPlacement(meta.Shard{Factor: c.factor}, c.members, nil, func(id uint64) bool { return !slices.Contains(c.silent, id) })
 		if !slices.Equal(s.Replicas, c.want) || !slices.Equal(s.Initial, c.initial) || !slices.Equal(missing, c.missing) {
 			t.Errorf("%s: on %v, first voters %v, missing %v", c.what, s.Replicas, s.Initial, missing)
 		}

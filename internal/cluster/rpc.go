@@ -13,31 +13,31 @@ import (
 
 // Methods of the RPCs between nodes, with their request and response types.
 const (
-	methodProbe    = "cluster.probe"    // probeInfo → probeInfo
-	methodJoin     = "cluster.join"     // joinRequest → joinResponse
-	methodPropose  = "cluster.propose"  // a meta command → proposeResponse
-	methodRemove   = "cluster.remove"   // removeRequest → empty
-	methodTransfer = "cluster.transfer" // transferRequest → empty
-	methodSpare    = "cluster.spare"    // removalLockRequest → []replica.Member
-	methodRuns     = "cluster.runs"     // shardRequest → empty
-	methodLend     = "cluster.lend"     // empty → the meta group's state
+	methodProbe        = "cluster.probe"    // probeInfo → probeInfo
+	methodJoin         = "cluster.join"     // joinRequest → joinResponse
+	methodPropose      = "cluster.propose"  // a meta command → proposeResponse
+	methodRemove       = "cluster.remove"   // removeRequest → empty
+	methodTransfer     = "cluster.transfer" // transferRequest → empty
+	methodRemovalLock  = "cluster.spare"    // removalLockRequest → []replica.Member
+	methodProbeReplica = "cluster.runs"     // shardRequest → empty
+	methodMetaState    = "cluster.lend"     // empty → the meta group's state
 
-	methodInstalled = "shard.installed" // installResult → empty
-	methodDigests   = "shard.digests"   // shardRequest → []shard.Piece
-	methodOffer     = "shard.offer"     // shardRequest → an encoded shard.Manifest
-	methodRemnant   = "shard.remnant"   // shardRequest → survivorInfo
+	methodInstalled    = "shard.installed" // installResult → empty
+	methodDigests      = "shard.digests"   // shardRequest → []shard.Piece
+	methodOffer        = "shard.offer"     // shardRequest → an encoded shard.Manifest
+	methodSurvivorInfo = "shard.remnant"   // shardRequest → survivorInfo
 )
 
 // proposeResponse identifies the log entry that holds a proposed change.
-type proposal struct {
+type proposeResponse struct {
 	Index uint64 `json:"index"`
 }
 
 // Call serves a peer's RPC. It returns handled == false if the method does not belong to this package.
-func (h *Host) Call(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
+func (h *Host) Call(ctx context.Context, method string, body []byte) (response []byte, handled bool, err error) {
 	serve, ok := map[string]func(context.Context, []byte) (any, error){
-		methodProbe: h.answerProbe, methodJoin: h.answerJoin, methodPropose: h.answerPropose, methodRemove: h.answerRemove, methodTransfer: h.answerTransfer, methodSpare: h.answerSpare, methodRuns: h.answerRuns, methodLend: h.answerLend,
-		methodInstalled: h.answerInstalled, methodDigests: h.answerDigests, methodOffer: h.answerOffer, methodRemnant: h.answerRemnant,
+		methodProbe: h.handleProbe, methodJoin: h.handleJoin, methodPropose: h.handlePropose, methodRemove: h.handleRemove, methodTransfer: h.handleTransfer, methodRemovalLock: h.handleRemovalLock, methodProbeReplica: h.handleProbeReplica, methodMetaState: h.handleMetaState,
+		methodInstalled: h.handleInstalled, methodDigests: h.handleDigests, methodOffer: h.handleOffer, methodSurvivorInfo: h.handleSurvivorInfo,
 	}[method]
 	if !ok {
 		return nil, false, nil
@@ -46,13 +46,13 @@ func (h *Host) Call(ctx context.Context, method string, body []byte) (answer []b
 	if err != nil {
 		return nil, true, err
 	}
-	answer, err = json.Marshal(got)
-	return answer, true, err
+	response, err = json.Marshal(got)
+	return response, true, err
 }
 
 // call sends an RPC to a node, which may be this one, and decodes the reply into response unless that is nil.
-func (h *Host) ask(ctx context.Context, to uint64, method string, question, answer any) error {
-	body, err := json.Marshal(question)
+func (h *Host) call(ctx context.Context, to uint64, method string, request, response any) error {
+	body, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
@@ -61,17 +61,17 @@ func (h *Host) ask(ctx context.Context, to uint64, method string, question, answ
 	} else {
 		body, err = h.o.Transport.Call(ctx, to, method, body)
 	}
-	if err != nil || answer == nil {
+	if err != nil || response == nil {
 		return err
 	}
-	return json.Unmarshal(body, answer)
+	return json.Unmarshal(body, response)
 }
 
 // callWithTimeout is like call, but gives up after limit.
-func (h *Host) askWithin(ctx context.Context, limit time.Duration, to uint64, method string, question, answer any) error {
+func (h *Host) callWithTimeout(ctx context.Context, limit time.Duration, to uint64, method string, request, response any) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return h.ask(ctx, to, method, question, answer)
+	return h.call(ctx, to, method, request, response)
 }
 
 func decode[T any](body []byte) (v T, err error) {
@@ -81,51 +81,51 @@ func decode[T any](body []byte) (v T, err error) {
 	return v, nil
 }
 
-func (h *Host) answerProbe(_ context.Context, body []byte) (any, error) {
-	p, err := decode[presence](body)
+func (h *Host) handleProbe(_ context.Context, body []byte) (any, error) {
+	p, err := decode[probeInfo](body)
 	if err == nil {
-		h.hear(&p)
+		h.recordAddrs(&p)
 	}
-	return h.presence(), err
+	return h.probeInfo(), err
 }
 
 // probeInfo returns this node's description of itself for a probe.
-func (h *Host) presence() presence {
+func (h *Host) probeInfo() probeInfo {
 	h.mu.RLock()
-	p := presence{Node: h.o.Self.Node, Replica: h.id.Replica, Cluster: h.id.Cluster, Founders: h.id.Founders, Initial: h.initial(), Chosen: h.chosen, Members: maps.Clone(h.known)}
+	p := probeInfo{Node: h.o.Self.Node, Replica: h.id.Replica, Cluster: h.id.Cluster, Founders: h.id.Founders, Initial: h.initial(), Chosen: h.chosen, Members: maps.Clone(h.knownAddrs)}
 	h.mu.RUnlock()
-	if m, err := h.ready(); err == nil {
+	if m, err := h.openedMeta(); err == nil {
 		for _, o := range m.Members() {
 			p.Members[o.Replica], _ = h.Addr(o.Replica)
 		}
 		if len(p.Founders) == 0 {
-			p.Founders = []Founder{h.self()}
+			p.Founders = []Founder{h.selfAsFounder()}
 		}
 	}
 	p.Members[p.Replica] = h.o.Self.Peer // may differ from the registered address
 	return p
 }
 
-func (h *Host) answerJoin(ctx context.Context, body []byte) (any, error) {
-	j, err := decode[joining](body)
+func (h *Host) handleJoin(ctx context.Context, body []byte) (any, error) {
+	j, err := decode[joinRequest](body)
 	if err != nil {
 		return nil, err
 	}
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return nil, err
 	}
 	if h.recovering.Load() {
 		return nil, errs.New(errs.Unavailable, "node %s is completing a forced recovery and cannot accept new members yet; retry", h.o.Self.Node)
 	}
-	p := h.presence()
+	p := h.probeInfo()
 	if j.Cluster != "" && j.Cluster != p.Cluster {
-		return nil, foreign(j.Member.Node, j.Cluster, p.Cluster).With("field", "join")
+		return nil, errForeignCluster(j.Member.Node, j.Cluster, p.Cluster).With("field", "join")
 	}
-	if err := h.foundersKnown(); err != nil {
+	if err := h.checkFoundersRegistered(); err != nil {
 		return nil, err
 	}
-	if err := h.mayJoin(m, &j); err != nil {
+	if err := h.checkJoin(m, &j); err != nil {
 		return nil, err
 	}
 	// Otherwise the new node would serve unauthenticated callers until it learned that access control is enforced.
@@ -135,16 +135,16 @@ func (h *Host) answerJoin(ctx context.Context, body []byte) (any, error) {
 	if err := m.PutMember(ctx, j.Member); err != nil {
 		return nil, err
 	}
-	return joined{Cluster: p.Cluster, Founders: p.Founders, Members: p.Members}, nil
+	return joinResponse{Cluster: p.Cluster, Founders: p.Founders, Members: p.Members}, nil
 }
 
-func foreign(node, theirs, ours string) *errs.Error {
+func errForeignCluster(node, theirs, ours string) *errs.Error {
 	return errs.New(errs.Invalid, "node %s belongs to cluster %s, not %s; to move a node to another cluster, start it with an empty data directory", node, theirs, ours)
 }
 
 // checkJoin validates a joining node against the name and address with which it was added. Current and former members
 // are left for the meta group to validate.
-func (h *Host) mayJoin(m *meta.Meta, j *joining) error {
+func (h *Host) checkJoin(m *meta.Meta, j *joinRequest) error {
 	o := &j.Member
 	_, known := m.Member(o.Replica)
 	_, gone := m.Gone(o.Replica)
@@ -176,31 +176,31 @@ func (h *Host) Absent() (absent []Founder) {
 
 // checkFoundersRegistered blocks joins until every founder has registered, so that a new node cannot take a founder's
 // name.
-func (h *Host) foundersKnown() error {
+func (h *Host) checkFoundersRegistered() error {
 	for _, f := range h.Absent() {
 		return errs.New(errs.Unavailable, "initial member %s (%s) has not started since the cluster was bootstrapped; start it, or remove it if its data directory is lost (gesta cluster remove %s)", f.Node, f.Peer, f.Node).With("node", f.Node)
 	}
 	return nil
 }
 
-func (h *Host) answerPropose(ctx context.Context, body []byte) (any, error) {
-	m, err := h.ready()
+func (h *Host) handlePropose(ctx context.Context, body []byte) (any, error) {
+	m, err := h.openedMeta()
 	if err != nil {
 		return nil, err
 	}
 	index, err := m.Propose(ctx, body)
-	return proposal{index}, err
+	return proposeResponse{index}, err
 }
 
 // proposeAt forwards a meta command to the given leader. If leader is 0, it looks the leader up.
 func (h *Host) proposeAt(ctx context.Context, leader uint64, payload []byte) (uint64, error) {
-	var p proposal
+	var p proposeResponse
 	var err error
 	if leader == 0 {
 		leader, err = h.metaLeader()
 	}
 	if err == nil {
-		err = h.ask(ctx, leader, methodPropose, json.RawMessage(payload), &p)
+		err = h.call(ctx, leader, methodPropose, json.RawMessage(payload), &p)
 	}
 	return p.Index, err
 }
@@ -208,12 +208,12 @@ func (h *Host) proposeAt(ctx context.Context, leader uint64, payload []byte) (ui
 // metaLeader returns the meta group's leader. If the local replica has stopped, it uses the other nodes' health
 // reports.
 func (h *Host) metaLeader() (uint64, error) {
-	leader, why := h.meta.Status().Leader, h.meta.Stopped()
-	if why != nil && h.Alone() {
-		return 0, errs.New(errs.Unavailable, "meta group has stopped; nothing was changed, restart the node (%w)", why)
+	leader, reason := h.meta.Status().Leader, h.meta.Stopped()
+	if reason != nil && h.Alone() {
+		return 0, errs.New(errs.Unavailable, "meta group has stopped; nothing was changed, restart the node (%w)", reason)
 	}
-	if why != nil {
-		leader = h.leaderElsewhere(metaGroup)
+	if reason != nil {
+		leader = h.remoteLeader(metaGroup)
 	}
 	if leader == 0 {
 		return 0, errs.New(errs.NoLeader, "cluster has no leader; retry. If this persists, start the stopped nodes, or see gesta recover if they are permanently lost")
@@ -222,18 +222,18 @@ func (h *Host) metaLeader() (uint64, error) {
 }
 
 // fetchMetaState fetches the meta group's state from its leader, for use while the local replica is stopped.
-func (h *Host) borrow(ctx context.Context) ([]byte, error) {
+func (h *Host) fetchMetaState(ctx context.Context) ([]byte, error) {
 	leader, err := h.metaLeader()
 	if err != nil {
 		return nil, err
 	}
 	var state json.RawMessage
-	err = h.askWithin(ctx, askTimeout, leader, methodLend, struct{}{}, &state)
+	err = h.callWithTimeout(ctx, callTimeout, leader, methodMetaState, struct{}{}, &state)
 	return state, err
 }
 
-func (h *Host) answerLend(ctx context.Context, _ []byte) (any, error) {
-	m, err := h.ready()
+func (h *Host) handleMetaState(ctx context.Context, _ []byte) (any, error) {
+	m, err := h.openedMeta()
 	if err != nil {
 		return nil, err
 	}
@@ -243,55 +243,55 @@ func (h *Host) answerLend(ctx context.Context, _ []byte) (any, error) {
 
 // retryAtLeader sends an RPC to the meta group's leader, which may be this node. It waits for a leader as long as a
 // meta proposal would.
-func (h *Host) atLeader(ctx context.Context, method string, question any) error {
-	for began, unsure := time.Now(), false; ; {
-		err := h.askLeader(ctx, method, question)
+func (h *Host) retryAtLeader(ctx context.Context, method string, request any) error {
+	for began, outcomeUnknown := time.Now(), false; ; {
+		err := h.callLeader(ctx, method, request)
 		switch errs.CodeOf(err) {
 		case errs.NoLeader:
-			if !unsure && time.Since(began) > meta.Patience {
+			if !outcomeUnknown && time.Since(began) > meta.Patience {
 				return err
 			}
 		case errs.UnknownOutcome: // the request is safe to repeat
-			unsure = true
+			outcomeUnknown = true
 		case errs.NotFound:
-			if unsure {
+			if outcomeUnknown {
 				return nil // an earlier attempt succeeded
 			}
 			return err
 		case "":
 			return nil
 		default:
-			if unsure {
-				return errUnsure(err)
+			if outcomeUnknown {
+				return errOutcomeUnknown(err)
 			}
 			return err
 		}
 		select {
 		case <-ctx.Done():
-			if unsure {
-				return errUnsure(err)
+			if outcomeUnknown {
+				return errOutcomeUnknown(err)
 			}
 			return err
-		case <-time.After(lookEvery):
+		case <-time.After(reconcileInterval):
 		}
 	}
 }
 
 // errOutcomeUnknown returns the error for a change whose last attempt was rejected after an earlier attempt went
 // unanswered.
-func errUnsure(err error) error {
+func errOutcomeUnknown(err error) error {
 	return errs.New(errs.UnknownOutcome, "the change may have been applied; check the cluster status before retrying (%w)", err)
 }
 
-func (h *Host) askLeader(ctx context.Context, method string, question any) error {
-	if _, err := h.ready(); err != nil {
+func (h *Host) callLeader(ctx context.Context, method string, request any) error {
+	if _, err := h.openedMeta(); err != nil {
 		return err
 	}
 	leader, err := h.metaLeader()
 	if err != nil {
 		return err
 	}
-	err = h.ask(ctx, leader, method, question, nil)
+	err = h.call(ctx, leader, method, request, nil)
 	// The leader is down or stopping, so another will be elected.
 	if leader != h.id.Replica && errs.CodeOf(err) == errs.Unavailable {
 		err = errs.New(errs.NoLeader, "cluster leader is unreachable; retry (%w)", err)
@@ -325,7 +325,7 @@ func (h *Host) Read(ctx context.Context, number uint32, spec event.ReadSpec) (ev
 
 // Level returns the cluster's feature level.
 func (h *Host) Level() uint32 {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return 0
 	}
@@ -336,7 +336,7 @@ func (h *Host) Level() uint32 {
 // Unavailable, because the peer may be forwarding a client's request, and a code such as Exists would be mistaken for
 // the result of that request.
 func (h *Host) Admit(node string, replica uint64) error {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return nil // membership is not known yet
 	}

@@ -14,13 +14,13 @@ const (
 	useTimeout = 500 * time.Millisecond
 	// useRetryInterval is the pause after a failure to mark topics, so that appends to other topics do not wait for
 	// every attempt to time out.
-	useAgain = time.Second
+	useRetryInterval = time.Second
 )
 
 // useTopics marks topics as used before their first events are written to a locally led shard; see meta.UseTopics. An
 // error means that nothing was written. Its code is no_leader if the meta group does not respond.
 func (h *Host) useTopics(names []string) error {
-	if failed := h.unmarked.Load(); failed != 0 && h.o.Clock.Now().UnixNano()-failed < int64(useAgain) {
+	if failed := h.useFailedAt.Load(); failed != 0 && h.o.Clock.Now().UnixNano()-failed < int64(useRetryInterval) {
 		return errNotMarked(errs.New(errs.Unavailable, "a recent attempt failed"))
 	}
 	slices.Sort(names)
@@ -30,10 +30,10 @@ func (h *Host) useTopics(names []string) error {
 	if err == nil || errs.CodeOf(err) == errs.Unavailable && errs.As(err).Details["topic"] != "" {
 		return err
 	}
-	h.unmarked.Store(h.o.Clock.Now().UnixNano())
+	h.useFailedAt.Store(h.o.Clock.Now().UnixNano())
 	return errNotMarked(err)
 }
 
-func errNotMarked(why error) error {
-	return errs.New(errs.NoLeader, "cannot confirm with the meta group that the topic exists, which its first event requires; nothing was written, retry (%w)", why)
+func errNotMarked(reason error) error {
+	return errs.New(errs.NoLeader, "cannot confirm with the meta group that the topic exists, which its first event requires; nothing was written, retry (%w)", reason)
 }

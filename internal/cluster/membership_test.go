@@ -36,13 +36,13 @@ func TestVotersAreExchangedInOneStep(t *testing.T) {
 
 // A voter that answers stays until the one that shall take its place votes, also while that one is silent; a lost voter need not.
 func TestVotersWaitForWhoReplacesThem(t *testing.T) {
-	for _, answers := range []bool{true, false} {
+	for _, reachable := range []bool{true, false} {
 		g := Group{Self: 1, Due: 5000, Members: []replica.Member{
-			{ID: 1, Active: true, Match: 5000}, {ID: 2, Active: true, Match: 5000}, {ID: 3, Active: answers, Match: 5000}, {ID: 4, Learner: true, Match: 10},
+			{ID: 1, Active: true, Match: 5000}, {ID: 2, Active: true, Match: 5000}, {ID: 3, Active: reachable, Match: 5000}, {ID: 4, Learner: true, Match: 10},
 		}}
 		got := g.Next([]uint64{1, 2, 4}, 3).Changes
-		if answers && len(got) > 0 || !answers && !reflect.DeepEqual(got, []replica.ConfChange{{Change: replica.Remove, ID: 3}}) {
-			t.Errorf("the old voter answers: %v; then %+v", answers, got)
+		if reachable && len(got) > 0 || !reachable && !reflect.DeepEqual(got, []replica.ConfChange{{Change: replica.Remove, ID: 3}}) {
+			t.Errorf("the old voter answers: %v; then %+v", reachable, got)
 		}
 	}
 }

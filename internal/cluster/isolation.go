@@ -4,11 +4,11 @@ import "time"
 
 // Apart returns how long this node has been out of contact with the meta group's leader, or 0 if it is in contact.
 func (h *Host) Apart() time.Duration {
-	at := h.ledAt.Load()
-	if at == nil || h.hears(h.meta.Status().Leader) {
+	at := h.leaderSeenAt.Load()
+	if at == nil || h.inContact(h.meta.Status().Leader) {
 		return 0
 	}
-	if apart := h.o.Clock.Now().Sub(*at); apart > silentAfter {
+	if apart := h.o.Clock.Now().Sub(*at); apart > silenceTimeout {
 		return apart
 	}
 	return 0

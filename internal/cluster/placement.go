@@ -13,10 +13,10 @@ import (
 // place chooses the nodes for a shard's replicas. Existing replicas stay unless their node was removed. Missing ones go
 // to eligible nodes that are not draining, preferring zones without a replica of the shard and then nodes with few
 // replicas.
-func place(s meta.Shard, members []meta.Member, shards []meta.Shard, gone, may func(uint64) bool) []uint64 {
+func place(s meta.Shard, members []meta.Member, shards []meta.Shard, gone, eligible func(uint64) bool) []uint64 {
 	kept := slices.DeleteFunc(slices.Clone(s.Replicas), gone)
 	for len(kept) < s.Factor {
-		best, ok := emptiest(kept, members, shards, may)
+		best, ok := bestNodeForReplica(kept, members, shards, eligible)
 		if !ok {
 			break
 		}
@@ -30,19 +30,19 @@ func place(s meta.Shard, members []meta.Member, shards []meta.Shard, gone, may f
 // silent ones. Among the rest it keeps a pinned leader and then the current leader, and drops from the most crowded
 // zone and then from the most loaded node.
 func shrink(s meta.Shard, leader uint64, members []meta.Member, shards []meta.Shard, silent func(uint64) bool) []uint64 {
-	kept, load := slices.Clone(s.Replicas), loads(shards)
+	kept, load := slices.Clone(s.Replicas), replicaCounts(shards)
 	for len(kept) > s.Factor {
-		zones, of := map[string]int{}, map[uint64]meta.Member{}
+		zones, byID := map[string]int{}, map[uint64]meta.Member{}
 		for _, m := range members {
-			if of[m.Replica] = m; slices.Contains(kept, m.Replica) && m.Zone != "" {
+			if byID[m.Replica] = m; slices.Contains(kept, m.Replica) && m.Zone != "" {
 				zones[m.Zone]++
 			}
 		}
 		worst := slices.MaxFunc(kept, func(a, b uint64) int {
 			return cmp.Or(
-				first(of[a].Draining, of[b].Draining), first(silent(a), silent(b)),
-				first(s.Pinned && b == s.Leader, s.Pinned && a == s.Leader), first(b == leader, a == leader),
-				cmp.Compare(zones[of[a].Zone], zones[of[b].Zone]), cmp.Compare(load[a], load[b]), cmp.Compare(a, b),
+				compareBool(byID[a].Draining, byID[b].Draining), compareBool(silent(a), silent(b)),
+				compareBool(s.Pinned && b == s.Leader, s.Pinned && a == s.Leader), compareBool(b == leader, a == leader),
+				cmp.Compare(zones[byID[a].Zone], zones[byID[b].Zone]), cmp.Compare(load[a], load[b]), cmp.Compare(a, b),
 			)
 		})
 		kept = slices.DeleteFunc(kept, func(id uint64) bool { return id == worst })
@@ -51,7 +51,7 @@ func shrink(s meta.Shard, leader uint64, members []meta.Member, shards []meta.Sh
 }
 
 // compareBool orders true after false.
-func first(a, b bool) int {
+func compareBool(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -62,7 +62,7 @@ func first(a, b bool) int {
 }
 
 // replicaCounts returns the number of replicas placed on each node.
-func loads(shards []meta.Shard) map[uint64]int {
+func replicaCounts(shards []meta.Shard) map[uint64]int {
 	load := map[uint64]int{}
 	for _, s := range shards {
 		for _, r := range s.Replicas {
@@ -73,31 +73,31 @@ func loads(shards []meta.Shard) map[uint64]int {
 }
 
 // founderWaitTimeout is how long the first shard waits for founders to register, which is how their zones become known.
-const foundersTell = 3 * time.Second
+const founderWaitTimeout = 3 * time.Second
 
 // founderMembers returns the nodes that can hold the first shard, and whether all of them have registered.
-func (h *Host) founders() (members []meta.Member, told bool) {
-	ids := founders(h.identity().Founders)
+func (h *Host) founderMembers() (members []meta.Member, registered bool) {
+	ids := founderIDs(h.identity().Founders)
 	if len(ids) == 0 || h.o.Recovered != nil { // The directory predates clustering, or is the only survivor.
 		return []meta.Member{h.o.Self}, true
 	}
-	told = true
+	registered = true
 	for _, id := range ids {
 		m, known := h.meta.Member(id)
 		if _, gone := h.meta.Gone(id); gone {
 			continue
 		}
-		m.Replica, told = id, told && known
+		m.Replica, registered = id, registered && known
 		members = append(members, m)
 	}
-	return members, told
+	return members, registered
 }
 
 // initialPlacement places a new shard on reachable nodes, and uses unreachable ones only if there are too few. If a
 // majority of the initial voters is not reachable, it also returns the unreachable replicas.
-func found(s meta.Shard, members []meta.Member, shards []meta.Shard, answers func(uint64) bool) (placed meta.Shard, missing []uint64) {
+func initialPlacement(s meta.Shard, members []meta.Member, shards []meta.Shard, reachable func(uint64) bool) (placed meta.Shard, missing []uint64) {
 	none, all := func(uint64) bool { return false }, func(uint64) bool { return true }
-	s.Replicas = place(s, members, shards, none, answers)
+	s.Replicas = place(s, members, shards, none, reachable)
 	alive := len(s.Replicas)
 	order := slices.Clone(s.Replicas)
 	s.Replicas = place(s, members, shards, none, all)
@@ -107,7 +107,7 @@ func found(s meta.Shard, members []meta.Member, shards []meta.Shard, answers fun
 		}
 	}
 	// The number of initial voters is odd too. The remaining replicas start as learners.
-	s.Initial = order[:min(len(order), voters(len(order), len(order)))]
+	s.Initial = order[:min(len(order), voterCount(len(order), len(order)))]
 	if alive <= len(s.Initial)/2 {
 		missing = order[alive:]
 	}
@@ -115,14 +115,16 @@ func found(s meta.Shard, members []meta.Member, shards []meta.Shard, answers fun
 }
 
 // bestNodeForReplica returns the best node for one more replica, in addition to those already chosen.
-func emptiest(chosen []uint64, members []meta.Member, shards []meta.Shard, may func(uint64) bool) (uint64, bool) {
-	zones, load := map[string]int{}, loads(shards)
+func bestNodeForReplica(chosen []uint64, members []meta.Member, shards []meta.Shard, eligible func(uint64) bool) (uint64, bool) {
+	zones, load := map[string]int{}, replicaCounts(shards)
 	for _, m := range members {
 		if slices.Contains(chosen, m.Replica) && m.Zone != "" {
 			zones[m.Zone]++
 		}
 	}
-	free := slices.DeleteFunc(slices.Clone(members), func(m meta.Member) bool { return m.Draining || !may(m.Replica) || slices.Contains(chosen, m.Replica) })
+	free := slices.DeleteFunc(slices.Clone(members), func(m meta.Member) bool {
+		return m.Draining || !eligible(m.Replica) || slices.Contains(chosen, m.Replica)
+	})
 	if len(free) == 0 {
 		return 0, false
 	}
@@ -134,7 +136,7 @@ func emptiest(chosen []uint64, members []meta.Member, shards []meta.Shard, may f
 
 // chooseLeaders returns the preferred leader of each shard. It spreads leaders over the nodes that are not draining and
 // moves as few as possible. A pinned leader stays as long as it is able to lead.
-func lead(shards []meta.Shard, members []meta.Member) map[uint32]uint64 {
+func chooseLeaders(shards []meta.Shard, members []meta.Member) map[uint32]uint64 {
 	able := map[uint64]bool{}
 	for _, m := range members {
 		able[m.Replica] = m.Leads()
@@ -147,7 +149,7 @@ func lead(shards []meta.Shard, members []meta.Member) map[uint32]uint64 {
 		}
 	}
 	for _, s := range shards {
-		best, ok := idlest(s, able, led)
+		best, ok := leastLoadedLeader(s, able, led)
 		was, settled := chosen[s.Number]
 		switch {
 		case !ok:
@@ -163,7 +165,7 @@ func lead(shards []meta.Shard, members []meta.Member) map[uint32]uint64 {
 	return chosen
 }
 
-func idlest(s meta.Shard, able map[uint64]bool, led map[uint64]int) (best uint64, ok bool) {
+func leastLoadedLeader(s meta.Shard, able map[uint64]bool, led map[uint64]int) (best uint64, ok bool) {
 	for _, r := range s.Replicas {
 		if able[r] && (!ok || led[r] < led[best] || led[r] == led[best] && r < best) {
 			best, ok = r, true
@@ -174,8 +176,8 @@ func idlest(s meta.Shard, able map[uint64]bool, led map[uint64]int) (best uint64
 
 // voterCount returns how many of a group's replicas should vote. The number is odd, because an extra voter that makes
 // it even tolerates no more failures and can itself fail.
-func voters(replicas, most int) int {
-	n := min(replicas, most)
+func voterCount(replicas, maxVoters int) int {
+	n := min(replicas, maxVoters)
 	if n%2 == 0 {
 		n--
 	}

@@ -7,7 +7,7 @@ import (
 
 // Closed reports whether access control is enforced, according to this node's copy of the metadata.
 func (h *Host) Closed() bool {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	return err == nil && m.Access().Closed
 }
 
@@ -15,7 +15,7 @@ func (h *Host) Closed() bool {
 // added nodes.
 func (h *Host) Homes() []string {
 	var addrs []string
-	if m, err := h.ready(); err == nil {
+	if m, err := h.openedMeta(); err == nil {
 		for _, o := range m.Members() {
 			addrs = append(addrs, o.Peer)
 		}

@@ -19,14 +19,14 @@ import (
 
 // callTimeout limits one RPC to a node. probeRetryInterval is the pause between two rounds of probes.
 const (
-	askTimeout = 2 * time.Second
-	askAgain   = 300 * time.Millisecond
+	callTimeout        = 2 * time.Second
+	probeRetryInterval = 300 * time.Millisecond
 	// waitLogInterval is the minimum interval between log messages about an ongoing wait.
-	tellEvery = 5 * time.Second
+	waitLogInterval = 5 * time.Second
 )
 
 // probeInfo is the request and the response of a probe. It identifies a node and the cluster of its data directory.
-type presence struct {
+type probeInfo struct {
 	Node     string    `json:"node"`
 	Replica  uint64    `json:"replica"`
 	Cluster  string    `json:"cluster,omitempty"`
@@ -40,25 +40,25 @@ type presence struct {
 }
 
 // bootstrapOrJoin assigns the data directory to a cluster, unless it already belongs to one.
-func (h *Host) form(ctx context.Context) error {
+func (h *Host) bootstrapOrJoin(ctx context.Context) error {
 	f := h.o.Forming
 	switch {
 	case h.id.Cluster != "":
 		return nil
 	case len(f.Initial) > 0:
-		return h.found(ctx)
+		return h.bootstrapStatic(ctx)
 	case f.Count > 0:
-		return h.gather(ctx)
+		return h.bootstrapByDiscovery(ctx)
 	case f.Join != nil:
 		return h.join(ctx, f.Join)
 	}
 	id := make([]byte, 16)
 	_, _ = rand.Read(id) // never fails; it crashes the program instead
-	return h.adopt(hex.EncodeToString(id), []Founder{h.self()})
+	return h.adopt(hex.EncodeToString(id), []Founder{h.selfAsFounder()})
 }
 
 // selfAsFounder returns this node as a Founder.
-func (h *Host) self() Founder { return Founder{h.id.Replica, h.o.Self.Node, h.o.Self.Peer} }
+func (h *Host) selfAsFounder() Founder { return Founder{h.id.Replica, h.o.Self.Node, h.o.Self.Peer} }
 
 // adopt durably assigns the data directory to a cluster.
 func (h *Host) adopt(cluster string, founders []Founder) error {
@@ -68,7 +68,7 @@ func (h *Host) adopt(cluster string, founders []Founder) error {
 	}
 	h.mu.Lock()
 	h.id.Cluster, h.id.Founders, h.id.Closed = cluster, founders, closed
-	h.waits.why = ""
+	h.wait.reason = ""
 	h.mu.Unlock()
 	h.o.Transport.SetCluster(cluster)
 	h.o.Logger.Info("data directory assigned to cluster", "cluster", cluster, "founders", len(founders))
@@ -76,48 +76,48 @@ func (h *Host) adopt(cluster string, founders []Founder) error {
 }
 
 // waitState records why a node has not joined a cluster yet.
-type waits struct {
-	why  string
-	told string // the reason last logged
-	at   time.Time
+type waitState struct {
+	reason string
+	logged string // the reason last logged
+	at     time.Time
 }
 
 // Waits returns the reason why this node has not joined a cluster yet, or "" if it is not waiting.
 func (h *Host) Waits() string {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return h.waits.why
+	return h.wait.reason
 }
 
 // setWaitReason records why this node is waiting, and logs a changed reason with the given attributes.
-func (h *Host) await(why string, with ...any) {
+func (h *Host) setWaitReason(reason string, attrs ...any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	w, now := &h.waits, h.o.Clock.Now()
-	if w.why = why; why != w.told && now.Sub(w.at) >= tellEvery {
-		w.told, w.at = why, now
-		h.o.Logger.Info("waiting to join or bootstrap a cluster", append([]any{"reason", why}, with...)...)
+	w, now := &h.wait, h.o.Clock.Now()
+	if w.reason = reason; reason != w.logged && now.Sub(w.at) >= waitLogInterval {
+		w.logged, w.at = reason, now
+		h.o.Logger.Info("waiting to join or bootstrap a cluster", append([]any{"reason", reason}, attrs...)...)
 	}
 }
 
 // bootstrapStatic bootstraps a cluster with the other initial members, or joins it if it already exists.
-func (h *Host) found(ctx context.Context) error {
+func (h *Host) bootstrapStatic(ctx context.Context) error {
 	for {
-		missing, err := h.foundRound(ctx)
+		missing, err := h.staticRound(ctx)
 		if err != nil || h.identity().Cluster != "" {
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return errs.New(errs.Unavailable, "initial members %v are unreachable; start them, or check their addresses in --initial-members (%w)", missing, ctx.Err())
-		case <-time.After(askAgain):
+		case <-time.After(probeRetryInterval):
 		}
 	}
 }
 
 // staticRound probes every initial member once, and bootstraps the cluster if all of them are new.
-func (h *Host) foundRound(ctx context.Context) (missing []string, err error) {
-	all := []Founder{h.self()}
+func (h *Host) staticRound(ctx context.Context) (missing []string, err error) {
+	all := []Founder{h.selfAsFounder()}
 	var last error
 	for _, s := range h.o.Forming.Initial {
 		if s.Node == h.o.Self.Node {
@@ -128,24 +128,24 @@ func (h *Host) foundRound(ctx context.Context) (missing []string, err error) {
 			missing, last = append(missing, fmt.Sprintf("%s (%s)", s.Node, s.Addr)), err
 			continue
 		}
-		if err := h.checkPresence(s, &p); err != nil {
+		if err := h.checkSeed(s, &p); err != nil {
 			return nil, err
 		}
 		if p.Cluster != "" {
-			return nil, h.meet(ctx, s, &p)
+			return nil, h.adoptOrJoinSeed(ctx, s, &p)
 		}
 		all = append(all, Founder{p.Replica, s.Node, s.Addr})
 	}
 	if len(missing) > 0 {
-		h.await(fmt.Sprintf("waiting for %s; all initial members must be running to bootstrap the cluster", strings.Join(missing, ", ")), "error", last)
+		h.setWaitReason(fmt.Sprintf("waiting for %s; all initial members must be running to bootstrap the cluster", strings.Join(missing, ", ")), "error", last)
 		return missing, nil
 	}
 	slices.SortFunc(all, func(a, b Founder) int { return cmp.Compare(a.Replica, b.Replica) })
-	return nil, h.adopt(foundedBy(all), all)
+	return nil, h.adopt(deriveClusterID(all), all)
 }
 
 // checkSeed rejects a configuration with which the nodes could never form one cluster.
-func (h *Host) checkPresence(s Seed, p *presence) error {
+func (h *Host) checkSeed(s Seed, p *probeInfo) error {
 	switch {
 	case p.Node != s.Node:
 		return errs.New(errs.Invalid, "--initial-members lists node %s at %s, but node %s is running there; give every node the same list and its own --node-id", s.Node, s.Addr, p.Node).With("field", "initial_members")
@@ -159,8 +159,8 @@ func (h *Host) checkPresence(s Seed, p *presence) error {
 
 // adoptOrJoinSeed handles an initial member that already belongs to a cluster. The data directory adopts that cluster
 // if it is one of the founders, and otherwise asks to join.
-func (h *Host) meet(ctx context.Context, s Seed, p *presence) error {
-	if slices.Contains(founders(p.Founders), h.id.Replica) {
+func (h *Host) adoptOrJoinSeed(ctx context.Context, s Seed, p *probeInfo) error {
+	if slices.Contains(founderIDs(p.Founders), h.id.Replica) {
 		return h.adopt(p.Cluster, p.Founders)
 	}
 	h.o.Logger.Info("cluster was bootstrapped without this data directory; requesting to join", "at", s.Addr, "cluster", p.Cluster)
@@ -169,7 +169,7 @@ func (h *Host) meet(ctx context.Context, s Seed, p *presence) error {
 
 // deriveClusterID derives the cluster ID from the founders, sorted by replica ID, so that all of them compute the same
 // ID.
-func foundedBy(all []Founder) (cluster string) {
+func deriveClusterID(all []Founder) (cluster string) {
 	sum := sha256.New()
 	for _, f := range all {
 		fmt.Fprintf(sum, "%016x\n", f.Replica)
@@ -186,11 +186,11 @@ func (h *Host) initial() []string {
 	return names
 }
 
-func (h *Host) probe(ctx context.Context, addr string) (p presence, err error) {
-	err = h.callAddr(ctx, addr, methodProbe, h.presence(), &p)
+func (h *Host) probe(ctx context.Context, addr string) (p probeInfo, err error) {
+	err = h.callAddr(ctx, addr, methodProbe, h.probeInfo(), &p)
 	if err == nil {
-		h.learn(p.Replica, addr)
-		h.hear(&p)
+		h.learnAddr(p.Replica, addr)
+		h.recordAddrs(&p)
 	}
 	return p, err
 }
@@ -199,26 +199,26 @@ func (h *Host) probe(ctx context.Context, addr string) (p presence, err error) {
 // This happens if power failed before that node registered, if its registration was lost with the meta group's state,
 // or if it joined while this node was down. This node must reach a new leader to report which entries it lacks. A node
 // that has moved also counts as unresolved until it registers its new address.
-func (h *Host) strangers() bool {
-	if slices.ContainsFunc(h.others(), h.stranger) {
+func (h *Host) hasUnresolvedPeers() bool {
+	if slices.ContainsFunc(h.others(), h.isUnresolved) {
 		return true
 	}
 	for _, g := range h.groups() {
-		if slices.ContainsFunc(append([]uint64{g.status.Leader}, g.conf.Voters...), h.stranger) {
+		if slices.ContainsFunc(append([]uint64{g.status.Leader}, g.conf.Voters...), h.isUnresolved) {
 			return true
 		}
 	}
 	return false
 }
 
-func (h *Host) stranger(id uint64) bool {
+func (h *Host) isUnresolved(id uint64) bool {
 	_, known := h.Addr(id)
 	_, gone := h.meta.Gone(id)
-	return (!known || h.displaced(id)) && !gone && id != 0 && id != h.id.Replica
+	return (!known || h.addrMismatch(id)) && !gone && id != 0 && id != h.id.Replica
 }
 
 // discoverPeers asks every known node for the members' addresses, including nodes that it learns of along the way.
-func (h *Host) seek() {
+func (h *Host) discoverPeers() {
 	var addrs []string
 	for _, s := range h.o.Forming.Initial {
 		addrs = append(addrs, s.Addr)
@@ -227,11 +227,11 @@ func (h *Host) seek() {
 		addrs = append(addrs, m.Peer)
 	}
 	h.mu.RLock()
-	addrs = slices.AppendSeq(addrs, maps.Values(h.known))
+	addrs = slices.AppendSeq(addrs, maps.Values(h.knownAddrs))
 	h.mu.RUnlock()
 	if join := h.o.Forming.Join; join != nil {
 		found, err := join(h.context)
-		h.complain("discover cluster nodes", err)
+		h.logFailure("discover cluster nodes", err)
 		addrs = append(addrs, found...)
 	}
 	for asked := map[string]bool{"": true, h.o.Self.Peer: true}; len(addrs) > 0; addrs = addrs[1:] {
@@ -247,11 +247,11 @@ func (h *Host) seek() {
 		}
 		addrs = slices.AppendSeq(addrs, maps.Values(p.Members))
 	}
-	h.rest(askAgain)
+	h.sleep(probeRetryInterval)
 }
 
 // joinRequest asks to join a cluster. The reply is a joinResponse.
-type joining struct {
+type joinRequest struct {
 	Member meta.Member `json:"member"`
 	// Cluster is the cluster of the node's data directory, or empty if the directory is new.
 	Cluster string `json:"cluster,omitempty"`
@@ -259,7 +259,7 @@ type joining struct {
 	Wait bool `json:"wait,omitempty"`
 }
 
-type joined struct {
+type joinResponse struct {
 	Cluster  string            `json:"cluster"`
 	Founders []Founder         `json:"founders"`
 	Members  map[uint64]string `json:"members"`
@@ -268,21 +268,21 @@ type joined struct {
 // join asks the seed nodes to admit this node, and retries until one does.
 func (h *Host) join(ctx context.Context, seeds func(context.Context) ([]string, error)) error {
 	for {
-		done, why := h.joinRound(ctx, seeds)
-		if done || permanent(why) {
-			return why
+		done, reason := h.joinRound(ctx, seeds)
+		if done || isPermanent(reason) {
+			return reason
 		}
-		h.await(fmt.Sprintf("waiting to join a cluster: %v", why))
+		h.setWaitReason(fmt.Sprintf("waiting to join a cluster: %v", reason))
 		select {
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "cannot join the cluster; check --join, and that the cluster has a leader (%w)", cmp.Or(why, ctx.Err()))
-		case <-time.After(askAgain):
+			return errs.New(errs.Unavailable, "cannot join the cluster; check --join, and that the cluster has a leader (%w)", cmp.Or(reason, ctx.Err()))
+		case <-time.After(probeRetryInterval):
 		}
 	}
 }
 
 // isPermanent reports whether retrying after err is pointless.
-func permanent(err error) bool {
+func isPermanent(err error) bool {
 	switch errs.CodeOf(err) {
 	case errs.Exists, errs.Unsupported, errs.Invalid, errs.Forbidden, errs.Unauthenticated:
 		return true
@@ -290,35 +290,35 @@ func permanent(err error) bool {
 	return false
 }
 
-func (h *Host) joinRound(ctx context.Context, seeds func(context.Context) ([]string, error)) (done bool, why error) {
+func (h *Host) joinRound(ctx context.Context, seeds func(context.Context) ([]string, error)) (done bool, reason error) {
 	addrs, err := seeds(ctx)
 	if err != nil {
 		return false, err
 	}
-	why = errs.New(errs.Unavailable, "no addresses to join were found")
+	reason = errs.New(errs.Unavailable, "no addresses to join were found")
 	for _, addr := range addrs {
 		if addr == h.o.Self.Peer {
 			continue
 		}
-		var got joined
-		if why = h.callAddr(ctx, addr, methodJoin, joining{Member: h.o.Self, Wait: h.o.Forming.Wait}, &got); why != nil {
-			if permanent(why) {
-				return false, why
+		var got joinResponse
+		if reason = h.callAddr(ctx, addr, methodJoin, joinRequest{Member: h.o.Self, Wait: h.o.Forming.Wait}, &got); reason != nil {
+			if isPermanent(reason) {
+				return false, reason
 			}
 			continue
 		}
 		for id, a := range got.Members {
-			h.learn(id, a)
+			h.learnAddr(id, a)
 		}
 		return true, h.adopt(got.Cluster, got.Founders)
 	}
-	return false, why
+	return false, reason
 }
 
-func (h *Host) callAddr(ctx context.Context, addr, method string, question, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (h *Host) callAddr(ctx context.Context, addr, method string, request, response any) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	body, err := json.Marshal(question)
+	body, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
@@ -326,5 +326,5 @@ func (h *Host) callAddr(ctx context.Context, addr, method string, question, answ
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(got, answer)
+	return json.Unmarshal(got, response)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-type transfer struct {
+type transferRequest struct {
 	Shard uint32 `json:"shard"`
 	Node  string `json:"node"`
 }
@@ -25,7 +25,7 @@ func (h *Host) member(node string) (meta.Member, bool) {
 
 // DrainNode starts or stops draining a node. A draining node leads no group and receives no new replicas.
 func (h *Host) DrainNode(ctx context.Context, node string, on bool) error {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (h *Host) DrainNode(ctx context.Context, node string, on bool) error {
 
 // TransferShard makes a node the leader of a shard. Shard 0 is the meta group.
 func (h *Host) TransferShard(ctx context.Context, number uint32, node string) error {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (h *Host) TransferShard(ctx context.Context, number uint32, node string) er
 		return errs.New(errs.NotFound, "node %s not found in the cluster", node).With("node", node)
 	}
 	if number == metaGroup {
-		return h.atLeader(ctx, methodTransfer, transfer{number, node})
+		return h.retryAtLeader(ctx, methodTransfer, transferRequest{number, node})
 	}
 	s, ok := m.Shard(number)
 	if !ok {
@@ -52,19 +52,19 @@ func (h *Host) TransferShard(ctx context.Context, number uint32, node string) er
 	if !slices.Contains(s.Replicas, to.Replica) {
 		return errs.New(errs.Invalid, "node %s has no replica of shard %d", node, number).With("field", "node")
 	}
-	if err := h.mayLead(ctx, number, to); err != nil {
+	if err := h.checkCanLead(ctx, number, to); err != nil {
 		return err
 	}
 	s.Leader, s.Pinned = to.Replica, m.Feature() >= meta.FeatureLayouts
 	return m.PlaceShard(ctx, s, s.Replicas)
 }
 
-func (h *Host) answerTransfer(ctx context.Context, body []byte) (any, error) {
-	t, err := decode[transfer](body)
+func (h *Host) handleTransfer(ctx context.Context, body []byte) (any, error) {
+	t, err := decode[transferRequest](body)
 	if err != nil {
 		return nil, err
 	}
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return nil, err
 	}
@@ -72,19 +72,19 @@ func (h *Host) answerTransfer(ctx context.Context, body []byte) (any, error) {
 	if !ok {
 		return nil, errs.New(errs.NotFound, "node %s not found in the cluster", t.Node).With("node", t.Node)
 	}
-	if err := h.mayLead(ctx, metaGroup, to); err != nil {
+	if err := h.checkCanLead(ctx, metaGroup, to); err != nil {
 		return nil, err
 	}
 	return struct{}{}, m.Transfer(to.Replica)
 }
 
 // checkCanLead rejects a node that could not become the group's leader, so that the caller does not wait in vain.
-func (h *Host) mayLead(ctx context.Context, number uint32, to meta.Member) error {
+func (h *Host) checkCanLead(ctx context.Context, number uint32, to meta.Member) error {
 	if to.Draining {
 		return errs.New(errs.Conflict, "node %s is draining and cannot become a leader; undrain it first (gesta cluster undrain %s)", to.Node, to.Node).With("node", to.Node)
 	}
-	err := patiently(ctx, func() error {
-		if h.hears(to.Replica) {
+	err := retryBriefly(ctx, func() error {
+		if h.inContact(to.Replica) {
 			return nil
 		}
 		return errs.New(errs.Conflict, "node %s is unreachable and cannot lead %s; start it first", to.Node, groupName(number)).With("node", to.Node)
@@ -92,13 +92,13 @@ func (h *Host) mayLead(ctx context.Context, number uint32, to meta.Member) error
 	if err != nil {
 		return err
 	}
-	return h.checkVote(number, to)
+	return h.checkVoter(number, to)
 }
 
 // checkVoter rejects a node whose replica is not a voter in the group. The leader's report can be up to a second old,
 // so the local replica's configuration is consulted too.
-func (h *Host) checkVote(number uint32, to meta.Member) error {
-	rs, known := h.leadersWord(number)
+func (h *Host) checkVoter(number uint32, to meta.Member) error {
+	rs, known := h.reportedReplicas(number)
 	if !known || slices.ContainsFunc(rs, func(r ReplicaHealth) bool { return r.Node == to.Node && !r.Learner }) {
 		return nil
 	}
@@ -117,7 +117,7 @@ func (h *Host) checkVote(number uint32, to meta.Member) error {
 
 // AddShard creates a shard and places it on the nodes with the fewest replicas.
 func (h *Host) AddShard(ctx context.Context, factor int) (meta.Shard, error) {
-	m, err := h.ready()
+	m, err := h.openedMeta()
 	if err != nil {
 		return meta.Shard{}, err
 	}
@@ -126,15 +126,15 @@ func (h *Host) AddShard(ctx context.Context, factor int) (meta.Shard, error) {
 	for _, o := range m.Shards() {
 		s.Number = max(s.Number, o.Number+1)
 	}
-	if s, err = h.foundShard(s, m.Members()); err != nil {
+	if s, err = h.placeNewShard(s, m.Members()); err != nil {
 		return meta.Shard{}, err
 	}
 	return s, m.PutShard(ctx, s, h.o.Limits.Shards)
 }
 
 // placeNewShard places a new shard. It fails if the shard would have no reachable quorum.
-func (h *Host) foundShard(s meta.Shard, members []meta.Member) (meta.Shard, error) {
-	s, missing := found(s, members, h.meta.Shards(), h.reached)
+func (h *Host) placeNewShard(s meta.Shard, members []meta.Member) (meta.Shard, error) {
+	s, missing := initialPlacement(s, members, h.meta.Shards(), h.isReachable)
 	switch {
 	case len(s.Replicas) == 0:
 		return s, errs.New(errs.Unavailable, "no node is available for a new shard: all are draining or have not registered yet; retry")

@@ -15,16 +15,16 @@ func TestWhatANodeWaitsForIsLoggedWhenItChanges(t *testing.T) {
 	now := clock.NewManual(time.Unix(1, 0))
 	h := New(Options{Clock: now, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	for i, c := range []struct {
-		why    string
+		reason string
 		after  time.Duration
 		logged int
 	}{
-		{"n2", 0, 1}, {"n2", time.Hour, 1}, {"n3", time.Second, 2}, {"n2", time.Second, 2}, {"n3", time.Second, 2}, {"n2", tellEvery, 3},
+		{"n2", 0, 1}, {"n2", time.Hour, 1}, {"n3", time.Second, 2}, {"n2", time.Second, 2}, {"n3", time.Second, 2}, {"n2", waitLogInterval, 3},
 	} {
 		now.Advance(c.after)
-		h.await(c.why)
-		if got := strings.Count(log.String(), "\n"); got != c.logged || h.Waits() != c.why {
-			t.Errorf("%d: it waits for %s after %d lines, want %s and %d", i, h.Waits(), got, c.why, c.logged)
+		h.setWaitReason(c.reason)
+		if got := strings.Count(log.String(), "\n"); got != c.logged || h.Waits() != c.reason {
+			t.Errorf("%d: it waits for %s after %d lines, want %s and %d", i, h.Waits(), got, c.reason, c.logged)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // moveGracePeriod is how long a shard must have all its desired replicas, without the local one, before the local log
 // is deleted. By then every other replica knows of the removal, and none will request this replica's vote.
-const leftFor = 30 * time.Second
+const moveGracePeriod = 30 * time.Second
 
 // When a shard moves, its desired placement changes at once and its Raft group follows later. Until then, the group may
 // need the departing replica for quorum. That replica therefore stays open, and is reopened if the node restarts.
@@ -23,11 +23,11 @@ const leftFor = 30 * time.Second
 func (h *Host) closeShards() {
 	for number := range h.locals() {
 		sh, known := h.meta.Shard(number)
-		if !known || h.isClaimed(number) || slices.Contains(sh.Replicas, h.id.Replica) || !h.dismissed(number) {
+		if !known || h.isClaimed(number) || slices.Contains(sh.Replicas, h.id.Replica) || !h.droppedByLeader(number) {
 			continue
 		}
 		h.o.Logger.Info("shard replica moved to another node", "shard", number)
-		if err := h.takeOut(number); err != nil {
+		if err := h.closeReplica(number); err != nil {
 			h.o.Logger.Error("failed to close shard", "shard", number, "error", err)
 		}
 	}
@@ -35,8 +35,8 @@ func (h *Host) closeShards() {
 
 // stillInGroup reports whether a closed replica that is no longer placed on this node still counts as a member of its
 // group.
-func (h *Host) remains(number uint32) bool {
-	if h.left[number] || !slices.Contains(h.identity().Groups, number) {
+func (h *Host) stillInGroup(number uint32) bool {
+	if h.dropped[number] || !slices.Contains(h.identity().Groups, number) {
 		return false
 	}
 	o := h.o.Shard(number)
@@ -44,49 +44,49 @@ func (h *Host) remains(number uint32) bool {
 	if err != nil {
 		return false
 	}
-	counts, dismissed := conf.Counts(h.id.Replica), h.dismissed(number)
-	if _, led := h.leadersWord(number); !led && !counts { // The remaining replicas may not know of the removal yet.
-		return h.o.Clock.Now().Sub(h.opening) > 2*silentAfter
+	counts, dismissed := conf.Counts(h.id.Replica), h.droppedByLeader(number)
+	if _, led := h.reportedReplicas(number); !led && !counts { // The remaining replicas may not know of the removal yet.
+		return h.o.Clock.Now().Sub(h.openedAt) > 2*silenceTimeout
 	}
-	h.left[number] = dismissed && !counts
+	h.dropped[number] = dismissed && !counts
 	return !dismissed
 }
 
 // droppedByLeader reports whether the group's leader no longer lists the local replica. The replica itself may have
 // missed its removal, and receives no further messages.
-func (h *Host) dismissed(number uint32) bool {
-	rs, known := h.leadersWord(number)
+func (h *Host) droppedByLeader(number uint32) bool {
+	rs, known := h.reportedReplicas(number)
 	return known && !slices.ContainsFunc(rs, func(r ReplicaHealth) bool { return r.Node == h.o.Self.Node })
 }
 
 // movedShard tracks a shard whose local replica has moved elsewhere and whose desired replicas are all in place.
-type forsaken struct {
+type movedShard struct {
 	since time.Time // zero once the local log has been deleted
 	upTo  uint64    // the highest last index among the replicas at that time
 }
 
 // deleteMovedLogs deletes the logs of replicas that have moved elsewhere, to reclaim disk space.
-func (h *Host) forsake() {
+func (h *Host) deleteMovedLogs() {
 	for _, number := range h.identity().Groups {
-		f, waits := h.forsaken[number]
-		oldest, newest, complete := h.elsewhere(number)
+		f, waits := h.movedShards[number]
+		oldest, newest, complete := h.remoteProgress(number)
 		switch {
 		case !complete:
-			delete(h.forsaken, number)
+			delete(h.movedShards, number)
 		case !waits:
-			h.forsaken[number] = forsaken{h.o.Clock.Now(), newest}
-		case !f.since.IsZero() && oldest >= f.upTo && h.o.Clock.Now().Sub(f.since) > leftFor && h.claim(number):
-			h.forsaken[number] = forsaken{} // delete only once, unless the replica returns
-			h.running.Go(func() { h.giveUp(number) })
+			h.movedShards[number] = movedShard{h.o.Clock.Now(), newest}
+		case !f.since.IsZero() && oldest >= f.upTo && h.o.Clock.Now().Sub(f.since) > moveGracePeriod && h.claim(number):
+			h.movedShards[number] = movedShard{} // delete only once, unless the replica returns
+			h.running.Go(func() { h.deleteLog(number) })
 		}
 	}
 }
 
 // remoteProgress returns the lowest and highest last index among a shard's replicas. The result is complete if these
 // are exactly the desired replicas, all are active, and none is local.
-func (h *Host) elsewhere(number uint32) (oldest, newest uint64, complete bool) {
+func (h *Host) remoteProgress(number uint32) (oldest, newest uint64, complete bool) {
 	s, known := h.meta.Shard(number)
-	rs, led := h.leadersWord(number)
+	rs, led := h.reportedReplicas(number)
 	if !known || !led || h.Local(number) != nil || len(rs) != len(s.Replicas) {
 		return 0, 0, false
 	}
@@ -100,7 +100,7 @@ func (h *Host) elsewhere(number uint32) (oldest, newest uint64, complete bool) {
 	return oldest, newest, true
 }
 
-func (h *Host) giveUp(number uint32) {
+func (h *Host) deleteLog(number uint32) {
 	defer h.unclaim(number)
 	gone, err := shard.Leave(h.shardOptions(number))
 	if err != nil {

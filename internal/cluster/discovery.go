@@ -13,29 +13,29 @@ import (
 
 // bootstrapByDiscovery bootstraps a cluster once Forming.Join has discovered enough nodes, or joins an existing
 // cluster.
-func (h *Host) gather(ctx context.Context) error {
+func (h *Host) bootstrapByDiscovery(ctx context.Context) error {
 	for {
-		why, err := h.gatherRound(ctx)
+		reason, err := h.discoveryRound(ctx)
 		if err != nil || h.identity().Cluster != "" {
 			return err
 		}
-		h.await(why)
+		h.setWaitReason(reason)
 		select {
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "%s (%w)", why, ctx.Err())
-		case <-time.After(askAgain):
+			return errs.New(errs.Unavailable, "%s (%w)", reason, ctx.Err())
+		case <-time.After(probeRetryInterval):
 		}
 	}
 }
 
 // discoveryRound probes every discovered node once. The new nodes with the lowest replica IDs become the founders, but
 // only after all nodes report the same choice, so that a node discovered late cannot bootstrap a second cluster.
-func (h *Host) gatherRound(ctx context.Context) (why string, err error) {
+func (h *Host) discoveryRound(ctx context.Context) (reason string, err error) {
 	addrs, err := h.o.Forming.Join(ctx)
 	if err != nil {
 		return fmt.Sprintf("discovering other nodes: %v", err), nil
 	}
-	present, silent, err := h.askAll(ctx, addrs)
+	present, silent, err := h.probeAll(ctx, addrs)
 	if err != nil || h.identity().Cluster != "" {
 		return "", err
 	}
@@ -48,24 +48,24 @@ func (h *Host) gatherRound(ctx context.Context) (why string, err error) {
 	for i := range founding {
 		founding[i] = present[i].Founder
 	}
-	chosen := founders(founding)
+	chosen := founderIDs(founding)
 	h.choose(chosen)
-	if slices.ContainsFunc(present, func(p answered) bool { return p.Replica != h.id.Replica && !slices.Equal(p.chosen, chosen) }) || !slices.Contains(chosen, h.id.Replica) {
+	if slices.ContainsFunc(present, func(p candidate) bool { return p.Replica != h.id.Replica && !slices.Equal(p.chosen, chosen) }) || !slices.Contains(chosen, h.id.Replica) {
 		return "waiting for all nodes to agree on the initial members", nil
 	}
-	return "", h.adopt(foundedBy(founding), founding)
+	return "", h.adopt(deriveClusterID(founding), founding)
 }
 
 // candidate is a new node and the founders that it has chosen.
-type answered struct {
+type candidate struct {
 	Founder
 	chosen []uint64
 }
 
 // probeAll returns the new nodes, including this one, sorted by replica ID. If it finds an existing cluster, it assigns
 // the data directory to that cluster instead.
-func (h *Host) askAll(ctx context.Context, addrs []string) (present []answered, silent []string, err error) {
-	present = []answered{{Founder: h.self()}}
+func (h *Host) probeAll(ctx context.Context, addrs []string) (present []candidate, silent []string, err error) {
+	present = []candidate{{Founder: h.selfAsFounder()}}
 	for _, addr := range addrs {
 		if addr == h.o.Self.Peer {
 			continue
@@ -75,23 +75,23 @@ func (h *Host) askAll(ctx context.Context, addrs []string) (present []answered, 
 		case err != nil:
 			silent = append(silent, addr)
 		case p.Cluster != "":
-			return nil, nil, h.belong(ctx, &p)
+			return nil, nil, h.adoptOrJoin(ctx, &p)
 		// A known node, possibly this one, at another address.
-		case slices.ContainsFunc(present, func(a answered) bool { return a.Replica == p.Replica }):
-		case slices.ContainsFunc(present, func(a answered) bool { return a.Node == p.Node }):
+		case slices.ContainsFunc(present, func(a candidate) bool { return a.Replica == p.Replica }):
+		case slices.ContainsFunc(present, func(a candidate) bool { return a.Node == p.Node }):
 			return nil, nil, errs.New(errs.Invalid, "duplicate node ID %s; give each node its own --node-id", p.Node).With("field", "node_id")
 		default:
-			present = append(present, answered{Founder{p.Replica, p.Node, addr}, p.Chosen})
+			present = append(present, candidate{Founder{p.Replica, p.Node, addr}, p.Chosen})
 		}
 	}
-	slices.SortFunc(present, func(a, b answered) int { return cmp.Compare(a.Replica, b.Replica) })
+	slices.SortFunc(present, func(a, b candidate) int { return cmp.Compare(a.Replica, b.Replica) })
 	return present, silent, nil
 }
 
 // adoptOrJoin assigns the data directory to the cluster that another node has already bootstrapped, with or without
 // this node as a founder.
-func (h *Host) belong(ctx context.Context, p *presence) error {
-	if slices.Contains(founders(p.Founders), h.id.Replica) {
+func (h *Host) adoptOrJoin(ctx context.Context, p *probeInfo) error {
+	if slices.Contains(founderIDs(p.Founders), h.id.Replica) {
 		return h.adopt(p.Cluster, p.Founders)
 	}
 	return h.join(ctx, h.o.Forming.Join)

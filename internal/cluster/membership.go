@@ -23,12 +23,12 @@ type Step struct {
 
 // isCaughtUp reports whether a replica is active and nearly up to date. Raft marks a new replica active before it has
 // responded, but its match index is 0.
-func (g *Group) follows(m replica.Member) bool {
+func (g *Group) isCaughtUp(m replica.Member) bool {
 	return m.Active && !m.Snapshot && m.Match > 0 && m.Match >= g.Due
 }
 
 // Next returns the next step toward the wanted replicas, of which at most maxVoters vote.
-func (g *Group) Next(wanted []uint64, most int) Step {
+func (g *Group) Next(wanted []uint64, maxVoters int) Step {
 	if len(wanted) == 0 || len(g.Members) == 0 {
 		return Step{}
 	}
@@ -37,19 +37,19 @@ func (g *Group) Next(wanted []uint64, most int) Step {
 			return Step{Changes: []replica.ConfChange{{Change: replica.AddLearner, ID: id}}}
 		}
 	}
-	if ready := g.promotable(wanted, most); len(ready) > 0 {
-		return Step{Changes: g.exchange(wanted, ready)}
+	if ready := g.promotable(wanted, maxVoters); len(ready) > 0 {
+		return Step{Changes: g.swapVoters(wanted, ready)}
 	}
-	if step, shrinks := g.shrink(wanted, most); shrinks {
+	if step, shrinks := g.shrink(wanted, maxVoters); shrinks {
 		return step
 	}
-	return g.dismiss(wanted, most)
+	return g.removeUnwanted(wanted, maxVoters)
 }
 
 // shrink removes several voters in one step, for example when the replication factor is reduced. An intermediate group
 // of two voters would lose its quorum if either failed, even the departing one. A remaining voter must lead first, and
 // a majority of the remaining voters must be caught up. Until then, no voter is removed.
-func (g *Group) shrink(wanted []uint64, most int) (step Step, shrinks bool) {
+func (g *Group) shrink(wanted []uint64, maxVoters int) (step Step, shrinks bool) {
 	out, going := []replica.ConfChange(nil), map[uint64]bool{}
 	stay, follow := 0, 0
 	for _, m := range g.Members {
@@ -58,13 +58,13 @@ func (g *Group) shrink(wanted []uint64, most int) (step Step, shrinks bool) {
 		case !slices.Contains(wanted, m.ID):
 			out, going[m.ID] = append(out, replica.ConfChange{Change: replica.Remove, ID: m.ID}), true
 		default:
-			if stay++; g.follows(m) {
+			if stay++; g.isCaughtUp(m) {
 				follow++
 			}
 		}
 	}
 	switch {
-	case len(out) < 2 || stay < voters(len(wanted), most):
+	case len(out) < 2 || stay < voterCount(len(wanted), maxVoters):
 		return Step{}, false
 	case follow <= stay/2:
 		return Step{}, true
@@ -77,7 +77,7 @@ func (g *Group) shrink(wanted []uint64, most int) (step Step, shrinks bool) {
 // swapVoters promotes learners and removes the voters that they replace, in one step. If both counted for a while and
 // the old voter were already dead, the next failure would cost the group its quorum. A departing leader is not removed
 // here; it transfers leadership first.
-func (g *Group) exchange(wanted, ready []uint64) (changes []replica.ConfChange) {
+func (g *Group) swapVoters(wanted, ready []uint64) (changes []replica.ConfChange) {
 	for _, id := range ready {
 		changes = append(changes, replica.ConfChange{Change: replica.AddVoter, ID: id})
 	}
@@ -102,13 +102,13 @@ func (g *Group) exchange(wanted, ready []uint64) (changes []replica.ConfChange) 
 
 // promotable returns the learners to promote now. It returns either enough to reach the desired number of voters, or
 // none.
-func (g *Group) promotable(wanted []uint64, most int) (ready []uint64) {
+func (g *Group) promotable(wanted []uint64, maxVoters int) (ready []uint64) {
 	for _, m := range g.Members {
-		if m.Learner && slices.Contains(wanted, m.ID) && g.follows(m) {
+		if m.Learner && slices.Contains(wanted, m.ID) && g.isCaughtUp(m) {
 			ready = append(ready, m.ID)
 		}
 	}
-	missing := voters(len(wanted), most) - g.voting(wanted)
+	missing := voterCount(len(wanted), maxVoters) - g.countVoters(wanted)
 	if missing <= 0 || len(ready) < missing {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (g *Group) promotable(wanted []uint64, most int) (ready []uint64) {
 }
 
 // countVoters returns how many of the wanted replicas are voters.
-func (g *Group) voting(wanted []uint64) (n int) {
+func (g *Group) countVoters(wanted []uint64) (n int) {
 	for _, m := range g.Members {
 		if !m.Learner && slices.Contains(wanted, m.ID) {
 			n++
@@ -127,9 +127,9 @@ func (g *Group) voting(wanted []uint64) (n int) {
 
 // removeUnwanted removes an unwanted replica once the others can do without it. An unwanted leader transfers leadership
 // first.
-func (g *Group) dismiss(wanted []uint64, most int) Step {
+func (g *Group) removeUnwanted(wanted []uint64, maxVoters int) Step {
 	for _, m := range g.Members {
-		if slices.Contains(wanted, m.ID) || !m.Learner && !g.replaced(wanted, most, m) {
+		if slices.Contains(wanted, m.ID) || !m.Learner && !g.canRemoveVoter(wanted, maxVoters, m) {
 			continue
 		}
 		if m.ID != g.Self {
@@ -145,11 +145,11 @@ func (g *Group) dismiss(wanted []uint64, most int) Step {
 // canRemoveVoter reports whether a voter can be removed: the remaining voters have a quorum, and no replacement is
 // still catching up. An inactive replacement may be restarting, so an active voter waits for it. An inactive voter is
 // of no use meanwhile and does not wait.
-func (g *Group) replaced(wanted []uint64, most int, old replica.Member) bool {
+func (g *Group) canRemoveVoter(wanted []uint64, maxVoters int, old replica.Member) bool {
 	awaited := slices.ContainsFunc(g.Members, func(m replica.Member) bool {
 		return m.Learner && (m.Active || old.Active) && slices.Contains(wanted, m.ID)
 	})
-	return g.QuorumWithout(old.ID) && (!awaited || g.voting(wanted) >= voters(len(wanted), most))
+	return g.QuorumWithout(old.ID) && (!awaited || g.countVoters(wanted) >= voterCount(len(wanted), maxVoters))
 }
 
 // QuorumWithout reports whether the active voters would form a quorum if the given replica were removed.
@@ -170,7 +170,7 @@ func (g *Group) QuorumWithout(id uint64) bool {
 func (g *Group) Successor(unfit map[uint64]bool) (best uint64) {
 	match := uint64(0)
 	for _, m := range g.Members {
-		if g.mayLead(m, unfit) && (best == 0 || m.Match > match) {
+		if g.canLead(m, unfit) && (best == 0 || m.Match > match) {
 			best, match = m.ID, m.Match
 		}
 	}
@@ -179,18 +179,18 @@ func (g *Group) Successor(unfit map[uint64]bool) (best uint64) {
 
 // Leader returns the replica that should take over leadership: the preferred one or, if stepDown is set, any eligible
 // voter. It returns 0 if this replica should remain the leader.
-func (g *Group) Leader(shall uint64, unfit map[uint64]bool, reluctant bool) uint64 {
+func (g *Group) Leader(preferred uint64, unfit map[uint64]bool, stepDown bool) uint64 {
 	for _, m := range g.Members {
-		if m.ID == shall && g.mayLead(m, unfit) {
-			return shall
+		if m.ID == preferred && g.canLead(m, unfit) {
+			return preferred
 		}
 	}
-	if reluctant {
+	if stepDown {
 		return g.Successor(unfit)
 	}
 	return 0
 }
 
-func (g *Group) mayLead(m replica.Member, unfit map[uint64]bool) bool {
-	return m.ID != g.Self && !m.Learner && !unfit[m.ID] && g.follows(m)
+func (g *Group) canLead(m replica.Member, unfit map[uint64]bool) bool {
+	return m.ID != g.Self && !m.Learner && !unfit[m.ID] && g.isCaughtUp(m)
 }

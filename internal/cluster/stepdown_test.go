@@ -33,7 +33,7 @@ func TestWhoseClockIsWrong(t *testing.T) {
 		}
 		var wrong []int
 		for i := range nodes {
-			if clockWrong(&nodes[i], nodes) {
+			if isClockSkewed(&nodes[i], nodes) {
 				wrong = append(wrong, i)
 			}
 		}
