@@ -148,3 +148,17 @@ func TestLostSlot(t *testing.T) {
 	change(t, c.db, "insert into orders values (5, 1)")
 	c.until("Read Read Read Read Read Read Inserted")
 }
+
+func TestConfirmingExclusionsDoesNotAcceptAGap(t *testing.T) {
+	c := capture(t)
+	c.until("Read")
+	c.dropSlot(2)
+	c.run("sources", "resume", "--confirm-exclusions", "shop")
+	poll := time.NewTicker(20 * time.Millisecond)
+	defer poll.Stop()
+	for !strings.Contains(c.run("sources", "describe", "shop"), "gesta sources resync shop") {
+		<-poll.C
+	}
+	c.run("sources", "resync", "shop")
+	c.until("Read Read Read")
+}
