@@ -62,7 +62,7 @@ func TestWhatBecomesOfEvents(t *testing.T) {
 		}},
 		"a type without a name": {`{topic: orders, types: [OrderPlaced], type: '{data.total > 100.0 ? "" : type}'}`, []string{
 			`made/7 OrderPlaced {"total": 12.50, "items": [{"sku": "a", "price": 1100}, {"sku": "b", "price": 3}]}`,
-			reason("8", 1, "e-1-2", "type is empty: name what happened, for instance OrderPlaced"),
+			reason("8", 1, "e-1-2", "type is required, for example OrderPlaced"),
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
