@@ -7,15 +7,15 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// keptBuffer is how much of the batch buffer stays between batches.
+// maxRetainedBuffer is the largest batch buffer that is reused for the next batch.
 const keptBuffer = 4 << 20
 
-// Append makes entries durable. They follow Last() without a gap and their terms do not fall; commit is the highest index the
-// caller knows to be committed. The framing of their records is checked, the checksums are not: who brings entries from
-// elsewhere calls VerifyRecords first.
+// Append makes entries durable. They must follow Last() without a gap, and their terms must not decrease. commit is the
+// highest index that the caller knows to be committed. Append checks the framing of the records but not their
+// checksums; call VerifyRecords first for entries that come from another process.
 //
-// errs.Invalid and errs.TooLarge: nothing was written. errs.NoSpace or errs.Unavailable: if the log still takes writes, nothing
-// was written; otherwise the log is poisoned, and what is durable is known again when it is reopened.
+// After errs.Invalid or errs.TooLarge, nothing was written. After errs.NoSpace or errs.Unavailable, nothing was written
+// if the log is still Usable. Otherwise the log is poisoned, and its durable contents are unknown until it is reopened.
 func (l *Log) Append(entries []Entry, commit uint64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -42,7 +42,7 @@ func (l *Log) Append(entries []Entry, commit uint64) error {
 	return nil
 }
 
-// admit checks everything that can be checked before anything is written, and computes the digests.
+// validate performs all checks that are possible before writing, and computes the entries' digests.
 func (l *Log) admit(entries []Entry) error {
 	l.digests = l.digests[:0]
 	last, term := l.tail.last, l.tail.term
@@ -68,7 +68,7 @@ func (l *Log) admit(entries []Entry) error {
 	return nil
 }
 
-// foresee has the next segment's file at hand before the first byte is written, if these entries will need one.
+// reserveNextSegment creates the next segment's file before anything is written, if these entries will need it.
 func (l *Log) foresee(entries []Entry) error {
 	used := l.tail.used
 	for i := range entries {
@@ -82,7 +82,7 @@ func (l *Log) foresee(entries []Entry) error {
 	return nil
 }
 
-// appendBatch writes as many of the entries as one batch takes, into the active segment or a new one.
+// appendBatch writes one batch of entries to the active segment or a new one, and returns how many it wrote.
 func (l *Log) appendBatch(entries []Entry, digests []uint32, commit uint64) (n int, err error) {
 	if l.tail.full() {
 		return l.roll(entries, digests, commit)
@@ -91,7 +91,7 @@ func (l *Log) appendBatch(entries []Entry, digests []uint32, commit uint64) (n i
 	return n, l.write(batchEntries, entries[:n], digests, commit, 0)
 }
 
-// write makes one batch durable at the end of the active segment, and shows it to readers.
+// write makes one batch durable at the end of the active segment and publishes it to readers.
 func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note uint64) error {
 	t := l.tail
 	if err := l.room(t, entries); err != nil {
@@ -112,8 +112,8 @@ func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note 
 	return nil
 }
 
-// pages is the buffer with zeros behind it up to the end of its last page, for a write at a place in the file. Nothing but zeros is there
-// anyway; but of a page that is written in part the system must first read the rest, if it does not have it in memory any more.
+// pages returns the buffer padded with zeros to a page boundary, for a write at file offset at. The file has zeros
+// there anyway, but a partial write would make the kernel read the rest of a page that is not cached.
 func (l *Log) pages(at int64) []byte {
 	n := len(l.buf)
 	end := at + int64(n)
@@ -122,7 +122,7 @@ func (l *Log) pages(at int64) []byte {
 	return padded
 }
 
-// settleDoubt ends the doubt when the log has grown past what a cut batch may have held.
+// settleDoubt clears the doubt once the log has grown past the highest index that a truncated batch may have held.
 func (l *Log) settleDoubt() {
 	if l.tail.last >= l.doubt {
 		l.doubt = 0
@@ -138,7 +138,8 @@ func (l *Log) synced(began time.Time, entries []Entry) {
 	}
 }
 
-// room makes the file larger when the next batch would not leave the margin. The new size is durable before a batch names it.
+// ensureSpace extends the file if the next batch would not leave the margin free. The new size is durable before a
+// batch header records it.
 func (l *Log) room(t *tail, entries []Entry) error {
 	size := t.need(entries)
 	if size <= t.size {
@@ -161,8 +162,8 @@ func (l *Log) room(t *tail, entries []Entry) error {
 	return nil
 }
 
-// roll begins the next segment with as many of the entries as its first batch takes. The file gets its name only when it and
-// the batch are durable, so a segment is never seen without its beginning.
+// roll starts the next segment with one batch of entries and returns how many it wrote. The file is renamed into place
+// only after the header and the batch are durable, so a segment never appears without its beginning.
 func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err error) {
 	l.preparing.Lock()
 	defer l.preparing.Unlock()
@@ -197,7 +198,7 @@ func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err
 	return n, nil
 }
 
-// follow is the header of the segment after t.
+// nextHeader returns the header of the segment after t.
 func (t *tail) follow(l *Log) header {
 	return header{
 		version: Version, shard: t.head.shard, first: t.last + 1, salt: l.o.Salt(), segmentBytes: t.head.segmentBytes,
@@ -206,7 +207,8 @@ func (t *tail) follow(l *Log) header {
 	}
 }
 
-// name makes a file of header and batches durable under the segment's name.
+// commitFile writes the header and batches to the temporary file from, syncs it, and durably renames it to the
+// segment's name.
 func (l *Log) name(t *tail, from string, batches []byte) error {
 	f := t.file.f
 	if _, err := f.WriteAt(t.head.encode(), 0); err != nil {
@@ -229,12 +231,12 @@ func (l *Log) name(t *tail, from string, batches []byte) error {
 	return nil
 }
 
-// adopt makes t the active segment after the one that is active now.
+// adopt makes t the active segment and moves the current one to the full segments.
 func (l *Log) adopt(t *tail) {
 	l.publishing.Lock()
 	defer l.publishing.Unlock()
 	s := l.state.Load()
-	// Readers of older states share the slice's beginning, never what is appended after their length.
+	// Limit the capacity so that append copies: readers of older states share the slice.
 	next := *s
 	next.full = append(s.full[:len(s.full):len(s.full)], s.active)
 	next.active, next.bytes = t.view(), s.bytes+s.active.end
@@ -242,8 +244,8 @@ func (l *Log) adopt(t *tail) {
 	l.state.Store(&next)
 }
 
-// Mark writes a durable mark: what is before it can no longer be in doubt. It does nothing when the log ends with a mark that
-// carries this commit index already.
+// Mark writes a durable mark, which proves that all earlier batches were written completely. It does nothing if the log
+// already ends with a mark that has this commit index.
 func (l *Log) Mark(commit uint64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()

@@ -9,23 +9,24 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Assembly says what Assemble makes of a folder.
+// Assembly describes the log that Assemble builds.
 type Assembly struct {
-	// Segments are the first indexes of the sealed segments that the log is to have, without a gap, and From the folder with the
-	// files of those that the log does not have itself. A file in From goes before one in the log.
+	// Segments lists the first indexes of the log's sealed segments, which must be contiguous. From is the directory
+	// that holds the files the log does not have yet. A file in From replaces one of the same name in the log.
 	Segments []uint64
 	From     string
-	// Index and Term are the last entry of the newest segment. Without segments they are the entry after which the log goes on.
+	// Index and Term identify the last entry of the newest segment or, without segments, the entry after which the log
+	// continues.
 	Index, Term uint64
-	// Doubt is carried on while it is above Index; see Recovery.
+	// Doubt is preserved if it is above Index; see Recovery.
 	Doubt uint64
-	// Idle: nothing is appended soon, so the empty segment takes no space ahead.
+	// Idle means that no appends are expected soon, so the new empty segment is not preallocated.
 	Idle bool
 }
 
-// Assemble makes the log in a folder hold these segments, an empty one after them, and nothing else. Nobody has the log open. A crash
-// leaves something in between that only another call of Assemble with the same argument, which ends what this one began, makes a log
-// of again: the caller notes durably what is to be done before it calls, and removes the note only afterwards.
+// Assemble replaces a log with the given sealed segments followed by an empty one. The log must not be open. A crash
+// leaves an intermediate state that only another call with the same arguments can complete. The caller must therefore
+// durably record its intent before the call, and remove that record only afterwards.
 func Assemble(o Options, a Assembly) error {
 	if err := o.complete(); err != nil {
 		return err
@@ -57,7 +58,7 @@ func Assemble(o Options, a Assembly) error {
 	return l.tail.file.release()
 }
 
-// bring gives the files in the other folder their names in this one.
+// moveIn moves the segment files from a.From into the log's directory.
 func (l *Log) bring(a Assembly) error {
 	if len(a.Segments) == 0 {
 		return nil
@@ -81,7 +82,7 @@ func (l *Log) syncDirs(dirs ...string) error {
 	return nil
 }
 
-// leaveOnly removes every other segment.
+// removeExcept removes all segments except the given ones.
 func (l *Log) leaveOnly(firsts []uint64) error {
 	names, err := listSegments(&l.o)
 	if err != nil {
@@ -98,7 +99,8 @@ func (l *Log) leaveOnly(firsts []uint64) error {
 	return l.syncDirs(l.o.Dir)
 }
 
-// after is the header of the empty segment at the end, once everything before it is found in order.
+// emptyTailHeader checks that the assembled segments are contiguous and returns the header of the empty segment after
+// them.
 func (l *Log) after(a Assembly) (header, error) {
 	h := header{
 		version: Version, shard: l.o.Shard, first: a.Index + 1, segmentBytes: l.o.SegmentBytes, prevTerm: a.Term, kept: a.Index + 1,

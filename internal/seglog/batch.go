@@ -2,37 +2,38 @@ package seglog
 
 import "hash/crc32"
 
-// The kinds of a batch.
+// The kinds of batch.
 const (
 	batchEntries = 1 // entries follow
-	batchMark    = 2 // nothing follows: what is before was durable when it was written
-	batchCut     = 3 // as a mark; note is the highest index that the damaged batch cut here may have held
-	batchTrim    = 4 // as a mark; note is the first index kept from now on
+	batchMark    = 2 // no entries; everything before it was durable when it was written
+	batchCut     = 3 // a mark whose note is the highest index that the batch truncated here may have held
+	batchTrim    = 4 // a mark whose note is the new first index of the log
 )
 
 const (
 	batchHeader = 64
 	batchMagic  = 0x48435442 // "BTCH"
-	// margin is kept free between the last batch and the end of the file. The header of the batch that makes the file grow
-	// lies in it, whole and in the part that was durable before, and names the new size: so a file that was cut short
-	// anywhere is found out.
+	// margin is the space kept free between the last batch and the end of the file. The header of a batch that extends
+	// the file lies entirely in the margin, which was already durable, and records the new size. So a file that was
+	// truncated at any point is detected.
 	margin = 3 * batchHeader
 )
 
 // batch is the header of one write.
 type batch struct {
 	kind   uint8
-	seq    uint64 // number of the batch in its file, from 1
-	first  uint64 // index of its first entry; the next index when it has none
+	seq    uint64 // position of the batch in its file, starting at 1
+	first  uint64 // index of its first entry, or the next index if it has none
 	count  uint32
-	length uint32 // of the entries with their padding
+	length uint32 // bytes of entries, including padding
 	commit uint64 // the highest index known to be committed when it was written
 	note   uint64
-	synced int64 // end of what was durable in this file before it was written
-	size   int64 // of the file, durable before it was written
+	synced int64 // end of the durable data in this file before the write
+	size   int64 // durable file size before the write
 }
 
-// batchSum ties a header to its file and its place in it: bytes copied from elsewhere, even from this log, never pass for one.
+// batchSum binds a batch header to its file and offset, so that bytes copied from elsewhere, even from this log, are
+// never taken for a header.
 func batchSum(h *header, at int64, b []byte) uint32 {
 	return crc32.Update(uint32(mix(mix(h.shard, h.first), mix(h.salt, uint64(at)))), castagnoli, b[8:batchHeader])
 }

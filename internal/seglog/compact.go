@@ -7,23 +7,23 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Compaction says what Compact leaves of a sealed segment.
+// Compaction describes how Compact rewrites a sealed segment.
 type Compaction struct {
-	First uint64 // the segment's
-	// Generation tells the file from every other of the segment. It grows.
+	First uint64 // first index of the segment
+	// Generation distinguishes the new file from other versions of the segment. It must increase.
 	Generation uint64
-	// To is the folder that gets the file, under the segment's name.
+	// To is the directory in which the file is created, under the segment's name.
 	To string
-	// Keep gives what is left of an entry's data: what it was given, or new bytes that stay as they are during the call that follows; nothing: the entry
-	// reads as an empty one from then on. It sees every entry of the segment, in order.
+	// Keep is called for every entry in order and returns the data to retain: either e.Data, or new bytes that remain
+	// valid until the next call returns. If it returns no data, the entry reads as empty from then on.
 	Keep func(e Entry) ([]byte, error)
-	// Pace, which may be nil, hears of every stretch of bytes that was read, and ends the work with its error.
+	// Pace, if not nil, is called with the number of bytes read. An error aborts the compaction.
 	Pace func(bytes int) error
 }
 
-// Compact writes what is to be left of a sealed segment into another file, which is whole and durable afterwards. The log has changed only
-// when Replace has put that in the segment's place. Indexes and terms stay; where nothing is left of an entry, neither is its place in the
-// file. errs.NoSpace and others leave nothing behind.
+// Compact writes the retained data of a sealed segment to a new, durable file. The log is unchanged until Replace
+// installs that file. Indexes and terms are preserved, and an entry with no retained data takes no space. On any error,
+// including errs.NoSpace, the new file is removed.
 func (l *Log) Compact(c Compaction) (Segment, error) {
 	old, err := l.sealedAt(c.First)
 	if err != nil {
@@ -53,11 +53,11 @@ func (l *Log) compacted(old *segment, sp *spare, generation uint64) *tail {
 	return t
 }
 
-// Compacted is the last entry of the newest segment that was compacted; 0 without one. Up to there nobody else is given entries: they would be others
-// under the same index and term.
+// Compacted returns the last index of the newest compacted segment, or 0 if there is none. Entries up to it must not be
+// replicated, because they differ from the originals with the same index and term.
 func (l *Log) Compacted() uint64 { return l.compactedTo.Load() }
 
-// noteCompacted keeps that for segments that were found or replaced.
+// noteCompacted updates Compacted for segments that were loaded or replaced.
 func (l *Log) noteCompacted(all ...*segment) {
 	for _, s := range all {
 		if s.compacted() && s.last > l.compactedTo.Load() {
@@ -68,7 +68,7 @@ func (l *Log) noteCompacted(all ...*segment) {
 
 func (s *segment) compacted() bool { return s.head.generation > 0 }
 
-// leftOut is what is read in the place of an entry of which nothing is left.
+// removedEntry returns the empty entry that is read in place of one that compaction removed.
 func (s *segment) leftOut(index uint64) Entry {
 	return Entry{Index: index, Term: termOf(s.runs, index)}
 }
@@ -77,7 +77,8 @@ func errLeftOut(index uint64) error {
 	return errs.New(errs.Trimmed, "seglog: entry %d was removed by compaction", index)
 }
 
-// NextLeft gives the first entry from one on of which something is left, without a look at each before it; Last()+1 when there is none.
+// NextLeft returns the first index at or after i whose entry compaction has not removed, or Last()+1 if there is none.
+// It skips removed ranges without reading each entry.
 func (l *Log) NextLeft(i uint64) (uint64, error) {
 	for i <= l.Last() {
 		s, _, err := l.hold(i)
@@ -110,7 +111,7 @@ func (s *segment) nextLeft(c *positions, i uint64) (uint64, error) {
 	return s.last + 1, nil
 }
 
-// leaveOut passes over the entries before one of which nothing is left.
+// skipRemoved advances t over the removed entries below index before.
 func (t *tail) leaveOut(before uint64) {
 	for t.last+1 < before {
 		t.last++
@@ -118,7 +119,7 @@ func (t *tail) leaveOut(before uint64) {
 	}
 }
 
-// entriesLeft is entriesOfOne for a segment that was compacted.
+// compactedEntries implements segmentEntries for a compacted segment.
 func (l *Log) entriesLeft(s *segment, lo, hi, maxBytes uint64, owed bool) (out []Entry, bytes uint64, err error) {
 	for ; lo < hi; lo++ {
 		e, err := l.entryOf(s, new(window), lo, 0)
@@ -135,7 +136,7 @@ func (l *Log) entriesLeft(s *segment, lo, hi, maxBytes uint64, owed bool) (out [
 	return out, bytes, nil
 }
 
-// compactBytes is how much is gathered for one batch of a compacted segment.
+// compactBytes is the target size of a batch in a compacted segment.
 const compactBytes = 1 << 20
 
 // compactor writes a compacted segment.
@@ -144,9 +145,9 @@ type compactor struct {
 	c       *Compaction
 	old     *segment
 	tail    *tail
-	entries []Entry // of the next batch
-	room    []byte  // their data
-	out     []byte  // batches that are not written yet
+	entries []Entry // entries of the next batch
+	room    []byte  // backing storage for their data
+	out     []byte  // encoded batches that have not been written yet
 }
 
 func (w *compactor) run() (*segment, error) {
@@ -180,7 +181,7 @@ func (w *compactor) run() (*segment, error) {
 	return w.seal()
 }
 
-// add gathers an entry. A batch has neighbours alone.
+// add buffers an entry. A batch contains only consecutive entries.
 func (w *compactor) add(e Entry) error {
 	n := len(w.entries)
 	if n > 0 && (w.entries[n-1].Index+1 != e.Index || n == int(w.tail.head.maxBatch) || len(w.room)+len(e.Data) > compactBytes) {
@@ -189,7 +190,8 @@ func (w *compactor) add(e Entry) error {
 		}
 	}
 	if cap(w.room) < len(w.room)+len(e.Data) {
-		w.room = make([]byte, 0, max(compactBytes, len(e.Data))) // there is nothing in the old one: a batch that would grow it is written before
+		// the old buffer is empty: a batch is flushed before it outgrows it
+		w.room = make([]byte, 0, max(compactBytes, len(e.Data)))
 	}
 	at := len(w.room)
 	w.room = append(w.room, e.Data...)
@@ -211,9 +213,9 @@ func (w *compactor) flush() error {
 			return err
 		}
 	}
-	// Entries that are left alone make many small batches: they are written together.
+	// Isolated entries produce many small batches, so they are written together.
 	b := t.encode(w.out[len(w.out):], batchEntries, w.entries, digests, 0, 0)
-	w.out = append(w.out, b...) // in its place already, if there was room
+	w.out = append(w.out, b...) // copies onto itself if w.out had the capacity
 	t.took(b, batchEntries, w.entries)
 	w.entries, w.room = w.entries[:0], w.room[:0]
 	if len(w.out) < compactBytes {
@@ -222,7 +224,8 @@ func (w *compactor) flush() error {
 	return w.write()
 }
 
-// write gives the disk what is encoded. All at once in the end would hold up the syncs of appends, and leave the disk idle until then.
+// write writes the encoded batches and starts their writeback. Flushing everything at the end would leave the disk idle
+// until then and delay the fsyncs of appends.
 func (w *compactor) write() error {
 	t, n := w.tail, int64(len(w.out))
 	if n == 0 {
@@ -238,7 +241,7 @@ func (w *compactor) write() error {
 	return nil
 }
 
-// seal completes the file. Nobody has seen it, so it needs no order of writes.
+// seal completes the file. The file is not visible yet, so the order of writes does not matter.
 func (w *compactor) seal() (*segment, error) {
 	t := w.tail
 	t.leaveOut(w.old.last + 1)

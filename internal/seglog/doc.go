@@ -1,20 +1,26 @@
-// Package seglog is the segment log: the one place where an event is written.
+// Package seglog implements the segment log, the append-only store for the entries of one shard. It is the only place
+// where events are written to disk. Package replica uses it as the Raft log, and package index points into it.
 //
-// # What it promises
+// Start with log.go for the API, append.go for the write path and open.go for crash recovery. DESIGN.md describes the
+// byte layout and the crash safety of each write path.
 //
-// Entries have gapless indexes. Append returns when the entries are on stable storage (one write and one SyncData per batch),
-// or with an error that says whether the log may still be written to. What Append has acknowledged is found again by Open, or
-// Open fails with errs.Corrupt and names file and offset; the single exception is the one last batch that no mark and no later
-// batch follows: when that is damaged, a power cut in the middle of its write and later damage look alike, so it is cut, and the
-// cut is always reported. Every byte read is verified against a checksum before it is returned. Reads never wait for the writer.
+// # Guarantees
 //
-// # What it does not know
+// Entry indexes have no gaps. Append returns once the entries are on stable storage (one write and one SyncData per
+// batch), or with an error that indicates whether the log is still writable. Open either finds every acknowledged entry
+// or fails with errs.Corrupt and names the file and offset. The one exception is a last batch that is followed by no
+// mark or later batch. If it is corrupt, a torn write and later corruption are indistinguishable, so Open truncates it
+// and always reports that. The highest index that the batch may have held is called the doubt. Every byte is verified
+// against a checksum before it is returned. Reads never wait for the writer.
 //
-// Events, streams, terms' meaning, or who else holds a copy. It runs no goroutines and measures time only for its listener.
+// # Scope
 //
-// # What it stores
+// The package knows nothing about events, streams, the meaning of terms, or other replicas. It starts no goroutines and
+// reads the clock only for its Listener.
 //
-// A folder of segment files, each named after its first index. A segment ends after the entry that fills it: a pure function of
-// its first index, its entries' sizes and the segment size recorded in it, so all replicas of a log cut it at the same places.
-// DESIGN.md beside this file has the byte tables and the crash argument of each write path.
+// # Storage
+//
+// A log is a directory of segment files, each named after its first index. A segment ends after the entry that fills
+// it. That boundary depends only on the first index, the entry sizes and the recorded segment size, so all replicas of
+// a log split it at the same entries. An entry consists of records and is written as part of a batch.
 package seglog

@@ -7,19 +7,20 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Type tells what an entry's data is.
+// Type identifies the format of an entry's data.
 type Type uint8
 
-// TypeRecords is data in framed records; every other type up to maxType is raw bytes, kept as one record.
+// TypeRecords is for data that consists of framed records. Every other type up to maxType is raw bytes, stored as one
+// record.
 const TypeRecords Type = 0
 
-// maxType: types with the high bit are kept for entries that end their segment.
+// maxType is the highest valid type. Types with the high bit set are reserved for entries that end their segment.
 const maxType Type = 0x7f
 
 // EntryHeader is the number of bytes before an entry's data on disk.
 const EntryHeader = 32
 
-// Entry is one entry of the log. Indexes begin at 1; terms never fall.
+// Entry is one entry of the log. Indexes start at 1, and terms never decrease.
 type Entry struct {
 	Index, Term uint64
 	Type        Type
@@ -28,7 +29,7 @@ type Entry struct {
 
 // entryHeader is the decoded header of an entry on disk.
 type entryHeader struct {
-	length      uint32 // of the data on disk, padding not included
+	length      uint32 // length of the stored data, without padding
 	index, term uint64
 	digest      uint32
 	kind        Type
@@ -51,7 +52,7 @@ func appendEntryHeader(dst []byte, shard uint64, h entryHeader) []byte {
 	return dst
 }
 
-// decodeEntryHeader takes the header of entry index; false when the bytes are not that.
+// decodeEntryHeader decodes the header of the entry at index. It returns false if b is not that header.
 func decodeEntryHeader(b []byte, shard, index uint64) (h entryHeader, ok bool) {
 	if len(b) < EntryHeader || le.Uint32(b) != entrySum(shard, index, b) {
 		return h, false
@@ -62,10 +63,10 @@ func decodeEntryHeader(b []byte, shard, index uint64) (h entryHeader, ok bool) {
 	return h, h.index == index && h.kind <= maxType && b[29] == 0 && b[30] == 0 && b[31] == 0
 }
 
-// entryBytes is what an entry with so much data on disk takes in a segment: its logical size, equal on all replicas.
+// entryBytes returns the logical size of an entry with length bytes of stored data. It is the same on all replicas.
 func entryBytes(length int) int64 { return align8(EntryHeader + int64(length)) }
 
-// fill is the logical size of a segment that had so much before the entry.
+// usedAfter returns the logical size of a segment after e is added, given its size before.
 func (e *Entry) fill(used, segmentBytes int64) int64 {
 	if used += entryBytes(e.storedBytes()); e.Type == TypeRecords && rolls(e.Data) {
 		return max(used, segmentBytes)
@@ -75,7 +76,7 @@ func (e *Entry) fill(used, segmentBytes int64) int64 {
 
 func align8(n int64) int64 { return (n + 7) &^ 7 }
 
-// storedBytes is the length of an entry's data on disk.
+// storedBytes returns the length of the entry's data on disk.
 func (e *Entry) storedBytes() int {
 	if e.Type == TypeRecords {
 		return len(e.Data)
@@ -83,7 +84,8 @@ func (e *Entry) storedBytes() int {
 	return RecordHeader + len(e.Data)
 }
 
-// digest checks the framing of e's data and gives the digest for its header. Raw data is framed here, so it cannot fail.
+// digest checks the framing of e's data and returns the digest for its header. It cannot fail for raw data, which it
+// frames itself.
 func (e *Entry) digest(shard uint64) (uint32, error) {
 	if e.Type == TypeRecords {
 		return digestRecords(e.Data)
@@ -93,7 +95,7 @@ func (e *Entry) digest(shard uint64) (uint32, error) {
 	return crc32.Update(0, castagnoli, rec[:RecordHeader]), nil
 }
 
-// appendTo appends the entry as it is stored, padded to 8 bytes.
+// appendTo appends the stored form of the entry, padded to 8 bytes.
 func (e *Entry) appendTo(dst []byte, shard uint64, digest uint32) []byte {
 	start := len(dst)
 	h := entryHeader{length: uint32(e.storedBytes()), index: e.Index, term: e.Term, digest: digest, kind: e.Type}
@@ -108,7 +110,7 @@ func (e *Entry) appendTo(dst []byte, shard uint64, digest uint32) []byte {
 	return append(dst, pad[:align8(n)-n]...)
 }
 
-// open verifies stored data (without padding) and gives the entry; its data aliases b.
+// open verifies stored data (without padding) and returns the entry, whose Data aliases b.
 func (h *entryHeader) open(b []byte, shard uint64) (Entry, error) {
 	e := Entry{Index: h.index, Term: h.term, Type: h.kind, Data: b[:len(b):len(b)]}
 	digest, err := verifyRecords(b, shard, h.index)
@@ -131,7 +133,7 @@ func (h *entryHeader) open(b []byte, shard uint64) (Entry, error) {
 
 var zeros [64 << 10]byte
 
-// isZero tells whether all bytes are zero.
+// isZero reports whether all bytes are zero.
 func isZero(b []byte) bool {
 	for len(b) > len(zeros) {
 		if !bytes.Equal(b[:len(zeros)], zeros[:]) {

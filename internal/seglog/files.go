@@ -10,25 +10,27 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// defaultOpen is how many stay open. A log may have more segments than a process may have files.
+// defaultOpen is the default for Options.OpenFiles. A log can have more segments than the process has file descriptors.
 const defaultOpen = 256
 
-// files are those of sealed segments that are open. One that nobody reads is closed for another, and opened again by the next read.
+// fileCache limits the number of open sealed segment files. It closes idle files using the CLOCK algorithm, and the
+// next read reopens them.
 type files struct {
 	fs   vfs.FS
 	mu   sync.Mutex
 	open []*file
-	hand int // the next one to be closed, if nobody has read it since it was passed
+	hand int // the next eviction candidate
 	most int
 }
 
-// keep lets a file that is open, and not written any more, be closed while nobody reads it.
+// manage makes an open file that is no longer written eligible for eviction.
 func (p *files) keep(h *file) {
 	h.among = p
 	p.add(h)
 }
 
-// add notes that a file is open, and closes another one if there are too many. While all are being read there may be more.
+// add records an open file and evicts another if the cache is full. The limit is exceeded while all files are being
+// read.
 func (p *files) add(h *file) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -46,20 +48,20 @@ func (p *files) add(h *file) {
 	p.open = append(p.open, h)
 }
 
-// isShut is added to the references of a file that is closed, and opened again by the next read.
+// evictedFlag is added to the reference count of a file that was closed and will be reopened by the next read.
 const isShut = 1 << 32
 
-// shut closes a file that nobody reads; false when somebody does. What the log has let go of is closed already.
+// evict closes the file and returns true, unless it is being read. A file that the log has released is already closed.
 func (h *file) shut() bool {
 	f := h.f
 	if h.refs.CompareAndSwap(1, isShut+1) {
-		_ = f.Close() // nothing was written since it was synced
+		_ = f.Close() // nothing was written since the last fsync
 		return true
 	}
 	return h.refs.Load() == 0
 }
 
-// reopen opens a file again that was shut, unless the log lets go of it meanwhile.
+// reopen opens an evicted file, unless the log releases it concurrently.
 func (h *file) reopen() error {
 	h.opening.Lock()
 	defer h.opening.Unlock()

@@ -7,21 +7,21 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// folder is the segment files of a log with their headers read, oldest first.
+// segmentDir holds a log's segment files with their decoded headers, oldest first.
 type folder struct {
 	o     *Options
 	files []*found
 }
 
-// found is a segment file and what its header page says.
+// segmentFile is a segment file with its decoded header page.
 type found struct {
 	name   string
 	file   *file
 	head   header
 	seal   seal
 	sealed bool
-	foot   func() (*footer, error) // when it was read with the header page
-	bad    bool                    // Verify found the header page damaged
+	foot   func() (*footer, error) // set if the footer was read with the header page
+	bad    bool                    // Verify found the header page corrupt
 }
 
 func (d *folder) close() {
@@ -44,7 +44,7 @@ func listSegments(o *Options) ([]string, error) {
 	return kept, nil
 }
 
-// readFolder reads sealed segments as far as Open wants them, and lets their files be closed.
+// readSegmentDir reads the header of every segment and the footer of sealed ones, whose files it hands to the cache.
 func readFolder(o *Options, among *files) (*folder, error) {
 	names, err := listSegments(o)
 	if err == nil {
@@ -65,17 +65,19 @@ func readFolder(o *Options, among *files) (*folder, error) {
 		}
 		if f.sealed {
 			foot, err := loadFooter(f.file, &f.head, f.seal)
-			f.foot = func() (*footer, error) { return foot, err } // it may be trimmed, whatever is wrong with it
+			// defer the error: the segment may turn out to be trimmed
+			f.foot = func() (*footer, error) { return foot, err }
 			among.keep(f.file)
 		}
 	}
 	return d, nil
 }
 
-// readFound opens a segment file and reads its header page. The file is open when found is not nil, also beside an error.
+// openSegmentFile opens a segment file and reads its header page. If the result is not nil the file is open, even with
+// an error.
 func readFound(o *Options, name string) (*found, error) { return readFoundIn(o, name, name) }
 
-// readFoundIn reads the segment of this name from a file of another.
+// openSegmentFileAs is like openSegmentFile, but reads the named segment from a file with a different name.
 func readFoundIn(o *Options, name, file string) (*found, error) {
 	path := filepath.Join(o.Dir, file)
 	raw, err := o.FS.Open(path)
@@ -119,7 +121,7 @@ func (f *found) decode(o *Options, page []byte) error {
 	return nil
 }
 
-// dropBelow finishes a trim: it removes the segments that end below the first index kept.
+// dropBelow completes an interrupted trim by removing the segments that end below index kept.
 func (d *folder) dropBelow(kept uint64) error {
 	for len(d.files) > 1 && d.files[1].head.first <= kept {
 		f := d.files[0]
@@ -132,7 +134,7 @@ func (d *folder) dropBelow(kept uint64) error {
 	return nil
 }
 
-// chained checks that no segment is missing, by what each header says of the one before.
+// checkChain checks that no segment is missing, using each header's link to the previous segment.
 func (d *folder) chained(kept uint64) error {
 	first := d.files[0]
 	if first.head.first != kept {
@@ -149,7 +151,8 @@ func (d *folder) chained(kept uint64) error {
 	return nil
 }
 
-// open loads a segment that another one follows: by its footer when it is sealed, otherwise whole.
+// open loads a segment other than the last and checks it against the next one's header. It reads only the footer of a
+// sealed segment, and scans an unsealed one.
 func (f *found) open(next *header, w *window) (*segment, error) {
 	s, err := f.load(next, w)
 	if err != nil {
@@ -158,7 +161,7 @@ func (f *found) open(next *header, w *window) (*segment, error) {
 	switch {
 	case s.last != next.first-1:
 		return nil, s.corrupt(s.end, "segment ends at entry %d, but the next segment is %s", s.last, segmentName(next.first))
-	case s.foot == nil && s.end != next.prevEnd: // a sealed one may be another replica's, whose batches are others
+	case s.foot == nil && s.end != next.prevEnd: // a sealed segment may come from a replica that batched differently
 		return nil, s.corrupt(s.end, "batches end at byte %d, but the next segment expects %d", s.end, next.prevEnd)
 	case s.lastTerm() != next.prevTerm:
 		return nil, s.corrupt(s.end, "segment ends in term %d, but the next segment expects %d", s.lastTerm(), next.prevTerm)
@@ -202,7 +205,8 @@ func (f *found) sealedView(foot *footer) *segment {
 	}
 }
 
-// tornFooter tells that what follows the batches is a part of the footer that belongs there: a seal was interrupted.
+// tornFooter reports whether the bytes after the batches are part of the expected footer, which means that sealing was
+// interrupted.
 func (s *scan) tornFooter(w *window) (bool, error) {
 	s.w = w
 	defer func() { s.w = nil }()
@@ -219,7 +223,7 @@ func (s *scan) tornFooter(w *window) (bool, error) {
 	return torn, s.failed
 }
 
-// partOf tells that each byte of b is zero or the byte of whole in its place.
+// partOf reports whether each byte of b is either zero or equal to the corresponding byte of whole.
 func partOf(b, whole []byte) bool {
 	n := min(len(b), len(whole))
 	if !isZero(b[n:]) {

@@ -14,27 +14,28 @@ const (
 	footerMagic   = "GESTAFTR"
 	trailerBytes  = 128
 	blockBytes    = 4096
-	blockEntries  = blockBytes/4 - 1 // positions in a block, which ends with its checksum
+	blockEntries  = blockBytes/4 - 1 // positions per block; the last 4 bytes are a checksum
 	runBytes      = 16
 	maxFooterRuns = 1 << 24
 )
 
-// footer is what a sealed segment ends with: blocks of positions, the runs of terms, the trailer. Only the positions depend
-// on how this replica batched its writes; the digest is equal on all replicas that hold the same entries.
+// footer is the end of a sealed segment: blocks of entry positions, the term runs and the trailer. Only the positions
+// depend on how this replica batched its writes. The digest is the same on all replicas that hold the same entries.
 type footer struct {
-	at     int64 // in the file
+	at     int64 // file offset
 	count  uint64
 	first  uint64
 	last   uint64
 	used   int64
 	runs   []run
 	digest [sha256.Size]byte
-	// sparse: blocks of positions that are all 0 are not in the file; blocks are the numbers of the others.
+	// If sparse is set, blocks whose positions are all 0 are omitted from the file, and blocks lists the numbers of the
+	// others.
 	sparse bool
 	blocks []uint32
 }
 
-// sumState is the running digest over the entry headers of a segment that is not sealed; the writer alone adds to it.
+// sumState is the running digest of the entry headers in an unsealed segment. Only the writer updates it.
 type sumState struct{ hash.Hash }
 
 func newSum() sumState { return sumState{sha256.New()} }
@@ -48,7 +49,7 @@ func blockSum(h *header, block int, positions []byte) uint32 {
 	return crc32.Update(uint32(mix(mix(h.shard, h.first), uint64(block))), castagnoli, positions)
 }
 
-// encodeFooter gives the footer of a full segment; the same segment always gives the same bytes.
+// encodeFooter returns the footer of a full segment. The encoding is deterministic.
 func encodeFooter(s *segment) []byte {
 	var b []byte
 	var blocks []uint32
@@ -95,20 +96,20 @@ func appendTrailer(b []byte, tail int, s *segment, sparse bool, blocks int) []by
 	return b
 }
 
-// trailerSum covers what is between the positions and the trailer, and that, and ties them to the file.
+// trailerSum returns the checksum of the trailer and the lists between it and the positions, bound to the file.
 func trailerSum(h *header, lists, t []byte) uint32 {
 	sum := crc32.Update(uint32(mix(mix(h.shard, h.first), 0x666f6f746572)), castagnoli, lists)
 	sum = crc32.Update(sum, castagnoli, t[:8])
 	return crc32.Update(sum, castagnoli, t[12:])
 }
 
-// trailerSumOf is the checksum as an encoded footer carries it.
+// trailerSumOf returns the checksum stored in an encoded footer.
 func trailerSumOf(foot []byte) uint32 { return le.Uint32(foot[len(foot)-trailerBytes+8:]) }
 
-// isSparse reports whether an encoded footer leaves out blocks of positions.
+// isSparse reports whether an encoded footer omits position blocks.
 func isSparse(foot []byte) bool { return le.Uint32(foot[len(foot)-trailerBytes+88:]) == 1 }
 
-// blocksBytes is what the blocks of positions take in the file.
+// blocksBytes returns the size of the position blocks in the file.
 func (f *footer) blocksBytes() int64 {
 	all := (f.count + blockEntries - 1) / blockEntries
 	if !f.sparse {
@@ -116,12 +117,12 @@ func (f *footer) blocksBytes() int64 {
 	}
 	n := int64(len(f.blocks)) * blockBytes
 	if len(f.blocks) > 0 && uint64(f.blocks[len(f.blocks)-1]) == all-1 {
-		n -= int64(4 * (all*blockEntries - f.count)) // the last one is not full
+		n -= int64(4 * (all*blockEntries - f.count)) // the last block is partial
 	}
 	return n
 }
 
-// takeBlocks reads which blocks there are, from what is before the runs.
+// decodeBlockList decodes the list of present blocks, which precedes the runs.
 func (f *footer) takeBlocks(b []byte) (ok bool) {
 	next := uint64(0)
 	for ; len(b) > 0; b = b[4:] {
@@ -134,7 +135,8 @@ func (f *footer) takeBlocks(b []byte) (ok bool) {
 	return true
 }
 
-// loadFooter reads and verifies what a seal points to, but for the blocks of positions, which are verified as they are used.
+// loadFooter reads and verifies the footer that a seal points to. Position blocks are verified later, when they are
+// used.
 func loadFooter(f *file, h *header, s seal) (*footer, error) {
 	size, err := f.f.Size()
 	if err != nil {
@@ -183,8 +185,8 @@ func decodeFooter(lists, t []byte, h *header, s seal) (*footer, bool) {
 	return f, fits && isZero(t[96:])
 }
 
-// positions remembers blocks of the position tables of sealed segments: a fixed number of them, each in the one slot that its
-// place hashes to. It is safe for concurrent use.
+// positionCache is a fixed-size, direct-mapped cache of the position blocks of sealed segments. It is safe for
+// concurrent use.
 type positions struct {
 	slots [2048]atomic.Pointer[positionBlock]
 }
@@ -213,7 +215,7 @@ func (c *positions) find(s *segment, i uint64) (int64, error) {
 	return int64(le.Uint32(p.b[4*(i%blockEntries):])) * 8, nil
 }
 
-// has reports whether a block of positions is in the file.
+// has reports whether a position block is present in the file.
 func (f *footer) has(block uint64) bool {
 	_, ok := slices.BinarySearch(f.blocks, uint32(block))
 	return ok

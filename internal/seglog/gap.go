@@ -7,17 +7,17 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Gap is a segment without which a log does not open: its file is damaged or missing.
+// Gap is a corrupt or missing segment that prevents a log from opening.
 type Gap struct {
 	First, Last uint64
-	Term        uint64 // of its last entry
-	Err         error  // names file and offset
+	Term        uint64 // term of its last entry
+	Err         error  // names the file and offset
 }
 
-// Gaps finds, in a log that nobody has open, the segments before the last that Open would refuse, as far as what follows them tells where
-// they end; it changes nothing. Of several in a row only the newest is certain to be found: fill it and look again. A segment that ends
-// with the same entry as a gap holds the same entries as the gap did, on whatever replica it was sealed, so it may fill it. The
-// error is of what is beyond that: the folder cannot be read, or the last segment is damaged.
+// Gaps returns the segments before the last that Open would reject, as far as the following headers reveal their
+// bounds. The log must not be open and is not modified. Of several consecutive gaps only the newest is certain to be
+// found, so fill it and call Gaps again. Any replica's sealed segment that ends with the same entry has the same
+// entries and can fill the gap. An error means that the directory cannot be read or the last segment is corrupt.
 func Gaps(o Options) ([]Gap, error) {
 	names, err := listSegments(&o)
 	if err != nil || len(names) == 0 {
@@ -37,12 +37,12 @@ func Gaps(o Options) ([]Gap, error) {
 	return gapsBefore(&o, names, last.head, max(sc.kept, 1))
 }
 
-// gapsBefore walks down from the last segment, whose header tells of the one before it.
+// gapsBefore walks backward from the last segment, following each header's link to the previous segment.
 func gapsBefore(o *Options, names []string, next header, kept uint64) (gaps []Gap, err error) {
 	for i := len(names) - 2; next.prevFirst >= kept; {
 		gap := Gap{First: next.prevFirst, Last: next.first - 1, Term: next.prevTerm}
 		for i >= 0 && names[i] > segmentName(gap.First) {
-			i-- // no segment of this log
+			i-- // not part of this log
 		}
 		if i < 0 || names[i] != segmentName(gap.First) {
 			gap.Err = corrupt(filepath.Join(o.Dir, segmentName(gap.First)), 0, "file is missing")
@@ -57,14 +57,15 @@ func gapsBefore(o *Options, names []string, next header, kept uint64) (gaps []Ga
 			gaps = append(gaps, gap)
 		}
 		if head.first == 0 {
-			return gaps, nil // what is before it is not known
+			return gaps, nil // earlier segments are unknown
 		}
 		next = head
 	}
 	return gaps, nil
 }
 
-// checkOne opens a segment that another follows as Open would. The header is zero when it is damaged.
+// checkOne checks a segment against the next one's header, as Open does. It returns a zero header if the header is
+// corrupt.
 func checkOne(o *Options, name string, next *header) (header, error) {
 	f, err := readFound(o, name)
 	if f != nil {
@@ -77,8 +78,8 @@ func checkOne(o *Options, name string, next *header) (header, error) {
 	return f.head, err
 }
 
-// Fill puts a sealed segment from another folder, durable and verified whole by the caller, into a gap of a log that nobody has open.
-// Another segment than the gap's is errs.Invalid.
+// Fill moves a sealed segment from directory from into a gap. The log must not be open, and the caller must have synced
+// and fully verified the file. Fill returns errs.Invalid if the segment does not match the gap.
 func Fill(o Options, g Gap, from string) error {
 	in := o
 	in.Dir = from

@@ -4,40 +4,42 @@ import (
 	"hash/crc32"
 )
 
-// Version is the version of the segment format that a log is written in.
+// Version is the format version of newly written segments.
 const Version = 1
 
-// compactedVersion is that of segments which were compacted: programs that know only the first one refuse them by name.
+// compactedVersion is the format version of compacted segments, so that releases that know only version 1 reject them
+// with a clear error.
 const compactedVersion = 2
 
-// sparseVersion is that of compacted segments whose footer leaves out places: programs that know only the first two refuse them by name.
+// sparseVersion is the format version of compacted segments with a sparse footer, so that releases that know only
+// versions 1 and 2 reject them with a clear error.
 const sparseVersion = 3
 
 const (
-	pageBytes    = 4096 // the segment's header page; files grow by whole pages
-	sectorBytes  = 512  // a header and a seal each lie in one sector, so that a disk writes them whole or not
+	pageBytes    = 4096 // size of the header page; files grow by whole pages
+	sectorBytes  = 512  // the header and the seal each fit in one sector, so they are written atomically
 	sealOffset   = sectorBytes
 	sealBytes    = 64
 	segmentMagic = "GESTASEG"
 	sealMagic    = "GESTAFIN"
 )
 
-// header is what a segment file begins with. It is written before the file gets its name, and never again.
+// header is the start of a segment file. It is written once, before the file is renamed into place.
 type header struct {
 	version      uint32
 	shard        uint64
 	first        uint64 // index of the first entry
-	salt         uint64 // random; without it no bytes pass for a batch header
+	salt         uint64 // random; seeds the checksums of the batch headers
 	segmentBytes int64
-	maxBatch     uint32 // entries in a batch at most
-	generation   uint64 // 0, or what the segment was compacted by
-	size         int64  // of the file when it got its name
-	sure         int64  // end of what was durable when it got its name: damage before it is never a torn write
-	prevFirst    uint64 // first index of the segment before; 0: none
-	prevEnd      int64  // where its batches end
+	maxBatch     uint32 // maximum entries per batch
+	generation   uint64 // compaction generation; 0 if never compacted
+	size         int64  // file size at the rename
+	sure         int64  // end of the durable data at the rename; corruption before it is not a torn write
+	prevFirst    uint64 // first index of the previous segment; 0 if none
+	prevEnd      int64  // end of the previous segment's batches
 	prevTerm     uint64 // term of the entry before first
-	kept         uint64 // first index kept by the log when the file was made
-	doubt        uint64 // highest index that a cut batch may have held and the log did not hold when the file was made
+	kept         uint64 // first index of the log when the file was created
+	doubt        uint64 // the log's doubt when the file was created; see Recovery.Doubt
 }
 
 func (h *header) encode() []byte {
@@ -54,13 +56,15 @@ func (h *header) encode() []byte {
 	return b
 }
 
-// headerSum stays where it is in every version, so that a damaged version number is not taken for a newer format.
+// headerSum returns the header checksum. Its location is the same in every version, so that a corrupt version number is
+// not mistaken for a newer format.
 func headerSum(b []byte) uint32 {
 	sum := crc32.Update(0x67657374, castagnoli, b[:12])
 	return crc32.Update(sum, castagnoli, b[16:sectorBytes])
 }
 
-// decodeHeader tells whether b is a whole header; one of a newer version is whole, but only its version is known.
+// decodeHeader decodes a header and reports whether it is intact. For an intact header of a newer format, only the
+// version is set.
 func decodeHeader(b []byte) (h header, ok bool) {
 	if len(b) < sectorBytes || string(b[:8]) != segmentMagic || le.Uint32(b[12:]) != headerSum(b[:sectorBytes]) {
 		return h, false
@@ -78,10 +82,11 @@ func decodeHeader(b []byte) (h header, ok bool) {
 	return h, isZero(b[16+8*13:sectorBytes]) && (h.version == Version) == (h.generation == 0)
 }
 
-// seal is the stamp that makes a segment sealed: it is written when the footer is durable and the file ends after it.
+// seal is the record in the header page that marks a segment as sealed. It is written once the footer is durable and
+// the file is truncated after it.
 type seal struct {
-	footer int64 // where the footer begins, which is where the batches end
-	size   int64 // of the file
+	footer int64 // offset of the footer, which is the end of the batches
+	size   int64 // file size
 	sum    uint32
 }
 
@@ -100,7 +105,7 @@ func sealSum(b []byte, h *header) uint32 {
 	return crc32.Update(sum, castagnoli, b[16:sealBytes])
 }
 
-// decodeSeal takes the seal's place in the header page: none (all zero), a seal, or damage.
+// decodeSeal decodes the seal area of the header page, which is all zero (not sealed), a seal, or corrupt (not ok).
 func decodeSeal(b []byte, h *header) (s seal, sealed, ok bool) {
 	if isZero(b) {
 		return s, false, true

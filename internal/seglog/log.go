@@ -12,27 +12,29 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Options say where a log lies and, when it is new, how it is made.
+// Options specifies a log's location and, for a new log, its parameters.
 type Options struct {
 	FS  vfs.FS
 	Dir string
-	// Shard is the log's number; it seeds every checksum, so files of another log are damage here.
+	// Shard identifies the log. It seeds every checksum, so files from another log read as corrupt.
 	Shard uint64
-	// SegmentBytes is the size at which a segment of a new log is full, in bytes, at least 4 KiB and at most 1 GiB. A log that
-	// exists keeps its own.
+	// SegmentBytes is the size at which a segment of a new log is full, from 4 KiB to 1 GiB. An existing log keeps its
+	// own.
 	SegmentBytes int64
-	// MaxBatchEntries is how many entries one write carries at most, 1,024 when 0. It holds from the next segment on, since
-	// it bounds what a cut can have lost.
+	// MaxBatchEntries limits the entries in one write (default 1,024). A change takes effect with the next segment,
+	// because the value bounds the loss from a truncated batch.
 	MaxBatchEntries int
-	// OpenFiles is how many files of sealed segments stay open while nobody reads them, 256 when 0.
+	// OpenFiles limits the idle sealed segment files that stay open (default 256).
 	OpenFiles int
-	// Salvage lets Open cut the last segment where it is damaged in a way that no torn write is, instead of refusing (errs.Corrupt).
-	// What is lost may have been acknowledged, and committed. It is for a caller who has the rest elsewhere, and to whom
-	// Cut.HighestIndex says how far not to trust itself.
+	// Salvage lets Open truncate the last segment at corruption that cannot be a torn write, instead of failing with
+	// errs.Corrupt. The lost entries may have been acknowledged and committed. The caller must be able to fetch them
+	// elsewhere, and must distrust its log up to Cut.HighestIndex.
 	Salvage bool
-	// Since has Open pass over the segments before the one that begins with this entry, which may be damaged or missing. They stay as they are.
+	// Since makes Open ignore the segments before the one that starts at this index. They may be corrupt or missing,
+	// and are left unchanged.
 	Since uint64
-	// Salt gives the random number of each new segment; nil: from the system. A simulation gives its own.
+	// Salt returns the random salt of each new segment. If it is nil, crypto/rand is used. Simulations set it for
+	// determinism.
 	Salt     func() uint64
 	Listener *Listener
 }
@@ -65,15 +67,15 @@ func (o *Options) complete() error {
 
 func randomSalt() uint64 {
 	var b [8]byte
-	_, _ = rand.Read(b[:]) // it never fails: the runtime ends the process instead
+	_, _ = rand.Read(b[:]) // never returns an error; it crashes the program instead
 	return le.Uint64(b[:])
 }
 
-// Listener is told what the log does, in the calling goroutine, which holds locks: it must return at once, and not call the log.
-// Any field may be nil.
+// Listener receives notifications from the log. The functions run on the calling goroutine with locks held, so they
+// must return quickly and must not call the log. Any field may be nil.
 type Listener struct {
 	Synced    func(took time.Duration, bytes, entries int) // a batch is durable
-	Rolled    func(first uint64)                           // a new segment took its first batch
+	Rolled    func(first uint64)                           // a new segment received its first batch
 	Prepared  func(took time.Duration)                     // the next segment's file is ready
 	Sealed    func(first uint64)
 	Truncated func(from uint64)
@@ -81,21 +83,21 @@ type Listener struct {
 	Poisoned  func(error)
 }
 
-// Log is an open segment log. Append, Mark, Truncate, Trim and Close are one writer's; Prepare and Seal may run beside them, and
-// any number of reads beside all.
+// Log is an open segment log. Append, Mark, Truncate, Trim and Close are for a single writer. Prepare, Seal and any
+// number of reads may run concurrently with it.
 type Log struct {
 	o     Options
 	state atomic.Pointer[state]
 	cache positions
 	files files
 	dead  atomic.Pointer[errs.Error]
-	// compactedTo is the last entry of the newest compacted segment.
+	// compactedTo is the last index of the newest compacted segment.
 	compactedTo atomic.Uint64
 
-	publishing sync.Mutex // held for the moment in which state is replaced
-	writing    sync.Mutex // the writer's calls, one after another
-	sealing    sync.Mutex // Seal, and what takes segments away; after writing
-	preparing  sync.Mutex // next; after writing
+	publishing sync.Mutex // held briefly to replace state
+	writing    sync.Mutex // serializes the writer's calls
+	sealing    sync.Mutex // serializes Seal and segment removal; acquire after writing
+	preparing  sync.Mutex // guards next; acquire after writing
 
 	tail    *tail
 	next    *spare // a zero-filled file for the next segment, or nil
@@ -106,7 +108,7 @@ type Log struct {
 	closed  bool
 }
 
-// usable gives the error that poisoned the log, if any.
+// usable returns the error that poisoned the log, if any.
 func (l *Log) usable() error {
 	if e := l.dead.Load(); e != nil {
 		return e
@@ -114,10 +116,11 @@ func (l *Log) usable() error {
 	return nil
 }
 
-// Usable gives the error that poisoned the log, or says that it is closed; nil while it takes writes.
+// Usable returns nil while the log accepts writes, and an error once it is poisoned or closed.
 func (l *Log) Usable() error { return l.usable() }
 
-// poison ends writing: after a failed write or sync nobody knows what the disk holds until it is read again.
+// poison rejects all further writes. After a failed write or fsync, the contents of the disk are unknown until the log
+// is reopened.
 func (l *Log) poison(doing string, cause error) error {
 	code, hint := errs.Unavailable, "reopen the log"
 	if noSpace(cause) {
@@ -130,7 +133,7 @@ func (l *Log) poison(doing string, cause error) error {
 	return l.dead.Load()
 }
 
-// publish shows readers the active segment as it is now.
+// publish makes the current state of the active segment visible to readers.
 func (l *Log) publish() {
 	l.publishing.Lock()
 	defer l.publishing.Unlock()
@@ -139,16 +142,17 @@ func (l *Log) publish() {
 	l.state.Store(&next)
 }
 
-// Shard is the number that the checksums are seeded with.
+// Shard returns the shard number that seeds the checksums.
 func (l *Log) Shard() uint64 { return l.o.Shard }
 
-// First is the first index kept; it is Last()+1 when the log is empty.
+// First returns the first retained index, or Last()+1 if the log is empty.
 func (l *Log) First() uint64 { return l.state.Load().first() }
 
-// Last is the index of the last durable entry; 0 when there never was one.
+// Last returns the index of the last durable entry, or 0 if there has never been one.
 func (l *Log) Last() uint64 { return l.state.Load().active.last }
 
-// Term is the term of an entry from First()-1 to Last(). Below it is errs.Trimmed, above errs.NotFound.
+// Term returns the term of an entry from First()-1 to Last(). It returns errs.Trimmed below that range and
+// errs.NotFound above it.
 func (l *Log) Term(i uint64) (uint64, error) {
 	s := l.state.Load()
 	if i+1 == s.first() {
@@ -161,7 +165,7 @@ func (l *Log) Term(i uint64) (uint64, error) {
 	return termOf(seg.runs, i), nil
 }
 
-// holding gives the segment that holds entry i.
+// holding returns the segment that contains entry i.
 func (s *state) holding(i uint64) (*segment, error) {
 	if i < s.first() {
 		return nil, errs.New(errs.Trimmed, "seglog: entry %d has been trimmed; the first entry is %d", i, s.first())
@@ -172,7 +176,8 @@ func (s *state) holding(i uint64) (*segment, error) {
 	return s.find(i), nil
 }
 
-// SegmentOf is the first index of the segment that holds entry i, or would hold it next; 0 when i is no longer kept.
+// SegmentOf returns the first index of the segment that contains entry i or would receive it next, or 0 if i was
+// trimmed.
 func (l *Log) SegmentOf(i uint64) uint64 {
 	s := l.state.Load()
 	if i < s.first() {
@@ -181,22 +186,23 @@ func (l *Log) SegmentOf(i uint64) uint64 {
 	return s.find(i).head.first
 }
 
-// Segment tells about one segment file.
+// Segment describes one segment file.
 type Segment struct {
 	Name        string
-	First, Last uint64 // Last is 0 when it holds no entry
-	Term        uint64 // of the last entry, or of the one before the segment
-	Bytes       int64  // that its entries and batch headers take
-	Full        bool   // no entry comes to it any more
+	First, Last uint64 // Last is 0 if the segment is empty
+	Term        uint64 // term of the last entry, or of the entry before an empty segment
+	Bytes       int64  // size of its entries and batch headers
+	Full        bool   // it accepts no more entries
 	Sealed      bool
 	Generation  uint64
-	Digest      [32]byte // over the entries, when sealed: equal on every replica of one generation
+	Digest      [32]byte // set when sealed; the same on all replicas for one generation
 }
 
-// Segments lists the segments, oldest first. Their number has no bound: who asks all the time has Count, From and Segment.
+// Segments returns all segments, oldest first. Their number is unbounded, so frequent callers should use Count, From or
+// Segment.
 func (l *Log) Segments() []Segment { return l.From(0) }
 
-// From lists the segments that begin with an entry or behind it, oldest first.
+// From returns the segments that start at or after index first, oldest first.
 func (l *Log) From(first uint64) []Segment {
 	s := l.state.Load()
 	i := sort.Search(len(s.full), func(i int) bool { return s.full[i].head.first >= first })
@@ -210,7 +216,7 @@ func (l *Log) From(first uint64) []Segment {
 	return list
 }
 
-// Segment tells about the sealed segment that begins with an entry; false when none does.
+// Segment returns the sealed segment that starts at index first, or false if there is none.
 func (l *Log) Segment(first uint64) (Segment, bool) {
 	s := l.state.Load().at(first)
 	if s == nil || s.foot == nil {
@@ -219,7 +225,7 @@ func (l *Log) Segment(first uint64) (Segment, bool) {
 	return s.describe(), true
 }
 
-// Count says how many segments there are, and how many of them are not sealed.
+// Count returns the number of segments and the number of unsealed ones.
 func (l *Log) Count() (all, unsealed int) {
 	s := l.state.Load()
 	return len(s.full) + 1, len(s.full) + 1 - s.sealed
@@ -242,13 +248,14 @@ func (s *segment) describe() Segment {
 	return d
 }
 
-// Bytes is what all segments take, files filled ahead not counted.
+// Bytes returns the total size of the segments, excluding preallocated space.
 func (l *Log) Bytes() int64 {
 	s := l.state.Load()
 	return s.bytes + s.active.end
 }
 
-// Close marks what is durable, unless the log is poisoned, and closes the files. Reads that have begun end well; later ones fail.
+// Close writes a mark, unless the log is poisoned, and closes the files. Reads in progress complete normally; later
+// reads fail.
 func (l *Log) Close() error {
 	l.writing.Lock()
 	defer l.writing.Unlock()

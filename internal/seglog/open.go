@@ -9,28 +9,29 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Cut tells of the one doubtful last batch, damaged and therefore cut.
+// Cut describes a corrupt last batch that Open truncated.
 type Cut struct {
 	File          string
 	Offset, Bytes int64
-	HighestIndex  uint64 // the highest index that it may have held
+	HighestIndex  uint64 // the highest index that the batch may have held
 	Reason        string
 }
 
-// Recovery is what Open found.
+// Recovery is the result of the crash recovery in Open.
 type Recovery struct {
-	Cut *Cut // nil unless a batch was cut by this Open
-	// Doubt is the highest index that a cut batch may have held, of this or an earlier Open, while it is above Last(); 0
-	// otherwise. It is durable in the log until the log has grown past it, and higher after every further cut.
+	Cut *Cut // nil unless this Open truncated a batch
+	// Doubt is the highest index that a batch truncated by this or an earlier Open may have held, or 0 if that is not
+	// above Last(). It is stored in the log until the log grows past it, and increases with every further truncation.
 	Doubt uint64
-	// AtCut: the log ends where a batch was cut, by this Open or an earlier one, and nothing was written since.
+	// AtCut is set if nothing has been written since this or an earlier Open truncated a batch.
 	AtCut  bool
 	Commit uint64 // the highest commit index found, clamped to Last()
 }
 
-// Open opens a log, or makes one with first index 1 where the folder holds none. Damage is errs.Corrupt and names file and
-// offset; a newer format is errs.Unsupported; a folder that cannot be read or written is errs.Unavailable or errs.NoSpace.
-// Whatever Open returns is durable: also what a killed process, or one whose sync failed, left in the system's memory.
+// Open opens a log, or creates one with first index 1 if the directory has none. It returns errs.Corrupt with the file
+// and offset for corruption, errs.Unsupported for a newer format, and errs.Unavailable or errs.NoSpace if the directory
+// cannot be read or written. Everything in the returned log is durable, including data that a killed process or a
+// failed fsync left only in the page cache.
 func Open(o Options) (*Log, Recovery, error) {
 	if err := o.complete(); err != nil {
 		return nil, Recovery{}, err
@@ -54,7 +55,7 @@ func Open(o Options) (*Log, Recovery, error) {
 	return l, rec, nil
 }
 
-// folder makes the folder and clears what a crash may have left half done.
+// prepareDir creates the directory and removes temporary files left by a crash.
 func (l *Log) folder() error {
 	if err := l.o.FS.MkdirAll(l.o.Dir); err != nil {
 		return errs.New(errs.Unavailable, "seglog: create directory %s: %w", l.o.Dir, err)
@@ -67,7 +68,7 @@ func (l *Log) folder() error {
 	return nil
 }
 
-// create makes the first segment, filled ahead.
+// create creates and preallocates the first segment.
 func (l *Log) create() (*Log, Recovery, error) {
 	if err := l.syncAbove(); err != nil {
 		return nil, Recovery{}, err
@@ -82,7 +83,7 @@ func (l *Log) create() (*Log, Recovery, error) {
 	return l, Recovery{}, nil
 }
 
-// syncAbove makes the folder's name durable, and those of the folders above it, which may be as new.
+// syncParents syncs the ancestors of the log's directory, which may also have just been created.
 func (l *Log) syncAbove() error {
 	for at := filepath.Clean(l.o.Dir); ; {
 		above := filepath.Dir(at)
@@ -91,7 +92,7 @@ func (l *Log) syncAbove() error {
 		}
 		err := l.o.FS.SyncDir(above)
 		if errors.Is(err, fs.ErrPermission) {
-			return nil // a folder that we may not read is not one that we made a folder in
+			return nil // we cannot have created anything in a directory that we may not read
 		}
 		if err != nil {
 			return errs.New(errs.Unavailable, "seglog: sync directory %s: %w", above, err)
@@ -100,7 +101,7 @@ func (l *Log) syncAbove() error {
 	}
 }
 
-// begin makes an empty segment of this header, the only one of the log.
+// begin creates an empty segment with header h as the log's only segment.
 func (l *Log) begin(h header, size int64) error {
 	if err := l.haveSpare(size); err != nil {
 		return err
@@ -117,7 +118,7 @@ func (l *Log) begin(h header, size int64) error {
 	return nil
 }
 
-// load makes the log of the files found.
+// load builds the log from the existing segment files.
 func (l *Log) load(fold *folder) (Recovery, error) {
 	last := fold.files[len(fold.files)-1]
 	if last.sealed {
@@ -128,7 +129,7 @@ func (l *Log) load(fold *folder) (Recovery, error) {
 		err = l.renew(fold, sc)
 	}
 	if err == nil && !sc.stands() {
-		sc, err = l.scanLast(last) // the system had dropped a page of it meanwhile; what is read now, the disk has
+		sc, err = l.scanLast(last) // the kernel dropped an unsynced page in the meantime; this scan reads durable data
 	}
 	if err != nil {
 		return Recovery{}, err
@@ -157,7 +158,7 @@ func (l *Log) load(fold *folder) (Recovery, error) {
 	return rec, nil
 }
 
-// scanLast reads the last segment, and refuses one that no torn write has damaged.
+// scanLast scans the last segment. Without Salvage, it rejects corruption that cannot be a torn write.
 func (l *Log) scanLast(last *found) (*scan, error) {
 	sc := newScan(last.file, last.name, last.head, new(window))
 	if err := sc.run(); err != nil {
@@ -169,7 +170,7 @@ func (l *Log) scanLast(last *found) (*scan, error) {
 	return sc, nil
 }
 
-// loadFull drops the segments below what is kept and takes all others but the last.
+// loadFull removes trimmed segments and loads all others except the last.
 func (l *Log) loadFull(fold *folder) ([]*segment, error) {
 	kept := max(l.kept, l.o.Since)
 	if err := fold.dropBelow(kept); err != nil {
@@ -190,7 +191,7 @@ func (l *Log) loadFull(fold *folder) ([]*segment, error) {
 	return full, nil
 }
 
-// commitOf is the highest commit index in the headers; what is sealed was committed.
+// commitOf returns the highest commit index in the batch headers. Sealed segments count as committed.
 func commitOf(full []*segment, t *tail) uint64 {
 	commit := t.commit
 	for _, s := range full {
@@ -202,7 +203,8 @@ func commitOf(full []*segment, t *tail) uint64 {
 	return commit
 }
 
-// recover cuts the doubtful batch if there is one. The note takes its place first, so that it is known as long as anything of the batch is left.
+// recover truncates a torn last batch, if there is one. It overwrites the batch header with a cut marker first, so that
+// the truncation is known for as long as any of the batch remains.
 func (l *Log) recover(sc *scan) (*Cut, error) {
 	if sc.stop == nil {
 		return nil, nil
@@ -220,7 +222,7 @@ func (l *Log) recover(sc *scan) (*Cut, error) {
 	return cut, nil
 }
 
-// cut tells what is lost with the batch after the last good one.
+// cut describes the loss from truncating the batch after the last valid one.
 func (s *scan) cut() *Cut {
 	t := s.tail
 	c := &Cut{File: t.file.path, Offset: t.end, Bytes: s.rest - t.end, Reason: s.stop.reason}
@@ -232,14 +234,15 @@ func (s *scan) cut() *Cut {
 	return c
 }
 
-// noteCut takes the place of the batch that was cut, so that the doubt outlives a crash before the caller has acted on it.
+// noteCut writes a cut marker in place of the truncated batch, so that the doubt survives a crash before the caller has
+// acted on it.
 func (l *Log) noteCut(highest uint64) error {
 	l.doubts(highest)
 	return l.write(batchCut, nil, nil, 0, l.doubt)
 }
 
-// doubts raises the doubt by what was cut. It grows with every cut, however little that held: a caller that was stopped
-// before it had acted on a cut learns from it that there was one more.
+// raiseDoubt raises the doubt after a truncation. The doubt increases with every truncation, however small, so that a
+// caller that crashed before acting on one can tell that it happened.
 func (l *Log) doubts(highest uint64) {
 	if l.doubt > 0 {
 		highest = max(highest, l.doubt+1)

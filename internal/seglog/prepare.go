@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	spareName   = "next.tmp"    // a file filled ahead, without a header
-	rewriteName = "rewrite.tmp" // the rewritten segment of a truncation
-	fillBytes   = 256 << 10     // zeros written between two syncs: with 4 MiB an append beside waits twice as long
-	growBytes   = 1 << 20       // what a file that is not filled ahead grows by, at most
+	spareName   = "next.tmp"    // a preallocated file without a header
+	rewriteName = "rewrite.tmp" // the segment that a truncation rewrites
+	fillBytes   = 256 << 10     // zeros written per fsync; 4 MiB doubles the wait of a concurrent append
+	growBytes   = 1 << 20       // maximum growth step of a file that is not preallocated
 )
 
-// spare is a zero-filled file that waits to become a segment.
+// spare is a zero-filled file that will become a segment.
 type spare struct {
 	f    vfs.File
 	path string
@@ -26,22 +26,23 @@ type spare struct {
 
 func (s *spare) discard(fsys vfs.FS) {
 	_ = s.f.Close()
-	_ = fsys.Remove(s.path) // Open removes what stays
+	_ = fsys.Remove(s.path) // Open removes it if this fails
 }
 
 func alignPage(n int64) int64 { return (n + pageBytes - 1) &^ (pageBytes - 1) }
 
-// fullBytes is the size of a file made ahead: the segment, and something for batch headers, marks and the last entry.
+// fullBytes returns the size of a preallocated file: the segment size plus room for batch headers, marks and the last
+// entry.
 func fullBytes(segmentBytes int64) int64 {
 	return alignPage(pageBytes + segmentBytes + segmentBytes/16)
 }
 
-// growth is by how much a file grows when it was not filled ahead, or not far enough.
+// growth returns the step by which a file grows beyond its preallocated size.
 func growth(segmentBytes int64) int64 { return min(growBytes, segmentBytes/16) }
 
 var zeroFill [fillBytes]byte
 
-// fill writes zeros from one place to another.
+// writeZeros fills the range [from, to) of f with zeros.
 func fill(f vfs.File, from, to int64) error {
 	for from < to {
 		n := min(int64(len(zeroFill)), to-from)
@@ -53,9 +54,9 @@ func fill(f vfs.File, from, to int64) error {
 	return nil
 }
 
-// Prepare makes the file of the next segment, filled with zeros to its full size and durable, so that appends only overwrite.
-// It may take as long as the disk needs to write a segment; it is called beside Append, again after each roll, and does nothing
-// when the file is there. A failure (errs.NoSpace, errs.Unavailable) leaves the log as it was.
+// Prepare creates the next segment's file, zero-filled to its full size and durable, so that appends only overwrite. It
+// can take as long as writing a segment. Call it after each roll, concurrently with Append. It does nothing if the file
+// exists. A failure (errs.NoSpace or errs.Unavailable) leaves the log unchanged.
 func (l *Log) Prepare() error {
 	if err := l.usable(); err != nil {
 		return err
@@ -63,7 +64,7 @@ func (l *Log) Prepare() error {
 	l.preparing.Lock()
 	defer l.preparing.Unlock()
 	if err := l.usable(); err != nil {
-		return err // closed while we waited
+		return err // closed while waiting for the lock
 	}
 	size := fullBytes(l.state.Load().active.head.segmentBytes)
 	if l.next != nil && l.next.size >= size {
@@ -79,7 +80,7 @@ func (l *Log) Prepare() error {
 	return nil
 }
 
-// haveSpare has the next segment's file with at least so many bytes. The caller holds preparing.
+// ensureSpare ensures that the next segment's file exists with at least size bytes. The caller must hold l.preparing.
 func (l *Log) haveSpare(size int64) error {
 	if l.next == nil {
 		s, err := makeSpare(l.o.FS, filepath.Join(l.o.Dir, spareName))
@@ -100,14 +101,15 @@ func (l *Log) haveSpare(size int64) error {
 	return nil
 }
 
-// lend takes space from the next segment's file when the disk has none for the active one: what is in flight is stored, and so is what frees the disk.
+// shrinkSpare frees space from the next segment's file when the disk is full, so that in-flight entries, and the
+// entries that free disk space, can still be stored.
 func (l *Log) lend(bytes int64) bool {
 	l.preparing.Lock()
 	defer l.preparing.Unlock()
 	return l.next != nil && l.next.size-bytes >= 2*pageBytes && l.next.cut(l.next.size-bytes) == nil
 }
 
-// cut gives back what the file has beyond a size.
+// truncate shrinks the file to size.
 func (s *spare) cut(size int64) error {
 	err := s.f.Truncate(size)
 	if err == nil {
@@ -127,7 +129,8 @@ func makeSpare(fsys vfs.FS, path string) (*spare, error) {
 	return &spare{f: f, path: path}, nil
 }
 
-// grow fills the file up to size, and syncs now and then: one sync of it all would hold up the syncs of appends beside.
+// grow zero-fills the file up to size. It syncs in small steps, because one large fsync would delay those of concurrent
+// appends.
 func (s *spare) grow(size int64) error {
 	for s.size < size {
 		to := min(s.size+fillBytes, size)

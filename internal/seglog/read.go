@@ -6,7 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// hold gives the segment that holds entry i, with its file kept open until the caller releases it, and where the entry is.
+// hold returns the segment that contains entry i and the entry's file offset. The file stays open until the caller
+// calls done on it.
 func (l *Log) hold(i uint64) (*segment, int64, error) {
 	for {
 		s := l.state.Load()
@@ -29,13 +30,13 @@ func (l *Log) hold(i uint64) (*segment, int64, error) {
 		if l.state.Load() == s {
 			return nil, 0, errs.New(errs.Unavailable, "seglog: the log in %s is closed", l.o.Dir)
 		}
-		// The segment was replaced meanwhile.
+		// The segment was replaced concurrently; retry.
 	}
 }
 
-// Entries gives the entries from lo to below hi (at most Last()+1), as many as fit in maxBytes of data with their headers, at
-// least one. They are verified; their memory is fresh and shared by the entries of one call. Errors: errs.Trimmed, errs.NotFound,
-// errs.Corrupt.
+// Entries returns the entries in [lo, hi), where hi is at most Last()+1. It returns as many as fit in maxBytes,
+// including headers, but at least one. The entries are verified, and those of one call share newly allocated memory.
+// Possible errors are errs.Trimmed, errs.NotFound and errs.Corrupt.
 func (l *Log) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 	if hi <= lo || hi-1 > l.Last() {
 		return nil, errs.New(errs.NotFound, "seglog: entries %d to %d are out of range; the last entry is %d", lo, hi, l.Last())
@@ -57,7 +58,8 @@ func (l *Log) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 	return out, nil
 }
 
-// entriesOfOne takes entries from one segment; none when not even the first fits and none is owed.
+// segmentEntries reads entries from a single segment. If the first does not fit, it returns none unless atLeastOne is
+// set.
 func (l *Log) entriesOfOne(lo, hi, maxBytes uint64, owed bool) (out []Entry, bytes uint64, err error) {
 	s, pos, err := l.hold(lo)
 	if err != nil {
@@ -90,7 +92,8 @@ func (l *Log) entriesOfOne(lo, hi, maxBytes uint64, owed bool) (out []Entry, byt
 	return out, bytes, nil
 }
 
-// span is a stretch of the file from entry lo, at pos, as far as about maxBytes: the entry after it, and its end.
+// span returns a range of about maxBytes that starts with entry lo at offset pos. It returns the index after the range
+// and the range's end offset.
 func (l *Log) span(s *segment, lo, hi uint64, pos int64, maxBytes uint64) (next uint64, end int64, err error) {
 	n := sort.Search(int(hi-lo), func(i int) bool {
 		p, perr := s.position(&l.cache, lo+uint64(i))
@@ -107,7 +110,7 @@ func (l *Log) span(s *segment, lo, hi uint64, pos int64, maxBytes uint64) (next 
 	return next, end, err
 }
 
-// entryOf reads one entry through a window, whose memory it uses.
+// entryOf reads one entry through w. The entry's data aliases the window.
 func (l *Log) entryOf(s *segment, w *window, index uint64, ahead int64) (Entry, error) {
 	pos, err := s.position(&l.cache, index)
 	if err != nil {
@@ -123,8 +126,9 @@ func (l *Log) entryOf(s *segment, w *window, index uint64, ahead int64) (Entry, 
 	return e.entry, err
 }
 
-// ReadRecord reads the record at offset off of entry index's data, whose payload has size bytes, with one read when the size is
-// right. The payload lies in buf when that is large enough. Errors: errs.Trimmed, errs.NotFound, errs.Corrupt.
+// ReadRecord reads the record at offset off in the data of entry index. If size is the exact payload size, it needs
+// only one read. The payload uses buf if that is large enough. Possible errors are errs.Trimmed, errs.NotFound and
+// errs.Corrupt.
 func (l *Log) ReadRecord(index uint64, off, size uint32, buf []byte) (kind byte, payload []byte, err error) {
 	s, pos, err := l.hold(index)
 	if err != nil {
@@ -147,7 +151,7 @@ func (l *Log) ReadRecord(index uint64, off, size uint32, buf []byte) (kind byte,
 	return s.record(b, index, at)
 }
 
-// recordBytes reads as many bytes as a record of this size has.
+// recordBytes reads the bytes of a record with the given payload size.
 func (s *segment) recordBytes(buf []byte, index uint64, at int64, size uint32) ([]byte, error) {
 	n := RecordHeader + int64(size)
 	if at+n > s.end {
@@ -159,7 +163,8 @@ func (s *segment) recordBytes(buf []byte, index uint64, at int64, size uint32) (
 	return s.file.read(buf[:n], at)
 }
 
-// recordLength is what a record that begins with b says it has, header included; 0 when b is too short to tell.
+// recordLength returns the declared length, including the header, of the record at the start of b, or 0 if b is too
+// short.
 func recordLength(b []byte) int64 {
 	if len(b) < RecordHeader {
 		return 0
@@ -167,7 +172,7 @@ func recordLength(b []byte) int64 {
 	return RecordHeader + int64(le.Uint32(b))
 }
 
-// record verifies the record that b begins with.
+// record verifies and returns the record at the start of b.
 func (s *segment) record(b []byte, index uint64, at int64) (kind byte, payload []byte, err error) {
 	n := recordLength(b)
 	if n == 0 || n > int64(len(b)) || le.Uint32(b[4:]) != recordSum(recordSeed(s.head.shard, index), b[8:n]) {

@@ -1,28 +1,28 @@
 package seglog
 
 const (
-	nearBytes  = 4 << 10   // an access this close to the one before counts as the next one
-	aheadBytes = 16 << 10  // how much is read ahead when two accesses were near
-	entryAhead = 128 << 10 // the same for whole entries
+	nearBytes  = 4 << 10   // an access this close to the previous one counts as sequential
+	aheadBytes = 16 << 10  // initial read-ahead for sequential records
+	entryAhead = 128 << 10 // initial read-ahead for sequential entries
 )
 
-// Reader reads records and entries through a window of what it read last, so that neighbours cost no further read of the file.
-// It is for one goroutine; many may read beside each other and beside the writer.
+// Reader reads records and entries through a read-ahead buffer, so that neighboring ones need no further file read. A
+// Reader is not safe for concurrent use, but many can run concurrently with each other and the writer.
 type Reader struct {
 	l      *Log
 	w      window
-	limit  int   // of the window, but for entries that are larger
-	ahead  int   // how much to read the next time
-	lo, hi int64 // the access before, in w.file
+	limit  int   // maximum window size, except for larger entries
+	ahead  int   // size of the next read-ahead
+	lo, hi int64 // range of the previous access in the file
 	onFile *file
 }
 
-// NewReader makes a reader whose window grows up to so many bytes while the accesses are near each other.
+// NewReader returns a reader whose buffer grows up to window bytes during sequential access.
 func (l *Log) NewReader(window int) *Reader {
 	return &Reader{l: l, limit: max(window, nearBytes)}
 }
 
-// Record reads a record as Log.ReadRecord does. The payload is valid until the next call.
+// Record is like Log.ReadRecord. The payload is valid until the next call.
 func (r *Reader) Record(index uint64, off, size uint32) (kind byte, payload []byte, err error) {
 	s, pos, err := r.l.hold(index)
 	if err != nil {
@@ -45,7 +45,7 @@ func (r *Reader) Record(index uint64, off, size uint32) (kind byte, payload []by
 	return s.record(b, index, at)
 }
 
-// bytes gives n bytes of a segment from the window, which is read anew when they are not in it.
+// bytes returns n bytes of a segment from the window, reloading the window if necessary.
 func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 	if at+n > s.end {
 		return nil, s.corrupt(at, "%d-byte record of entry %d extends past the end of the segment", n, index)
@@ -64,7 +64,8 @@ func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 	return nil, s.corrupt(at, "file is truncated within a record of entry %d", index)
 }
 
-// stretch decides what to read for an access: more each time while accesses are near each other, just the record when they jump.
+// readRange returns the range to read for an access. It grows during sequential access in either direction, and covers
+// only the record after a jump.
 func (r *Reader) stretch(s *segment, lo, hi int64) (from, to int64) {
 	near := int64(max(nearBytes, r.ahead))
 	same := r.onFile == s.file
@@ -83,8 +84,8 @@ func (r *Reader) stretch(s *segment, lo, hi int64) (from, to int64) {
 	return lo, min(hi+more, s.end)
 }
 
-// Entry reads a whole entry. Its data is valid until the next call. Reading entries in order reads the file in stretches of the
-// window's size.
+// Entry reads a whole entry, whose data is valid until the next call. Sequential calls read the file in window-sized
+// chunks.
 func (r *Reader) Entry(index uint64) (Entry, error) {
 	s, pos, err := r.l.hold(index)
 	if err != nil {

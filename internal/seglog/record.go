@@ -15,8 +15,8 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// mix folds two numbers into one so that each bit of the result depends on all bits given. The seeds of all checksums are made
-// by it; it is part of the format.
+// mix hashes two numbers so that each bit of the result depends on all input bits. It derives the seeds of all
+// checksums and is therefore part of the format.
 func mix(a, b uint64) uint64 {
 	x := a*0x9e3779b97f4a7c15 + b
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -24,14 +24,15 @@ func mix(a, b uint64) uint64 {
 	return x ^ x>>31
 }
 
-// recordSeed ties the records of an entry to their place: the same bytes under another index are damage.
+// recordSeed binds the records of an entry to its shard and index, so that the same bytes at another index read as
+// corrupt.
 func recordSeed(shard, index uint64) uint64 { return mix(mix(0x7265636f72640000, shard), index) }
 
 func recordSum(seed uint64, kindAndPayload []byte) uint32 {
 	return crc32.Update(uint32(mix(seed, uint64(len(kindAndPayload)))), castagnoli, kindAndPayload)
 }
 
-// AppendRecord appends one record to dst, sealed for the entry with this index.
+// AppendRecord appends one record to dst, with the checksum for the entry at index.
 func AppendRecord(dst []byte, shard, index uint64, kind byte, payload []byte) []byte {
 	start := len(dst)
 	dst = append(BeginRecord(dst, kind), payload...)
@@ -39,20 +40,21 @@ func AppendRecord(dst []byte, shard, index uint64, kind byte, payload []byte) []
 	return dst
 }
 
-// BeginRecord appends room for a record's header. The caller notes len(dst) before as the record's start, appends the payload,
-// and calls EndRecord.
+// BeginRecord appends space for a record header. The caller saves len(dst) beforehand as the record's start, appends
+// the payload and calls EndRecord.
 func BeginRecord(dst []byte, kind byte) []byte {
 	return append(dst, 0, 0, 0, 0, 0, 0, 0, 0, kind)
 }
 
-// EndRecord seals the record that was begun at start and reaches to the end of dst.
+// EndRecord fills in the length and checksum of the record that spans from start to the end of dst.
 func EndRecord(dst []byte, start int, shard, index uint64) {
 	rec := dst[start:]
 	le.PutUint32(rec, uint32(len(rec)-RecordHeader))
 	le.PutUint32(rec[4:], recordSum(recordSeed(shard, index), rec[8:]))
 }
 
-// Rolls is set in the kind of an entry's second record when the entry ends its segment, however much that holds.
+// Rolls is a flag in the kind of an entry's second record. It makes the entry end its segment regardless of the
+// segment's size.
 const Rolls = 0x40
 
 // rolls reports whether an entry with this data ends its segment.
@@ -61,17 +63,17 @@ func rolls(data []byte) bool {
 	return at > 0 && at+RecordHeader <= int64(len(data)) && data[at+8]&Rolls != 0
 }
 
-// Records walks the records of an entry's data. It checks the framing only; see VerifyRecords.
+// Records iterates over the records in an entry's data. It checks only the framing; see VerifyRecords.
 type Records struct {
 	data      []byte
 	off, next int
 	err       error
 }
 
-// WalkRecords begins before the first record of data.
+// WalkRecords returns an iterator that is positioned before the first record of data.
 func WalkRecords(data []byte) Records { return Records{data: data} }
 
-// Next moves to the next record; false at the end, or where the framing is broken (see Err).
+// Next advances to the next record. It returns false at the end or if the framing is invalid (see Err).
 func (r *Records) Next() bool {
 	if r.err != nil || r.next == len(r.data) {
 		return false
@@ -86,16 +88,16 @@ func (r *Records) Next() bool {
 	return true
 }
 
-// Kind is the kind of the record moved to.
+// Kind returns the kind of the current record.
 func (r *Records) Kind() byte { return r.data[r.off+8] }
 
-// Payload is the payload of the record moved to; it aliases the data.
+// Payload returns the payload of the current record. It aliases the data.
 func (r *Records) Payload() []byte { return r.data[r.off+RecordHeader : r.next : r.next] }
 
-// Off is the offset in the data of the record moved to, header included.
+// Off returns the offset of the current record's header in the data.
 func (r *Records) Off() uint32 { return uint32(r.off) }
 
-// Err is errs.Corrupt when the framing is broken.
+// Err returns errs.Corrupt if the framing is invalid.
 func (r *Records) Err() error { return r.err }
 
 func (r *Records) header() []byte { return r.data[r.off : r.off+RecordHeader] }
@@ -104,13 +106,13 @@ func (r *Records) intact(seed uint64) bool {
 	return le.Uint32(r.data[r.off+4:]) == recordSum(seed, r.data[r.off+8:r.next])
 }
 
-// VerifyRecords checks the framing and the checksum of every record of an entry's data; the error is errs.Corrupt.
+// VerifyRecords checks the framing and checksum of every record in an entry's data. It returns errs.Corrupt on failure.
 func VerifyRecords(data []byte, shard, index uint64) error {
 	_, err := verifyRecords(data, shard, index)
 	return err
 }
 
-// verifyRecords also gives the digest over the record headers, which an entry's header keeps.
+// verifyRecords also returns the digest of the record headers, which the entry header stores.
 func verifyRecords(data []byte, shard, index uint64) (digest uint32, err error) {
 	seed := recordSeed(shard, index)
 	w := WalkRecords(data)
@@ -123,7 +125,7 @@ func verifyRecords(data []byte, shard, index uint64) (digest uint32, err error) 
 	return digest, w.err
 }
 
-// digestRecords is the digest alone: the framing is checked, the payloads are not.
+// digestRecords returns the digest of the record headers. It checks the framing but not the payloads.
 func digestRecords(data []byte) (digest uint32, err error) {
 	w := WalkRecords(data)
 	for w.Next() {

@@ -7,9 +7,10 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// renew makes durable what Open has found, before anything rests on it: the process before may have been killed in front of a sync, or the
-// sync has failed, and then the system takes pages for written that the disk does not have; syncing them again does nothing. So they are
-// written again. In doubt are the newest batch, the newest seal and the names, because each comes only when the one before is durable.
+// makeDurable persists the data that Open found, before anything depends on it. The previous process may have been
+// killed before an fsync, or the fsync may have failed. After a failure the kernel treats the pages as clean although
+// the disk lacks them, so another fsync does nothing and the data must be written again. Only the newest batch, the
+// newest seal and the file names can be affected, because each is written only after its predecessor is durable.
 func (l *Log) renew(fold *folder, sc *scan) error {
 	if err := l.o.FS.SyncDir(l.o.Dir); err != nil {
 		return notRenewed("sync", l.o.Dir, err)
@@ -22,7 +23,7 @@ func (l *Log) renew(fold *folder, sc *scan) error {
 		return notRenewed("rewrite the last batch of", t.file.path, err)
 	}
 	if sc.newest.kind == batchCut {
-		return l.clear(t, t.size) // what is left of the batch that was cut, too
+		return l.clear(t, t.size) // also clear the remains of the truncated batch
 	}
 	return syncFile(t.file)
 }
@@ -44,7 +45,7 @@ func renewSeal(fold *folder) error {
 	return nil
 }
 
-// clear makes what is behind the batches zero, up to a place in the file, and syncs it.
+// clear zeroes the file from the end of the batches up to offset to, and syncs it.
 func (l *Log) clear(t *tail, to int64) error {
 	if err := fill(t.file.f, t.end, to); err != nil {
 		return notRenewed("clear the corrupt batch in", t.file.path, err)
@@ -60,7 +61,7 @@ func syncFile(f *file) error {
 }
 
 func notRenewed(doing, path string, err error) error {
-	if noSpace(err) { // where a file system writes to another place what is written again
+	if noSpace(err) { // a copy-on-write file system needs space to overwrite data
 		return errs.New(errs.NoSpace, "seglog: no space to %s %s: %w; free space on the volume", doing, path, err)
 	}
 	return errs.New(errs.Unavailable, "seglog: %s %s: %w", doing, path, err)

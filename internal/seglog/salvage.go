@@ -6,8 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// salvage writes the last segment anew, up to the damage, under a header of its own: the old one may say that what is damaged was
-// durable, or that the file was longer. A crash leaves the old file, or the new one.
+// salvage rewrites the last segment up to the corruption. It needs a new header, because the old one may record the
+// corrupt data as durable or the file as longer. A crash leaves either the old or the new file.
 func (l *Log) salvage(sc *scan) (*Cut, error) {
 	cut := &Cut{File: sc.tail.file.path, Offset: sc.tail.end, Bytes: max(sc.rest, sc.claim) - sc.tail.end, Reason: sc.stop.reason}
 	var err error
@@ -34,8 +34,8 @@ func (l *Log) salvage(sc *scan) (*Cut, error) {
 	return cut, nil
 }
 
-// highest is the highest index that can have stood after the good batches: what the batches say that can still be made out, and an entry
-// for every place where its header would fit in what cannot.
+// highest returns an upper bound for the indexes after the valid batches. It uses the batch headers that are still
+// readable, and counts one entry for each entry header that would fit in the rest.
 func (s *scan) highest() (uint64, error) {
 	s.w = new(window)
 	defer func() { s.w = nil }()
@@ -52,7 +52,7 @@ func (s *scan) highest() (uint64, error) {
 		h, _ := decodeBatch(b, &s.tail.head, at)
 		index, end = max(index, h.first+uint64(h.count)-1), at
 		if next := at + batchHeader + int64(h.length); next <= s.rest {
-			end = next - 8 // one may stand right behind it
+			end = next - 8 // the next header may follow immediately
 		}
 	}
 	if after := max(s.rest, s.sureEnd()) - end; after > batchHeader {
@@ -61,7 +61,7 @@ func (s *scan) highest() (uint64, error) {
 	return index, s.failed
 }
 
-// sureEnd is how far the file was written at least, by what its headers say, when that is not there any more.
+// minWrittenEnd returns how far the file was written according to its headers, even if that data is gone.
 func (s *scan) sureEnd() int64 {
 	if s.length < s.claim {
 		return s.claim
@@ -69,8 +69,8 @@ func (s *scan) sureEnd() int64 {
 	return s.tail.head.sure
 }
 
-// Highest is the highest index that a log which does not open can have held, as far as its files tell; a last file that is gone as a whole
-// cannot be seen. Without any file it is errs.Corrupt.
+// Highest returns the highest index that a log which does not open can have held, judging by its files. It cannot
+// detect that the last file is missing entirely. It returns errs.Corrupt if there are no files.
 func Highest(o Options) (uint64, error) {
 	if err := o.complete(); err != nil {
 		return 0, err
@@ -93,7 +93,8 @@ func Highest(o Options) (uint64, error) {
 	return highest, nil
 }
 
-// highestIn is the highest index that one segment can have held. Without its header nothing in it can be told from anything else.
+// highestIn returns the highest index that one segment can have held. If the header is corrupt, only the file size
+// gives a bound.
 func highestIn(o *Options, name string) (uint64, error) {
 	f, err := readFound(o, name)
 	if f == nil {

@@ -6,49 +6,49 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// scanAhead is how much of a file a scan reads at once.
+// scanAhead is the read size of a scan.
 const scanAhead = 1 << 20
 
-// damage is where and how a segment's bytes are not what was written.
+// corruption describes where and how a segment differs from what was written.
 type damage struct {
 	offset int64
 	reason string
-	sure   bool // a torn write cannot look like this
+	sure   bool // it cannot be a torn write
 }
 
 func (d *damage) err(f *file) error { return corrupt(f.path, d.offset, "%s", d.reason) }
 
-// scan walks the batches of a segment that is not sealed, and verifies every byte.
+// scan reads the batches of an unsealed segment and verifies every byte.
 type scan struct {
 	tail   *tail
-	length int64 // of the file
-	claim  int64 // the largest size that a header claims
+	length int64 // file size
+	claim  int64 // the largest file size that a header records
 	kept   uint64
 	doubt  uint64
-	stop   *damage // nil: the batches end where zeros begin
-	torn   batch   // the header at tail.end, when it could be read
-	rest   int64   // end of the last byte after tail.end that is not zero, or tail.end
+	stop   *damage // nil if only zeros follow the batches
+	torn   batch   // the header at tail.end, if it is readable
+	rest   int64   // end of the last nonzero byte after tail.end, or tail.end
 	newest newest
 	w      *window
 	staged []staged
-	failed error // of reading
+	failed error // a read error
 }
 
-// newest is the last whole batch, and what came before it.
+// lastBatch records the kind of the last intact batch and the state before it.
 type newest struct {
 	kind   uint8
 	before tail
 }
 
-// staged is an entry of a batch that is not known to be whole yet.
+// staged is an entry of a batch that is not fully verified yet.
 type staged struct {
 	pos  int64
 	term uint64
 	head [EntryHeader]byte
-	used int64 // the segment's logical size behind it
+	used int64 // the segment's logical size after the entry
 }
 
-// newScan begins a scan of a file through w, which many scans may use one after another.
+// newScan starts a scan of a file. Consecutive scans can share w.
 func newScan(f *file, name string, h header, w *window) *scan {
 	s := &scan{w: w, tail: newTail(f, name, h), claim: h.size, kept: h.kept, doubt: h.doubt}
 	s.newest.before = *s.tail
@@ -58,12 +58,12 @@ func newScan(f *file, name string, h header, w *window) *scan {
 	return s
 }
 
-// run walks up to the end of the good batches, and finds out what comes after them. The error is of reading only.
+// run scans to the end of the valid batches and classifies the bytes after them. It returns only read errors.
 func (s *scan) run() error {
 	for s.failed == nil && s.stop == nil && s.batch() {
 	}
 	s.settle()
-	s.tail.size = min(s.claim, s.length) &^ (pageBytes - 1) // whether the disk has what the file grew by after that is not known
+	s.tail.size = min(s.claim, s.length) &^ (pageBytes - 1) // any growth beyond that may not be durable
 	s.w, s.staged = nil, nil
 	return s.failed
 }
@@ -82,7 +82,7 @@ func (s *scan) stopAt(sure bool, offset int64, format string, args ...any) bool 
 	return false
 }
 
-// batch takes the next batch; false where there is no whole one.
+// batch scans the next batch. It returns false if there is no intact one.
 func (s *scan) batch() bool {
 	t := s.tail
 	before := *t
@@ -111,7 +111,7 @@ func (s *scan) batch() bool {
 	return true
 }
 
-// stands tells that the newest batch is still read as it was.
+// lastBatchIntact reports whether the last batch still reads as it did during the scan.
 func (s *scan) stands() bool {
 	t := s.newest.before
 	t.pos, t.runs, t.sum = nil, nil, newSum()
@@ -119,7 +119,7 @@ func (s *scan) stands() bool {
 	return t.end == s.tail.end || again.batch() && t.end == s.tail.end
 }
 
-// misplaced tells what is impossible in a header that matches its checksum.
+// checkBatch returns the reason why a header with a valid checksum is impossible here, or "".
 func (t *tail) misplaced(h *batch) string {
 	if h.seq != t.seq+1 || h.first != t.last+1 && !(t.head.generation > 0 && h.first > t.last) || h.synced != t.end || h.commit < t.commit {
 		return fmt.Sprintf("found batch %d at entry %d, expected batch %d at entry %d", h.seq, h.first, t.seq+1, t.last+1)
@@ -144,7 +144,7 @@ func (s *scan) note(h *batch) {
 	}
 }
 
-// entries stages the entries of a batch; false when one is not whole.
+// entries stages the entries of a batch. It returns false if one is corrupt.
 func (s *scan) entries(h *batch) bool {
 	t := s.tail
 	s.staged = s.staged[:0]
@@ -176,7 +176,7 @@ func (s *scan) stopEntry(d *damage, index uint64, pos int64) bool {
 	return false
 }
 
-// readEntry is an entry as it was found in a file.
+// readEntry is an entry as read from a file.
 type readEntry struct {
 	entryHeader
 	head  [EntryHeader]byte
@@ -211,7 +211,7 @@ func (w *window) entry(f *file, shard, index uint64, pos, end, ahead, limit int6
 	return e, nil, nil
 }
 
-// settle decides what the bytes after the last good batch are.
+// classifyRest decides whether the bytes after the last valid batch are free space, a torn write or corruption.
 func (s *scan) settle() {
 	t := s.tail
 	s.findRest()
@@ -229,11 +229,11 @@ func (s *scan) settle() {
 			s.stopKeeping(false, "last batch is corrupt")
 		}
 	default:
-		s.stop = nil // a header alone cannot be: it would not be zero
+		s.stop = nil // only zeros follow, so there is no batch header
 	}
 }
 
-// findRest finds the last byte after the good batches that is not zero.
+// findRest finds the last nonzero byte after the valid batches.
 func (s *scan) findRest() {
 	s.rest = s.tail.end
 	s.eachRest(func(pos int64, b []byte) bool {
@@ -244,7 +244,7 @@ func (s *scan) findRest() {
 	})
 }
 
-// stopKeeping adds to what is known of the damage.
+// wrapStop classifies the corruption and prefixes its reason.
 func (s *scan) stopKeeping(sure bool, reason string) {
 	if s.stop == nil {
 		s.stop = &damage{offset: s.tail.end, reason: "no valid batch header"}
@@ -253,7 +253,7 @@ func (s *scan) stopKeeping(sure bool, reason string) {
 	s.stop.reason = reason + ": " + s.stop.reason
 }
 
-// eachRest gives what comes after the last good batch, in pieces that begin at multiples of 8.
+// eachRest visits the bytes after the last valid batch, in chunks that start at multiples of 8.
 func (s *scan) eachRest(visit func(pos int64, b []byte) bool) {
 	for pos := s.tail.end; pos < s.length; {
 		b := s.get(pos, int(min(scanAhead, s.length-pos)))
@@ -264,10 +264,10 @@ func (s *scan) eachRest(visit func(pos int64, b []byte) bool) {
 	}
 }
 
-// later finds a valid batch header after the first bad one; 0 when there is none.
+// later returns the offset of a valid batch header after the first invalid one, or 0 if there is none.
 func (s *scan) later() int64 { return s.laterThan(s.tail.end) }
 
-// laterThan finds the first valid batch header after a place behind the good batches.
+// laterThan returns the offset of the first valid batch header after end, which is beyond the valid batches, or 0.
 func (s *scan) laterThan(end int64) (at int64) {
 	s.eachRest(func(pos int64, b []byte) bool {
 		for i := 0; i+4 <= len(b) && at == 0; i += 8 {
@@ -280,7 +280,7 @@ func (s *scan) laterThan(end int64) (at int64) {
 	return at
 }
 
-// batchAt reads beside the window, which is in use.
+// batchAt reports whether there is a valid batch header at pos. It bypasses the window, which is in use.
 func (s *scan) batchAt(pos int64) bool {
 	b, err := s.tail.file.read(make([]byte, batchHeader), pos)
 	_, ok := decodeBatch(b, &s.tail.head, pos)

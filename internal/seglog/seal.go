@@ -6,9 +6,10 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Seal ends a segment for good: it writes the footer, gives back what was filled ahead, and stamps the header page. The caller
-// asserts that all its entries are committed and applied. The segment must be full and not the last one (errs.Invalid); sealing
-// twice does nothing. It may run beside Append. errs.NoSpace leaves the log as it was.
+// Seal makes a segment immutable: it writes the footer, releases the preallocated space and writes the seal to the
+// header page. The caller asserts that all its entries are committed and applied. The segment must be full and not the
+// last one, or Seal returns errs.Invalid. Seal is idempotent and may run concurrently with Append. errs.NoSpace leaves
+// the log unchanged.
 func (l *Log) Seal(first uint64) error {
 	l.sealing.Lock()
 	defer l.sealing.Unlock()
@@ -35,7 +36,7 @@ func (l *Log) Seal(first uint64) error {
 	return nil
 }
 
-// seal makes the footer durable before the stamp, so a stamp always has its footer.
+// seal syncs the footer before it writes the seal, so a seal always has its footer.
 func (l *Log) seal(seg *segment) (*segment, error) {
 	foot := encodeFooter(seg)
 	st := seal{footer: seg.end, size: seg.end + int64(len(foot)), sum: trailerSumOf(foot)}
@@ -66,7 +67,7 @@ func (l *Log) seal(seg *segment) (*segment, error) {
 	return &sealed, nil
 }
 
-// replace shows readers another view of a full segment.
+// replace publishes a new view of a full segment to readers.
 func (l *Log) replace(seg *segment) {
 	l.publishing.Lock()
 	defer l.publishing.Unlock()

@@ -6,8 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Behind is the first index of the segment that lies n behind the active one, or of an older one when not everything before that is
-// sealed. What is before it is committed and sealed; it costs nothing to ask.
+// Behind returns the first index of the segment n positions before the active one, or of an older segment if earlier
+// ones are unsealed. All entries before it are committed and sealed. The call is cheap.
 func (l *Log) Behind(n int) uint64 {
 	s := l.state.Load()
 	i := max(len(s.full)-n, 0)
@@ -20,13 +20,14 @@ func (l *Log) Behind(n int) uint64 {
 	return s.full[i].head.first
 }
 
-// Name is the name of the file of the segment that begins with an entry.
+// Name returns the file name of the segment that starts at index first.
 func Name(first uint64) string { return segmentName(first) }
 
-// ParseName gives the first index in a segment's file name; false for any other name.
+// ParseName returns the first index in a segment's file name, or false for any other name.
 func ParseName(name string) (first uint64, ok bool) { return parseName(name) }
 
-// Describe tells what a sealed segment holds, by its header page and footer alone. Errors: errs.Corrupt, errs.Unavailable.
+// Describe describes a sealed segment using only its header page and footer. Possible errors are errs.Corrupt and
+// errs.Unavailable.
 func Describe(o Options, first uint64) (Segment, error) {
 	f, s, err := openSealed(&o, segmentName(first))
 	if err != nil {
@@ -35,9 +36,9 @@ func Describe(o Options, first uint64) (Segment, error) {
 	return s.describe(), f.file.release()
 }
 
-// VerifySealed reads a sealed segment's file in the folder whole, and tells what it holds. The file need not have the segment's name or
-// be part of a log, and may be part of one that is open. Pace (may be nil) hears of every stretch of bytes that was read, and ends the
-// check with its error. Damage, and a segment that is not sealed, are errs.Corrupt.
+// VerifySealed reads and verifies a whole sealed segment file in o.Dir, and describes it. The file can have any name,
+// and may or may not belong to an open log. pace, if not nil, is called with the number of bytes read and can abort the
+// check with an error. A corrupt or unsealed segment is reported as errs.Corrupt.
 func VerifySealed(o Options, first uint64, file string, pace func(bytes int) error) (Segment, error) {
 	return VisitSealed(o, first, file, func(e Entry) error {
 		if pace == nil {
@@ -47,8 +48,8 @@ func VerifySealed(o Options, first uint64, file string, pace func(bytes int) err
 	})
 }
 
-// VisitSealed is VerifySealed for somebody who wants the entries: visit sees each in order, but those of which nothing is left. Its data is valid during the
-// call; its error ends the check.
+// VisitSealed is like VerifySealed, but calls visit in order for each entry that compaction has not removed. The
+// entry's data is valid during the call. An error from visit aborts the check.
 func VisitSealed(o Options, first uint64, file string, visit func(Entry) error) (Segment, error) {
 	f, err := readFoundIn(&o, segmentName(first), file)
 	if f != nil {
@@ -71,7 +72,8 @@ func VisitSealed(o Options, first uint64, file string, visit func(Entry) error) 
 	return c.r.Segments[0], nil
 }
 
-// ReadSealed reads an entry of a sealed segment in a folder that need not be open as a log. Errors: errs.Corrupt, errs.NotFound, errs.Unavailable.
+// ReadSealed reads one entry of a sealed segment without opening the log. Possible errors are errs.Corrupt,
+// errs.NotFound and errs.Unavailable.
 func ReadSealed(o Options, first, index uint64) (Entry, error) {
 	f, s, err := openSealed(&o, segmentName(first))
 	if err != nil {
@@ -84,8 +86,8 @@ func ReadSealed(o Options, first, index uint64) (Entry, error) {
 	return (&Log{o: o}).entryOf(s, new(window), index, 0)
 }
 
-// SoundPrefix tells how far a sealed segment's file that is still being written, or was damaged on its way, is whole: up to the end of
-// its last whole batch. It is 0 when not even the header page is.
+// SoundPrefix returns the end of the last intact batch in a sealed segment file that is incomplete or was corrupted in
+// transit. It returns 0 if the header page is not intact.
 func SoundPrefix(o Options, first uint64, file string) (int64, error) {
 	f, err := readFoundIn(&o, segmentName(first), file)
 	if f == nil {
@@ -105,10 +107,11 @@ func SoundPrefix(o Options, first uint64, file string) (int64, error) {
 	return sc.tail.end, sc.failed
 }
 
-// HeaderBytes is how many bytes at the beginning of a segment's file tell it from every other: they hold a random number.
+// HeaderBytes is the length of the prefix that uniquely identifies a segment file, because it contains a random salt.
 const HeaderBytes = pageBytes
 
-// FileSize is the size of a sealed segment's file as its first HeaderBytes tell it. Errors: errs.Corrupt, errs.Unsupported.
+// FileSize returns the size of a sealed segment file, given its first HeaderBytes. Possible errors are errs.Corrupt and
+// errs.Unsupported.
 func FileSize(o Options, first uint64, page []byte) (int64, error) {
 	f := &found{name: segmentName(first), file: newFile(nil, segmentName(first))}
 	if err := f.decode(&o, page); err != nil {
@@ -120,9 +123,10 @@ func FileSize(o Options, first uint64, page []byte) (int64, error) {
 	return f.seal.size, nil
 }
 
-// Replace puts another file in a sealed segment's place: one with the same entries, or with what was left of them when they were compacted, verified by
-// the caller, durable, in the folder from. Reads that have begun end with the old file. It may run beside everything; what another file must
-// not replace is errs.Invalid.
+// Replace replaces a sealed segment with the file of the same name in directory from. That file must hold the same
+// entries or a compaction of them, and the caller must have verified and synced it. Reads in progress finish with the
+// old file. Replace may run concurrently with all other methods. It returns errs.Invalid if the file does not match the
+// segment.
 func (l *Log) Replace(first uint64, from string) error {
 	l.sealing.Lock()
 	defer l.sealing.Unlock()
@@ -136,7 +140,8 @@ func (l *Log) Replace(first uint64, from string) error {
 	if err := l.fits(old, from); err != nil {
 		return err
 	}
-	held, _ := old.file.acquire() // or a read could open the new file for the old one; when it fails below, too
+	// keep it open, also on failure below, or a read could reopen the new file as the old one
+	held, _ := old.file.acquire()
 	if err := l.o.FS.Rename(filepath.Join(from, old.name), old.file.path); err != nil {
 		if held {
 			old.file.done()
@@ -169,7 +174,7 @@ func (l *Log) sealedAt(first uint64) (*segment, error) {
 	return nil, errs.New(errs.Invalid, "seglog: no sealed segment starts at entry %d", first)
 }
 
-// fits tells whether a file holds what the segment it is to replace held.
+// checkReplacement checks that the file in directory from has the same entries as the segment that it replaces.
 func (l *Log) fits(old *segment, from string) error {
 	o := l.o
 	o.Dir = from
@@ -184,7 +189,7 @@ func (l *Log) fits(old *segment, from string) error {
 	return nil
 }
 
-// openSealed opens a sealed segment's file by its header page and footer.
+// openSealed opens a sealed segment file and reads its header page and footer.
 func openSealed(o *Options, name string) (*found, *segment, error) {
 	f, err := readFound(o, name)
 	if err == nil && !f.sealed {

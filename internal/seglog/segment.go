@@ -13,14 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// file is a segment's file. It is closed when the log has let go of it and the last read is done, and that of a sealed segment also while
-// nobody reads it: see files.
+// file is a reference-counted segment file. It is closed when the log has released it and the last read is done. A
+// sealed segment's file can also be closed while it is idle; see fileCache.
 type file struct {
 	f       vfs.File
 	path    string
-	refs    atomic.Int64 // 1 while the log has it, 2 for each read, and isShut
+	refs    atomic.Int64 // 1 for the log, 2 for each read, plus evictedFlag
 	among   *files
-	wanted  atomic.Bool // somebody has read it lately
+	wanted  atomic.Bool // read since the eviction hand last passed
 	opening sync.Mutex
 }
 
@@ -30,8 +30,8 @@ func newFile(f vfs.File, path string) *file {
 	return h
 }
 
-// acquire keeps the file open until done. It is false when the log has let go of it: the caller's view of the log is old, and a new one
-// is there.
+// acquire keeps the file open until done is called. It returns false if the log has released the file, in which case
+// the caller must reload the log's state.
 func (h *file) acquire() (bool, error) {
 	for {
 		n := h.refs.Load()
@@ -51,14 +51,14 @@ func (h *file) acquire() (bool, error) {
 	}
 }
 
-// done ends what acquire began.
+// done drops the reference that acquire took.
 func (h *file) done() {
 	if h.refs.Add(-2) == 0 {
 		_ = h.f.Close()
 	}
 }
 
-// release lets go of the file.
+// release drops the log's reference.
 func (h *file) release() error {
 	if h.refs.Add(-1) == 0 {
 		return h.f.Close()
@@ -66,7 +66,7 @@ func (h *file) release() error {
 	return nil
 }
 
-// read fills b from pos; fewer bytes come back only where the file ends.
+// read fills b from offset pos. The result is shorter only at the end of the file.
 func (h *file) read(b []byte, pos int64) ([]byte, error) {
 	n, err := h.f.ReadAt(b, pos)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -75,7 +75,7 @@ func (h *file) read(b []byte, pos int64) ([]byte, error) {
 	return b[:n], nil
 }
 
-// run is a stretch of entries of one term, up to the next run's first.
+// run is a range of entries with the same term. It ends where the next run starts.
 type run struct{ first, term uint64 }
 
 func termOf(runs []run, index uint64) uint64 {
@@ -83,24 +83,24 @@ func termOf(runs []run, index uint64) uint64 {
 	return runs[i-1].term
 }
 
-// segment is an immutable view of a segment: what was durable when it was published.
+// segment is an immutable view of the data in a segment that was durable when the view was published.
 type segment struct {
 	name   string
 	file   *file
 	head   header
-	last   uint64 // head.first-1 when it is empty
-	end    int64  // of the batches
+	last   uint64 // head.first-1 if the segment is empty
+	end    int64  // end of the batches
 	used   int64  // logical size
 	pos    []uint32
 	runs   []run
-	foot   *footer // nil until sealed; then pos is nil
+	foot   *footer // nil until sealed; pos is nil afterwards
 	sum    sumState
-	commit uint64 // in the newest batch read; 0 when sealed
+	commit uint64 // commit index of the last batch read; 0 if sealed
 }
 
 func segmentName(first uint64) string { return fmt.Sprintf("%020d.seg", first) }
 
-// parseName gives the first index in a segment's file name.
+// parseName returns the first index in a segment's file name.
 func parseName(name string) (first uint64, ok bool) {
 	if len(name) != 24 || name[20:] != ".seg" {
 		return 0, false
@@ -120,7 +120,7 @@ func (s *segment) lastTerm() uint64 {
 	return termOf(s.runs, s.last)
 }
 
-// position is where the header of an entry is that the segment holds.
+// position returns the file offset of an entry's header, or 0 if compaction removed it. The segment must contain index.
 func (s *segment) position(c *positions, index uint64) (int64, error) {
 	i := index - s.head.first
 	if s.foot == nil {
@@ -142,12 +142,12 @@ func noSpace(err error) bool {
 	return vfs.IsNoSpace(err) || errs.CodeOf(err) == errs.NoSpace
 }
 
-// state is what readers see: replaced as a whole, never changed.
+// state is the immutable view of the log that readers use. It is replaced atomically.
 type state struct {
-	full   []*segment // all but the last, ascending
+	full   []*segment // all segments except the last, oldest first
 	active *segment
-	sealed int   // how many of the full ones are
-	bytes  int64 // of the full ones
+	sealed int   // number of sealed segments in full
+	bytes  int64 // total size of full
 }
 
 func newState(full []*segment, active *segment) *state {
@@ -167,7 +167,7 @@ func (s *state) first() uint64 {
 	return s.active.head.first
 }
 
-// find gives the segment that holds or would hold index, which is not below first().
+// find returns the segment that contains or would receive index, which must not be below first().
 func (s *state) find(index uint64) *segment {
 	if index >= s.active.head.first {
 		return s.active
@@ -176,7 +176,7 @@ func (s *state) find(index uint64) *segment {
 	return s.full[i-1]
 }
 
-// at gives the full segment that begins with an entry; nil when none does.
+// at returns the full segment that starts at index first, or nil.
 func (s *state) at(first uint64) *segment {
 	i := sort.Search(len(s.full), func(i int) bool { return s.full[i].head.first >= first })
 	if i == len(s.full) || s.full[i].head.first != first {

@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// passOver leaves out the files of the segments before Options.Since.
+// skipBeforeSince drops the names of the segments before Options.Since.
 func (o *Options) passOver(names []string) ([]string, error) {
 	for len(names) > 0 {
 		if first, _ := parseName(names[0]); first >= o.Since {
@@ -20,8 +20,9 @@ func (o *Options) passOver(names []string) ([]string, error) {
 	return names, nil
 }
 
-// DropPassed removes what Options.Since had Open pass over, and makes the log begin there for good. The files go first: one that is damaged would be in the way of
-// the next Open, and a crash leaves a gap that is found again; see Gaps.
+// DropPassed removes the segments that Open skipped because of Options.Since, and durably records the new first index.
+// It removes the files first, because a corrupt one would fail the next Open. A crash in between leaves a gap that is
+// detected again; see Gaps.
 func (l *Log) DropPassed() error {
 	l.writing.Lock()
 	defer l.writing.Unlock()

@@ -1,21 +1,21 @@
 package seglog
 
-// tail is the writer's side of a segment that is not sealed: what the next batch needs to know.
+// tail is the writer's state for an unsealed segment.
 type tail struct {
 	name   string
 	file   *file
 	head   header
-	seq    uint64 // of the newest batch
-	end    int64  // where the next batch goes
-	size   int64  // of the file, durable, zero from end on
+	seq    uint64 // sequence number of the last batch
+	end    int64  // offset of the next batch
+	size   int64  // durable file size; the file is zero from end on
 	used   int64
 	last   uint64
-	term   uint64 // of the last entry, or of the one before the segment
+	term   uint64 // term of the last entry, or of the entry before an empty segment
 	pos    []uint32
 	runs   []run
 	sum    sumState
-	marked bool   // nothing in the segment can be in doubt: what it ends with was durable before it was named, or is a mark
-	commit uint64 // in the newest batch
+	marked bool   // the last batch cannot be torn: it is a mark, or was durable before the rename
+	commit uint64 // commit index in the last batch
 }
 
 func newTail(f *file, name string, h header) *tail {
@@ -34,7 +34,7 @@ func (t *tail) view() *segment {
 
 func (t *tail) full() bool { return t.used >= t.head.segmentBytes }
 
-// fit tells how many of the entries go into the segment's next batch, none when it is full.
+// fit returns how many of the entries go into the segment's next batch, or 0 if the segment is full.
 func (t *tail) fit(entries []Entry) int {
 	used, n := t.used, 0
 	for n < len(entries) && uint32(n) < t.head.maxBatch && used < t.head.segmentBytes {
@@ -44,7 +44,7 @@ func (t *tail) fit(entries []Entry) int {
 	return n
 }
 
-// need is the size the file must have before a batch of these entries: its own if that will do.
+// requiredSize returns the file size that a batch of these entries needs, which is the current size if that suffices.
 func (t *tail) need(entries []Entry) int64 {
 	need := t.end + batchHeader + margin
 	for i := range entries {
@@ -56,7 +56,7 @@ func (t *tail) need(entries []Entry) int64 {
 	return alignPage(need + growth(t.head.segmentBytes))
 }
 
-// encode makes the next batch in b, which is overwritten.
+// encode encodes the next batch, overwriting b.
 func (t *tail) encode(b []byte, kind uint8, entries []Entry, digests []uint32, commit, note uint64) []byte {
 	b = append(b[:0], zeros[:batchHeader]...)
 	for i := range entries {
@@ -70,7 +70,7 @@ func (t *tail) encode(b []byte, kind uint8, entries []Entry, digests []uint32, c
 	return b
 }
 
-// took notes that a batch made by encode is durable.
+// advance updates t after a batch from encode has become durable.
 func (t *tail) took(b []byte, kind uint8, entries []Entry) {
 	at := int64(batchHeader)
 	for i := range entries {
@@ -84,7 +84,7 @@ func (t *tail) took(b []byte, kind uint8, entries []Entry) {
 	t.commit = le.Uint64(b[24:])
 }
 
-// entry notes the next entry, at this place in the file.
+// entry records the next entry at file offset pos.
 func (t *tail) entry(pos int64, e *Entry, head []byte) {
 	t.put(pos, e.Term, head, e.fill(t.used, t.head.segmentBytes))
 }

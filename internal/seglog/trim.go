@@ -6,8 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Trim removes the segments whose last entry is below before; the last segment stays. The new first index is durable before the
-// first file goes, so that a segment that is missing later is never taken for a trimmed one.
+// Trim removes the segments whose last entry is below before, except the last segment. The new first index is durable
+// before any file is removed, so that a lost segment is never mistaken for a trimmed one.
 func (l *Log) Trim(before uint64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -41,7 +41,7 @@ func (l *Log) dropFirst(n int) {
 	l.state.Store(newState(slices.Clone(s.full[n:]), s.active))
 }
 
-// removeAll removes files that no reader finds any more; what a crash leaves of them, Open removes.
+// removeAll removes files that are no longer visible to readers. After a crash, Open removes the rest.
 func (l *Log) removeAll(gone []*segment) error {
 	for _, s := range gone {
 		_ = s.file.release()

@@ -7,12 +7,12 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// rewriteBytes is how much of the kept entries a truncation holds in memory at once.
+// rewriteBytes limits the retained entries that a truncation holds in memory at once.
 const rewriteBytes = 4 << 20
 
-// Truncate drops the entries from index from on, durably; from above Last() does nothing. A crash leaves either the old log, or
-// one that ends with the last entry of a segment from from's on, or the new log. Dropping what is committed or sealed is refused
-// (errs.Internal): whoever asks for it is wrong.
+// Truncate durably removes the entries at and after index from. It does nothing if from is above Last(). A crash leaves
+// the old log, the new log, or a log that ends with the segment that contains from or a later one. Truncating committed
+// or sealed entries is a bug in the caller and returns errs.Internal.
 func (l *Log) Truncate(from uint64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -59,7 +59,7 @@ func (l *Log) truncate(s *state, from uint64) error {
 	return nil
 }
 
-// exchange takes the later segments away, newest first, and gives the rewritten file its name.
+// installRewritten removes the later segments, newest first, and renames the rewritten file into place.
 func (l *Log) exchange(later []*segment, t *rewritten) error {
 	for _, s := range slices.Backward(later) {
 		if err := l.remove(s.file.path); err != nil {
@@ -76,7 +76,7 @@ func (l *Log) show(s *state, t *tail) {
 	l.state.Store(s)
 }
 
-// remove takes a file's name away, durably, before the next is taken: so there is never a gap.
+// remove durably removes one file. Removing files one at a time ensures that a crash never leaves a gap.
 func (l *Log) remove(path string) error {
 	if err := l.o.FS.Remove(path); err != nil {
 		return l.poison("remove "+path, err)
@@ -87,13 +87,13 @@ func (l *Log) remove(path string) error {
 	return nil
 }
 
-// rewritten is a segment's new file before it has the segment's name.
+// rewritten is a segment's replacement file before it is renamed into place.
 type rewritten struct {
 	*tail
 	from string
 }
 
-// rewrite copies a segment up to an index into another file. Nothing of the log has changed when it fails.
+// rewrite copies the entries of seg below index from to a new file. The log is unchanged if it fails.
 func (l *Log) rewrite(seg *segment, from uint64) (*rewritten, error) {
 	t, err := l.draft(seg)
 	if err != nil {
@@ -109,7 +109,7 @@ func (l *Log) rewrite(seg *segment, from uint64) (*rewritten, error) {
 	return t, nil
 }
 
-// draft is the new file: the one prepared for the next segment, since it is filled ahead, or a new one.
+// draft returns the file for a rewrite: the preallocated spare if there is one, or else a new file.
 func (l *Log) draft(seg *segment) (*rewritten, error) {
 	sp := l.next
 	l.next = nil
@@ -126,7 +126,7 @@ func (l *Log) draft(seg *segment) (*rewritten, error) {
 	return &rewritten{tail: t, from: sp.path}, nil
 }
 
-// copyTo appends entries of the log, from lo to below hi, to a file that has no name yet.
+// copyTo appends the log's entries in [lo, hi) to a temporary file.
 func (l *Log) copyTo(t *tail, lo, hi uint64) error {
 	for lo < hi {
 		entries, err := l.Entries(lo, hi, rewriteBytes)
@@ -143,12 +143,12 @@ func (l *Log) copyTo(t *tail, lo, hi uint64) error {
 		}
 	}
 	if t.seq == 0 {
-		return l.copyBatch(t, nil) // it carries the commit index
+		return l.copyBatch(t, nil) // the mark carries the commit index
 	}
 	return t.extend(nil)
 }
 
-// copyBatch adds a batch of these entries, or a mark when there are none.
+// copyBatch appends a batch of entries, or a mark if there are none.
 func (l *Log) copyBatch(t *tail, entries []Entry) error {
 	kind, digests := uint8(batchMark), make([]uint32, len(entries))
 	for i := range entries {
@@ -169,7 +169,7 @@ func (l *Log) copyBatch(t *tail, entries []Entry) error {
 	return nil
 }
 
-// extend makes room for a batch in a file that has no name yet.
+// extend grows a temporary file so that it has room for a batch.
 func (t *tail) extend(entries []Entry) error {
 	size := t.need(entries)
 	if err := fill(t.file.f, t.size, size); err != nil {

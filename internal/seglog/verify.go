@@ -9,28 +9,30 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Damage is one place where a log is not what was written.
+// Damage describes one corrupt location in a log.
 type Damage struct {
 	File   string
 	Offset int64
 	Reason string
-	// Doubtful damage is in the one last batch that a power cut may have torn: the next Open cuts it, and says so.
+	// Doubtful is set if the corruption is in the last batch and may be a torn write. The next Open truncates and
+	// reports it.
 	Doubtful bool
 }
 
-// Report is what Verify found.
+// Report is the result of Verify.
 type Report struct {
 	Segments    []Segment
-	First, Last uint64 // of the entries that are whole; both 0 when there is none
+	First, Last uint64 // range of the intact entries; both 0 if there are none
 	Entries     uint64
-	Bytes       int64 // of all batches
+	Bytes       int64 // total size of the batches
 	Commit      uint64
 	Damages     []Damage
 }
 
-// Verify reads a log that nobody has open, changes nothing, and reports every damage it finds, not only the first. Visit (may be
-// nil) sees each whole entry with its file and place; its data is valid during the call; an error of it ends the check and is
-// returned. Any other error tells that the folder could not be read, or that a file has a newer format; damage is in the report.
+// Verify reads a whole log and reports all corruption in it. The log must not be open and is not modified. visit, if
+// not nil, is called with each intact entry and its file and offset. The entry's data is valid during the call, and an
+// error from visit aborts the check and is returned. Any other error means that the directory cannot be read or a file
+// has a newer format; corruption appears only in the report.
 func Verify(o Options, visit func(e Entry, segment string, pos int64) error) (Report, error) {
 	names, err := listSegments(&o)
 	if err != nil {
@@ -58,7 +60,7 @@ func Verify(o Options, visit func(e Entry, segment string, pos int64) error) (Re
 	return c.r, err
 }
 
-// check is a run of Verify.
+// verifier holds the state of one Verify call.
 type check struct {
 	o     *Options
 	r     Report
@@ -67,13 +69,13 @@ type check struct {
 	w     window
 }
 
-// damaged notes an error that tells of damage; false when it tells of something else.
+// noteCorrupt adds err to the report and returns true if it is a corruption error.
 func (c *check) damaged(err error) bool {
 	e := errs.As(err)
 	if e.Code != errs.Corrupt {
 		return false
 	}
-	at, _ := strconv.ParseInt(e.Details["offset"], 10, 64) // it is there whenever the code is Corrupt; see corrupt
+	at, _ := strconv.ParseInt(e.Details["offset"], 10, 64) // always set for errs.Corrupt; see corrupt
 	reason := e.Message
 	if e.Err != nil {
 		reason = e.Err.Error()
@@ -96,7 +98,7 @@ func (c *check) all() error {
 		return err
 	}
 	for len(c.files) > 1 && !c.files[1].bad && c.files[1].head.first <= last.kept {
-		_ = c.files[0].file.release() // the next Open ends a trim
+		_ = c.files[0].file.release() // the next Open completes the trim
 		c.files = c.files[1:]
 	}
 	c.chain(last.kept)
@@ -108,7 +110,7 @@ func (c *check) all() error {
 	return nil
 }
 
-// last scans the last segment, which knows the first index kept.
+// last scans the last segment, which records the log's first index.
 func (c *check) last() (*scan, error) {
 	f := c.files[len(c.files)-1]
 	if f.bad {
@@ -122,7 +124,7 @@ func (c *check) last() (*scan, error) {
 	return s, s.run()
 }
 
-// chain finds missing segments.
+// chain reports missing segments.
 func (c *check) chain(kept uint64) {
 	first := c.files[0]
 	if !first.bad && kept > 0 && first.head.first != kept {
@@ -138,7 +140,7 @@ func (c *check) chain(kept uint64) {
 	}
 }
 
-// segment checks one file whose header page is whole; what the header page of the one after says of it counts too.
+// segment verifies one file, if its header page is intact, and checks it against the next segment's header.
 func (c *check) segment(i int, last *scan) error {
 	f := c.files[i]
 	if f.bad {
@@ -163,7 +165,7 @@ func (c *check) segment(i int, last *scan) error {
 	return nil
 }
 
-// limit finds out where the batches of a segment end, and what is wrong with how they end.
+// limit finds the end of a segment's batches and reports any corruption at that end.
 func (c *check) limit(w *walk, i int, last *scan) error {
 	f := w.f
 	if f.sealed {
@@ -202,10 +204,10 @@ func (c *check) limit(w *walk, i int, last *scan) error {
 	return nil
 }
 
-// ends compares what was found with what footer and next header say of it.
+// checkEnd compares the scanned entries with the footer and with the next segment's header.
 func (c *check) ends(w *walk, i int) {
 	t, path := w.tail, w.f.file.path
-	if v := w.view; v != nil && v.compacted() { // the footer alone knows what was there
+	if v := w.view; v != nil && v.compacted() { // only the footer records the removed entries
 		t.leaveOut(v.last + 1)
 		t.runs, t.used, t.term = v.runs, v.used, v.lastTerm()
 	}
@@ -233,7 +235,7 @@ func (c *check) summarise(w *walk) {
 	}
 }
 
-// whole takes an entry that was found whole.
+// visitIntact counts an intact entry and passes it to the visitor.
 func (c *check) whole(e Entry, f *found, pos int64) error {
 	if c.r.Entries == 0 {
 		c.r.First = e.Index
@@ -246,14 +248,14 @@ func (c *check) whole(e Entry, f *found, pos int64) error {
 	return c.visit(e, f.file.path, pos)
 }
 
-// walk reads a segment's batches and goes on after damage with the next batch that can be made out.
+// walk reads a segment's batches. After corruption, it resumes at the next valid batch header.
 type walk struct {
 	c     *check
 	f     *found
-	tail  *tail    // what was found
-	view  *segment // of a sealed segment whose footer is whole
-	limit int64    // where the batches end
-	known int64    // a damage that is noted already
+	tail  *tail    // state built from the batches so far
+	view  *segment // set for a sealed segment with an intact footer
+	limit int64    // end of the batches
+	known int64    // offset of corruption that is already reported
 	cache positions
 }
 
@@ -284,17 +286,17 @@ func (w *walk) note(at int64, reason string) {
 	}
 }
 
-// unreadable notes what the disk refuses to give; the walk of this segment ends there.
+// unreadable reports an I/O error as corruption, which ends the walk of this segment.
 func (w *walk) unreadable(err error) error {
 	w.note(w.tail.end, err.Error())
 	return nil
 }
 
-// resync notes the damage where no batch is, and moves to the next valid batch header, if there is one.
+// resync reports an invalid batch header and advances to the next valid one. It returns false if there is none.
 func (w *walk) resync() bool {
 	s := &scan{tail: w.tail, length: w.limit, w: &w.c.w}
 	if s.findRest(); s.rest == w.tail.end && !w.f.sealed {
-		return false // what is filled ahead
+		return false // preallocated space
 	}
 	w.note(w.tail.end, "no valid batch header")
 	at := s.later()
@@ -330,7 +332,7 @@ func (w *walk) batch(h *batch) error {
 	return nil
 }
 
-// entry checks one entry; next is where the one after it is, 0 when that cannot be told.
+// entry verifies one entry and returns the offset of the next, or 0 if that is unknown.
 func (w *walk) entry(index uint64, pos, end int64) (next int64, err error) {
 	e, d, err := w.c.w.entry(w.f.file, w.f.head.shard, index, pos, end, scanAhead, w.limit)
 	if err != nil {
@@ -353,7 +355,7 @@ func (w *walk) entry(index uint64, pos, end int64) (next int64, err error) {
 	return next, err
 }
 
-// position compares the footer's table with where the entry is.
+// position checks the footer's position table against the entry's actual offset.
 func (w *walk) position(index uint64, pos int64) error {
 	if w.view == nil || index > w.view.last {
 		return nil
@@ -368,7 +370,7 @@ func (w *walk) position(index uint64, pos int64) error {
 	return nil
 }
 
-// tableDamage notes a damaged block once, though each of its entries meets it.
+// noteCorruptBlock reports a corrupt position block once, although each of its entries runs into it.
 func (w *walk) tableDamage(err error) error {
 	var e *errs.Error
 	if errors.As(err, &e) && e.Details["offset"] == strconv.FormatInt(w.known, 10) {

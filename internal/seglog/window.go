@@ -1,14 +1,14 @@
 package seglog
 
-// window is the part of a file that was read last.
+// window is a buffer that holds the most recently read part of a file.
 type window struct {
 	file *file
 	pos  int64
 	buf  []byte
-	room []byte // what buf is cut from
+	room []byte // backing storage for buf
 }
 
-// holds gives n bytes at pos when the window has them.
+// holds returns the n bytes at pos if they are in the window.
 func (w *window) holds(f *file, pos int64, n int) ([]byte, bool) {
 	if w.file != f || pos < w.pos || pos+int64(n) > w.pos+int64(len(w.buf)) {
 		return nil, false
@@ -17,7 +17,7 @@ func (w *window) holds(f *file, pos int64, n int) ([]byte, bool) {
 	return w.buf[at : at+int64(n) : at+int64(n)], true
 }
 
-// load reads n bytes at pos into the window; fewer where the file ends.
+// load reads n bytes at pos into the window, or fewer at the end of the file.
 func (w *window) load(f *file, pos int64, n int) error {
 	if cap(w.room) < n {
 		w.room = make([]byte, n)
@@ -31,7 +31,8 @@ func (w *window) load(f *file, pos int64, n int) error {
 	return nil
 }
 
-// get gives n bytes at pos, fewer where the file ends, and reads more when it must read: ahead bytes, but not beyond end.
+// get returns n bytes at pos, or fewer at the end of the file. On a miss it reads up to ahead bytes, but not beyond
+// end.
 func (w *window) get(f *file, pos int64, n int, ahead, end int64) ([]byte, error) {
 	if b, ok := w.holds(f, pos, n); ok {
 		return b, nil
