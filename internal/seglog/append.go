@@ -8,7 +8,7 @@ import (
 )
 
 // maxRetainedBuffer is the largest batch buffer that is reused for the next batch.
-const keptBuffer = 4 << 20
+const maxRetainedBuffer = 4 << 20
 
 // Append makes entries durable. They must follow Last() without a gap, and their terms must not decrease. commit is the
 // highest index that the caller knows to be committed. Append checks the framing of the records but not their
@@ -22,10 +22,10 @@ func (l *Log) Append(entries []Entry, commit uint64) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	if err := l.admit(entries); err != nil {
+	if err := l.validate(entries); err != nil {
 		return err
 	}
-	if err := l.foresee(entries); err != nil {
+	if err := l.reserveNextSegment(entries); err != nil {
 		return err
 	}
 	digests := l.digests
@@ -43,7 +43,7 @@ func (l *Log) Append(entries []Entry, commit uint64) error {
 }
 
 // validate performs all checks that are possible before writing, and computes the entries' digests.
-func (l *Log) admit(entries []Entry) error {
+func (l *Log) validate(entries []Entry) error {
 	l.digests = l.digests[:0]
 	last, term := l.tail.last, l.tail.term
 	for i := range entries {
@@ -69,15 +69,15 @@ func (l *Log) admit(entries []Entry) error {
 }
 
 // reserveNextSegment creates the next segment's file before anything is written, if these entries will need it.
-func (l *Log) foresee(entries []Entry) error {
+func (l *Log) reserveNextSegment(entries []Entry) error {
 	used := l.tail.used
 	for i := range entries {
 		if used >= l.tail.head.segmentBytes {
 			l.preparing.Lock()
 			defer l.preparing.Unlock()
-			return l.haveSpare(2 * pageBytes)
+			return l.ensureSpare(2 * pageBytes)
 		}
-		used = entries[i].fill(used, l.tail.head.segmentBytes)
+		used = entries[i].usedAfter(used, l.tail.head.segmentBytes)
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func (l *Log) appendBatch(entries []Entry, digests []uint32, commit uint64) (n i
 // write makes one batch durable at the end of the active segment and publishes it to readers.
 func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note uint64) error {
 	t := l.tail
-	if err := l.room(t, entries); err != nil {
+	if err := l.ensureSpace(t, entries); err != nil {
 		return err
 	}
 	l.buf = t.encode(l.buf, kind, entries, digests, commit, note)
@@ -105,7 +105,7 @@ func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note 
 	if err := t.file.f.SyncData(); err != nil {
 		return l.poison("sync "+t.file.path, err)
 	}
-	t.took(l.buf, kind, entries)
+	t.advance(l.buf, kind, entries)
 	l.publish()
 	l.settleDoubt()
 	l.synced(began, entries)
@@ -133,21 +133,21 @@ func (l *Log) synced(began time.Time, entries []Entry) {
 	if l.o.Listener.Synced != nil {
 		l.o.Listener.Synced(time.Since(began), len(l.buf), len(entries))
 	}
-	if cap(l.buf) > keptBuffer {
+	if cap(l.buf) > maxRetainedBuffer {
 		l.buf = nil
 	}
 }
 
 // ensureSpace extends the file if the next batch would not leave the margin free. The new size is durable before a
 // batch header records it.
-func (l *Log) room(t *tail, entries []Entry) error {
-	size := t.need(entries)
+func (l *Log) ensureSpace(t *tail, entries []Entry) error {
+	size := t.requiredSize(entries)
 	if size <= t.size {
 		return nil
 	}
-	err := fill(t.file.f, t.size, size)
-	if noSpace(err) && t == l.tail && l.lend(size-t.size) {
-		err = fill(t.file.f, t.size, size)
+	err := writeZeros(t.file.f, t.size, size)
+	if noSpace(err) && t == l.tail && l.shrinkSpare(size-t.size) {
+		err = writeZeros(t.file.f, t.size, size)
 	}
 	if err != nil {
 		if noSpace(err) {
@@ -167,27 +167,27 @@ func (l *Log) room(t *tail, entries []Entry) error {
 func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err error) {
 	l.preparing.Lock()
 	defer l.preparing.Unlock()
-	if err := l.haveSpare(2 * pageBytes); err != nil {
+	if err := l.ensureSpare(2 * pageBytes); err != nil {
 		return 0, err
 	}
 	began := now(l.o.Listener)
 	old := l.tail
-	h := old.follow(l)
+	h := old.nextHeader(l)
 	t := newTail(newFile(l.next.f, filepath.Join(l.o.Dir, segmentName(h.first))), segmentName(h.first), h)
 	t.size = l.next.size
 	t.commit = old.commit
 	n = t.fit(entries)
-	if err := l.room(t, entries[:n]); err != nil {
+	if err := l.ensureSpace(t, entries[:n]); err != nil {
 		return 0, err
 	}
 	t.head.size = t.size
 	l.buf = t.encode(l.buf, batchEntries, entries[:n], digests, commit, 0)
-	t.head.sure = t.end + int64(len(l.buf))
-	if err := l.name(t, l.next.path, l.pages(pageBytes)); err != nil {
+	t.head.durableEnd = t.end + int64(len(l.buf))
+	if err := l.commitFile(t, l.next.path, l.pages(pageBytes)); err != nil {
 		return 0, err
 	}
 	l.next = nil
-	t.took(l.buf, batchEntries, entries[:n])
+	t.advance(l.buf, batchEntries, entries[:n])
 	t.marked = true
 	l.adopt(t)
 	l.settleDoubt()
@@ -199,7 +199,7 @@ func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err
 }
 
 // nextHeader returns the header of the segment after t.
-func (t *tail) follow(l *Log) header {
+func (t *tail) nextHeader(l *Log) header {
 	return header{
 		version: Version, shard: t.head.shard, first: t.last + 1, salt: l.o.Salt(), segmentBytes: t.head.segmentBytes,
 		maxBatch: uint32(l.o.MaxBatchEntries), prevFirst: t.head.first, prevEnd: t.end, prevTerm: t.term, kept: l.kept,
@@ -209,7 +209,7 @@ func (t *tail) follow(l *Log) header {
 
 // commitFile writes the header and batches to the temporary file from, syncs it, and durably renames it to the
 // segment's name.
-func (l *Log) name(t *tail, from string, batches []byte) error {
+func (l *Log) commitFile(t *tail, from string, batches []byte) error {
 	f := t.file.f
 	if _, err := f.WriteAt(t.head.encode(), 0); err != nil {
 		return l.poison("write "+from, err)

@@ -28,20 +28,20 @@ type Assembly struct {
 // leaves an intermediate state that only another call with the same arguments can complete. The caller must therefore
 // durably record its intent before the call, and remove that record only afterwards.
 func Assemble(o Options, a Assembly) error {
-	if err := o.complete(); err != nil {
+	if err := o.normalize(); err != nil {
 		return err
 	}
 	l := &Log{o: o, kept: 1}
-	if err := l.folder(); err != nil {
+	if err := l.prepareDir(); err != nil {
 		return err
 	}
-	if err := l.bring(a); err != nil {
+	if err := l.moveIn(a); err != nil {
 		return err
 	}
-	if err := l.leaveOnly(a.Segments); err != nil {
+	if err := l.removeExcept(a.Segments); err != nil {
 		return err
 	}
-	h, err := l.after(a)
+	h, err := l.emptyTailHeader(a)
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func Assemble(o Options, a Assembly) error {
 }
 
 // moveIn moves the segment files from a.From into the log's directory.
-func (l *Log) bring(a Assembly) error {
+func (l *Log) moveIn(a Assembly) error {
 	if len(a.Segments) == 0 {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (l *Log) syncDirs(dirs ...string) error {
 }
 
 // removeExcept removes all segments except the given ones.
-func (l *Log) leaveOnly(firsts []uint64) error {
+func (l *Log) removeExcept(firsts []uint64) error {
 	names, err := listSegments(&l.o)
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func (l *Log) leaveOnly(firsts []uint64) error {
 
 // emptyTailHeader checks that the assembled segments are contiguous and returns the header of the empty segment after
 // them.
-func (l *Log) after(a Assembly) (header, error) {
+func (l *Log) emptyTailHeader(a Assembly) (header, error) {
 	h := header{
 		version: Version, shard: l.o.Shard, first: a.Index + 1, segmentBytes: l.o.SegmentBytes, prevTerm: a.Term, kept: a.Index + 1,
 	}

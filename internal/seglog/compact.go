@@ -69,11 +69,11 @@ func (l *Log) noteCompacted(all ...*segment) {
 func (s *segment) compacted() bool { return s.head.generation > 0 }
 
 // removedEntry returns the empty entry that is read in place of one that compaction removed.
-func (s *segment) leftOut(index uint64) Entry {
+func (s *segment) removedEntry(index uint64) Entry {
 	return Entry{Index: index, Term: termOf(s.runs, index)}
 }
 
-func errLeftOut(index uint64) error {
+func errRemoved(index uint64) error {
 	return errs.New(errs.Trimmed, "seglog: entry %d was removed by compaction", index)
 }
 
@@ -95,7 +95,7 @@ func (l *Log) NextLeft(i uint64) (uint64, error) {
 	return i, nil
 }
 
-func (s *segment) nextLeft(c *positions, i uint64) (uint64, error) {
+func (s *segment) nextLeft(c *positionCache, i uint64) (uint64, error) {
 	if !s.compacted() {
 		return i, nil
 	}
@@ -112,7 +112,7 @@ func (s *segment) nextLeft(c *positions, i uint64) (uint64, error) {
 }
 
 // skipRemoved advances t over the removed entries below index before.
-func (t *tail) leaveOut(before uint64) {
+func (t *tail) skipRemoved(before uint64) {
 	for t.last+1 < before {
 		t.last++
 		t.pos = append(t.pos, 0)
@@ -120,14 +120,14 @@ func (t *tail) leaveOut(before uint64) {
 }
 
 // compactedEntries implements segmentEntries for a compacted segment.
-func (l *Log) entriesLeft(s *segment, lo, hi, maxBytes uint64, owed bool) (out []Entry, bytes uint64, err error) {
+func (l *Log) compactedEntries(s *segment, lo, hi, maxBytes uint64, atLeastOne bool) (out []Entry, bytes uint64, err error) {
 	for ; lo < hi; lo++ {
 		e, err := l.entryOf(s, new(window), lo, 0)
 		if err != nil {
 			return nil, 0, err
 		}
 		size := uint64(EntryHeader + len(e.Data))
-		if bytes+size > maxBytes && (!owed || len(out) > 0) {
+		if bytes+size > maxBytes && (!atLeastOne || len(out) > 0) {
 			break
 		}
 		bytes += size
@@ -146,7 +146,7 @@ type compactor struct {
 	old     *segment
 	tail    *tail
 	entries []Entry // entries of the next batch
-	room    []byte  // backing storage for their data
+	data    []byte  // backing storage for their data
 	out     []byte  // encoded batches that have not been written yet
 }
 
@@ -184,18 +184,18 @@ func (w *compactor) run() (*segment, error) {
 // add buffers an entry. A batch contains only consecutive entries.
 func (w *compactor) add(e Entry) error {
 	n := len(w.entries)
-	if n > 0 && (w.entries[n-1].Index+1 != e.Index || n == int(w.tail.head.maxBatch) || len(w.room)+len(e.Data) > compactBytes) {
+	if n > 0 && (w.entries[n-1].Index+1 != e.Index || n == int(w.tail.head.maxBatch) || len(w.data)+len(e.Data) > compactBytes) {
 		if err := w.flush(); err != nil {
 			return err
 		}
 	}
-	if cap(w.room) < len(w.room)+len(e.Data) {
+	if cap(w.data) < len(w.data)+len(e.Data) {
 		// the old buffer is empty: a batch is flushed before it outgrows it
-		w.room = make([]byte, 0, max(compactBytes, len(e.Data)))
+		w.data = make([]byte, 0, max(compactBytes, len(e.Data)))
 	}
-	at := len(w.room)
-	w.room = append(w.room, e.Data...)
-	e.Data = w.room[at:len(w.room):len(w.room)]
+	at := len(w.data)
+	w.data = append(w.data, e.Data...)
+	e.Data = w.data[at:len(w.data):len(w.data)]
 	w.entries = append(w.entries, e)
 	return nil
 }
@@ -205,7 +205,7 @@ func (w *compactor) flush() error {
 		return nil
 	}
 	t := w.tail
-	t.leaveOut(w.entries[0].Index)
+	t.skipRemoved(w.entries[0].Index)
 	digests := make([]uint32, len(w.entries))
 	for i := range w.entries {
 		var err error
@@ -216,8 +216,8 @@ func (w *compactor) flush() error {
 	// Isolated entries produce many small batches, so they are written together.
 	b := t.encode(w.out[len(w.out):], batchEntries, w.entries, digests, 0, 0)
 	w.out = append(w.out, b...) // copies onto itself if w.out had the capacity
-	t.took(b, batchEntries, w.entries)
-	w.entries, w.room = w.entries[:0], w.room[:0]
+	t.advance(b, batchEntries, w.entries)
+	w.entries, w.data = w.entries[:0], w.data[:0]
 	if len(w.out) < compactBytes {
 		return nil
 	}
@@ -244,12 +244,12 @@ func (w *compactor) write() error {
 // seal completes the file. The file is not visible yet, so the order of writes does not matter.
 func (w *compactor) seal() (*segment, error) {
 	t := w.tail
-	t.leaveOut(w.old.last + 1)
+	t.skipRemoved(w.old.last + 1)
 	t.runs, t.used = w.old.runs, w.old.used
 	seg := t.view()
 	foot := encodeFooter(seg)
 	st := seal{footer: t.end, size: t.end + int64(len(foot)), sum: trailerSumOf(foot)}
-	t.head.size, t.head.sure = st.size, t.end
+	t.head.size, t.head.durableEnd = st.size, t.end
 	if isSparse(foot) {
 		t.head.version = sparseVersion
 	}

@@ -67,7 +67,7 @@ func decodeEntryHeader(b []byte, shard, index uint64) (h entryHeader, ok bool) {
 func entryBytes(length int) int64 { return align8(EntryHeader + int64(length)) }
 
 // usedAfter returns the logical size of a segment after e is added, given its size before.
-func (e *Entry) fill(used, segmentBytes int64) int64 {
+func (e *Entry) usedAfter(used, segmentBytes int64) int64 {
 	if used += entryBytes(e.storedBytes()); e.Type == TypeRecords && rolls(e.Data) {
 		return max(used, segmentBytes)
 	}

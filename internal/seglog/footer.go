@@ -123,7 +123,7 @@ func (f *footer) blocksBytes() int64 {
 }
 
 // decodeBlockList decodes the list of present blocks, which precedes the runs.
-func (f *footer) takeBlocks(b []byte) (ok bool) {
+func (f *footer) decodeBlockList(b []byte) (ok bool) {
 	next := uint64(0)
 	for ; len(b) > 0; b = b[4:] {
 		block := le.Uint32(b)
@@ -174,7 +174,7 @@ func decodeFooter(lists, t []byte, h *header, s seal) (*footer, bool) {
 	copy(f.digest[:], t[56:])
 	f.sparse = h.version >= compactedVersion && le.Uint32(t[88:]) == 1
 	blocks := 4 * int(le.Uint32(t[92:]))
-	if !f.sparse && !isZero(t[88:96]) || !f.takeBlocks(lists[:blocks]) {
+	if !f.sparse && !isZero(t[88:96]) || !f.decodeBlockList(lists[:blocks]) {
 		return nil, false
 	}
 	for b := lists[blocks:]; len(b) > 0; b = b[runBytes:] {
@@ -187,7 +187,7 @@ func decodeFooter(lists, t []byte, h *header, s seal) (*footer, bool) {
 
 // positionCache is a fixed-size, direct-mapped cache of the position blocks of sealed segments. It is safe for
 // concurrent use.
-type positions struct {
+type positionCache struct {
 	slots [2048]atomic.Pointer[positionBlock]
 }
 
@@ -197,7 +197,7 @@ type positionBlock struct {
 	b     []byte
 }
 
-func (c *positions) find(s *segment, i uint64) (int64, error) {
+func (c *positionCache) find(s *segment, i uint64) (int64, error) {
 	block := i / blockEntries
 	if s.foot.sparse && !s.foot.has(block) {
 		return 0, nil

@@ -33,7 +33,7 @@ func FuzzRecords(f *testing.F) {
 
 // Whatever stands in place of headers, entries and footer, a decoder says no, or gives what encodes to the same bytes.
 func FuzzDecoders(f *testing.F) {
-	h := header{version: Version, shard: testShard, first: 1, salt: 5, segmentBytes: minSegmentBytes, maxBatch: 8, size: 8192, sure: pageBytes}
+	h := header{version: Version, shard: testShard, first: 1, salt: 5, segmentBytes: minSegmentBytes, maxBatch: 8, size: 8192, durableEnd: pageBytes}
 	f.Add(h.encode())
 	f.Add(seal{footer: 5000, size: 6000, sum: 1}.encode(&h))
 	b := make([]byte, batchHeader)

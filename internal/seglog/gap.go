@@ -23,7 +23,7 @@ func Gaps(o Options) ([]Gap, error) {
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}
-	last, err := readFound(&o, names[len(names)-1])
+	last, err := openSegmentFile(&o, names[len(names)-1])
 	if last != nil {
 		defer func() { _ = last.file.release() }()
 	}
@@ -67,7 +67,7 @@ func gapsBefore(o *Options, names []string, next header, kept uint64) (gaps []Ga
 // checkOne checks a segment against the next one's header, as Open does. It returns a zero header if the header is
 // corrupt.
 func checkOne(o *Options, name string, next *header) (header, error) {
-	f, err := readFound(o, name)
+	f, err := openSegmentFile(o, name)
 	if f != nil {
 		defer func() { _ = f.file.release() }()
 	}

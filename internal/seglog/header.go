@@ -34,7 +34,7 @@ type header struct {
 	maxBatch     uint32 // maximum entries per batch
 	generation   uint64 // compaction generation; 0 if never compacted
 	size         int64  // file size at the rename
-	sure         int64  // end of the durable data at the rename; corruption before it is not a torn write
+	durableEnd   int64  // end of the durable data at the rename; corruption before it is not a torn write
 	prevFirst    uint64 // first index of the previous segment; 0 if none
 	prevEnd      int64  // end of the previous segment's batches
 	prevTerm     uint64 // term of the entry before first
@@ -47,7 +47,7 @@ func (h *header) encode() []byte {
 	copy(b, segmentMagic)
 	le.PutUint32(b[8:], h.version)
 	for i, v := range []uint64{
-		h.shard, h.first, h.salt, uint64(h.segmentBytes), uint64(h.maxBatch), h.generation, uint64(h.size), uint64(h.sure),
+		h.shard, h.first, h.salt, uint64(h.segmentBytes), uint64(h.maxBatch), h.generation, uint64(h.size), uint64(h.durableEnd),
 		h.prevFirst, uint64(h.prevEnd), h.prevTerm, h.kept, h.doubt,
 	} {
 		le.PutUint64(b[16+8*i:], v)
@@ -76,7 +76,7 @@ func decodeHeader(b []byte) (h header, ok bool) {
 	v := func(i int) uint64 { return le.Uint64(b[16+8*i:]) }
 	h = header{
 		version: h.version, shard: v(0), first: v(1), salt: v(2), segmentBytes: int64(v(3)), maxBatch: uint32(v(4)),
-		generation: v(5), size: int64(v(6)), sure: int64(v(7)), prevFirst: v(8), prevEnd: int64(v(9)), prevTerm: v(10),
+		generation: v(5), size: int64(v(6)), durableEnd: int64(v(7)), prevFirst: v(8), prevEnd: int64(v(9)), prevTerm: v(10),
 		kept: v(11), doubt: v(12),
 	}
 	return h, isZero(b[16+8*13:sectorBytes]) && (h.version == Version) == (h.generation == 0)

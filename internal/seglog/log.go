@@ -46,7 +46,7 @@ const (
 	maxBatchLimit   = 1 << 20
 )
 
-func (o *Options) complete() error {
+func (o *Options) normalize() error {
 	if o.SegmentBytes < minSegmentBytes || o.SegmentBytes > maxSegmentBytes {
 		return errs.New(errs.Invalid, "seglog: invalid segment size %d: must be between 4 KiB and 1 GiB", o.SegmentBytes)
 	}
@@ -86,11 +86,11 @@ type Listener struct {
 // Log is an open segment log. Append, Mark, Truncate, Trim and Close are for a single writer. Prepare, Seal and any
 // number of reads may run concurrently with it.
 type Log struct {
-	o     Options
-	state atomic.Pointer[state]
-	cache positions
-	files files
-	dead  atomic.Pointer[errs.Error]
+	o       Options
+	state   atomic.Pointer[state]
+	cache   positionCache
+	files   fileCache
+	failure atomic.Pointer[errs.Error]
 	// compactedTo is the last index of the newest compacted segment.
 	compactedTo atomic.Uint64
 
@@ -110,7 +110,7 @@ type Log struct {
 
 // usable returns the error that poisoned the log, if any.
 func (l *Log) usable() error {
-	if e := l.dead.Load(); e != nil {
+	if e := l.failure.Load(); e != nil {
 		return e
 	}
 	return nil
@@ -121,16 +121,16 @@ func (l *Log) Usable() error { return l.usable() }
 
 // poison rejects all further writes. After a failed write or fsync, the contents of the disk are unknown until the log
 // is reopened.
-func (l *Log) poison(doing string, cause error) error {
+func (l *Log) poison(action string, cause error) error {
 	code, hint := errs.Unavailable, "reopen the log"
 	if noSpace(cause) {
 		code, hint = errs.NoSpace, "free space on the volume, then reopen the log"
 	}
-	e := errs.New(code, "seglog: the log in %s no longer accepts writes: failed to %s: %w; %s", l.o.Dir, doing, cause, hint)
-	if l.dead.CompareAndSwap(nil, e) && l.o.Listener.Poisoned != nil {
+	e := errs.New(code, "seglog: the log in %s no longer accepts writes: failed to %s: %w; %s", l.o.Dir, action, cause, hint)
+	if l.failure.CompareAndSwap(nil, e) && l.o.Listener.Poisoned != nil {
 		l.o.Listener.Poisoned(e)
 	}
-	return l.dead.Load()
+	return l.failure.Load()
 }
 
 // publish makes the current state of the active segment visible to readers.
@@ -267,7 +267,7 @@ func (l *Log) Close() error {
 	if l.usable() == nil {
 		err = l.mark(l.tail.commit)
 	}
-	l.dead.CompareAndSwap(nil, errs.New(errs.Unavailable, "seglog: the log in %s is closed", l.o.Dir))
+	l.failure.CompareAndSwap(nil, errs.New(errs.Unavailable, "seglog: the log in %s is closed", l.o.Dir))
 	l.sealing.Lock()
 	defer l.sealing.Unlock()
 	l.preparing.Lock()

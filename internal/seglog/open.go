@@ -33,30 +33,30 @@ type Recovery struct {
 // cannot be read or written. Everything in the returned log is durable, including data that a killed process or a
 // failed fsync left only in the page cache.
 func Open(o Options) (*Log, Recovery, error) {
-	if err := o.complete(); err != nil {
+	if err := o.normalize(); err != nil {
 		return nil, Recovery{}, err
 	}
-	l := &Log{o: o, kept: 1, files: files{fs: o.FS, most: cmp.Or(o.OpenFiles, defaultOpen)}}
-	if err := l.folder(); err != nil {
+	l := &Log{o: o, kept: 1, files: fileCache{fs: o.FS, limit: cmp.Or(o.OpenFiles, defaultOpen)}}
+	if err := l.prepareDir(); err != nil {
 		return nil, Recovery{}, err
 	}
-	fold, err := readFolder(&o, &l.files)
+	dir, err := readSegmentDir(&o, &l.files)
 	if err != nil {
 		return nil, Recovery{}, err
 	}
-	if len(fold.files) == 0 {
+	if len(dir.files) == 0 {
 		return l.create()
 	}
-	rec, err := l.load(fold)
+	rec, err := l.load(dir)
 	if err != nil {
-		fold.close()
+		dir.close()
 		return nil, Recovery{}, err
 	}
 	return l, rec, nil
 }
 
 // prepareDir creates the directory and removes temporary files left by a crash.
-func (l *Log) folder() error {
+func (l *Log) prepareDir() error {
 	if err := l.o.FS.MkdirAll(l.o.Dir); err != nil {
 		return errs.New(errs.Unavailable, "seglog: create directory %s: %w", l.o.Dir, err)
 	}
@@ -70,7 +70,7 @@ func (l *Log) folder() error {
 
 // create creates and preallocates the first segment.
 func (l *Log) create() (*Log, Recovery, error) {
-	if err := l.syncAbove(); err != nil {
+	if err := l.syncParents(); err != nil {
 		return nil, Recovery{}, err
 	}
 	h := header{version: Version, shard: l.o.Shard, first: 1, segmentBytes: l.o.SegmentBytes, kept: 1}
@@ -84,7 +84,7 @@ func (l *Log) create() (*Log, Recovery, error) {
 }
 
 // syncParents syncs the ancestors of the log's directory, which may also have just been created.
-func (l *Log) syncAbove() error {
+func (l *Log) syncParents() error {
 	for at := filepath.Clean(l.o.Dir); ; {
 		above := filepath.Dir(at)
 		if above == at {
@@ -103,13 +103,13 @@ func (l *Log) syncAbove() error {
 
 // begin creates an empty segment with header h as the log's only segment.
 func (l *Log) begin(h header, size int64) error {
-	if err := l.haveSpare(size); err != nil {
+	if err := l.ensureSpare(size); err != nil {
 		return err
 	}
 	h.salt, h.maxBatch = l.o.Salt(), uint32(l.o.MaxBatchEntries)
-	h.size, h.sure = l.next.size, pageBytes
+	h.size, h.durableEnd = l.next.size, pageBytes
 	t := newTail(newFile(l.next.f, filepath.Join(l.o.Dir, segmentName(h.first))), segmentName(h.first), h)
-	if err := l.name(t, l.next.path, nil); err != nil {
+	if err := l.commitFile(t, l.next.path, nil); err != nil {
 		return err
 	}
 	l.next = nil
@@ -119,23 +119,23 @@ func (l *Log) begin(h header, size int64) error {
 }
 
 // load builds the log from the existing segment files.
-func (l *Log) load(fold *folder) (Recovery, error) {
-	last := fold.files[len(fold.files)-1]
+func (l *Log) load(dir *segmentDir) (Recovery, error) {
+	last := dir.files[len(dir.files)-1]
 	if last.sealed {
 		return Recovery{}, corrupt(last.file.path, 0, "segment is sealed, but the next segment is missing")
 	}
 	sc, err := l.scanLast(last)
 	if err == nil {
-		err = l.renew(fold, sc)
+		err = l.makeDurable(dir, sc)
 	}
-	if err == nil && !sc.stands() {
+	if err == nil && !sc.lastBatchIntact() {
 		sc, err = l.scanLast(last) // the kernel dropped an unsynced page in the meantime; this scan reads durable data
 	}
 	if err != nil {
 		return Recovery{}, err
 	}
 	l.kept, l.doubt = max(l.kept, sc.kept), sc.doubt
-	full, err := l.loadFull(fold)
+	full, err := l.loadFull(dir)
 	if err != nil {
 		return Recovery{}, err
 	}
@@ -143,7 +143,7 @@ func (l *Log) load(fold *folder) (Recovery, error) {
 	l.noteCompacted(full...)
 	l.state.Store(newState(full, sc.tail.view()))
 	rec := Recovery{Commit: commitOf(full, sc.tail)}
-	if sc.stop != nil && sc.stop.sure {
+	if sc.stop != nil && sc.stop.definite {
 		rec.Cut, err = l.salvage(sc)
 	} else {
 		rec.Cut, err = l.recover(sc)
@@ -159,30 +159,30 @@ func (l *Log) load(fold *folder) (Recovery, error) {
 }
 
 // scanLast scans the last segment. Without Salvage, it rejects corruption that cannot be a torn write.
-func (l *Log) scanLast(last *found) (*scan, error) {
+func (l *Log) scanLast(last *segmentFile) (*scan, error) {
 	sc := newScan(last.file, last.name, last.head, new(window))
 	if err := sc.run(); err != nil {
 		return nil, err
 	}
-	if sc.stop != nil && sc.stop.sure && !l.o.Salvage {
+	if sc.stop != nil && sc.stop.definite && !l.o.Salvage {
 		return nil, sc.stop.err(last.file)
 	}
 	return sc, nil
 }
 
 // loadFull removes trimmed segments and loads all others except the last.
-func (l *Log) loadFull(fold *folder) ([]*segment, error) {
+func (l *Log) loadFull(dir *segmentDir) ([]*segment, error) {
 	kept := max(l.kept, l.o.Since)
-	if err := fold.dropBelow(kept); err != nil {
+	if err := dir.dropBelow(kept); err != nil {
 		return nil, err
 	}
-	if err := fold.chained(kept); err != nil {
+	if err := dir.checkChain(kept); err != nil {
 		return nil, err
 	}
 	var full []*segment
 	w := new(window)
-	for i, f := range fold.files[:len(fold.files)-1] {
-		s, err := f.open(&fold.files[i+1].head, w)
+	for i, f := range dir.files[:len(dir.files)-1] {
+		s, err := f.open(&dir.files[i+1].head, w)
 		if err != nil {
 			return nil, err
 		}
@@ -237,13 +237,13 @@ func (s *scan) cut() *Cut {
 // noteCut writes a cut marker in place of the truncated batch, so that the doubt survives a crash before the caller has
 // acted on it.
 func (l *Log) noteCut(highest uint64) error {
-	l.doubts(highest)
+	l.raiseDoubt(highest)
 	return l.write(batchCut, nil, nil, 0, l.doubt)
 }
 
 // raiseDoubt raises the doubt after a truncation. The doubt increases with every truncation, however small, so that a
 // caller that crashed before acting on one can tell that it happened.
-func (l *Log) doubts(highest uint64) {
+func (l *Log) raiseDoubt(highest uint64) {
 	if l.doubt > 0 {
 		highest = max(highest, l.doubt+1)
 	}

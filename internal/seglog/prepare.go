@@ -43,7 +43,7 @@ func growth(segmentBytes int64) int64 { return min(growBytes, segmentBytes/16) }
 var zeroFill [fillBytes]byte
 
 // writeZeros fills the range [from, to) of f with zeros.
-func fill(f vfs.File, from, to int64) error {
+func writeZeros(f vfs.File, from, to int64) error {
 	for from < to {
 		n := min(int64(len(zeroFill)), to-from)
 		if _, err := f.WriteAt(zeroFill[:n], from); err != nil {
@@ -71,7 +71,7 @@ func (l *Log) Prepare() error {
 		return nil
 	}
 	began := now(l.o.Listener)
-	if err := l.haveSpare(size); err != nil {
+	if err := l.ensureSpare(size); err != nil {
 		return err
 	}
 	if l.o.Listener.Prepared != nil {
@@ -81,7 +81,7 @@ func (l *Log) Prepare() error {
 }
 
 // ensureSpare ensures that the next segment's file exists with at least size bytes. The caller must hold l.preparing.
-func (l *Log) haveSpare(size int64) error {
+func (l *Log) ensureSpare(size int64) error {
 	if l.next == nil {
 		s, err := makeSpare(l.o.FS, filepath.Join(l.o.Dir, spareName))
 		if err != nil {
@@ -92,7 +92,7 @@ func (l *Log) haveSpare(size int64) error {
 	was := l.next.size
 	if err := l.next.grow(size); err != nil {
 		path := l.next.path
-		if was == 0 || l.next.cut(was) != nil {
+		if was == 0 || l.next.truncate(was) != nil {
 			l.next.discard(l.o.FS)
 			l.next = nil
 		}
@@ -103,14 +103,14 @@ func (l *Log) haveSpare(size int64) error {
 
 // shrinkSpare frees space from the next segment's file when the disk is full, so that in-flight entries, and the
 // entries that free disk space, can still be stored.
-func (l *Log) lend(bytes int64) bool {
+func (l *Log) shrinkSpare(bytes int64) bool {
 	l.preparing.Lock()
 	defer l.preparing.Unlock()
-	return l.next != nil && l.next.size-bytes >= 2*pageBytes && l.next.cut(l.next.size-bytes) == nil
+	return l.next != nil && l.next.size-bytes >= 2*pageBytes && l.next.truncate(l.next.size-bytes) == nil
 }
 
 // truncate shrinks the file to size.
-func (s *spare) cut(size int64) error {
+func (s *spare) truncate(size int64) error {
 	err := s.f.Truncate(size)
 	if err == nil {
 		s.size = size
@@ -134,7 +134,7 @@ func makeSpare(fsys vfs.FS, path string) (*spare, error) {
 func (s *spare) grow(size int64) error {
 	for s.size < size {
 		to := min(s.size+fillBytes, size)
-		if err := fill(s.f, s.size, to); err != nil {
+		if err := writeZeros(s.f, s.size, to); err != nil {
 			return err
 		}
 		if err := s.f.SyncData(); err != nil {

@@ -44,7 +44,7 @@ func (l *Log) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 	var out []Entry
 	var bytes uint64
 	for lo < hi && (len(out) == 0 || bytes < maxBytes) {
-		part, n, err := l.entriesOfOne(lo, hi, maxBytes-bytes, len(out) == 0)
+		part, n, err := l.segmentEntries(lo, hi, maxBytes-bytes, len(out) == 0)
 		if err != nil {
 			return nil, err
 		}
@@ -60,14 +60,14 @@ func (l *Log) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 
 // segmentEntries reads entries from a single segment. If the first does not fit, it returns none unless atLeastOne is
 // set.
-func (l *Log) entriesOfOne(lo, hi, maxBytes uint64, owed bool) (out []Entry, bytes uint64, err error) {
+func (l *Log) segmentEntries(lo, hi, maxBytes uint64, atLeastOne bool) (out []Entry, bytes uint64, err error) {
 	s, pos, err := l.hold(lo)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer s.file.done()
 	if s.compacted() {
-		return l.entriesLeft(s, lo, min(hi, s.last+1), maxBytes, owed)
+		return l.compactedEntries(s, lo, min(hi, s.last+1), maxBytes, atLeastOne)
 	}
 	next, end, err := l.span(s, lo, min(hi, s.last+1), pos, maxBytes)
 	if err != nil {
@@ -83,7 +83,7 @@ func (l *Log) entriesOfOne(lo, hi, maxBytes uint64, owed bool) (out []Entry, byt
 			return nil, 0, err
 		}
 		size := uint64(EntryHeader + len(e.Data))
-		if bytes+size > maxBytes && (!owed || len(out) > 0) {
+		if bytes+size > maxBytes && (!atLeastOne || len(out) > 0) {
 			break
 		}
 		bytes += size
@@ -117,7 +117,7 @@ func (l *Log) entryOf(s *segment, w *window, index uint64, ahead int64) (Entry, 
 		return Entry{}, err
 	}
 	if pos == 0 {
-		return s.leftOut(index), nil
+		return s.removedEntry(index), nil
 	}
 	e, d, err := w.entry(s.file, s.head.shard, index, pos, s.end, ahead, s.end)
 	if err == nil && d != nil {
@@ -136,7 +136,7 @@ func (l *Log) ReadRecord(index uint64, off, size uint32, buf []byte) (kind byte,
 	}
 	defer s.file.done()
 	if pos == 0 {
-		return 0, nil, errLeftOut(index)
+		return 0, nil, errRemoved(index)
 	}
 	at := pos + EntryHeader + int64(off)
 	b, err := s.recordBytes(buf, index, at, size)

@@ -30,7 +30,7 @@ func (r *Reader) Record(index uint64, off, size uint32) (kind byte, payload []by
 	}
 	defer s.file.done()
 	if pos == 0 {
-		return 0, nil, errLeftOut(index)
+		return 0, nil, errRemoved(index)
 	}
 	at := pos + EntryHeader + int64(off)
 	b, err := r.bytes(s, index, at, RecordHeader+int64(size))
@@ -54,7 +54,7 @@ func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 		r.lo, r.hi = at, at+n
 		return b, nil
 	}
-	from, to := r.stretch(s, at, at+n)
+	from, to := r.readRange(s, at, at+n)
 	if err := r.w.load(s.file, from, int(to-from)); err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 
 // readRange returns the range to read for an access. It grows during sequential access in either direction, and covers
 // only the record after a jump.
-func (r *Reader) stretch(s *segment, lo, hi int64) (from, to int64) {
+func (r *Reader) readRange(s *segment, lo, hi int64) (from, to int64) {
 	near := int64(max(nearBytes, r.ahead))
 	same := r.onFile == s.file
 	forward := same && lo >= r.hi && lo-r.hi <= near
@@ -93,17 +93,17 @@ func (r *Reader) Entry(index uint64) (Entry, error) {
 	}
 	defer s.file.done()
 	if pos == 0 {
-		return s.leftOut(index), nil
+		return s.removedEntry(index), nil
 	}
 	if _, ok := r.w.holds(s.file, pos, EntryHeader); !ok {
-		r.stretchEntry(s, pos)
+		r.adjustEntryReadAhead(s, pos)
 	}
 	e, err := r.l.entryOf(s, &r.w, index, int64(r.ahead))
 	r.lo, r.hi = pos, pos+EntryHeader+int64(len(e.Data))
 	return e, err
 }
 
-func (r *Reader) stretchEntry(s *segment, pos int64) {
+func (r *Reader) adjustEntryReadAhead(s *segment, pos int64) {
 	if r.onFile == s.file && pos >= r.lo && pos-r.hi <= int64(max(nearBytes, r.ahead)) {
 		r.ahead = min(max(4*r.ahead, entryAhead), r.limit)
 	} else {

@@ -9,22 +9,22 @@ import (
 // salvage rewrites the last segment up to the corruption. It needs a new header, because the old one may record the
 // corrupt data as durable or the file as longer. A crash leaves either the old or the new file.
 func (l *Log) salvage(sc *scan) (*Cut, error) {
-	cut := &Cut{File: sc.tail.file.path, Offset: sc.tail.end, Bytes: max(sc.rest, sc.claim) - sc.tail.end, Reason: sc.stop.reason}
+	cut := &Cut{File: sc.tail.file.path, Offset: sc.tail.end, Bytes: max(sc.rest, sc.recordedSize) - sc.tail.end, Reason: sc.stop.reason}
 	var err error
 	if cut.HighestIndex, err = sc.highest(); err != nil {
 		return nil, err
 	}
-	l.doubts(cut.HighestIndex)
+	l.raiseDoubt(cut.HighestIndex)
 	seg := l.state.Load().active
 	t, err := l.rewrite(seg, seg.last+1)
 	if err != nil {
 		return nil, err
 	}
-	if err := l.exchange(nil, t); err != nil {
+	if err := l.installRewritten(nil, t); err != nil {
 		_ = t.file.release()
 		return nil, err
 	}
-	l.show(newState(l.state.Load().full, t.view()), t.tail)
+	l.publishState(newState(l.state.Load().full, t.view()), t.tail)
 	if err := seg.file.release(); err != nil {
 		return nil, errs.New(errs.Unavailable, "seglog: close %s: %w", seg.file.path, err)
 	}
@@ -55,24 +55,24 @@ func (s *scan) highest() (uint64, error) {
 			end = next - 8 // the next header may follow immediately
 		}
 	}
-	if after := max(s.rest, s.sureEnd()) - end; after > batchHeader {
+	if after := max(s.rest, s.minWrittenEnd()) - end; after > batchHeader {
 		index += uint64(after / EntryHeader)
 	}
 	return index, s.failed
 }
 
 // minWrittenEnd returns how far the file was written according to its headers, even if that data is gone.
-func (s *scan) sureEnd() int64 {
-	if s.length < s.claim {
-		return s.claim
+func (s *scan) minWrittenEnd() int64 {
+	if s.length < s.recordedSize {
+		return s.recordedSize
 	}
-	return s.tail.head.sure
+	return s.tail.head.durableEnd
 }
 
 // Highest returns the highest index that a log which does not open can have held, judging by its files. It cannot
 // detect that the last file is missing entirely. It returns errs.Corrupt if there are no files.
 func Highest(o Options) (uint64, error) {
-	if err := o.complete(); err != nil {
+	if err := o.normalize(); err != nil {
 		return 0, err
 	}
 	names, err := listSegments(&o)
@@ -96,7 +96,7 @@ func Highest(o Options) (uint64, error) {
 // highestIn returns the highest index that one segment can have held. If the header is corrupt, only the file size
 // gives a bound.
 func highestIn(o *Options, name string) (uint64, error) {
-	f, err := readFound(o, name)
+	f, err := openSegmentFile(o, name)
 	if f == nil {
 		return 0, err
 	}

@@ -10,32 +10,32 @@ import (
 const scanAhead = 1 << 20
 
 // corruption describes where and how a segment differs from what was written.
-type damage struct {
-	offset int64
-	reason string
-	sure   bool // it cannot be a torn write
+type corruption struct {
+	offset   int64
+	reason   string
+	definite bool // it cannot be a torn write
 }
 
-func (d *damage) err(f *file) error { return corrupt(f.path, d.offset, "%s", d.reason) }
+func (d *corruption) err(f *file) error { return corrupt(f.path, d.offset, "%s", d.reason) }
 
 // scan reads the batches of an unsealed segment and verifies every byte.
 type scan struct {
-	tail   *tail
-	length int64 // file size
-	claim  int64 // the largest file size that a header records
-	kept   uint64
-	doubt  uint64
-	stop   *damage // nil if only zeros follow the batches
-	torn   batch   // the header at tail.end, if it is readable
-	rest   int64   // end of the last nonzero byte after tail.end, or tail.end
-	newest newest
-	w      *window
-	staged []staged
-	failed error // a read error
+	tail         *tail
+	length       int64 // file size
+	recordedSize int64 // the largest file size that a header records
+	kept         uint64
+	doubt        uint64
+	stop         *corruption // nil if only zeros follow the batches
+	torn         batch       // the header at tail.end, if it is readable
+	rest         int64       // end of the last nonzero byte after tail.end, or tail.end
+	newest       lastBatch
+	w            *window
+	staged       []staged
+	failed       error // a read error
 }
 
 // lastBatch records the kind of the last intact batch and the state before it.
-type newest struct {
+type lastBatch struct {
 	kind   uint8
 	before tail
 }
@@ -50,7 +50,7 @@ type staged struct {
 
 // newScan starts a scan of a file. Consecutive scans can share w.
 func newScan(f *file, name string, h header, w *window) *scan {
-	s := &scan{w: w, tail: newTail(f, name, h), claim: h.size, kept: h.kept, doubt: h.doubt}
+	s := &scan{w: w, tail: newTail(f, name, h), recordedSize: h.size, kept: h.kept, doubt: h.doubt}
 	s.newest.before = *s.tail
 	if s.length, s.failed = f.f.Size(); s.failed != nil {
 		s.failed = errs.New(errs.Unavailable, "seglog: size of %s: %w", f.path, s.failed)
@@ -62,8 +62,8 @@ func newScan(f *file, name string, h header, w *window) *scan {
 func (s *scan) run() error {
 	for s.failed == nil && s.stop == nil && s.batch() {
 	}
-	s.settle()
-	s.tail.size = min(s.claim, s.length) &^ (pageBytes - 1) // any growth beyond that may not be durable
+	s.classifyRest()
+	s.tail.size = min(s.recordedSize, s.length) &^ (pageBytes - 1) // any growth beyond that may not be durable
 	s.w, s.staged = nil, nil
 	return s.failed
 }
@@ -77,8 +77,8 @@ func (s *scan) get(pos int64, n int) []byte {
 	return b
 }
 
-func (s *scan) stopAt(sure bool, offset int64, format string, args ...any) bool {
-	s.stop = &damage{offset: offset, reason: fmt.Sprintf(format, args...), sure: sure}
+func (s *scan) stopAt(definite bool, offset int64, format string, args ...any) bool {
+	s.stop = &corruption{offset: offset, reason: fmt.Sprintf(format, args...), definite: definite}
 	return false
 }
 
@@ -91,28 +91,28 @@ func (s *scan) batch() bool {
 		return false
 	}
 	s.torn = h
-	s.claim = max(s.claim, h.size)
-	if why := t.misplaced(&h); why != "" {
+	s.recordedSize = max(s.recordedSize, h.size)
+	if why := t.checkBatch(&h); why != "" {
 		return s.stopAt(true, t.end, "%s", why)
 	}
 	if !s.entries(&h) {
 		return false
 	}
 	s.torn = batch{}
-	t.leaveOut(h.first)
+	t.skipRemoved(h.first)
 	for i := range s.staged {
 		e := &s.staged[i]
 		t.put(e.pos, e.term, e.head[:], e.used)
 	}
-	s.newest = newest{kind: h.kind, before: before}
+	s.newest = lastBatch{kind: h.kind, before: before}
 	t.seq, t.end, t.commit = h.seq, t.end+batchHeader+int64(h.length), h.commit
-	t.marked = h.kind != batchEntries || t.end <= t.head.sure
+	t.marked = h.kind != batchEntries || t.end <= t.head.durableEnd
 	s.note(&h)
 	return true
 }
 
 // lastBatchIntact reports whether the last batch still reads as it did during the scan.
-func (s *scan) stands() bool {
+func (s *scan) lastBatchIntact() bool {
 	t := s.newest.before
 	t.pos, t.runs, t.sum = nil, nil, newSum()
 	again := scan{w: new(window), tail: &t, length: s.length}
@@ -120,7 +120,7 @@ func (s *scan) stands() bool {
 }
 
 // checkBatch returns the reason why a header with a valid checksum is impossible here, or "".
-func (t *tail) misplaced(h *batch) string {
+func (t *tail) checkBatch(h *batch) string {
 	if h.seq != t.seq+1 || h.first != t.last+1 && !(t.head.generation > 0 && h.first > t.last) || h.synced != t.end || h.commit < t.commit {
 		return fmt.Sprintf("found batch %d at entry %d, expected batch %d at entry %d", h.seq, h.first, t.seq+1, t.last+1)
 	}
@@ -158,7 +158,7 @@ func (s *scan) entries(h *batch) bool {
 		if d != nil || e.term < term {
 			return s.stopEntry(d, index, pos)
 		}
-		used = e.entry.fill(used, t.head.segmentBytes)
+		used = e.entry.usedAfter(used, t.head.segmentBytes)
 		s.staged = append(s.staged, staged{pos: pos, term: e.term, head: e.head, used: used})
 		pos, term = pos+entryBytes(int(e.length)), e.term
 	}
@@ -168,7 +168,7 @@ func (s *scan) entries(h *batch) bool {
 	return true
 }
 
-func (s *scan) stopEntry(d *damage, index uint64, pos int64) bool {
+func (s *scan) stopEntry(d *corruption, index uint64, pos int64) bool {
 	if d == nil {
 		return s.stopAt(true, pos, "entry %d has a lower term than the previous entry", index)
 	}
@@ -184,14 +184,14 @@ type readEntry struct {
 }
 
 // entry reads and verifies the entry at pos, which must end before end. It may read ahead, but not beyond limit.
-func (w *window) entry(f *file, shard, index uint64, pos, end, ahead, limit int64) (e readEntry, d *damage, err error) {
+func (w *window) entry(f *file, shard, index uint64, pos, end, ahead, limit int64) (e readEntry, d *corruption, err error) {
 	b, err := w.get(f, pos, EntryHeader, ahead, limit)
 	if err != nil {
 		return e, nil, err
 	}
 	h, ok := decodeEntryHeader(b, shard, index)
 	if !ok || pos+entryBytes(int(h.length)) > end {
-		return e, &damage{offset: pos, reason: fmt.Sprintf("header checksum mismatch in entry %d", index)}, nil
+		return e, &corruption{offset: pos, reason: fmt.Sprintf("header checksum mismatch in entry %d", index)}, nil
 	}
 	e.entryHeader = h
 	e.head = [EntryHeader]byte(b)
@@ -199,34 +199,34 @@ func (w *window) entry(f *file, shard, index uint64, pos, end, ahead, limit int6
 		return e, nil, err
 	}
 	if int64(len(b)) < entryBytes(int(h.length)) {
-		return e, &damage{offset: pos + int64(len(b)), reason: fmt.Sprintf("file is truncated within entry %d", index)}, nil
+		return e, &corruption{offset: pos + int64(len(b)), reason: fmt.Sprintf("file is truncated within entry %d", index)}, nil
 	}
 	data := b[EntryHeader : EntryHeader+int(h.length)]
 	if e.entry, err = h.open(data, shard); err != nil {
-		return e, &damage{offset: pos + EntryHeader, reason: err.Error()}, nil
+		return e, &corruption{offset: pos + EntryHeader, reason: err.Error()}, nil
 	}
 	if !isZero(b[EntryHeader+int(h.length):]) {
-		return e, &damage{offset: pos + EntryHeader + int64(h.length), reason: "padding is not zero"}, nil
+		return e, &corruption{offset: pos + EntryHeader + int64(h.length), reason: "padding is not zero"}, nil
 	}
 	return e, nil, nil
 }
 
 // classifyRest decides whether the bytes after the last valid batch are free space, a torn write or corruption.
-func (s *scan) settle() {
+func (s *scan) classifyRest() {
 	t := s.tail
 	s.findRest()
 	switch {
-	case s.failed != nil || s.stop != nil && s.stop.sure:
-	case s.length < s.claim:
-		s.stopAt(true, s.length, "file has %d bytes, but %d were synced", s.length, s.claim)
-	case t.end < t.head.sure:
-		s.stopKeeping(true, "corrupt batch that was synced before the file was renamed")
+	case s.failed != nil || s.stop != nil && s.stop.definite:
+	case s.length < s.recordedSize:
+		s.stopAt(true, s.length, "file has %d bytes, but %d were synced", s.length, s.recordedSize)
+	case t.end < t.head.durableEnd:
+		s.wrapStop(true, "corrupt batch that was synced before the file was renamed")
 	case s.rest > t.end:
 		at := s.later()
 		if at > 0 {
-			s.stopKeeping(true, fmt.Sprintf("corrupt batch followed by a valid one at byte %d", at))
+			s.wrapStop(true, fmt.Sprintf("corrupt batch followed by a valid one at byte %d", at))
 		} else {
-			s.stopKeeping(false, "last batch is corrupt")
+			s.wrapStop(false, "last batch is corrupt")
 		}
 	default:
 		s.stop = nil // only zeros follow, so there is no batch header
@@ -245,11 +245,11 @@ func (s *scan) findRest() {
 }
 
 // wrapStop classifies the corruption and prefixes its reason.
-func (s *scan) stopKeeping(sure bool, reason string) {
+func (s *scan) wrapStop(definite bool, reason string) {
 	if s.stop == nil {
-		s.stop = &damage{offset: s.tail.end, reason: "no valid batch header"}
+		s.stop = &corruption{offset: s.tail.end, reason: "no valid batch header"}
 	}
-	s.stop.sure = sure
+	s.stop.definite = definite
 	s.stop.reason = reason + ": " + s.stop.reason
 }
 

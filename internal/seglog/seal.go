@@ -29,7 +29,7 @@ func (l *Log) Seal(first uint64) error {
 		return err
 	}
 	l.replace(sealed)
-	l.files.keep(sealed.file)
+	l.files.manage(sealed.file)
 	if l.o.Listener.Sealed != nil {
 		l.o.Listener.Sealed(first)
 	}

@@ -51,7 +51,7 @@ func VerifySealed(o Options, first uint64, file string, pace func(bytes int) err
 // VisitSealed is like VerifySealed, but calls visit in order for each entry that compaction has not removed. The
 // entry's data is valid during the call. An error from visit aborts the check.
 func VisitSealed(o Options, first uint64, file string, visit func(Entry) error) (Segment, error) {
-	f, err := readFoundIn(&o, segmentName(first), file)
+	f, err := openSegmentFileAs(&o, segmentName(first), file)
 	if f != nil {
 		defer func() { _ = f.file.release() }()
 	}
@@ -61,7 +61,7 @@ func VisitSealed(o Options, first uint64, file string, visit func(Entry) error) 
 	if !f.sealed {
 		return Segment{}, corrupt(f.file.path, sealOffset, "segment is not sealed")
 	}
-	c := &check{o: &o, files: []*found{f}, visit: func(e Entry, _ string, _ int64) error { return visit(e) }}
+	c := &verifier{o: &o, files: []*segmentFile{f}, visit: func(e Entry, _ string, _ int64) error { return visit(e) }}
 	if err := c.segment(0, nil); err != nil {
 		return Segment{}, err
 	}
@@ -89,7 +89,7 @@ func ReadSealed(o Options, first, index uint64) (Entry, error) {
 // SoundPrefix returns the end of the last intact batch in a sealed segment file that is incomplete or was corrupted in
 // transit. It returns 0 if the header page is not intact.
 func SoundPrefix(o Options, first uint64, file string) (int64, error) {
-	f, err := readFoundIn(&o, segmentName(first), file)
+	f, err := openSegmentFileAs(&o, segmentName(first), file)
 	if f == nil {
 		return 0, err
 	}
@@ -113,7 +113,7 @@ const HeaderBytes = pageBytes
 // FileSize returns the size of a sealed segment file, given its first HeaderBytes. Possible errors are errs.Corrupt and
 // errs.Unsupported.
 func FileSize(o Options, first uint64, page []byte) (int64, error) {
-	f := &found{name: segmentName(first), file: newFile(nil, segmentName(first))}
+	f := &segmentFile{name: segmentName(first), file: newFile(nil, segmentName(first))}
 	if err := f.decode(&o, page); err != nil {
 		return 0, err
 	}
@@ -137,7 +137,7 @@ func (l *Log) Replace(first uint64, from string) error {
 	if err != nil {
 		return err
 	}
-	if err := l.fits(old, from); err != nil {
+	if err := l.checkReplacement(old, from); err != nil {
 		return err
 	}
 	// keep it open, also on failure below, or a read could reopen the new file as the old one
@@ -159,7 +159,7 @@ func (l *Log) Replace(first uint64, from string) error {
 		return err
 	}
 	l.replace(fresh)
-	l.files.keep(fresh.file)
+	l.files.manage(fresh.file)
 	if held {
 		old.file.done()
 	}
@@ -175,7 +175,7 @@ func (l *Log) sealedAt(first uint64) (*segment, error) {
 }
 
 // checkReplacement checks that the file in directory from has the same entries as the segment that it replaces.
-func (l *Log) fits(old *segment, from string) error {
+func (l *Log) checkReplacement(old *segment, from string) error {
 	o := l.o
 	o.Dir = from
 	f, fresh, err := openSealed(&o, old.name)
@@ -190,8 +190,8 @@ func (l *Log) fits(old *segment, from string) error {
 }
 
 // openSealed opens a sealed segment file and reads its header page and footer.
-func openSealed(o *Options, name string) (*found, *segment, error) {
-	f, err := readFound(o, name)
+func openSealed(o *Options, name string) (*segmentFile, *segment, error) {
+	f, err := openSegmentFile(o, name)
 	if err == nil && !f.sealed {
 		err = corrupt(f.file.path, sealOffset, "segment is not sealed")
 	}

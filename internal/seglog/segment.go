@@ -16,12 +16,12 @@ import (
 // file is a reference-counted segment file. It is closed when the log has released it and the last read is done. A
 // sealed segment's file can also be closed while it is idle; see fileCache.
 type file struct {
-	f       vfs.File
-	path    string
-	refs    atomic.Int64 // 1 for the log, 2 for each read, plus evictedFlag
-	among   *files
-	wanted  atomic.Bool // read since the eviction hand last passed
-	opening sync.Mutex
+	f          vfs.File
+	path       string
+	refs       atomic.Int64 // 1 for the log, 2 for each read, plus evictedFlag
+	cache      *fileCache
+	referenced atomic.Bool // read since the eviction hand last passed
+	opening    sync.Mutex
 }
 
 func newFile(f vfs.File, path string) *file {
@@ -38,13 +38,13 @@ func (h *file) acquire() (bool, error) {
 		switch {
 		case n%2 == 0:
 			return false, nil
-		case n > isShut:
+		case n > evictedFlag:
 			if err := h.reopen(); err != nil {
 				return false, err
 			}
 		case h.refs.CompareAndSwap(n, n+2):
-			if !h.wanted.Load() {
-				h.wanted.Store(true)
+			if !h.referenced.Load() {
+				h.referenced.Store(true)
 			}
 			return true, nil
 		}
@@ -121,7 +121,7 @@ func (s *segment) lastTerm() uint64 {
 }
 
 // position returns the file offset of an entry's header, or 0 if compaction removed it. The segment must contain index.
-func (s *segment) position(c *positions, index uint64) (int64, error) {
+func (s *segment) position(c *positionCache, index uint64) (int64, error) {
 	i := index - s.head.first
 	if s.foot == nil {
 		return int64(s.pos[i]) * 8, nil

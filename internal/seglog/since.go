@@ -7,7 +7,7 @@ import (
 )
 
 // skipBeforeSince drops the names of the segments before Options.Since.
-func (o *Options) passOver(names []string) ([]string, error) {
+func (o *Options) skipBeforeSince(names []string) ([]string, error) {
 	for len(names) > 0 {
 		if first, _ := parseName(names[0]); first >= o.Since {
 			return names, nil

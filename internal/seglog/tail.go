@@ -38,14 +38,14 @@ func (t *tail) full() bool { return t.used >= t.head.segmentBytes }
 func (t *tail) fit(entries []Entry) int {
 	used, n := t.used, 0
 	for n < len(entries) && uint32(n) < t.head.maxBatch && used < t.head.segmentBytes {
-		used = entries[n].fill(used, t.head.segmentBytes)
+		used = entries[n].usedAfter(used, t.head.segmentBytes)
 		n++
 	}
 	return n
 }
 
 // requiredSize returns the file size that a batch of these entries needs, which is the current size if that suffices.
-func (t *tail) need(entries []Entry) int64 {
+func (t *tail) requiredSize(entries []Entry) int64 {
 	need := t.end + batchHeader + margin
 	for i := range entries {
 		need += entryBytes(entries[i].storedBytes())
@@ -71,7 +71,7 @@ func (t *tail) encode(b []byte, kind uint8, entries []Entry, digests []uint32, c
 }
 
 // advance updates t after a batch from encode has become durable.
-func (t *tail) took(b []byte, kind uint8, entries []Entry) {
+func (t *tail) advance(b []byte, kind uint8, entries []Entry) {
 	at := int64(batchHeader)
 	for i := range entries {
 		e := &entries[i]
@@ -86,7 +86,7 @@ func (t *tail) took(b []byte, kind uint8, entries []Entry) {
 
 // entry records the next entry at file offset pos.
 func (t *tail) entry(pos int64, e *Entry, head []byte) {
-	t.put(pos, e.Term, head, e.fill(t.used, t.head.segmentBytes))
+	t.put(pos, e.Term, head, e.usedAfter(t.used, t.head.segmentBytes))
 }
 
 func (t *tail) put(pos int64, term uint64, head []byte, used int64) {

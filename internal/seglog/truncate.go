@@ -48,11 +48,11 @@ func (l *Log) truncate(s *state, from uint64) error {
 	}
 	all := s.all()
 	kept := slices.Index(all, seg)
-	if err := l.exchange(all[kept+1:], t); err != nil {
+	if err := l.installRewritten(all[kept+1:], t); err != nil {
 		_ = t.file.release()
 		return err
 	}
-	l.show(newState(all[:kept:kept], t.view()), t.tail)
+	l.publishState(newState(all[:kept:kept], t.view()), t.tail)
 	for _, gone := range all[kept:] {
 		_ = gone.file.release()
 	}
@@ -60,16 +60,16 @@ func (l *Log) truncate(s *state, from uint64) error {
 }
 
 // installRewritten removes the later segments, newest first, and renames the rewritten file into place.
-func (l *Log) exchange(later []*segment, t *rewritten) error {
+func (l *Log) installRewritten(later []*segment, t *rewritten) error {
 	for _, s := range slices.Backward(later) {
 		if err := l.remove(s.file.path); err != nil {
 			return err
 		}
 	}
-	return l.name(t.tail, t.from, nil)
+	return l.commitFile(t.tail, t.from, nil)
 }
 
-func (l *Log) show(s *state, t *tail) {
+func (l *Log) publishState(s *state, t *tail) {
 	l.publishing.Lock()
 	defer l.publishing.Unlock()
 	l.tail = t
@@ -104,7 +104,7 @@ func (l *Log) rewrite(seg *segment, from uint64) (*rewritten, error) {
 		(&spare{f: t.file.f, path: t.from}).discard(l.o.FS)
 		return nil, err
 	}
-	t.head.size, t.head.sure = t.size, t.end
+	t.head.size, t.head.durableEnd = t.size, t.end
 	t.marked = true
 	return t, nil
 }
@@ -165,14 +165,14 @@ func (l *Log) copyBatch(t *tail, entries []Entry) error {
 	if _, err := t.file.f.WriteAt(b, t.end); err != nil {
 		return draftError(t, err)
 	}
-	t.took(b, kind, entries)
+	t.advance(b, kind, entries)
 	return nil
 }
 
 // extend grows a temporary file so that it has room for a batch.
 func (t *tail) extend(entries []Entry) error {
-	size := t.need(entries)
-	if err := fill(t.file.f, t.size, size); err != nil {
+	size := t.requiredSize(entries)
+	if err := writeZeros(t.file.f, t.size, size); err != nil {
 		return draftError(t, err)
 	}
 	t.size = size

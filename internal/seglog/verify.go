@@ -38,21 +38,21 @@ func Verify(o Options, visit func(e Entry, segment string, pos int64) error) (Re
 	if err != nil {
 		return Report{}, err
 	}
-	c := &check{o: &o, visit: visit}
-	open := files{fs: o.FS, most: cmp.Or(o.OpenFiles, defaultOpen)}
+	c := &verifier{o: &o, visit: visit}
+	open := fileCache{fs: o.FS, limit: cmp.Or(o.OpenFiles, defaultOpen)}
 	defer func() {
 		for _, f := range c.files {
 			_ = f.file.release()
 		}
 	}()
 	for _, name := range names {
-		f, err := readFound(&o, name)
+		f, err := openSegmentFile(&o, name)
 		if f == nil {
 			return Report{}, err
 		}
 		c.files = append(c.files, f)
-		open.keep(f.file)
-		if f.bad = err != nil; f.bad && !c.damaged(err) {
+		open.manage(f.file)
+		if f.bad = err != nil; f.bad && !c.noteCorrupt(err) {
 			return Report{}, err
 		}
 	}
@@ -61,16 +61,16 @@ func Verify(o Options, visit func(e Entry, segment string, pos int64) error) (Re
 }
 
 // verifier holds the state of one Verify call.
-type check struct {
+type verifier struct {
 	o     *Options
 	r     Report
 	visit func(e Entry, segment string, pos int64) error
-	files []*found
+	files []*segmentFile
 	w     window
 }
 
 // noteCorrupt adds err to the report and returns true if it is a corruption error.
-func (c *check) damaged(err error) bool {
+func (c *verifier) noteCorrupt(err error) bool {
 	e := errs.As(err)
 	if e.Code != errs.Corrupt {
 		return false
@@ -84,11 +84,11 @@ func (c *check) damaged(err error) bool {
 	return true
 }
 
-func (c *check) note(file string, at int64, reason string) {
+func (c *verifier) note(file string, at int64, reason string) {
 	c.r.Damages = append(c.r.Damages, Damage{File: file, Offset: at, Reason: reason})
 }
 
-func (c *check) all() error {
+func (c *verifier) all() error {
 	n := len(c.files)
 	if n == 0 {
 		return nil
@@ -111,7 +111,7 @@ func (c *check) all() error {
 }
 
 // last scans the last segment, which records the log's first index.
-func (c *check) last() (*scan, error) {
+func (c *verifier) last() (*scan, error) {
 	f := c.files[len(c.files)-1]
 	if f.bad {
 		return &scan{}, nil
@@ -125,7 +125,7 @@ func (c *check) last() (*scan, error) {
 }
 
 // chain reports missing segments.
-func (c *check) chain(kept uint64) {
+func (c *verifier) chain(kept uint64) {
 	first := c.files[0]
 	if !first.bad && kept > 0 && first.head.first != kept {
 		c.note(first.file.path, 0, "earlier segments are missing (starting at entry "+strconv.FormatUint(kept, 10)+")")
@@ -141,7 +141,7 @@ func (c *check) chain(kept uint64) {
 }
 
 // segment verifies one file, if its header page is intact, and checks it against the next segment's header.
-func (c *check) segment(i int, last *scan) error {
+func (c *verifier) segment(i int, last *scan) error {
 	f := c.files[i]
 	if f.bad {
 		return nil
@@ -159,18 +159,18 @@ func (c *check) segment(i int, last *scan) error {
 		return err
 	}
 	if len(c.r.Damages) == before {
-		c.ends(w, i)
+		c.checkEnd(w, i)
 	}
-	c.summarise(w)
+	c.summarize(w)
 	return nil
 }
 
 // limit finds the end of a segment's batches and reports any corruption at that end.
-func (c *check) limit(w *walk, i int, last *scan) error {
+func (c *verifier) limit(w *walk, i int, last *scan) error {
 	f := w.f
 	if f.sealed {
 		foot, err := loadFooter(f.file, &f.head, f.seal)
-		if err != nil && !c.damaged(err) {
+		if err != nil && !c.noteCorrupt(err) {
 			return err
 		}
 		w.view, w.limit = nil, f.seal.footer
@@ -198,17 +198,17 @@ func (c *check) limit(w *walk, i int, last *scan) error {
 		}
 	}
 	c.note(f.file.path, sc.stop.offset, sc.stop.reason)
-	c.r.Damages[len(c.r.Damages)-1].Doubtful = !sc.stop.sure && i == len(c.files)-1
+	c.r.Damages[len(c.r.Damages)-1].Doubtful = !sc.stop.definite && i == len(c.files)-1
 	w.known = sc.stop.offset
 	w.limit = sc.length
 	return nil
 }
 
 // checkEnd compares the scanned entries with the footer and with the next segment's header.
-func (c *check) ends(w *walk, i int) {
+func (c *verifier) checkEnd(w *walk, i int) {
 	t, path := w.tail, w.f.file.path
 	if v := w.view; v != nil && v.compacted() { // only the footer records the removed entries
-		t.leaveOut(v.last + 1)
+		t.skipRemoved(v.last + 1)
 		t.runs, t.used, t.term = v.runs, v.used, v.lastTerm()
 	}
 	if v := w.view; v != nil && (v.last != t.last || v.foot.digest != t.sum.digest() || !slices.Equal(v.runs, t.runs) || v.used != t.used) {
@@ -222,7 +222,7 @@ func (c *check) ends(w *walk, i int) {
 	}
 }
 
-func (c *check) summarise(w *walk) {
+func (c *verifier) summarize(w *walk) {
 	v := w.view
 	if v == nil {
 		v = w.tail.view()
@@ -236,7 +236,7 @@ func (c *check) summarise(w *walk) {
 }
 
 // visitIntact counts an intact entry and passes it to the visitor.
-func (c *check) whole(e Entry, f *found, pos int64) error {
+func (c *verifier) visitIntact(e Entry, f *segmentFile, pos int64) error {
 	if c.r.Entries == 0 {
 		c.r.First = e.Index
 	}
@@ -250,13 +250,13 @@ func (c *check) whole(e Entry, f *found, pos int64) error {
 
 // walk reads a segment's batches. After corruption, it resumes at the next valid batch header.
 type walk struct {
-	c     *check
-	f     *found
+	c     *verifier
+	f     *segmentFile
 	tail  *tail    // state built from the batches so far
 	view  *segment // set for a sealed segment with an intact footer
 	limit int64    // end of the batches
 	known int64    // offset of corruption that is already reported
-	cache positions
+	cache positionCache
 }
 
 func (w *walk) run() error {
@@ -313,11 +313,11 @@ func (w *walk) resync() bool {
 
 func (w *walk) batch(h *batch) error {
 	t := w.tail
-	if why := t.misplaced(h); why != "" {
+	if why := t.checkBatch(h); why != "" {
 		w.note(t.end, why)
 		t.last = h.first - 1
 	}
-	t.leaveOut(h.first)
+	t.skipRemoved(h.first)
 	pos, end := t.end+batchHeader, t.end+batchHeader+int64(h.length)
 	for index := h.first; index < h.first+uint64(h.count); index++ {
 		next, err := w.entry(index, pos, end)
@@ -345,12 +345,12 @@ func (w *walk) entry(index uint64, pos, end int64) (next int64, err error) {
 		return 0, nil
 	}
 	next = pos + entryBytes(int(e.length))
-	w.tail.put(pos, e.term, e.head[:], e.entry.fill(w.tail.used, w.tail.head.segmentBytes))
+	w.tail.put(pos, e.term, e.head[:], e.entry.usedAfter(w.tail.used, w.tail.head.segmentBytes))
 	if err := w.position(index, pos); err != nil {
 		return 0, err
 	}
 	if d == nil {
-		err = w.c.whole(e.entry, w.f, pos)
+		err = w.c.visitIntact(e.entry, w.f, pos)
 	}
 	return next, err
 }
@@ -362,7 +362,7 @@ func (w *walk) position(index uint64, pos int64) error {
 	}
 	at, err := w.view.position(&w.cache, index)
 	if err != nil {
-		return w.tableDamage(err)
+		return w.noteCorruptBlock(err)
 	}
 	if at != pos {
 		w.note(w.view.foot.at, "footer table lists entry "+strconv.FormatUint(index, 10)+" at the wrong position")
@@ -371,12 +371,12 @@ func (w *walk) position(index uint64, pos int64) error {
 }
 
 // noteCorruptBlock reports a corrupt position block once, although each of its entries runs into it.
-func (w *walk) tableDamage(err error) error {
+func (w *walk) noteCorruptBlock(err error) error {
 	var e *errs.Error
 	if errors.As(err, &e) && e.Details["offset"] == strconv.FormatInt(w.known, 10) {
 		return nil
 	}
-	if !w.c.damaged(err) {
+	if !w.c.noteCorrupt(err) {
 		return err
 	}
 	w.known = w.c.r.Damages[len(w.c.r.Damages)-1].Offset

@@ -2,10 +2,10 @@ package seglog
 
 // window is a buffer that holds the most recently read part of a file.
 type window struct {
-	file *file
-	pos  int64
-	buf  []byte
-	room []byte // backing storage for buf
+	file    *file
+	pos     int64
+	buf     []byte
+	storage []byte // backing storage for buf
 }
 
 // holds returns the n bytes at pos if they are in the window.
@@ -19,11 +19,11 @@ func (w *window) holds(f *file, pos int64, n int) ([]byte, bool) {
 
 // load reads n bytes at pos into the window, or fewer at the end of the file.
 func (w *window) load(f *file, pos int64, n int) error {
-	if cap(w.room) < n {
-		w.room = make([]byte, n)
+	if cap(w.storage) < n {
+		w.storage = make([]byte, n)
 	}
 	w.file = nil
-	b, err := f.read(w.room[:n], pos)
+	b, err := f.read(w.storage[:n], pos)
 	if err != nil {
 		return err
 	}

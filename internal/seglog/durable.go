@@ -11,16 +11,16 @@ import (
 // killed before an fsync, or the fsync may have failed. After a failure the kernel treats the pages as clean although
 // the disk lacks them, so another fsync does nothing and the data must be written again. Only the newest batch, the
 // newest seal and the file names can be affected, because each is written only after its predecessor is durable.
-func (l *Log) renew(fold *folder, sc *scan) error {
+func (l *Log) makeDurable(dir *segmentDir, sc *scan) error {
 	if err := l.o.FS.SyncDir(l.o.Dir); err != nil {
-		return notRenewed("sync", l.o.Dir, err)
+		return recoveryError("sync", l.o.Dir, err)
 	}
-	if err := renewSeal(fold); err != nil {
+	if err := rewriteLastSeal(dir); err != nil {
 		return err
 	}
 	t := sc.tail
 	if err := vfs.Rewrite(t.file.f, sc.newest.before.end, t.end); err != nil {
-		return notRenewed("rewrite the last batch of", t.file.path, err)
+		return recoveryError("rewrite the last batch of", t.file.path, err)
 	}
 	if sc.newest.kind == batchCut {
 		return l.clear(t, t.size) // also clear the remains of the truncated batch
@@ -28,8 +28,8 @@ func (l *Log) renew(fold *folder, sc *scan) error {
 	return syncFile(t.file)
 }
 
-func renewSeal(fold *folder) error {
-	for _, f := range slices.Backward(fold.files) {
+func rewriteLastSeal(dir *segmentDir) error {
+	for _, f := range slices.Backward(dir.files) {
 		if !f.sealed {
 			continue
 		}
@@ -38,7 +38,7 @@ func renewSeal(fold *folder) error {
 		}
 		defer f.file.done()
 		if _, err := f.file.f.WriteAt(f.seal.encode(&f.head), sealOffset); err != nil {
-			return notRenewed("reseal", f.file.path, err)
+			return recoveryError("reseal", f.file.path, err)
 		}
 		return syncFile(f.file)
 	}
@@ -47,22 +47,22 @@ func renewSeal(fold *folder) error {
 
 // clear zeroes the file from the end of the batches up to offset to, and syncs it.
 func (l *Log) clear(t *tail, to int64) error {
-	if err := fill(t.file.f, t.end, to); err != nil {
-		return notRenewed("clear the corrupt batch in", t.file.path, err)
+	if err := writeZeros(t.file.f, t.end, to); err != nil {
+		return recoveryError("clear the corrupt batch in", t.file.path, err)
 	}
 	return syncFile(t.file)
 }
 
 func syncFile(f *file) error {
 	if err := f.f.SyncData(); err != nil {
-		return notRenewed("sync", f.path, err)
+		return recoveryError("sync", f.path, err)
 	}
 	return nil
 }
 
-func notRenewed(doing, path string, err error) error {
+func recoveryError(action, path string, err error) error {
 	if noSpace(err) { // a copy-on-write file system needs space to overwrite data
-		return errs.New(errs.NoSpace, "seglog: no space to %s %s: %w; free space on the volume", doing, path, err)
+		return errs.New(errs.NoSpace, "seglog: no space to %s %s: %w; free space on the volume", action, path, err)
 	}
-	return errs.New(errs.Unavailable, "seglog: %s %s: %w", doing, path, err)
+	return errs.New(errs.Unavailable, "seglog: %s %s: %w", action, path, err)
 }

@@ -15,31 +15,31 @@ const defaultOpen = 256
 
 // fileCache limits the number of open sealed segment files. It closes idle files using the CLOCK algorithm, and the
 // next read reopens them.
-type files struct {
-	fs   vfs.FS
-	mu   sync.Mutex
-	open []*file
-	hand int // the next eviction candidate
-	most int
+type fileCache struct {
+	fs    vfs.FS
+	mu    sync.Mutex
+	open  []*file
+	hand  int // the next eviction candidate
+	limit int
 }
 
 // manage makes an open file that is no longer written eligible for eviction.
-func (p *files) keep(h *file) {
-	h.among = p
+func (p *fileCache) manage(h *file) {
+	h.cache = p
 	p.add(h)
 }
 
 // add records an open file and evicts another if the cache is full. The limit is exceeded while all files are being
 // read.
-func (p *files) add(h *file) {
+func (p *fileCache) add(h *file) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for range 2 * len(p.open) {
-		if len(p.open) < p.most {
+		if len(p.open) < p.limit {
 			break
 		}
 		p.hand %= len(p.open)
-		if old := p.open[p.hand]; old.wanted.Swap(false) || !old.shut() {
+		if old := p.open[p.hand]; old.referenced.Swap(false) || !old.evict() {
 			p.hand++
 			continue
 		}
@@ -49,12 +49,12 @@ func (p *files) add(h *file) {
 }
 
 // evictedFlag is added to the reference count of a file that was closed and will be reopened by the next read.
-const isShut = 1 << 32
+const evictedFlag = 1 << 32
 
 // evict closes the file and returns true, unless it is being read. A file that the log has released is already closed.
-func (h *file) shut() bool {
+func (h *file) evict() bool {
 	f := h.f
-	if h.refs.CompareAndSwap(1, isShut+1) {
+	if h.refs.CompareAndSwap(1, evictedFlag+1) {
 		_ = f.Close() // nothing was written since the last fsync
 		return true
 	}
@@ -65,11 +65,11 @@ func (h *file) shut() bool {
 func (h *file) reopen() error {
 	h.opening.Lock()
 	defer h.opening.Unlock()
-	if h.refs.Load() != isShut+1 {
+	if h.refs.Load() != evictedFlag+1 {
 		return nil
 	}
-	f, err := h.among.fs.Open(h.path)
-	if err != nil && h.refs.Load() != isShut+1 {
+	f, err := h.cache.fs.Open(h.path)
+	if err != nil && h.refs.Load() != evictedFlag+1 {
 		return nil // it was removed
 	}
 	if errors.Is(err, fs.ErrNotExist) {
@@ -79,9 +79,9 @@ func (h *file) reopen() error {
 		return errs.New(errs.Unavailable, "seglog: open %s: %w", h.path, err)
 	}
 	h.f = f
-	if !h.refs.CompareAndSwap(isShut+1, 1) {
+	if !h.refs.CompareAndSwap(evictedFlag+1, 1) {
 		return f.Close()
 	}
-	h.among.add(h)
+	h.cache.add(h)
 	return nil
 }

@@ -8,13 +8,13 @@ import (
 )
 
 // segmentDir holds a log's segment files with their decoded headers, oldest first.
-type folder struct {
+type segmentDir struct {
 	o     *Options
-	files []*found
+	files []*segmentFile
 }
 
 // segmentFile is a segment file with its decoded header page.
-type found struct {
+type segmentFile struct {
 	name   string
 	file   *file
 	head   header
@@ -24,7 +24,7 @@ type found struct {
 	bad    bool                    // Verify found the header page corrupt
 }
 
-func (d *folder) close() {
+func (d *segmentDir) close() {
 	for _, f := range d.files {
 		_ = f.file.release()
 	}
@@ -45,17 +45,17 @@ func listSegments(o *Options) ([]string, error) {
 }
 
 // readSegmentDir reads the header of every segment and the footer of sealed ones, whose files it hands to the cache.
-func readFolder(o *Options, among *files) (*folder, error) {
+func readSegmentDir(o *Options, cache *fileCache) (*segmentDir, error) {
 	names, err := listSegments(o)
 	if err == nil {
-		names, err = o.passOver(names)
+		names, err = o.skipBeforeSince(names)
 	}
 	if err != nil {
 		return nil, err
 	}
-	d := &folder{o: o}
+	d := &segmentDir{o: o}
 	for _, name := range names {
-		f, err := readFound(o, name)
+		f, err := openSegmentFile(o, name)
 		if f != nil {
 			d.files = append(d.files, f)
 		}
@@ -67,7 +67,7 @@ func readFolder(o *Options, among *files) (*folder, error) {
 			foot, err := loadFooter(f.file, &f.head, f.seal)
 			// defer the error: the segment may turn out to be trimmed
 			f.foot = func() (*footer, error) { return foot, err }
-			among.keep(f.file)
+			cache.manage(f.file)
 		}
 	}
 	return d, nil
@@ -75,16 +75,18 @@ func readFolder(o *Options, among *files) (*folder, error) {
 
 // openSegmentFile opens a segment file and reads its header page. If the result is not nil the file is open, even with
 // an error.
-func readFound(o *Options, name string) (*found, error) { return readFoundIn(o, name, name) }
+func openSegmentFile(o *Options, name string) (*segmentFile, error) {
+	return openSegmentFileAs(o, name, name)
+}
 
 // openSegmentFileAs is like openSegmentFile, but reads the named segment from a file with a different name.
-func readFoundIn(o *Options, name, file string) (*found, error) {
+func openSegmentFileAs(o *Options, name, file string) (*segmentFile, error) {
 	path := filepath.Join(o.Dir, file)
 	raw, err := o.FS.Open(path)
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "seglog: open %s: %w", path, err)
 	}
-	f := &found{name: name, file: newFile(raw, path)}
+	f := &segmentFile{name: name, file: newFile(raw, path)}
 	page, err := f.file.read(make([]byte, pageBytes), 0)
 	if err != nil {
 		return f, err
@@ -92,7 +94,7 @@ func readFoundIn(o *Options, name, file string) (*found, error) {
 	return f, f.decode(o, page)
 }
 
-func (f *found) decode(o *Options, page []byte) error {
+func (f *segmentFile) decode(o *Options, page []byte) error {
 	path := f.file.path
 	h, ok := decodeHeader(page)
 	if !ok {
@@ -122,7 +124,7 @@ func (f *found) decode(o *Options, page []byte) error {
 }
 
 // dropBelow completes an interrupted trim by removing the segments that end below index kept.
-func (d *folder) dropBelow(kept uint64) error {
+func (d *segmentDir) dropBelow(kept uint64) error {
 	for len(d.files) > 1 && d.files[1].head.first <= kept {
 		f := d.files[0]
 		if err := d.o.FS.Remove(f.file.path); err != nil {
@@ -135,7 +137,7 @@ func (d *folder) dropBelow(kept uint64) error {
 }
 
 // checkChain checks that no segment is missing, using each header's link to the previous segment.
-func (d *folder) chained(kept uint64) error {
+func (d *segmentDir) checkChain(kept uint64) error {
 	first := d.files[0]
 	if first.head.first != kept {
 		return corrupt(first.file.path, 0, "entries %d to %d are missing: the log should start at entry %d, but its first segment is %s",
@@ -153,7 +155,7 @@ func (d *folder) chained(kept uint64) error {
 
 // open loads a segment other than the last and checks it against the next one's header. It reads only the footer of a
 // sealed segment, and scans an unsealed one.
-func (f *found) open(next *header, w *window) (*segment, error) {
+func (f *segmentFile) open(next *header, w *window) (*segment, error) {
 	s, err := f.load(next, w)
 	if err != nil {
 		return nil, err
@@ -169,7 +171,7 @@ func (f *found) open(next *header, w *window) (*segment, error) {
 	return s, nil
 }
 
-func (f *found) load(next *header, w *window) (*segment, error) {
+func (f *segmentFile) load(next *header, w *window) (*segment, error) {
 	if f.sealed {
 		if f.foot == nil {
 			f.foot = func() (*footer, error) { return loadFooter(f.file, &f.head, f.seal) }
@@ -199,7 +201,7 @@ func (f *found) load(next *header, w *window) (*segment, error) {
 	return nil, sc.stop.err(f.file)
 }
 
-func (f *found) sealedView(foot *footer) *segment {
+func (f *segmentFile) sealedView(foot *footer) *segment {
 	return &segment{
 		name: f.name, file: f.file, head: f.head, last: foot.last, end: foot.at, used: foot.used, runs: foot.runs, foot: foot,
 	}
@@ -211,7 +213,7 @@ func (s *scan) tornFooter(w *window) (bool, error) {
 	s.w = w
 	defer func() { s.w = nil }()
 	foot := encodeFooter(s.tail.view())
-	if end := s.tail.end + int64(len(foot)); s.length < s.claim && s.length != end {
+	if end := s.tail.end + int64(len(foot)); s.length < s.recordedSize && s.length != end {
 		return false, nil
 	}
 	torn := true
