@@ -11,8 +11,9 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 )
 
-// Admin takes the servers of the admin API, before the first call comes: gestav1.RegisterClusterServer(g.Admin(), …). Their calls are
-// allowed and bounded when they get them; admin.CallerOf tells them who asks.
+// Admin returns the registry of admin API servers. Register servers before the first call arrives, for example with
+// gestav1.RegisterClusterServer(g.Admin(), …). Requests reach a server already authorized and with their page size
+// validated; admin.CallerOf returns the caller.
 func (g *Gateway) Admin() *admin.Servers { return &g.admin }
 
 func (g *Gateway) openAdmin() {
@@ -24,7 +25,8 @@ func (g *Gateway) openAdmin() {
 	}
 }
 
-// Call answers a call of the admin API. One that waits, such as a consumer's, ends with the caller's right.
+// Call authorizes and serves an admin API call. A blocking call, such as a consumer's pull, is canceled when the caller
+// loses its permission.
 func (g *Gateway) Call(ctx context.Context, who Caller, c *admin.Call, request proto.Message) (proto.Message, error) {
 	grant, err := g.auth.Grant(who, c.Needs, c.Topic(request))
 	if err != nil {
@@ -46,7 +48,7 @@ func (g *Gateway) Call(ctx context.Context, who Caller, c *admin.Call, request p
 	return answer, err
 }
 
-// Identify finds out who a caller is by what it has shown at a door.
+// Identify authenticates the credentials that a caller presented to a server.
 func (g *Gateway) Identify(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
 	if g.who == nil {
 		return &authz.Identity{Addr: c.Addr, Program: c.Program}, nil
@@ -54,29 +56,29 @@ func (g *Gateway) Identify(ctx context.Context, c authz.Credential) (*authz.Iden
 	return g.who.Identify(ctx, c)
 }
 
-// Allow says whether a caller may do something for which the gateway has no call.
+// Allow authorizes an action for which the gateway has no method of its own.
 func (g *Gateway) Allow(who Caller, action Action, topic []byte) error {
 	return g.auth.Authorize(who, action, topic)
 }
 
-// Sees is Allow for what an answer leaves out when the caller may not see it.
+// Sees reports whether the caller may perform the action. Use it instead of Allow to filter items out of a response.
 func (g *Gateway) Sees(who Caller, action Action, topic []byte) bool {
 	return g.auth.Sees(who, action, topic)
 }
 
-// Grant is Allow for a call that stays open: it ends when the grant does, and releases it.
+// Grant authorizes a long-lived call. The call must end when the grant is revoked, and must release the grant.
 func (g *Gateway) Grant(who Caller, action Action, topic []byte) (*authz.Grant, error) {
 	return g.auth.Grant(who, action, topic)
 }
 
-// As returns a connection for the generated clients of the admin API: its calls are those of who.
+// As returns a connection for the generated admin API clients. Calls on it run as the given caller.
 func (g *Gateway) As(who Caller) admin.Conn {
 	return func(ctx context.Context, c *admin.Call, request proto.Message) (proto.Message, error) {
 		return g.Call(ctx, who, c, request)
 	}
 }
 
-// boundPage bounds how many elements of a list are asked for, in a field `limit`, and sets the default.
+// applyPageLimit validates the request's limit field, if it has one, and replaces zero with the default page size.
 func boundPage(request proto.Message) error {
 	q, ok := request.(interface{ GetLimit() uint32 })
 	if !ok {

@@ -10,28 +10,30 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 )
 
-// DefaultTimeout is how long an append waits for its outcome when the caller does not say.
+// DefaultTimeout is how long an append waits for its outcome if the caller sets no deadline.
 const DefaultTimeout = 10 * time.Second
 
-// lastWords is how much earlier than its caller a call stops waiting, at most.
+// maxDeadlineMargin is the maximum time by which a call's deadline precedes its caller's.
 const lastWords = 250 * time.Millisecond
 
-// Ahead is when a call has to end whose caller waits until then, so that it can still say what it waited for.
+// InnerDeadline returns a deadline slightly before the caller's deadline. The margin lets a call that times out report
+// its cause while the caller is still waiting.
 func Ahead(now, until time.Time) time.Time {
 	return until.Add(-max(0, min(until.Sub(now)/8, lastWords)))
 }
 
-// Call is an append on its way.
+// Call is an append in flight.
 type Call struct {
-	// Commit, Deadline (zero: DefaultTimeout from now) and Done are set by the caller. Done is called once, possibly before
-	// Submit returns, and must not block.
+	// Commit, Deadline and Done are set by the caller. A zero Deadline means DefaultTimeout from now. Done is called
+	// once, possibly before Submit returns, and must not block.
 	Commit   *event.Commit
 	Deadline time.Time
 	Done     func(*Call)
-	// User belongs to the caller.
+	// User is reserved for the caller's use.
 	User any
 
-	// Err, or Outcome, are set when Done is called. Created are the topics that were made for it, in either case.
+	// Either Outcome or Err holds the result when Done is called. In both cases, Created lists the topics that the call
+	// created.
 	Outcome *event.Outcome
 	Err     error
 	Created []string
@@ -41,8 +43,8 @@ type Call struct {
 	inner   event.Call
 }
 
-// Submit takes on the calls of one caller in their order. It returns when all are queued or done; it waits only when a topic
-// must be created, or is being deleted, or when a call brings the cluster's first history from elsewhere, until ctx ends.
+// Submit queues one caller's calls in order and returns when each is queued or done. It blocks, at most until ctx ends,
+// only if a topic must be created or is being deleted, or if a call is the first to import history into the cluster.
 func (g *Gateway) Submit(ctx context.Context, who Caller, calls []*Call) {
 	now := g.clock.Now()
 	b := g.log.Batch(len(calls))
@@ -65,7 +67,7 @@ func (g *Gateway) Submit(ctx context.Context, who Caller, calls []*Call) {
 			if shard, known, err = g.locate(c.Commit); known || err != nil {
 				break
 			}
-			// What came before goes first, and the lock is not held while a topic is made: that takes a write to disk.
+			// Flush earlier calls first to preserve order. Release the lock, because creating a topic writes to disk.
 			g.flush(&b)
 			g.order.RUnlock()
 			err = g.makeTopics(ctx, c)
@@ -83,8 +85,8 @@ func (g *Gateway) Submit(ctx context.Context, who Caller, calls []*Call) {
 	g.flush(&b)
 }
 
-// locate finds the shard of a commit. Known is false when a topic does not exist, or is being made or deleted. g.order is
-// held.
+// locate returns the shard of a commit. The result known is false if a topic does not exist or is being created or
+// deleted. The caller must hold g.orderMu.
 func (g *Gateway) locate(commit *event.Commit) (shard uint32, known bool, err error) {
 	for i := range commit.Streams {
 		if g.names.locked(commit.Streams[i].Topic) {
@@ -94,13 +96,15 @@ func (g *Gateway) locate(commit *event.Commit) (shard uint32, known bool, err er
 	return g.log.Locate(commit)
 }
 
-// flush hands over what was gathered, and counts it for who deletes a topic. g.order is held.
+// flush submits the batch and adds its calls to the current epoch, which topic deletion waits for. The caller must hold
+// g.orderMu.
 func (g *Gateway) flush(b *router.Batch) {
 	g.under.add(b.Len())
 	b.Flush()
 }
 
-// Append is Submit for one commit, awaited. Created are topics that were made for it, also when it then failed.
+// Append submits one commit and waits for its outcome. It returns the topics that it created, even if the append then
+// failed.
 func (g *Gateway) Append(ctx context.Context, who Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
 	if g.tracer == nil {
 		return g.append(ctx, who, commit)
@@ -141,7 +145,7 @@ func (g *Gateway) start(c *Call, now time.Time) {
 	c.inner = event.Call{Commit: c.Commit, Deadline: c.Deadline, Done: g.finish, User: c}
 }
 
-// finished is every inner call's Done.
+// onCallDone is the Done callback of every inner call.
 func (g *Gateway) finished(inner *event.Call) {
 	c := inner.User.(*Call)
 	c.Outcome = &inner.Outcome
@@ -177,8 +181,8 @@ func (g *Gateway) check(who Caller, commit *event.Commit) error {
 	return nil
 }
 
-// makeTopics creates what is missing, after what others are doing to these topics. A deletion may begin before the caller holds
-// g.order again: it looks again.
+// createTopics creates the call's missing topics, after waiting for any concurrent creation or deletion of them. A
+// deletion may start before the caller reacquires g.orderMu, so the caller must look the topics up again.
 func (g *Gateway) makeTopics(ctx context.Context, c *Call) error {
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
@@ -195,7 +199,8 @@ func (g *Gateway) makeTopics(ctx context.Context, c *Call) error {
 	return nil
 }
 
-// takeHistories has the cluster take what only histories from elsewhere have.
+// enableHistoryImport enables commits that import history in the cluster. After one success, the check is skipped
+// permanently.
 func (g *Gateway) takeHistories(ctx context.Context, c *Call, allow func(context.Context) error) error {
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()

@@ -9,32 +9,33 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Budget bounds bytes in flight: received and not yet answered, or answered and not yet sent. Each connection has one, within
-// the one that all connections of a node share.
+// Budget limits bytes in flight: requests received but not yet answered, or responses not yet sent. Each connection has
+// its own Budget, nested in one that all connections of the node share.
 type Budget struct {
-	setting string // that sets the limit
+	setting string // name of the setting that controls the limit
 	limit   int64
-	shared  *Budget // what all connections take theirs from; nil: nothing beyond this one
+	shared  *Budget // parent budget shared by all connections; nil if there is none
 
 	mu    sync.Mutex
 	used  int64
-	freed chan struct{} // closed and replaced when something was given back while someone waited
+	freed chan struct{} // created by a waiter; closed and cleared when bytes are released
 }
 
-// Memory is what all connections of a node together may have in flight. Answers are counted apart, so that clients that do not
-// take theirs cannot keep others from writing.
+// Memory holds the budgets shared by all connections of a node. Responses have a separate budget so that clients that
+// stop reading cannot block other clients' writes.
 type Memory struct {
 	Requests, Answers *Budget
 }
 
-// A byte of a commit takes about four while it is on its way: as it came, as it is stored, in the log's buffers, and as garbage.
-// One of an answer takes two: as it was read, and as it is sent.
+// Approximate bytes of memory per byte in flight. A commit exists four times: as received, in its storage encoding, in
+// the log's buffers and as garbage. A response exists twice: as read and as sent.
 const (
 	requestCost = 4
 	answerCost  = 2
 )
 
-// NewMemory returns budgets for requests and answers that take limit bytes of memory together, or as much as the largest need.
+// NewMemory returns request and response budgets that together use limit bytes of memory. Each is raised if necessary
+// to fit two commits of the maximum size.
 func NewMemory(limit int64, l *limits.Limits) *Memory {
 	least := 2 * int64(l.CommitBytes)
 	return &Memory{
@@ -45,7 +46,7 @@ func NewMemory(limit int64, l *limits.Limits) *Memory {
 
 func newSharedBudget(limit int64) *Budget { return &Budget{setting: "memory_limit", limit: limit} }
 
-// NewBudget returns an empty budget of the limit on bytes in flight per connection, within m; nil: within nothing.
+// NewBudget returns an empty request budget for one connection, nested in m unless m is nil.
 func NewBudget(l *limits.Limits, m *Memory) *Budget {
 	b := &Budget{setting: "in_flight_bytes", limit: l.InFlightBytes}
 	if m != nil {
@@ -54,15 +55,17 @@ func NewBudget(l *limits.Limits, m *Memory) *Budget {
 	return b
 }
 
-// statesAtOnce is how many commands of a connection may wait for a whole state at once: enough to fill a shard's batches.
+// maxConcurrentStates is how many commands per connection may wait for a maximum-size state at once. It is enough to
+// fill a shard's batches.
 const statesAtOnce = 64
 
-// NewReplies returns an empty budget of the replies that a connection has not taken yet.
+// NewReplies returns an empty budget for the replies that a connection has not yet read.
 func NewReplies(l *limits.Limits) *Budget {
 	return &Budget{setting: "in_flight_bytes", limit: max(l.InFlightBytes, statesAtOnce*int64(l.StateBytes))}
 }
 
-// Take takes n bytes at once, or answers busy. What is larger than the whole budget passes when nothing else is in flight.
+// Take reserves n bytes without blocking, or returns a Busy error. A request larger than the whole budget is admitted
+// if nothing else is in flight.
 func (b *Budget) Take(n int) error {
 	full, _ := b.take(int64(n))
 	if full == nil {
@@ -81,7 +84,7 @@ func (b *Budget) busy() error {
 		With("limit", b.setting)
 }
 
-// Wait takes n bytes when they are to be had, or ends with ctx.
+// Wait blocks until it has reserved n bytes or ctx ends.
 func (b *Budget) Wait(ctx context.Context, n int) error {
 	for {
 		full, freed := b.take(int64(n))
@@ -96,7 +99,7 @@ func (b *Budget) Wait(ctx context.Context, n int) error {
 	}
 }
 
-// WaitUntil takes n bytes, or answers busy when they are not to be had before the deadline.
+// WaitUntil reserves n bytes, or returns a Busy error if they are not available by the deadline.
 func (b *Budget) WaitUntil(ctx context.Context, n int, deadline time.Time) error {
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -106,7 +109,8 @@ func (b *Budget) WaitUntil(ctx context.Context, n int, deadline time.Time) error
 	return b.Take(n)
 }
 
-// Add takes n bytes that are there already. Whoever takes next waits until there is room again.
+// Add accounts for n bytes that are already allocated, even if that exceeds the limit. Later reservations wait until
+// there is room again.
 func (b *Budget) Add(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -116,7 +120,8 @@ func (b *Budget) Add(n int) {
 	}
 }
 
-// take takes n bytes, or returns the budget that is full, and what is closed when some of it is given back.
+// take reserves n bytes. On failure it returns the exhausted budget and a channel that is closed when that budget next
+// releases bytes.
 func (b *Budget) take(n int64) (full *Budget, freed <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -135,7 +140,7 @@ func (b *Budget) take(n int64) (full *Budget, freed <-chan struct{}) {
 	return nil, nil
 }
 
-// Give returns n bytes.
+// Release returns n bytes to the budget.
 func (b *Budget) Give(n int) {
 	b.mu.Lock()
 	b.used -= int64(n)
@@ -149,7 +154,7 @@ func (b *Budget) Give(n int) {
 	}
 }
 
-// Used returns how many bytes are in flight.
+// Used returns the number of bytes in flight.
 func (b *Budget) Used() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -8,13 +8,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// carried is the state that a commit carried after an event, wherever the event's shard is; nil: none.
+// loadSnapshot returns the snapshot that was committed with the event at revision, or nil if there is none. The shard
+// may be on another node.
 func (g *Gateway) carried(ctx context.Context, topic, key []byte, revision uint64) (*event.State, error) {
 	l, err := g.log.Load(ctx, event.LoadSpec{Topic: topic, Key: key, AtMost: revision, StateAlone: true})
 	return l.Carried, err
 }
 
-// WithState gives the encoding of a recorded event, with the state after it where the event's commit carried one.
+// WithState returns the encoded recorded event with its snapshot attached, if the event's commit included one.
 func (g *Gateway) WithState(ctx context.Context, recorded []byte) ([]byte, error) {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil {

@@ -7,24 +7,25 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Cluster is what the gateway needs of the nodes' cluster: it serves the calls about it. Their requests are checked as far as they can be
-// alone. A node that drains still takes changes: they may be about the drain.
+// Cluster serves the cluster admin API. The gateway first validates whatever it can without cluster state. A draining
+// node still accepts cluster changes, because they may concern the drain.
 type Cluster interface {
 	gestav1.ClusterServer
-	// Ready reports whether this node has caught up and can take calls, and why not, or what is to be known besides.
+	// Ready reports whether this node has caught up and can serve calls. The strings are the reasons if it cannot, and
+	// warnings otherwise.
 	Ready() (bool, []string)
 }
 
-// The states of a node.
+// Node states.
 const (
 	NodeReady    = "ready"
 	NodeNotReady = "not_ready"
 	NodeDraining = "draining"
 	NodeStopping = "stopping"
-	NodeSilent   = "silent" // nothing was heard of it for some seconds
+	NodeSilent   = "silent" // no message received for several seconds
 )
 
-// checkRequest refuses what no server need be asked about.
+// checkRequest rejects cluster requests that are invalid regardless of cluster state.
 func checkRequest(request proto.Message) error {
 	switch q := request.(type) {
 	case *gestav1.ClusterAddRequest:

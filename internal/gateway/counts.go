@@ -16,14 +16,15 @@ import (
 )
 
 const (
-	// DefaultBuckets and defaultSpan are a day in hours.
+	// DefaultBuckets and defaultSpan select one day in hourly buckets.
 	DefaultBuckets = 24
 	defaultSpan    = 24 * time.Hour
-	// LargestBuckets is more than any chart shows.
+	// MaxBuckets is the maximum number of buckets, which is more than any chart can display.
 	LargestBuckets = 10_000
 )
 
-// Counts counts the events of a topic over time. The end of the span moves up until all parts are equally wide, to the nanosecond.
+// Counts returns a histogram of a topic's events over time. The end of the range is rounded up so that all buckets have
+// the same width in nanoseconds.
 func (t topicsServer) Counts(ctx context.Context, q *gestav1.CountsRequest) (*gestav1.CountsResponse, error) {
 	if err := event.CheckTopic(q.GetTopic()); err != nil {
 		return nil, err
@@ -43,7 +44,7 @@ func (t topicsServer) Counts(ctx context.Context, q *gestav1.CountsRequest) (*ge
 	return &gestav1.CountsResponse{From: timestamppb.New(span.from), To: timestamppb.New(span.to), Width: durationpb.New(span.width), Counts: counts}, nil
 }
 
-// span is a time, from (included) and to (excluded), in parts of the same width.
+// timeRange is the half-open interval [from, to), divided into buckets of equal width.
 type span struct {
 	from, to time.Time
 	width    time.Duration
@@ -74,7 +75,7 @@ func (g *Gateway) span(q *gestav1.CountsRequest, topic Topic) (s span, err error
 	return s, nil
 }
 
-// countable refuses times that nanoseconds since 1970 do not reach, and spans that they cannot measure.
+// checkTimeRange rejects times and durations that do not fit in an int64 of nanoseconds.
 func countable(from, to time.Time, buckets uint64) error {
 	const first, last = 1678, 2261
 	switch {
@@ -86,7 +87,7 @@ func countable(from, to time.Time, buckets uint64) error {
 	return nil
 }
 
-// moment reads a starting point that names a time; time: may be left out.
+// parseTime parses a starting point that denotes a time. The "time:" prefix is optional.
 func moment(field, s string, now time.Time, topic Topic, otherwise time.Time) (time.Time, error) {
 	if s == "" {
 		return otherwise, nil

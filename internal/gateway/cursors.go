@@ -13,42 +13,43 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Cursors is what the gateway needs of who keeps positions under names.
+// Cursors stores named positions.
 type Cursors interface {
 	Cursor(name string) (Cursor, bool)
-	// Cursors lists cursors in the order of their names: those with the prefix, after a name.
+	// Cursors returns, in name order, the cursors whose names have the prefix and sort after the given name.
 	Cursors(prefix, after string, limit int) (cursors []Cursor, more bool)
-	// SetCursor makes or moves a cursor, durably. Expect is nil, or the position that it must have, empty when it must not be there
-	// yet; otherwise: conflict.
+	// SetCursor durably creates or moves a cursor. If expect is not nil, it is the position that the cursor must have,
+	// or empty if the cursor must not exist. A mismatch is a Conflict error.
 	SetCursor(ctx context.Context, name, position string, expect *string) (Cursor, error)
-	// DeleteCursor forgets a cursor, durably. Unknown: not_found.
+	// DeleteCursor durably deletes a cursor. It returns a NotFound error if the cursor does not exist.
 	DeleteCursor(ctx context.Context, name string) error
 }
 
-// Cursor is a position under a name.
+// Cursor is a named position.
 type Cursor struct {
 	Name     string
 	Position string
 	Updated  time.Time
 }
 
-// cursorWait bounds how long a question for a cursor waits for what other nodes have changed.
+// cursorRefreshTimeout limits how long a cursor lookup waits for changes made on other nodes.
 const cursorWait = 5 * time.Second
 
-// cursorsServer is the service Cursors.
+// cursorsServer implements the Cursors service.
 type cursorsServer struct {
 	gestav1.UnimplementedCursorsServer
 	gate *Gateway
 }
 
-// GetCursor finds a cursor by its name, where the last change that was answered left it: a reader that gets less reads again.
+// GetCursor returns the named cursor. The result reflects every acknowledged change, because a stale position would
+// make the reader process events twice.
 func (c cursorsServer) GetCursor(ctx context.Context, q *gestav1.GetCursorRequest) (*gestav1.GetCursorResponse, error) {
 	if err := checkCursor(q.GetName()); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, cursorWait)
 	defer cancel()
-	if err := c.gate.topics.Refresh(ctx); err != nil { // cursors are kept where topics are
+	if err := c.gate.topics.Refresh(ctx); err != nil { // cursors are stored with topics
 		return nil, err
 	}
 	found, ok := c.gate.cursors.Cursor(q.GetName())
@@ -58,7 +59,7 @@ func (c cursorsServer) GetCursor(ctx context.Context, q *gestav1.GetCursorReques
 	return &gestav1.GetCursorResponse{Cursor: cursorMessage(found)}, nil
 }
 
-// ListCursors lists cursors in the order of their names.
+// ListCursors lists cursors in name order.
 func (c cursorsServer) ListCursors(_ context.Context, q *gestav1.ListCursorsRequest) (*gestav1.ListCursorsResponse, error) {
 	found, more := c.gate.cursors.Cursors(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
 	list := &gestav1.ListCursorsResponse{More: more}
@@ -68,7 +69,7 @@ func (c cursorsServer) ListCursors(_ context.Context, q *gestav1.ListCursorsRequ
 	return list, nil
 }
 
-// SetCursor makes or moves a cursor to a position of this cluster.
+// SetCursor creates or moves a cursor. The position must belong to this cluster.
 func (c cursorsServer) SetCursor(ctx context.Context, q *gestav1.SetCursorRequest) (*gestav1.SetCursorResponse, error) {
 	if err := c.change(ctx, q.GetName()); err != nil {
 		return nil, err
@@ -81,7 +82,7 @@ func (c cursorsServer) SetCursor(ctx context.Context, q *gestav1.SetCursorReques
 	return &gestav1.SetCursorResponse{Cursor: cursorMessage(set), Created: !there}, err
 }
 
-// DeleteCursor forgets a cursor.
+// DeleteCursor deletes a cursor.
 func (c cursorsServer) DeleteCursor(ctx context.Context, q *gestav1.DeleteCursorRequest) (*gestav1.DeleteCursorResponse, error) {
 	if err := c.change(ctx, q.GetName()); err != nil {
 		return nil, err
@@ -89,7 +90,8 @@ func (c cursorsServer) DeleteCursor(ctx context.Context, q *gestav1.DeleteCursor
 	return &gestav1.DeleteCursorResponse{}, c.gate.cursors.DeleteCursor(ctx, q.GetName())
 }
 
-// change checks what all changes of a cursor have in common. A node that drains still keeps how far those came whom it reads for itself.
+// checkChange performs the checks common to all cursor changes. A draining node still lets its own in-process readers
+// save their positions.
 func (c cursorsServer) change(ctx context.Context, name string) error {
 	if err := checkCursor(name); err != nil {
 		return err
@@ -101,7 +103,7 @@ func (c cursorsServer) change(ctx context.Context, name string) error {
 	return err
 }
 
-// checkCursor checks a name: it is of the same kind as those of topics.
+// checkCursor validates a cursor name. The rules for topic names apply.
 func checkCursor(name string) error {
 	if err := event.CheckTopic(name); err != nil {
 		return errs.New(errs.CodeOf(err), "invalid cursor name (the rules for topic names apply): %w", err).With("field", "name")
@@ -113,7 +115,7 @@ func cursorMessage(c Cursor) *gestav1.Cursor {
 	return &gestav1.Cursor{Name: c.Name, Position: c.Position, Updated: timestamppb.New(c.Updated)}
 }
 
-// ownPosition refuses a position from which no read here could go on.
+// checkPosition rejects a position from which no read on this cluster could resume.
 func (g *Gateway) ownPosition(ctx context.Context, token string) error {
 	place, err := position.ParseList(token)
 	if err != nil {
@@ -127,7 +129,8 @@ func (g *Gateway) ownPosition(ctx context.Context, token string) error {
 	return nil
 }
 
-// ownPlace holds a position against its shard: as this node knows it, or else as its leader does, whom this node may lag behind.
+// checkShardPosition validates a position against its shard. It checks the local status first and asks the leader on a
+// mismatch, because this node may lag.
 func (g *Gateway) ownPlace(ctx context.Context, p position.Position) error {
 	shard, err := g.log.Shard(p.Shard)
 	if err != nil {

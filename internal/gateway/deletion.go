@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Deletion asks for the end of an entity.
+// Deletion is a request to delete an entity.
 type Deletion struct {
 	Kind, Key, ID string
 	Expected      uint64
@@ -17,10 +17,11 @@ type Deletion struct {
 	Metadata      []event.Pair
 }
 
-// deleteTries is how often a deletion is tried while others write the entity's stream.
+// maxDeleteAttempts is how many times a deletion is attempted when it conflicts with concurrent writes.
 const deleteTries = 16
 
-// DeleteEntity writes a tombstone. An entity that has one already is gone, one without events not_found.
+// DeleteEntity appends a tombstone. It returns a Gone error if the entity is already deleted, and NotFound if it has no
+// events.
 func (g *Gateway) DeleteEntity(ctx context.Context, who Caller, d *Deletion) (o event.Outcome, err error) {
 	if g.entities == nil {
 		return o, errNoEntities()
@@ -42,7 +43,7 @@ func (g *Gateway) DeleteEntity(ctx context.Context, who Caller, d *Deletion) (o 
 	}
 	o, err = g.deleteSoon(ctx, d)
 	if code := errs.CodeOf(err); code == errs.Gone || code == errs.Conflict {
-		// An earlier attempt may have been written since: then it was this deletion that ended the entity.
+		// An earlier attempt with the same ID may have been committed since the first check. If so, return its outcome.
 		if o, ok, err := g.deleted(ctx, d); ok || err != nil {
 			return o, err
 		}
@@ -50,7 +51,7 @@ func (g *Gateway) DeleteEntity(ctx context.Context, who Caller, d *Deletion) (o 
 	return o, err
 }
 
-// deleteSoon tries again while others write to the entity.
+// deleteWithRetry retries the deletion on conflicts, unless the caller set an expected revision.
 func (g *Gateway) deleteSoon(ctx context.Context, d *Deletion) (o event.Outcome, err error) {
 	for range deleteTries {
 		if o, err = g.deleteOnce(ctx, d); errs.CodeOf(err) != errs.Conflict || d.Expects {
@@ -60,7 +61,7 @@ func (g *Gateway) deleteSoon(ctx context.Context, d *Deletion) (o event.Outcome,
 	return o, errs.New(errs.Busy, "cannot delete %s/%s because of concurrent writes; nothing was written, retry later", d.Kind, d.Key)
 }
 
-// deleted finds what a deletion with an id came to before.
+// findPriorDeletion returns the outcome of an earlier deletion with the same ID, if there is one.
 func (g *Gateway) deleted(ctx context.Context, d *Deletion) (o event.Outcome, ok bool, err error) {
 	if d.ID == "" {
 		return o, false, nil
@@ -97,7 +98,8 @@ func (g *Gateway) deleteOnce(ctx context.Context, d *Deletion) (o event.Outcome,
 	if err != nil {
 		return o, err
 	}
-	o, _, err = g.Append(ctx, Caller{Identity: authz.Server()}, commit) // who may execute was asked, and need not be allowed to append
+	// Execute permission suffices; Append is not required
+	o, _, err = g.Append(ctx, Caller{Identity: authz.Server()}, commit)
 	return o, err
 }
 

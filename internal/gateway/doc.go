@@ -1,12 +1,17 @@
-// Package gateway is the one set of use cases that every door calls: authorise, bound, route, do.
+// Package gateway implements the operations that all protocol servers share. It authorizes each request, enforces
+// limits, and passes the request to the router or the entity dispatcher.
 //
-// It promises:
-//   - Calls submitted together, or one after another from one goroutine, reach their shard in that order.
-//   - Every submitted call is done exactly once.
-//   - A topic that an append names exists before the append is judged: it is created, and reported as created, or the append
-//     is refused with not_found when it must not be. A topic is deleted only while no append to it is on its way (DeleteTopic).
-//   - What is full, draining, without disk space or forbidden is refused before it reaches the log.
+// It guarantees the following:
+//   - Calls submitted together, or sequentially from one goroutine, reach their shard in that order.
+//   - Every submitted call completes exactly once.
+//   - A topic exists before an append to it is validated. A missing topic is created and reported as created, or the
+//     append fails with not_found if it forbids creation. A topic is deleted only while no append to it is in flight.
+//   - Requests are rejected before they reach the log if the node is overloaded, draining or out of disk space, or if
+//     the caller lacks permission.
 //
-// It knows no protocol: it takes and gives the words of package event, and errors with codes. Where a topic's log is, and
-// who leads it, is the router's to know.
+// The gateway is independent of any wire protocol: it uses the types of package event and coded errors. The router
+// locates a topic's shards and their leaders.
+//
+// Start reading at [Gateway.Submit] for appends, [Gateway.Read] for reads, [Gateway.Execute] for commands and
+// [Gateway.Call] for the admin API.
 package gateway

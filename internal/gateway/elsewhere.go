@@ -18,32 +18,37 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Entities that run on another node get their commands in one hop: the node that has the handler decides them, whatever it thinks of who
-// owns them. Should two nodes decide for one entity for a while, the log's condition lets one of them win.
+// Commands for an entity on another node are forwarded at most one hop: the receiving node decides them, regardless of
+// which node it considers the owner. If two nodes briefly decide for the same entity, the expected revision lets only
+// one of the commits succeed.
 
-// methodState is the question for an entity's state that nodes ask each other: StateRequest → StateResponse.
+// methodState is the peer method that fetches an entity's state. It takes a StateRequest and returns a StateResponse.
 const methodState = "entity.state"
 
-// Nodes is the way to the other nodes.
+// Nodes sends requests to other nodes.
 type Nodes interface {
-	// Call asks one of them. Its errors keep their codes.
+	// Call sends a request to a node and returns the response. Remote errors keep their codes.
 	Call(ctx context.Context, node uint64, method string, body []byte) ([]byte, error)
-	// Execute gives one a command: those for one node come to it in their order. It does not block. Done is called once, must not block, and
-	// may not keep the answer. An error is of the way there: unavailable means that the command did not get there, unknown_outcome that it may have.
+	// Execute sends a command to a node without blocking. Commands for the same node arrive in order. The done callback
+	// is called once, must not block and must not retain the response. Its error is a transport error: Unavailable
+	// means that the command was not delivered, and UnknownOutcome that it may have been.
 	Execute(node uint64, body []byte, deadline time.Time, done func(answer []byte, err error))
 }
 
 const (
-	// askAgain is how long a command rests whose node did not take it, before it is sent to the one that runs its entity then.
+	// forwardRetryInterval is the delay before a command that its node did not accept is sent to the entity's current
+	// owner.
 	askAgain = 100 * time.Millisecond
-	// gatherMoved is how long one rests that was to be decided here: those behind it go with it.
+	// redispatchDelay is the delay before forwarding a command whose local handler has left. It lets the commands
+	// queued behind it be forwarded in the same batch.
 	gatherMoved = 5 * time.Millisecond
 )
 
-// hearWithin is how long a handler waits to be refused for another service's at another node: it may be gone, and its end not heard of yet.
+// serviceConflictWait is how long an attaching handler waits before it is rejected because another service holds its
+// kind on another node. That service may already have left without this node knowing yet.
 const hearWithin = time.Second
 
-// owner gives the node that runs an entity; local when it is this one.
+// owner returns the node that runs an entity, and whether that is this node.
 func (g *Gateway) owner(kind, key string) (local bool, node uint64) {
 	if !g.clustered() {
 		return true, 0
@@ -53,13 +58,14 @@ func (g *Gateway) owner(kind, key string) (local bool, node uint64) {
 
 func (g *Gateway) clustered() bool { return g.placement != nil && g.nodes != nil }
 
-// servedElsewhere reports whether entities of a kind are run at another node; a handler that is gone from here is not counted any more.
+// servedRemotely reports whether another node runs the entities of a kind. Handlers that have left this node are not
+// counted.
 func (g *Gateway) servedElsewhere(kind string) bool {
 	local, _ := g.owner(kind, "")
 	return !local
 }
 
-// executeMoved sends on what was to be decided here, before the handler left.
+// redispatch reroutes a command whose local handler has left. It reports whether it accepted the command.
 func (g *Gateway) executeMoved(c *entity.Call) bool {
 	if g.draining.Load() || c.Command == "" || !g.clock.Now().Before(c.Deadline) {
 		return false
@@ -69,13 +75,13 @@ func (g *Gateway) executeMoved(c *entity.Call) bool {
 	return true
 }
 
-// again holds commands that are to be sent anew, in their order.
+// retryQueue holds commands that are waiting to be dispatched again, in order.
 type again struct {
 	mu    sync.Mutex
 	calls []*entity.Call
 }
 
-// put adds one; when the first has rested, all are sent.
+// put adds a command. When the delay of the first queued command has elapsed, all are sent.
 func (a *again) put(c *entity.Call, rest time.Duration, send func([]*entity.Call)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -92,8 +98,9 @@ func (a *again) take() []*entity.Call {
 	return calls
 }
 
-// checkService refuses a handler of another service than the one that serves a kind at another node. Nodes hear of each other within
-// moments; of two services that attach in such a moment, or while nodes do not reach each other, the later one is ended when they do.
+// checkService rejects a handler if a different service already serves one of its kinds on another node. Nodes learn of
+// each other's handlers after a short delay. If two services attach within that delay, or during a network partition,
+// the later one is disconnected once the nodes find out.
 func (g *Gateway) checkService(ctx context.Context, h *entity.Hello) error {
 	if !g.clustered() {
 		return nil
@@ -121,7 +128,7 @@ func (g *Gateway) servedByAnother(h *entity.Hello) error {
 	return nil
 }
 
-// KeepServices ends the handlers here of kinds that another service has in the cluster.
+// EvictConflictingHandlers disconnects local handlers for kinds that belong to a different service in the cluster.
 func (g *Gateway) KeepServices() {
 	if g.entities == nil || !g.clustered() {
 		return
@@ -133,7 +140,7 @@ func (g *Gateway) KeepServices() {
 	}
 }
 
-// dispatch hands commands to where their entities run.
+// dispatch routes commands to the nodes that run their entities.
 func (g *Gateway) dispatch(calls []*entity.Call) {
 	here := calls[:0:len(calls)]
 	for _, c := range calls {
@@ -148,7 +155,8 @@ func (g *Gateway) dispatch(calls []*entity.Call) {
 	}
 }
 
-// executeAt has another node execute a command. One without an id gets one: what happened to it may have to be asked again.
+// forwardCommand sends a command to another node. It assigns an ID if the command has none, so that a retry can be
+// deduplicated.
 func (g *Gateway) executeAt(node uint64, c *entity.Call) {
 	if c.ID == "" {
 		c.ID = g.ids.next()
@@ -168,8 +176,9 @@ func (g *Gateway) executeAt(node uint64, c *entity.Call) {
 	g.nodes.Execute(node, body, c.Deadline, func(answer []byte, err error) { g.executedThere(c, answer, err) })
 }
 
-// executedThere ends a command with what its node said. What that one did not take is sent anew. What may have been executed is told so
-// instead: a later refusal would speak of the last try alone, and the caller repeats it with the same id.
+// onForwardedReply completes a command with the remote node's reply, or retries it if the node did not accept it. A
+// command that may have been executed is not retried here, because a later rejection would describe only the last
+// attempt. It fails with UnknownOutcome, and the caller retries with the same ID.
 func (g *Gateway) executedThere(c *entity.Call, answer []byte, err error) {
 	r := &gestav1.ExecuteReply{}
 	if err == nil && proto.Unmarshal(answer, r) != nil {
@@ -193,7 +202,7 @@ func (g *Gateway) executedThere(c *entity.Call, answer []byte, err error) {
 	}
 }
 
-// notTaken tells that a node leaves a command to the one that runs its entity now: it has no handler any more, or stops.
+// isRedirect reports whether a node declined a command because it no longer has a handler or is shutting down.
 func notTaken(e *gestav1.Error) bool {
 	reason := e.GetDetails()["reason"]
 	return errs.Code(e.GetCode()) == errs.Unavailable && (reason == entity.Moved || reason == "draining")
@@ -214,7 +223,7 @@ func (g *Gateway) exchange(ctx context.Context, node uint64, method string, q, r
 	return nil
 }
 
-// AnswerPeer answers another node's question about entities. Handled is false for a method that is none of these.
+// AnswerPeer serves another node's entity request. The result handled is false if the method is not an entity method.
 func (g *Gateway) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	if method != methodState {
 		return nil, false, nil
@@ -230,7 +239,8 @@ func (g *Gateway) AnswerPeer(ctx context.Context, method string, body []byte) (a
 	return answer, true, err
 }
 
-// ExecuteForPeer executes a command that another node sent: it is decided here, whoever owns its entity by now. Done is called once.
+// ExecuteForPeer executes a forwarded command on this node, regardless of the entity's current owner. It calls done
+// once.
 func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(answer []byte, err error)) {
 	if g.entities == nil {
 		done(nil, errNoEntities())
@@ -265,7 +275,7 @@ func (g *Gateway) stateAt(ctx context.Context, node uint64, ask *Question) (enti
 		q.Moment = &gestav1.StateRequest_Revision{Revision: ask.Revision}
 	}
 	if err := g.exchange(ctx, node, methodState, q, r); err != nil {
-		if errs.CodeOf(err) == errs.UnknownOutcome { // nothing is written by a question
+		if errs.CodeOf(err) == errs.UnknownOutcome { // a state query writes nothing
 			err = errs.New(errs.Unavailable, "the node that owns %s/%s did not respond; retry", ask.Kind, ask.Key)
 		}
 		return entity.Outcome{}, err
@@ -333,7 +343,7 @@ func replyOf(c *entity.Call) *gestav1.ExecuteReply {
 	return &gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Response{Response: r}}
 }
 
-// settle ends a call with what another node said.
+// completeFromReply completes a call with another node's reply.
 func settle(c *entity.Call, one *gestav1.ExecuteReply) {
 	if e := one.GetError(); e != nil {
 		c.Err = &errs.Error{Code: errs.Code(e.GetCode()), Message: e.GetMessage(), Details: e.GetDetails()}

@@ -17,29 +17,30 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Placement tells which node runs an entity.
+// Placement maps entities to the nodes that run them.
 type Placement interface {
-	// Owner reports whether it is this one, and which one else.
+	// Owner reports whether this node runs the entity and, if not, which node does.
 	Owner(kind, key string) (local bool, node uint64)
-	// Service tells which service serves a kind in the cluster, as far as is known here, and at which node; empty: none.
+	// Service returns the service that serves a kind in the cluster and its node, as far as this node knows. The
+	// service is empty if there is none.
 	Service(kind string) (service string, node uint64)
-	// AllowsNewLife reports whether its handlers let deleted entities of a kind begin anew.
+	// AllowsNewLife reports whether the kind's handlers allow deleted entities to be recreated.
 	AllowsNewLife(kind string) bool
 }
 
-// EntityOptions let a gateway run entities.
+// EntityOptions configures entity support in a Gateway.
 type EntityOptions struct {
-	Logger    *slog.Logger // nil: silent
+	Logger    *slog.Logger // nil disables logging
 	Listener  *entity.Listener
-	Placement Placement // nil: all run here
-	Nodes     Nodes     // nil: there are no others
-	// EveryState is entity.Config's.
+	Placement Placement // if nil, all entities run on this node
+	Nodes     Nodes     // nil if there are no other nodes
+	// EveryState is passed to entity.Config.
 	EveryState func() bool
-	// Kept is entity.Config's.
+	// Kept is passed to entity.Config.
 	Kept func(kind string) entity.Kept
-	// Migrations is entity.Config's.
+	// Migrations is passed to entity.Config.
 	Migrations func() entity.Migrations
-	// IDs begins the ids of commands without one: unlike any other process's, ever.
+	// IDs is the prefix of generated command IDs. No other process may ever use the same prefix.
 	IDs string
 }
 
@@ -61,7 +62,7 @@ func (g *Gateway) openEntities(o *EntityOptions) {
 	g.entities = entity.Open(c, g.entityLog, g.clock)
 }
 
-// ids are names unlike any others.
+// idGenerator generates globally unique IDs.
 type ids struct {
 	prefix string
 	n      atomic.Uint64
@@ -69,21 +70,21 @@ type ids struct {
 
 func (i *ids) next() string { return i.prefix + "d-" + strconv.FormatUint(i.n.Add(1), 36) }
 
-// DrainEntities asks handlers to go once no command is under way; CloseEntities ends what is left.
+// DrainEntities asks handlers to detach once they have no command in flight. CloseEntities ends any that remain.
 func (g *Gateway) DrainEntities() {
 	if g.entities != nil {
 		g.entities.Drain("node is shutting down")
 	}
 }
 
-// CloseEntities ends every command and attachment.
+// CloseEntities ends all commands and detaches all handlers.
 func (g *Gateway) CloseEntities() {
 	if g.entities != nil {
 		g.entities.Close()
 	}
 }
 
-// EntityStats tells how much of entities is in memory.
+// EntityStats returns statistics about the entities in memory.
 func (g *Gateway) EntityStats() entity.Stats {
 	if g.entities == nil {
 		return entity.Stats{}
@@ -95,8 +96,8 @@ func errNoEntities() error {
 	return errs.New(errs.Unsupported, "entities are not available on this node")
 }
 
-// Execute takes the commands of one caller in their order. Each call's Done is called once, with what came of it; it is not called
-// before Execute returns for calls that were accepted.
+// Execute submits one caller's commands in order. Each call's Done is called once with the result. For accepted calls,
+// it is not called before Execute returns.
 func (g *Gateway) Execute(who Caller, calls []*entity.Call) {
 	now := g.clock.Now()
 	kept := calls[:0:len(calls)]
@@ -117,7 +118,7 @@ func (g *Gateway) Execute(who Caller, calls []*entity.Call) {
 	}
 }
 
-// here has commands decided on this node.
+// executeLocal passes commands to this node's dispatcher.
 func (g *Gateway) here(calls []*entity.Call) {
 	for _, c := range calls {
 		if c.JSON {
@@ -131,7 +132,7 @@ func (g *Gateway) here(calls []*entity.Call) {
 	g.entities.Execute(calls)
 }
 
-// checkCall holds a command against what is known before it is decided.
+// checkCall authorizes and validates a command before it is dispatched.
 func (g *Gateway) checkCall(who Caller, c *entity.Call) error {
 	if g.entities == nil {
 		return errNoEntities()
@@ -157,8 +158,8 @@ func (g *Gateway) checkCall(who Caller, c *entity.Call) error {
 	return event.CheckMetadata(c.Metadata, g.limits)
 }
 
-// ExecuteOne is Execute for one command, awaited. When the first outcome of a repeat comes without the state that is wanted, the state
-// is made.
+// ExecuteOne executes one command and waits for its outcome. If the command is a duplicate whose stored outcome lacks
+// the requested state, ExecuteOne computes the state.
 func (g *Gateway) ExecuteOne(ctx context.Context, who Caller, c *entity.Call) (entity.Outcome, error) {
 	if g.entities == nil {
 		return entity.Outcome{}, errNoEntities()
@@ -184,8 +185,8 @@ func (g *Gateway) ExecuteOne(ctx context.Context, who Caller, c *entity.Call) (e
 	return c.Outcome, nil
 }
 
-// CompleteState makes the state that a call wanted whose outcome came without: it is the first outcome of a repeat. A command that
-// ended its entity led to none.
+// CompleteState computes the state for a call that requested it but whose outcome lacks it, which happens for
+// duplicates. A command that deleted its entity has no resulting state.
 func (g *Gateway) CompleteState(ctx context.Context, c *entity.Call) error {
 	if c.Outcome.Revision == 0 {
 		return nil
@@ -201,8 +202,8 @@ func (g *Gateway) CompleteState(ctx context.Context, c *entity.Call) error {
 	return nil
 }
 
-// Writes names the type and version of the states that the newest handler of a kind at this node writes; empty: none is
-// known.
+// Writes returns the state type and version written by the kind's newest handler on this node. The type is empty if it
+// is unknown.
 func (g *Gateway) Writes(kind string) (state string, version uint32) {
 	if g.entities == nil {
 		return "", 0
@@ -210,7 +211,7 @@ func (g *Gateway) Writes(kind string) (state string, version uint32) {
 	return g.entities.Writes(kind)
 }
 
-// Described gives the Protobuf messages of a topic's events, as the newest handler at this node describes them.
+// Described returns the Protobuf message descriptions of a topic's events from the newest handler on this node.
 func (g *Gateway) Described(topic string) []*gestav1.DescribedEvent {
 	if g.entities == nil {
 		return nil
@@ -218,7 +219,8 @@ func (g *Gateway) Described(topic string) []*gestav1.DescribedEvent {
 	return g.entities.Described(topic)
 }
 
-// StateInJSON is a state as JSON, where it is that or a Protobuf message that a handler at this node has described.
+// StateInJSON returns a state as JSON. It succeeds if the state is already JSON, or is a Protobuf message that a
+// handler on this node has described.
 func (g *Gateway) StateInJSON(kind string, s *event.State) (*event.State, bool) {
 	if g.entities == nil {
 		return nil, false
@@ -226,16 +228,16 @@ func (g *Gateway) StateInJSON(kind string, s *event.State) (*event.State, bool) 
 	return g.entities.StateInJSON(kind, s)
 }
 
-// Question asks what an entity amounts to: after the event Revision, or, when that is 0, at a point.
+// StateQuery selects an entity's state after the event at Revision or, if Revision is 0, at the point At.
 type Question struct {
 	Kind, Key string
 	Revision  uint64
 	At        event.Point
-	// JSON and FromEvents are as in entity.Call.
+	// JSON and FromEvents have the same meaning as in entity.Call.
 	JSON, FromEvents bool
 }
 
-// State tells what an entity amounts to: now, at a revision, or at a point.
+// State returns an entity's current state, or its state at a revision or starting point.
 func (g *Gateway) State(ctx context.Context, who Caller, q *Question) (o entity.Outcome, err error) {
 	if g.entities == nil {
 		return o, errNoEntities()
@@ -282,8 +284,8 @@ func (g *Gateway) checkNames(kind, key string) error {
 	return event.CheckKey(key, g.limits)
 }
 
-// fold has the node that runs an entity make its state after an event, or the newest when the revision is 0. When it comes to be run
-// elsewhere meanwhile, it is asked for there.
+// fold asks the entity's owner for the state at q.Revision, or the latest state if that is 0. If the entity moves in
+// the meantime, fold retries on the new owner.
 func (g *Gateway) fold(ctx context.Context, q *Question) (o entity.Outcome, err error) {
 	for {
 		if local, node := g.owner(q.Kind, q.Key); local {
@@ -319,18 +321,18 @@ func (g *Gateway) foldHere(ctx context.Context, q *Question) (entity.Outcome, er
 		if errors.Is(ctx.Err(), context.Canceled) {
 			return entity.Outcome{}, errs.New(errs.Unavailable, "request canceled: %w", ctx.Err())
 		}
-		<-done // soon after the deadline, with what was waited for
+		<-done // completes soon after the deadline, with the cause of the delay
 	}
 	if c.JSON {
 		g.entities.InJSON(c)
 	}
-	if errs.CodeOf(c.Err) == errs.UnknownOutcome { // nothing is written by a question
+	if errs.CodeOf(c.Err) == errs.UnknownOutcome { // a state query writes nothing
 		c.Err = errs.New(errs.Unavailable, "timed out waiting for the handler to compute the state; retry")
 	}
 	return c.Outcome, c.Err
 }
 
-// revisionAt finds the newest event of an entity up to a point.
+// revisionAt returns the revision of an entity's last event at or before a point.
 func (g *Gateway) revisionAt(ctx context.Context, kind, key string, at event.Point) (uint64, error) {
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(kind), Key: []byte(key), From: at, Backwards: true, Limit: 1}
 	r, err := g.log.Read(ctx, spec)
@@ -356,8 +358,9 @@ func (g *Gateway) revisionAt(ctx context.Context, kind, key string, at event.Poi
 	}
 }
 
-// beforeFirst is the revision before the oldest event that is kept of an entity: the question is then answered with what can be told. Without such a one the
-// entity had no events.
+// revisionBeforeOldest returns the revision that precedes an entity's oldest retained event, so that a query for an
+// earlier point is answered from whatever is still known. If there is no such revision, the entity had no events at
+// that point.
 func (g *Gateway) beforeFirst(ctx context.Context, kind, key string) (uint64, error) {
 	r, err := g.log.Read(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(kind), Key: []byte(key), Limit: 1})
 	if err != nil {
@@ -387,7 +390,8 @@ func (g *Gateway) attach(ctx context.Context, hello *entity.Hello, h entity.Hand
 	return g.entities.Attach(ctx, hello, h)
 }
 
-// Attach lets a handler serve kinds. Its attachment ends before ctx does when the caller's right to serve ends.
+// Attach registers a handler for the kinds in hello. The handler is detached when ctx ends or when the caller loses its
+// Serve permission.
 func (g *Gateway) Attach(ctx context.Context, who Caller, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 	if g.entities == nil {
 		return nil, nil, errNoEntities()
@@ -408,7 +412,7 @@ func (g *Gateway) Attach(ctx context.Context, who Caller, hello *gestav1.Hello, 
 		releaseAll(grants)
 		return nil, nil, err
 	}
-	if who.Identity == nil || who.Identity.Server { // its right does not end
+	if who.Identity == nil || who.Identity.Server { // this caller's permission cannot be revoked
 		releaseAll(grants)
 	} else {
 		go g.serveWhile(ctx, who, grants, a, h)

@@ -13,16 +13,17 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 )
 
-// entityLog is the log for entities. Their topics are made, and made again, as those of appends are.
+// entityLog adapts the router for the entity dispatcher. It creates and recreates topics as ordinary appends do.
 type entityLog struct {
 	*router.Router
 	g *Gateway
 }
 
-// Shard is where an entity lives.
+// Shard returns the shard that stores an entity.
 func (l *entityLog) Shard(topic, key []byte) uint32 { return l.ShardOf(topic, key) }
 
-// Submit queues commits whose topics exist; those of a topic that does not any more wait for it elsewhere.
+// Submit queues commits. A commit whose topic no longer exists is handed to a separate goroutine, which recreates the
+// topic.
 func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
 	g := l.g
 	if err := g.refusal.Load(); err != nil {
@@ -58,7 +59,8 @@ func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
 	g.flush(&b)
 }
 
-// remake writes a commit whose topic was deleted: it was empty, so the commit is the first of its stream or refused.
+// recreateAndAppend writes a commit whose topic was deleted. The topic was empty, so the commit is either the first of
+// its stream or rejected.
 func (l *entityLog) remake(c *event.Call, done func(*event.Call)) {
 	ctx, cancel := context.WithTimeout(context.Background(), DefaultTimeout)
 	defer cancel()
@@ -67,7 +69,7 @@ func (l *entityLog) remake(c *event.Call, done func(*event.Call)) {
 	done(c)
 }
 
-// Prepare makes a kind's topic exist.
+// Prepare creates a kind's topic if it does not exist.
 func (l *entityLog) Prepare(ctx context.Context, kind string) error {
 	if _, ok := l.g.topics.Topic([]byte(kind)); ok {
 		return nil
@@ -79,10 +81,11 @@ func (l *entityLog) Prepare(ctx context.Context, kind string) error {
 	return err
 }
 
-// versionsTime is how long one look at what a topic holds may take.
+// versionScanTimeout limits the duration of one call to Versions.
 const versionsTime = 10 * time.Second
 
-// Versions reads a topic's events behind a position; empty: all. Past versionsTime it fails with unavailable, and the next call goes on.
+// Versions scans a topic's events after a position, or all of them if the position is empty, and returns the position
+// reached. After versionScanTimeout it fails with Unavailable, and the next call resumes from that position.
 func (l *entityLog) Versions(ctx context.Context, topic, after string, found func(typ []byte, version uint32, event []byte)) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, versionsTime)
 	defer cancel()
@@ -95,7 +98,8 @@ func (l *entityLog) Versions(ctx context.Context, topic, after string, found fun
 		spec.From = from
 	}
 	r, err := l.Read(ctx, spec)
-	if code := errs.CodeOf(err); (code == errs.Invalid || code == errs.Trimmed) && after != "" { // the topic was deleted and made anew elsewhere, or has lost events
+	// the topic was recreated on another node, or has been trimmed
+	if code := errs.CodeOf(err); (code == errs.Invalid || code == errs.Trimmed) && after != "" {
 		spec.From, after = event.Point{}, ""
 		r, err = l.Read(ctx, spec)
 	}
@@ -112,7 +116,7 @@ func (l *entityLog) Versions(ctx context.Context, topic, after string, found fun
 			err = ctx.Err()
 		}
 		if errs.CodeOf(err) == errs.Trimmed {
-			after = "" // what was to come next is gone
+			after = "" // the next events were deleted; restart the scan
 		}
 		if err != nil {
 			return after, errs.New(errs.Unavailable, "still scanning the events of entity kind %s for schema versions; attach again: %w", topic, err).With("reason", "versions")

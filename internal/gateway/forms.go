@@ -2,17 +2,17 @@ package gateway
 
 import "github.com/gesta-db/gesta/internal/event"
 
-// Forms knows which events are Protobuf messages.
+// Forms converts events between JSON and the Protobuf messages that their schemas describe.
 type Forms interface {
-	// AsJSON gives a recorded event with its message as JSON; any other as it is.
+	// AsJSON returns a recorded event with its Protobuf payload converted to JSON. Other events are returned unchanged.
 	AsJSON(recorded []byte) []byte
-	// Latest gives events the form to which their migrations lead.
+	// The Migrator upcasts events to their latest schema version.
 	event.Migrator
-	// Encode makes messages of the JSON in a commit that nobody else has yet.
+	// Encode converts JSON payloads to Protobuf in place. The commit must not be shared yet.
 	Encode(commit *event.Commit)
 }
 
-// Latest migrates the events of a read; nil: no schema can.
+// Latest returns the migrator that upcasts events on read, or nil if there is no schema support.
 func (g *Gateway) Latest() event.Migrator {
 	if g.forms == nil {
 		return nil
@@ -20,8 +20,8 @@ func (g *Gateway) Latest() event.Migrator {
 	return g.forms
 }
 
-// AsJSON gives the encoding of a recorded event for people: with its data as JSON, where they are a Protobuf message that
-// a schema describes.
+// AsJSON returns an encoded recorded event for display. If a schema describes its payload as a Protobuf message, the
+// payload is converted to JSON.
 func (g *Gateway) AsJSON(recorded []byte) []byte {
 	if g.forms == nil {
 		return recorded

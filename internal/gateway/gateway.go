@@ -18,35 +18,36 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 )
 
-// Options is what a gateway is made of.
+// Options configures a Gateway.
 type Options struct {
-	// Log is where the topics' events are.
+	// Log routes requests to the shards that store events.
 	Log     *router.Router
 	Topics  Topics
 	Cursors Cursors
-	// Reserved reports whether only the handler of a topic's entities appends to it; nil: no topic is reserved.
+	// Reserved reports whether only the entity handler may append to a topic. If nil, no topic is reserved.
 	Reserved func(topic []byte) bool
-	// Keep says how much of a topic is kept, and, when it is to say all, how that stands on its shards. Nil: everything is kept, of all topics.
+	// Keep returns a topic's retention policy and, if all is set, its status on each shard. If nil, all events are
+	// retained.
 	Keep func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
-	// Forms knows which events are Protobuf messages; nil: nobody does.
+	// Forms converts Protobuf events to and from JSON. If nil, events are not converted.
 	Forms Forms
-	// Histories lets the cluster take commits that bring a history from elsewhere (event.Commit.BringsHistory), or says why it
-	// cannot yet; nil: it does.
+	// Histories enables commits that import history (see event.Commit.BringsHistory), or returns the reason why the
+	// cluster cannot accept them yet. If nil, they are always accepted.
 	Histories  func(ctx context.Context) error
-	Cluster    Cluster    // nil: the server has none
-	Authorizer Authorizer // nil: AllowAll
-	// Authenticator finds out who callers are; nil: they are nobody in particular.
+	Cluster    Cluster    // nil if there is no cluster
+	Authorizer Authorizer // defaults to AllowAll
+	// Authenticator authenticates callers. If nil, all callers are anonymous.
 	Authenticator authz.Authenticator
 	Limits        *limits.Limits
-	Clock         clock.Clock // nil: the system's
-	Listener      *Listener   // nil: nobody listens
-	Tracer        Tracer      // nil: calls are not traced
+	Clock         clock.Clock // defaults to the system clock
+	Listener      *Listener   // optional
+	Tracer        Tracer      // nil disables tracing
 	Identity      Identity
-	Entities      *EntityOptions // nil: it runs no entities
-	Checks        []func() Check // what else must hold before the node is ready
+	Entities      *EntityOptions // nil disables entities
+	Checks        []func() Check // additional readiness checks
 }
 
-// Identity says which node this is.
+// Identity identifies a node and its cluster.
 type Identity struct {
 	NodeID    string
 	ClusterID string
@@ -54,19 +55,19 @@ type Identity struct {
 	Started   time.Time
 }
 
-// Gateway is safe for concurrent use.
+// Gateway authorizes, validates and routes the requests of all protocol servers. It is safe for concurrent use.
 type Gateway struct {
 	log      *router.Router
 	topics   Topics
 	cursors  Cursors
-	cluster  Cluster // nil: none
-	forms    Forms   // nil: none
+	cluster  Cluster // may be nil
+	forms    Forms   // may be nil
 	keep     func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
 	reserved func(topic []byte) bool
-	// histories is Options.Histories; nil: the cluster takes them, which it does for ever then.
+	// histories holds Options.Histories. It becomes nil permanently once the cluster accepts imported history.
 	histories atomic.Pointer[func(ctx context.Context) error]
 	auth      Authorizer
-	who       authz.Authenticator // nil: callers are nobody in particular
+	who       authz.Authenticator // if nil, all callers are anonymous
 	limits    *limits.Limits
 	clock     clock.Clock
 	listener  Listener
@@ -74,30 +75,31 @@ type Gateway struct {
 	checks    []func() Check
 	identity  Identity
 	admin     admin.Servers
-	language  func() *filter.Language // made when it is first used
+	language  func() *filter.Language // initialized on first use
 
-	entities  *entity.Dispatcher // nil: none
+	entities  *entity.Dispatcher // may be nil
 	entityLog *entityLog
 	placement Placement
 	nodes     Nodes
 	again     again
 	ids       ids
 
-	// refusal is set while appends are refused (no disk space); draining once the node is about to stop.
+	// appendErr is set while appends are rejected, for example for lack of disk space. draining is set once the node
+	// starts to shut down.
 	refusal  atomic.Pointer[errs.Error]
 	draining atomic.Bool
 	disk     atomic.Pointer[Disk]
 
 	names nameLocks
-	// order is held for reading while appends pass from the look-up of their topics into the shard's queue, and for writing
-	// while a topic's deletion begins.
+	// orderMu is read-locked from an append's topic lookup until it is in the shard's queue. It is write-locked when a
+	// topic deletion starts.
 	order sync.RWMutex
-	under *flight // the appends since the last deletion began; order is held
+	under *flight // appends since the last topic deletion started; guarded by orderMu
 
-	finish func(*event.Call) // g.finished, made once: a method value is an allocation
+	finish func(*event.Call) // g.onCallDone, cached because a method value allocates
 }
 
-// New gives a gateway over what o holds.
+// New returns a Gateway with the given options.
 func New(o Options) *Gateway {
 	g := &Gateway{log: o.Log, topics: o.Topics, cursors: o.Cursors, cluster: o.Cluster, auth: o.Authorizer, who: o.Authenticator, forms: o.Forms, keep: o.Keep, reserved: o.Reserved, limits: o.Limits, clock: o.Clock, tracer: o.Tracer, checks: o.Checks, identity: o.Identity,
 		under: newFlight(nil), language: sync.OnceValue(filter.New)}
@@ -122,24 +124,24 @@ func New(o Options) *Gateway {
 	return g
 }
 
-// Identity says which node this is.
+// Identity returns the identity of this node.
 func (g *Gateway) Identity() Identity { return g.identity }
 
-// Limits are the limits the doors hold requests to.
+// Limits returns the limits that servers enforce on requests.
 func (g *Gateway) Limits() *limits.Limits { return g.limits }
 
-// Refuse makes every append fail with err until Refuse(nil): nothing of it reaches the log.
+// Refuse makes every append fail with err, before it reaches the log, until Refuse(nil) is called.
 func (g *Gateway) Refuse(err *errs.Error) { g.refusal.Store(err) }
 
-// Drain refuses new appends and reads from now on; what is under way goes on.
+// Drain rejects new appends and reads. Calls in flight continue.
 func (g *Gateway) Drain() { g.draining.Store(true) }
 
-// ErrDraining is what a call gets that comes while the node is stopping.
+// ErrDraining returns the error for a call that arrives while the node is shutting down.
 func ErrDraining() *errs.Error {
 	return errs.New(errs.Unavailable, "node is shutting down; retry, or use another node").With("reason", "draining")
 }
 
-// admit says whether the node takes on new work.
+// admit returns an error if the node is not accepting new work.
 func (g *Gateway) admit() error {
 	if g.draining.Load() {
 		return ErrDraining()

@@ -9,18 +9,18 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// grantedReader ends when its reader may not read any more.
+// grantedReader is a reader that fails once its caller loses read permission.
 type grantedReader struct {
 	event.Reader
 	grant  *authz.Grant
-	follow bool // it may wait for long
+	follow bool // Next may block indefinitely
 
-	asked context.Context // the one that Next was last called with, mostly always the same
-	while context.Context // it, until the right ends
+	asked context.Context // context of the last Next call; rarely changes
+	while context.Context // lastCtx, also canceled when the grant is revoked
 	end   context.CancelFunc
 }
 
-// Next is that of event.Reader.
+// Next implements event.Reader.
 func (r *grantedReader) Next(ctx context.Context) (event.Batch, error) {
 	if err := r.grant.Err(); err != nil {
 		return event.Batch{}, err
@@ -46,7 +46,7 @@ func (r *grantedReader) granted(ctx context.Context) context.Context {
 	return r.while
 }
 
-// Close is that of event.Reader.
+// Close implements event.Reader.
 func (r *grantedReader) Close() {
 	if r.end != nil {
 		r.end()
@@ -56,15 +56,17 @@ func (r *grantedReader) Close() {
 }
 
 const (
-	// lastTasks is how long a handler may finish what it has in hand when it may not serve any more.
+	// revokeGracePeriod is how long a handler may finish its in-flight tasks after it loses permission.
 	lastTasks = 5 * time.Second
-	// earlyDrain is how long before its credential ends a handler is asked to attach again, at most: meanwhile others, or it itself, take over.
+	// maxEarlyDrain is the maximum time before its credentials expire at which a handler is asked to reattach. This
+	// gives other handlers, or its own new connection, time to take over.
 	earlyDrain = 30 * time.Second
 )
 
-// serveWhile ends an attachment when its caller may not serve one of the kinds any more: it gets no more tasks, may finish what it has, and is told
-// why. A little before its credential ends, it is asked to attach again with a newer one, so that no command has to wait. It returns when
-// the handler has left, which ends ctx.
+// watchGrants detaches a handler when its caller loses permission to serve one of its kinds. The handler gets no new
+// tasks, may finish those in flight, and receives the reason. Shortly before its credentials expire, it is asked to
+// reattach with new ones, so that no command has to wait. watchGrants returns when the handler has left, which cancels
+// ctx.
 func (g *Gateway) serveWhile(ctx context.Context, who Caller, kinds []*authz.Grant, a *entity.Attached, h entity.Handler) {
 	while := ctx
 	for _, k := range kinds {
@@ -93,7 +95,7 @@ func (g *Gateway) serveWhile(ctx context.Context, who Caller, kinds []*authz.Gra
 	}
 }
 
-// grantKinds gives the right to serve kinds, or the error of the first that the caller may not serve.
+// grantKinds returns a Serve grant for each kind, or the error for the first kind that the caller may not serve.
 func (g *Gateway) grantKinds(who Caller, kinds []entity.KindConfig) (grants []*authz.Grant, err error) {
 	for i := range kinds {
 		one, err := g.auth.Grant(who, authz.Serve, []byte(kinds[i].Name))

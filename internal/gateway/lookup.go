@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// refreshWait bounds how long a look-up without a context waits for what other nodes have changed.
+// topicRefreshTimeout limits how long a topic lookup waits for changes made on other nodes.
 const refreshWait = 2 * time.Second
 
-// HasTopic reports whether a topic is known to this node. One that was just made elsewhere may follow a moment later.
+// HasTopic reports whether this node knows a topic. A topic just created on another node may appear after a short
+// delay.
 func (g *Gateway) HasTopic(name []byte) bool {
 	_, ok := g.topics.Topic(name)
 	return ok
 }
 
-// existingSoon finds a topic for questions, which do not wait for long.
+// lookupTopic returns an existing topic, waiting at most topicRefreshTimeout.
 func (g *Gateway) existingSoon(ctx context.Context, name []byte) (Topic, error) {
 	ctx, cancel := context.WithTimeout(ctx, refreshWait)
 	defer cancel()

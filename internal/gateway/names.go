@@ -8,12 +8,12 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// nameLocks lets one at a time make or delete the topic of a name.
+// nameLocks serializes the creation and deletion of topics by name.
 type nameLocks struct {
-	held atomic.Int64 // how many, so that the appends' look is cheap while there are none
+	held atomic.Int64 // number of locks held; lets appends skip mu when it is zero
 
 	mu sync.Mutex
-	by map[string]chan struct{} // closed at unlock
+	by map[string]chan struct{} // each channel is closed on unlock
 }
 
 func (n *nameLocks) locked(name []byte) bool {
@@ -39,7 +39,7 @@ func (n *nameLocks) lock(ctx context.Context, name string) error {
 	}
 }
 
-// try locks the name and gives nil, or what is closed when its holder lets go.
+// tryLock locks the name and returns nil. If the name is already locked, it returns a channel that is closed on unlock.
 func (n *nameLocks) try(name string) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -62,11 +62,11 @@ func (n *nameLocks) unlock(name string) {
 	n.held.Add(-1)
 }
 
-// flight counts the appends of one stretch of time that have no outcome yet, so that someone can wait for these without
-// waiting for those that come after.
+// appendEpoch counts the in-flight appends that started in one period, so that a topic deletion can wait for them
+// without waiting for later appends.
 type flight struct {
-	before *flight      // the stretch before, which may still be in the air too
-	open   atomic.Int64 // and one until land is called
+	before *flight      // previous epoch, which may still have appends in flight
+	open   atomic.Int64 // appends in flight, plus one until wait is called
 	landed chan struct{}
 	once   sync.Once
 }
@@ -85,7 +85,7 @@ func (f *flight) done() {
 	}
 }
 
-// land waits for this and all earlier stretches. Nothing is added to f any more.
+// wait blocks until the appends of this and all earlier epochs have completed. No appends may be added to f afterward.
 func (f *flight) land(ctx context.Context) error {
 	f.once.Do(f.done)
 	if f.before != nil {

@@ -7,23 +7,23 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// mostTypes bounds the types of a filter: each is compared with every event's.
+// maxFilterTypes limits the types in a filter, because each is compared with every event.
 const mostTypes = 256
 
-// Filter leaves out what does not match; all given parts must match.
+// Filter selects the events of a read. An event must match every field that is set.
 type Filter struct {
-	// Types keeps events of one of these.
+	// Types matches events that have one of these types.
 	Types []string
-	// KeyPrefix keeps events whose key begins with it.
+	// KeyPrefix matches events whose key has this prefix.
 	KeyPrefix string
-	// Tags keeps events that carry all of these.
+	// Tags matches events that have all of these tags.
 	Tags []string
-	// Where keeps events of which this expression is true (package filter).
+	// Where matches events for which this expression is true. See package filter.
 	Where string
 }
 
-// Narrow checks a filter and adds it to what is read. The error's detail "field" is types, key_prefix, tags or where: the doors put
-// their own name for it in its place.
+// ApplyFilter validates a filter and adds it to spec. The "field" detail of an error is types, key_prefix, tags or
+// where; servers replace it with their own parameter name.
 func (g *Gateway) Narrow(spec *event.ReadSpec, f Filter) (err error) {
 	if spec.Types, err = texts("types", f.Types, mostTypes); err != nil {
 		return err

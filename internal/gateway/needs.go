@@ -9,79 +9,83 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 )
 
-// Topics is what the gateway needs of the meta group.
+// Topics is the topic catalog, which the meta group implements.
 type Topics interface {
 	router.Topics
-	// EnsureTopic makes the topic exist, durably, and tells whether it did not before. Invalid and not_found are about the layout.
+	// EnsureTopic durably creates the topic if necessary and reports whether it did. Invalid and NotFound errors refer
+	// to the layout.
 	EnsureTopic(ctx context.Context, name string, l Layout) (created bool, err error)
-	// DeleteTopic forgets the topic, durably. Unknown: not_found. One whose first event is being written, by anybody, is conflict.
+	// DeleteTopic durably deletes the topic. It returns NotFound if the topic does not exist, and Conflict if any node
+	// is writing its first event.
 	DeleteTopic(ctx context.Context, name string) error
-	// Topics lists topics in the order of their names: those with the prefix, after a name.
+	// Topics returns, in name order, the topics whose names have the prefix and sort after the given name.
 	Topics(prefix, after string, limit int) (topics []Topic, more bool)
-	// Count tells how many topics there are.
+	// Count returns the number of topics.
 	Count() int
 }
 
-// FirstShard is the shard that every cluster begins with, and where topics live when nobody says.
+// FirstShard is the initial shard of every cluster and the default shard for topics.
 const FirstShard = router.FirstShard
 
-// Topic is a named set of streams and where it lives.
+// Topic is a named set of streams and the shards that store it.
 type Topic = router.Topic
 
-// Layout says where a new topic shall live. At most one part is set; the zero value is FirstShard.
+// Layout selects the shards of a new topic. At most one of Shards, Partitions and Colocate may be set. The zero value
+// selects FirstShard.
 type Layout struct {
-	// Shards are the topic's, in the order by which keys find theirs.
+	// Shards lists the topic's shards in partition order.
 	Shards []uint32
-	// Partitions is over how many shards it shall live; the cluster chooses those with the fewest topics.
+	// Partitions is the number of shards to use. The cluster chooses those with the fewest topics.
 	Partitions int
-	// Colocate names the topic whose shards it shall have: the same keys are then in the same shards.
+	// Colocate names a topic whose shards to use, so that equal keys map to the same shard.
 	Colocate string
-	// Again makes a topic that was deleted with its events; no append does.
+	// Again allows recreating a topic that was deleted with its events. Appends never set it.
 	Again bool
 }
 
-// Caller is who asks, Action what for.
+// Caller is the origin of a request, and Action is the operation that it requests.
 type (
 	Caller = admin.Caller
 	Action = authz.Action
 )
 
-// Authorizer decides who may do what. Topic is a topic, a kind of entities or a subscription; empty where the action concerns all, or the
-// cluster. It is asked on every call, so it must be quick and must not block.
+// Authorizer makes access control decisions. The topic argument names a topic, entity kind or subscription; it is empty
+// if the action applies to all of them or to the cluster. The methods run on every call, so they must be fast and must
+// not block.
 type Authorizer interface {
-	// Authorize returns nil, or an error with the code unauthenticated or forbidden.
+	// Authorize returns nil if the action is allowed, and an Unauthenticated or Forbidden error otherwise.
 	Authorize(who Caller, action Action, topic []byte) error
-	// Sees is Authorize for what an answer leaves out when the caller may not see it.
+	// Sees reports whether the action is allowed. It is used to filter items out of a response.
 	Sees(who Caller, action Action, topic []byte) bool
-	// Grant is Authorize for an open call, which ends when its right does.
+	// Grant authorizes a long-lived call, which must end when the grant is revoked.
 	Grant(who Caller, action Action, topic []byte) (*authz.Grant, error)
 }
 
-// AllowAll lets everybody do everything.
+// AllowAll is an Authorizer that allows every action.
 type AllowAll struct{}
 
-// Authorize allows it.
+// Authorize always returns nil.
 func (AllowAll) Authorize(Caller, Action, []byte) error { return nil }
 
-// Sees allows it.
+// Sees always returns true.
 func (AllowAll) Sees(Caller, Action, []byte) bool { return true }
 
-// Grant allows it for ever.
+// Grant returns a grant that is never revoked.
 func (AllowAll) Grant(Caller, Action, []byte) (*authz.Grant, error) { return &authz.Grant{}, nil }
 
-// Listener is told what happens, for metrics and logs. Every field may be nil; none may block.
+// Listener holds callbacks for metrics and logging. Any of them may be nil, and none may block.
 type Listener struct {
-	// AppendDone is told each append's duration, how many events it had, their bytes, and how it ended.
+	// AppendDone receives each append's duration, event count, size and error.
 	AppendDone func(took time.Duration, events, bytes int, err error)
-	// ReadStarted and ReadEnded bracket a read.
+	// ReadStarted and ReadEnded are called at the start and end of each read.
 	ReadStarted func()
 	ReadEnded   func()
-	// ReadFailed is told of each read that was refused, or that ended before its time, and why; not of those whose reader left.
+	// ReadFailed is called when a read is rejected or fails, but not when the client cancels it.
 	ReadFailed func(err error)
-	// ReadBatch is told of each batch, how long the wait for it was, and whether the reader had caught up before (then the wait
-	// is for something to happen).
+	// ReadBatch is called for each batch with the time spent waiting for it. If live is set, the reader had already
+	// caught up, so the time was spent waiting for new events.
 	ReadBatch func(waited time.Duration, events, bytes int, live bool)
-	// TopicCreated and TopicDeleted are told names.
+	// TopicCreated and TopicDeleted receive the name of the topic.
 	TopicCreated func(name string)
 	TopicDeleted func(name string)
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// allowsNewLife reports whether deleted entities of a kind may begin anew, as its handlers say, here or at another
-// node.
+// allowsRecreate reports whether the kind's handlers, on this or another node, allow deleted entities to be recreated.
 func (g *Gateway) allowsNewLife(kind string) bool {
 	return g.entities != nil && g.entities.AllowsNewLife(kind) || g.placement != nil && g.placement.AllowsNewLife(kind)
 }
 
-// beginAnew appends again what a shard has refused because an entity was deleted, if its kind allows a new life. The
-// shard does not know that; and to ask for each append would cost all of them.
+// retryAsRecreate resubmits an append that the shard rejected because the entity was deleted, provided that its kind
+// allows recreation. It reports whether it did. The shard does not know the kind's setting, and looking it up in
+// advance would slow down every append.
 func (g *Gateway) beginAnew(c *Call) bool {
 	kind := errs.As(c.inner.Err).Details["topic"]
 	if slices.ContainsFunc(c.inner.Commit.NewLife, func(k []byte) bool { return string(k) == kind }) || !g.allowsNewLife(kind) {
@@ -28,7 +28,7 @@ func (g *Gateway) beginAnew(c *Call) bool {
 	return true
 }
 
-// submitAgain queues a call whose topics exist; refusal is what it ends with when one does not any more.
+// resubmit queues a call again. If one of its topics no longer exists, the call fails with originalErr.
 func (g *Gateway) submitAgain(c *Call, refusal error) {
 	g.order.RLock()
 	defer g.order.RUnlock()

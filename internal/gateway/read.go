@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Read begins a read of a stream, a topic, or (ScopeAll) of the shard of that number. The caller closes the reader.
+// Read starts reading a stream, a topic or, with ScopeAll, the given shard. The caller must close the reader.
 func (g *Gateway) Read(ctx context.Context, who Caller, shard uint32, spec event.ReadSpec) (event.Reader, error) {
 	spec.Shard = shard
 	r, err := g.read(ctx, who, spec)
@@ -38,7 +38,7 @@ func (g *Gateway) read(ctx context.Context, who Caller, spec event.ReadSpec) (ev
 	return &grantedReader{Reader: r, grant: grant, follow: spec.Follow}, nil
 }
 
-// tellFailed tells the listener of a failure that is not the reader's own leaving.
+// reportReadError notifies the listener of a read error, except for io.EOF and cancellation by the client.
 func (g *Gateway) tellFailed(err error) {
 	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, context.Canceled) || g.listener.ReadFailed == nil {
 		return
@@ -46,7 +46,8 @@ func (g *Gateway) tellFailed(err error) {
 	g.listener.ReadFailed(err)
 }
 
-// Head tells where a stream ends, linearizably. It is zero for a stream without events, also of a topic without existence.
+// Head returns the end of a stream, linearizably. The result is zero if the stream has no events or its topic does not
+// exist.
 func (g *Gateway) Head(ctx context.Context, who Caller, topic, key []byte) (event.Head, position.Position, error) {
 	if err := g.admit(); err != nil {
 		return event.Head{}, position.Position{}, err
@@ -57,7 +58,7 @@ func (g *Gateway) Head(ctx context.Context, who Caller, topic, key []byte) (even
 	return g.log.Head(ctx, topic, key)
 }
 
-// StateAfter gives the state that was stored with an event; nil: none was. No handler is asked.
+// StateAfter returns the snapshot that was stored with an event, or nil if there is none. It does not call a handler.
 func (g *Gateway) StateAfter(ctx context.Context, who Caller, topic, key []byte, revision uint64) (*event.State, error) {
 	if err := g.admit(); err != nil {
 		return nil, err
@@ -68,7 +69,7 @@ func (g *Gateway) StateAfter(ctx context.Context, who Caller, topic, key []byte,
 	return g.carried(ctx, topic, key, revision)
 }
 
-// listen puts the listener between a reader and its user.
+// instrument wraps a reader so that it notifies the listener.
 func (g *Gateway) listen(r event.Reader) event.Reader {
 	if g.listener.ReadStarted != nil {
 		g.listener.ReadStarted()

@@ -12,22 +12,23 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Disk is the volume of the data folder, in bytes.
+// Disk describes the volume of the data directory: its free space and the required minimum, in bytes.
 type Disk struct {
 	Free, Floor uint64
 }
 
-// SetDisk tells what the last look at the volume found.
+// SetDisk records the result of the latest disk space check.
 func (g *Gateway) SetDisk(d Disk) { g.disk.Store(&d) }
 
-// Check is one thing that must hold for the node to be ready.
+// Check is the result of one readiness check.
 type Check struct {
 	Name   string `json:"name"`
 	OK     bool   `json:"ok"`
-	Reason string `json:"reason,omitempty"` // why it does not hold, or what is to be known although it does
+	Reason string `json:"reason,omitempty"` // cause of the failure, or a warning if OK is true
 }
 
-// Ready reports whether the node can take calls, and check by check why not. It says nothing of single shards: see ClusterStatus.
+// Ready reports whether the node can serve calls, and returns the result of each check. It does not cover individual
+// shards; see ClusterStatus.
 func (g *Gateway) Ready() (bool, []Check) {
 	checks := []Check{g.clusterCheck(), g.diskCheck(), g.drainCheck()}
 	for _, own := range g.checks {
@@ -41,7 +42,8 @@ func (g *Gateway) Ready() (bool, []Check) {
 	return true, checks
 }
 
-// ErrStarting is what a call gets that comes before the node serves. The checks tell what it waits for.
+// ErrStarting returns the error for a call that arrives before the node is serving. The message lists the reasons from
+// checks.
 func ErrStarting(checks []Check) *errs.Error {
 	return errs.New(errs.Unavailable, "%s", strings.Join(reasons(checks), "; ")).With("reason", "starting")
 }
@@ -55,7 +57,7 @@ func reasons(checks []Check) (why []string) {
 	return why
 }
 
-// clusterCheck holds when the node has caught up with its cluster, and can bring calls to the leaders.
+// clusterCheck passes if the node has caught up with the cluster and can forward calls to the leaders.
 func (g *Gateway) clusterCheck() Check {
 	if g.cluster == nil {
 		return Check{Name: "cluster", OK: true}
@@ -78,13 +80,14 @@ func (g *Gateway) drainCheck() Check {
 	return Check{Name: "draining", OK: true}
 }
 
-// nodeServer is the service Node.
+// nodeServer implements the Node service.
 type nodeServer struct {
 	gestav1.UnimplementedNodeServer
 	gate *Gateway
 }
 
-// Status describes this node as it sees itself. Who may not observe learns which node it is, and whether it is ready.
+// Status returns this node's own view of its status. A caller without Observe permission gets only the node's identity
+// and readiness.
 func (n nodeServer) Status(ctx context.Context, _ *gestav1.StatusRequest) (*gestav1.StatusResponse, error) {
 	g := n.gate
 	ready, checks := g.Ready()

@@ -14,13 +14,13 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Page sizes of lists.
+// Default and maximum page sizes for list calls.
 const (
 	DefaultPage = 1_000
 	LargestPage = 10_000
 )
 
-// topicsServer is the service Topics.
+// topicsServer implements the Topics service.
 type topicsServer struct {
 	gestav1.UnimplementedTopicsServer
 	gate *Gateway
@@ -30,7 +30,7 @@ func errUnknownTopic(name string) *errs.Error {
 	return errs.New(errs.NotFound, "topic %s not found", name).With("topic", name)
 }
 
-// CreateTopic makes a topic where the request says; one that is there already is exists.
+// CreateTopic creates a topic with the requested layout. It returns an Exists error if the topic already exists.
 func (t topicsServer) CreateTopic(ctx context.Context, q *gestav1.CreateTopicRequest) (*gestav1.CreateTopicResponse, error) {
 	g, name := t.gate, q.GetName()
 	if err := g.manage(name); err != nil {
@@ -49,9 +49,9 @@ func (t topicsServer) CreateTopic(ctx context.Context, q *gestav1.CreateTopicReq
 	}
 	made, ok := g.topics.Topic([]byte(name))
 	if !ok {
-		return nil, errUnknownTopic(name) // it was deleted at once
+		return nil, errUnknownTopic(name) // deleted concurrently
 	}
-	return &gestav1.CreateTopicResponse{Topic: topicMessage(&made, 0)}, nil // it has no events yet
+	return &gestav1.CreateTopicResponse{Topic: topicMessage(&made, 0)}, nil // a new topic has no events
 }
 
 func topicMessage(t *Topic, events uint64) *gestav1.Topic {
@@ -62,7 +62,7 @@ func topicMessage(t *Topic, events uint64) *gestav1.Topic {
 	return m
 }
 
-// checkLayout refuses what the meta group need not be asked about.
+// checkLayout rejects layouts that are invalid regardless of cluster state.
 func (g *Gateway) checkLayout(l Layout) error {
 	parts := 0
 	for _, given := range []bool{len(l.Shards) > 0, l.Partitions != 0, l.Colocate != ""} {
@@ -81,7 +81,7 @@ func (g *Gateway) checkLayout(l Layout) error {
 	return nil
 }
 
-// ensureTopic makes a topic unless there is one. Of several at once one makes it and the others find it.
+// ensureTopic creates a topic if it does not exist. Among concurrent callers, exactly one creates it.
 func (g *Gateway) ensureTopic(ctx context.Context, name string, l Layout, noCreate bool) (created bool, err error) {
 	if err := g.names.lock(ctx, name); err != nil {
 		return false, err
@@ -104,7 +104,7 @@ func (g *Gateway) ensureTopic(ctx context.Context, name string, l Layout, noCrea
 	return created, err
 }
 
-// manage checks what creating and deleting have in common.
+// checkTopicChange performs the checks common to creating and deleting a topic.
 func (g *Gateway) manage(name string) error {
 	if err := g.admitAppend(); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (g *Gateway) manage(name string) error {
 	return event.CheckTopic(name)
 }
 
-// GetTopic describes one topic.
+// GetTopic returns one topic.
 func (t topicsServer) GetTopic(ctx context.Context, q *gestav1.GetTopicRequest) (*gestav1.GetTopicResponse, error) {
 	if err := event.CheckTopic(q.GetName()); err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (t topicsServer) GetTopic(ctx context.Context, q *gestav1.GetTopicRequest) 
 	return &gestav1.GetTopicResponse{Topic: m}, err
 }
 
-// ListTopics lists the topics with which the caller may do anything, in the order of their names.
+// ListTopics lists, in name order, the topics on which the caller has any permission.
 func (t topicsServer) ListTopics(ctx context.Context, q *gestav1.ListTopicsRequest) (*gestav1.ListTopicsResponse, error) {
 	found, more := t.gate.topics.Topics(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
 	list := &gestav1.ListTopicsResponse{More: more}
@@ -157,7 +157,7 @@ func page(limit uint32) (int, error) {
 	return int(limit), nil
 }
 
-// ListStreams lists a topic's streams in the byte order of their keys.
+// ListStreams lists a topic's streams in bytewise key order.
 func (t topicsServer) ListStreams(ctx context.Context, q *gestav1.ListStreamsRequest) (*gestav1.ListStreamsResponse, error) {
 	if err := event.CheckTopic(q.GetTopic()); err != nil {
 		return nil, err
@@ -181,8 +181,9 @@ func (t topicsServer) ListStreams(ctx context.Context, q *gestav1.ListStreamsReq
 	return list, nil
 }
 
-// DeleteTopic deletes a topic that has no events; any other is conflict. Appends to it that come meanwhile wait, and then make
-// it again. What comes through other nodes is not seen here: the topics' own DeleteTopic decides it.
+// DeleteTopic deletes an empty topic, and returns a Conflict error if it has events. Concurrent appends on this node
+// wait and then recreate the topic. Appends through other nodes are not visible here; Topics.DeleteTopic resolves that
+// race.
 func (t topicsServer) DeleteTopic(ctx context.Context, q *gestav1.DeleteTopicRequest) (*gestav1.DeleteTopicResponse, error) {
 	return &gestav1.DeleteTopicResponse{}, t.gate.deleteTopic(ctx, q.GetName())
 }
@@ -212,8 +213,8 @@ func (g *Gateway) deleteTopic(ctx context.Context, name string) error {
 	return err
 }
 
-// settle waits until every append that may have seen the topic before its name was locked has an outcome, and then, since an
-// outcome may be that nobody knows, until what was proposed before is applied.
+// awaitAppends waits for every append that may have seen the topic before its name was locked. Because an append can
+// end with an unknown outcome, it then also waits until all earlier proposals are applied.
 func (g *Gateway) settle(ctx context.Context, t *Topic) error {
 	before := g.newStretch()
 	if err := before.land(ctx); err != nil {
@@ -231,7 +232,7 @@ func (g *Gateway) newStretch() (before *flight) {
 	return before
 }
 
-// forgetStretch lets go of a stretch that has landed, unless a later deletion waits for it too and will.
+// dropEpoch unlinks a completed epoch. If a later deletion has started another epoch, that deletion unlinks it instead.
 func (g *Gateway) forgetStretch(landed *flight) {
 	g.order.Lock()
 	defer g.order.Unlock()
@@ -240,7 +241,7 @@ func (g *Gateway) forgetStretch(landed *flight) {
 	}
 }
 
-// checkEmpty refuses a topic that has events in any of its shards.
+// checkEmpty returns a Conflict error if the topic has events on any shard.
 func (g *Gateway) checkEmpty(t *Topic) error {
 	events, err := g.log.TopicEvents(t)
 	if err != nil || events == 0 {

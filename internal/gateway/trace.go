@@ -6,34 +6,34 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Tracer follows calls on their way. It is only asked where a call is traced, so that nothing is paid where none is.
+// Tracer creates spans for distributed tracing. It is called only for traced calls, so other calls pay nothing.
 type Tracer interface {
-	// Serve begins the span of a call that came in, in the trace of the caller's traceparent (as eventwire.CheckTraceparent gives
-	// it), or in a new one when that is empty.
+	// Serve starts the span of an incoming call. The span joins the trace in traceparent, as returned by
+	// eventwire.CheckTraceparent, or starts a new trace if that is empty.
 	Serve(ctx context.Context, name, traceparent string) (context.Context, Span)
-	// Step begins a span within that of ctx.
+	// Step starts a child of the span in ctx.
 	Step(ctx context.Context, name string) (context.Context, Span)
 }
 
-// Span is a part of a trace, from its beginning to End. It may be ended by another goroutine.
+// Span is one operation in a trace. It may be ended by a different goroutine than the one that started it.
 type Span interface {
 	Text(name, value string)
 	Number(name string, value int64)
-	// End is called once. The error is the caller's answer; nil: it went well.
+	// End must be called once, with the error returned to the caller or nil on success.
 	End(err error)
 }
 
-// noSpan is what is not traced.
+// noSpan is the no-op Span used when tracing is disabled.
 type noSpan struct{}
 
 func (noSpan) Text(string, string)  {}
 func (noSpan) Number(string, int64) {}
 func (noSpan) End(error)            {}
 
-// Traces reports whether calls are traced.
+// Traces reports whether tracing is enabled.
 func (g *Gateway) Traces() bool { return g.tracer != nil }
 
-// Serve begins the span of a call that came in through a door; when calls are not traced it costs nothing, and gives ctx back.
+// Serve starts the span of an incoming call. If tracing is disabled, it returns ctx and a no-op span at no cost.
 func (g *Gateway) Serve(ctx context.Context, name, traceparent string) (context.Context, Span) {
 	if g.tracer == nil {
 		return ctx, noSpan{}
@@ -41,7 +41,7 @@ func (g *Gateway) Serve(ctx context.Context, name, traceparent string) (context.
 	return g.tracer.Serve(ctx, name, traceparent)
 }
 
-// ServeCall begins the span of a call that will be submitted. It ends before the call's Done is called.
+// ServeCall starts the span of a call that is about to be submitted. The span ends before the call's Done is called.
 func (g *Gateway) ServeCall(ctx context.Context, name, traceparent string, c *Call) {
 	_, span := g.Serve(ctx, name, traceparent)
 	describe(span, c.Commit)
@@ -55,7 +55,7 @@ func (g *Gateway) ServeCall(ctx context.Context, name, traceparent string, c *Ca
 	}
 }
 
-// describe says what is appended, but no key: keys may name persons.
+// annotateCommit adds a commit's attributes to a span. Keys are omitted because they may identify people.
 func describe(span Span, commit *event.Commit) {
 	span.Text("gesta.topic", string(commit.Streams[0].Topic))
 	span.Number("gesta.streams", int64(len(commit.Streams)))
@@ -63,7 +63,7 @@ func describe(span Span, commit *event.Commit) {
 	span.Number("gesta.bytes", int64(commit.Bytes))
 }
 
-// located says where it is.
+// annotateOutcome adds a commit's position and outcome to a span.
 func located(span Span, o *event.Outcome) {
 	span.Number("gesta.shard", int64(o.Position.Shard))
 	span.Number("gesta.offset", int64(o.Position.Offset))
