@@ -17,9 +17,9 @@ import (
 func (g *Gateway) Admin() *admin.Servers { return &g.admin }
 
 func (g *Gateway) openAdmin() {
-	gestav1.RegisterTopicsServer(&g.admin, topicsServer{gate: g})
-	gestav1.RegisterCursorsServer(&g.admin, cursorsServer{gate: g})
-	gestav1.RegisterNodeServer(&g.admin, nodeServer{gate: g})
+	gestav1.RegisterTopicsServer(&g.admin, topicsServer{gateway: g})
+	gestav1.RegisterCursorsServer(&g.admin, cursorsServer{gateway: g})
+	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g})
 	if g.cluster != nil {
 		gestav1.RegisterClusterServer(&g.admin, g.cluster)
 	}
@@ -27,64 +27,64 @@ func (g *Gateway) openAdmin() {
 
 // Call authorizes and serves an admin API call. A blocking call, such as a consumer's pull, is canceled when the caller
 // loses its permission.
-func (g *Gateway) Call(ctx context.Context, who Caller, c *admin.Call, request proto.Message) (proto.Message, error) {
-	grant, err := g.auth.Grant(who, c.Needs, c.Topic(request))
+func (g *Gateway) Call(ctx context.Context, caller Caller, c *admin.Call, request proto.Message) (proto.Message, error) {
+	grant, err := g.auth.Grant(caller, c.Needs, c.Topic(request))
 	if err != nil {
 		return nil, err
 	}
 	defer grant.Release()
-	if err := boundPage(request); err != nil {
+	if err := applyPageLimit(request); err != nil {
 		return nil, err
 	}
 	if err := checkRequest(request); err != nil {
 		return nil, err
 	}
-	ctx, end := grant.While(admin.WithCaller(ctx, who))
+	ctx, end := grant.While(admin.WithCaller(ctx, caller))
 	defer end()
-	answer, err := g.admin.Serve(ctx, c, request)
+	response, err := g.admin.Serve(ctx, c, request)
 	if err != nil && grant.Err() != nil {
 		return nil, grant.Err()
 	}
-	return answer, err
+	return response, err
 }
 
 // Identify authenticates the credentials that a caller presented to a server.
 func (g *Gateway) Identify(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
-	if g.who == nil {
+	if g.authenticator == nil {
 		return &authz.Identity{Addr: c.Addr, Program: c.Program}, nil
 	}
-	return g.who.Identify(ctx, c)
+	return g.authenticator.Identify(ctx, c)
 }
 
 // Allow authorizes an action for which the gateway has no method of its own.
-func (g *Gateway) Allow(who Caller, action Action, topic []byte) error {
-	return g.auth.Authorize(who, action, topic)
+func (g *Gateway) Allow(caller Caller, action Action, topic []byte) error {
+	return g.auth.Authorize(caller, action, topic)
 }
 
 // Sees reports whether the caller may perform the action. Use it instead of Allow to filter items out of a response.
-func (g *Gateway) Sees(who Caller, action Action, topic []byte) bool {
-	return g.auth.Sees(who, action, topic)
+func (g *Gateway) Sees(caller Caller, action Action, topic []byte) bool {
+	return g.auth.Sees(caller, action, topic)
 }
 
 // Grant authorizes a long-lived call. The call must end when the grant is revoked, and must release the grant.
-func (g *Gateway) Grant(who Caller, action Action, topic []byte) (*authz.Grant, error) {
-	return g.auth.Grant(who, action, topic)
+func (g *Gateway) Grant(caller Caller, action Action, topic []byte) (*authz.Grant, error) {
+	return g.auth.Grant(caller, action, topic)
 }
 
 // As returns a connection for the generated admin API clients. Calls on it run as the given caller.
-func (g *Gateway) As(who Caller) admin.Conn {
+func (g *Gateway) As(caller Caller) admin.Conn {
 	return func(ctx context.Context, c *admin.Call, request proto.Message) (proto.Message, error) {
-		return g.Call(ctx, who, c, request)
+		return g.Call(ctx, caller, c, request)
 	}
 }
 
 // applyPageLimit validates the request's limit field, if it has one, and replaces zero with the default page size.
-func boundPage(request proto.Message) error {
+func applyPageLimit(request proto.Message) error {
 	q, ok := request.(interface{ GetLimit() uint32 })
 	if !ok {
 		return nil
 	}
-	n, err := page(q.GetLimit())
+	n, err := pageSize(q.GetLimit())
 	if err != nil {
 		return err
 	}

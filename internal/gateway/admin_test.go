@@ -11,18 +11,18 @@ import (
 
 // Every call of the admin API is asked for by who may not, and is served to who may. Some are served by what the node registers here.
 func TestAdminCalls(t *testing.T) {
-	who := gateway.Caller{Name: "eve"}
+	caller := gateway.Caller{Name: "eve"}
 	for _, c := range admin.Calls() {
 		o := gateway.Options{Cursors: gatewaytest.NewCursors(), Cluster: gatewaytest.NewCluster("n1"), Authorizer: denier{action: c.Needs}}
-		if _, err := open(t, o, "a").Call(t.Context(), who, c, c.NewRequest()); errs.CodeOf(err) != errs.Forbidden {
+		if _, err := open(t, o, "a").Call(t.Context(), caller, c, c.NewRequest()); errs.CodeOf(err) != errs.Forbidden {
 			t.Errorf("%s: %v", c.RPC, err)
 		}
 		o.Authorizer = nil
-		gate := open(t, o, "a")
-		if !gate.Admin().Has(c) {
+		gateway := open(t, o, "a")
+		if !gateway.Admin().Has(c) {
 			continue
 		}
-		if _, err := gate.Call(t.Context(), who, c, c.NewRequest()); errs.CodeOf(err) == errs.Unsupported || errs.CodeOf(err) == errs.Internal {
+		if _, err := gateway.Call(t.Context(), caller, c, c.NewRequest()); errs.CodeOf(err) == errs.Unsupported || errs.CodeOf(err) == errs.Internal {
 			t.Errorf("%s: %v", c.RPC, err)
 		}
 	}

@@ -14,12 +14,12 @@ import (
 const DefaultTimeout = 10 * time.Second
 
 // maxDeadlineMargin is the maximum time by which a call's deadline precedes its caller's.
-const lastWords = 250 * time.Millisecond
+const maxDeadlineMargin = 250 * time.Millisecond
 
 // InnerDeadline returns a deadline slightly before the caller's deadline. The margin lets a call that times out report
 // its cause while the caller is still waiting.
 func Ahead(now, until time.Time) time.Time {
-	return until.Add(-max(0, min(until.Sub(now)/8, lastWords)))
+	return until.Add(-max(0, min(until.Sub(now)/8, maxDeadlineMargin)))
 }
 
 // Call is an append in flight.
@@ -39,29 +39,29 @@ type Call struct {
 	Created []string
 
 	started time.Time
-	under   *flight
+	epoch   *appendEpoch
 	inner   event.Call
 }
 
 // Submit queues one caller's calls in order and returns when each is queued or done. It blocks, at most until ctx ends,
 // only if a topic must be created or is being deleted, or if a call is the first to import history into the cluster.
-func (g *Gateway) Submit(ctx context.Context, who Caller, calls []*Call) {
+func (g *Gateway) Submit(ctx context.Context, caller Caller, calls []*Call) {
 	now := g.clock.Now()
 	b := g.log.Batch(len(calls))
-	g.order.RLock()
-	defer func() { g.order.RUnlock() }()
+	g.orderMu.RLock()
+	defer func() { g.orderMu.RUnlock() }()
 	for _, c := range calls {
 		g.start(c, now)
-		err := g.check(who, c.Commit)
+		err := g.check(caller, c.Commit)
 		if err == nil && g.forms != nil {
 			g.forms.Encode(c.Commit)
 		}
 		var shard uint32
 		if allow := g.histories.Load(); err == nil && allow != nil && c.Commit.BringsHistory() {
 			g.flush(&b)
-			g.order.RUnlock()
-			err = g.takeHistories(ctx, c, *allow)
-			g.order.RLock()
+			g.orderMu.RUnlock()
+			err = g.enableHistoryImport(ctx, c, *allow)
+			g.orderMu.RLock()
 		}
 		for known := false; err == nil; {
 			if shard, known, err = g.locate(c.Commit); known || err != nil {
@@ -69,9 +69,9 @@ func (g *Gateway) Submit(ctx context.Context, who Caller, calls []*Call) {
 			}
 			// Flush earlier calls first to preserve order. Release the lock, because creating a topic writes to disk.
 			g.flush(&b)
-			g.order.RUnlock()
-			err = g.makeTopics(ctx, c)
-			g.order.RLock()
+			g.orderMu.RUnlock()
+			err = g.createTopics(ctx, c)
+			g.orderMu.RLock()
 		}
 		if err == nil {
 			err = b.Add(shard, &c.inner)
@@ -80,7 +80,7 @@ func (g *Gateway) Submit(ctx context.Context, who Caller, calls []*Call) {
 			g.end(c, err)
 			continue
 		}
-		c.under = g.under
+		c.epoch = g.epoch
 	}
 	g.flush(&b)
 }
@@ -99,33 +99,33 @@ func (g *Gateway) locate(commit *event.Commit) (shard uint32, known bool, err er
 // flush submits the batch and adds its calls to the current epoch, which topic deletion waits for. The caller must hold
 // g.orderMu.
 func (g *Gateway) flush(b *router.Batch) {
-	g.under.add(b.Len())
+	g.epoch.add(b.Len())
 	b.Flush()
 }
 
 // Append submits one commit and waits for its outcome. It returns the topics that it created, even if the append then
 // failed.
-func (g *Gateway) Append(ctx context.Context, who Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
+func (g *Gateway) Append(ctx context.Context, caller Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
 	if g.tracer == nil {
-		return g.append(ctx, who, commit)
+		return g.append(ctx, caller, commit)
 	}
 	ctx, span := g.tracer.Step(ctx, "commit")
-	describe(span, commit)
-	outcome, created, err = g.append(ctx, who, commit)
+	annotateCommit(span, commit)
+	outcome, created, err = g.append(ctx, caller, commit)
 	if err == nil {
-		located(span, &outcome)
+		annotateOutcome(span, &outcome)
 	}
 	span.End(err)
 	return outcome, created, err
 }
 
-func (g *Gateway) append(ctx context.Context, who Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
+func (g *Gateway) append(ctx context.Context, caller Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
 	done := make(chan struct{})
 	c := &Call{Commit: commit, Done: func(*Call) { close(done) }}
 	if d, ok := ctx.Deadline(); ok {
 		c.Deadline = Ahead(g.clock.Now(), d)
 	}
-	g.Submit(ctx, who, []*Call{c})
+	g.Submit(ctx, caller, []*Call{c})
 	select {
 	case <-done:
 	case <-ctx.Done():
@@ -146,11 +146,11 @@ func (g *Gateway) start(c *Call, now time.Time) {
 }
 
 // onCallDone is the Done callback of every inner call.
-func (g *Gateway) finished(inner *event.Call) {
+func (g *Gateway) onCallDone(inner *event.Call) {
 	c := inner.User.(*Call)
 	c.Outcome = &inner.Outcome
-	c.under.done()
-	if errs.CodeOf(inner.Err) == errs.Gone && g.beginAnew(c) {
+	c.epoch.done()
+	if errs.CodeOf(inner.Err) == errs.Gone && g.retryAsRecreate(c) {
 		return
 	}
 	g.end(c, inner.Err)
@@ -158,19 +158,19 @@ func (g *Gateway) finished(inner *event.Call) {
 
 func (g *Gateway) end(c *Call, err error) {
 	c.Err = err
-	if told := g.listener.AppendDone; told != nil {
-		told(g.clock.Now().Sub(c.started), countEvents(c.Commit), c.Commit.Bytes, err)
+	if notify := g.listener.AppendDone; notify != nil {
+		notify(g.clock.Now().Sub(c.started), countEvents(c.Commit), c.Commit.Bytes, err)
 	}
 	c.Done(c)
 }
 
-func (g *Gateway) check(who Caller, commit *event.Commit) error {
+func (g *Gateway) check(caller Caller, commit *event.Commit) error {
 	if err := g.admitAppend(); err != nil {
 		return err
 	}
 	for i := range commit.Streams {
 		topic := commit.Streams[i].Topic
-		if err := g.auth.Authorize(who, authz.Append, topic); err != nil {
+		if err := g.auth.Authorize(caller, authz.Append, topic); err != nil {
 			return err
 		}
 		if g.reserved != nil && g.reserved(topic) {
@@ -183,7 +183,7 @@ func (g *Gateway) check(who Caller, commit *event.Commit) error {
 
 // createTopics creates the call's missing topics, after waiting for any concurrent creation or deletion of them. A
 // deletion may start before the caller reacquires g.orderMu, so the caller must look the topics up again.
-func (g *Gateway) makeTopics(ctx context.Context, c *Call) error {
+func (g *Gateway) createTopics(ctx context.Context, c *Call) error {
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
 	for i := range c.Commit.Streams {
@@ -201,7 +201,7 @@ func (g *Gateway) makeTopics(ctx context.Context, c *Call) error {
 
 // enableHistoryImport enables commits that import history in the cluster. After one success, the check is skipped
 // permanently.
-func (g *Gateway) takeHistories(ctx context.Context, c *Call, allow func(context.Context) error) error {
+func (g *Gateway) enableHistoryImport(ctx context.Context, c *Call, allow func(context.Context) error) error {
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
 	if err := allow(ctx); err != nil {

@@ -30,17 +30,17 @@ type Memory struct {
 // Approximate bytes of memory per byte in flight. A commit exists four times: as received, in its storage encoding, in
 // the log's buffers and as garbage. A response exists twice: as read and as sent.
 const (
-	requestCost = 4
-	answerCost  = 2
+	requestCost  = 4
+	responseCost = 2
 )
 
 // NewMemory returns request and response budgets that together use limit bytes of memory. Each is raised if necessary
 // to fit two commits of the maximum size.
 func NewMemory(limit int64, l *limits.Limits) *Memory {
-	least := 2 * int64(l.CommitBytes)
+	minBytes := 2 * int64(l.CommitBytes)
 	return &Memory{
-		Requests: newSharedBudget(max(limit/2/requestCost, least)),
-		Answers:  newSharedBudget(max(limit/2/answerCost, least)),
+		Requests: newSharedBudget(max(limit/2/requestCost, minBytes)),
+		Answers:  newSharedBudget(max(limit/2/responseCost, minBytes)),
 	}
 }
 
@@ -57,11 +57,11 @@ func NewBudget(l *limits.Limits, m *Memory) *Budget {
 
 // maxConcurrentStates is how many commands per connection may wait for a maximum-size state at once. It is enough to
 // fill a shard's batches.
-const statesAtOnce = 64
+const maxConcurrentStates = 64
 
 // NewReplies returns an empty budget for the replies that a connection has not yet read.
 func NewReplies(l *limits.Limits) *Budget {
-	return &Budget{setting: "in_flight_bytes", limit: max(l.InFlightBytes, statesAtOnce*int64(l.StateBytes))}
+	return &Budget{setting: "in_flight_bytes", limit: max(l.InFlightBytes, maxConcurrentStates*int64(l.StateBytes))}
 }
 
 // Take reserves n bytes without blocking, or returns a Busy error. A request larger than the whole budget is admitted

@@ -88,15 +88,15 @@ func TestBudgetsShareAWhole(t *testing.T) {
 
 // Stretches that have landed do not pile up behind the one that is open.
 func TestFlightsAreForgotten(t *testing.T) {
-	g := &Gateway{under: newFlight(nil)}
+	g := &Gateway{epoch: newAppendEpoch(nil)}
 	for range 100 {
-		before := g.newStretch()
-		if err := before.land(t.Context()); err != nil {
+		before := g.startEpoch()
+		if err := before.wait(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		g.forgetStretch(before)
+		g.dropEpoch(before)
 	}
-	if g.under.before != nil {
+	if g.epoch.prev != nil {
 		t.Fatal("stretches that have landed are still held")
 	}
 }

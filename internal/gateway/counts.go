@@ -29,15 +29,15 @@ func (t topicsServer) Counts(ctx context.Context, q *gestav1.CountsRequest) (*ge
 	if err := event.CheckTopic(q.GetTopic()); err != nil {
 		return nil, err
 	}
-	topic, err := t.gate.log.Existing(ctx, []byte(q.GetTopic()))
+	topic, err := t.gateway.log.Existing(ctx, []byte(q.GetTopic()))
 	if err != nil {
 		return nil, err
 	}
-	span, err := t.gate.span(q, topic)
+	span, err := t.gateway.parseTimeRange(q, topic)
 	if err != nil {
 		return nil, err
 	}
-	counts, err := t.gate.log.Counts(ctx, &topic, span.from, span.to, span.parts)
+	counts, err := t.gateway.log.Counts(ctx, &topic, span.from, span.to, span.buckets)
 	if err != nil {
 		return nil, err
 	}
@@ -45,38 +45,38 @@ func (t topicsServer) Counts(ctx context.Context, q *gestav1.CountsRequest) (*ge
 }
 
 // timeRange is the half-open interval [from, to), divided into buckets of equal width.
-type span struct {
+type timeRange struct {
 	from, to time.Time
 	width    time.Duration
-	parts    int
+	buckets  int
 }
 
-func (g *Gateway) span(q *gestav1.CountsRequest, topic Topic) (s span, err error) {
+func (g *Gateway) parseTimeRange(q *gestav1.CountsRequest, topic Topic) (s timeRange, err error) {
 	buckets := uint64(cmp.Or(q.GetBuckets(), DefaultBuckets))
 	if buckets > LargestBuckets {
 		return s, errs.New(errs.TooLarge, "%d buckets exceed the maximum of %d", buckets, LargestBuckets).With("field", "buckets")
 	}
 	now := g.clock.Now().UTC()
-	if s.to, err = moment("to", q.GetTo(), now, topic, now.Truncate(time.Hour).Add(time.Hour)); err != nil {
+	if s.to, err = parseTime("to", q.GetTo(), now, topic, now.Truncate(time.Hour).Add(time.Hour)); err != nil {
 		return s, err
 	}
-	if s.from, err = moment("from", q.GetFrom(), now, topic, s.to.Add(-defaultSpan)); err != nil {
+	if s.from, err = parseTime("from", q.GetFrom(), now, topic, s.to.Add(-defaultSpan)); err != nil {
 		return s, err
 	}
 	if !s.from.Before(s.to) {
 		return s, errs.New(errs.Invalid, "from (%s) must be before to (%s)", s.from.Format(time.RFC3339), s.to.Format(time.RFC3339)).With("field", "from")
 	}
-	if err := countable(s.from, s.to, buckets); err != nil {
+	if err := checkTimeRange(s.from, s.to, buckets); err != nil {
 		return s, err
 	}
 	n := time.Duration(buckets)
-	s.width, s.parts = (s.to.Sub(s.from)+n-1)/n, int(buckets)
+	s.width, s.buckets = (s.to.Sub(s.from)+n-1)/n, int(buckets)
 	s.to = s.from.Add(s.width * n)
 	return s, nil
 }
 
 // checkTimeRange rejects times and durations that do not fit in an int64 of nanoseconds.
-func countable(from, to time.Time, buckets uint64) error {
+func checkTimeRange(from, to time.Time, buckets uint64) error {
 	const first, last = 1678, 2261
 	switch {
 	case from.Year() < first || to.Sub(from) >= math.MaxInt64-time.Duration(buckets):
@@ -88,16 +88,16 @@ func countable(from, to time.Time, buckets uint64) error {
 }
 
 // parseTime parses a starting point that denotes a time. The "time:" prefix is optional.
-func moment(field, s string, now time.Time, topic Topic, otherwise time.Time) (time.Time, error) {
+func parseTime(field, s string, now time.Time, topic Topic, fallback time.Time) (time.Time, error) {
 	if s == "" {
-		return otherwise, nil
+		return fallback, nil
 	}
 	p, err := event.ParsePoint(s, false)
 	if err != nil && !strings.Contains(s, "time:") {
 		p, err = event.ParsePoint("time:"+s, false)
 	}
 	if err != nil {
-		return time.Time{}, notATime(field, s)
+		return time.Time{}, errInvalidTime(field, s)
 	}
 	switch p.Kind {
 	case event.AtTime:
@@ -109,9 +109,9 @@ func moment(field, s string, now time.Time, topic Topic, otherwise time.Time) (t
 	case event.End:
 		return now, nil
 	}
-	return time.Time{}, notATime(field, s)
+	return time.Time{}, errInvalidTime(field, s)
 }
 
-func notATime(field, s string) error {
+func errInvalidTime(field, s string) error {
 	return errs.New(errs.Invalid, "%s has invalid time %.100q; use 2006-01-02T15:04:05Z, 2006-01-02 (UTC), -2h, start (topic creation) or end (now)", field, s).With("field", field)
 }

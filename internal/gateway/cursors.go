@@ -33,12 +33,12 @@ type Cursor struct {
 }
 
 // cursorRefreshTimeout limits how long a cursor lookup waits for changes made on other nodes.
-const cursorWait = 5 * time.Second
+const cursorRefreshTimeout = 5 * time.Second
 
 // cursorsServer implements the Cursors service.
 type cursorsServer struct {
 	gestav1.UnimplementedCursorsServer
-	gate *Gateway
+	gateway *Gateway
 }
 
 // GetCursor returns the named cursor. The result reflects every acknowledged change, because a stale position would
@@ -47,12 +47,12 @@ func (c cursorsServer) GetCursor(ctx context.Context, q *gestav1.GetCursorReques
 	if err := checkCursor(q.GetName()); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cursorWait)
+	ctx, cancel := context.WithTimeout(ctx, cursorRefreshTimeout)
 	defer cancel()
-	if err := c.gate.topics.Refresh(ctx); err != nil { // cursors are stored with topics
+	if err := c.gateway.topics.Refresh(ctx); err != nil { // cursors are stored with topics
 		return nil, err
 	}
-	found, ok := c.gate.cursors.Cursor(q.GetName())
+	found, ok := c.gateway.cursors.Cursor(q.GetName())
 	if !ok {
 		return nil, errs.New(errs.NotFound, "cursor %s not found; setting a cursor creates it", q.GetName()).With("cursor", q.GetName())
 	}
@@ -61,7 +61,7 @@ func (c cursorsServer) GetCursor(ctx context.Context, q *gestav1.GetCursorReques
 
 // ListCursors lists cursors in name order.
 func (c cursorsServer) ListCursors(_ context.Context, q *gestav1.ListCursorsRequest) (*gestav1.ListCursorsResponse, error) {
-	found, more := c.gate.cursors.Cursors(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
+	found, more := c.gateway.cursors.Cursors(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
 	list := &gestav1.ListCursorsResponse{More: more}
 	for _, f := range found {
 		list.Cursors = append(list.Cursors, cursorMessage(f))
@@ -71,33 +71,33 @@ func (c cursorsServer) ListCursors(_ context.Context, q *gestav1.ListCursorsRequ
 
 // SetCursor creates or moves a cursor. The position must belong to this cluster.
 func (c cursorsServer) SetCursor(ctx context.Context, q *gestav1.SetCursorRequest) (*gestav1.SetCursorResponse, error) {
-	if err := c.change(ctx, q.GetName()); err != nil {
+	if err := c.checkChange(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
-	if err := c.gate.ownPosition(ctx, q.GetPosition()); err != nil {
+	if err := c.gateway.checkPosition(ctx, q.GetPosition()); err != nil {
 		return nil, err
 	}
-	_, there := c.gate.cursors.Cursor(q.GetName())
-	set, err := c.gate.cursors.SetCursor(ctx, q.GetName(), q.GetPosition(), q.ExpectedPosition)
-	return &gestav1.SetCursorResponse{Cursor: cursorMessage(set), Created: !there}, err
+	_, existed := c.gateway.cursors.Cursor(q.GetName())
+	set, err := c.gateway.cursors.SetCursor(ctx, q.GetName(), q.GetPosition(), q.ExpectedPosition)
+	return &gestav1.SetCursorResponse{Cursor: cursorMessage(set), Created: !existed}, err
 }
 
 // DeleteCursor deletes a cursor.
 func (c cursorsServer) DeleteCursor(ctx context.Context, q *gestav1.DeleteCursorRequest) (*gestav1.DeleteCursorResponse, error) {
-	if err := c.change(ctx, q.GetName()); err != nil {
+	if err := c.checkChange(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
-	return &gestav1.DeleteCursorResponse{}, c.gate.cursors.DeleteCursor(ctx, q.GetName())
+	return &gestav1.DeleteCursorResponse{}, c.gateway.cursors.DeleteCursor(ctx, q.GetName())
 }
 
 // checkChange performs the checks common to all cursor changes. A draining node still lets its own in-process readers
 // save their positions.
-func (c cursorsServer) change(ctx context.Context, name string) error {
+func (c cursorsServer) checkChange(ctx context.Context, name string) error {
 	if err := checkCursor(name); err != nil {
 		return err
 	}
-	err := c.gate.admitAppend()
-	if err != nil && c.gate.refusal.Load() == nil && admin.CallerOf(ctx).Local {
+	err := c.gateway.admitAppend()
+	if err != nil && c.gateway.appendErr.Load() == nil && admin.CallerOf(ctx).Local {
 		return nil
 	}
 	return err
@@ -116,13 +116,13 @@ func cursorMessage(c Cursor) *gestav1.Cursor {
 }
 
 // checkPosition rejects a position from which no read on this cluster could resume.
-func (g *Gateway) ownPosition(ctx context.Context, token string) error {
-	place, err := position.ParseList(token)
+func (g *Gateway) checkPosition(ctx context.Context, token string) error {
+	positions, err := position.ParseList(token)
 	if err != nil {
 		return errs.New(errs.Invalid, "invalid position (%w); use one returned by an append or a read", err).With("field", "position")
 	}
-	for _, p := range place {
-		if err := g.ownPlace(ctx, p); err != nil {
+	for _, p := range positions {
+		if err := g.checkShardPosition(ctx, p); err != nil {
 			return err
 		}
 	}
@@ -131,10 +131,10 @@ func (g *Gateway) ownPosition(ctx context.Context, token string) error {
 
 // checkShardPosition validates a position against its shard. It checks the local status first and asks the leader on a
 // mismatch, because this node may lag.
-func (g *Gateway) ownPlace(ctx context.Context, p position.Position) error {
+func (g *Gateway) checkShardPosition(ctx context.Context, p position.Position) error {
 	shard, err := g.log.Shard(p.Shard)
 	if err != nil {
-		return errForeign()
+		return errForeignPosition()
 	}
 	s := shard.Status()
 	last := position.Position{Shard: s.Shard, History: s.History, Offset: s.LastOffset}
@@ -145,13 +145,13 @@ func (g *Gateway) ownPlace(ctx context.Context, p position.Position) error {
 	}
 	switch {
 	case p.History != last.History:
-		return errForeign()
+		return errForeignPosition()
 	case p.Offset > last.Offset:
 		return errs.New(errs.Invalid, "position is beyond the end of the shard (offset %d); use one returned by this cluster", last.Offset).With("field", "position")
 	}
 	return nil
 }
 
-func errForeign() error {
+func errForeignPosition() error {
 	return errs.New(errs.Invalid, "position belongs to another cluster or history; use one returned by this cluster").With("field", "position")
 }

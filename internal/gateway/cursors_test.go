@@ -164,16 +164,16 @@ func TestCursorsAreRefused(t *testing.T) {
 }
 
 func TestCursorsAreAuthorised(t *testing.T) {
-	who := gateway.Caller{Name: "eve"}
+	caller := gateway.Caller{Name: "eve"}
 	for action, calls := range map[gateway.Action][]func(context.Context, fixture) error{
 		authz.Bookmark: {
-			func(ctx context.Context, f fixture) error { _, err := f.GetCursor(ctx, who, "c"); return err },
-			func(_ context.Context, f fixture) error { _, _, err := f.ListCursors(who, "", "", 0); return err },
+			func(ctx context.Context, f fixture) error { _, err := f.GetCursor(ctx, caller, "c"); return err },
+			func(_ context.Context, f fixture) error { _, _, err := f.ListCursors(caller, "", "", 0); return err },
 			func(ctx context.Context, f fixture) error {
-				_, _, err := f.SetCursor(ctx, who, "c", token(1), nil)
+				_, _, err := f.SetCursor(ctx, caller, "c", token(1), nil)
 				return err
 			},
-			func(ctx context.Context, f fixture) error { return f.DeleteCursor(ctx, who, "c") },
+			func(ctx context.Context, f fixture) error { return f.DeleteCursor(ctx, caller, "c") },
 		},
 	} {
 		for i, call := range calls {

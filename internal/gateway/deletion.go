@@ -18,15 +18,15 @@ type Deletion struct {
 }
 
 // maxDeleteAttempts is how many times a deletion is attempted when it conflicts with concurrent writes.
-const deleteTries = 16
+const maxDeleteAttempts = 16
 
 // DeleteEntity appends a tombstone. It returns a Gone error if the entity is already deleted, and NotFound if it has no
 // events.
-func (g *Gateway) DeleteEntity(ctx context.Context, who Caller, d *Deletion) (o event.Outcome, err error) {
+func (g *Gateway) DeleteEntity(ctx context.Context, caller Caller, d *Deletion) (o event.Outcome, err error) {
 	if g.entities == nil {
 		return o, errNoEntities()
 	}
-	if err := g.auth.Authorize(who, authz.Execute, []byte(d.Kind)); err != nil {
+	if err := g.auth.Authorize(caller, authz.Execute, []byte(d.Kind)); err != nil {
 		return o, err
 	}
 	if err := g.checkNames(d.Kind, d.Key); err != nil {
@@ -38,13 +38,13 @@ func (g *Gateway) DeleteEntity(ctx context.Context, who Caller, d *Deletion) (o 
 	if err := event.CheckMetadata(d.Metadata, g.limits); err != nil {
 		return o, err
 	}
-	if o, ok, err := g.deleted(ctx, d); ok || err != nil {
+	if o, ok, err := g.findPriorDeletion(ctx, d); ok || err != nil {
 		return o, err
 	}
-	o, err = g.deleteSoon(ctx, d)
+	o, err = g.deleteWithRetry(ctx, d)
 	if code := errs.CodeOf(err); code == errs.Gone || code == errs.Conflict {
 		// An earlier attempt with the same ID may have been committed since the first check. If so, return its outcome.
-		if o, ok, err := g.deleted(ctx, d); ok || err != nil {
+		if o, ok, err := g.findPriorDeletion(ctx, d); ok || err != nil {
 			return o, err
 		}
 	}
@@ -52,8 +52,8 @@ func (g *Gateway) DeleteEntity(ctx context.Context, who Caller, d *Deletion) (o 
 }
 
 // deleteWithRetry retries the deletion on conflicts, unless the caller set an expected revision.
-func (g *Gateway) deleteSoon(ctx context.Context, d *Deletion) (o event.Outcome, err error) {
-	for range deleteTries {
+func (g *Gateway) deleteWithRetry(ctx context.Context, d *Deletion) (o event.Outcome, err error) {
+	for range maxDeleteAttempts {
 		if o, err = g.deleteOnce(ctx, d); errs.CodeOf(err) != errs.Conflict || d.Expects {
 			return o, err
 		}
@@ -62,18 +62,18 @@ func (g *Gateway) deleteSoon(ctx context.Context, d *Deletion) (o event.Outcome,
 }
 
 // findPriorDeletion returns the outcome of an earlier deletion with the same ID, if there is one.
-func (g *Gateway) deleted(ctx context.Context, d *Deletion) (o event.Outcome, ok bool, err error) {
+func (g *Gateway) findPriorDeletion(ctx context.Context, d *Deletion) (o event.Outcome, ok bool, err error) {
 	if d.ID == "" {
 		return o, false, nil
 	}
-	look := event.Look{Topic: []byte(d.Kind), Key: []byte(d.Key), IDs: []string{d.ID}}
-	if err := g.log.Look(ctx, g.log.ShardOf(look.Topic, look.Key), []*event.Look{&look}); err != nil || len(look.Known) == 0 {
+	lookup := event.Look{Topic: []byte(d.Kind), Key: []byte(d.Key), IDs: []string{d.ID}}
+	if err := g.log.Look(ctx, g.log.ShardOf(lookup.Topic, lookup.Key), []*event.Look{&lookup}); err != nil || len(lookup.Known) == 0 {
 		return o, false, err
 	}
-	if look.Known[0].Digest != event.RequestDigest(event.Tombstone, &event.Payload{}) {
+	if lookup.Known[0].Digest != event.RequestDigest(event.Tombstone, &event.Payload{}) {
 		return o, false, errs.New(errs.Invalid, "ID %q was already used for a different request; use a new ID", d.ID).With("field", "id")
 	}
-	return look.Known[0].Outcome, true, nil
+	return lookup.Known[0].Outcome, true, nil
 }
 
 func (g *Gateway) deleteOnce(ctx context.Context, d *Deletion) (o event.Outcome, err error) {

@@ -57,18 +57,18 @@ func (g *Gateway) openEntities(o *EntityOptions) {
 		Limits: *g.limits, Logger: o.Logger, Listener: o.Listener, IDs: o.IDs + "c", EveryState: o.EveryState, Kept: o.Kept, Migrations: o.Migrations,
 	}
 	if g.clustered() {
-		c.Elsewhere, c.Again = g.servedElsewhere, g.executeMoved
+		c.Elsewhere, c.Again = g.servedRemotely, g.redispatch
 	}
 	g.entities = entity.Open(c, g.entityLog, g.clock)
 }
 
 // idGenerator generates globally unique IDs.
-type ids struct {
+type idGenerator struct {
 	prefix string
 	n      atomic.Uint64
 }
 
-func (i *ids) next() string { return i.prefix + "d-" + strconv.FormatUint(i.n.Add(1), 36) }
+func (i *idGenerator) next() string { return i.prefix + "d-" + strconv.FormatUint(i.n.Add(1), 36) }
 
 // DrainEntities asks handlers to detach once they have no command in flight. CloseEntities ends any that remain.
 func (g *Gateway) DrainEntities() {
@@ -98,28 +98,28 @@ func errNoEntities() error {
 
 // Execute submits one caller's commands in order. Each call's Done is called once with the result. For accepted calls,
 // it is not called before Execute returns.
-func (g *Gateway) Execute(who Caller, calls []*entity.Call) {
+func (g *Gateway) Execute(caller Caller, calls []*entity.Call) {
 	now := g.clock.Now()
-	kept := calls[:0:len(calls)]
+	accepted := calls[:0:len(calls)]
 	for _, c := range calls {
 		c.Received = now
 		if c.Deadline.IsZero() {
 			c.Deadline = now.Add(DefaultTimeout)
 		}
-		if err := g.checkCall(who, c); err != nil {
+		if err := g.checkCall(caller, c); err != nil {
 			c.Err = err
 			c.Done(c)
 			continue
 		}
-		kept = append(kept, c)
+		accepted = append(accepted, c)
 	}
-	if len(kept) > 0 {
-		g.dispatch(kept)
+	if len(accepted) > 0 {
+		g.dispatch(accepted)
 	}
 }
 
 // executeLocal passes commands to this node's dispatcher.
-func (g *Gateway) here(calls []*entity.Call) {
+func (g *Gateway) executeLocal(calls []*entity.Call) {
 	for _, c := range calls {
 		if c.JSON {
 			done := c.Done
@@ -133,14 +133,14 @@ func (g *Gateway) here(calls []*entity.Call) {
 }
 
 // checkCall authorizes and validates a command before it is dispatched.
-func (g *Gateway) checkCall(who Caller, c *entity.Call) error {
+func (g *Gateway) checkCall(caller Caller, c *entity.Call) error {
 	if g.entities == nil {
 		return errNoEntities()
 	}
 	if err := g.admitAppend(); err != nil {
 		return err
 	}
-	if err := g.auth.Authorize(who, authz.Execute, []byte(c.Kind)); err != nil {
+	if err := g.auth.Authorize(caller, authz.Execute, []byte(c.Kind)); err != nil {
 		return err
 	}
 	if err := event.CheckTopic(c.Kind); err != nil {
@@ -160,7 +160,7 @@ func (g *Gateway) checkCall(who Caller, c *entity.Call) error {
 
 // ExecuteOne executes one command and waits for its outcome. If the command is a duplicate whose stored outcome lacks
 // the requested state, ExecuteOne computes the state.
-func (g *Gateway) ExecuteOne(ctx context.Context, who Caller, c *entity.Call) (entity.Outcome, error) {
+func (g *Gateway) ExecuteOne(ctx context.Context, caller Caller, c *entity.Call) (entity.Outcome, error) {
 	if g.entities == nil {
 		return entity.Outcome{}, errNoEntities()
 	}
@@ -169,7 +169,7 @@ func (g *Gateway) ExecuteOne(ctx context.Context, who Caller, c *entity.Call) (e
 	if d, ok := ctx.Deadline(); ok {
 		c.Deadline = Ahead(g.clock.Now(), d)
 	}
-	g.Execute(who, []*entity.Call{c})
+	g.Execute(caller, []*entity.Call{c})
 	select {
 	case <-done:
 	case <-ctx.Done():
@@ -238,14 +238,14 @@ type Question struct {
 }
 
 // State returns an entity's current state, or its state at a revision or starting point.
-func (g *Gateway) State(ctx context.Context, who Caller, q *Question) (o entity.Outcome, err error) {
+func (g *Gateway) State(ctx context.Context, caller Caller, q *Question) (o entity.Outcome, err error) {
 	if g.entities == nil {
 		return o, errNoEntities()
 	}
 	if err := g.admit(); err != nil {
 		return o, err
 	}
-	if err := g.auth.Authorize(who, authz.Read, []byte(q.Kind)); err != nil {
+	if err := g.auth.Authorize(caller, authz.Read, []byte(q.Kind)); err != nil {
 		return o, err
 	}
 	if err := g.checkNames(q.Kind, q.Key); err != nil {
@@ -289,22 +289,22 @@ func (g *Gateway) checkNames(kind, key string) error {
 func (g *Gateway) fold(ctx context.Context, q *Question) (o entity.Outcome, err error) {
 	for {
 		if local, node := g.owner(q.Kind, q.Key); local {
-			o, err = g.foldHere(ctx, q)
+			o, err = g.foldLocal(ctx, q)
 		} else {
-			o, err = g.stateAt(ctx, node, q)
+			o, err = g.remoteState(ctx, node, q)
 		}
 		if err == nil || errs.As(err).Details["reason"] != entity.Moved {
 			return o, err
 		}
 		select {
-		case <-time.After(askAgain):
+		case <-time.After(forwardRetryInterval):
 		case <-ctx.Done():
 			return o, err
 		}
 	}
 }
 
-func (g *Gateway) foldHere(ctx context.Context, q *Question) (entity.Outcome, error) {
+func (g *Gateway) foldLocal(ctx context.Context, q *Question) (entity.Outcome, error) {
 	done, now := make(chan struct{}), g.clock.Now()
 	c := &entity.Call{Kind: q.Kind, Key: q.Key, JSON: q.JSON, FromEvents: q.FromEvents, Received: now, Deadline: now.Add(DefaultTimeout), Done: func(*entity.Call) { close(done) }}
 	if d, ok := ctx.Deadline(); ok {
@@ -343,7 +343,7 @@ func (g *Gateway) revisionAt(ctx context.Context, kind, key string, at event.Poi
 	for {
 		b, err := r.Next(ctx)
 		if errors.Is(err, io.EOF) {
-			return g.beforeFirst(ctx, kind, key)
+			return g.revisionBeforeOldest(ctx, kind, key)
 		}
 		if err != nil {
 			return 0, err
@@ -361,7 +361,7 @@ func (g *Gateway) revisionAt(ctx context.Context, kind, key string, at event.Poi
 // revisionBeforeOldest returns the revision that precedes an entity's oldest retained event, so that a query for an
 // earlier point is answered from whatever is still known. If there is no such revision, the entity had no events at
 // that point.
-func (g *Gateway) beforeFirst(ctx context.Context, kind, key string) (uint64, error) {
+func (g *Gateway) revisionBeforeOldest(ctx context.Context, kind, key string) (uint64, error) {
 	r, err := g.log.Read(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(kind), Key: []byte(key), Limit: 1})
 	if err != nil {
 		return 0, err
@@ -392,7 +392,7 @@ func (g *Gateway) attach(ctx context.Context, hello *entity.Hello, h entity.Hand
 
 // Attach registers a handler for the kinds in hello. The handler is detached when ctx ends or when the caller loses its
 // Serve permission.
-func (g *Gateway) Attach(ctx context.Context, who Caller, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
+func (g *Gateway) Attach(ctx context.Context, caller Caller, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 	if g.entities == nil {
 		return nil, nil, errNoEntities()
 	}
@@ -403,7 +403,7 @@ func (g *Gateway) Attach(ctx context.Context, who Caller, hello *gestav1.Hello, 
 	if err != nil {
 		return nil, nil, err
 	}
-	grants, err := g.grantKinds(who, read.Kinds)
+	grants, err := g.grantKinds(caller, read.Kinds)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -412,10 +412,10 @@ func (g *Gateway) Attach(ctx context.Context, who Caller, hello *gestav1.Hello, 
 		releaseAll(grants)
 		return nil, nil, err
 	}
-	if who.Identity == nil || who.Identity.Server { // this caller's permission cannot be revoked
+	if caller.Identity == nil || caller.Identity.Server { // this caller's permission cannot be revoked
 		releaseAll(grants)
 	} else {
-		go g.serveWhile(ctx, who, grants, a, h)
+		go g.watchGrants(ctx, caller, grants, a, h)
 	}
 	l := g.limits
 	return a, &gestav1.Welcome{

@@ -26,25 +26,25 @@ func (l *entityLog) Shard(topic, key []byte) uint32 { return l.ShardOf(topic, ke
 // topic.
 func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
 	g := l.g
-	if err := g.refusal.Load(); err != nil {
+	if err := g.appendErr.Load(); err != nil {
 		for _, c := range calls {
 			c.Err = err
 			done(c)
 		}
 		return
 	}
-	g.order.RLock()
-	defer g.order.RUnlock()
-	under := g.under
+	g.orderMu.RLock()
+	defer g.orderMu.RUnlock()
+	epoch := g.epoch
 	finish := func(c *event.Call) {
-		under.done()
+		epoch.done()
 		done(c)
 	}
 	b := l.Batch(len(calls))
 	for _, c := range calls {
 		shard, known, err := g.locate(c.Commit)
 		if !known {
-			go l.remake(c, done)
+			go l.recreateAndAppend(c, done)
 			continue
 		}
 		c.Done = finish
@@ -61,7 +61,7 @@ func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
 
 // recreateAndAppend writes a commit whose topic was deleted. The topic was empty, so the commit is either the first of
 // its stream or rejected.
-func (l *entityLog) remake(c *event.Call, done func(*event.Call)) {
+func (l *entityLog) recreateAndAppend(c *event.Call, done func(*event.Call)) {
 	ctx, cancel := context.WithTimeout(context.Background(), DefaultTimeout)
 	defer cancel()
 	o, _, err := l.g.append(ctx, Caller{Identity: authz.Server()}, c.Commit)
@@ -82,12 +82,12 @@ func (l *entityLog) Prepare(ctx context.Context, kind string) error {
 }
 
 // versionScanTimeout limits the duration of one call to Versions.
-const versionsTime = 10 * time.Second
+const versionScanTimeout = 10 * time.Second
 
 // Versions scans a topic's events after a position, or all of them if the position is empty, and returns the position
 // reached. After versionScanTimeout it fails with Unavailable, and the next call resumes from that position.
 func (l *entityLog) Versions(ctx context.Context, topic, after string, found func(typ []byte, version uint32, event []byte)) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, versionsTime)
+	ctx, cancel := context.WithTimeout(ctx, versionScanTimeout)
 	defer cancel()
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}
 	if after != "" {

@@ -65,44 +65,44 @@ type Gateway struct {
 	keep     func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
 	reserved func(topic []byte) bool
 	// histories holds Options.Histories. It becomes nil permanently once the cluster accepts imported history.
-	histories atomic.Pointer[func(ctx context.Context) error]
-	auth      Authorizer
-	who       authz.Authenticator // if nil, all callers are anonymous
-	limits    *limits.Limits
-	clock     clock.Clock
-	listener  Listener
-	tracer    Tracer
-	checks    []func() Check
-	identity  Identity
-	admin     admin.Servers
-	language  func() *filter.Language // initialized on first use
+	histories     atomic.Pointer[func(ctx context.Context) error]
+	auth          Authorizer
+	authenticator authz.Authenticator // if nil, all callers are anonymous
+	limits        *limits.Limits
+	clock         clock.Clock
+	listener      Listener
+	tracer        Tracer
+	checks        []func() Check
+	identity      Identity
+	admin         admin.Servers
+	language      func() *filter.Language // initialized on first use
 
 	entities  *entity.Dispatcher // may be nil
 	entityLog *entityLog
 	placement Placement
 	nodes     Nodes
-	again     again
-	ids       ids
+	retries   retryQueue
+	ids       idGenerator
 
 	// appendErr is set while appends are rejected, for example for lack of disk space. draining is set once the node
 	// starts to shut down.
-	refusal  atomic.Pointer[errs.Error]
-	draining atomic.Bool
-	disk     atomic.Pointer[Disk]
+	appendErr atomic.Pointer[errs.Error]
+	draining  atomic.Bool
+	disk      atomic.Pointer[Disk]
 
 	names nameLocks
 	// orderMu is read-locked from an append's topic lookup until it is in the shard's queue. It is write-locked when a
 	// topic deletion starts.
-	order sync.RWMutex
-	under *flight // appends since the last topic deletion started; guarded by orderMu
+	orderMu sync.RWMutex
+	epoch   *appendEpoch // appends since the last topic deletion started; guarded by orderMu
 
 	finish func(*event.Call) // g.onCallDone, cached because a method value allocates
 }
 
 // New returns a Gateway with the given options.
 func New(o Options) *Gateway {
-	g := &Gateway{log: o.Log, topics: o.Topics, cursors: o.Cursors, cluster: o.Cluster, auth: o.Authorizer, who: o.Authenticator, forms: o.Forms, keep: o.Keep, reserved: o.Reserved, limits: o.Limits, clock: o.Clock, tracer: o.Tracer, checks: o.Checks, identity: o.Identity,
-		under: newFlight(nil), language: sync.OnceValue(filter.New)}
+	g := &Gateway{log: o.Log, topics: o.Topics, cursors: o.Cursors, cluster: o.Cluster, auth: o.Authorizer, authenticator: o.Authenticator, forms: o.Forms, keep: o.Keep, reserved: o.Reserved, limits: o.Limits, clock: o.Clock, tracer: o.Tracer, checks: o.Checks, identity: o.Identity,
+		epoch: newAppendEpoch(nil), language: sync.OnceValue(filter.New)}
 	if g.auth == nil {
 		g.auth = AllowAll{}
 	}
@@ -118,7 +118,7 @@ func New(o Options) *Gateway {
 	if o.Histories != nil {
 		g.histories.Store(&o.Histories)
 	}
-	g.finish = g.finished
+	g.finish = g.onCallDone
 	g.openEntities(o.Entities)
 	g.openAdmin()
 	return g
@@ -131,7 +131,7 @@ func (g *Gateway) Identity() Identity { return g.identity }
 func (g *Gateway) Limits() *limits.Limits { return g.limits }
 
 // Refuse makes every append fail with err, before it reaches the log, until Refuse(nil) is called.
-func (g *Gateway) Refuse(err *errs.Error) { g.refusal.Store(err) }
+func (g *Gateway) Refuse(err *errs.Error) { g.appendErr.Store(err) }
 
 // Drain rejects new appends and reads. Calls in flight continue.
 func (g *Gateway) Drain() { g.draining.Store(true) }
@@ -150,7 +150,7 @@ func (g *Gateway) admit() error {
 }
 
 func (g *Gateway) admitAppend() error {
-	if err := g.refusal.Load(); err != nil {
+	if err := g.appendErr.Load(); err != nil {
 		return err
 	}
 	return g.admit()

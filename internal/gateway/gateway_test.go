@@ -216,33 +216,33 @@ type denier struct {
 	action gateway.Action
 }
 
-func (d denier) Authorize(who gateway.Caller, action gateway.Action, topic []byte) error {
+func (d denier) Authorize(caller gateway.Caller, action gateway.Action, topic []byte) error {
 	if action == d.action {
-		return errs.New(errs.Forbidden, "%s may not do this to %s", who.Name, topic)
+		return errs.New(errs.Forbidden, "%s may not do this to %s", caller.Name, topic)
 	}
 	return nil
 }
 
-func (d denier) Grant(who gateway.Caller, action gateway.Action, topic []byte) (*authz.Grant, error) {
-	return &authz.Grant{}, d.Authorize(who, action, topic)
+func (d denier) Grant(caller gateway.Caller, action gateway.Action, topic []byte) (*authz.Grant, error) {
+	return &authz.Grant{}, d.Authorize(caller, action, topic)
 }
 
 func TestEverythingIsAuthorised(t *testing.T) {
-	who := gateway.Caller{Name: "eve"}
+	caller := gateway.Caller{Name: "eve"}
 	for action, do := range map[gateway.Action][]func(fixture) error{
 		authz.Append: {func(f fixture) error {
-			_, _, err := f.Append(t.Context(), who, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
+			_, _, err := f.Append(t.Context(), caller, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
 			return err
-		}, func(f fixture) error { _, err := f.CreateTopic(t.Context(), who, "b", gateway.Layout{}); return err }},
+		}, func(f fixture) error { _, err := f.CreateTopic(t.Context(), caller, "b", gateway.Layout{}); return err }},
 		authz.Read: {func(f fixture) error {
-			_, err := f.Read(t.Context(), who, 1, event.ReadSpec{Scope: event.ScopeAll})
+			_, err := f.Read(t.Context(), caller, 1, event.ReadSpec{Scope: event.ScopeAll})
 			return err
-		}, func(f fixture) error { _, _, err := f.Head(t.Context(), who, []byte("a"), nil); return err },
-			func(f fixture) error { _, _, err := f.ListStreams(who, "a", "", "", false, 0); return err }},
-		authz.Admin:    {func(f fixture) error { return f.DeleteTopic(t.Context(), who, "a") }},
-		authz.Greet:    {func(f fixture) error { _, err := status(f, who); return err }},
-		authz.Find:     {func(f fixture) error { _, _, err := f.ListTopics(who, "", "", 0); return err }},
-		authz.Describe: {func(f fixture) error { _, err := f.DescribeTopic(who, "a"); return err }},
+		}, func(f fixture) error { _, _, err := f.Head(t.Context(), caller, []byte("a"), nil); return err },
+			func(f fixture) error { _, _, err := f.ListStreams(caller, "a", "", "", false, 0); return err }},
+		authz.Admin:    {func(f fixture) error { return f.DeleteTopic(t.Context(), caller, "a") }},
+		authz.Greet:    {func(f fixture) error { _, err := status(f, caller); return err }},
+		authz.Find:     {func(f fixture) error { _, _, err := f.ListTopics(caller, "", "", 0); return err }},
+		authz.Describe: {func(f fixture) error { _, err := f.DescribeTopic(caller, "a"); return err }},
 	} {
 		for i, act := range do {
 			if err := act(open(t, gateway.Options{Authorizer: denier{action: action}}, "a")); errs.CodeOf(err) != errs.Forbidden {
@@ -433,8 +433,8 @@ func TestReads(t *testing.T) {
 }
 
 func TestListener(t *testing.T) {
-	var told []string
-	tell := func(format string, args ...any) { told = append(told, fmt.Sprintf(format, args...)) }
+	var notify []string
+	tell := func(format string, args ...any) { notify = append(notify, fmt.Sprintf(format, args...)) }
 	f := open(t, gateway.Options{Listener: &gateway.Listener{
 		AppendDone:   func(_ time.Duration, events, _ int, err error) { tell("append %d %v", events, err) },
 		ReadStarted:  func() { tell("read") },
@@ -467,13 +467,13 @@ func TestListener(t *testing.T) {
 	must(err)
 	must(f.DeleteTopic(t.Context(), nobody, "b"))
 	want := []string{"created a", "append 1 <nil>", "append 1 broken", "read", "batch 1 false", "end", "created b", "deleted b"}
-	if fmt.Sprint(told) != fmt.Sprint(want) {
-		t.Fatalf("told %q, want %q", told, want)
+	if fmt.Sprint(notify) != fmt.Sprint(want) {
+		t.Fatalf("told %q, want %q", notify, want)
 	}
 }
 
-func status(f fixture, who gateway.Caller) (*gestav1.StatusResponse, error) {
-	return gestav1.NewNodeClient(f.As(who)).Status(context.Background(), &gestav1.StatusRequest{})
+func status(f fixture, caller gateway.Caller) (*gestav1.StatusResponse, error) {
+	return gestav1.NewNodeClient(f.As(caller)).Status(context.Background(), &gestav1.StatusRequest{})
 }
 
 func TestReadyAndStatus(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 )
 
 // topicRefreshTimeout limits how long a topic lookup waits for changes made on other nodes.
-const refreshWait = 2 * time.Second
+const topicRefreshTimeout = 2 * time.Second
 
 // HasTopic reports whether this node knows a topic. A topic just created on another node may appear after a short
 // delay.
@@ -16,8 +16,8 @@ func (g *Gateway) HasTopic(name []byte) bool {
 }
 
 // lookupTopic returns an existing topic, waiting at most topicRefreshTimeout.
-func (g *Gateway) existingSoon(ctx context.Context, name []byte) (Topic, error) {
-	ctx, cancel := context.WithTimeout(ctx, refreshWait)
+func (g *Gateway) lookupTopic(ctx context.Context, name []byte) (Topic, error) {
+	ctx, cancel := context.WithTimeout(ctx, topicRefreshTimeout)
 	defer cancel()
 	return g.log.Existing(ctx, name)
 }

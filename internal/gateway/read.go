@@ -12,21 +12,21 @@ import (
 )
 
 // Read starts reading a stream, a topic or, with ScopeAll, the given shard. The caller must close the reader.
-func (g *Gateway) Read(ctx context.Context, who Caller, shard uint32, spec event.ReadSpec) (event.Reader, error) {
+func (g *Gateway) Read(ctx context.Context, caller Caller, shard uint32, spec event.ReadSpec) (event.Reader, error) {
 	spec.Shard = shard
-	r, err := g.read(ctx, who, spec)
+	r, err := g.read(ctx, caller, spec)
 	if err != nil {
-		g.tellFailed(err)
+		g.reportReadError(err)
 		return nil, err
 	}
-	return g.listen(r), nil
+	return g.instrument(r), nil
 }
 
-func (g *Gateway) read(ctx context.Context, who Caller, spec event.ReadSpec) (event.Reader, error) {
+func (g *Gateway) read(ctx context.Context, caller Caller, spec event.ReadSpec) (event.Reader, error) {
 	if err := g.admit(); err != nil {
 		return nil, err
 	}
-	grant, err := g.auth.Grant(who, authz.Read, spec.Topic)
+	grant, err := g.auth.Grant(caller, authz.Read, spec.Topic)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (g *Gateway) read(ctx context.Context, who Caller, spec event.ReadSpec) (ev
 }
 
 // reportReadError notifies the listener of a read error, except for io.EOF and cancellation by the client.
-func (g *Gateway) tellFailed(err error) {
+func (g *Gateway) reportReadError(err error) {
 	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, context.Canceled) || g.listener.ReadFailed == nil {
 		return
 	}
@@ -48,55 +48,55 @@ func (g *Gateway) tellFailed(err error) {
 
 // Head returns the end of a stream, linearizably. The result is zero if the stream has no events or its topic does not
 // exist.
-func (g *Gateway) Head(ctx context.Context, who Caller, topic, key []byte) (event.Head, position.Position, error) {
+func (g *Gateway) Head(ctx context.Context, caller Caller, topic, key []byte) (event.Head, position.Position, error) {
 	if err := g.admit(); err != nil {
 		return event.Head{}, position.Position{}, err
 	}
-	if err := g.auth.Authorize(who, authz.Read, topic); err != nil {
+	if err := g.auth.Authorize(caller, authz.Read, topic); err != nil {
 		return event.Head{}, position.Position{}, err
 	}
 	return g.log.Head(ctx, topic, key)
 }
 
 // StateAfter returns the snapshot that was stored with an event, or nil if there is none. It does not call a handler.
-func (g *Gateway) StateAfter(ctx context.Context, who Caller, topic, key []byte, revision uint64) (*event.State, error) {
+func (g *Gateway) StateAfter(ctx context.Context, caller Caller, topic, key []byte, revision uint64) (*event.State, error) {
 	if err := g.admit(); err != nil {
 		return nil, err
 	}
-	if err := g.auth.Authorize(who, authz.Read, topic); err != nil {
+	if err := g.auth.Authorize(caller, authz.Read, topic); err != nil {
 		return nil, err
 	}
-	return g.carried(ctx, topic, key, revision)
+	return g.loadSnapshot(ctx, topic, key, revision)
 }
 
 // instrument wraps a reader so that it notifies the listener.
-func (g *Gateway) listen(r event.Reader) event.Reader {
+func (g *Gateway) instrument(r event.Reader) event.Reader {
 	if g.listener.ReadStarted != nil {
 		g.listener.ReadStarted()
 	}
-	return &heardReader{Reader: r, g: g}
+	return &instrumentedReader{Reader: r, g: g}
 }
 
-type heardReader struct {
+type instrumentedReader struct {
 	event.Reader
 	g            *Gateway
 	live, closed bool
 }
 
-func (r *heardReader) Next(ctx context.Context) (event.Batch, error) {
-	told := r.g.listener.ReadBatch
-	if told == nil {
+func (r *instrumentedReader) Next(ctx context.Context) (event.Batch, error) {
+	notify := r.g.listener.ReadBatch
+	if notify == nil {
 		b, err := r.Reader.Next(ctx)
-		r.g.tellFailed(err)
+		r.g.reportReadError(err)
 		return b, err
 	}
-	began := time.Now()
+	start := time.Now()
 	b, err := r.Reader.Next(ctx)
 	if err != nil {
-		r.g.tellFailed(err)
+		r.g.reportReadError(err)
 		return b, err
 	}
-	told(time.Since(began), len(b.Events), sizeOf(b.Events), r.live)
+	notify(time.Since(start), len(b.Events), sizeOf(b.Events), r.live)
 	r.live = r.live || b.Live
 	return b, nil
 }
@@ -108,10 +108,10 @@ func sizeOf(events [][]byte) (n int) {
 	return n
 }
 
-func (r *heardReader) Close() {
+func (r *instrumentedReader) Close() {
 	r.Reader.Close()
-	if told := r.g.listener.ReadEnded; told != nil && !r.closed {
-		told()
+	if notify := r.g.listener.ReadEnded; notify != nil && !r.closed {
+		notify()
 	}
 	r.closed = true
 }

@@ -48,13 +48,13 @@ func ErrStarting(checks []Check) *errs.Error {
 	return errs.New(errs.Unavailable, "%s", strings.Join(reasons(checks), "; ")).With("reason", "starting")
 }
 
-func reasons(checks []Check) (why []string) {
+func reasons(checks []Check) (reason []string) {
 	for _, c := range checks {
 		if c.Reason != "" {
-			why = append(why, c.Reason)
+			reason = append(reason, c.Reason)
 		}
 	}
-	return why
+	return reason
 }
 
 // clusterCheck passes if the node has caught up with the cluster and can forward calls to the leaders.
@@ -62,12 +62,12 @@ func (g *Gateway) clusterCheck() Check {
 	if g.cluster == nil {
 		return Check{Name: "cluster", OK: true}
 	}
-	ok, why := g.cluster.Ready()
-	return Check{Name: "cluster", OK: ok, Reason: strings.Join(why, "; ")}
+	ok, reason := g.cluster.Ready()
+	return Check{Name: "cluster", OK: ok, Reason: strings.Join(reason, "; ")}
 }
 
 func (g *Gateway) diskCheck() Check {
-	if err := g.refusal.Load(); err != nil {
+	if err := g.appendErr.Load(); err != nil {
 		return Check{Name: "disk", Reason: err.Error()}
 	}
 	return Check{Name: "disk", OK: true}
@@ -83,13 +83,13 @@ func (g *Gateway) drainCheck() Check {
 // nodeServer implements the Node service.
 type nodeServer struct {
 	gestav1.UnimplementedNodeServer
-	gate *Gateway
+	gateway *Gateway
 }
 
 // Status returns this node's own view of its status. A caller without Observe permission gets only the node's identity
 // and readiness.
 func (n nodeServer) Status(ctx context.Context, _ *gestav1.StatusRequest) (*gestav1.StatusResponse, error) {
-	g := n.gate
+	g := n.gateway
 	ready, checks := g.Ready()
 	s := &gestav1.StatusResponse{
 		NodeId: g.identity.NodeID, ClusterId: g.identity.ClusterID, Version: g.identity.Version,

@@ -23,7 +23,7 @@ const (
 // topicsServer implements the Topics service.
 type topicsServer struct {
 	gestav1.UnimplementedTopicsServer
-	gate *Gateway
+	gateway *Gateway
 }
 
 func errUnknownTopic(name string) *errs.Error {
@@ -32,8 +32,8 @@ func errUnknownTopic(name string) *errs.Error {
 
 // CreateTopic creates a topic with the requested layout. It returns an Exists error if the topic already exists.
 func (t topicsServer) CreateTopic(ctx context.Context, q *gestav1.CreateTopicRequest) (*gestav1.CreateTopicResponse, error) {
-	g, name := t.gate, q.GetName()
-	if err := g.manage(name); err != nil {
+	g, name := t.gateway, q.GetName()
+	if err := g.checkTopicChange(name); err != nil {
 		return nil, err
 	}
 	l := Layout{Shards: q.GetShards(), Partitions: int(q.GetPartitions()), Colocate: q.GetColocate(), Again: true}
@@ -105,7 +105,7 @@ func (g *Gateway) ensureTopic(ctx context.Context, name string, l Layout, noCrea
 }
 
 // checkTopicChange performs the checks common to creating and deleting a topic.
-func (g *Gateway) manage(name string) error {
+func (g *Gateway) checkTopicChange(name string) error {
 	if err := g.admitAppend(); err != nil {
 		return err
 	}
@@ -117,37 +117,37 @@ func (t topicsServer) GetTopic(ctx context.Context, q *gestav1.GetTopicRequest) 
 	if err := event.CheckTopic(q.GetName()); err != nil {
 		return nil, err
 	}
-	found, err := t.gate.existingSoon(ctx, []byte(q.GetName()))
+	found, err := t.gateway.lookupTopic(ctx, []byte(q.GetName()))
 	if err != nil {
 		return nil, err
 	}
-	events, err := t.gate.log.TopicEvents(&found)
+	events, err := t.gateway.log.TopicEvents(&found)
 	m := topicMessage(&found, events)
-	m.Keep = t.gate.keep(ctx, &found, true)
+	m.Keep = t.gateway.keep(ctx, &found, true)
 	return &gestav1.GetTopicResponse{Topic: m}, err
 }
 
 // ListTopics lists, in name order, the topics on which the caller has any permission.
 func (t topicsServer) ListTopics(ctx context.Context, q *gestav1.ListTopicsRequest) (*gestav1.ListTopicsResponse, error) {
-	found, more := t.gate.topics.Topics(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
+	found, more := t.gateway.topics.Topics(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
 	list := &gestav1.ListTopicsResponse{More: more}
-	who := admin.CallerOf(ctx)
+	caller := admin.CallerOf(ctx)
 	for _, one := range found {
-		if !t.gate.auth.Sees(who, authz.Describe, []byte(one.Name)) {
+		if !t.gateway.auth.Sees(caller, authz.Describe, []byte(one.Name)) {
 			continue
 		}
-		events, err := t.gate.log.TopicEvents(&one)
+		events, err := t.gateway.log.TopicEvents(&one)
 		if err != nil {
 			return nil, err
 		}
 		m := topicMessage(&one, events)
-		m.Keep = t.gate.keep(ctx, &one, false)
+		m.Keep = t.gateway.keep(ctx, &one, false)
 		list.Topics = append(list.Topics, m)
 	}
 	return list, nil
 }
 
-func page(limit uint32) (int, error) {
+func pageSize(limit uint32) (int, error) {
 	switch {
 	case limit == 0:
 		return DefaultPage, nil
@@ -162,11 +162,11 @@ func (t topicsServer) ListStreams(ctx context.Context, q *gestav1.ListStreamsReq
 	if err := event.CheckTopic(q.GetTopic()); err != nil {
 		return nil, err
 	}
-	topic, err := t.gate.existingSoon(ctx, []byte(q.GetTopic()))
+	topic, err := t.gateway.lookupTopic(ctx, []byte(q.GetTopic()))
 	if err != nil {
 		return nil, err
 	}
-	found, more, err := t.gate.log.Streams(&topic, []byte(q.GetPrefix()), []byte(q.GetAfter()), q.GetHasAfter(), int(q.GetLimit()))
+	found, more, err := t.gateway.log.Streams(&topic, []byte(q.GetPrefix()), []byte(q.GetAfter()), q.GetHasAfter(), int(q.GetLimit()))
 	if err != nil {
 		return nil, err
 	}
@@ -185,11 +185,11 @@ func (t topicsServer) ListStreams(ctx context.Context, q *gestav1.ListStreamsReq
 // wait and then recreate the topic. Appends through other nodes are not visible here; Topics.DeleteTopic resolves that
 // race.
 func (t topicsServer) DeleteTopic(ctx context.Context, q *gestav1.DeleteTopicRequest) (*gestav1.DeleteTopicResponse, error) {
-	return &gestav1.DeleteTopicResponse{}, t.gate.deleteTopic(ctx, q.GetName())
+	return &gestav1.DeleteTopicResponse{}, t.gateway.deleteTopic(ctx, q.GetName())
 }
 
 func (g *Gateway) deleteTopic(ctx context.Context, name string) error {
-	if err := g.manage(name); err != nil {
+	if err := g.checkTopicChange(name); err != nil {
 		return err
 	}
 	if err := g.names.lock(ctx, name); err != nil {
@@ -200,7 +200,7 @@ func (g *Gateway) deleteTopic(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := g.settle(ctx, &t); err != nil {
+	if err := g.awaitAppends(ctx, &t); err != nil {
 		return err
 	}
 	if err := g.checkEmpty(&t); err != nil {
@@ -215,29 +215,29 @@ func (g *Gateway) deleteTopic(ctx context.Context, name string) error {
 
 // awaitAppends waits for every append that may have seen the topic before its name was locked. Because an append can
 // end with an unknown outcome, it then also waits until all earlier proposals are applied.
-func (g *Gateway) settle(ctx context.Context, t *Topic) error {
-	before := g.newStretch()
-	if err := before.land(ctx); err != nil {
+func (g *Gateway) awaitAppends(ctx context.Context, t *Topic) error {
+	before := g.startEpoch()
+	if err := before.wait(ctx); err != nil {
 		return errs.New(errs.Unavailable, "cannot delete topic %s: appends are still in flight: %w", t.Name, err)
 	}
-	g.forgetStretch(before)
+	g.dropEpoch(before)
 	return g.log.Settle(ctx, t)
 }
 
-func (g *Gateway) newStretch() (before *flight) {
-	g.order.Lock()
-	defer g.order.Unlock()
-	before = g.under
-	g.under = newFlight(before)
+func (g *Gateway) startEpoch() (before *appendEpoch) {
+	g.orderMu.Lock()
+	defer g.orderMu.Unlock()
+	before = g.epoch
+	g.epoch = newAppendEpoch(before)
 	return before
 }
 
 // dropEpoch unlinks a completed epoch. If a later deletion has started another epoch, that deletion unlinks it instead.
-func (g *Gateway) forgetStretch(landed *flight) {
-	g.order.Lock()
-	defer g.order.Unlock()
-	if g.under.before == landed {
-		g.under.before = nil
+func (g *Gateway) dropEpoch(completed *appendEpoch) {
+	g.orderMu.Lock()
+	defer g.orderMu.Unlock()
+	if g.epoch.prev == completed {
+		g.epoch.prev = nil
 	}
 }
 

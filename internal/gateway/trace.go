@@ -44,11 +44,11 @@ func (g *Gateway) Serve(ctx context.Context, name, traceparent string) (context.
 // ServeCall starts the span of a call that is about to be submitted. The span ends before the call's Done is called.
 func (g *Gateway) ServeCall(ctx context.Context, name, traceparent string, c *Call) {
 	_, span := g.Serve(ctx, name, traceparent)
-	describe(span, c.Commit)
+	annotateCommit(span, c.Commit)
 	done := c.Done
 	c.Done = func(c *Call) {
 		if c.Err == nil {
-			located(span, c.Outcome)
+			annotateOutcome(span, c.Outcome)
 		}
 		span.End(c.Err)
 		done(c)
@@ -56,7 +56,7 @@ func (g *Gateway) ServeCall(ctx context.Context, name, traceparent string, c *Ca
 }
 
 // annotateCommit adds a commit's attributes to a span. Keys are omitted because they may identify people.
-func describe(span Span, commit *event.Commit) {
+func annotateCommit(span Span, commit *event.Commit) {
 	span.Text("gesta.topic", string(commit.Streams[0].Topic))
 	span.Number("gesta.streams", int64(len(commit.Streams)))
 	span.Number("gesta.events", int64(countEvents(commit)))
@@ -64,7 +64,7 @@ func describe(span Span, commit *event.Commit) {
 }
 
 // annotateOutcome adds a commit's position and outcome to a span.
-func located(span Span, o *event.Outcome) {
+func annotateOutcome(span Span, o *event.Outcome) {
 	span.Number("gesta.shard", int64(o.Position.Shard))
 	span.Number("gesta.offset", int64(o.Position.Offset))
 	if o.Repeated {

@@ -8,7 +8,7 @@ import (
 )
 
 // maxFilterTypes limits the types in a filter, because each is compared with every event.
-const mostTypes = 256
+const maxFilterTypes = 256
 
 // Filter selects the events of a read. An event must match every field that is set.
 type Filter struct {
@@ -25,10 +25,10 @@ type Filter struct {
 // ApplyFilter validates a filter and adds it to spec. The "field" detail of an error is types, key_prefix, tags or
 // where; servers replace it with their own parameter name.
 func (g *Gateway) Narrow(spec *event.ReadSpec, f Filter) (err error) {
-	if spec.Types, err = texts("types", f.Types, mostTypes); err != nil {
+	if spec.Types, err = filterValues("types", f.Types, maxFilterTypes); err != nil {
 		return err
 	}
-	if spec.Tags, err = texts("tags", f.Tags, g.limits.Tags); err != nil {
+	if spec.Tags, err = filterValues("tags", f.Tags, g.limits.Tags); err != nil {
 		return err
 	}
 	if f.KeyPrefix != "" {
@@ -48,9 +48,9 @@ func (g *Gateway) Narrow(spec *event.ReadSpec, f Filter) (err error) {
 	return nil
 }
 
-func texts(field string, given []string, most int) (list [][]byte, err error) {
-	if len(given) > most {
-		return nil, errs.New(errs.TooLarge, "%d %s exceed the maximum of %d", len(given), field, most).With("field", field).With("max", strconv.Itoa(most))
+func filterValues(field string, given []string, limit int) (list [][]byte, err error) {
+	if len(given) > limit {
+		return nil, errs.New(errs.TooLarge, "%d %s exceed the maximum of %d", len(given), field, limit).With("field", field).With("max", strconv.Itoa(limit))
 	}
 	for _, s := range given {
 		if s == "" {

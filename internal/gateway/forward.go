@@ -32,21 +32,21 @@ type Nodes interface {
 	// Execute sends a command to a node without blocking. Commands for the same node arrive in order. The done callback
 	// is called once, must not block and must not retain the response. Its error is a transport error: Unavailable
 	// means that the command was not delivered, and UnknownOutcome that it may have been.
-	Execute(node uint64, body []byte, deadline time.Time, done func(answer []byte, err error))
+	Execute(node uint64, body []byte, deadline time.Time, done func(response []byte, err error))
 }
 
 const (
 	// forwardRetryInterval is the delay before a command that its node did not accept is sent to the entity's current
 	// owner.
-	askAgain = 100 * time.Millisecond
+	forwardRetryInterval = 100 * time.Millisecond
 	// redispatchDelay is the delay before forwarding a command whose local handler has left. It lets the commands
 	// queued behind it be forwarded in the same batch.
-	gatherMoved = 5 * time.Millisecond
+	redispatchDelay = 5 * time.Millisecond
 )
 
 // serviceConflictWait is how long an attaching handler waits before it is rejected because another service holds its
 // kind on another node. That service may already have left without this node knowing yet.
-const hearWithin = time.Second
+const serviceConflictWait = time.Second
 
 // owner returns the node that runs an entity, and whether that is this node.
 func (g *Gateway) owner(kind, key string) (local bool, node uint64) {
@@ -60,37 +60,37 @@ func (g *Gateway) clustered() bool { return g.placement != nil && g.nodes != nil
 
 // servedRemotely reports whether another node runs the entities of a kind. Handlers that have left this node are not
 // counted.
-func (g *Gateway) servedElsewhere(kind string) bool {
+func (g *Gateway) servedRemotely(kind string) bool {
 	local, _ := g.owner(kind, "")
 	return !local
 }
 
 // redispatch reroutes a command whose local handler has left. It reports whether it accepted the command.
-func (g *Gateway) executeMoved(c *entity.Call) bool {
+func (g *Gateway) redispatch(c *entity.Call) bool {
 	if g.draining.Load() || c.Command == "" || !g.clock.Now().Before(c.Deadline) {
 		return false
 	}
 	c.Err = nil
-	g.again.put(c, gatherMoved, g.dispatch)
+	g.retries.put(c, redispatchDelay, g.dispatch)
 	return true
 }
 
 // retryQueue holds commands that are waiting to be dispatched again, in order.
-type again struct {
+type retryQueue struct {
 	mu    sync.Mutex
 	calls []*entity.Call
 }
 
 // put adds a command. When the delay of the first queued command has elapsed, all are sent.
-func (a *again) put(c *entity.Call, rest time.Duration, send func([]*entity.Call)) {
+func (a *retryQueue) put(c *entity.Call, delay time.Duration, send func([]*entity.Call)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.calls = append(a.calls, c); len(a.calls) == 1 {
-		time.AfterFunc(rest, func() { send(a.take()) })
+		time.AfterFunc(delay, func() { send(a.take()) })
 	}
 }
 
-func (a *again) take() []*entity.Call {
+func (a *retryQueue) take() []*entity.Call {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	calls := a.calls
@@ -105,7 +105,7 @@ func (g *Gateway) checkService(ctx context.Context, h *entity.Hello) error {
 	if !g.clustered() {
 		return nil
 	}
-	for end := g.clock.Now().Add(hearWithin); ; {
+	for end := g.clock.Now().Add(serviceConflictWait); ; {
 		err := g.servedByAnother(h)
 		if err == nil || !g.clock.Now().Before(end) {
 			return err
@@ -113,7 +113,7 @@ func (g *Gateway) checkService(ctx context.Context, h *entity.Hello) error {
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(askAgain):
+		case <-time.After(forwardRetryInterval):
 		}
 	}
 }
@@ -142,22 +142,22 @@ func (g *Gateway) KeepServices() {
 
 // dispatch routes commands to the nodes that run their entities.
 func (g *Gateway) dispatch(calls []*entity.Call) {
-	here := calls[:0:len(calls)]
+	localCalls := calls[:0:len(calls)]
 	for _, c := range calls {
 		if local, node := g.owner(c.Kind, c.Key); local {
-			here = append(here, c)
+			localCalls = append(localCalls, c)
 		} else {
-			g.executeAt(node, c)
+			g.forwardCommand(node, c)
 		}
 	}
-	if len(here) > 0 {
-		g.here(here)
+	if len(localCalls) > 0 {
+		g.executeLocal(localCalls)
 	}
 }
 
 // forwardCommand sends a command to another node. It assigns an ID if the command has none, so that a retry can be
 // deduplicated.
-func (g *Gateway) executeAt(node uint64, c *entity.Call) {
+func (g *Gateway) forwardCommand(node uint64, c *entity.Call) {
 	if c.ID == "" {
 		c.ID = g.ids.next()
 	}
@@ -173,29 +173,29 @@ func (g *Gateway) executeAt(node uint64, c *entity.Call) {
 		c.Done(c)
 		return
 	}
-	g.nodes.Execute(node, body, c.Deadline, func(answer []byte, err error) { g.executedThere(c, answer, err) })
+	g.nodes.Execute(node, body, c.Deadline, func(response []byte, err error) { g.onForwardedReply(c, response, err) })
 }
 
 // onForwardedReply completes a command with the remote node's reply, or retries it if the node did not accept it. A
 // command that may have been executed is not retried here, because a later rejection would describe only the last
 // attempt. It fails with UnknownOutcome, and the caller retries with the same ID.
-func (g *Gateway) executedThere(c *entity.Call, answer []byte, err error) {
+func (g *Gateway) onForwardedReply(c *entity.Call, response []byte, err error) {
 	r := &gestav1.ExecuteReply{}
-	if err == nil && proto.Unmarshal(answer, r) != nil {
+	if err == nil && proto.Unmarshal(response, r) != nil {
 		err = errs.New(errs.UnknownOutcome, "malformed response from the node that owns %s/%s; retry the command with the same ID", c.Kind, c.Key)
 	}
 	if n, _ := strconv.Atoi(r.GetError().GetDetails()[entity.Losses]); n > 0 {
 		c.Losses = n
 		g.entities.Lost(c, n)
 	}
-	if e := r.GetError(); notTaken(e) {
+	if e := r.GetError(); isRedirect(e) {
 		err = errs.New(errs.Unavailable, "%s", e.GetMessage())
 	}
 	switch {
 	case err == nil:
-		settle(c, r)
-	case errs.CodeOf(err) == errs.Unavailable && g.clock.Now().Add(askAgain).Before(c.Deadline) && !g.draining.Load():
-		g.again.put(c, askAgain, g.dispatch)
+		completeFromReply(c, r)
+	case errs.CodeOf(err) == errs.Unavailable && g.clock.Now().Add(forwardRetryInterval).Before(c.Deadline) && !g.draining.Load():
+		g.retries.put(c, forwardRetryInterval, g.dispatch)
 	default:
 		c.Err = err
 		c.Done(c)
@@ -203,12 +203,12 @@ func (g *Gateway) executedThere(c *entity.Call, answer []byte, err error) {
 }
 
 // isRedirect reports whether a node declined a command because it no longer has a handler or is shutting down.
-func notTaken(e *gestav1.Error) bool {
+func isRedirect(e *gestav1.Error) bool {
 	reason := e.GetDetails()["reason"]
 	return errs.Code(e.GetCode()) == errs.Unavailable && (reason == entity.Moved || reason == "draining")
 }
 
-func (g *Gateway) exchange(ctx context.Context, node uint64, method string, q, r proto.Message) error {
+func (g *Gateway) callPeer(ctx context.Context, node uint64, method string, q, r proto.Message) error {
 	body, err := proto.Marshal(q)
 	if err != nil {
 		return err
@@ -224,24 +224,24 @@ func (g *Gateway) exchange(ctx context.Context, node uint64, method string, q, r
 }
 
 // AnswerPeer serves another node's entity request. The result handled is false if the method is not an entity method.
-func (g *Gateway) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
+func (g *Gateway) AnswerPeer(ctx context.Context, method string, body []byte) (response []byte, handled bool, err error) {
 	if method != methodState {
 		return nil, false, nil
 	}
 	if g.entities == nil {
 		return nil, true, errNoEntities()
 	}
-	r, err := g.answerState(ctx, body)
+	r, err := g.servePeerState(ctx, body)
 	if err != nil {
 		return nil, true, err
 	}
-	answer, err = proto.Marshal(r)
-	return answer, true, err
+	response, err = proto.Marshal(r)
+	return response, true, err
 }
 
 // ExecuteForPeer executes a forwarded command on this node, regardless of the entity's current owner. It calls done
 // once.
-func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(answer []byte, err error)) {
+func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(response []byte, err error)) {
 	if g.entities == nil {
 		done(nil, errNoEntities())
 		return
@@ -260,36 +260,36 @@ func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(answ
 	c.Losses, c.Aside = int(lost.GetLosses()), lost.GetAside()
 	c.Received, c.Deadline, c.Forwarded = g.clock.Now(), deadline, true
 	c.Done = func(c *entity.Call) {
-		answer, err := proto.Marshal(replyOf(c))
+		response, err := proto.Marshal(replyOf(c))
 		if err != nil {
 			err = errs.New(errs.UnknownOutcome, "cannot encode result of forwarded command: %w", err)
 		}
-		done(answer, err)
+		done(response, err)
 	}
-	g.here([]*entity.Call{c})
+	g.executeLocal([]*entity.Call{c})
 }
 
-func (g *Gateway) stateAt(ctx context.Context, node uint64, ask *Question) (entity.Outcome, error) {
-	q, r := &gestav1.StateRequest{Kind: ask.Kind, Key: ask.Key, AsJson: ask.JSON, FromEvents: ask.FromEvents}, &gestav1.StateResponse{}
-	if ask.Revision > 0 {
-		q.Moment = &gestav1.StateRequest_Revision{Revision: ask.Revision}
+func (g *Gateway) remoteState(ctx context.Context, node uint64, query *Question) (entity.Outcome, error) {
+	q, r := &gestav1.StateRequest{Kind: query.Kind, Key: query.Key, AsJson: query.JSON, FromEvents: query.FromEvents}, &gestav1.StateResponse{}
+	if query.Revision > 0 {
+		q.Moment = &gestav1.StateRequest_Revision{Revision: query.Revision}
 	}
-	if err := g.exchange(ctx, node, methodState, q, r); err != nil {
+	if err := g.callPeer(ctx, node, methodState, q, r); err != nil {
 		if errs.CodeOf(err) == errs.UnknownOutcome { // a state query writes nothing
-			err = errs.New(errs.Unavailable, "the node that owns %s/%s did not respond; retry", ask.Kind, ask.Key)
+			err = errs.New(errs.Unavailable, "the node that owns %s/%s did not respond; retry", query.Kind, query.Key)
 		}
 		return entity.Outcome{}, err
 	}
 	o := entity.Outcome{Revision: r.GetRevision(), State: stateOf(r.GetState())}
-	return o, placed(&o, r.GetPosition())
+	return o, setPosition(&o, r.GetPosition())
 }
 
-func (g *Gateway) answerState(ctx context.Context, body []byte) (*gestav1.StateResponse, error) {
+func (g *Gateway) servePeerState(ctx context.Context, body []byte) (*gestav1.StateResponse, error) {
 	q := &gestav1.StateRequest{}
 	if err := proto.Unmarshal(body, q); err != nil {
 		return nil, errs.New(errs.Invalid, "cannot decode forwarded state request: %w", err)
 	}
-	o, err := g.foldHere(ctx, &Question{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()})
+	o, err := g.foldLocal(ctx, &Question{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()})
 	if err != nil {
 		return nil, err
 	}
@@ -344,7 +344,7 @@ func replyOf(c *entity.Call) *gestav1.ExecuteReply {
 }
 
 // completeFromReply completes a call with another node's reply.
-func settle(c *entity.Call, one *gestav1.ExecuteReply) {
+func completeFromReply(c *entity.Call, one *gestav1.ExecuteReply) {
 	if e := one.GetError(); e != nil {
 		c.Err = &errs.Error{Code: errs.Code(e.GetCode()), Message: e.GetMessage(), Details: e.GetDetails()}
 		c.Done(c)
@@ -355,11 +355,11 @@ func settle(c *entity.Call, one *gestav1.ExecuteReply) {
 	if p := r.GetReply(); p != nil {
 		c.Outcome.Reply = &event.Payload{ContentType: p.GetContentType(), Type: p.GetType(), Data: p.GetData()}
 	}
-	c.Err = placed(&c.Outcome, r.GetPosition())
+	c.Err = setPosition(&c.Outcome, r.GetPosition())
 	c.Done(c)
 }
 
-func placed(o *entity.Outcome, token string) (err error) {
+func setPosition(o *entity.Outcome, token string) (err error) {
 	if token == "" {
 		return nil
 	}

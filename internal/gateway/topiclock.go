@@ -12,8 +12,8 @@ import (
 type nameLocks struct {
 	held atomic.Int64 // number of locks held; lets appends skip mu when it is zero
 
-	mu sync.Mutex
-	by map[string]chan struct{} // each channel is closed on unlock
+	mu     sync.Mutex
+	byName map[string]chan struct{} // each channel is closed on unlock
 }
 
 func (n *nameLocks) locked(name []byte) bool {
@@ -22,12 +22,12 @@ func (n *nameLocks) locked(name []byte) bool {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.by[string(name)] != nil
+	return n.byName[string(name)] != nil
 }
 
 func (n *nameLocks) lock(ctx context.Context, name string) error {
 	for {
-		freed := n.try(name)
+		freed := n.tryLock(name)
 		if freed == nil {
 			return nil
 		}
@@ -40,16 +40,16 @@ func (n *nameLocks) lock(ctx context.Context, name string) error {
 }
 
 // tryLock locks the name and returns nil. If the name is already locked, it returns a channel that is closed on unlock.
-func (n *nameLocks) try(name string) <-chan struct{} {
+func (n *nameLocks) tryLock(name string) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if freed := n.by[name]; freed != nil {
+	if freed := n.byName[name]; freed != nil {
 		return freed
 	}
-	if n.by == nil {
-		n.by = map[string]chan struct{}{}
+	if n.byName == nil {
+		n.byName = map[string]chan struct{}{}
 	}
-	n.by[name] = make(chan struct{})
+	n.byName[name] = make(chan struct{})
 	n.held.Add(1)
 	return nil
 }
@@ -57,44 +57,44 @@ func (n *nameLocks) try(name string) <-chan struct{} {
 func (n *nameLocks) unlock(name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	close(n.by[name])
-	delete(n.by, name)
+	close(n.byName[name])
+	delete(n.byName, name)
 	n.held.Add(-1)
 }
 
 // appendEpoch counts the in-flight appends that started in one period, so that a topic deletion can wait for them
 // without waiting for later appends.
-type flight struct {
-	before *flight      // previous epoch, which may still have appends in flight
-	open   atomic.Int64 // appends in flight, plus one until wait is called
-	landed chan struct{}
-	once   sync.Once
+type appendEpoch struct {
+	prev      *appendEpoch // previous epoch, which may still have appends in flight
+	pending   atomic.Int64 // appends in flight, plus one until wait is called
+	completed chan struct{}
+	once      sync.Once
 }
 
-func newFlight(before *flight) *flight {
-	f := &flight{before: before, landed: make(chan struct{})}
-	f.open.Store(1)
+func newAppendEpoch(before *appendEpoch) *appendEpoch {
+	f := &appendEpoch{prev: before, completed: make(chan struct{})}
+	f.pending.Store(1)
 	return f
 }
 
-func (f *flight) add(n int) { f.open.Add(int64(n)) }
+func (f *appendEpoch) add(n int) { f.pending.Add(int64(n)) }
 
-func (f *flight) done() {
-	if f.open.Add(-1) == 0 {
-		close(f.landed)
+func (f *appendEpoch) done() {
+	if f.pending.Add(-1) == 0 {
+		close(f.completed)
 	}
 }
 
 // wait blocks until the appends of this and all earlier epochs have completed. No appends may be added to f afterward.
-func (f *flight) land(ctx context.Context) error {
+func (f *appendEpoch) wait(ctx context.Context) error {
 	f.once.Do(f.done)
-	if f.before != nil {
-		if err := f.before.land(ctx); err != nil {
+	if f.prev != nil {
+		if err := f.prev.wait(ctx); err != nil {
 			return err
 		}
 	}
 	select {
-	case <-f.landed:
+	case <-f.completed:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -15,9 +15,9 @@ type grantedReader struct {
 	grant  *authz.Grant
 	follow bool // Next may block indefinitely
 
-	asked context.Context // context of the last Next call; rarely changes
-	while context.Context // lastCtx, also canceled when the grant is revoked
-	end   context.CancelFunc
+	lastCtx  context.Context // context of the last Next call; rarely changes
+	grantCtx context.Context // lastCtx, also canceled when the grant is revoked
+	cancel   context.CancelFunc
 }
 
 // Next implements event.Reader.
@@ -26,7 +26,7 @@ func (r *grantedReader) Next(ctx context.Context) (event.Batch, error) {
 		return event.Batch{}, err
 	}
 	if r.follow {
-		ctx = r.granted(ctx)
+		ctx = r.contextFor(ctx)
 	}
 	b, err := r.Reader.Next(ctx)
 	if err != nil && r.grant.Err() != nil {
@@ -35,21 +35,21 @@ func (r *grantedReader) Next(ctx context.Context) (event.Batch, error) {
 	return b, err
 }
 
-func (r *grantedReader) granted(ctx context.Context) context.Context {
-	if ctx != r.asked {
-		if r.end != nil {
-			r.end()
+func (r *grantedReader) contextFor(ctx context.Context) context.Context {
+	if ctx != r.lastCtx {
+		if r.cancel != nil {
+			r.cancel()
 		}
-		r.asked = ctx
-		r.while, r.end = r.grant.While(ctx)
+		r.lastCtx = ctx
+		r.grantCtx, r.cancel = r.grant.While(ctx)
 	}
-	return r.while
+	return r.grantCtx
 }
 
 // Close implements event.Reader.
 func (r *grantedReader) Close() {
-	if r.end != nil {
-		r.end()
+	if r.cancel != nil {
+		r.cancel()
 	}
 	r.grant.Release()
 	r.Reader.Close()
@@ -57,48 +57,48 @@ func (r *grantedReader) Close() {
 
 const (
 	// revokeGracePeriod is how long a handler may finish its in-flight tasks after it loses permission.
-	lastTasks = 5 * time.Second
+	revokeGracePeriod = 5 * time.Second
 	// maxEarlyDrain is the maximum time before its credentials expire at which a handler is asked to reattach. This
 	// gives other handlers, or its own new connection, time to take over.
-	earlyDrain = 30 * time.Second
+	maxEarlyDrain = 30 * time.Second
 )
 
 // watchGrants detaches a handler when its caller loses permission to serve one of its kinds. The handler gets no new
 // tasks, may finish those in flight, and receives the reason. Shortly before its credentials expire, it is asked to
 // reattach with new ones, so that no command has to wait. watchGrants returns when the handler has left, which cancels
 // ctx.
-func (g *Gateway) serveWhile(ctx context.Context, who Caller, kinds []*authz.Grant, a *entity.Attached, h entity.Handler) {
-	while := ctx
-	for _, k := range kinds {
+func (g *Gateway) watchGrants(ctx context.Context, caller Caller, grants []*authz.Grant, a *entity.Attached, h entity.Handler) {
+	grantCtx := ctx
+	for _, k := range grants {
 		defer k.Release()
 		var end context.CancelFunc
-		while, end = k.While(while)
+		grantCtx, end = k.While(grantCtx)
 		defer end()
 	}
-	if until := who.Identity.Until; !until.IsZero() {
-		rest := until.Sub(g.clock.Now())
-		soon := func() { a.Drain("handler credentials expire soon; attach again with new ones") }
-		defer time.AfterFunc(rest-min(rest/10, earlyDrain), soon).Stop()
+	if until := caller.Identity.Until; !until.IsZero() {
+		remaining := until.Sub(g.clock.Now())
+		drain := func() { a.Drain("handler credentials expire soon; attach again with new ones") }
+		defer time.AfterFunc(remaining-min(remaining/10, maxEarlyDrain), drain).Stop()
 	}
-	<-while.Done()
+	<-grantCtx.Done()
 	if ctx.Err() != nil {
 		return
 	}
-	why := context.Cause(while)
-	a.Drain("handler is no longer authorized: " + why.Error())
-	late := time.NewTimer(lastTasks)
-	defer late.Stop()
+	reason := context.Cause(grantCtx)
+	a.Drain("handler is no longer authorized: " + reason.Error())
+	grace := time.NewTimer(revokeGracePeriod)
+	defer grace.Stop()
 	select {
-	case <-late.C:
-		h.End(why)
+	case <-grace.C:
+		h.End(reason)
 	case <-ctx.Done():
 	}
 }
 
 // grantKinds returns a Serve grant for each kind, or the error for the first kind that the caller may not serve.
-func (g *Gateway) grantKinds(who Caller, kinds []entity.KindConfig) (grants []*authz.Grant, err error) {
+func (g *Gateway) grantKinds(caller Caller, kinds []entity.KindConfig) (grants []*authz.Grant, err error) {
 	for i := range kinds {
-		one, err := g.auth.Grant(who, authz.Serve, []byte(kinds[i].Name))
+		one, err := g.auth.Grant(caller, authz.Serve, []byte(kinds[i].Name))
 		if err != nil {
 			releaseAll(grants)
 			return nil, err

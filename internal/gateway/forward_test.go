@@ -18,8 +18,8 @@ import (
 
 // others are nodes of which one runs all entities.
 type others struct {
-	owner  uint64
-	answer func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error)
+	owner    uint64
+	response func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error)
 }
 
 func (o *others) Owner(string, string) (bool, uint64)                          { return false, o.owner }
@@ -32,9 +32,9 @@ func (o *others) Execute(node uint64, body []byte, _ time.Time, done func([]byte
 	if err := proto.Unmarshal(body, q); err != nil {
 		panic(err)
 	}
-	r, err := o.answer(node, q)
-	answer, _ := proto.Marshal(r)
-	done(answer, err)
+	r, err := o.response(node, q)
+	response, _ := proto.Marshal(r)
+	done(response, err)
 }
 
 func refusal(code errs.Code, reason string) *gestav1.ExecuteReply {
@@ -63,7 +63,7 @@ func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &others{owner: 1}
 		var got []string
-		o.answer = func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
+		o.response = func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
 			if node == 2 {
 				got = append(got, q.GetCommand())
 				return &gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Response{Response: &gestav1.ExecuteResponse{Revision: 1}}}, nil
@@ -87,7 +87,7 @@ func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
 func TestOutcomesOfOtherNodesAreTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		times := 0
-		o := &others{owner: 1, answer: func(_ uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
+		o := &others{owner: 1, response: func(_ uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
 			times++
 			switch q.GetCommand() {
 			case "lost":

@@ -54,11 +54,11 @@ type (
 // not block.
 type Authorizer interface {
 	// Authorize returns nil if the action is allowed, and an Unauthenticated or Forbidden error otherwise.
-	Authorize(who Caller, action Action, topic []byte) error
+	Authorize(caller Caller, action Action, topic []byte) error
 	// Sees reports whether the action is allowed. It is used to filter items out of a response.
-	Sees(who Caller, action Action, topic []byte) bool
+	Sees(caller Caller, action Action, topic []byte) bool
 	// Grant authorizes a long-lived call, which must end when the grant is revoked.
-	Grant(who Caller, action Action, topic []byte) (*authz.Grant, error)
+	Grant(caller Caller, action Action, topic []byte) (*authz.Grant, error)
 }
 
 // AllowAll is an Authorizer that allows every action.

@@ -10,7 +10,7 @@ import (
 
 // loadSnapshot returns the snapshot that was committed with the event at revision, or nil if there is none. The shard
 // may be on another node.
-func (g *Gateway) carried(ctx context.Context, topic, key []byte, revision uint64) (*event.State, error) {
+func (g *Gateway) loadSnapshot(ctx context.Context, topic, key []byte, revision uint64) (*event.State, error) {
 	l, err := g.log.Load(ctx, event.LoadSpec{Topic: topic, Key: key, AtMost: revision, StateAlone: true})
 	return l.Carried, err
 }
@@ -21,7 +21,7 @@ func (g *Gateway) WithState(ctx context.Context, recorded []byte) ([]byte, error
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
 		return nil, err
 	}
-	s, err := g.carried(ctx, v.Topic, v.Key, v.Revision)
+	s, err := g.loadSnapshot(ctx, v.Topic, v.Key, v.Revision)
 	if err != nil || s == nil {
 		return recorded, err
 	}
