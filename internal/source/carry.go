@@ -9,8 +9,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Carry repeats the cursor that a stream of the log holds, so that all before may go. A worker that writes there takes it for another one's, and has its feed
-// begin anew where the log is.
+// RewriteCheckpoint appends a full copy of the checkpoint stored under key, so that retention can delete the earlier
+// events of its stream. A running worker treats the copy as another worker's write and reopens its feed from the stored
+// checkpoint.
 func Carry(ctx context.Context, log interface {
 	heads
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
@@ -34,7 +35,8 @@ func Carry(ctx context.Context, log interface {
 	return err
 }
 
-// CursorOf reads how far a source came, as its worker has written it in the shard where that lives; empty: it has not.
+// CursorOf returns a source's checkpoint from the shard that its worker writes to. The result is empty if no checkpoint
+// has been written.
 func CursorOf(ctx context.Context, log heads, source string) (Cursor, error) {
 	s, err := load(ctx, log, cursorKey(source))
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Refused is the type of the event that stands for one that could not be written.
+// Refused is the type of the placeholder event that replaces an event that could not be written.
 const Refused = "gesta.refused"
 
-// refusal is its data.
+// refusal is the payload of a Refused event.
 type refusal struct {
 	Topic  string `json:"topic"`
 	Key    string `json:"key"`
@@ -27,26 +27,28 @@ type refusal struct {
 	Reason string `json:"reason"`
 }
 
-// builder makes commits of writes.
+// builder converts Writes into commits.
 type builder struct {
-	key string // of the cursor's stream
-	// source is what events name as theirs, and instead the topic of those whose own cannot be one.
+	key string // key of the checkpoint stream
+	// source is the default source attribute of events. fallbackTopic receives the placeholders for events whose topic
+	// name is invalid.
 	source, instead string
 	lim             limits.Limits
-	// stands: the events are written whatever ids they have, since they stand elsewhere.
+	// verbatim disables deduplication by event ID and content type defaults, because the events are already stored
+	// upstream.
 	stands bool
-	prefix string // of the ids that it gives
+	prefix string // prefix of generated event IDs
 	ids    uint64
 }
 
 func newBuilder(key, source, instead string, lim *limits.Limits, me string) *builder {
 	b := &builder{key: key, source: source, instead: instead, lim: *lim, prefix: me + "-"}
-	b.lim.CommitStreams = b.lim.CommitEvents // a transaction changes as many rows as it likes
+	b.lim.CommitStreams = b.lim.CommitEvents // a transaction may change any number of rows
 	return b
 }
 
-// witness has the builder write events as they stand in the system that has their truth: without a source of their own they have none, and
-// what comes from here and back is somewhat larger.
+// forBackedTopic configures the builder to write events exactly as Kafka stores them. Events get no default source, and
+// the metadata limits are raised because a round trip through Kafka adds metadata.
 func (b *builder) witness() {
 	b.source, b.stands = "", true
 	b.lim.MetadataEntries += 8
@@ -64,7 +66,7 @@ const (
 	asJSON      = "application/json"
 )
 
-// build makes the commit of a write: the change of the cursor, and the events.
+// build returns the commit for w, which contains the checkpoint update and the events.
 func (b *builder) build(w *Write) (*event.Commit, error) {
 	moved := event.Event{ID: b.newID(), Type: cursorMoved, ContentType: asJSON, Data: w.Moved}
 	var whole *event.State
@@ -86,7 +88,7 @@ func (b *builder) build(w *Write) (*event.Commit, error) {
 	return b.removals(w, facts, c.With(facts)), nil
 }
 
-// removals notes which streams are to lose the events that they had.
+// addErasures adds to c an erasure for each stream whose tombstone asks for the earlier events to be removed.
 func (b *builder) removals(w *Write, facts, c *event.Commit) *event.Commit {
 	for i := range w.Events {
 		e := &w.Events[i]
@@ -105,7 +107,7 @@ func (b *builder) removals(w *Write, facts, c *event.Commit) *event.Commit {
 
 type stream struct{ topic, key string }
 
-// facts makes a commit of events alone, each in its stream, in their order.
+// eventCommit returns a commit that contains only the given events, grouped by stream and in their original order.
 func (b *builder) facts(all []Event, renamed bool) (*event.Commit, error) {
 	r := roomFor(len(all))
 	defer r.giveBack()
@@ -134,7 +136,7 @@ func (b *builder) event(e *Event, renamed bool) event.Event {
 	return made
 }
 
-// refuse gives the events of a write, and in the place of each that cannot be written one that says so.
+// replaceInvalid returns the events of w, with a Refused placeholder in place of each event that cannot be written.
 func (b *builder) refuse(w *Write) []Event {
 	all := make([]Event, len(w.Events))
 	last := map[stream]int{}
@@ -153,7 +155,7 @@ func (b *builder) refuse(w *Write) []Event {
 	return all
 }
 
-// refusedText bounds what an event that was refused repeats of itself.
+// maxRefusedText limits the length of each field that a placeholder copies from the refused event.
 const refusedText = 200
 
 func (b *builder) refused(e *Event, why error) Event {
@@ -164,7 +166,7 @@ func (b *builder) refused(e *Event, why error) Event {
 	data, _ := json.Marshal(r)
 	said := Event{Topic: e.Topic, Key: e.Key, Type: Refused, Data: data, Time: e.Time}
 	if b.stands && len(e.ID) <= b.lim.IDBytes && utf8.ValidString(e.ID) {
-		said.ID, said.Source = e.ID, e.Source // whoever has appended it waits for that
+		said.ID, said.Source = e.ID, e.Source // the appender is waiting for this ID
 	}
 	if event.CheckTopic(e.Topic) != nil || len(e.Topic) > b.lim.TopicBytes {
 		said.Topic = b.instead
@@ -173,13 +175,13 @@ func (b *builder) refused(e *Event, why error) Event {
 		sum := sha256.Sum256([]byte(e.Key))
 		said.Key = cut(e.Key, refusedText) + "~" + base64.RawURLEncoding.EncodeToString(sum[:9])
 	}
-	if _, err := b.facts([]Event{said}, false); err != nil { // what it has of the event is at fault
+	if _, err := b.facts([]Event{said}, false); err != nil { // a copied attribute is invalid
 		said.ID, said.Source, said.Time = "", "", time.Time{}
 	}
 	return said
 }
 
-// cut shortens a text, and leaves out what is no UTF-8.
+// truncate shortens text to at most limit bytes and drops invalid UTF-8 and NUL characters.
 func cut(text string, most int) string {
 	if len(text) > most {
 		text = text[:most]

@@ -7,14 +7,14 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// connection is a feed and the goroutine that reads it.
+// connection is an open feed together with the goroutine that reads it.
 type connection struct {
 	Feed
 	cancel context.CancelFunc
 	ended  chan struct{}
 }
 
-// connect opens a feed, and reads it from then on.
+// connect opens a feed at the given checkpoint and starts reading it.
 func (w *worker) connect(ctx context.Context, at Cursor) {
 	feed, err := w.origin.Open(ctx, at)
 	if errs.Escalate(ctx, err) {
@@ -36,11 +36,11 @@ func (w *worker) connect(ctx context.Context, at Cursor) {
 	})
 }
 
-// read takes batches as long as there is room for them.
+// read passes batches from the feed to the worker's loop, pausing whenever the read-ahead budget is used up.
 func (w *worker) read(ctx context.Context, feed Feed) {
 	defer context.AfterFunc(ctx, func() {
 		defer errs.Contain(ctx)
-		w.mail.mu.Lock() // so that nobody begins to wait meanwhile
+		w.mail.mu.Lock() // prevents a missed wakeup in waitForBudget
 		defer w.mail.mu.Unlock()
 		w.mail.reading.Broadcast()
 	})()
@@ -64,7 +64,7 @@ func (b *Batch) size() int {
 	return batchBytes + len(b.Moved) + sizeOf(b.Events)
 }
 
-// eventBytes is what an event takes in memory beside its payload and key, with the commit that is made of it.
+// eventBytes estimates the memory that an event and its share of a commit use, excluding the payload and key.
 const eventBytes = 768
 
 func sizeOf(events []Event) int {
@@ -75,7 +75,7 @@ func sizeOf(events []Event) int {
 	return n
 }
 
-// room waits until more may come; false: the feed ends.
+// waitForBudget blocks until another batch may be read. It returns false if ctx is done.
 func (m *mail) room(ctx context.Context) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -85,7 +85,7 @@ func (m *mail) room(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// close ends the reading, then the feed.
+// close stops the reading goroutine and then closes the feed.
 func (c *connection) close(w *worker) {
 	c.cancel()
 	<-c.ended
@@ -94,7 +94,7 @@ func (c *connection) close(w *worker) {
 	c.Close()
 }
 
-// disconnect closes the feed that there is, at the worker's end.
+// disconnect closes the current feed, if any, when the worker stops.
 func (w *worker) disconnect() {
 	if w.feed != nil {
 		w.feed.close(w)
@@ -102,7 +102,7 @@ func (w *worker) disconnect() {
 	}
 }
 
-// lateFeed closes one that was opened while the worker ended.
+// closeLateFeed closes a feed that finished opening while the worker was stopping.
 func (w *worker) lateFeed() {
 	w.takeMail()
 	w.disconnect()

@@ -8,51 +8,53 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Core decides what the worker of one source does in one term. It is stepped: time, and what became of what it asked for, are its
-// arguments; Next says what to do.
+// Core is the deterministic state machine of one source's worker during one leader term. It performs no I/O: the caller
+// passes in the time and the results of earlier actions, and Next returns the actions to perform.
 //
-// What came is written in its order, with many appends under way. Each expects the revision of the cursor's stream that the one before
-// leaves, so what follows a failure fails too. When all have an outcome, the log's cursor says which of them are there, and the others go
-// out again. If another worker has written, the feed begins anew from what that one left.
+// Batches are written in order, with many appends in flight. Each append expects the revision that the previous one
+// gives the checkpoint stream, so every append after a failed one also fails. Once all of them have an outcome, the
+// core reloads the checkpoint to learn which were committed, and resends the others. If another worker has written in
+// the meantime, the feed is reopened from that worker's checkpoint.
 type Core struct {
 	set Settings
 	me  string
 
-	known, loading bool // the log's cursor
+	known, loading bool // whether the stored checkpoint has been loaded, or is being loaded
 	revision       uint64
-	changes        int // since the whole was written
+	changes        int // number of patches since the last full checkpoint
 
-	// at is the cursor with all that came. Where it has changes that no write brings yet, written is the cursor without them; else nil.
+	// at is the checkpoint including every received batch. If it has changes that are not yet part of a write, written
+	// is the checkpoint without them; otherwise written is nil.
 	at, written document
-	moved       bool // batches without events are among the changes
+	moved       bool // the unwritten changes include batches without events
 
-	writes  []*Write // not known to be in the log, in their order
-	sent    int      // how many of them were given out
+	writes  []*Write // writes not yet known to be committed, in order
+	sent    int      // number of writes that have been returned by Next
 	bytes   int
-	unsure  bool // one of them failed
+	unsure  bool // a write failed, so the checkpoint must be reloaded
 	retry   time.Time
-	refused time.Duration // how long the log was waited for last
-	why     error         // it takes nothing; nil: it does
+	refused time.Duration // current backoff for log errors
+	why     error         // why the log rejects writes, or nil
 
 	feed      feedState
-	leave     bool     // the feed is to be closed
-	landed    []*Write // the log has them, and the witness has not heard of it
-	number    uint64   // of the newest batch of the feed that is in the log
+	leave     bool     // the feed must be closed
+	landed    []*Write // committed writes not yet reported to the observer
+	number    uint64   // number of the feed's latest committed batch
 	confirmed uint64
 
-	again   time.Time // when the other system is tried again
+	again   time.Time // earliest time to reopen the feed
 	wait    time.Duration
-	trouble error // why nothing comes in; nil: it does
-	last    error // the newest trouble, also when it is over
+	trouble error // current upstream error, or nil
+	last    error // most recent upstream error, kept after recovery
 	lastAt  time.Time
 	resume  resume
 }
 
-// Settings are what a declaration says to the core.
+// Settings are the options that a Core takes from the source's definition.
 type Settings struct {
-	// Resync reads everything anew when something is missing and that puts it right.
+	// Resync enables an automatic resync after a gap that a new snapshot can repair.
 	Resync bool
-	// Witnessed has the core keep what landed in the log until Landed is asked.
+	// Observed makes the core keep committed writes until TakeCommitted is called.
 	Witnessed bool
 }
 
@@ -65,60 +67,62 @@ const (
 	feedClosing
 )
 
-// Write is a commit: the events of a batch, and what changes in the cursor.
+// Write describes one commit: the events of a batch and the matching checkpoint update.
 type Write struct {
 	Events []Event
-	// Moved is a patch of the cursor, Whole what it then amounts to, if the commit is to carry that.
+	// Patch is a merge patch for the checkpoint. Full is the resulting checkpoint if the commit also stores a full
+	// copy, and nil otherwise.
 	Moved, Whole []byte
-	// Expect is the revision that the cursor's stream has before.
+	// Expect is the expected revision of the checkpoint stream.
 	Expect uint64
-	// Renamed: an id of the other system's own was used before for something else, so all events get new ones.
+	// Renamed gives all events generated IDs. It is set when an upstream ID was already used for a different event.
 	Renamed bool
-	// Built belongs to who writes it; nil: it is to be built, also anew.
+	// Built caches the commit on behalf of the caller. If it is nil, the commit must be built or rebuilt.
 	Built any
-	// Marks are those of its batch. Outcome is where the log has it, if that was said.
+	// Marks are copied from the batch. Outcome is the result of the append, if the log reported one.
 	Marks   []Mark
 	Outcome event.Outcome
 
 	number        uint64
 	size          int
-	settled, done bool // it has an outcome; it is in the log
+	settled, done bool // whether the append has returned, and whether it is committed
 	resumes       bool
 }
 
-// Do is what is to be done now.
+// Actions lists the operations that the caller of Next must perform.
 type Do struct {
-	// Load reads the cursor from the log.
+	// Load asks for the checkpoint to be read from the log.
 	Load bool
-	// Open, if it is not nil, opens a feed there. Close closes it.
+	// Open, if not nil, is the checkpoint at which to open a feed. Close asks for the feed to be closed.
 	Open  Cursor
 	Close bool
-	// Take: batches are wanted.
+	// Take reports whether the core can accept more batches.
 	Take bool
-	// Write are commits to append in this order, without waiting for one before the next.
+	// Write lists commits to append in order, without waiting for one to finish before submitting the next.
 	Write []*Write
-	// Confirm is the number of the batch up to which the log has all; 0: as before.
+	// Confirm is the number of the batch up to which everything is committed, or 0 if that has not changed.
 	Confirm uint64
-	// Wake is when to ask again though nothing happens; the zero time: never.
+	// Wake is the time at which to call Next again even if nothing happens. It is zero if no timer is needed.
 	Wake time.Time
 }
 
 const (
 	firstWait, maxWait = time.Second, time.Minute
-	// maxWitnessedWait is for sources that somebody waits for with every append.
+	// maxObservedWait caps the reconnect backoff for Kafka-backed topics, where every append waits for the source.
 	maxWitnessedWait = 2 * time.Second
-	// firstRetry and maxRetry are how long a log that is busy or full is left alone.
+	// firstRetry and maxRetry bound the backoff when the log is busy or full.
 	firstRetry, maxRetry = 10 * time.Millisecond, time.Second
-	// mostWrites and mostBytes bound what is under way: enough to keep the disk busy, and a small part of what a shard queues.
+	// maxWrites and maxBytes limit the writes in flight. They are large enough to keep the disk busy, but only a small
+	// part of a shard's queue.
 	mostWrites, mostBytes = 4096, 8 << 20
-	// wholeEvery is after how many changes the cursor is written whole.
+	// fullInterval is the number of patches after which a full checkpoint is written.
 	wholeEvery = 100
 )
 
-// NewCore makes one. No other worker has the name me.
+// NewCore returns a Core. writerID must be unique among all workers.
 func NewCore(set Settings, me string) *Core { return &Core{set: set, me: me} }
 
-// Next says what to do now.
+// Next returns the actions to perform now.
 func (c *Core) Next(now time.Time) (do Do) {
 	if !c.known || c.unsure {
 		switch {
@@ -149,7 +153,8 @@ func (c *Core) Next(now time.Time) (do Do) {
 	return do
 }
 
-// begin opens the next feed when its time has come. All that the last one gave is in the log then.
+// reopen opens the next feed once the backoff has elapsed and every write of the previous feed is committed. It first
+// writes a pending resume request to the checkpoint.
 func (c *Core) begin(now time.Time, do *Do) (wake time.Time) {
 	switch {
 	case len(c.writes) > 0:
@@ -177,7 +182,7 @@ func (c *Core) underWay() bool {
 	return false
 }
 
-// Loaded takes the cursor as the log has it.
+// Loaded reports the result of reading the checkpoint from the log.
 func (c *Core) Loaded(now time.Time, s stored, err error) {
 	c.loading = false
 	if err != nil {
@@ -192,7 +197,8 @@ func (c *Core) Loaded(now time.Time, s stored, err error) {
 	}
 }
 
-// reconcile finds out which writes are in the log, and has the others written again. It reports false when another worker has written.
+// reconcile determines from the stored checkpoint which writes were committed, and queues the others to be sent again.
+// It returns false if another worker has written.
 func (c *Core) reconcile(stored document, revision uint64) bool {
 	first := c.revision - uint64(len(c.writes))
 	if revision < first || revision > first && (stored.writer() != c.me || revision > c.revision) {
@@ -208,7 +214,7 @@ func (c *Core) reconcile(stored document, revision uint64) bool {
 	return true
 }
 
-// adopt takes a cursor of the log. The next write brings the name of this worker too.
+// adopt makes a stored checkpoint the current one. The next write also records this worker's ID.
 func (c *Core) adopt(stored document) {
 	c.at, c.written, c.moved = stored, nil, false
 	if stored.writer() != c.me {
@@ -217,14 +223,15 @@ func (c *Core) adopt(stored document) {
 	}
 }
 
-// forgetMoves goes back to what the log says, as a worker would that begins now.
+// discardUnwritten drops the checkpoint changes that were never written, which gives the state of a newly started
+// worker.
 func (c *Core) forgetMoves() {
 	if c.written != nil {
 		c.adopt(c.written)
 	}
 }
 
-// Wrote says what became of a write.
+// Wrote reports the result of a write.
 func (c *Core) Wrote(now time.Time, w *Write, err error) {
 	if w.settled = true; err == nil {
 		w.done = true
@@ -236,9 +243,10 @@ func (c *Core) Wrote(now time.Time, w *Write, err error) {
 	}
 }
 
-// refuse leaves the log alone for a while.
+// backOff records a log error and delays the next attempt.
 func (c *Core) refuse(now time.Time, err error) {
-	if c.why == nil || errs.CodeOf(err) != errs.Conflict { // what follows a failure conflicts
+	// writes after a failed one always conflict, so keep the first cause
+	if c.why == nil || errs.CodeOf(err) != errs.Conflict {
 		c.why = err
 	}
 	if now.Before(c.retry) {
@@ -248,15 +256,15 @@ func (c *Core) refuse(now time.Time, err error) {
 	c.retry = now.Add(c.refused)
 }
 
-// amend changes a commit that can never be written as it is, and reports whether it did.
+// amend modifies a write that can never succeed in its current form, and reports whether it changed anything.
 func (w *Write) amend(err error) bool {
 	e := errs.As(err)
 	switch {
 	case e.Code == errs.Conflict && e.Details["topic"] != event.Cursors:
-		// The stream goes on since its deletion was decided: what was deleted is there again.
+		// The stream received new events after its deletion was decided, so the row exists again. Drop the deletion.
 		left := without(w.Events, e.Details["topic"], e.Details["key"])
 		if len(left) == len(w.Events) {
-			return false // the topic takes nothing from the source
+			return false // the topic does not accept writes from this source
 		}
 		w.Events = left
 	case e.Code == errs.Invalid && !w.Renamed:
@@ -277,7 +285,7 @@ func without(all []Event, topic, key string) (left []Event) {
 	return left
 }
 
-// dropDone forgets the writes that are in the log, up to the first that is not.
+// dropDone removes the committed writes from the front of the queue.
 func (c *Core) dropDone() {
 	for len(c.writes) > 0 && c.writes[0].done {
 		w := c.writes[0]
@@ -294,7 +302,7 @@ func (c *Core) dropDone() {
 	}
 }
 
-// Landed gives what has come into the log since it was asked last, in its order.
+// TakeCommitted returns the writes committed since the previous call, in order.
 func (c *Core) Landed() (all []*Write) {
 	all, c.landed = c.landed, nil
 	return all
@@ -302,7 +310,7 @@ func (c *Core) Landed() (all []*Write) {
 
 func (c *Core) dropWrites() { c.writes, c.sent, c.bytes = nil, 0, 0 }
 
-// Opened says what became of a feed that was to be opened.
+// Opened reports the result of opening a feed.
 func (c *Core) Opened(now time.Time, err error) {
 	if err != nil {
 		c.feed = feedClosed
@@ -312,7 +320,7 @@ func (c *Core) Opened(now time.Time, err error) {
 	c.feed, c.trouble = feedOpen, nil
 }
 
-// Broke says that the feed gives nothing more.
+// FeedFailed reports that the feed failed and will return no more batches.
 func (c *Core) Broke(now time.Time, err error) {
 	if c.feed == feedOpen && !c.leave {
 		c.leave = true
@@ -320,10 +328,11 @@ func (c *Core) Broke(now time.Time, err error) {
 	}
 }
 
-// Closed says that the feed is closed.
+// Closed reports that the feed has been closed.
 func (c *Core) Closed() { c.feed = feedClosed }
 
-// Got takes what came. What comes after the feed was to be closed comes again.
+// Received passes a batch to the core. A batch that arrives while the feed is closing is dropped; the next feed
+// delivers it again.
 func (c *Core) Got(now time.Time, b Batch) {
 	if c.feed != feedOpen || c.leave {
 		return
@@ -343,7 +352,8 @@ func (c *Core) Got(now time.Time, b Batch) {
 
 func (c *Core) move(patch json.RawMessage) error { return c.at.apply(patch) }
 
-// put gives a write its place behind the others. moved is what changes in the cursor, unless there are earlier changes.
+// enqueue appends w to the write queue. patch is its checkpoint update; if there are earlier unwritten changes, a
+// combined patch is computed instead.
 func (c *Core) put(w *Write, moved []byte) {
 	if w.Moved = moved; c.written != nil {
 		w.Moved, c.written, c.moved = c.written.changes(c.at).encode(), nil, false
@@ -360,7 +370,7 @@ func (c *Core) put(w *Write, moved []byte) {
 	c.writes, c.bytes = append(c.writes, w), c.bytes+w.size
 }
 
-// Last gives what is to be written at the end of the worker: how far it came without any event.
+// Last returns the writes to submit when the worker stops, including any checkpoint progress made without events.
 func (c *Core) Last() []*Write {
 	if c.moved && !c.unsure && c.feed == feedOpen && !c.leave {
 		c.put(&Write{}, nil)
@@ -373,8 +383,8 @@ func (c *Core) Last() []*Write {
 	return some
 }
 
-// Busy reports whether something that was given out to be written has no outcome.
+// Busy reports whether any write is still in flight.
 func (c *Core) Busy() bool { return c.underWay() }
 
-// InLog is the number of the feed's newest batch that the log has.
+// CommittedBatch returns the number of the feed's latest committed batch.
 func (c *Core) InLog() uint64 { return c.number }

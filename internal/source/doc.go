@@ -1,14 +1,16 @@
-// Package source brings the facts of other systems into the log.
+// Package source ingests changes from upstream systems into the log. It is the engine behind change data capture (CDC),
+// Kafka ingestion and derived topics; the connectors are in its subpackages.
 //
-// A source has a worker beside the leader of the shard that it writes to, for one term. Its core is stepped: time, what
-// came, and what became of appends are its arguments, so that the simulator plays it. A thin runtime reads from the other
-// system, which is behind Origin, and appends to the log.
+// Each source has a worker on the leader of the shard that it writes to, for the duration of one term. The worker reads
+// batches through a [Connector] and appends them to the log. Its decisions are made by [Core], a state machine without
+// I/O or a clock, which the simulator can drive. [Sources] starts and stops the workers, and [Server] implements the
+// management API. Start reading at connector.go, then core.go and worker.go.
 //
-// # What it promises
+// # Guarantees
 //
-//   - A source's cursor is written in the commit of the events that it brought: no crash repeats or loses anything, and of
-//     two workers one loses.
-//   - A transaction over there is one commit here; one that is too large comes in ordered parts that say so.
-//   - The other system is told only of what a cursor in the log says.
-//   - When something is missing over there, the source stops and says what; it never begins anew in silence.
+//   - A source's checkpoint is written in the same commit as the ingested events. A crash neither duplicates nor
+//     loses events, and if two workers race, only one succeeds.
+//   - Each upstream transaction becomes one commit. An oversized transaction is split into ordered, labeled parts.
+//   - A position is confirmed upstream only after its checkpoint is committed.
+//   - If upstream changes are missing, the source stops and reports the gap. It never restarts silently.
 package source

@@ -8,10 +8,12 @@ import (
 	"slices"
 )
 
-// document is a JSON object that merge patches change. Members are documents, or else values as they were written.
+// document is a JSON object that can be updated with merge patches. Each member is a nested document or a raw JSON
+// value.
 type document map[string]any
 
-// apply merges a patch as RFC 7396 says: null removes a member, objects are merged, all else takes its place.
+// apply applies an RFC 7396 merge patch: null removes a member, objects are merged, and other values replace the
+// member.
 func (d document) apply(patch []byte) error {
 	if len(patch) == 0 {
 		return nil
@@ -50,7 +52,7 @@ func (d document) clone() document {
 	return c
 }
 
-// encode writes the document, its members in the order of their names.
+// encode returns the document as JSON, with its members sorted by name.
 func (d document) encode() []byte {
 	b := []byte{'{'}
 	for i, name := range slices.Sorted(maps.Keys(d)) {
@@ -71,7 +73,7 @@ func (d document) encode() []byte {
 	return append(b, '}')
 }
 
-// changes is the patch that makes now of d.
+// diff returns the merge patch that transforms d into now.
 func (d document) changes(now document) document {
 	patch := document{}
 	for name := range d {

@@ -8,31 +8,32 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Log is a shard, beside its leader and for one term.
+// Log is the leader's view of a shard during one term.
 type Log interface {
 	heads
-	// Submit queues commits in their order. The Done of each is called once.
+	// Submit queues commits in order. Each call's Done function is invoked exactly once.
 	Submit(calls []*event.Call)
 }
 
-// loadBytes is how much of a cursor's stream is read at once.
+// loadBytes limits the size of one read from a checkpoint stream.
 const loadBytes = 1 << 20
 
-// stored is a cursor as the log has it.
+// storedCheckpoint is a checkpoint as read from the log.
 type stored struct {
 	at       document
 	revision uint64
-	changes  int // since it was written whole
+	changes  int // number of patches since the last full checkpoint
 }
 
-// load folds a cursor's stream. One without events gives an empty document.
+// load rebuilds a checkpoint by applying the patches in its stream. An empty stream yields an empty document.
 func load(ctx context.Context, log heads, key string) (s stored, err error) {
 	spec := event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(key), Bytes: loadBytes, Barrier: true,
 		Accept: event.States{Type: cursorWhole, Versions: []uint32{1}}}
 	s.at = document{}
 	for more := true; more; {
 		l, err := log.Load(ctx, spec)
-		if errs.CodeOf(err) == errs.Trimmed && spec.After > 0 { // it was written whole since
+		// a full checkpoint was written in the meantime; start over
+		if errs.CodeOf(err) == errs.Trimmed && spec.After > 0 {
 			s, spec.After = stored{at: document{}}, 0
 			continue
 		}

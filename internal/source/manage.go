@@ -10,13 +10,14 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Drainer is a Feed that can say when it has given everything.
+// Drainer is implemented by a Feed that can determine when it has caught up.
 type Drainer interface {
-	// Drain waits until all that had happened over there when it was called was given, and says with which batch.
+	// Drain waits until the feed has returned every change made upstream before the call. It returns the number of the
+	// batch that completes them.
 	Drain(ctx context.Context) (number uint64, err error)
 }
 
-// condition is what somebody waits for. It is asked by the worker's loop, after each step.
+// condition is a predicate that a caller is waiting for. The worker's loop evaluates it after each step.
 type condition struct {
 	met  func() (bool, error)
 	done chan error
@@ -24,7 +25,7 @@ type condition struct {
 
 var errEnded = errs.New(errs.Unavailable, "the source's worker stopped, probably because of a leader change; retry")
 
-// until has the loop do something, and waits until it has led to something.
+// await runs do on the worker's loop, and then waits until the predicate that do returns is true or fails.
 func (w *worker) until(ctx context.Context, do func() (met func() (bool, error))) error {
 	done := make(chan error, 1)
 	w.post(func() { w.awaited = append(w.awaited, condition{do(), done}) })
@@ -38,7 +39,7 @@ func (w *worker) until(ctx context.Context, do func() (met func() (bool, error))
 	}
 }
 
-// answer tells those who wait.
+// notifyWaiters completes the conditions that are met or have failed.
 func (w *worker) answer() {
 	waiting := w.awaited[:0]
 	for _, c := range w.awaited {
@@ -52,7 +53,8 @@ func (w *worker) answer() {
 	w.awaited = waiting
 }
 
-// resume has the core go on in another way (Resync or Accept), and waits until the log has that; empty: it tries again at once.
+// resume applies a resume patch such as Resync or Accept, and waits until it is committed. If how is empty, resume only
+// triggers an immediate retry.
 func (w *worker) resume(ctx context.Context, how string) error {
 	return w.until(ctx, func() func() (bool, error) {
 		if how == "" {
@@ -64,7 +66,7 @@ func (w *worker) resume(ctx context.Context, how string) error {
 	})
 }
 
-// drain waits until the log has all that had happened when it was called.
+// drain waits until every change made upstream before the call is committed.
 func (w *worker) drain(ctx context.Context, name string) error {
 	w.mu.Lock()
 	feed := w.open
@@ -97,7 +99,7 @@ func (w *worker) drain(ctx context.Context, name string) error {
 	})
 }
 
-// Resume has the parts of a source that are led here go on in another way, as Core.Resume does, and says how many they are.
+// Resume applies a resume patch, as Core.Resume does, to the source's workers on this node. It returns their number.
 func (m *Sources) Resume(ctx context.Context, name, how string) (parts int, err error) {
 	for _, r := range m.led(name) {
 		if w, _ := r.work(); w != nil {
@@ -116,11 +118,11 @@ func (m *Sources) Resume(ctx context.Context, name, how string) (parts int, err 
 	return parts, nil
 }
 
-// note writes into the cursor of a source without a worker how it is to go on.
+// writeResumePatch writes a resume patch directly to the checkpoint of a source that has no running worker.
 func note(ctx context.Context, log Log, key, how string, lim *limits.Limits) error {
 	s, err := load(ctx, log, key)
 	if err != nil || len(s.at.origins()) == 0 {
-		return err // it has not begun, and begins with everything
+		return err // a source without a checkpoint starts from scratch anyway
 	}
 	me := strings.ToLower(rand.Text()[:13])
 	patch := document{own: document{}}
@@ -144,7 +146,7 @@ func note(ctx context.Context, log Log, key, how string, lim *limits.Limits) err
 	}
 }
 
-// Drain waits until the log has what had happened over there when it was called.
+// Drain waits until the source's workers on this node have committed every change made upstream before the call.
 func (m *Sources) Drain(ctx context.Context, name string) (parts int, err error) {
 	for _, r := range m.led(name) {
 		w, why := r.work()
@@ -168,7 +170,7 @@ func cmpErr(why error) error {
 	return why
 }
 
-// Rest waits until a source that was paused stands still here.
+// WaitPaused waits until the workers of a paused source have stopped on this node.
 func (m *Sources) Rest(ctx context.Context, name string) (parts int, err error) {
 	for {
 		m.mu.Lock()
@@ -190,7 +192,7 @@ func (m *Sources) Rest(ctx context.Context, name string) (parts int, err error) 
 	}
 }
 
-// Remove drops what a source that stands still has made in the other system.
+// Remove waits for a paused source to stop, and then drops the objects that it created upstream.
 func (m *Sources) Remove(ctx context.Context, name string) (parts int, err error) {
 	if _, err = m.Rest(ctx, name); err != nil {
 		return 0, err

@@ -11,182 +11,197 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Origin is another system, as one source declares it.
+// Connector gives access to the upstream system of one source.
 type Origin interface {
-	// Open begins where there is no cursor yet (at is empty), or goes on from one. A *Gap says that the other system
-	// cannot go on from there; a *Stop, that a person must do something. Any other error passes, and is tried again.
+	// Open starts a feed at the given checkpoint, or from the beginning if at is empty. It returns a *Gap if the
+	// upstream system cannot resume from the checkpoint, and a *Stop if an operator must intervene. Any other error is
+	// considered transient and is retried.
 	Open(ctx context.Context, at Cursor) (Feed, error)
-	// Remove drops what Open made in the other system. It is repeated until it succeeds.
+	// Remove drops the objects that Open created upstream. It is retried until it succeeds.
 	Remove(ctx context.Context, at Cursor) error
 }
 
-// Factory makes what a source is declared to have, for one place. It does not wait for another system; an error is one of the declaration, or
-// a secret that is not there. Origins that can be asked whether all is well there, while a source is declared, are a Checker too.
+// Factory creates the Connector for a source on one shard. It does not contact the upstream system, so an error means
+// an invalid definition or a missing secret. A connector that can verify the upstream system when the source is applied
+// also implements Checker.
 type Factory func(at Place, s *resource.Source) (Origin, error)
 
-// Place is where a source works: beside the leader of a shard, for one term.
+// Environment describes where a source runs, which is on a shard's leader for one term, and the services available to
+// it.
 type Place struct {
-	// ID names the source for ever, also in the other system: a-z, 0-9 and _, at most 63 bytes.
+	// ID identifies the source permanently, including upstream. It has at most 63 bytes from a-z, 0-9 and _.
 	ID string
-	// Name is what people call it, for texts.
+	// Name is the source's user-visible name, for messages.
 	Name  string
 	Shard uint32
-	// Cluster is the id that this cluster was founded with.
+	// Cluster is the ID that this cluster was bootstrapped with.
 	Cluster string
-	// From is where a derived topic began in each shard that there was: a token.
+	// From is a position token that records where a derived topic started in each shard that existed at the time.
 	From string
-	// Scopes are the parts of what a derived topic is made of, once it was widened; nil: there is one, which began at
-	// From.
+	// Scopes lists the inputs of a derived topic whose selection has been widened. If it is nil, there is a single
+	// scope that started at From.
 	Scopes []resource.Scope
-	// Has reports whether a stream lies in this shard. A source with topics in several has a worker in each, which takes what is its own.
+	// Has reports whether a stream belongs to this shard. A source whose topic spans several shards has a worker on
+	// each, and each worker ingests only its own streams.
 	Has func(topic, key string) bool
-	// Written is what the shard has of the source; nil while the source is only tried.
+	// Written lists the streams that the source has written on this shard. It is nil when the source is only being
+	// checked.
 	Written Written
-	// Fits says why an event that is made here does not fit the schemas that are declared; nil: nobody knows any.
+	// Validate checks an event produced by the source against the registered schemas. It is nil if there is no
+	// registry.
 	Fits func(topic, typ string, version uint32, contentType string, data []byte) error
-	// Encode gives the data of an event that is made here as a Protobuf message, where they are JSON and a schema describes
-	// one; nil: nobody knows any.
+	// Encode converts a JSON payload to Protobuf if the event's schema describes a Protobuf message. It is nil if there
+	// is no registry.
 	Encode func(topic, typ string, version uint32, contentType string, data []byte) (string, []byte)
-	// JSON gives the data of an event as JSON for expressions, where they are of another form; nil: nobody knows any.
+	// JSON converts a payload in another format to JSON for use in expressions. It is nil if there is no registry.
 	JSON func(*eventwire.View) []byte
-	// Reading is how events of this cluster are read, by the declarations that the source is one of; nil: as they are stored.
+	// Reading migrates this cluster's events as they are read, at the same resource version as the source's definition.
+	// If it is nil, events are read as stored.
 	Reading event.Reading
-	// Limits are those of a commit. What is larger comes in parts, each a Batch.
+	// Limits are the limits of a commit. A larger transaction must be split into several batches.
 	Limits *limits.Limits
-	// Truth, when there is one, has the truth of the source's topic: every record there is an event here, whoever wrote it, and none is left
-	// out. The source is then no declared one.
+	// Backing is set if the source is the implicit source of a Kafka-backed topic. Every Kafka record then becomes an
+	// event, regardless of its producer.
 	Truth *resource.KafkaTopic
 }
 
-// Checker is an Origin that can say whether it would work.
+// Checker is implemented by a Connector that can verify its configuration against the upstream system.
 type Checker interface {
-	// Check asks the other system, and changes nothing there. The notes are what a person should know although it works.
+	// Check inspects the upstream system without modifying it. The notes are warnings for the operator that do not
+	// prevent the source from working.
 	Check(ctx context.Context) (notes []string, err error)
 }
 
-// Holder is an Origin that knows, also without a feed, how much the other system kept for the source when it was asked last.
+// Holder is implemented by a Connector that can report, even without an open feed, how many bytes the upstream system
+// last retained for the source.
 type Holder interface{ Held() uint64 }
 
-// Cursor is what a source knows of its place: a JSON object whose members belong to the Origin. The log keeps it in a
-// stream of a system topic, whose events are the changes.
+// Cursor is a source's checkpoint: a JSON object whose members are defined by the Connector. It is stored in a stream
+// of a system topic, with one event per update.
 type Cursor []byte
 
-// After a gap, or when a person asks for it, one of these is merged into the cursor, and Open called again. The Origin's
-// first batch takes the member out.
+// After a gap, or at an operator's request, one of these patches is merged into the checkpoint and Open is called
+// again. The connector's first batch removes the member.
 const (
-	// Resync reads everything anew.
+	// Resync requests a new snapshot.
 	Resync = `{"resume":"resync"}`
-	// Accept goes on in the history that is there, since a person knows that nothing is missing.
+	// Accept continues with the current upstream history, because an operator has confirmed that nothing is missing.
 	Accept = `{"resume":"accept"}`
 	// ConfirmExclusions confirms exclude_columns for the current tables. It is a separate member, so that it neither
 	// implies nor replaces Resync or Accept.
 	ConfirmExclusions = `{"confirm_exclusions":true}`
 )
 
-// Feed is an open connection that gives what happened, in the other system's order.
+// Feed is an open connection that returns upstream changes in order.
 type Feed interface {
-	// Next waits for the next batch. Only one call is under way at a time. What it gives stays valid.
+	// Next blocks until the next batch is available. It is never called concurrently. The returned batch must remain
+	// valid after later calls.
 	Next(ctx context.Context) (Batch, error)
-	// Confirm says that the log has all up to a batch, by its number. It does not block. Only then may the other system
-	// forget.
+	// Confirm reports that all batches up to the given number are committed. Only then may the upstream system discard
+	// them. Confirm must not block.
 	Confirm(number uint64)
-	// Status may be asked at any time.
+	// Status returns the feed's progress. It may be called concurrently with the other methods.
 	Status() FeedStatus
-	// Close lets go of connections. It is called once, when nothing is under way.
+	// Close releases the feed's connections. It is called once, when no call to Next is in progress.
 	Close()
 }
 
-// Batch is what becomes one commit.
+// Batch is a group of events that is written as one commit.
 type Batch struct {
-	// Number rises with every batch of a feed, from 1.
+	// Number starts at 1 and increases with every batch of a feed.
 	Number uint64
 	Events []Event
-	// Moved is what changes in the cursor, as a JSON merge patch (RFC 7396). It is written in the commit of the events.
+	// Patch is the checkpoint update, as a JSON merge patch (RFC 7396). It is written in the same commit as the events.
 	Moved json.RawMessage
-	// Due: without events too, the cursor is written at once, since the other system waits for it. Otherwise a batch
-	// without events only moves the cursor in memory, until something else is written.
+	// Due forces the checkpoint to be written even if there are no events, because the upstream system is waiting for a
+	// confirmation. Otherwise, a batch without events advances the checkpoint only in memory until the next write.
 	Due bool
-	// Marks are those that the batch comes past, of a source with a Truth. Such a batch is Due.
+	// Marks lists the marks that the batch passes, for a Kafka-backed topic. A batch with marks is Due.
 	Marks []Mark
 }
 
-// Mark is the end of an aborted transaction in a part of what is read. A writer who takes over from another leaves one in every part: all that
-// the other wrote is in front of it.
+// Mark is the end of an aborted transaction in a Kafka partition. A writer that takes over from another leaves a mark
+// in every partition, so all records of the previous writer precede the mark.
 type Mark struct {
 	Part   int32
 	Writer int64
 	Epoch  int16
 }
 
-// Witness hears what the log has of a topic whose truth is elsewhere, in the log's order and from one goroutine. It must not block.
+// Observer is notified of the commits of a Kafka-backed topic, in log order and from one goroutine. Its methods must
+// not block.
 type Witness interface {
-	// Stopped says why nothing comes in until somebody does something; nil: it does, or will by itself. It is called when that changes.
+	// Stopped is called when ingestion stops until an operator intervenes, and with nil when that condition ends.
 	Stopped(why error)
-	// Trouble is why appends to the topic wait; nil: they do not.
+	// Trouble returns the reason why appends to the topic are blocked, or nil.
 	Trouble() error
 	// Resume restarts the topic's writer if a panic has stopped it. It may be called from any goroutine.
 	Resume()
-	// Join adds to the events of a commit, behind its first stream, what was left beside them in this term.
+	// Join attaches to the events of a commit the entity data, such as replies and snapshots, that this leader stored
+	// for them. It skips the first stream, which holds the checkpoint.
 	Join(c *event.Commit)
-	// Wrote says that the log has a commit, with the events behind its first stream. Without an outcome, it is not known here which revisions
-	// they got.
+	// Wrote reports that a commit is in the log. Its events follow the first stream. If the outcome is empty, their
+	// revisions are unknown.
 	Wrote(c *event.Commit, o event.Outcome, marks []Mark)
 }
 
-// Event is a fact to be written.
+// Event is an event that a connector wants to write.
 type Event struct {
 	Topic, Key string
-	// ID is the other system's own, if it has one; empty: the commit's place names it.
+	// ID is the upstream event ID. If it is empty, an ID is generated.
 	ID string
-	// Source is what the event names as its source; empty: the source that brings it, or none for a source with a Truth.
+	// Source is the event's source attribute. It defaults to the source's name, except on a Kafka-backed topic.
 	Source string
-	// Type is gesta.deleted where the stream ends; a later event gives it a new life.
+	// Type is the event type. gesta.deleted deletes the stream, and a later event recreates it.
 	Type          string
 	SchemaVersion uint32
-	ContentType   string // application/json when it is empty
+	ContentType   string // defaults to application/json
 	Data          []byte
-	Time          time.Time // when it happened over there; zero: unknown
+	Time          time.Time // upstream time of the change, or zero if unknown
 	Metadata      map[string]string
-	Further       []Pair // metadata of other names: a list takes a fraction of what a map does
+	Further       []Pair // additional metadata; a slice is much smaller than a map
 	Tags          []string
-	// Revision is what the stream's newest event must have, for deletions that follow from a reading; 0: none is expected.
+	// Revision is the stream's expected revision, or 0 for any. It guards deletions that are inferred from a snapshot.
 	Revision uint64
-	// Removes: it is the end of a stream whose events are to go, as those from which they were made have gone.
+	// Removes marks a tombstone that also erases the stream's events, because the events they were derived from were
+	// erased.
 	Removes bool
 }
 
-// Pair is an entry of metadata.
+// Pair is a metadata entry.
 type Pair = event.Pair
 
-// Gap is a place from which the other system cannot go on: something is missing, or another history is told there.
+// Gap is the error for a checkpoint from which the upstream system cannot resume, because changes are missing or its
+// history has diverged.
 type Gap struct {
-	// Words say what is missing, and how to go on.
+	// Message describes the missing changes and the remedy.
 	Words string
-	// Rereadable: reading everything anew puts it right.
+	// Rereadable reports whether a resync repairs the gap.
 	Rereadable bool
 }
 
 func (g *Gap) Error() string { return g.Words }
 
-// Stop is an error that stays until a person does something over there, or declares the source otherwise. It is tried
-// again now and then all the same.
+// Stop is an error that persists until an operator fixes the upstream system or changes the source's definition. The
+// source still retries periodically.
 type Stop struct{ Words string }
 
 func (s *Stop) Error() string { return s.Words }
 
-// FeedStatus is what a feed knows of the other system.
+// FeedStatus describes a feed's progress in the upstream system.
 type FeedStatus struct {
-	Phase string // reading, streaming
-	// Read and Total count rows while tables are read; Total is an estimate, 0 when there is none.
+	Phase string // "reading" during a snapshot, otherwise "streaming"
+	// Read and Total count rows during a snapshot. Total is an estimate, or 0 if none is available.
 	Read, Total uint64
-	// Place is where the source is, in the other system's words; LagBytes and Lag are how far it is behind.
+	// Position is the source position in the upstream system's notation. LagBytes and Lag measure how far it is behind.
 	Place    string
 	LagBytes uint64
 	Lag      time.Duration
-	// Since is when the feed had caught up: what had happened before is history, and not late. Zero: it has not, or cannot say.
+	// Since is the time at which the feed caught up. Earlier changes are backlog and do not count as lag. It is zero if
+	// the feed has not caught up or cannot determine the time.
 	Since time.Time
-	// Held is how much the other system keeps for this source alone.
+	// Held is the number of bytes that the upstream system retains only for this source.
 	Held uint64
-	// Warnings are what a person should know although everything goes on.
+	// Warnings lists problems that an operator should know about but that do not stop the source.
 	Warnings []string
 }

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// own is the member of a cursor that belongs to the core, not to the Origin.
+// coreMember is the name of the checkpoint member that belongs to the core rather than to the Connector.
 const own = "gesta"
 
-// owned is what stands there.
+// coreState is the value of coreMember.
 type owned struct {
-	// Writer names the worker that wrote last.
+	// Writer is the ID of the worker that wrote last.
 	Writer string `json:"writer,omitempty"`
-	// Resyncs are the times at which everything was read anew without a person.
+	// Resyncs lists the times of recent automatic resyncs.
 	Resyncs []time.Time `json:"resyncs,omitempty"`
 }
 
@@ -26,7 +26,7 @@ func (d document) owned() (o owned) {
 
 func (d document) writer() string { return d.owned().Writer }
 
-// origins is the part that belongs to the Origin; empty where there is no cursor yet.
+// connectorState returns the members that belong to the Connector. It is empty if there is no checkpoint yet.
 func (d document) origins() Cursor {
 	others := document{}
 	for name, value := range d {
@@ -41,16 +41,17 @@ func (d document) origins() Cursor {
 }
 
 const (
-	// mostResyncs is how often within resyncsIn everything is read anew without a person: more would be a load that helps nobody.
+	// maxResyncs limits the automatic resyncs within resyncWindow. More would only add load without fixing the cause.
 	mostResyncs = 3
 	resyncsIn   = 24 * time.Hour
 )
 
-// resume is how a source is to go on after a gap, or because a person says so. It is written into the cursor while there is no feed.
+// resumeRequest is a pending resume patch, caused by a gap or requested by an operator. It is written to the checkpoint
+// while no feed is open.
 type resume struct {
-	how     string // Resync or Accept; empty: nothing is wanted
+	how     string // a patch such as Resync or Accept, or empty if none is pending
 	resyncs []time.Time
-	// asked and done count what was wanted, and what the log has of it.
+	// requested and done count the requests that were made and those that are committed.
 	asked, done uint64
 }
 
@@ -68,20 +69,20 @@ func (r *resume) patch() []byte {
 
 func (r *resume) written() { r.how, r.resyncs, r.done = "", nil, r.asked }
 
-// Resume has the source go on in another way: Resync or Accept. Resumed says when the log has that.
+// Resume queues a resume patch such as Resync or Accept. Pass the ticket to Resumed to learn when it is committed.
 func (c *Core) Resume(how string) (ticket uint64) {
 	c.resume.how, c.again, c.wait = how, time.Time{}, 0
 	c.resume.asked++
 	return c.resume.asked
 }
 
-// Retry tries at once again what has failed.
+// Retry cancels the backoff, so that the feed is reopened immediately.
 func (c *Core) Retry() { c.again, c.wait = time.Time{}, 0 }
 
-// Resumed reports whether what was wanted stands in the log.
+// Resumed reports whether the request with the given ticket is committed.
 func (c *Core) Resumed(ticket uint64) bool { return c.resume.done >= ticket }
 
-// fail decides what follows an error of the other system.
+// fail records an upstream error and schedules a retry or an automatic resync.
 func (c *Core) fail(now time.Time, err error) {
 	c.trouble, c.last, c.lastAt = err, err, now
 	c.wait = min(max(2*c.wait, firstWait), maxWait)
@@ -99,7 +100,7 @@ func (c *Core) fail(now time.Time, err error) {
 	}
 }
 
-// mayResync notes another reading, unless there were too many.
+// mayResync reports whether another automatic resync is allowed, and records it if so.
 func (c *Core) mayResync(now time.Time) bool {
 	recent := []time.Time{}
 	for _, at := range c.at.owned().Resyncs {

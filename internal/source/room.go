@@ -6,17 +6,19 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// room is memory in which events are put into their streams. The commit copies them, so the next large one is made in the same memory.
+// streamBuffer is scratch memory for grouping events by stream. The commit copies the events, so the buffer can be
+// reused for the next large commit.
 type room struct {
 	streams []event.AppendSpec
 	events  []event.Event
 	further [][]event.Pair
-	places  map[stream]int32 // nil: there is one event
-	at      []int32          // which of the streams each event is of
-	counts  []int32          // how many events each stream has
+	places  map[stream]int32 // index of each stream; nil if there is only one event
+	at      []int32          // stream index of each event
+	counts  []int32          // number of events in each stream
 }
 
-// large is from how many events on the memory is kept. Emptying it takes longer than making a small one.
+// minPooledEvents is the number of events from which buffers are pooled. For fewer events, allocating a small buffer is
+// faster than clearing a pooled one.
 const large = 512
 
 var rooms = sync.Pool{New: func() any { return &room{places: map[stream]int32{}} }}
@@ -31,7 +33,7 @@ func roomFor(events int) *room {
 	return &room{}
 }
 
-// giveBack lets others use the memory, which holds on to nothing then.
+// release clears a large buffer, so that it retains no references, and returns it to the pool.
 func (r *room) giveBack() {
 	if len(r.at) < large {
 		return
@@ -44,7 +46,7 @@ func (r *room) giveBack() {
 	rooms.Put(r)
 }
 
-// place notes the stream of the next event.
+// add records the stream of the next event.
 func (r *room) place(e *Event) {
 	name := stream{e.Topic, e.Key}
 	at, known := r.places[name]
@@ -63,7 +65,7 @@ func (r *room) place(e *Event) {
 	r.counts[at]++
 }
 
-// divide gives each stream the memory for its events.
+// allocate gives each stream a slice with capacity for its events.
 func (r *room) divide() {
 	if cap(r.events) < len(r.at) {
 		r.events, r.further = make([]event.Event, len(r.at)), make([][]event.Pair, len(r.at))

@@ -13,16 +13,17 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Store keeps what is declared, and what is paused; the meta group does.
+// Store holds the resources and their paused state. The meta group implements it.
 type Store interface {
-	// Refresh waits until what was changed anywhere before the call is seen here.
+	// Refresh waits until all changes made on any node before the call are visible on this node.
 	Refresh(ctx context.Context) error
 	Pause(ctx context.Context, kind, name string, on bool) error
 	Resource(kind, name string) (resource.Resource, bool)
 	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 }
 
-// Server is the service Sources. A node answers for the shards that it leads, and asks the others for theirs.
+// Server implements the Sources gRPC service. A node handles the shards that it leads and forwards the request to the
+// other nodes for the rest.
 type Server struct {
 	gestav1.UnimplementedSourcesServer
 	here   *Sources
@@ -30,19 +31,19 @@ type Server struct {
 	others func(ctx context.Context, method string, body []byte) []Answer
 }
 
-// Answer is that of another node.
+// Answer is the response of another node.
 type Answer struct {
 	Body []byte
 	Err  error
 }
 
-// NewServer makes one. others asks all other nodes the same, which answer by AnswerPeer.
+// NewServer returns a Server. others sends a request to all other nodes, which handle it with AnswerPeer.
 func NewServer(here *Sources, s Store, others func(ctx context.Context, method string, body []byte) []Answer) *Server {
 	return &Server{here: here, store: s, others: others}
 }
 
-// What a node asks the others to do with the parts of a source that they lead. The question is the source's name, the answer the number
-// of the parts.
+// Peer methods that act on the workers of a source on the receiving node. The request is the source's name, and the
+// response is the number of affected workers.
 const (
 	askRetry   = "sources/retry"
 	askAccept  = "sources/accept"
@@ -53,7 +54,7 @@ const (
 	askRemove  = "sources/remove"
 )
 
-// do does here what a node may ask for; known is false for anything else.
+// runLocal executes a peer method on this node. known is false if the method is not recognized.
 func (s *Server) do(ctx context.Context, what, name string) (parts int, known bool, err error) {
 	switch what {
 	case askRetry:
@@ -76,7 +77,8 @@ func (s *Server) do(ctx context.Context, what, name string) (parts int, known bo
 	return parts, true, err
 }
 
-// AnswerPeer answers another node for the shards that are led here; handled is false for what is not asked of sources.
+// AnswerPeer handles another node's request for the shards that this node leads. handled is false if the method does
+// not belong to this service.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	if method == gestav1.Sources_ListSources_FullMethodName {
 		answer, err = proto.Marshal(&gestav1.ListSourcesResponse{Sources: s.here.Status(string(body))})
@@ -86,8 +88,9 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 	return strconv.AppendInt(nil, int64(parts), 10), handled, err
 }
 
-// everywhere does something at all nodes, and gives the first error. A node that is away matters as long as nobody else answers for its
-// shards. A shard that nobody answers for is no_leader.
+// broadcast executes a peer method on all nodes and returns the first error. An unreachable node is an error only if
+// the other nodes do not cover all of the source's shards. If all nodes respond and a shard is still not covered, the
+// error is no_leader.
 func (s *Server) everywhere(ctx context.Context, what, name string) error {
 	parts, _, err := s.do(ctx, what, name)
 	var away error
@@ -115,10 +118,10 @@ func (s *Server) everywhere(ctx context.Context, what, name string) error {
 	return nil
 }
 
-// parts is how many workers a source has.
+// workerCount returns the number of workers that a source should have.
 func (s *Server) parts(name string) int { return len(s.shards(name)) }
 
-// shards are those where a source works.
+// shards returns the shards on which a source runs.
 func (s *Server) shards(name string) []uint32 {
 	r, declared := find(s.store, name)
 	if !declared {
@@ -130,7 +133,7 @@ func (s *Server) shards(name string) []uint32 {
 	return []uint32{r.Shard}
 }
 
-// known is not_found for a source that is not declared.
+// checkExists returns a not_found error if the source does not exist.
 func (s *Server) known(ctx context.Context, name string) error {
 	if _, declared := find(s.store, name); declared || name == "" {
 		return nil
@@ -144,7 +147,7 @@ func (s *Server) known(ctx context.Context, name string) error {
 	return nil
 }
 
-// ListSources lists the sources of all nodes. Those for which nobody answers are there too, and say so.
+// ListSources lists the sources of all nodes. Sources that no node reports are included with a state that explains why.
 func (s *Server) ListSources(ctx context.Context, q *gestav1.ListSourcesRequest) (*gestav1.ListSourcesResponse, error) {
 	if err := s.known(ctx, q.GetName()); err != nil {
 		return nil, err
@@ -187,7 +190,7 @@ func (s *Server) addMissing(name string, list *gestav1.ListSourcesResponse) {
 	}
 }
 
-// PauseSource pauses one where it is declared, so that it stays paused, and answers when it stands still.
+// PauseSource stores the paused state in the source's resource and returns once the source has stopped.
 func (s *Server) PauseSource(ctx context.Context, q *gestav1.PauseSourceRequest) (*gestav1.PauseSourceResponse, error) {
 	answer := &gestav1.PauseSourceResponse{}
 	if err := s.known(ctx, q.GetName()); err != nil {
@@ -204,7 +207,7 @@ func (s *Server) PauseSource(ctx context.Context, q *gestav1.PauseSourceRequest)
 	return answer, s.rest(ctx, q.GetName())
 }
 
-// rest pauses a source, and waits until it stands still. One that nobody leads does.
+// pauseAndWait pauses a source and waits until it has stopped. A source whose shard has no leader counts as stopped.
 func (s *Server) rest(ctx context.Context, name string) error {
 	if err := s.pause(ctx, name, true); err != nil {
 		return err
@@ -215,7 +218,7 @@ func (s *Server) rest(ctx context.Context, name string) error {
 	return nil
 }
 
-// pause pauses one where it is declared, or lets it go on; an empty name stands for all.
+// pause sets the paused state of a source, or of all sources if name is empty.
 func (s *Server) pause(ctx context.Context, name string, on bool) error {
 	for _, r := range declaredSources(s.store) {
 		if name != "" && r.Name != name || r.Paused == on {
@@ -235,7 +238,7 @@ func oneAlone(name string) error {
 	return nil
 }
 
-// ResumeSource lets a source go on. What it is to accept is in the log before it begins.
+// ResumeSource resumes a source. Any acceptance or confirmation is committed before the source restarts.
 func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceRequest) (*gestav1.ResumeSourceResponse, error) {
 	answer := &gestav1.ResumeSourceResponse{}
 	if err := s.known(ctx, q.GetName()); err != nil {
@@ -260,7 +263,7 @@ func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceReques
 	if err := s.everywhere(ctx, askRetry, q.GetName()); errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable {
 		return answer, err
 	}
-	return answer, nil // who is away tries by itself
+	return answer, nil // an unreachable node retries on its own
 }
 
 // confirmExclusions records in a source's checkpoint that the operator has confirmed exclude_columns.
@@ -276,7 +279,7 @@ func (s *Server) confirmExclusions(ctx context.Context, name string) error {
 	return s.everywhere(ctx, askConfirm, name)
 }
 
-// ResyncSource reads everything anew. A source that is paused does so when it is resumed.
+// ResyncSource requests a new snapshot. A paused source takes it when it is resumed.
 func (s *Server) ResyncSource(ctx context.Context, q *gestav1.ResyncSourceRequest) (*gestav1.ResyncSourceResponse, error) {
 	answer := &gestav1.ResyncSourceResponse{}
 	if err := cmp.Or(oneAlone(q.GetName()), s.known(ctx, q.GetName())); err != nil {
@@ -297,7 +300,7 @@ func (s *Server) ResyncSource(ctx context.Context, q *gestav1.ResyncSourceReques
 	return answer, s.everywhere(ctx, askResync, q.GetName())
 }
 
-// Remove has a source that is to be deleted stand still, and drops what it has made in the other system. It may be repeated.
+// Remove stops a source that is being deleted and drops the objects that it created upstream. It is idempotent.
 func (s *Server) Remove(ctx context.Context, name string) error {
 	if err := s.rest(ctx, name); err != nil {
 		return err

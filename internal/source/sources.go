@@ -16,74 +16,76 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Options is what Sources are made of.
+// Options holds the dependencies of Sources.
 type Options struct {
-	// Declared lists the resources of a kind; the channel is closed when any is another one.
+	// Declared lists the resources of a kind. The channel is closed when any resource changes.
 	Declared func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
-	// Factories are the other systems that this program can read, by their names in a declaration.
+	// Factories holds the available connectors, keyed by the source type used in a definition.
 	Factories map[string]Factory
-	// Truth is for topics that have their truth elsewhere; nil: this program can read none. Witness hears what the log has of such a topic.
+	// BackedFactory creates the connector for a Kafka-backed topic; it is nil if this build has none. Observer returns
+	// the observer of such a topic.
 	Truth   Factory
 	Witness func(topic string) Witness
 	Topics  Topics
-	// Cluster gives the id that this cluster was founded with, which may be later than its nodes start; nil: there is none.
+	// Cluster returns the cluster ID, which may be assigned after the node starts. It may be nil.
 	Cluster func() string
-	// Limits are those of commits.
+	// Limits are the limits of a commit.
 	Limits *limits.Limits
 	Logger *slog.Logger
-	// Fits is Place.Fits.
+	// Validate is passed on as Environment.Validate.
 	Fits func(topic, typ string, version uint32, contentType string, data []byte) error
-	// Encode is Place.Encode.
+	// Encode is passed on as Environment.Encode.
 	Encode func(topic, typ string, version uint32, contentType string, data []byte) (string, []byte)
-	// JSON is Place.JSON.
+	// JSON is passed on as Environment.JSON.
 	JSON func(*eventwire.View) []byte
-	// Reading is how events are read by what is declared now; nil: as they are stored.
+	// Reading returns the migrations for the current resource version. If it is nil, events are read as stored.
 	Reading func() event.Reading
 }
 
-// Topics is where topics lie.
+// Topics maps topics to shards.
 type Topics interface {
-	// Shards are those that a topic lies on.
+	// Shards returns the shards that store a topic.
 	Shards(topic string) []uint32
-	// Has reports whether a stream lies on a shard.
+	// Has reports whether a stream is stored on a shard.
 	Has(topic, key string, shard uint32) bool
-	// Ensure makes a topic on a shard, unless there is one, and fails where a source in that shard cannot write to it. Whole: all of the
-	// topic must lie there.
+	// Ensure creates a topic on a shard if it does not exist, and fails if a source on that shard cannot write to it.
+	// If whole is true, the entire topic must be on that shard.
 	Ensure(ctx context.Context, topic string, shard uint32, whole bool) error
 }
 
-// Sources runs the sources whose topics lie on the shards that this node leads.
+// Sources runs the sources of the shards that this node leads.
 type Sources struct {
 	o      Options
-	uptake resource.Uptake // of the calls of Lead that are under way
+	uptake resource.Uptake // resource versions applied by the running calls to Lead
 
 	mu      sync.Mutex
 	all     map[place]*running
-	changed chan struct{} // closed when other sources live here
+	changed chan struct{} // closed when the set of running sources changes
 }
 
-// place names a source in a shard.
+// sourceKey identifies a source on one shard.
 type place struct {
 	id    string
 	shard uint32
 }
 
-// source is one that was declared.
+// source is the parsed definition of a source.
 type source struct {
 	name, id string
 	change   uint64
 	paused   bool
 	from     string
 	scopes   []resource.Scope
-	spread   bool // its topic may lie on several shards, with a worker in each
+	spread   bool // the topic may span several shards, with a worker on each
 	spec     *resource.Source
-	truth    *resource.KafkaTopic // what the topic has that the source brings in; nil: it is a declared source
-	// reading is how the events are read that a topic is derived from, and mark that of the reading for their topics.
+	truth    *resource.KafkaTopic // set only for the implicit source of a Kafka-backed topic
+	// reading migrates the input events of a derived topic. mark is a fingerprint of the migrations of the input
+	// topics.
 	reading event.Reading
 	mark    uint64
 }
 
-// running is a source that lives here.
+// running is a source that has been started on this node.
 type running struct {
 	of     source
 	shard  uint32
@@ -94,16 +96,16 @@ type running struct {
 	supervisor *errs.Supervisor
 
 	mu     sync.Mutex
-	worker *worker // nil while there is none
-	why    error   // there is none
+	worker *worker // nil if no worker is running
+	why    error   // why no worker is running
 }
 
-// NewSources makes them; Lead has them work.
+// NewSources returns a Sources. No source runs until Lead is called.
 func NewSources(o Options) *Sources {
 	return &Sources{o: o, all: map[place]*running{}, changed: make(chan struct{})}
 }
 
-// Lead runs the sources of a shard, beside its leader, until ctx ends.
+// Lead runs the sources of a shard on its leader until ctx is done.
 func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
 	here := map[string]*running{}
 	took, end := m.uptake.Begin()
@@ -127,13 +129,13 @@ func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
 	}
 }
 
-// Taken waits until what was declared just now runs here, and nothing that was declared before.
+// Taken waits until the sources running on this node match the current resource version.
 func (m *Sources) Taken(ctx context.Context) {
 	_, change, _ := m.o.Declared("")
 	m.uptake.Wait(ctx, change)
 }
 
-// declaredNow lists what is declared, and how events are read by the same state of the declarations.
+// currentResources returns the resources and the migrations, both at the same resource version.
 func (m *Sources) declaredNow() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.Reading) {
 	for {
 		all, change, changed := m.o.Declared("")
@@ -146,7 +148,8 @@ func (m *Sources) declaredNow() (all []resource.Resource, change uint64, changed
 	}
 }
 
-// sources reads those that are declared and live in a shard. One that this version cannot read is left out, and said.
+// sources parses the definitions of the sources that run on a shard. It logs and skips any that this version cannot
+// parse.
 func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard uint32) map[string]source {
 	all := map[string]source{}
 	for i := range declared {
@@ -176,7 +179,8 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 	return all
 }
 
-// reconcile ends the sources that are not declared so any more, and then begins those that are: these go on from their cursors.
+// reconcile stops the sources whose definition was changed or removed, and then starts the missing ones from their
+// checkpoints.
 func (m *Sources) reconcile(ctx context.Context, here map[string]*running, want map[string]source, shard uint32, log Log) {
 	ended := []*running{}
 	for id, r := range here {
@@ -196,7 +200,7 @@ func (m *Sources) reconcile(ctx context.Context, here map[string]*running, want 
 	}
 }
 
-// forget waits for the end of a source here.
+// unregister waits for a canceled source to stop and removes it from the running set.
 func (m *Sources) forget(shard uint32, r *running) {
 	<-r.done
 	m.mu.Lock()
@@ -207,7 +211,7 @@ func (m *Sources) forget(shard uint32, r *running) {
 	}
 }
 
-// tell says that other sources live here.
+// notifyChanged signals that the set of running sources has changed. The caller must hold m.mu.
 func (m *Sources) tell() {
 	close(m.changed)
 	m.changed = make(chan struct{})
@@ -266,13 +270,13 @@ func (m *Sources) once(ctx context.Context, r *running, shard uint32, log Log, s
 		set.Witnessed = true
 		build.witness()
 	}
-	// A place in Kafka comes once, and producers there may give an id twice.
+	// Each Kafka offset is ingested only once, and producers may reuse an ID, so IDs are not deduplicated.
 	build.stands = build.stands || s.spec.Kafka != nil
 	w := newWorker(origin, log, NewCore(set, me), build, say)
 	w.admit = func(ctx context.Context, topic string) error { return m.o.Topics.Ensure(ctx, topic, shard, !s.spread) }
 	if s.truth != nil {
 		w.witness, w.admit = m.o.Witness(s.name), func(context.Context, string) error { return nil }
-		w.witness.Stopped(nil) // what an earlier worker has said
+		w.witness.Stopped(nil) // clear the error reported by an earlier worker
 	}
 	r.set(w, nil)
 	w.run(ctx)
@@ -286,7 +290,7 @@ func (m *Sources) cluster() string {
 	return m.o.Cluster()
 }
 
-// open makes the origin that is declared.
+// open creates the connector for a source.
 func (m *Sources) open(s *source, shard uint32, log Log) (Origin, error) {
 	make := m.o.Factories[s.spec.Kind()]
 	if s.truth != nil {
@@ -302,7 +306,7 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Origin, error) {
 	}, s.spec)
 }
 
-// CursorSuffix ends the names of the streams that have the cursors of sources. Those of subscriptions end with a number.
+// CursorSuffix ends the key of every source checkpoint stream. The keys of subscription checkpoints end with a number.
 const CursorSuffix = "/source"
 
 func cursorKey(id string) string { return id + CursorSuffix }
@@ -311,7 +315,7 @@ func settingsOf(s *resource.Source) Settings {
 	return Settings{Resync: s.Rereads()}
 }
 
-// insteadOf is the topic of events whose own cannot be one.
+// fallbackTopicOf returns the topic for the placeholders of events whose own topic name is invalid.
 func insteadOf(s *resource.Source) string {
 	const refused = "refused"
 	return s.TopicOf(map[string]string{resource.NameSchema: refused, resource.NameTable: refused, resource.NameAggregateType: refused})
@@ -323,7 +327,7 @@ func (r *running) set(w *worker, why error) {
 	r.worker, r.why = w, why
 }
 
-// sleep reports whether the time has passed.
+// sleep waits for d and returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -17,19 +17,19 @@ import (
 // The states of a source.
 const (
 	Running  = "running"
-	Retrying = "retrying" // nothing comes in at the moment, and it is tried again
-	Stopped  = "stopped"  // until somebody does something
+	Retrying = "retrying" // ingestion failed and will be retried
+	Stopped  = "stopped"  // an operator must intervene
 	Paused   = "paused"
 	Starting = "starting"
 )
 
-// coreStatus is what people may know of a core.
+// coreStatus is a copy of the core's state for status reports.
 type coreStatus struct {
 	open         bool
-	trouble, why error // of the other system; of the log
+	trouble, why error // upstream error and log error
 	last         error
 	lastAt       time.Time
-	resyncs      int // without a person, in the last day or so
+	resyncs      int // automatic resyncs in roughly the last day
 }
 
 func (c *Core) status() coreStatus {
@@ -40,7 +40,7 @@ func (c *Core) status() coreStatus {
 	return s
 }
 
-// stopped is why nothing comes in until somebody does something; nil: it does, or will by itself.
+// stopped returns the error that requires an operator's intervention, or nil if there is none.
 func (s *coreStatus) stopped() error {
 	var gap *Gap
 	var stop *Stop
@@ -50,7 +50,7 @@ func (s *coreStatus) stopped() error {
 	return nil
 }
 
-// state says whether facts come in, and why they do not.
+// state returns the source's state and, unless it is running, the reason.
 func (s *coreStatus) state(name string) (state, reason string) {
 	var gap *Gap
 	var stop *Stop
@@ -83,7 +83,7 @@ func (s *coreStatus) remedy(gap *Gap, name string) string {
 	return text
 }
 
-// status says how a worker is.
+// status returns the worker's current status.
 func (w *worker) status(name string) *gestav1.SourceStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -120,7 +120,7 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 	return s
 }
 
-// Status says how the sources are that this node leads; an empty name stands for all.
+// Status returns the status of the named source on the shards that this node leads, or of all sources if name is empty.
 func (m *Sources) Status(name string) []*gestav1.SourceStatus {
 	var all []*gestav1.SourceStatus
 	for _, r := range m.led(name) {
@@ -153,7 +153,7 @@ func panicReason(name string, cause error) string {
 		"Report the bug, then retry with `gesta sources resume %s`", cause, name)
 }
 
-// waits says what becomes of facts while the source is paused.
+// pauseEffect describes what happens to upstream changes while the source is paused.
 func (s *source) waits() string {
 	if s.truth != nil || s.spec.Kafka != nil {
 		return "records remain in Kafka, subject to the topic's retention"
@@ -161,7 +161,7 @@ func (s *source) waits() string {
 	return "the upstream system retains its changes"
 }
 
-// work returns the source's worker, or the reason why it has none.
+// currentWorker returns the source's worker, or the reason why it has none.
 func (r *running) work() (*worker, error) {
 	if cause := r.supervisor.Err(); cause != nil {
 		return nil, cause
@@ -171,7 +171,7 @@ func (r *running) work() (*worker, error) {
 	return r.worker, r.why
 }
 
-// led gives the sources led here, in the order of their names and shards.
+// local returns the matching sources on this node, sorted by name and shard.
 func (m *Sources) led(name string) (all []*running) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

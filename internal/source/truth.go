@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// sourceOf reads what a resource says of a source. A topic that has its truth elsewhere has one, too, under its own name; nil: other topics have
-// none.
+// sourceOf returns the source that a resource defines. A Kafka-backed topic has an implicit source with the topic's
+// name. For other topics, the result is nil.
 func sourceOf(r *resource.Resource) (*resource.Source, *resource.KafkaTopic, error) {
 	if r.Kind == resource.KindSource {
 		s, err := r.Source()
@@ -22,7 +22,7 @@ func sourceOf(r *resource.Resource) (*resource.Source, *resource.KafkaTopic, err
 	return &resource.Source{Topic: r.Name, From: resource.FromStart}, t.Kafka, nil
 }
 
-// find gives the resource that declares a source: itself, or the topic that it brings in.
+// find returns the resource that defines the named source, which is either a source or a Kafka-backed topic.
 func find(s Store, name string) (r resource.Resource, declared bool) {
 	if r, declared = s.Resource(resource.KindSource, name); declared {
 		return r, true
@@ -34,7 +34,7 @@ func find(s Store, name string) (r resource.Resource, declared bool) {
 	return r, declared
 }
 
-// declaredSources lists those that are declared, and the topics that have one.
+// declaredSources returns all source resources and Kafka-backed topics.
 func declaredSources(s Store) (all []resource.Resource) {
 	declared, _, _ := s.Declared("")
 	for i := range declared {
@@ -47,7 +47,8 @@ func declaredSources(s Store) (all []resource.Resource) {
 	return all
 }
 
-// join adds to events that come back what decisions have left beside them: this leader knows that, and the log has it of earlier ones.
+// join attaches the data stored by entity decisions to events that are read back from Kafka. The observer has the data
+// of the current term, and the log has that of earlier terms.
 func (w *worker) join(ctx context.Context, c *event.Commit) error {
 	w.witness.Join(c)
 	if err := w.recallAll(ctx, c); err != nil {
@@ -73,7 +74,7 @@ func (w *worker) recallAll(ctx context.Context, c *event.Commit) error {
 			w.noted = &left
 		}
 		if !*w.noted {
-			return nil // as of all topics without entities
+			return nil // always the case for topics without entities
 		}
 		if len(s.Beside) > 0 {
 			continue
@@ -85,7 +86,7 @@ func (w *worker) recallAll(ctx context.Context, c *event.Commit) error {
 	return nil
 }
 
-// recall reads what the newest decision of a stream has left.
+// loadNote attaches the data stored by the stream's latest decision to the matching event, if there is one.
 func (w *worker) recall(ctx context.Context, s *event.Append) error {
 	spec := event.LoadSpec{Topic: []byte(event.Decisions), Key: []byte(event.NoteKey(s.Topic, s.Key)), After: math.MaxInt64, Bytes: 1}
 	l, err := w.log.Load(ctx, spec)

@@ -10,42 +10,42 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// worker runs the core of one source, for one term of the shard's leader.
+// worker performs the I/O for the Core of one source during one leader term.
 type worker struct {
 	origin Origin
 	log    Log
 	core   *Core
 	build  *builder
-	// admit makes a topic where the source writes, or says why it cannot write there.
+	// ensureTopic creates a topic on the source's shard, or returns an error if the source cannot write to it.
 	admit    func(ctx context.Context, topic string) error
 	admitted map[string]bool
-	witness  Witness // nil: nobody listens
-	noted    *bool   // whether decisions of earlier terms have left something; nil: that was not looked up yet
+	witness  Witness // nil unless the topic is Kafka-backed
+	noted    *bool   // whether earlier terms stored decision notes; nil until looked up
 	say      *slog.Logger
 
 	supervised context.Context // set by run; identifies the source to errs.Contain and errs.Escalate
 
 	mail  mail
 	group sync.WaitGroup
-	feed  *connection // nil: there is none
+	feed  *connection // nil if no feed is open
 
 	awaited []condition
 	ended   chan struct{}
 
 	mu     sync.Mutex
 	stands coreStatus
-	open   Feed // for status
+	open   Feed // the open feed, for status reports
 	count  counts
 }
 
-// counts are what a worker has written.
+// stats counts a worker's writes.
 type counts struct {
 	commits, events, refused uint64
-	newest                   time.Time     // when something was written last
-	lag                      time.Duration // from the newest fact's time over there
+	newest                   time.Time     // time of the last write
+	lag                      time.Duration // delay between the latest event's upstream time and its commit
 }
 
-// mail is what others leave for the loop.
+// mailbox carries batches, append results and callbacks from other goroutines to the worker's loop.
 type mail struct {
 	mu      sync.Mutex
 	got     []Batch
@@ -53,14 +53,15 @@ type mail struct {
 	calls   []func()
 	wake    chan struct{}
 	reading sync.Cond
-	// budget is how many bytes may come before the loop has looked again.
+	// budget is the number of bytes that the feed may read before the loop's next step.
 	budget int
 }
 
 const (
-	// aheadBytes is what a feed may bring while the loop is at work, and batchBytes what a batch counts for beside its events.
+	// readAheadBytes is the amount that a feed may read while the loop is busy. batchBytes is the fixed overhead of a
+	// batch.
 	aheadBytes, batchBytes = 4 << 20, 256
-	// lastWait bounds how long a worker that ends waits for what it has written.
+	// shutdownTimeout limits how long a stopping worker waits for its writes in flight.
 	lastWait = 500 * time.Millisecond
 )
 
@@ -84,8 +85,8 @@ func (m *mail) put(what func()) {
 
 func (w *worker) post(f func()) { w.mail.put(func() { w.mail.calls = append(w.mail.calls, f) }) }
 
-// run works until ctx ends, which is before the leadership does where that was planned. Then it waits a little for what is under way.
-// A panic in any of the worker's goroutines cancels ctx.
+// run drives the core until ctx is done, and then waits briefly for writes in flight. In a planned leadership transfer,
+// ctx is canceled before leadership is lost. A panic in any of the worker's goroutines also cancels ctx.
 func (w *worker) run(ctx context.Context) {
 	w.supervised = ctx
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
@@ -123,7 +124,7 @@ func (w *worker) spawn(f func()) {
 	})
 }
 
-// takeMail brings the core what happened.
+// processMailbox passes the queued results, batches and callbacks to the core.
 func (w *worker) takeMail() {
 	m := &w.mail
 	m.mu.Lock()
@@ -153,7 +154,7 @@ func (w *worker) takeMail() {
 	}
 }
 
-// step does what the core says, and gives the time at which it wants to be asked again.
+// step performs the core's next actions and returns the time of the next step, or zero if no timer is needed.
 func (w *worker) step(ctx context.Context) time.Time {
 	do := w.core.Next(time.Now())
 	if do.Load {
@@ -170,7 +171,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 			w.post(w.core.Closed)
 		})
 	}
-	w.allow(do.Take) // so that the next batch is made while these are written
+	w.allow(do.Take) // lets the feed build the next batch while these are written
 	w.write(ctx, do.Write)
 	if do.Confirm > 0 {
 		w.feed.Confirm(do.Confirm)
@@ -187,7 +188,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 	return do.Wake
 }
 
-// allow has the feed read on, or wait.
+// allowReads refills the feed's read-ahead budget if take is true, and otherwise pauses the feed.
 func (w *worker) allow(take bool) {
 	m := &w.mail
 	m.mu.Lock()
@@ -203,7 +204,7 @@ func (w *worker) load(ctx context.Context) {
 	w.post(func() { w.core.Loaded(time.Now(), s, err) })
 }
 
-// write appends commits in their order. What follows one that cannot be made fails with it.
+// write submits commits in order. If one cannot be built, it and all later ones are reported as failed.
 func (w *worker) write(ctx context.Context, all []*Write) {
 	calls := make([]*event.Call, 0, len(all))
 	for i, one := range all {
@@ -213,7 +214,7 @@ func (w *worker) write(ctx context.Context, all []*Write) {
 			for _, behind := range all[i+1:] {
 				w.core.Wrote(time.Now(), behind, errBehind)
 			}
-			w.post(func() {}) // so that the core is asked again
+			w.post(func() {}) // triggers another step
 			break
 		}
 		calls = append(calls, &event.Call{Commit: one.Built.(*event.Commit), Done: w.done, User: one})
@@ -227,7 +228,7 @@ var errBehind = errs.New(errs.Conflict, "a preceding commit failed").With("topic
 
 func (w *worker) done(c *event.Call) { w.mail.put(func() { w.mail.wrote = append(w.mail.wrote, c) }) }
 
-// make builds a commit, and looks whether its topics are here.
+// prepare builds the commit for a write and ensures that its topics exist on this shard.
 func (w *worker) make(ctx context.Context, one *Write) error {
 	if one.Built != nil {
 		return nil
@@ -275,7 +276,7 @@ func (w *worker) tally(done *Write) {
 	}
 }
 
-// finish writes how far the source came, and waits a little for what is under way.
+// finish writes the final checkpoint and waits up to shutdownTimeout for writes in flight.
 func (w *worker) finish(ctx context.Context) {
 	w.allow(false)
 	w.takeMail()

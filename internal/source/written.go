@@ -9,32 +9,33 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Written is what a shard's log has of a source's events, for sources that must end streams of which the other system says
-// nothing more.
+// StreamLister lists the streams that a source has written on a shard. Connectors use it to delete the streams of rows
+// that no longer exist upstream.
 type Written interface {
-	// End is an offset: what is in the log lies before it, and what is written later does not.
+	// End returns an offset that is greater than that of every committed event and not greater than that of any future
+	// event.
 	End(ctx context.Context) (uint64, error)
-	// Streams lists those of a topic whose keys begin with a prefix and whose newest event is the source's own and lies before an
-	// offset, by key.
+	// Streams iterates in key order over the streams of a topic that have the given key prefix and whose latest event
+	// was written by the source before the given offset.
 	Streams(ctx context.Context, topic, prefix string, before uint64) iter.Seq2[Stream, error]
 }
 
-// Stream is where a stream ends.
+// Stream describes the head of a stream.
 type Stream struct {
 	Key string
-	// Revision and Type are those of its newest event.
+	// Revision and Type describe the stream's latest event.
 	Revision uint64
 	Type     string
 }
 
-// heads is what a shard says of its streams.
+// streamReader reads the streams of a shard.
 type heads interface {
 	Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error)
 	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
 }
 
-// written is what a shard has of one source.
+// streamLister implements StreamLister for one source.
 type written struct {
 	heads
 	source string
@@ -45,12 +46,13 @@ func (w written) End(ctx context.Context) (uint64, error) {
 	return at.Offset + 1, err
 }
 
-// listed is how many streams are listed at once.
+// listPageSize is the number of streams listed per call.
 const listed = 1000
 
 func (w written) Streams(ctx context.Context, topic, prefix string, before uint64) iter.Seq2[Stream, error] {
 	return func(yield func(Stream, error) bool) {
-		_, _, err := w.Head(ctx, []byte(topic), []byte(prefix)) // so that all is counted which was acknowledged
+		// a read barrier, so that all acknowledged writes are visible
+		_, _, err := w.Head(ctx, []byte(topic), []byte(prefix))
 		var after []byte
 		for begun, more := false, err == nil; more; begun = true {
 			found, rest, err := w.heads.Streams([]byte(topic), []byte(prefix), after, begun, listed)
@@ -77,7 +79,7 @@ func (w written) Streams(ctx context.Context, topic, prefix string, before uint6
 	}
 }
 
-// newest looks at the event in which a stream ends, and whether the source has written it.
+// latestEvent describes the latest event of a stream and reports whether this source wrote it.
 func (w written) newest(ctx context.Context, topic string, head event.StreamHead) (s Stream, own bool, err error) {
 	l, err := w.Load(ctx, event.LoadSpec{Topic: []byte(topic), Key: head.Key, After: head.Revision - 1, AtMost: head.Revision, Bytes: 1})
 	if err != nil || len(l.Events) == 0 {
