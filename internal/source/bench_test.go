@@ -18,7 +18,7 @@ func BenchmarkBuild(b *testing.B) {
 	for i := range lim.CommitEvents - 1 {
 		w.Events = append(w.Events, Event{
 			Topic: "clicks", Key: fmt.Sprint("customer-", i*7919%100_000), ID: fmt.Sprint("8ZQbVb1ASqqYcM4ZcQ3Jzg/1/", i), Type: "Clicked", Data: data, Time: time.Unix(1e9, 0),
-			ContentType: asJSON, Further: []Pair{{Name: "kafka_offset", Value: strconv.Itoa(i)}, {Name: "kafka_partition", Value: "1"}},
+			ContentType: contentTypeJSON, Further: []Pair{{Name: "kafka_offset", Value: strconv.Itoa(i)}, {Name: "kafka_partition", Value: "1"}},
 		})
 	}
 	b.ReportAllocs()

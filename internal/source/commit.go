@@ -32,25 +32,25 @@ type builder struct {
 	key string // key of the checkpoint stream
 	// source is the default source attribute of events. fallbackTopic receives the placeholders for events whose topic
 	// name is invalid.
-	source, instead string
-	lim             limits.Limits
+	source, fallbackTopic string
+	lim                   limits.Limits
 	// verbatim disables deduplication by event ID and content type defaults, because the events are already stored
 	// upstream.
-	stands bool
-	prefix string // prefix of generated event IDs
-	ids    uint64
+	verbatim bool
+	prefix   string // prefix of generated event IDs
+	ids      uint64
 }
 
-func newBuilder(key, source, instead string, lim *limits.Limits, me string) *builder {
-	b := &builder{key: key, source: source, instead: instead, lim: *lim, prefix: me + "-"}
+func newBuilder(key, source, fallbackTopic string, lim *limits.Limits, writerID string) *builder {
+	b := &builder{key: key, source: source, fallbackTopic: fallbackTopic, lim: *lim, prefix: writerID + "-"}
 	b.lim.CommitStreams = b.lim.CommitEvents // a transaction may change any number of rows
 	return b
 }
 
 // forBackedTopic configures the builder to write events exactly as Kafka stores them. Events get no default source, and
 // the metadata limits are raised because a round trip through Kafka adds metadata.
-func (b *builder) witness() {
-	b.source, b.stands = "", true
+func (b *builder) forBackedTopic() {
+	b.source, b.verbatim = "", true
 	b.lim.MetadataEntries += 8
 	b.lim.MetadataBytes += 64 << 10
 }
@@ -61,41 +61,41 @@ func (b *builder) newID() string {
 }
 
 const (
-	cursorMoved = "cursor.moved"
-	cursorWhole = "cursor"
-	asJSON      = "application/json"
+	checkpointPatchType = "cursor.moved"
+	checkpointFullType  = "cursor"
+	contentTypeJSON     = "application/json"
 )
 
 // build returns the commit for w, which contains the checkpoint update and the events.
 func (b *builder) build(w *Write) (*event.Commit, error) {
-	moved := event.Event{ID: b.newID(), Type: cursorMoved, ContentType: asJSON, Data: w.Moved}
+	moved := event.Event{ID: b.newID(), Type: checkpointPatchType, ContentType: contentTypeJSON, Data: w.Moved}
 	var whole *event.State
 	if w.Whole != nil {
 		whole = &event.State{Version: 1}
-		whole.Type, whole.ContentType, whole.Data = cursorWhole, asJSON, w.Whole
+		whole.Type, whole.ContentType, whole.Data = checkpointFullType, contentTypeJSON, w.Whole
 	}
 	c := event.NewSystem(event.Cursors, b.key, event.Expect{Kind: event.Exact, Revision: w.Expect}, &moved, whole)
 	if len(w.Events) == 0 {
 		return c, nil
 	}
-	facts, err := b.facts(w.Events, w.Renamed)
+	events, err := b.eventCommit(w.Events, w.Renamed)
 	if err != nil {
-		if facts, err = b.facts(b.refuse(w), w.Renamed); err != nil {
+		if events, err = b.eventCommit(b.replaceInvalid(w), w.Renamed); err != nil {
 			return nil, err
 		}
 	}
-	c.Stands = b.stands
-	return b.removals(w, facts, c.With(facts)), nil
+	c.Stands = b.verbatim
+	return b.addErasures(w, events, c.With(events)), nil
 }
 
 // addErasures adds to c an erasure for each stream whose tombstone asks for the earlier events to be removed.
-func (b *builder) removals(w *Write, facts, c *event.Commit) *event.Commit {
+func (b *builder) addErasures(w *Write, events, c *event.Commit) *event.Commit {
 	for i := range w.Events {
 		e := &w.Events[i]
 		if !e.Removes {
 			continue
 		}
-		for _, s := range facts.Streams {
+		for _, s := range events.Streams {
 			last := &s.Events[len(s.Events)-1]
 			if string(s.Topic) == e.Topic && string(s.Key) == e.Key && event.RemovesHistory(last.Bytes) {
 				c.With(event.NewErasure(b.newID(), &event.Erasure{Topic: e.Topic, Key: e.Key, First: 1, Tombstone: string(last.ID)}))
@@ -108,13 +108,13 @@ func (b *builder) removals(w *Write, facts, c *event.Commit) *event.Commit {
 type stream struct{ topic, key string }
 
 // eventCommit returns a commit that contains only the given events, grouped by stream and in their original order.
-func (b *builder) facts(all []Event, renamed bool) (*event.Commit, error) {
-	r := roomFor(len(all))
-	defer r.giveBack()
+func (b *builder) eventCommit(all []Event, renamed bool) (*event.Commit, error) {
+	r := newStreamBuffer(len(all))
+	defer r.release()
 	for i := range all {
-		r.place(&all[i])
+		r.add(&all[i])
 	}
-	r.divide()
+	r.allocate()
 	for i := range all {
 		s := &r.streams[r.at[i]]
 		s.Events, s.Further = append(s.Events, b.event(&all[i], renamed)), append(s.Further, all[i].Further)
@@ -130,61 +130,61 @@ func (b *builder) event(e *Event, renamed bool) event.Event {
 	if renamed || e.ID == "" {
 		made.ID = b.newID()
 	}
-	if e.ContentType == "" && len(e.Data) > 0 && !b.stands {
-		made.ContentType = asJSON
+	if e.ContentType == "" && len(e.Data) > 0 && !b.verbatim {
+		made.ContentType = contentTypeJSON
 	}
 	return made
 }
 
 // replaceInvalid returns the events of w, with a Refused placeholder in place of each event that cannot be written.
-func (b *builder) refuse(w *Write) []Event {
+func (b *builder) replaceInvalid(w *Write) []Event {
 	all := make([]Event, len(w.Events))
 	last := map[stream]int{}
 	for i := range w.Events {
 		last[stream{w.Events[i].Topic, w.Events[i].Key}] = i
 	}
 	for i, e := range w.Events {
-		_, err := b.facts([]Event{e}, w.Renamed)
+		_, err := b.eventCommit([]Event{e}, w.Renamed)
 		if err == nil && e.Type == event.Tombstone && last[stream{e.Topic, e.Key}] != i {
 			err = errs.New(errs.Invalid, "the tombstone is followed by more events for its stream in the same commit")
 		}
 		if all[i] = e; err != nil {
-			all[i] = b.refused(&e, err)
+			all[i] = b.placeholder(&e, err)
 		}
 	}
 	return all
 }
 
 // maxRefusedText limits the length of each field that a placeholder copies from the refused event.
-const refusedText = 200
+const maxRefusedText = 200
 
-func (b *builder) refused(e *Event, why error) Event {
+func (b *builder) placeholder(e *Event, why error) Event {
 	r := refusal{
-		Topic: cut(e.Topic, refusedText), Key: cut(e.Key, refusedText), Type: cut(e.Type, refusedText), ID: cut(e.ID, refusedText), Bytes: len(e.Data),
-		Reason: cut(errs.As(why).Message, 2*refusedText),
+		Topic: truncate(e.Topic, maxRefusedText), Key: truncate(e.Key, maxRefusedText), Type: truncate(e.Type, maxRefusedText), ID: truncate(e.ID, maxRefusedText), Bytes: len(e.Data),
+		Reason: truncate(errs.As(why).Message, 2*maxRefusedText),
 	}
 	data, _ := json.Marshal(r)
-	said := Event{Topic: e.Topic, Key: e.Key, Type: Refused, Data: data, Time: e.Time}
-	if b.stands && len(e.ID) <= b.lim.IDBytes && utf8.ValidString(e.ID) {
-		said.ID, said.Source = e.ID, e.Source // the appender is waiting for this ID
+	placeholder := Event{Topic: e.Topic, Key: e.Key, Type: Refused, Data: data, Time: e.Time}
+	if b.verbatim && len(e.ID) <= b.lim.IDBytes && utf8.ValidString(e.ID) {
+		placeholder.ID, placeholder.Source = e.ID, e.Source // the appender is waiting for this ID
 	}
 	if event.CheckTopic(e.Topic) != nil || len(e.Topic) > b.lim.TopicBytes {
-		said.Topic = b.instead
+		placeholder.Topic = b.fallbackTopic
 	}
 	if len(e.Key) > b.lim.KeyBytes || !utf8.ValidString(e.Key) {
 		sum := sha256.Sum256([]byte(e.Key))
-		said.Key = cut(e.Key, refusedText) + "~" + base64.RawURLEncoding.EncodeToString(sum[:9])
+		placeholder.Key = truncate(e.Key, maxRefusedText) + "~" + base64.RawURLEncoding.EncodeToString(sum[:9])
 	}
-	if _, err := b.facts([]Event{said}, false); err != nil { // a copied attribute is invalid
-		said.ID, said.Source, said.Time = "", "", time.Time{}
+	if _, err := b.eventCommit([]Event{placeholder}, false); err != nil { // a copied attribute is invalid
+		placeholder.ID, placeholder.Source, placeholder.Time = "", "", time.Time{}
 	}
-	return said
+	return placeholder
 }
 
 // truncate shortens text to at most limit bytes and drops invalid UTF-8 and NUL characters.
-func cut(text string, most int) string {
-	if len(text) > most {
-		text = text[:most]
+func truncate(text string, limit int) string {
+	if len(text) > limit {
+		text = text[:limit]
 	}
 	valid := make([]byte, 0, len(text))
 	for _, r := range text {

@@ -19,12 +19,12 @@ func TestRefused(t *testing.T) {
 	} {
 		lim := limits.Default()
 		b := newBuilder("k", "shop", "shop", &lim, "me")
-		b.stands = true // ids and sources are taken over
+		b.verbatim = true // ids and sources are taken over
 		e.Topic = "orders"
 		if _, err := b.build(&Write{Moved: []byte("{}"), Events: []Event{e}}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if all := b.refuse(&Write{Events: []Event{e}}); all[0].Type != Refused || !strings.Contains(string(all[0].Data), name) {
+		if all := b.replaceInvalid(&Write{Events: []Event{e}}); all[0].Type != Refused || !strings.Contains(string(all[0].Data), name) {
 			t.Errorf("%s: %s %s", name, all[0].Type, all[0].Data)
 		}
 	}

@@ -16,7 +16,7 @@ type connection struct {
 
 // connect opens a feed at the given checkpoint and starts reading it.
 func (w *worker) connect(ctx context.Context, at Cursor) {
-	feed, err := w.origin.Open(ctx, at)
+	feed, err := w.connector.Open(ctx, at)
 	if errs.Escalate(ctx, err) {
 		return
 	}
@@ -27,7 +27,7 @@ func (w *worker) connect(ctx context.Context, at Cursor) {
 		c := &connection{Feed: feed, ended: make(chan struct{})}
 		ctx, c.cancel = context.WithCancel(ctx)
 		w.feed = c
-		w.show(feed)
+		w.publishFeed(feed)
 		go func() {
 			defer close(c.ended)
 			defer errs.Contain(ctx)
@@ -40,11 +40,11 @@ func (w *worker) connect(ctx context.Context, at Cursor) {
 func (w *worker) read(ctx context.Context, feed Feed) {
 	defer context.AfterFunc(ctx, func() {
 		defer errs.Contain(ctx)
-		w.mail.mu.Lock() // prevents a missed wakeup in waitForBudget
-		defer w.mail.mu.Unlock()
-		w.mail.reading.Broadcast()
+		w.mailbox.mu.Lock() // prevents a missed wakeup in waitForBudget
+		defer w.mailbox.mu.Unlock()
+		w.mailbox.reading.Broadcast()
 	})()
-	for w.mail.room(ctx) {
+	for w.mailbox.waitForBudget(ctx) {
 		b, err := feed.Next(ctx)
 		if errs.Escalate(ctx, err) || ctx.Err() != nil {
 			return
@@ -53,9 +53,9 @@ func (w *worker) read(ctx context.Context, feed Feed) {
 			w.post(func() { w.core.Broke(time.Now(), err) })
 			return
 		}
-		w.mail.put(func() {
-			w.mail.got = append(w.mail.got, b)
-			w.mail.budget -= b.size()
+		w.mailbox.put(func() {
+			w.mailbox.got = append(w.mailbox.got, b)
+			w.mailbox.budget -= b.size()
 		})
 	}
 }
@@ -76,7 +76,7 @@ func sizeOf(events []Event) int {
 }
 
 // waitForBudget blocks until another batch may be read. It returns false if ctx is done.
-func (m *mail) room(ctx context.Context) bool {
+func (m *mailbox) waitForBudget(ctx context.Context) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for m.budget <= 0 && ctx.Err() == nil {
@@ -89,7 +89,7 @@ func (m *mail) room(ctx context.Context) bool {
 func (c *connection) close(w *worker) {
 	c.cancel()
 	<-c.ended
-	w.show(nil)
+	w.publishFeed(nil)
 	defer errs.Contain(w.supervised)
 	c.Close()
 }
@@ -103,12 +103,12 @@ func (w *worker) disconnect() {
 }
 
 // closeLateFeed closes a feed that finished opening while the worker was stopping.
-func (w *worker) lateFeed() {
-	w.takeMail()
+func (w *worker) closeLateFeed() {
+	w.processMailbox()
 	w.disconnect()
 }
 
-func (w *worker) show(f Feed) {
+func (w *worker) publishFeed(f Feed) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.open = f

@@ -16,8 +16,8 @@ import (
 // core reloads the checkpoint to learn which were committed, and resends the others. If another worker has written in
 // the meantime, the feed is reopened from that worker's checkpoint.
 type Core struct {
-	set Settings
-	me  string
+	settings Settings
+	writerID string
 
 	known, loading bool // whether the stored checkpoint has been loaded, or is being loaded
 	revision       uint64
@@ -28,26 +28,26 @@ type Core struct {
 	at, written document
 	moved       bool // the unwritten changes include batches without events
 
-	writes  []*Write // writes not yet known to be committed, in order
-	sent    int      // number of writes that have been returned by Next
-	bytes   int
-	unsure  bool // a write failed, so the checkpoint must be reloaded
-	retry   time.Time
-	refused time.Duration // current backoff for log errors
-	why     error         // why the log rejects writes, or nil
+	writes     []*Write // writes not yet known to be committed, in order
+	sent       int      // number of writes that have been returned by Next
+	bytes      int
+	mustReload bool // a write failed, so the checkpoint must be reloaded
+	retry      time.Time
+	logBackoff time.Duration // current backoff for log errors
+	logErr     error         // why the log rejects writes, or nil
 
 	feed      feedState
-	leave     bool     // the feed must be closed
-	landed    []*Write // committed writes not yet reported to the observer
+	mustClose bool     // the feed must be closed
+	committed []*Write // committed writes not yet reported to the observer
 	number    uint64   // number of the feed's latest committed batch
 	confirmed uint64
 
-	again   time.Time // earliest time to reopen the feed
-	wait    time.Duration
-	trouble error // current upstream error, or nil
-	last    error // most recent upstream error, kept after recovery
-	lastAt  time.Time
-	resume  resume
+	reopenAt    time.Time // earliest time to reopen the feed
+	wait        time.Duration
+	upstreamErr error // current upstream error, or nil
+	lastErr     error // most recent upstream error, kept after recovery
+	lastAt      time.Time
+	resume      resumeRequest
 }
 
 // Settings are the options that a Core takes from the source's definition.
@@ -109,24 +109,24 @@ type Do struct {
 const (
 	firstWait, maxWait = time.Second, time.Minute
 	// maxObservedWait caps the reconnect backoff for Kafka-backed topics, where every append waits for the source.
-	maxWitnessedWait = 2 * time.Second
+	maxObservedWait = 2 * time.Second
 	// firstRetry and maxRetry bound the backoff when the log is busy or full.
 	firstRetry, maxRetry = 10 * time.Millisecond, time.Second
 	// maxWrites and maxBytes limit the writes in flight. They are large enough to keep the disk busy, but only a small
 	// part of a shard's queue.
-	mostWrites, mostBytes = 4096, 8 << 20
+	maxWrites, maxBytes = 4096, 8 << 20
 	// fullInterval is the number of patches after which a full checkpoint is written.
-	wholeEvery = 100
+	fullInterval = 100
 )
 
 // NewCore returns a Core. writerID must be unique among all workers.
-func NewCore(set Settings, me string) *Core { return &Core{set: set, me: me} }
+func NewCore(set Settings, writerID string) *Core { return &Core{settings: set, writerID: writerID} }
 
 // Next returns the actions to perform now.
 func (c *Core) Next(now time.Time) (do Do) {
-	if !c.known || c.unsure {
+	if !c.known || c.mustReload {
 		switch {
-		case c.loading || c.underWay():
+		case c.loading || c.inFlight():
 		case now.Before(c.retry):
 			do.Wake = c.retry
 		default:
@@ -136,13 +136,13 @@ func (c *Core) Next(now time.Time) (do Do) {
 	}
 	switch c.feed {
 	case feedOpen:
-		if c.leave || c.resume.wanted() {
+		if c.mustClose || c.resume.pending() {
 			c.feed, do.Close = feedClosing, true
 		} else {
-			do.Take = len(c.writes) < mostWrites && c.bytes < mostBytes
+			do.Take = len(c.writes) < maxWrites && c.bytes < maxBytes
 		}
 	case feedClosed:
-		do.Wake = c.begin(now, &do)
+		do.Wake = c.reopen(now, &do)
 	}
 	if do.Write = c.writes[c.sent:len(c.writes):len(c.writes)]; len(do.Write) > 0 {
 		c.sent = len(c.writes)
@@ -155,25 +155,25 @@ func (c *Core) Next(now time.Time) (do Do) {
 
 // reopen opens the next feed once the backoff has elapsed and every write of the previous feed is committed. It first
 // writes a pending resume request to the checkpoint.
-func (c *Core) begin(now time.Time, do *Do) (wake time.Time) {
+func (c *Core) reopen(now time.Time, do *Do) (wake time.Time) {
 	switch {
 	case len(c.writes) > 0:
-	case c.resume.wanted():
-		c.forgetMoves()
-		if c.move(c.resume.patch()) == nil {
-			c.put(&Write{resumes: true}, nil)
+	case c.resume.pending():
+		c.discardUnwritten()
+		if c.applyPatch(c.resume.patch()) == nil {
+			c.enqueue(&Write{resumes: true}, nil)
 		}
-	case now.Before(c.again):
-		return c.again
+	case now.Before(c.reopenAt):
+		return c.reopenAt
 	default:
-		c.forgetMoves()
-		c.feed, c.leave, c.number, c.confirmed = feedOpening, false, 0, 0
-		do.Open = c.at.origins()
+		c.discardUnwritten()
+		c.feed, c.mustClose, c.number, c.confirmed = feedOpening, false, 0, 0
+		do.Open = c.at.connectorState()
 	}
 	return wake
 }
 
-func (c *Core) underWay() bool {
+func (c *Core) inFlight() bool {
 	for _, w := range c.writes[:c.sent] {
 		if !w.settled {
 			return true
@@ -183,15 +183,15 @@ func (c *Core) underWay() bool {
 }
 
 // Loaded reports the result of reading the checkpoint from the log.
-func (c *Core) Loaded(now time.Time, s stored, err error) {
+func (c *Core) Loaded(now time.Time, s storedCheckpoint, err error) {
 	c.loading = false
 	if err != nil {
-		c.refuse(now, err)
+		c.backOff(now, err)
 		return
 	}
-	if c.unsure = false; !c.known || !c.reconcile(s.at, s.revision) {
+	if c.mustReload = false; !c.known || !c.reconcile(s.at, s.revision) {
 		c.dropWrites()
-		c.known, c.leave = true, true
+		c.known, c.mustClose = true, true
 		c.revision, c.changes = s.revision, s.changes
 		c.adopt(s.at)
 	}
@@ -201,7 +201,7 @@ func (c *Core) Loaded(now time.Time, s stored, err error) {
 // It returns false if another worker has written.
 func (c *Core) reconcile(stored document, revision uint64) bool {
 	first := c.revision - uint64(len(c.writes))
-	if revision < first || revision > first && (stored.writer() != c.me || revision > c.revision) {
+	if revision < first || revision > first && (stored.writer() != c.writerID || revision > c.revision) {
 		return false
 	}
 	for i, w := range c.writes {
@@ -217,15 +217,15 @@ func (c *Core) reconcile(stored document, revision uint64) bool {
 // adopt makes a stored checkpoint the current one. The next write also records this worker's ID.
 func (c *Core) adopt(stored document) {
 	c.at, c.written, c.moved = stored, nil, false
-	if stored.writer() != c.me {
+	if stored.writer() != c.writerID {
 		c.written = stored.clone()
-		_ = c.at.apply([]byte(`{"` + own + `":{"writer":"` + c.me + `"}}`))
+		_ = c.at.apply([]byte(`{"` + coreMember + `":{"writer":"` + c.writerID + `"}}`))
 	}
 }
 
 // discardUnwritten drops the checkpoint changes that were never written, which gives the state of a newly started
 // worker.
-func (c *Core) forgetMoves() {
+func (c *Core) discardUnwritten() {
 	if c.written != nil {
 		c.adopt(c.written)
 	}
@@ -238,22 +238,22 @@ func (c *Core) Wrote(now time.Time, w *Write, err error) {
 		c.dropDone()
 		return
 	}
-	if c.unsure = true; !w.amend(err) {
-		c.refuse(now, err)
+	if c.mustReload = true; !w.amend(err) {
+		c.backOff(now, err)
 	}
 }
 
 // backOff records a log error and delays the next attempt.
-func (c *Core) refuse(now time.Time, err error) {
+func (c *Core) backOff(now time.Time, err error) {
 	// writes after a failed one always conflict, so keep the first cause
-	if c.why == nil || errs.CodeOf(err) != errs.Conflict {
-		c.why = err
+	if c.logErr == nil || errs.CodeOf(err) != errs.Conflict {
+		c.logErr = err
 	}
 	if now.Before(c.retry) {
 		return
 	}
-	c.refused = min(max(2*c.refused, firstRetry), maxRetry)
-	c.retry = now.Add(c.refused)
+	c.logBackoff = min(max(2*c.logBackoff, firstRetry), maxRetry)
+	c.retry = now.Add(c.logBackoff)
 }
 
 // amend modifies a write that can never succeed in its current form, and reports whether it changed anything.
@@ -292,10 +292,10 @@ func (c *Core) dropDone() {
 		c.writes[0] = nil
 		c.writes, c.sent, c.bytes = c.writes[1:], c.sent-1, c.bytes-w.size
 		c.number = max(c.number, w.number)
-		if c.set.Witnessed {
-			c.landed = append(c.landed, w)
+		if c.settings.Witnessed {
+			c.committed = append(c.committed, w)
 		}
-		c.wait, c.refused, c.why = 0, 0, nil
+		c.wait, c.logBackoff, c.logErr = 0, 0, nil
 		if w.resumes {
 			c.resume.written()
 		}
@@ -304,7 +304,7 @@ func (c *Core) dropDone() {
 
 // TakeCommitted returns the writes committed since the previous call, in order.
 func (c *Core) Landed() (all []*Write) {
-	all, c.landed = c.landed, nil
+	all, c.committed = c.committed, nil
 	return all
 }
 
@@ -317,13 +317,13 @@ func (c *Core) Opened(now time.Time, err error) {
 		c.fail(now, err)
 		return
 	}
-	c.feed, c.trouble = feedOpen, nil
+	c.feed, c.upstreamErr = feedOpen, nil
 }
 
 // FeedFailed reports that the feed failed and will return no more batches.
 func (c *Core) Broke(now time.Time, err error) {
-	if c.feed == feedOpen && !c.leave {
-		c.leave = true
+	if c.feed == feedOpen && !c.mustClose {
+		c.mustClose = true
 		c.fail(now, err)
 	}
 }
@@ -334,7 +334,7 @@ func (c *Core) Closed() { c.feed = feedClosed }
 // Received passes a batch to the core. A batch that arrives while the feed is closing is dropped; the next feed
 // delivers it again.
 func (c *Core) Got(now time.Time, b Batch) {
-	if c.feed != feedOpen || c.leave {
+	if c.feed != feedOpen || c.mustClose {
 		return
 	}
 	write := len(b.Events) > 0 || b.Due
@@ -343,25 +343,25 @@ func (c *Core) Got(now time.Time, b Batch) {
 			c.written = c.at.clone()
 		}
 	}
-	if err := c.move(b.Moved); err != nil {
+	if err := c.applyPatch(b.Moved); err != nil {
 		c.Broke(now, err)
 	} else if write {
-		c.put(&Write{Events: b.Events, Marks: b.Marks, number: b.Number}, b.Moved)
+		c.enqueue(&Write{Events: b.Events, Marks: b.Marks, number: b.Number}, b.Moved)
 	}
 }
 
-func (c *Core) move(patch json.RawMessage) error { return c.at.apply(patch) }
+func (c *Core) applyPatch(patch json.RawMessage) error { return c.at.apply(patch) }
 
 // enqueue appends w to the write queue. patch is its checkpoint update; if there are earlier unwritten changes, a
 // combined patch is computed instead.
-func (c *Core) put(w *Write, moved []byte) {
-	if w.Moved = moved; c.written != nil {
-		w.Moved, c.written, c.moved = c.written.changes(c.at).encode(), nil, false
+func (c *Core) enqueue(w *Write, patch []byte) {
+	if w.Moved = patch; c.written != nil {
+		w.Moved, c.written, c.moved = c.written.diff(c.at).encode(), nil, false
 	}
 	if len(w.Moved) == 0 {
 		w.Moved = []byte("{}")
 	}
-	if c.changes++; c.revision == 0 || c.changes >= wholeEvery {
+	if c.changes++; c.revision == 0 || c.changes >= fullInterval {
 		w.Whole, c.changes = c.at.encode(), 0
 	}
 	w.Expect = c.revision
@@ -372,10 +372,10 @@ func (c *Core) put(w *Write, moved []byte) {
 
 // Last returns the writes to submit when the worker stops, including any checkpoint progress made without events.
 func (c *Core) Last() []*Write {
-	if c.moved && !c.unsure && c.feed == feedOpen && !c.leave {
-		c.put(&Write{}, nil)
+	if c.moved && !c.mustReload && c.feed == feedOpen && !c.mustClose {
+		c.enqueue(&Write{}, nil)
 	}
-	if c.unsure || c.sent == len(c.writes) {
+	if c.mustReload || c.sent == len(c.writes) {
 		return nil
 	}
 	some := c.writes[c.sent:]
@@ -384,7 +384,7 @@ func (c *Core) Last() []*Write {
 }
 
 // Busy reports whether any write is still in flight.
-func (c *Core) Busy() bool { return c.underWay() }
+func (c *Core) Busy() bool { return c.inFlight() }
 
 // CommittedBatch returns the number of the feed's latest committed batch.
 func (c *Core) InLog() uint64 { return c.number }

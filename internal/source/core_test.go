@@ -12,7 +12,7 @@ import (
 func TestManySmallEventsWaitOutside(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{}, "me")
 	c.Next(now)
-	c.Loaded(now, stored{at: document{}}, nil)
+	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
 	c.Next(now)
 	c.Opened(now, nil)
 	taken := 0
@@ -20,8 +20,8 @@ func TestManySmallEventsWaitOutside(t *testing.T) {
 		c.Got(now, Batch{Number: number, Events: make([]Event, 100)})
 		taken += 100
 	}
-	if most := mostBytes/eventBytes + 100; taken == 0 || taken > most {
-		t.Fatalf("it took %d events, not up to %d", taken, most)
+	if limit := maxBytes/eventBytes + 100; taken == 0 || taken > limit {
+		t.Fatalf("it took %d events, not up to %d", taken, limit)
 	}
 }
 
@@ -29,7 +29,7 @@ func TestManySmallEventsWaitOutside(t *testing.T) {
 func TestATopicThatTakesNothing(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{}, "me")
 	c.Next(now)
-	c.Loaded(now, stored{at: document{}}, nil)
+	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
 	c.Next(now)
 	c.Opened(now, nil)
 	c.Got(now, Batch{Number: 1, Events: []Event{{Topic: "orders", Key: "7"}}})
@@ -59,7 +59,7 @@ func TestWhatIsKeptForASourceThatStandsStill(t *testing.T) {
 func TestLandedOnce(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{Witnessed: true}, "me")
 	c.Next(now)
-	c.Loaded(now, stored{at: document{}}, nil)
+	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
 	c.Next(now)
 	c.Opened(now, nil)
 	for number := uint64(1); number <= 2; number++ {
@@ -79,7 +79,7 @@ func TestLandedOnce(t *testing.T) {
 	if err := at.apply([]byte(`{"gesta":{"writer":"me"}}`)); err != nil {
 		t.Fatal(err)
 	}
-	c.Loaded(now, stored{at: at, revision: 2}, nil)
+	c.Loaded(now, storedCheckpoint{at: at, revision: 2}, nil)
 	if got := c.Landed(); len(got) != 2 || got[0].Marks[0].Epoch != 1 || got[1].Marks[0].Epoch != 2 || len(c.Landed()) != 0 {
 		t.Errorf("landed: %v", got)
 	}
@@ -90,7 +90,7 @@ func TestWhatAppendsWaitForIsTriedSoon(t *testing.T) {
 	for _, witnessed := range []bool{false, true} {
 		now, c := time.Now(), NewCore(Settings{Witnessed: witnessed}, "me")
 		c.Next(now)
-		c.Loaded(now, stored{at: document{}}, nil)
+		c.Loaded(now, storedCheckpoint{at: document{}}, nil)
 		longest := time.Duration(0)
 		for range 20 {
 			if do := c.Next(now); do.Open == nil {
@@ -99,7 +99,7 @@ func TestWhatAppendsWaitForIsTriedSoon(t *testing.T) {
 			}
 			c.Opened(now, errs.New(errs.Unavailable, "connection refused"))
 		}
-		if soon := longest <= maxWitnessedWait; soon != witnessed {
+		if soon := longest <= maxObservedWait; soon != witnessed {
 			t.Errorf("with a witness %t, it is tried after %s", witnessed, longest)
 		}
 	}

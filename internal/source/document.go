@@ -74,7 +74,7 @@ func (d document) encode() []byte {
 }
 
 // diff returns the merge patch that transforms d into now.
-func (d document) changes(now document) document {
+func (d document) diff(now document) document {
 	patch := document{}
 	for name := range d {
 		if _, there := now[name]; !there {
@@ -86,7 +86,7 @@ func (d document) changes(now document) document {
 		switch value := value.(type) {
 		case document:
 			before, is := was.(document)
-			if inner := before.changes(value); !is || len(inner) > 0 {
+			if inner := before.diff(value); !is || len(inner) > 0 {
 				patch[name] = inner
 			}
 		case json.RawMessage:

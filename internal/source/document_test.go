@@ -65,7 +65,7 @@ func TestChanges(t *testing.T) {
 		for range rapid.IntRange(0, 3).Draw(t, "after") {
 			_ = now.apply([]byte(object.Draw(t, "patch")))
 		}
-		patch := was.changes(now).encode()
+		patch := was.diff(now).encode()
 		if err := was.apply(patch); err != nil || string(was.encode()) != string(now.encode()) {
 			t.Fatalf("%v: %s gives %s, want %s", err, patch, was.encode(), now.encode())
 		}

@@ -10,7 +10,7 @@ import (
 
 // Log is the leader's view of a shard during one term.
 type Log interface {
-	heads
+	streamReader
 	// Submit queues commits in order. Each call's Done function is invoked exactly once.
 	Submit(calls []*event.Call)
 }
@@ -19,22 +19,22 @@ type Log interface {
 const loadBytes = 1 << 20
 
 // storedCheckpoint is a checkpoint as read from the log.
-type stored struct {
+type storedCheckpoint struct {
 	at       document
 	revision uint64
 	changes  int // number of patches since the last full checkpoint
 }
 
 // load rebuilds a checkpoint by applying the patches in its stream. An empty stream yields an empty document.
-func load(ctx context.Context, log heads, key string) (s stored, err error) {
+func load(ctx context.Context, log streamReader, key string) (s storedCheckpoint, err error) {
 	spec := event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(key), Bytes: loadBytes, Barrier: true,
-		Accept: event.States{Type: cursorWhole, Versions: []uint32{1}}}
+		Accept: event.States{Type: checkpointFullType, Versions: []uint32{1}}}
 	s.at = document{}
 	for more := true; more; {
 		l, err := log.Load(ctx, spec)
 		// a full checkpoint was written in the meantime; start over
 		if errs.CodeOf(err) == errs.Trimmed && spec.After > 0 {
-			s, spec.After = stored{at: document{}}, 0
+			s, spec.After = storedCheckpoint{at: document{}}, 0
 			continue
 		}
 		if err != nil {

@@ -26,7 +26,7 @@ type condition struct {
 var errEnded = errs.New(errs.Unavailable, "the source's worker stopped, probably because of a leader change; retry")
 
 // await runs do on the worker's loop, and then waits until the predicate that do returns is true or fails.
-func (w *worker) until(ctx context.Context, do func() (met func() (bool, error))) error {
+func (w *worker) await(ctx context.Context, do func() (met func() (bool, error))) error {
 	done := make(chan error, 1)
 	w.post(func() { w.awaited = append(w.awaited, condition{do(), done}) })
 	select {
@@ -40,7 +40,7 @@ func (w *worker) until(ctx context.Context, do func() (met func() (bool, error))
 }
 
 // notifyWaiters completes the conditions that are met or have failed.
-func (w *worker) answer() {
+func (w *worker) notifyWaiters() {
 	waiting := w.awaited[:0]
 	for _, c := range w.awaited {
 		if met, err := c.met(); met || err != nil {
@@ -56,7 +56,7 @@ func (w *worker) answer() {
 // resume applies a resume patch such as Resync or Accept, and waits until it is committed. If how is empty, resume only
 // triggers an immediate retry.
 func (w *worker) resume(ctx context.Context, how string) error {
-	return w.until(ctx, func() func() (bool, error) {
+	return w.await(ctx, func() func() (bool, error) {
 		if how == "" {
 			w.core.Retry()
 			return func() (bool, error) { return true, nil }
@@ -70,7 +70,7 @@ func (w *worker) resume(ctx context.Context, how string) error {
 func (w *worker) drain(ctx context.Context, name string) error {
 	w.mu.Lock()
 	feed := w.open
-	state, reason := w.stands.state(name)
+	state, reason := w.coreStatus.state(name)
 	w.mu.Unlock()
 	if feed == nil {
 		return errs.New(errs.Unavailable, "cannot drain source %s while it is %s: %s", name, state, reason)
@@ -89,7 +89,7 @@ func (w *worker) drain(ctx context.Context, name string) error {
 	if err != nil {
 		return errs.New(errs.Unavailable, "source %s lost its connection before it was drained: %w", name, err)
 	}
-	return w.until(ctx, func() func() (bool, error) {
+	return w.await(ctx, func() func() (bool, error) {
 		return func() (bool, error) {
 			if w.feed == nil || w.feed.Feed != feed {
 				return false, errs.New(errs.Unavailable, "source %s lost its connection before it was drained; retry", name)
@@ -101,17 +101,17 @@ func (w *worker) drain(ctx context.Context, name string) error {
 
 // Resume applies a resume patch, as Core.Resume does, to the source's workers on this node. It returns their number.
 func (m *Sources) Resume(ctx context.Context, name, how string) (parts int, err error) {
-	for _, r := range m.led(name) {
-		if w, _ := r.work(); w != nil {
+	for _, r := range m.local(name) {
+		if w, _ := r.currentWorker(); w != nil {
 			err = w.resume(ctx, how)
 		} else if how != "" {
-			err = note(ctx, r.log, cursorKey(r.of.id), how, m.o.Limits)
+			err = writeResumePatch(ctx, r.log, cursorKey(r.def.id), how, m.o.Limits)
 		}
 		if err != nil {
 			return parts, err
 		}
-		if r.supervisor.Resume(); r.of.truth != nil {
-			m.o.Witness(r.of.name).Resume()
+		if r.supervisor.Resume(); r.def.backing != nil {
+			m.o.Witness(r.def.name).Resume()
 		}
 		parts++
 	}
@@ -119,20 +119,20 @@ func (m *Sources) Resume(ctx context.Context, name, how string) (parts int, err 
 }
 
 // writeResumePatch writes a resume patch directly to the checkpoint of a source that has no running worker.
-func note(ctx context.Context, log Log, key, how string, lim *limits.Limits) error {
+func writeResumePatch(ctx context.Context, log Log, key, how string, lim *limits.Limits) error {
 	s, err := load(ctx, log, key)
-	if err != nil || len(s.at.origins()) == 0 {
+	if err != nil || len(s.at.connectorState()) == 0 {
 		return err // a source without a checkpoint starts from scratch anyway
 	}
-	me := strings.ToLower(rand.Text()[:13])
-	patch := document{own: document{}}
+	writerID := strings.ToLower(rand.Text()[:13])
+	patch := document{coreMember: document{}}
 	if err = patch.apply([]byte(how)); err == nil {
-		err = patch.apply([]byte(`{"` + own + `":{"writer":"` + me + `"}}`))
+		err = patch.apply([]byte(`{"` + coreMember + `":{"writer":"` + writerID + `"}}`))
 	}
 	if err != nil {
 		return err
 	}
-	c, err := newBuilder(key, "", "", lim, me).build(&Write{Moved: patch.encode(), Expect: s.revision})
+	c, err := newBuilder(key, "", "", lim, writerID).build(&Write{Moved: patch.encode(), Expect: s.revision})
 	if err != nil {
 		return err
 	}
@@ -148,12 +148,12 @@ func note(ctx context.Context, log Log, key, how string, lim *limits.Limits) err
 
 // Drain waits until the source's workers on this node have committed every change made upstream before the call.
 func (m *Sources) Drain(ctx context.Context, name string) (parts int, err error) {
-	for _, r := range m.led(name) {
-		w, why := r.work()
-		if r.of.paused {
+	for _, r := range m.local(name) {
+		w, why := r.currentWorker()
+		if r.def.paused {
 			return parts, errs.New(errs.Conflict, "cannot drain source %s while it is paused; resume it first", name)
 		} else if w == nil {
-			return parts, errs.New(errs.Unavailable, "source %s is not running: %w", name, cmpErr(why))
+			return parts, errs.New(errs.Unavailable, "source %s is not running: %w", name, errOrEnded(why))
 		}
 		if err = r.supervisor.Guard(func() error { return w.drain(ctx, name) }); err != nil {
 			return parts, err
@@ -163,7 +163,7 @@ func (m *Sources) Drain(ctx context.Context, name string) (parts int, err error)
 	return parts, nil
 }
 
-func cmpErr(why error) error {
+func errOrEnded(why error) error {
 	if why == nil {
 		return errEnded
 	}
@@ -177,9 +177,9 @@ func (m *Sources) Rest(ctx context.Context, name string) (parts int, err error) 
 		changed := m.changed
 		m.mu.Unlock()
 		busy := false
-		all := m.led(name)
+		all := m.local(name)
 		for _, r := range all {
-			busy = busy || !r.of.paused
+			busy = busy || !r.def.paused
 		}
 		if !busy {
 			return len(all), nil
@@ -197,17 +197,17 @@ func (m *Sources) Remove(ctx context.Context, name string) (parts int, err error
 	if _, err = m.Rest(ctx, name); err != nil {
 		return 0, err
 	}
-	for _, r := range m.led(name) {
-		s, err := load(ctx, r.log, cursorKey(r.of.id))
+	for _, r := range m.local(name) {
+		s, err := load(ctx, r.log, cursorKey(r.def.id))
 		if err != nil {
 			return parts, err
 		}
 		err = r.supervisor.Guard(func() error {
-			origin, err := m.open(&r.of, r.shard, r.log)
+			connector, err := m.open(&r.def, r.shard, r.log)
 			if err != nil {
 				return err
 			}
-			return origin.Remove(ctx, s.at.origins())
+			return connector.Remove(ctx, s.at.connectorState())
 		})
 		if err != nil {
 			return parts, errs.New(errs.Unavailable, "%w", err)

@@ -26,7 +26,7 @@ type Store interface {
 // other nodes for the rest.
 type Server struct {
 	gestav1.UnimplementedSourcesServer
-	here   *Sources
+	local  *Sources
 	store  Store
 	others func(ctx context.Context, method string, body []byte) []Answer
 }
@@ -39,38 +39,38 @@ type Answer struct {
 
 // NewServer returns a Server. others sends a request to all other nodes, which handle it with AnswerPeer.
 func NewServer(here *Sources, s Store, others func(ctx context.Context, method string, body []byte) []Answer) *Server {
-	return &Server{here: here, store: s, others: others}
+	return &Server{local: here, store: s, others: others}
 }
 
 // Peer methods that act on the workers of a source on the receiving node. The request is the source's name, and the
 // response is the number of affected workers.
 const (
-	askRetry   = "sources/retry"
-	askAccept  = "sources/accept"
-	askConfirm = "sources/confirm-exclusions"
-	askResync  = "sources/resync"
-	askDrain   = "sources/drain"
-	askRest    = "sources/rest"
-	askRemove  = "sources/remove"
+	methodRetry      = "sources/retry"
+	methodAccept     = "sources/accept"
+	methodConfirm    = "sources/confirm-exclusions"
+	methodResync     = "sources/resync"
+	methodDrain      = "sources/drain"
+	methodWaitPaused = "sources/rest"
+	methodRemove     = "sources/remove"
 )
 
 // runLocal executes a peer method on this node. known is false if the method is not recognized.
-func (s *Server) do(ctx context.Context, what, name string) (parts int, known bool, err error) {
-	switch what {
-	case askRetry:
-		parts, err = s.here.Resume(ctx, name, "")
-	case askAccept:
-		parts, err = s.here.Resume(ctx, name, Accept)
-	case askConfirm:
-		parts, err = s.here.Resume(ctx, name, ConfirmExclusions)
-	case askResync:
-		parts, err = s.here.Resume(ctx, name, Resync)
-	case askDrain:
-		parts, err = s.here.Drain(ctx, name)
-	case askRest:
-		parts, err = s.here.Rest(ctx, name)
-	case askRemove:
-		parts, err = s.here.Remove(ctx, name)
+func (s *Server) runLocal(ctx context.Context, method, name string) (parts int, known bool, err error) {
+	switch method {
+	case methodRetry:
+		parts, err = s.local.Resume(ctx, name, "")
+	case methodAccept:
+		parts, err = s.local.Resume(ctx, name, Accept)
+	case methodConfirm:
+		parts, err = s.local.Resume(ctx, name, ConfirmExclusions)
+	case methodResync:
+		parts, err = s.local.Resume(ctx, name, Resync)
+	case methodDrain:
+		parts, err = s.local.Drain(ctx, name)
+	case methodWaitPaused:
+		parts, err = s.local.Rest(ctx, name)
+	case methodRemove:
+		parts, err = s.local.Remove(ctx, name)
 	default:
 		return 0, false, nil
 	}
@@ -81,37 +81,37 @@ func (s *Server) do(ctx context.Context, what, name string) (parts int, known bo
 // not belong to this service.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	if method == gestav1.Sources_ListSources_FullMethodName {
-		answer, err = proto.Marshal(&gestav1.ListSourcesResponse{Sources: s.here.Status(string(body))})
+		answer, err = proto.Marshal(&gestav1.ListSourcesResponse{Sources: s.local.Status(string(body))})
 		return answer, true, err
 	}
-	parts, handled, err := s.do(ctx, method, string(body))
+	parts, handled, err := s.runLocal(ctx, method, string(body))
 	return strconv.AppendInt(nil, int64(parts), 10), handled, err
 }
 
 // broadcast executes a peer method on all nodes and returns the first error. An unreachable node is an error only if
 // the other nodes do not cover all of the source's shards. If all nodes respond and a shard is still not covered, the
 // error is no_leader.
-func (s *Server) everywhere(ctx context.Context, what, name string) error {
-	parts, _, err := s.do(ctx, what, name)
-	var away error
-	for _, a := range s.others(ctx, what, []byte(name)) {
+func (s *Server) broadcast(ctx context.Context, method, name string) error {
+	parts, _, err := s.runLocal(ctx, method, name)
+	var unreachable error
+	for _, a := range s.others(ctx, method, []byte(name)) {
 		switch errs.CodeOf(a.Err) {
 		case errs.Unavailable, errs.UnknownOutcome:
-			away = cmp.Or(away, a.Err)
+			unreachable = cmp.Or(unreachable, a.Err)
 			continue
 		}
-		n, wrong := strconv.Atoi(string(a.Body))
+		n, parseErr := strconv.Atoi(string(a.Body))
 		if err = cmp.Or(err, a.Err); a.Err == nil {
-			err = cmp.Or(err, wrong)
+			err = cmp.Or(err, parseErr)
 		}
 		parts += n
 	}
-	missing := name != "" && parts < s.parts(name)
+	missing := name != "" && parts < s.workerCount(name)
 	switch {
 	case err != nil:
 		return err
-	case away != nil && (missing || name == ""):
-		return away
+	case unreachable != nil && (missing || name == ""):
+		return unreachable
 	case missing:
 		return errs.New(errs.NoLeader, "source %s is unavailable because its shard has no leader; retry", name)
 	}
@@ -119,7 +119,7 @@ func (s *Server) everywhere(ctx context.Context, what, name string) error {
 }
 
 // workerCount returns the number of workers that a source should have.
-func (s *Server) parts(name string) int { return len(s.shards(name)) }
+func (s *Server) workerCount(name string) int { return len(s.shards(name)) }
 
 // shards returns the shards on which a source runs.
 func (s *Server) shards(name string) []uint32 {
@@ -128,13 +128,13 @@ func (s *Server) shards(name string) []uint32 {
 		return nil
 	}
 	if spec, _, err := sourceOf(&r); r.Shard == 0 && err == nil {
-		return s.here.o.Topics.Shards(spec.Single())
+		return s.local.o.Topics.Shards(spec.Single())
 	}
 	return []uint32{r.Shard}
 }
 
 // checkExists returns a not_found error if the source does not exist.
-func (s *Server) known(ctx context.Context, name string) error {
+func (s *Server) checkExists(ctx context.Context, name string) error {
 	if _, declared := find(s.store, name); declared || name == "" {
 		return nil
 	}
@@ -149,10 +149,10 @@ func (s *Server) known(ctx context.Context, name string) error {
 
 // ListSources lists the sources of all nodes. Sources that no node reports are included with a state that explains why.
 func (s *Server) ListSources(ctx context.Context, q *gestav1.ListSourcesRequest) (*gestav1.ListSourcesResponse, error) {
-	if err := s.known(ctx, q.GetName()); err != nil {
+	if err := s.checkExists(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
-	list := &gestav1.ListSourcesResponse{Sources: s.here.Status(q.GetName())}
+	list := &gestav1.ListSourcesResponse{Sources: s.local.Status(q.GetName())}
 	for _, a := range s.others(ctx, gestav1.Sources_ListSources_FullMethodName, []byte(q.GetName())) {
 		var there gestav1.ListSourcesResponse
 		if a.Err == nil && proto.Unmarshal(a.Body, &there) == nil {
@@ -193,26 +193,26 @@ func (s *Server) addMissing(name string, list *gestav1.ListSourcesResponse) {
 // PauseSource stores the paused state in the source's resource and returns once the source has stopped.
 func (s *Server) PauseSource(ctx context.Context, q *gestav1.PauseSourceRequest) (*gestav1.PauseSourceResponse, error) {
 	answer := &gestav1.PauseSourceResponse{}
-	if err := s.known(ctx, q.GetName()); err != nil {
+	if err := s.checkExists(ctx, q.GetName()); err != nil {
 		return answer, err
 	}
 	if q.GetDrain() {
-		if err := oneAlone(q.GetName()); err != nil {
+		if err := requireName(q.GetName()); err != nil {
 			return answer, err
 		}
-		if err := s.everywhere(ctx, askDrain, q.GetName()); err != nil {
+		if err := s.broadcast(ctx, methodDrain, q.GetName()); err != nil {
 			return answer, err
 		}
 	}
-	return answer, s.rest(ctx, q.GetName())
+	return answer, s.pauseAndWait(ctx, q.GetName())
 }
 
 // pauseAndWait pauses a source and waits until it has stopped. A source whose shard has no leader counts as stopped.
-func (s *Server) rest(ctx context.Context, name string) error {
+func (s *Server) pauseAndWait(ctx context.Context, name string) error {
 	if err := s.pause(ctx, name, true); err != nil {
 		return err
 	}
-	if err := s.everywhere(ctx, askRest, name); errs.CodeOf(err) != errs.NoLeader {
+	if err := s.broadcast(ctx, methodWaitPaused, name); errs.CodeOf(err) != errs.NoLeader {
 		return err
 	}
 	return nil
@@ -231,7 +231,7 @@ func (s *Server) pause(ctx context.Context, name string, on bool) error {
 	return nil
 }
 
-func oneAlone(name string) error {
+func requireName(name string) error {
 	if name == "" {
 		return errs.New(errs.Invalid, "a source name is required").With("field", "name")
 	}
@@ -241,7 +241,7 @@ func oneAlone(name string) error {
 // ResumeSource resumes a source. Any acceptance or confirmation is committed before the source restarts.
 func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceRequest) (*gestav1.ResumeSourceResponse, error) {
 	answer := &gestav1.ResumeSourceResponse{}
-	if err := s.known(ctx, q.GetName()); err != nil {
+	if err := s.checkExists(ctx, q.GetName()); err != nil {
 		return answer, err
 	}
 	if q.GetConfirmExclusions() {
@@ -250,17 +250,17 @@ func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceReques
 		}
 	}
 	if q.GetAcceptHistory() {
-		if err := oneAlone(q.GetName()); err != nil {
+		if err := requireName(q.GetName()); err != nil {
 			return answer, err
 		}
-		if err := s.everywhere(ctx, askAccept, q.GetName()); err != nil {
+		if err := s.broadcast(ctx, methodAccept, q.GetName()); err != nil {
 			return answer, err
 		}
 	}
 	if err := s.pause(ctx, q.GetName(), false); err != nil {
 		return answer, err
 	}
-	if err := s.everywhere(ctx, askRetry, q.GetName()); errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable {
+	if err := s.broadcast(ctx, methodRetry, q.GetName()); errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable {
 		return answer, err
 	}
 	return answer, nil // an unreachable node retries on its own
@@ -268,7 +268,7 @@ func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceReques
 
 // confirmExclusions records in a source's checkpoint that the operator has confirmed exclude_columns.
 func (s *Server) confirmExclusions(ctx context.Context, name string) error {
-	if err := oneAlone(name); err != nil {
+	if err := requireName(name); err != nil {
 		return err
 	}
 	r, _ := find(s.store, name)
@@ -276,13 +276,13 @@ func (s *Server) confirmExclusions(ctx context.Context, name string) error {
 		return errs.New(errs.Invalid, "%s is not a PostgreSQL or MySQL source, so it has no exclude_columns to confirm",
 			name).With("field", "confirm_exclusions")
 	}
-	return s.everywhere(ctx, askConfirm, name)
+	return s.broadcast(ctx, methodConfirm, name)
 }
 
 // ResyncSource requests a new snapshot. A paused source takes it when it is resumed.
 func (s *Server) ResyncSource(ctx context.Context, q *gestav1.ResyncSourceRequest) (*gestav1.ResyncSourceResponse, error) {
 	answer := &gestav1.ResyncSourceResponse{}
-	if err := cmp.Or(oneAlone(q.GetName()), s.known(ctx, q.GetName())); err != nil {
+	if err := cmp.Or(requireName(q.GetName()), s.checkExists(ctx, q.GetName())); err != nil {
 		return answer, err
 	}
 	r, _ := find(s.store, q.GetName())
@@ -297,13 +297,13 @@ func (s *Server) ResyncSource(ctx context.Context, q *gestav1.ResyncSourceReques
 		return answer, errs.New(errs.Invalid, "cannot resync a Kafka source; continue with the remaining records using "+
 			"`gesta sources resume %s --accept-history`, or read from the start with a new source and topic", q.GetName()).With("field", "name")
 	}
-	return answer, s.everywhere(ctx, askResync, q.GetName())
+	return answer, s.broadcast(ctx, methodResync, q.GetName())
 }
 
 // Remove stops a source that is being deleted and drops the objects that it created upstream. It is idempotent.
 func (s *Server) Remove(ctx context.Context, name string) error {
-	if err := s.rest(ctx, name); err != nil {
+	if err := s.pauseAndWait(ctx, name); err != nil {
 		return err
 	}
-	return s.everywhere(ctx, askRemove, name)
+	return s.broadcast(ctx, methodRemove, name)
 }

@@ -35,7 +35,7 @@ type world struct {
 	at       document // the cursor in the log
 	revision uint64
 	changes  int
-	facts    []fact
+	events   []fact
 	limbo    []*Write // of replaced leaders: the next leader decides whether they are in the log
 	workers  []*seat
 }
@@ -144,13 +144,13 @@ func (w *world) judge(one *Write) error {
 // append holds that each transaction comes once and in order. A reading repeats what was there, and leaves nothing out.
 func (w *world) append(f fact) {
 	last := 0
-	if n := len(w.facts); n > 0 {
-		last = w.facts[n-1].n
+	if n := len(w.events); n > 0 {
+		last = w.events[n-1].n
 	}
 	if f.read && (!w.lossy || f.n < last) || !f.read && f.n != last+1 {
 		w.t.Fatalf("transaction %d (read: %t) follows transaction %d", f.n, f.read, last)
 	}
-	w.facts = append(w.facts, f)
+	w.events = append(w.events, f)
 }
 
 func (w *world) place() (at int, resume string) {
@@ -197,11 +197,11 @@ func (s *seat) step() {
 func (s *seat) load() {
 	w := s.w
 	if s.over || !w.calm && w.r.IntN(5) == 0 {
-		s.core.Loaded(w.now, stored{}, errs.New(errs.NoLeader, "nobody leads"))
+		s.core.Loaded(w.now, storedCheckpoint{}, errs.New(errs.NoLeader, "nobody leads"))
 		return
 	}
 	w.settle()
-	s.core.Loaded(w.now, stored{at: w.at.clone(), revision: w.revision, changes: w.changes}, nil)
+	s.core.Loaded(w.now, storedCheckpoint{at: w.at.clone(), revision: w.revision, changes: w.changes}, nil)
 }
 
 func (s *seat) open(at Cursor) {
@@ -318,8 +318,8 @@ func (w *world) play() {
 		if w.lossy && !w.set.Resync && w.r.IntN(2000) == 0 { // a person looks after it
 			last().core.Resume(Resync)
 		}
-		if w.set.Resync && last().core.status().resyncs >= mostResyncs {
-			w.now = w.now.Add(resyncsIn)
+		if w.set.Resync && last().core.status().resyncs >= maxResyncs {
+			w.now = w.now.Add(resyncWindow)
 		}
 		w.act()
 	}

@@ -55,16 +55,16 @@ type Topics interface {
 
 // Sources runs the sources of the shards that this node leads.
 type Sources struct {
-	o      Options
-	uptake resource.Uptake // resource versions applied by the running calls to Lead
+	o       Options
+	applied resource.Uptake // resource versions applied by the running calls to Lead
 
 	mu      sync.Mutex
-	all     map[place]*running
+	all     map[sourceKey]*running
 	changed chan struct{} // closed when the set of running sources changes
 }
 
 // sourceKey identifies a source on one shard.
-type place struct {
+type sourceKey struct {
 	id    string
 	shard uint32
 }
@@ -78,7 +78,7 @@ type source struct {
 	scopes   []resource.Scope
 	spread   bool // the topic may span several shards, with a worker on each
 	spec     *resource.Source
-	truth    *resource.KafkaTopic // set only for the implicit source of a Kafka-backed topic
+	backing  *resource.KafkaTopic // set only for the implicit source of a Kafka-backed topic
 	// reading migrates the input events of a derived topic. mark is a fingerprint of the migrations of the input
 	// topics.
 	reading event.Reading
@@ -87,7 +87,7 @@ type source struct {
 
 // running is a source that has been started on this node.
 type running struct {
-	of     source
+	def    source
 	shard  uint32
 	log    Log
 	cancel context.CancelFunc
@@ -97,29 +97,29 @@ type running struct {
 
 	mu     sync.Mutex
 	worker *worker // nil if no worker is running
-	why    error   // why no worker is running
+	err    error   // why no worker is running
 }
 
 // NewSources returns a Sources. No source runs until Lead is called.
 func NewSources(o Options) *Sources {
-	return &Sources{o: o, all: map[place]*running{}, changed: make(chan struct{})}
+	return &Sources{o: o, all: map[sourceKey]*running{}, changed: make(chan struct{})}
 }
 
 // Lead runs the sources of a shard on its leader until ctx is done.
 func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
 	here := map[string]*running{}
-	took, end := m.uptake.Begin()
+	took, end := m.applied.Begin()
 	defer func() {
 		end()
 		for _, r := range here {
 			r.cancel()
 		}
 		for _, r := range here {
-			m.forget(shard, r)
+			m.unregister(shard, r)
 		}
 	}()
 	for ctx.Err() == nil {
-		declared, change, changed, reading := m.declaredNow()
+		declared, change, changed, reading := m.currentResources()
 		m.reconcile(ctx, here, m.sources(declared, reading, shard), shard, log)
 		took(change)
 		select {
@@ -132,11 +132,11 @@ func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
 // Taken waits until the sources running on this node match the current resource version.
 func (m *Sources) Taken(ctx context.Context) {
 	_, change, _ := m.o.Declared("")
-	m.uptake.Wait(ctx, change)
+	m.applied.Wait(ctx, change)
 }
 
 // currentResources returns the resources and the migrations, both at the same resource version.
-func (m *Sources) declaredNow() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.Reading) {
+func (m *Sources) currentResources() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.Reading) {
 	for {
 		all, change, changed := m.o.Declared("")
 		if m.o.Reading == nil {
@@ -157,7 +157,7 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 		if r.Kind != resource.KindSource && r.Kind != resource.KindTopic {
 			continue
 		}
-		spec, truth, err := sourceOf(r)
+		spec, backing, err := sourceOf(r)
 		if err != nil {
 			m.o.Logger.Error("ignoring a source with an unreadable definition", "source", r.Name, "error", err)
 			continue
@@ -168,7 +168,7 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 		if r.Shard == shard || r.Shard == 0 && slices.Contains(m.o.Topics.Shards(spec.Single()), shard) {
 			s := source{
 				name: r.Name, id: r.ID, change: r.Version().Change, paused: r.Paused, from: r.From, scopes: r.Scopes,
-				spread: r.Shard == 0 && truth == nil, spec: spec, truth: truth,
+				spread: r.Shard == 0 && backing == nil, spec: spec, backing: backing,
 			}
 			if by != nil && spec.Events != nil {
 				s.reading, s.mark = by, by.Mark(spec.Events.Reads)
@@ -184,14 +184,14 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 func (m *Sources) reconcile(ctx context.Context, here map[string]*running, want map[string]source, shard uint32, log Log) {
 	ended := []*running{}
 	for id, r := range here {
-		if s, ok := want[id]; !ok || s.change != r.of.change || s.mark != r.of.mark || s.paused != r.of.paused || s.name != r.of.name {
+		if s, ok := want[id]; !ok || s.change != r.def.change || s.mark != r.def.mark || s.paused != r.def.paused || s.name != r.def.name {
 			r.cancel()
 			ended = append(ended, r)
 			delete(here, id)
 		}
 	}
 	for _, r := range ended {
-		m.forget(shard, r)
+		m.unregister(shard, r)
 	}
 	for id, s := range want {
 		if here[id] == nil {
@@ -201,29 +201,29 @@ func (m *Sources) reconcile(ctx context.Context, here map[string]*running, want 
 }
 
 // unregister waits for a canceled source to stop and removes it from the running set.
-func (m *Sources) forget(shard uint32, r *running) {
+func (m *Sources) unregister(shard uint32, r *running) {
 	<-r.done
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if at := (place{r.of.id, shard}); m.all[at] == r {
+	if at := (sourceKey{r.def.id, shard}); m.all[at] == r {
 		delete(m.all, at)
-		m.tell()
+		m.notifyChanged()
 	}
 }
 
 // notifyChanged signals that the set of running sources has changed. The caller must hold m.mu.
-func (m *Sources) tell() {
+func (m *Sources) notifyChanged() {
 	close(m.changed)
 	m.changed = make(chan struct{})
 }
 
 func (m *Sources) start(ctx context.Context, s source, shard uint32, log Log) *running {
-	say := m.o.Logger.With("source", s.name, "shard", shard)
-	r := &running{of: s, shard: shard, log: log, done: make(chan struct{}), supervisor: errs.NewSupervisor(say)}
+	logger := m.o.Logger.With("source", s.name, "shard", shard)
+	r := &running{def: s, shard: shard, log: log, done: make(chan struct{}), supervisor: errs.NewSupervisor(logger)}
 	ctx, r.cancel = context.WithCancel(ctx)
 	m.mu.Lock()
-	m.all[place{s.id, shard}] = r
-	m.tell()
+	m.all[sourceKey{s.id, shard}] = r
+	m.notifyChanged()
 	m.mu.Unlock()
 	if s.paused {
 		close(r.done)
@@ -231,26 +231,26 @@ func (m *Sources) start(ctx context.Context, s source, shard uint32, log Log) *r
 	}
 	go func() {
 		defer close(r.done)
-		r.supervisor.Run(ctx, func(ctx context.Context) { m.run(ctx, r, say) })
+		r.supervisor.Run(ctx, func(ctx context.Context) { m.run(ctx, r, logger) })
 	}()
 	return r
 }
 
 // run runs a source until ctx is done or a panic stops it. If the source fails to start, run retries with backoff.
-func (m *Sources) run(ctx context.Context, r *running, say *slog.Logger) {
+func (m *Sources) run(ctx context.Context, r *running, logger *slog.Logger) {
 	defer func() {
 		r.set(nil, nil)
-		if cause := r.supervisor.Err(); cause != nil && r.of.truth != nil {
-			m.o.Witness(r.of.name).Stopped(cause)
+		if cause := r.supervisor.Err(); cause != nil && r.def.backing != nil {
+			m.o.Witness(r.def.name).Stopped(cause)
 		}
 	}()
 	defer errs.Contain(ctx)
 	for wait := firstWait; ; wait = min(2*wait, maxWait) {
-		err := m.once(ctx, r, r.shard, r.log, say)
+		err := m.runWorker(ctx, r, r.shard, r.log, logger)
 		if errs.Escalate(ctx, err) || ctx.Err() != nil {
 			return
 		}
-		say.Error("source failed; retrying", "error", err, "in", wait.String())
+		logger.Error("source failed; retrying", "error", err, "in", wait.String())
 		r.set(nil, err)
 		if !sleep(ctx, wait) {
 			return
@@ -258,25 +258,25 @@ func (m *Sources) run(ctx context.Context, r *running, say *slog.Logger) {
 	}
 }
 
-func (m *Sources) once(ctx context.Context, r *running, shard uint32, log Log, say *slog.Logger) error {
-	s := &r.of
-	origin, err := m.open(s, shard, log)
+func (m *Sources) runWorker(ctx context.Context, r *running, shard uint32, log Log, logger *slog.Logger) error {
+	s := &r.def
+	connector, err := m.open(s, shard, log)
 	if err != nil {
 		return err
 	}
-	me := strings.ToLower(rand.Text()[:13])
-	set, build := settingsOf(s.spec), newBuilder(cursorKey(s.id), s.name, insteadOf(s.spec), m.o.Limits, me)
-	if s.truth != nil {
+	writerID := strings.ToLower(rand.Text()[:13])
+	set, build := settingsOf(s.spec), newBuilder(cursorKey(s.id), s.name, fallbackTopicOf(s.spec), m.o.Limits, writerID)
+	if s.backing != nil {
 		set.Witnessed = true
-		build.witness()
+		build.forBackedTopic()
 	}
 	// Each Kafka offset is ingested only once, and producers may reuse an ID, so IDs are not deduplicated.
-	build.stands = build.stands || s.spec.Kafka != nil
-	w := newWorker(origin, log, NewCore(set, me), build, say)
-	w.admit = func(ctx context.Context, topic string) error { return m.o.Topics.Ensure(ctx, topic, shard, !s.spread) }
-	if s.truth != nil {
-		w.witness, w.admit = m.o.Witness(s.name), func(context.Context, string) error { return nil }
-		w.witness.Stopped(nil) // clear the error reported by an earlier worker
+	build.verbatim = build.verbatim || s.spec.Kafka != nil
+	w := newWorker(connector, log, NewCore(set, writerID), build, logger)
+	w.ensureTopic = func(ctx context.Context, topic string) error { return m.o.Topics.Ensure(ctx, topic, shard, !s.spread) }
+	if s.backing != nil {
+		w.observer, w.ensureTopic = m.o.Witness(s.name), func(context.Context, string) error { return nil }
+		w.observer.Stopped(nil) // clear the error reported by an earlier worker
 	}
 	r.set(w, nil)
 	w.run(ctx)
@@ -292,17 +292,17 @@ func (m *Sources) cluster() string {
 
 // open creates the connector for a source.
 func (m *Sources) open(s *source, shard uint32, log Log) (Origin, error) {
-	make := m.o.Factories[s.spec.Kind()]
-	if s.truth != nil {
-		make = m.o.Truth
+	factory := m.o.Factories[s.spec.Kind()]
+	if s.backing != nil {
+		factory = m.o.Truth
 	}
-	if make == nil {
+	if factory == nil {
 		return nil, errs.New(errs.Unsupported, "this build does not support source type %q", s.spec.Kind())
 	}
-	return make(Place{
+	return factory(Place{
 		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.o.Limits, Fits: m.o.Fits, Encode: m.o.Encode, JSON: m.o.JSON, Reading: s.reading,
 		Has:     func(topic, key string) bool { return m.o.Topics.Has(topic, key, shard) },
-		Written: written{log, s.name}, Truth: s.truth,
+		Written: streamLister{log, s.name}, Truth: s.backing,
 	}, s.spec)
 }
 
@@ -316,7 +316,7 @@ func settingsOf(s *resource.Source) Settings {
 }
 
 // fallbackTopicOf returns the topic for the placeholders of events whose own topic name is invalid.
-func insteadOf(s *resource.Source) string {
+func fallbackTopicOf(s *resource.Source) string {
 	const refused = "refused"
 	return s.TopicOf(map[string]string{resource.NameSchema: refused, resource.NameTable: refused, resource.NameAggregateType: refused})
 }
@@ -324,7 +324,7 @@ func insteadOf(s *resource.Source) string {
 func (r *running) set(w *worker, why error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.worker, r.why = w, why
+	r.worker, r.err = w, why
 }
 
 // sleep waits for d and returns false if ctx is done first.

@@ -25,17 +25,17 @@ const (
 
 // coreStatus is a copy of the core's state for status reports.
 type coreStatus struct {
-	open         bool
-	trouble, why error // upstream error and log error
-	last         error
-	lastAt       time.Time
-	resyncs      int // automatic resyncs in roughly the last day
+	open                bool
+	upstreamErr, logErr error // upstream error and log error
+	lastErr             error
+	lastAt              time.Time
+	resyncs             int // automatic resyncs in roughly the last day
 }
 
 func (c *Core) status() coreStatus {
-	s := coreStatus{open: c.feed == feedOpen, trouble: c.trouble, why: c.why, last: c.last, lastAt: c.lastAt}
-	if c.trouble != nil {
-		s.resyncs = len(c.at.owned().Resyncs)
+	s := coreStatus{open: c.feed == feedOpen, upstreamErr: c.upstreamErr, logErr: c.logErr, lastErr: c.lastErr, lastAt: c.lastAt}
+	if c.upstreamErr != nil {
+		s.resyncs = len(c.at.coreState().Resyncs)
 	}
 	return s
 }
@@ -44,8 +44,8 @@ func (c *Core) status() coreStatus {
 func (s *coreStatus) stopped() error {
 	var gap *Gap
 	var stop *Stop
-	if errors.As(s.trouble, &gap) || errors.As(s.trouble, &stop) {
-		return s.trouble
+	if errors.As(s.upstreamErr, &gap) || errors.As(s.upstreamErr, &stop) {
+		return s.upstreamErr
 	}
 	return nil
 }
@@ -55,14 +55,14 @@ func (s *coreStatus) state(name string) (state, reason string) {
 	var gap *Gap
 	var stop *Stop
 	switch {
-	case errors.As(s.trouble, &gap):
+	case errors.As(s.upstreamErr, &gap):
 		return Stopped, gap.Words + s.remedy(gap, name)
-	case errors.As(s.trouble, &stop):
+	case errors.As(s.upstreamErr, &stop):
 		return Stopped, stop.Words
-	case s.trouble != nil:
-		return Retrying, s.trouble.Error()
-	case s.why != nil:
-		return Retrying, "cannot append to the log: " + s.why.Error()
+	case s.upstreamErr != nil:
+		return Retrying, s.upstreamErr.Error()
+	case s.logErr != nil:
+		return Retrying, "cannot append to the log: " + s.logErr.Error()
 	case !s.open:
 		return Starting, ""
 	}
@@ -77,7 +77,7 @@ func (s *coreStatus) remedy(gap *Gap, name string) string {
 	if gap.Rereadable {
 		text = fmt.Sprintf(". To take a new snapshot, run `gesta sources resync %s`.%s", name, text[1:])
 	}
-	if s.resyncs >= mostResyncs {
+	if s.resyncs >= maxResyncs {
 		text += fmt.Sprintf(". Automatic resync is suspended after %d resyncs within one day", s.resyncs)
 	}
 	return text
@@ -87,16 +87,16 @@ func (s *coreStatus) remedy(gap *Gap, name string) string {
 func (w *worker) status(name string) *gestav1.SourceStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	core := w.stands
-	s := &gestav1.SourceStatus{Commits: w.count.commits, Events: w.count.events, Refused: w.count.refused, LagSeconds: w.count.lag.Seconds()}
-	if s.State, s.Reason = core.state(name); core.last != nil {
-		s.LastError, s.Failed = core.last.Error(), timestamppb.New(core.lastAt)
+	core := w.coreStatus
+	s := &gestav1.SourceStatus{Commits: w.stats.commits, Events: w.stats.events, Refused: w.stats.refused, LagSeconds: w.stats.lag.Seconds()}
+	if s.State, s.Reason = core.state(name); core.lastErr != nil {
+		s.LastError, s.Failed = core.lastErr.Error(), timestamppb.New(core.lastAt)
 	}
-	if core.trouble != nil {
-		s.LagSeconds = max(s.LagSeconds, time.Since(w.count.newest).Seconds())
+	if core.upstreamErr != nil {
+		s.LagSeconds = max(s.LagSeconds, time.Since(w.stats.newest).Seconds())
 	}
-	if w.witness != nil {
-		if why := w.witness.Trouble(); why != nil {
+	if w.observer != nil {
+		if why := w.observer.Trouble(); why != nil {
 			if errs.AsPanic(why) != nil {
 				s.State, s.Reason, s.LastError = Stopped, panicReason(name, why), why.Error()
 				return s
@@ -105,7 +105,7 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 		}
 	}
 	if w.open == nil {
-		if other, knows := w.origin.(Holder); knows {
+		if other, knows := w.connector.(Holder); knows {
 			s.HeldBytes = other.Held()
 		}
 		return s
@@ -113,7 +113,7 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 	f := w.open.Status()
 	s.Phase, s.RowsRead, s.RowsTotal, s.Position = f.Phase, f.Read, f.Total, f.Place
 	s.LagBytes, s.HeldBytes, s.Warnings = f.LagBytes, f.Held, append(s.Warnings, f.Warnings...)
-	if core.trouble == nil && w.count.newest.Add(-w.count.lag).Before(f.Since) {
+	if core.upstreamErr == nil && w.stats.newest.Add(-w.stats.lag).Before(f.Since) {
 		s.LagSeconds = 0
 	}
 	s.LagSeconds = max(s.LagSeconds, f.Lag.Seconds())
@@ -123,27 +123,27 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 // Status returns the status of the named source on the shards that this node leads, or of all sources if name is empty.
 func (m *Sources) Status(name string) []*gestav1.SourceStatus {
 	var all []*gestav1.SourceStatus
-	for _, r := range m.led(name) {
+	for _, r := range m.local(name) {
 		all = append(all, r.status())
 	}
 	return all
 }
 
 func (r *running) status() *gestav1.SourceStatus {
-	w, why := r.work()
+	w, why := r.currentWorker()
 	s := &gestav1.SourceStatus{State: Starting}
 	if w != nil {
-		why = r.supervisor.Guard(func() error { s = w.status(r.of.name); return nil })
+		why = r.supervisor.Guard(func() error { s = w.status(r.def.name); return nil })
 	}
 	switch {
-	case r.of.paused:
-		s.State, s.Reason = Paused, "resume it with `gesta sources resume "+r.of.name+"`; until then, "+r.of.waits()
+	case r.def.paused:
+		s.State, s.Reason = Paused, "resume it with `gesta sources resume "+r.def.name+"`; until then, "+r.def.pauseEffect()
 	case errs.AsPanic(why) != nil:
-		s.State, s.Reason, s.LastError = Stopped, panicReason(r.of.name, why), why.Error()
+		s.State, s.Reason, s.LastError = Stopped, panicReason(r.def.name, why), why.Error()
 	case why != nil:
 		s.State, s.Reason, s.LastError = Retrying, why.Error(), why.Error()
 	}
-	s.Source, s.Shard = r.of.name, r.shard
+	s.Source, s.Shard = r.def.name, r.shard
 	return s
 }
 
@@ -154,34 +154,34 @@ func panicReason(name string, cause error) string {
 }
 
 // pauseEffect describes what happens to upstream changes while the source is paused.
-func (s *source) waits() string {
-	if s.truth != nil || s.spec.Kafka != nil {
+func (s *source) pauseEffect() string {
+	if s.backing != nil || s.spec.Kafka != nil {
 		return "records remain in Kafka, subject to the topic's retention"
 	}
 	return "the upstream system retains its changes"
 }
 
 // currentWorker returns the source's worker, or the reason why it has none.
-func (r *running) work() (*worker, error) {
+func (r *running) currentWorker() (*worker, error) {
 	if cause := r.supervisor.Err(); cause != nil {
 		return nil, cause
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.worker, r.why
+	return r.worker, r.err
 }
 
 // local returns the matching sources on this node, sorted by name and shard.
-func (m *Sources) led(name string) (all []*running) {
+func (m *Sources) local(name string) (all []*running) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.all {
-		if name == "" || r.of.name == name {
+		if name == "" || r.def.name == name {
 			all = append(all, r)
 		}
 	}
 	slices.SortFunc(all, func(a, b *running) int {
-		return cmp.Or(cmp.Compare(a.of.name, b.of.name), cmp.Compare(a.shard, b.shard))
+		return cmp.Or(cmp.Compare(a.def.name, b.def.name), cmp.Compare(a.shard, b.shard))
 	})
 	return all
 }

@@ -19,7 +19,7 @@ func (s still) Status() FeedStatus { return s.FeedStatus }
 func TestHistoryIsNotLate(t *testing.T) {
 	now := time.Now()
 	for since, want := range map[time.Time]float64{{}: 3600, now.Add(-time.Minute): 0, now.Add(-2 * time.Hour): 3600} {
-		w := &worker{count: counts{newest: now, lag: time.Hour}, open: still{FeedStatus: FeedStatus{Since: since}}}
+		w := &worker{stats: stats{newest: now, lag: time.Hour}, open: still{FeedStatus: FeedStatus{Since: since}}}
 		if got := w.status("made").GetLagSeconds(); got != want {
 			t.Errorf("it has caught up at %v, and is %v s behind; want %v", since, got, want)
 		}
@@ -34,13 +34,13 @@ func TestStates(t *testing.T) {
 	}{
 		{coreStatus{open: true}, Running, ""},
 		{coreStatus{}, Starting, ""},
-		{coreStatus{trouble: errors.New("no answer")}, Retrying, "no answer"},
-		{coreStatus{open: true, why: errors.New("it is full")}, Retrying, "cannot append to the log: it is full"},
-		{coreStatus{trouble: &Stop{Words: "set wal_level"}}, Stopped, "set wal_level"},
-		{coreStatus{trouble: &Gap{Words: "the slot is gone", Rereadable: true}}, Stopped, "gesta sources resync shop"},
-		{coreStatus{trouble: &Gap{Words: "the slot is gone", Rereadable: true}, resyncs: mostResyncs}, Stopped, "3 resyncs within one day"},
-		{coreStatus{trouble: &Gap{Words: "the slot is gone"}}, Stopped, "gesta sources resume shop --accept-history"},
-		{coreStatus{trouble: &Gap{Words: "gone: gesta sources resume shop --accept-history"}}, Stopped, "gesta sources resume shop --accept-history"},
+		{coreStatus{upstreamErr: errors.New("no answer")}, Retrying, "no answer"},
+		{coreStatus{open: true, logErr: errors.New("it is full")}, Retrying, "cannot append to the log: it is full"},
+		{coreStatus{upstreamErr: &Stop{Words: "set wal_level"}}, Stopped, "set wal_level"},
+		{coreStatus{upstreamErr: &Gap{Words: "the slot is gone", Rereadable: true}}, Stopped, "gesta sources resync shop"},
+		{coreStatus{upstreamErr: &Gap{Words: "the slot is gone", Rereadable: true}, resyncs: maxResyncs}, Stopped, "3 resyncs within one day"},
+		{coreStatus{upstreamErr: &Gap{Words: "the slot is gone"}}, Stopped, "gesta sources resume shop --accept-history"},
+		{coreStatus{upstreamErr: &Gap{Words: "gone: gesta sources resume shop --accept-history"}}, Stopped, "gesta sources resume shop --accept-history"},
 	} {
 		state, reason := c.is.state("shop")
 		if state != c.state || !strings.Contains(reason, c.want) || strings.Count(reason, "--accept-history") > 1 {

@@ -12,41 +12,41 @@ import (
 
 // worker performs the I/O for the Core of one source during one leader term.
 type worker struct {
-	origin Origin
-	log    Log
-	core   *Core
-	build  *builder
+	connector Origin
+	log       Log
+	core      *Core
+	build     *builder
 	// ensureTopic creates a topic on the source's shard, or returns an error if the source cannot write to it.
-	admit    func(ctx context.Context, topic string) error
-	admitted map[string]bool
-	witness  Witness // nil unless the topic is Kafka-backed
-	noted    *bool   // whether earlier terms stored decision notes; nil until looked up
-	say      *slog.Logger
+	ensureTopic func(ctx context.Context, topic string) error
+	ensured     map[string]bool
+	observer    Witness // nil unless the topic is Kafka-backed
+	hasNotes    *bool   // whether earlier terms stored decision notes; nil until looked up
+	logger      *slog.Logger
 
 	supervised context.Context // set by run; identifies the source to errs.Contain and errs.Escalate
 
-	mail  mail
-	group sync.WaitGroup
-	feed  *connection // nil if no feed is open
+	mailbox mailbox
+	group   sync.WaitGroup
+	feed    *connection // nil if no feed is open
 
 	awaited []condition
 	ended   chan struct{}
 
-	mu     sync.Mutex
-	stands coreStatus
-	open   Feed // the open feed, for status reports
-	count  counts
+	mu         sync.Mutex
+	coreStatus coreStatus
+	open       Feed // the open feed, for status reports
+	stats      stats
 }
 
 // stats counts a worker's writes.
-type counts struct {
+type stats struct {
 	commits, events, refused uint64
 	newest                   time.Time     // time of the last write
 	lag                      time.Duration // delay between the latest event's upstream time and its commit
 }
 
 // mailbox carries batches, append results and callbacks from other goroutines to the worker's loop.
-type mail struct {
+type mailbox struct {
 	mu      sync.Mutex
 	got     []Batch
 	wrote   []*event.Call
@@ -60,22 +60,22 @@ type mail struct {
 const (
 	// readAheadBytes is the amount that a feed may read while the loop is busy. batchBytes is the fixed overhead of a
 	// batch.
-	aheadBytes, batchBytes = 4 << 20, 256
+	readAheadBytes, batchBytes = 4 << 20, 256
 	// shutdownTimeout limits how long a stopping worker waits for its writes in flight.
-	lastWait = 500 * time.Millisecond
+	shutdownTimeout = 500 * time.Millisecond
 )
 
-func newWorker(origin Origin, log Log, core *Core, build *builder, say *slog.Logger) *worker {
-	w := &worker{origin: origin, log: log, core: core, build: build, admitted: map[string]bool{}, say: say, ended: make(chan struct{})}
-	w.count.newest = time.Now()
-	w.mail.wake = make(chan struct{}, 1)
-	w.mail.reading.L = &w.mail.mu
+func newWorker(connector Origin, log Log, core *Core, build *builder, logger *slog.Logger) *worker {
+	w := &worker{connector: connector, log: log, core: core, build: build, ensured: map[string]bool{}, logger: logger, ended: make(chan struct{})}
+	w.stats.newest = time.Now()
+	w.mailbox.wake = make(chan struct{}, 1)
+	w.mailbox.reading.L = &w.mailbox.mu
 	return w
 }
 
-func (m *mail) put(what func()) {
+func (m *mailbox) put(update func()) {
 	m.mu.Lock()
-	what()
+	update()
 	m.mu.Unlock()
 	select {
 	case m.wake <- struct{}{}:
@@ -83,7 +83,9 @@ func (m *mail) put(what func()) {
 	}
 }
 
-func (w *worker) post(f func()) { w.mail.put(func() { w.mail.calls = append(w.mail.calls, f) }) }
+func (w *worker) post(f func()) {
+	w.mailbox.put(func() { w.mailbox.calls = append(w.mailbox.calls, f) })
+}
 
 // run drives the core until ctx is done, and then waits briefly for writes in flight. In a planned leadership transfer,
 // ctx is canceled before leadership is lost. A panic in any of the worker's goroutines also cancels ctx.
@@ -95,20 +97,20 @@ func (w *worker) run(ctx context.Context) {
 		w.disconnect()
 		end()
 		w.group.Wait()
-		w.lateFeed()
+		w.closeLateFeed()
 	}()
 	defer errs.Contain(ctx)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		w.takeMail()
+		w.processMailbox()
 		if at := w.step(life); at.IsZero() {
 			timer.Stop()
 		} else {
 			timer.Reset(time.Until(at))
 		}
 		select {
-		case <-w.mail.wake:
+		case <-w.mailbox.wake:
 		case <-timer.C:
 		case <-ctx.Done():
 		}
@@ -125,8 +127,8 @@ func (w *worker) spawn(f func()) {
 }
 
 // processMailbox passes the queued results, batches and callbacks to the core.
-func (w *worker) takeMail() {
-	m := &w.mail
+func (w *worker) processMailbox() {
+	m := &w.mailbox
 	m.mu.Lock()
 	got, wrote, calls := m.got, m.wrote, m.calls
 	m.got, m.wrote, m.calls = nil, nil, nil
@@ -136,7 +138,7 @@ func (w *worker) takeMail() {
 		done := c.User.(*Write)
 		if c.Err == nil {
 			done.Outcome = c.Outcome
-			w.tally(done)
+			w.recordStats(done)
 		}
 		errs.Escalate(w.supervised, c.Err) // schema validation runs in the shard
 		w.core.Wrote(now, done, c.Err)
@@ -147,9 +149,9 @@ func (w *worker) takeMail() {
 	for _, f := range calls {
 		f()
 	}
-	if w.witness != nil {
+	if w.observer != nil {
 		for _, one := range w.core.Landed() {
-			w.witness.Wrote(one.Built.(*event.Commit), one.Outcome, one.Marks)
+			w.observer.Wrote(one.Built.(*event.Commit), one.Outcome, one.Marks)
 		}
 	}
 }
@@ -171,30 +173,30 @@ func (w *worker) step(ctx context.Context) time.Time {
 			w.post(w.core.Closed)
 		})
 	}
-	w.allow(do.Take) // lets the feed build the next batch while these are written
+	w.allowReads(do.Take) // lets the feed build the next batch while these are written
 	w.write(ctx, do.Write)
 	if do.Confirm > 0 {
 		w.feed.Confirm(do.Confirm)
 	}
 	w.mu.Lock()
-	was := w.stands.stopped()
-	w.stands = w.core.status()
-	now := w.stands.stopped()
+	was := w.coreStatus.stopped()
+	w.coreStatus = w.core.status()
+	now := w.coreStatus.stopped()
 	w.mu.Unlock()
-	if w.witness != nil && (was == nil) != (now == nil) {
-		w.witness.Stopped(now)
+	if w.observer != nil && (was == nil) != (now == nil) {
+		w.observer.Stopped(now)
 	}
-	w.answer()
+	w.notifyWaiters()
 	return do.Wake
 }
 
 // allowReads refills the feed's read-ahead budget if take is true, and otherwise pauses the feed.
-func (w *worker) allow(take bool) {
-	m := &w.mail
+func (w *worker) allowReads(take bool) {
+	m := &w.mailbox
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.budget = 0; take {
-		m.budget = aheadBytes
+		m.budget = readAheadBytes
 		m.reading.Signal()
 	}
 }
@@ -208,11 +210,11 @@ func (w *worker) load(ctx context.Context) {
 func (w *worker) write(ctx context.Context, all []*Write) {
 	calls := make([]*event.Call, 0, len(all))
 	for i, one := range all {
-		if err := w.make(ctx, one); err != nil {
+		if err := w.prepare(ctx, one); err != nil {
 			errs.Escalate(ctx, err)
 			w.core.Wrote(time.Now(), one, err)
 			for _, behind := range all[i+1:] {
-				w.core.Wrote(time.Now(), behind, errBehind)
+				w.core.Wrote(time.Now(), behind, errPrecedingFailed)
 			}
 			w.post(func() {}) // triggers another step
 			break
@@ -224,12 +226,14 @@ func (w *worker) write(ctx context.Context, all []*Write) {
 	}
 }
 
-var errBehind = errs.New(errs.Conflict, "a preceding commit failed").With("topic", event.Cursors)
+var errPrecedingFailed = errs.New(errs.Conflict, "a preceding commit failed").With("topic", event.Cursors)
 
-func (w *worker) done(c *event.Call) { w.mail.put(func() { w.mail.wrote = append(w.mail.wrote, c) }) }
+func (w *worker) done(c *event.Call) {
+	w.mailbox.put(func() { w.mailbox.wrote = append(w.mailbox.wrote, c) })
+}
 
 // prepare builds the commit for a write and ensures that its topics exist on this shard.
-func (w *worker) make(ctx context.Context, one *Write) error {
+func (w *worker) prepare(ctx context.Context, one *Write) error {
 	if one.Built != nil {
 		return nil
 	}
@@ -239,15 +243,15 @@ func (w *worker) make(ctx context.Context, one *Write) error {
 	}
 	for i := range c.Streams[1:] {
 		topic := c.Streams[i+1].Topic
-		if w.admitted[string(topic)] {
+		if w.ensured[string(topic)] {
 			continue
 		}
-		if err := w.admit(ctx, string(topic)); err != nil {
+		if err := w.ensureTopic(ctx, string(topic)); err != nil {
 			return err
 		}
-		w.admitted[string(topic)] = true
+		w.ensured[string(topic)] = true
 	}
-	if w.witness != nil {
+	if w.observer != nil {
 		if err := w.join(ctx, c); err != nil {
 			return err
 		}
@@ -256,7 +260,7 @@ func (w *worker) make(ctx context.Context, one *Write) error {
 	return nil
 }
 
-func (w *worker) tally(done *Write) {
+func (w *worker) recordStats(done *Write) {
 	refused := uint64(0)
 	for _, s := range done.Built.(*event.Commit).Streams[1:] {
 		for i := range s.Events {
@@ -267,26 +271,26 @@ func (w *worker) tally(done *Write) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.count.commits++
-	w.count.events += uint64(len(done.Events))
-	w.count.refused += refused
-	w.count.newest, w.count.lag = time.Now(), 0
+	w.stats.commits++
+	w.stats.events += uint64(len(done.Events))
+	w.stats.refused += refused
+	w.stats.newest, w.stats.lag = time.Now(), 0
 	if n := len(done.Events); n > 0 && !done.Events[n-1].Time.IsZero() {
-		w.count.lag = max(time.Since(done.Events[n-1].Time), 0)
+		w.stats.lag = max(time.Since(done.Events[n-1].Time), 0)
 	}
 }
 
 // finish writes the final checkpoint and waits up to shutdownTimeout for writes in flight.
 func (w *worker) finish(ctx context.Context) {
-	w.allow(false)
-	w.takeMail()
+	w.allowReads(false)
+	w.processMailbox()
 	w.write(ctx, w.core.Last())
-	timer := time.NewTimer(lastWait)
+	timer := time.NewTimer(shutdownTimeout)
 	defer timer.Stop()
 	for w.core.Busy() {
 		select {
-		case <-w.mail.wake:
-			w.takeMail()
+		case <-w.mailbox.wake:
+			w.processMailbox()
 		case <-timer.C:
 			return
 		}

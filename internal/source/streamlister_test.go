@@ -52,7 +52,7 @@ func TestWritten(t *testing.T) {
 	for i := range 2500 {
 		log.keys = append(log.keys, fmt.Sprintf("t/%04d", i))
 	}
-	w := written{log, "shop"}
+	w := streamLister{log, "shop"}
 	if end, err := w.End(t.Context()); end != 2501 || err != nil {
 		t.Errorf("%d, %v", end, err)
 	}

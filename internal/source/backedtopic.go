@@ -50,8 +50,8 @@ func declaredSources(s Store) (all []resource.Resource) {
 // join attaches the data stored by entity decisions to events that are read back from Kafka. The observer has the data
 // of the current term, and the log has that of earlier terms.
 func (w *worker) join(ctx context.Context, c *event.Commit) error {
-	w.witness.Join(c)
-	if err := w.recallAll(ctx, c); err != nil {
+	w.observer.Join(c)
+	if err := w.loadNotes(ctx, c); err != nil {
 		return err
 	}
 	for i := range c.Streams {
@@ -62,24 +62,24 @@ func (w *worker) join(ctx context.Context, c *event.Commit) error {
 	return nil
 }
 
-func (w *worker) recallAll(ctx context.Context, c *event.Commit) error {
+func (w *worker) loadNotes(ctx context.Context, c *event.Commit) error {
 	for i := 1; i < len(c.Streams); i++ {
 		s := &c.Streams[i]
-		if w.noted == nil {
+		if w.hasNotes == nil {
 			some, _, err := w.log.Streams([]byte(event.Decisions), []byte(event.NoteKey(s.Topic, nil)), nil, false, 1)
 			if err != nil {
 				return err
 			}
 			left := len(some) > 0
-			w.noted = &left
+			w.hasNotes = &left
 		}
-		if !*w.noted {
+		if !*w.hasNotes {
 			return nil // always the case for topics without entities
 		}
 		if len(s.Beside) > 0 {
 			continue
 		}
-		if err := w.recall(ctx, s); err != nil {
+		if err := w.loadNote(ctx, s); err != nil {
 			return err
 		}
 	}
@@ -87,7 +87,7 @@ func (w *worker) recallAll(ctx context.Context, c *event.Commit) error {
 }
 
 // loadNote attaches the data stored by the stream's latest decision to the matching event, if there is one.
-func (w *worker) recall(ctx context.Context, s *event.Append) error {
+func (w *worker) loadNote(ctx context.Context, s *event.Append) error {
 	spec := event.LoadSpec{Topic: []byte(event.Decisions), Key: []byte(event.NoteKey(s.Topic, s.Key)), After: math.MaxInt64, Bytes: 1}
 	l, err := w.log.Load(ctx, spec)
 	if err != nil || l.Head.Revision == 0 {

@@ -13,7 +13,7 @@ import (
 // events of its stream. A running worker treats the copy as another worker's write and reopens its feed from the stored
 // checkpoint.
 func Carry(ctx context.Context, log interface {
-	heads
+	streamReader
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
 }, key string,
 ) error {
@@ -22,14 +22,14 @@ func Carry(ctx context.Context, log interface {
 		return err
 	}
 	name := strings.ToLower(rand.Text()[:13])
-	if err := s.at.apply(fmt.Appendf(nil, `{%q:{"writer":%q}}`, own, name)); err != nil {
+	if err := s.at.apply(fmt.Appendf(nil, `{%q:{"writer":%q}}`, coreMember, name)); err != nil {
 		return err
 	}
 	whole := s.at.encode()
 	state := &event.State{Version: 1}
-	state.Type, state.ContentType, state.Data = cursorWhole, asJSON, whole
+	state.Type, state.ContentType, state.Data = checkpointFullType, contentTypeJSON, whole
 	c := event.NewSystem(event.Cursors, key, event.Expect{Kind: event.Exact, Revision: s.revision},
-		&event.Event{ID: name, Type: cursorMoved, ContentType: asJSON, Data: whole}, state)
+		&event.Event{ID: name, Type: checkpointPatchType, ContentType: contentTypeJSON, Data: whole}, state)
 	c.Frees = true
 	_, err = log.Append(ctx, c)
 	return err
@@ -37,10 +37,10 @@ func Carry(ctx context.Context, log interface {
 
 // CursorOf returns a source's checkpoint from the shard that its worker writes to. The result is empty if no checkpoint
 // has been written.
-func CursorOf(ctx context.Context, log heads, source string) (Cursor, error) {
+func CursorOf(ctx context.Context, log streamReader, source string) (Cursor, error) {
 	s, err := load(ctx, log, cursorKey(source))
 	if err != nil {
 		return nil, err
 	}
-	return s.at.origins(), nil
+	return s.at.connectorState(), nil
 }

@@ -29,38 +29,38 @@ type Stream struct {
 }
 
 // streamReader reads the streams of a shard.
-type heads interface {
+type streamReader interface {
 	Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error)
 	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
 }
 
 // streamLister implements StreamLister for one source.
-type written struct {
-	heads
+type streamLister struct {
+	streamReader
 	source string
 }
 
-func (w written) End(ctx context.Context) (uint64, error) {
+func (w streamLister) End(ctx context.Context) (uint64, error) {
 	_, at, err := w.Head(ctx, []byte(event.Cursors), nil)
 	return at.Offset + 1, err
 }
 
 // listPageSize is the number of streams listed per call.
-const listed = 1000
+const listPageSize = 1000
 
-func (w written) Streams(ctx context.Context, topic, prefix string, before uint64) iter.Seq2[Stream, error] {
+func (w streamLister) Streams(ctx context.Context, topic, prefix string, before uint64) iter.Seq2[Stream, error] {
 	return func(yield func(Stream, error) bool) {
 		// a read barrier, so that all acknowledged writes are visible
 		_, _, err := w.Head(ctx, []byte(topic), []byte(prefix))
 		var after []byte
 		for begun, more := false, err == nil; more; begun = true {
-			found, rest, err := w.heads.Streams([]byte(topic), []byte(prefix), after, begun, listed)
+			found, rest, err := w.streamReader.Streams([]byte(topic), []byte(prefix), after, begun, listPageSize)
 			for i := 0; i < len(found) && err == nil; i++ {
 				if found[i].Offset >= before {
 					continue
 				}
-				s, own, failed := w.newest(ctx, topic, found[i])
+				s, own, failed := w.latestEvent(ctx, topic, found[i])
 				if err = failed; err == nil && own && !yield(s, nil) {
 					return
 				}
@@ -80,7 +80,7 @@ func (w written) Streams(ctx context.Context, topic, prefix string, before uint6
 }
 
 // latestEvent describes the latest event of a stream and reports whether this source wrote it.
-func (w written) newest(ctx context.Context, topic string, head event.StreamHead) (s Stream, own bool, err error) {
+func (w streamLister) latestEvent(ctx context.Context, topic string, head event.StreamHead) (s Stream, own bool, err error) {
 	l, err := w.Load(ctx, event.LoadSpec{Topic: []byte(topic), Key: head.Key, After: head.Revision - 1, AtMost: head.Revision, Bytes: 1})
 	if err != nil || len(l.Events) == 0 {
 		return s, false, err

@@ -15,7 +15,7 @@ func TestLargeCommits(t *testing.T) {
 	lim := limits.Default()
 	b := newBuilder("clicks", "source/clicks", "clicks", &lim, "me")
 	var made []*event.Commit
-	sizes := []int{3 * large, large, 2, 2*large + 1, 1}
+	sizes := []int{3 * minPooledEvents, minPooledEvents, 2, 2*minPooledEvents + 1, 1}
 	for n, size := range sizes {
 		w := &Write{Moved: []byte("{}")}
 		for i := range size {

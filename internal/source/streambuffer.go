@@ -8,52 +8,52 @@ import (
 
 // streamBuffer is scratch memory for grouping events by stream. The commit copies the events, so the buffer can be
 // reused for the next large commit.
-type room struct {
+type streamBuffer struct {
 	streams []event.AppendSpec
 	events  []event.Event
 	further [][]event.Pair
-	places  map[stream]int32 // index of each stream; nil if there is only one event
+	index   map[stream]int32 // index of each stream; nil if there is only one event
 	at      []int32          // stream index of each event
 	counts  []int32          // number of events in each stream
 }
 
 // minPooledEvents is the number of events from which buffers are pooled. For fewer events, allocating a small buffer is
 // faster than clearing a pooled one.
-const large = 512
+const minPooledEvents = 512
 
-var rooms = sync.Pool{New: func() any { return &room{places: map[stream]int32{}} }}
+var bufferPool = sync.Pool{New: func() any { return &streamBuffer{index: map[stream]int32{}} }}
 
-func roomFor(events int) *room {
+func newStreamBuffer(events int) *streamBuffer {
 	switch {
-	case events >= large:
-		return rooms.Get().(*room)
+	case events >= minPooledEvents:
+		return bufferPool.Get().(*streamBuffer)
 	case events > 1:
-		return &room{places: make(map[stream]int32, events)}
+		return &streamBuffer{index: make(map[stream]int32, events)}
 	}
-	return &room{}
+	return &streamBuffer{}
 }
 
 // release clears a large buffer, so that it retains no references, and returns it to the pool.
-func (r *room) giveBack() {
-	if len(r.at) < large {
+func (r *streamBuffer) release() {
+	if len(r.at) < minPooledEvents {
 		return
 	}
 	clear(r.streams)
 	clear(r.events)
 	clear(r.further)
-	clear(r.places)
+	clear(r.index)
 	r.streams, r.events, r.further, r.at, r.counts = r.streams[:0], r.events[:0], r.further[:0], r.at[:0], r.counts[:0]
-	rooms.Put(r)
+	bufferPool.Put(r)
 }
 
 // add records the stream of the next event.
-func (r *room) place(e *Event) {
+func (r *streamBuffer) add(e *Event) {
 	name := stream{e.Topic, e.Key}
-	at, known := r.places[name]
+	at, known := r.index[name]
 	if !known {
 		at = int32(len(r.streams))
-		if r.places != nil {
-			r.places[name] = at
+		if r.index != nil {
+			r.index[name] = at
 		}
 		s := event.AppendSpec{Topic: e.Topic, Key: e.Key}
 		if e.Revision > 0 {
@@ -66,7 +66,7 @@ func (r *room) place(e *Event) {
 }
 
 // allocate gives each stream a slice with capacity for its events.
-func (r *room) divide() {
+func (r *streamBuffer) allocate() {
 	if cap(r.events) < len(r.at) {
 		r.events, r.further = make([]event.Event, len(r.at)), make([][]event.Pair, len(r.at))
 	}
