@@ -13,13 +13,13 @@ import (
 const (
 	// scrubRate limits the scrubber's reads, in bytes per second across all local shards. A terabyte takes about a day.
 	scrubRate = 12 << 20
-	// scrubInterval is the pause between two passes over a shard's segments.
+	// scrubInterval is the pause between two scans of a shard's segments.
 	scrubInterval = 6 * time.Hour
 	// digestsTimeout limits the RPC that lists another replica's segments.
 	digestsTimeout = 10 * time.Second
 )
 
-// scrubPeers gives a shard's scrubber access to the other replicas.
+// scrubPeers connects a shard's scrubber to the other replicas.
 type scrubPeers struct{ h *Host }
 
 // Source returns a source that fetches from the given replica.
