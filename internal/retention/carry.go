@@ -8,7 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// carry has what the server keeps for itself written again, as far as it stands before a segment.
+// carryForward re-appends the system state (cursors, checkpoints and similar) that is stored before a segment, so that
+// it survives the trim.
 func (f *front) carry(ctx context.Context, segment uint64) error {
 	all, err := f.Shard.KeptBefore(segment)
 	if err != nil {
@@ -35,7 +36,7 @@ func (f *front) carry(ctx context.Context, segment uint64) error {
 	return nil
 }
 
-// repeat writes the newest event of a stream again.
+// reappend appends a copy of a stream's newest event.
 func (f *front) repeat(ctx context.Context, topic, key string, again func(*eventwire.Recorded) *event.Commit) error {
 	r, err := f.newest(ctx, topic, key)
 	if err != nil || r == nil {

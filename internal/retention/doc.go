@@ -1,21 +1,29 @@
-// Package retention decides which events go: beside the leader of each shard it compares what the log has with the topics' rules, and has the shard remove
-// what they name.
+// Package retention enforces retention policies and carries out deletions and GDPR erasures. A [Worker] runs on each
+// shard's leader. It compares the log with the topics' policies and asks the shard to remove the events that have
+// expired or been superseded.
 //
-// # What it promises
+// Start with [Retention.Lead] in retention.go and the job list in jobs.go. trim.go and plan.go delete whole segments,
+// compaction.go deletes superseded events, and erasures.go, erase.go and erasejob.go implement erasure.
 //
-//   - What a rule does not name stays, and without a rule everything does.
-//   - Everything that it knows stands in the log and in the topics' declarations, so a worker of the next term goes on where the last one ended.
-//   - Jobs run one after the other, never two at a time for one shard: what one has removed, the next one sees.
-//   - A job that fails is tried again, and keeps no other one from its work.
+// # Guarantees
 //
-// # What people have removed
+//   - An event is deleted only if a policy or an explicit request selects it. A topic without a policy keeps
+//     everything.
+//   - All state is stored in the log and in the topic resources, so the worker of the next term resumes where the
+//     previous one stopped.
+//   - The jobs of a shard run sequentially, so each job sees the removals of the previous one.
+//   - A failed job is retried and does not block the other jobs.
 //
-// What somebody wants gone stands in the log, in the system topic @erasures: in the same commit as the tombstone of a stream, so that no append of a client
-// removes anything. The newest event of each of its streams says how far that is. First no reader is given the events any more; when their ids need not be
-// remembered, a removal has files rewritten. Each node says up to which removal its files have followed, and a receipt compares that. A crash between two steps
-// repeats the last one, which finds nothing more to do.
+// # Deletion and erasure
 //
-// # What it does not know
+// A request is recorded in the system topic @erasures, in the same commit as the stream's tombstone, so that an
+// ordinary client append never removes anything. The newest event of each @erasures stream holds the progress of one
+// request. First, the events are hidden from readers. Once their IDs have left the deduplication window, a removal
+// record causes the files to be rewritten. Each node reports the last removal applied to its files, and the erasure
+// receipt is computed from those reports. A crash between two steps repeats the last step, which is idempotent.
 //
-// How events are hidden and taken out of files is the shard's business. Who declares rules, and who may, is decided elsewhere.
+// # Out of scope
+//
+// Package shard hides events and rewrites files. Applying policies and authorizing requests are handled by other
+// packages.
 package retention

@@ -13,27 +13,29 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// longestWait is how long files may hold what is erased, for the sake of late repeats.
+// maxEraseDelay is the longest time that erased events stay in files so that late retries can be deduplicated.
 const longestWait = 24 * time.Hour
 
-// wish is what somebody wants removed of one stream.
+// eraseRequest asks to delete or erase the events of one stream.
 type wish struct {
 	Topic, Key string
-	// Event is the id of the event that is to go alone; empty: all are.
+	// Event is the ID of the single event to erase. If it is empty, the request covers all events.
 	Event string `json:",omitempty"`
-	// Erase has files rewritten: Now, or when the events' ids need not be remembered any more.
+	// Erase requires the files to be rewritten: immediately if Now is set, and otherwise once the event IDs have left
+	// the deduplication window.
 	Erase, Now bool `json:",omitempty"`
-	// Dry only says what would go.
+	// Dry only reports the events that would be removed.
 	Dry bool `json:",omitempty"`
-	// Reads are the states from which the topic's handlers load its entities; nil: none is known.
+	// Reads lists the states from which the topic's handlers can load an entity, or is nil if no handler is known.
 	Reads *event.States `json:",omitempty"`
-	// ID names the call: its tombstones have it, so one that comes again does not delete what was written since. Empty: it comes once.
+	// ID identifies the request and becomes the ID of its tombstones, so that a retry does not delete newer events. It
+	// is empty if the request is never retried.
 	ID string `json:",omitempty"`
 
-	came bool // the same call has done it already
+	came bool // set if an earlier attempt of this request succeeded
 }
 
-// fulfil writes down what is to go, and gives that with the offset at which it stands; 0: nothing was written.
+// execute records an erasure in the log and returns it with its offset. The offset is 0 if nothing was written.
 func (w *Worker) fulfil(ctx context.Context, q *wish) (e event.Erasure, offset uint64, err error) {
 	for range appendTries {
 		if q.Event != "" {
@@ -48,10 +50,10 @@ func (w *Worker) fulfil(ctx context.Context, q *wish) (e event.Erasure, offset u
 	return e, 0, errs.New(errs.Busy, "cannot delete %s/%s because of concurrent writes; nothing was deleted, retry later", q.Topic, q.Key)
 }
 
-// appendTries is how often a stream is looked at anew while others write to it.
+// maxAppendAttempts limits the attempts to delete a stream that is being written concurrently.
 const appendTries = 16
 
-// eraseStream deletes a stream. What was deleted before and has no new events gets no other tombstone.
+// eraseStream deletes a stream. It writes no second tombstone if the stream is already deleted and has no newer events.
 func (w *Worker) eraseStream(ctx context.Context, q *wish) (e event.Erasure, offset uint64, err error) {
 	e = event.Erasure{Topic: q.Topic, Key: q.Key, First: 1}
 	if q.ID != "" {
@@ -83,12 +85,12 @@ func (w *Worker) eraseStream(ctx context.Context, q *wish) (e event.Erasure, off
 	}
 	last := extent.Last
 	if last.IsZero() {
-		last = e.Requested // they were removed then
+		last = e.Requested // an earlier request removed the events at that time
 	}
 	return w.ask(ctx, q, e, last, commit)
 }
 
-// came looks up whether the same call has deleted the stream already: then what was written since stays.
+// findDuplicate reports whether the same request has already deleted the stream, in which case newer events are kept.
 func (w *Worker) came(ctx context.Context, q *wish, e *event.Erasure) (done bool, offset uint64, err error) {
 	tombstone, err := w.one(ctx, event.ReadSpec{Topic: []byte(q.Topic), Key: []byte(q.Key), From: event.Point{Kind: event.AtID, ID: []byte(q.ID)}})
 	if errs.CodeOf(err) == errs.NotFound || err == nil && tombstone == nil {
@@ -106,7 +108,8 @@ func (w *Worker) came(ctx context.Context, q *wish, e *event.Erasure) (done bool
 	return true, at, nil
 }
 
-// erasedBefore looks up what became of a stream that has nothing but its tombstone: it is done when nothing more is asked for now.
+// findEarlierErasure looks up the erasure of a stream that has only its tombstone left. It reports done if the request
+// asks for nothing more than that erasure did.
 func (w *Worker) erasedBefore(ctx context.Context, q *wish, e *event.Erasure) (done bool, offset uint64, err error) {
 	before, at, err := w.erasure(ctx, e.Name())
 	if err != nil || before == nil {
@@ -122,7 +125,7 @@ func (w *Worker) erasedBefore(ctx context.Context, q *wish, e *event.Erasure) (d
 	return false, 0, nil
 }
 
-// erasure reads one by its name; nil: there is none.
+// erasure reads an erasure by name and returns it with its offset, or nil if there is none.
 func (w *Worker) erasure(ctx context.Context, name string) (*event.Erasure, uint64, error) {
 	r, err := w.newest(ctx, event.Erasures, name)
 	if err != nil || r == nil {
@@ -132,7 +135,8 @@ func (w *Worker) erasure(ctx context.Context, name string) (*event.Erasure, uint
 	return &e, r.Offset, err
 }
 
-// eraseEvent has the events removed that have one id. Their stream's newest event stays, and so does all that an entity is loaded from.
+// eraseEvent erases the events with a given ID. It refuses to erase the stream's newest event or an event that is
+// needed to load an entity.
 func (w *Worker) eraseEvent(ctx context.Context, q *wish) (e event.Erasure, offset uint64, err error) {
 	e = event.Erasure{Topic: q.Topic, Key: q.Key, Event: q.Event}
 	before, at, err := w.erasure(ctx, e.Name())
@@ -161,14 +165,14 @@ func (w *Worker) eraseEvent(ctx context.Context, q *wish) (e event.Erasure, offs
 		return e, 0, err
 	}
 	e.First, e.End, e.Offset, e.Events, e.Since = all.From, all.To+1, found.Offset, all.Events, all.First
-	if before != nil && before.Removal == 0 { // files may still have what went before
+	if before != nil && before.Removal == 0 { // The files may still contain events from the earlier erasure.
 		e.First = min(e.First, before.First)
 	}
 	return w.ask(ctx, q, e, all.Last, nil)
 }
 
-// unneeded refuses to remove the event at a revision while an entity is loaded from it: a newer state must stand for it, which handlers read, or a tombstone. Last is
-// the stream's newest event.
+// checkNotNeeded returns an error if an entity needs the event at the given revision to load. The event must be covered
+// by a later tombstone, or by a later snapshot that the handlers can read. last is the stream's newest event.
 func (w *Worker) unneeded(q *wish, revision uint64, last *eventwire.Recorded) error {
 	reads, known := event.States{}, q.Reads != nil
 	if known {
@@ -196,7 +200,8 @@ func (w *Worker) unneeded(q *wish, revision uint64, last *eventwire.Recorded) er
 		q.Topic, q.Key, q.Event, revision, q.Topic, statesText(&reads), has)
 }
 
-// decided reports whether a handler has decided an event: its id begins with that of the command, or its cause is the command.
+// fromHandler reports whether a handler produced an event: either its ID is prefixed by a command ID, or its causation
+// ID is one.
 func (w *Worker) decided(r *eventwire.Recorded) (bool, error) {
 	command := r.ID[:max(strings.LastIndexByte(r.ID, '/'), 0)]
 	for _, id := range []string{command, r.Metadata[event.CausationID]} {
@@ -210,7 +215,7 @@ func (w *Worker) decided(r *eventwire.Recorded) (bool, error) {
 	return false, nil
 }
 
-// statesText names states as people declare them.
+// statesText formats states in the type/version notation of resources.
 func statesText(s *event.States) string {
 	if s.Type == "" || len(s.Versions) == 0 {
 		return "none"
@@ -222,7 +227,8 @@ func statesText(s *event.States) string {
 	return strings.Join(names, " or ")
 }
 
-// ask writes an erasure into the log, together with the tombstone if there is to be one. Last is when the newest of the events was recorded.
+// writeErasure appends an erasure to the log, in the same commit as the tombstone if there is one. last is the recorded
+// time of the newest affected event.
 func (w *Worker) ask(ctx context.Context, q *wish, e event.Erasure, last time.Time, commit *event.Commit) (event.Erasure, uint64, error) {
 	if e.Requested = w.Clock.Now().UTC(); q.Erase {
 		if e.Due = e.Requested; !q.Now {
@@ -260,7 +266,8 @@ func (w *Worker) ask(ctx context.Context, q *wish, e event.Erasure, last time.Ti
 	return e, o.Position.Offset, nil
 }
 
-// dueAfter is when files can be rewritten for the sake of events, of which the last was recorded at a time: its id need not be remembered any more.
+// dueAfter returns when the files can be rewritten: once the newest affected event, recorded at last, has left the
+// deduplication window, but no later than maxEraseDelay after the request.
 func (w *Worker) dueAfter(requested, last time.Time) time.Time {
 	if forgotten := last.Add(w.Shard.Settings().IDWindow); forgotten.After(requested) {
 		return earlier(forgotten, requested.Add(longestWait)).UTC()
@@ -268,8 +275,8 @@ func (w *Worker) dueAfter(requested, last time.Time) time.Time {
 	return requested
 }
 
-// sooner is the earlier of two times at which files are to be rewritten, of which either may not be set. What was promised for the events that a stream had stays
-// when more of it is to go.
+// earlierDeadline returns the earlier of two rewrite deadlines, ignoring a zero one. A later request for the same
+// stream must not postpone a deadline that was already promised.
 func sooner(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b

@@ -18,33 +18,34 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// Erasures are removed in two steps. At once, no reader is given the events any more. When their ids need not be remembered, files are rewritten. What is to be
-// done stands in the log, see event.Erasures; a leader begins behind the place up to which all is done.
+// An erasure has two steps. The events are hidden from readers immediately, and the files are rewritten once the event
+// IDs have left the deduplication window. Pending work is stored in the log (see event.Erasures). A new leader resumes
+// after the checkpoint up to which all erasures are complete.
 
 const (
-	// mostSelected is how many events are removed at once.
+	// maxSelected is the maximum number of events in one removal.
 	mostSelected = 1 << 20
-	// mostOpen bounds the erasures of a shard that are not done: they are in memory.
+	// maxPending limits a shard's pending erasures, which are held in memory.
 	mostOpen = 100_000
-	// mostNoted is how many erasures one commit says something of.
+	// maxUpdatesPerCommit is the maximum number of erasures whose progress one commit records.
 	mostNoted = 256
 )
 
-// erasing is the job of one shard, in one term.
+// eraseJob processes the erasures of one shard during one term.
 type erasing struct {
 	w       *Worker
 	begun   bool
-	open    map[string]*event.Erasure // what is not done, by its name
-	stands  map[string]uint64         // the revisions at which the log has those
-	through event.Point               // up to where the log's erasures are known
-	newest  uint64                    // the offset of the newest of them
-	done    uint64                    // the offset up to which the log says that all are done
-	erased  time.Time                 // when files were last told to follow
+	open    map[string]*event.Erasure // pending erasures, by name
+	stands  map[string]uint64         // log revision of each pending erasure
+	through event.Point               // how far @erasures has been read
+	newest  uint64                    // offset of the newest erasure event read
+	done    uint64                    // stored checkpoint: all erasures up to this offset are complete
+	erased  time.Time                 // when a file rewrite was last requested
 
-	count   atomic.Int64 // of open
+	count   atomic.Int64 // len(pending)
 	mu      sync.Mutex
-	removed uint64        // up to this offset, no reader is given what was to go
-	changed chan struct{} // closed when that has changed
+	removed uint64        // erasures up to this offset are hidden from readers
+	changed chan struct{} // closed when hiddenUpTo advances
 }
 
 func beginErasing(w *Worker) func(context.Context) error {
@@ -81,7 +82,8 @@ func (e *erasing) run(ctx context.Context) error {
 	return e.end(ctx)
 }
 
-// now is what is due and need not wait for others to be gathered. Readers are given nothing of what waits.
+// nextBatch returns the erasures to hide and to erase now. A due erasure that waits to be batched with others is hidden
+// in the meantime.
 func (e *erasing) now() (hide, erase []*event.Erasure, err error) {
 	if hide, erase = e.due(); len(erase) == 0 || e.erased.IsZero() {
 		return hide, erase, nil
@@ -98,7 +100,8 @@ func (e *erasing) now() (hide, erase []*event.Erasure, err error) {
 	return hide, nil, nil
 }
 
-// end ends a segment whose removals files have waited for long enough: they follow them when it is sealed. A deletion may stand in the way of an erasure before it.
+// rollIfOverdue seals the open segment if its removals have waited long enough, since files are rewritten only after
+// the segment is sealed. A deletion may be blocking an earlier erasure.
 func (e *erasing) end(ctx context.Context) error {
 	waits, erases := e.w.Shard.RemovalOpen()
 	if !waits {
@@ -118,7 +121,8 @@ func (e *erasing) end(ctx context.Context) error {
 	return e.w.Shard.Remove(ctx, nothing)
 }
 
-// locate finds the tombstones that were written together with the wish to have removed what is before them.
+// locateTombstones finds the tombstone of each pending erasure that was committed together with one and so does not
+// know its revision yet.
 func (e *erasing) locate(ctx context.Context) error {
 	for name, one := range e.open {
 		if one.End > 0 {
@@ -128,7 +132,7 @@ func (e *erasing) locate(ctx context.Context) error {
 		if err != nil && errs.CodeOf(err) != errs.NotFound {
 			return err
 		}
-		if found == nil { // it went with its topic
+		if found == nil { // deleted with its topic
 			e.drop(name)
 			continue
 		}
@@ -142,7 +146,7 @@ func (e *erasing) locate(ctx context.Context) error {
 	return nil
 }
 
-// due is what no reader may be given any more, and of what files must be rewritten now.
+// due returns the erasures whose events must be hidden, and those whose files must be rewritten now.
 func (e *erasing) due() (hide, erase []*event.Erasure) {
 	now := e.w.Clock.Now()
 	for _, name := range slices.Sorted(maps.Keys(e.open)) {
@@ -156,7 +160,7 @@ func (e *erasing) due() (hide, erase []*event.Erasure) {
 	return hide, erase
 }
 
-// learn reads what was asked for since the last round.
+// readRequests reads the erasure events written since the last round.
 func (e *erasing) learn(ctx context.Context) error {
 	if !e.begun {
 		if err := e.findDone(ctx); err != nil {
@@ -166,7 +170,7 @@ func (e *erasing) learn(ctx context.Context) error {
 	}
 	r, err := e.w.Log.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: e.through, TellEnd: true})
 	if errs.CodeOf(err) == errs.Trimmed {
-		e.through = event.Point{Kind: event.Start} // what is gone was written again
+		e.through = event.Point{Kind: event.Start} // trimmed erasures were carried forward
 		return e.learn(ctx)
 	}
 	if err != nil {
@@ -190,7 +194,7 @@ func (e *erasing) learn(ctx context.Context) error {
 	}
 }
 
-// take takes in a change of an erasure.
+// applyEvent updates the pending erasures with one event of @erasures.
 func (e *erasing) take(recorded []byte) error {
 	var r eventwire.Recorded
 	if err := eventwire.DecodeRecorded(recorded, &r); err != nil || r.Key == "" {
@@ -200,7 +204,7 @@ func (e *erasing) take(recorded []byte) error {
 	if err != nil {
 		return err
 	}
-	if one.Offset == 0 { // of the tombstone that was written with it
+	if one.Offset == 0 { // Use the offset of the tombstone in the same commit.
 		one.Offset = r.Offset - 1
 	}
 	if was := e.open[one.Name()]; was != nil && one.Removal == 0 {
@@ -220,7 +224,8 @@ func (e *erasing) drop(name string) {
 	e.count.Store(int64(len(e.open)))
 }
 
-// remove removes what erasures name, and notes that. With erase, files must lose it soon.
+// remove removes the events of the given erasures and records the progress. If erase is set, the files must be
+// rewritten soon.
 func (e *erasing) remove(ctx context.Context, all []*event.Erasure, erase bool) error {
 	if len(all) == 0 {
 		return nil
@@ -261,7 +266,8 @@ func (e *erasing) remove(ctx context.Context, all []*event.Erasure, erase bool) 
 	return e.note(ctx, all)
 }
 
-// note writes how far erasures have come. Where somebody has wished for more meanwhile, that stands, and is learned next.
+// recordProgress appends the progress of the erasures. If a newer request has extended one of them meanwhile, that
+// request wins and is read in the next pass.
 func (e *erasing) note(ctx context.Context, all []*event.Erasure) error {
 	for some := range slices.Chunk(all, mostNoted) {
 		err := e.noteAtOnce(ctx, some)
@@ -298,7 +304,7 @@ func (e *erasing) noteAtOnce(ctx context.Context, some []*event.Erasure) error {
 
 func newID() string { return rand.Text() }
 
-// findDone reads up to where all erasures are done.
+// loadCheckpoint reads the offset up to which all erasures are complete.
 func (e *erasing) findDone(ctx context.Context) error {
 	_, at, err := e.w.Log.Head(ctx, []byte(event.Erasures), nil)
 	if err != nil {
@@ -318,7 +324,7 @@ func (e *erasing) findDone(ctx context.Context) error {
 
 func (e *erasing) full() bool { return e.count.Load() >= mostOpen }
 
-// noteDone writes up to where all are done, so that the next leader need not read them.
+// saveCheckpoint records the offset up to which all erasures are complete, so that the next leader can skip them.
 func (e *erasing) noteDone(ctx context.Context) error {
 	if len(e.open) > 0 || e.newest == e.done {
 		return nil
@@ -331,7 +337,7 @@ func (e *erasing) noteDone(ctx context.Context) error {
 	return err
 }
 
-// tell lets go on who waits until readers are not given what goes.
+// notifyHidden wakes the callers of waitHidden.
 func (e *erasing) tell() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -340,7 +346,7 @@ func (e *erasing) tell() {
 	e.changed = make(chan struct{})
 }
 
-// await waits until no reader is given what was to go by an offset.
+// waitHidden waits until the events of all erasures up to an offset are hidden from readers.
 func (e *erasing) await(ctx context.Context, offset uint64) error {
 	for {
 		e.mu.Lock()
@@ -358,12 +364,12 @@ func (e *erasing) await(ctx context.Context, offset uint64) error {
 	}
 }
 
-// newest is the newest event of a stream; nil: it has none.
+// newest returns the newest event of a stream, or nil if it has none.
 func (w *Worker) newest(ctx context.Context, topic, key string) (*eventwire.Recorded, error) {
 	return w.one(ctx, event.ReadSpec{Topic: []byte(topic), Key: []byte(key), From: event.Point{Kind: event.End}, Backwards: true})
 }
 
-// one reads one event of a stream.
+// readOne reads a single event of a stream.
 func (w *Worker) one(ctx context.Context, spec event.ReadSpec) (*eventwire.Recorded, error) {
 	spec.Scope, spec.Limit = event.ScopeStream, 1
 	r, err := w.Log.Read(ctx, spec)

@@ -16,20 +16,21 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Place is where a topic's streams are.
+// Place describes where a topic's streams are stored.
 type Place struct {
-	// ShardOf is the shard of a stream.
+	// ShardOf returns the shard of a stream.
 	ShardOf func(key string) uint32
-	// Kafka is the topic there that has the truth of this one; empty: none has.
+	// Kafka is the Kafka topic that backs this topic, or empty if there is none.
 	Kafka string
-	// Reads are the states from which handlers load its entities; nil: none is known.
+	// Reads lists the states from which handlers can load the topic's entities, or is nil if no handler is known.
 	Reads *event.States
 }
 
-// Holder is who may still hold what was erased: a node, a node that was removed, a subscription, or the source of a derived topic.
+// Holder is a party that may still have a copy of erased events: a node, a removed node, a subscription, or the source
+// of a derived topic.
 type Holder struct{ Kind, Name, Reason string }
 
-// The kinds of holders.
+// Values of Holder.Kind.
 const (
 	HolderNode         = "node"
 	HolderRemovedNode  = "removed_node"
@@ -37,80 +38,87 @@ const (
 	HolderSource       = "source"
 )
 
-// Reader is a subscription or the source of a derived topic, as far as it has come in a shard.
+// Reader describes the progress of a subscription, or of the source of a derived topic, in one shard.
 type Reader struct {
 	// Kind is HolderSubscription or HolderSource.
 	Kind, Name string
 	Shard      uint32
 	Offset     uint64
 	Reads      func(topic string) bool
-	// Holds reports whether it holds back a stream, since one of its events failed; nil: it holds back none.
+	// Holds reports whether the reader has parked a stream after a failed event. It is nil if no stream is parked.
 	Holds func(topic, key string) bool
-	// Remains says what it has written elsewhere that no deletion of a stream reaches, and what to do; empty: nothing, as far as that is known here.
+	// Remains describes output of the reader that a stream deletion does not reach, and how to clean it up. It is empty
+	// if no such output is known.
 	Remains string
 }
 
-// Answer is that of another node.
+// Answer is another node's response.
 type Answer struct {
 	Body []byte
 	Err  error
 }
 
-// ErasureOptions is what the service is made of.
+// ErasureOptions configures the Erasures service.
 type ErasureOptions struct {
-	// Topic finds one.
+	// Topic looks up a topic.
 	Topic func(ctx context.Context, name string) (Place, error)
-	// Allow waits until every member of the cluster can follow removals, or says which cannot.
+	// Allow waits until every cluster member supports removal records, or returns an error that names one that does
+	// not.
 	Allow func(ctx context.Context) error
-	// Others asks all other nodes the same. They answer by AnswerPeer.
+	// Others sends a request to all other nodes, which handle it in AnswerPeer.
 	Others func(ctx context.Context, method string, body []byte) []Answer
-	// Replicas names the nodes that have one of each shard, and Self is this one.
+	// Replicas returns the nodes that hold a replica of each shard. Self is this node's name.
 	Replicas func() map[uint32][]string
 	Self     string
-	// ErasedUpTo says which removals the files here have followed, by shard.
+	// ErasedUpTo returns, for each shard, the last removal applied to the local files.
 	ErasedUpTo func() map[uint32]uint64
-	// Removed names the nodes that were removed from the cluster.
+	// Removed returns the nodes that were removed from the cluster.
 	Removed func() []string
-	// Readers are those of some shards.
+	// Readers returns the readers of the given shards.
 	Readers func(ctx context.Context, shards []uint32) []Reader
-	// TopicEvents counts those of a topic, UsersOf names the resources that name it, and DropTopic has it deleted with its events.
+	// TopicEvents counts a topic's events, UsersOf returns the resources that refer to it, and DropTopic deletes it
+	// with its events.
 	TopicEvents func(ctx context.Context, topic string) (uint64, error)
 	UsersOf     func(topic string) []string
 	DropTopic   func(ctx context.Context, topic string) error
 	Limits      *limits.Limits
 }
 
-// Erasures is the service of that name. A node answers for the shards that it leads, and asks the others for theirs.
+// Erasures implements the gRPC service of the same name. A node handles the shards that it leads and forwards requests
+// to the other nodes for the rest.
 type Erasures struct {
 	gestav1.UnimplementedErasuresServer
 	r *Retention
 	o ErasureOptions
 }
 
-// NewErasures makes it.
+// NewErasures returns the service.
 func NewErasures(r *Retention, o ErasureOptions) *Erasures { return &Erasures{r: r, o: o} }
 
 const (
-	// mostWishes is how much can be asked for in one call.
+	// maxErasuresPerCall limits the number of keys or event IDs in one call.
 	mostWishes = 1_000
-	// leaderWait is how long a call waits for the leaders of all shards that it needs, and leaderRest is the rest between two tries.
+	// leaderWait is how long a call waits for the leaders of the shards that it needs. leaderRetryInterval is the pause
+	// between attempts.
 	leaderWait = 15 * time.Second
 	leaderRest = 50 * time.Millisecond
-	// removalWait is how long a leader waits until nobody is given what goes, before it answers that it is under way.
+	// removalWait is how long a leader waits for the events to be hidden before it replies that the removal is in
+	// progress.
 	removalWait = 10 * time.Second
 )
 
-// found is an erasure as its shard's leader knows it.
+// eraseResult is an erasure as reported by its shard's leader.
 type found struct {
 	event.Erasure
 	Shard uint32
-	// Asked is set when there is anything to tell, Dry when nothing was removed, and Before when nothing was left to remove.
+	// Asked is set if an erasure exists or would exist. Dry is set for a dry run. Before is set if an earlier request
+	// had already removed everything.
 	Asked, Dry, Before bool
 
-	offset uint64 // at which that was asked for; 0: nothing was written
+	offset uint64 // offset of the request in the log, or 0 if nothing was written
 }
 
-// DeleteStream deletes one.
+// DeleteStream deletes a stream.
 func (s *Erasures) DeleteStream(ctx context.Context, q *gestav1.DeleteStreamRequest) (*gestav1.DeleteStreamResponse, error) {
 	all, err := s.fulfil(ctx, []wish{{Topic: q.GetTopic(), Key: q.GetKey(), Dry: q.GetDryRun(), ID: q.GetId()}})
 	if err != nil {
@@ -122,7 +130,7 @@ func (s *Erasures) DeleteStream(ctx context.Context, q *gestav1.DeleteStreamRequ
 	return &gestav1.DeleteStreamResponse{Erasure: message(&all[0], "", nil)}, nil
 }
 
-// Erase erases streams, or events of one.
+// Erase erases whole streams, or individual events of one stream.
 func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1.EraseResponse, error) {
 	wishes, err := wishesOf(q)
 	if err != nil {
@@ -167,7 +175,7 @@ func wishesOf(q *gestav1.EraseRequest) (all []wish, err error) {
 	return all, nil
 }
 
-// fulfil brings wishes to the leaders of their shards until each has an answer.
+// execute sends the requests to the leaders of their shards, and retries until each has a result.
 func (s *Erasures) fulfil(ctx context.Context, wishes []wish) ([]found, error) {
 	topic := wishes[0].Topic
 	place, err := s.topic(ctx, topic)
@@ -232,7 +240,8 @@ func (s *Erasures) topic(ctx context.Context, name string) (Place, error) {
 	return place, err
 }
 
-// answerWishes fulfils those whose streams this node leads. Single events go all, or none does.
+// handleRequests executes the requests for the shards that this node leads. Requests for individual events are
+// validated first, so that one invalid request rejects them all.
 func (s *Erasures) answerWishes(ctx context.Context, wishes []wish) (all []found, err error) {
 	place, err := s.o.Topic(ctx, wishes[0].Topic)
 	if err != nil {
@@ -268,12 +277,12 @@ func (s *Erasures) answerWishes(ctx context.Context, wishes []wish) (all []found
 	return all, nil
 }
 
-// atOnce is how many wishes are fulfilled side by side: the log writes their commits together.
+// maxConcurrentRequests is the number of requests executed concurrently, which lets the log batch their commits.
 const atOnce = 64
 
-// fulfilHere fulfils wishes as far as their shards are led here.
+// executeLocal executes the requests whose shards this node leads.
 func (s *Erasures) fulfilHere(ctx context.Context, place *Place, wishes []wish) (all []found, err error) {
-	var mu sync.Mutex // of what is returned
+	var mu sync.Mutex // guards all and err
 	var busy sync.WaitGroup
 	began, room := s.r.o.Clock.Now(), make(chan struct{}, atOnce)
 	for i := range wishes {
@@ -302,14 +311,14 @@ func (s *Erasures) fulfilHere(ctx context.Context, place *Place, wishes []wish) 
 	return all, err
 }
 
-// The questions that nodes ask each other.
+// Methods of the RPCs between nodes.
 const (
 	fulfilMethod = "erasures/fulfil"
 	listMethod   = "erasures/list"
 	filesMethod  = "erasures/files"
 )
 
-// AnswerPeer answers another node; handled is false for what is not asked of erasures.
+// AnswerPeer serves another node's RPC. It returns handled == false if the method is not an erasure method.
 func (s *Erasures) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	switch method {
 	case fulfilMethod:
@@ -336,7 +345,7 @@ func reply[Q any](ctx context.Context, body []byte, serve func(context.Context, 
 	return json.Marshal(all)
 }
 
-// gather asks this node and all others. Who cannot be reached has no answer; any other failure is the call's.
+// fanOut runs a request on this node and all others. It skips unreachable nodes; any other error fails the call.
 func gather[Q any](ctx context.Context, s *Erasures, method string, q Q, serve func(context.Context, Q) ([]found, error)) ([]found, error) {
 	all, err := serve(ctx, q)
 	if err != nil {
@@ -386,7 +395,7 @@ func message(f *found, state string, holders []Holder) *gestav1.Erasure {
 	return m
 }
 
-// The states of an erasure.
+// States of an erasure.
 const (
 	StateRequested = "requested"
 	StateRemoved   = "removed"

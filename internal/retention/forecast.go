@@ -6,17 +6,17 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Forecast says what a rule would do to the events that a topic has on a shard now.
+// Forecast describes the effect that a policy would have on a topic's current events in one shard.
 type Forecast struct {
 	Shard uint32 `json:"shard"`
-	// Events and Bytes would go at once, and as much again as the others let go.
+	// Events and Bytes would be deleted immediately, provided that the shard's other topics allow it.
 	Events uint64 `json:"events,omitempty"`
 	Bytes  int64  `json:"bytes,omitempty"`
-	// Forever are topics on the shard that keep everything from its beginning on: nothing goes behind their first event.
+	// Forever lists the topics on the shard that keep all events. Nothing after their first event can be deleted.
 	Forever []string `json:"forever,omitempty"`
 }
 
-// Forecast says for each shard of a topic that is led here what a rule would remove.
+// Forecast returns the effect of a policy on each of the topic's shards that this node leads.
 func (r *Retention) Forecast(ctx context.Context, topic string, keep *resource.Keep, shards []uint32) (all []Forecast, err error) {
 	rule := *ruleOf(keep, len(shards))
 	for _, number := range shards {
@@ -35,7 +35,7 @@ func (r *Retention) Forecast(ctx context.Context, topic string, keep *resource.K
 
 func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecast, error) {
 	if !rule.limited() {
-		return Forecast{Shard: w.Number}, nil // nothing goes from the beginning
+		return Forecast{Shard: w.Number}, nil // the policy trims nothing
 	}
 	alone := Worker{Options: w.Options, Number: w.Number, Log: w.Log, Shard: w.Shard, Logger: w.Logger, of: w.of}
 	alone.keeper.Time = wall(w.Clock.Now()).Add(leastAge)
@@ -66,7 +66,7 @@ func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecas
 	return result, nil
 }
 
-// shareOf is what events take of a segment, if all in it are of one size.
+// estimateBytes estimates the bytes that some events occupy in a segment, assuming that all events have the same size.
 func shareOf(s *part, has share) int64 {
 	all := uint64(0)
 	for _, t := range s.topics {

@@ -11,16 +11,16 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// front removes whole segments from the log's beginning once every event in them may go.
+// trimmer is the job that deletes whole segments from the start of the log once all their events may be deleted.
 type front struct {
 	*Worker
 	weights map[string]map[uint64]*weight // by topic and segment
-	trimmed time.Time                     // by this worker
+	trimmed time.Time                     // when this worker last trimmed
 	waited  readers
-	last    uint64 // the newest offset in the last round
+	last    uint64 // the last offset in the previous round
 }
 
-// weight is what a topic has in a segment.
+// cachedWeight is the cached event count and size of a topic in one segment.
 type weight struct {
 	shard.Weight
 	generation, hides uint64
@@ -33,14 +33,16 @@ func trimFront(w *Worker) func(context.Context) error {
 }
 
 const (
-	// hurry is when it is looked again while limits in bytes or events are near, so that a log in full flow stays at its limit.
+	// fastRoundInterval is the interval between rounds while a size or count limit is near, so that a busy log stays
+	// close to its limit.
 	hurry = 500 * time.Millisecond
-	// mostRolls is into how many segments the log is parted at least, where rolls make them.
+	// maxRolls bounds the number of segments that early rolls create: a segment is rolled for a size or count limit
+	// only if it holds at least 1/maxRolls of the log.
 	mostRolls = 64
-	// worthwhile is which part of the log is removed at least at a time, and patience how long less than that waits.
+	// A trim removes at least 1/minTrimDivisor of the log. A smaller one waits for smallTrimDelay.
 	worthwhile = 32
 	patience   = time.Minute
-	// leastRoll is for how many events a segment is ended at least because of a limit by their number.
+	// minRollEvents is the minimum number of events in a segment that is rolled because of a count limit.
 	leastRoll = 1000
 )
 
@@ -61,7 +63,8 @@ func (f *front) round(ctx context.Context) error {
 		return err
 	}
 	c := p.decide(nil)
-	if f.worth(p, c.parts) || limited && c.parts > 0 { // then it is told who holds back how much
+	// The status also reports who blocks deletion, and how many bytes.
+	if f.worth(p, c.parts) || limited && c.parts > 0 {
 		held, err := f.holding(ctx, p, c.parts)
 		if err != nil {
 			return err
@@ -69,7 +72,7 @@ func (f *front) round(ctx context.Context) error {
 		c = p.decide(held)
 	}
 	if !limited {
-		c.holders = nil // only what is empty goes
+		c.holders = nil // only empty segments are trimmed
 	}
 	f.report(p, c)
 	if f.worth(p, c.parts) {
@@ -78,7 +81,7 @@ func (f *front) round(ctx context.Context) error {
 	return f.roll(ctx, p, c.forever)
 }
 
-// tellTime notes what time it is, here and in the log.
+// updateClock checks the clock for jumps and writes a checkpoint to the log if one is due.
 func (w *Worker) tellTime(ctx context.Context) error {
 	if !w.keeper.known {
 		if err := w.keeper.read(ctx, w); err != nil {
@@ -93,7 +96,7 @@ func (w *Worker) tellTime(ctx context.Context) error {
 	return nil
 }
 
-// look finds out what the log has.
+// inspect collects the state of the log that a trim decision needs.
 func (f *front) look(ctx context.Context) (*picture, error) {
 	portions, err := f.Shard.Portions()
 	if err != nil {
@@ -125,7 +128,8 @@ func (f *front) look(ctx context.Context) (*picture, error) {
 	return p, f.weigh(ctx, p)
 }
 
-// visible leaves out what is gone and still in a segment's file: it holds back nothing, and no limit counts it.
+// excludeHidden discounts the events that were removed but are still in a segment's file. They neither block deletion
+// nor count toward a limit.
 func (f *front) visible(ctx context.Context, s *part) error {
 	for topic := range s.topics {
 		weigh := f.hasSome
@@ -143,7 +147,8 @@ func (f *front) visible(ctx context.Context, s *part) error {
 	return nil
 }
 
-// sure is how late it is at least. Who has let events go at once since the clock has jumped says that it is right.
+// safeNow returns a lower bound for the current time. An operator who has requested immediate deletion since the last
+// clock jump has confirmed that the clock is right.
 func (f *front) sure() time.Time {
 	for _, r := range f.Rules {
 		if !r.Said.Before(f.keeper.Doubt) {
@@ -153,7 +158,7 @@ func (f *front) sure() time.Time {
 	return f.keeper.Time.Add(-f.keeper.ahead())
 }
 
-// openTopics finds what the topics that have rules have in what is not sealed.
+// countOpenSegment counts the events in the unsealed segment for each topic that has a policy.
 func (f *front) openTopics(ctx context.Context, s *part) error {
 	if s.others = s.LastOffset + 1 - s.FirstOffset; s.others == 0 {
 		return nil
@@ -183,7 +188,7 @@ func (f *front) openTopics(ctx context.Context, s *part) error {
 	return nil
 }
 
-// weigh finds out how many bytes the topics have that are limited by them.
+// measureBytes computes the size per segment of each topic that has a size limit.
 func (f *front) weigh(ctx context.Context, p *picture) error {
 	for i := range p.parts {
 		s := &p.parts[i]
@@ -208,7 +213,8 @@ func (f *front) weigh(ctx context.Context, p *picture) error {
 	return nil
 }
 
-// bytesOf is what a topic takes of a sealed segment: all that its events do not share with those of others, such as cursors.
+// bytesOf returns a topic's share of a sealed segment's size. A topic that is alone in the segment is charged for all
+// of it, except the share of system events such as cursors.
 func (f *front) bytesOf(ctx context.Context, topic string, s *part) (int64, error) {
 	if len(s.topics) == 1 && s.own == 0 && s.Hides == 0 {
 		return s.Bytes, nil
@@ -231,12 +237,12 @@ func (f *front) bytesOf(ctx context.Context, topic string, s *part) (int64, erro
 	return int64(float64(s.Bytes) * float64(has.Bytes) / float64(max(all, 1))), nil
 }
 
-// weightOf adds up what a topic has in a segment. What is known already is not counted again.
+// weightOf returns the event count and size of a topic in a segment, reusing earlier results.
 func (f *front) weightOf(ctx context.Context, topic string, s *part) (*weight, error) {
 	return f.weighed(ctx, topic, s, math.MaxUint64)
 }
 
-// hasSome counts no further than to the first events of a topic.
+// weightOfFirst is like weightOf, but stops at the topic's first events.
 func (f *front) hasSome(ctx context.Context, topic string, s *part) (*weight, error) {
 	return f.weighed(ctx, topic, s, 1)
 }
@@ -266,19 +272,20 @@ func (f *front) weighed(ctx context.Context, topic string, s *part, most uint64)
 	return w, nil
 }
 
-// worth reports whether the first segments are worth a removal: each ends a segment, so many small ones would make many more.
+// worthTrimming reports whether the first n segments are worth a removal. Each removal seals a segment, so frequent
+// small removals would create many small segments.
 func (f *front) worth(p *picture, parts int) bool {
 	some := slices.ContainsFunc(p.parts[:parts], func(s part) bool { return len(s.topics) > 0 })
 	if !some && parts < mostRolls {
 		return false
 	}
-	fewer := parts > 1 || len(p.parts) <= mostRolls // each removal would leave one for a later removal
+	fewer := parts > 1 || len(p.parts) <= mostRolls // Otherwise each trim would just create a segment for a later trim.
 	return p.bytes(0, parts) >= p.bytes(0, len(p.parts))/worthwhile || fewer && p.now.Sub(f.trimmed) >= patience || f.Shard.Status().Refusal != nil
 }
 
-// trim removes the first segments.
+// trim deletes the first n segments.
 func (f *front) trim(ctx context.Context, p *picture, parts int) error {
-	if open := &p.parts[parts]; open.LastOffset < open.FirstOffset { // the log must begin with some event
+	if open := &p.parts[parts]; open.LastOffset < open.FirstOffset { // The log must start with an event.
 		if err := f.keeper.write(ctx, f.Log); err != nil {
 			return err
 		}
@@ -287,7 +294,7 @@ func (f *front) trim(ctx context.Context, p *picture, parts int) error {
 	if err := f.carry(ctx, segment); err != nil {
 		return err
 	}
-	if current, err := f.current(ctx); !current { // there can be many cursors
+	if current, err := f.current(ctx); !current { // Carrying many cursors takes time, so check the policies again.
 		return err
 	}
 	if err := f.Shard.TrimForgetting(ctx, segment, f.Forgets); err != nil {
@@ -305,11 +312,11 @@ func (f *front) trim(ctx context.Context, p *picture, parts int) error {
 	return f.keeper.write(ctx, f.Log)
 }
 
-// roll ends the open segment where that lets its events go in time: a quiet topic would never fill it.
+// roll seals the open segment if that is needed for its events to expire on time. A quiet topic would never fill it.
 func (f *front) roll(ctx context.Context, p *picture, forever bool) error {
 	open := &p.parts[len(p.parts)-1]
 	if open.Sealed || open.others > 0 || forever {
-		return nil // it would stay all the same
+		return nil // the segment could not be deleted anyway
 	}
 	age, every := time.Duration(0), true
 	full, grows := false, open.LastOffset > f.last

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 )
 
-// jobs are those of every shard, in the order in which they run. Each is begun once in a term, and then called in every round: it does what is due, and
-// returns soon when that is nothing.
+// jobs lists the jobs of every shard in execution order. Each is created once per term and then called in every round.
+// It does the work that is due, and returns quickly if there is none.
 var jobs = []struct {
 	name  string
 	begin func(*Worker) func(context.Context) error
@@ -17,11 +17,11 @@ var jobs = []struct {
 	{"replaced", removeReplaced},
 }
 
-// job is one that was begun.
+// job is a running job.
 type job struct {
 	name   string
 	run    func(context.Context) error
-	failed string // with what the last round ended
+	failed string // the error of the previous round
 }
 
 func begin(w *Worker) (all []*job) {
@@ -31,7 +31,7 @@ func begin(w *Worker) (all []*job) {
 	return all
 }
 
-// round runs the job once. The same failure is logged once.
+// round runs the job once. It does not log the same error twice in a row.
 func (j *job) round(ctx context.Context, log *slog.Logger) {
 	err := j.run(ctx)
 	if ctx.Err() != nil {

@@ -7,23 +7,23 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// The server's own topics keep what is loaded, whoever is declared: cursors what they were when they were last written whole, and what has changed since. Of
-// everything else the newest event says all.
+// System topics are always compacted, regardless of any policy. A cursor stream keeps its last full snapshot and the
+// changes since then. Every other system stream keeps only its newest event.
 
-// ownRule is that of these topics. own stands for what ownStreams say.
+// systemRule is the policy of the system topics. systemReplacing is a sentinel that defers the choice to systemStreams.
 var (
 	ownRule = Rule{Newest: true}
 	own     shard.Replacing
 )
 
-// ownStreams are what may be replaced in a stream of these topics.
+// systemStreams holds the compaction modes of system streams.
 type ownStreams struct{ cursor, newest shard.Replacing }
 
 func newOwnStreams() ownStreams {
 	return ownStreams{shard.Replacing{States: event.States{All: true}}, shard.Replacing{Newest: true}}
 }
 
-// of says what of a stream is replaced. The keys of cursors have two parts.
+// modeFor returns the compaction mode of a system stream. A cursor's key has two parts.
 func (o *ownStreams) of(topic, key []byte) *shard.Replacing {
 	if string(topic) == event.Cursors && bytes.IndexByte(key, '/') > 0 {
 		return &o.cursor

@@ -9,38 +9,39 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// leastAge is how long every event is kept, whatever the rules say.
+// minAge is the minimum time for which every event is kept, regardless of policy.
 const leastAge = time.Minute
 
-// part is a segment, with what each topic has in it. The server's own topics are left out: they hold nothing.
+// segmentInfo describes a segment and each topic's usage of it. It omits system topics, which never block deletion.
 type part struct {
 	shard.Portion
 	topics map[string]share
-	// others are events of topics without rules in an open part.
+	// others counts the events of topics without a policy, in the open segment only.
 	others uint64
-	// own are events of the server's own in a sealed part.
+	// system counts system events, in sealed segments only.
 	own uint64
 }
 
-// share is what a topic has in a part.
+// usage is a topic's event count and size in a segment.
 type share struct {
 	events uint64
 	bytes  int64
 }
 
-// picture is all that decides which segments go.
+// logState holds all inputs to the decision of which segments to trim.
 type picture struct {
 	now time.Time
-	// sure is how late it is at least: earlier than now while the clock may be ahead. Ages are counted up to it.
+	// safeNow is a lower bound for the current time, against which ages are measured. It is earlier than now while the
+	// clock may be ahead.
 	sure  time.Time
 	rules map[string]Rule
-	// parts are the log's segments, the oldest first; the last one is open, and stays.
+	// segments lists the log's segments, oldest first. The last one is open and is never trimmed.
 	parts    []part
-	portions []shard.Portion // of the same segments
+	portions []shard.Portion // for the same segments
 	window   event.Settings
 }
 
-// Why a topic lets no more of its segments go.
+// Reasons why no more of a topic's segments can be deleted.
 const (
 	WhyEverything = "keeps everything"
 	WhyLimit      = "limit not reached"
@@ -48,10 +49,10 @@ const (
 	WhyClock      = "clock is not steady"
 	WhyWindow     = "ids are remembered"
 	WhySegment    = "segment has newer events"
-	whyHeld       = "held back by " // and who does that
+	whyHeld       = "held back by " // followed by the name of the blocker
 )
 
-// lets counts how many of the first segments a topic lets go, and says why it stops there.
+// deletable returns how many leading segments a topic allows to be deleted, and the reason why it allows no more.
 func (p *picture) lets(topic string) (n int, why string) {
 	rule, ruled := p.rules[topic]
 	var rest share
@@ -81,7 +82,8 @@ func (p *picture) lets(topic string) (n int, why string) {
 	return len(p.parts), ""
 }
 
-// keeps says why a rule keeps what a topic has in a part when so much is left behind it; empty: it may go.
+// keepReason returns the reason why a policy keeps a topic's events in a segment, or "" if they may be deleted. rest is
+// the topic's usage in all later segments.
 func (p *picture) keeps(r *Rule, s *part, has, rest share) string {
 	ended := p.now.Sub(time.Unix(0, s.Ends))
 	if ended < leastAge {
@@ -104,18 +106,20 @@ func (p *picture) keeps(r *Rule, s *part, has, rest share) string {
 	return ""
 }
 
-// passed reports whether a limit is passed within a part: with it, this is what the topic has left.
+// limitExceededWithin reports whether a limit falls inside a segment. left is the topic's usage in this and all later
+// segments.
 func (p *picture) passed(r *Rule, s *part, left share) bool {
 	return r.Events > 0 && left.events > r.Events || r.Bytes > 0 && left.bytes > r.Bytes || r.Age > 0 && p.now.Sub(time.Unix(0, s.Begins)) >= r.Age
 }
 
-// remembered reports whether the ids of events in a part may still be known: a late repeat of one that is gone would be written again.
+// inDedupWindow reports whether a segment's event IDs may still be in the deduplication window. If those events were
+// deleted, a late retry would be appended again.
 func (p *picture) remembered(s *part, ended time.Duration) bool {
 	last := p.parts[len(p.parts)-1].LastOffset
 	return ended < p.window.IDWindow && last-min(s.LastOffset, last) < p.window.IDWindowEvents
 }
 
-// topics are those that have events.
+// topics returns the topics that have events.
 func (p *picture) topics() map[string]bool {
 	all := map[string]bool{}
 	for i := range p.parts {
@@ -126,7 +130,7 @@ func (p *picture) topics() map[string]bool {
 	return all
 }
 
-// bytes adds up what segments take.
+// bytes returns the total size of the segments in [from, to).
 func (p *picture) bytes(from, to int) (sum int64) {
 	for i := from; i < to; i++ {
 		sum += p.parts[i].Bytes
@@ -134,29 +138,32 @@ func (p *picture) bytes(from, to int) (sum int64) {
 	return sum
 }
 
-// cut is where the log is to begin.
+// trimPlan is the decision on where the log should start.
 type cut struct {
-	// parts go, and ruled would go if it were not for topics that keep everything, and for readers.
+	// segments is the number of segments to delete. expired is the number that would be deleted if no reader and no
+	// topic without a policy blocked them.
 	parts, ruled int
 	holders      []Keeper
-	why          map[string]string // by topic: why it lets no more go
-	forever      bool              // a topic keeps everything
+	why          map[string]string // by topic, the reason why no more is deleted
+	forever      bool              // set if some topic keeps all events
 }
 
-// Keeper keeps events that the rules let go.
+// Keeper is a topic or reader that blocks the deletion of expired or superseded events.
 type Keeper struct {
 	// Kind is topic, subscription or source.
 	Kind  string `json:"kind"`
 	Name  string `json:"name"`
 	Bytes int64  `json:"bytes"`
-	// Replaced is the topic of which it keeps events that others have replaced, however many bytes those are; empty: it keeps whole segments.
+	// Replaced names the topic whose compaction is blocked, in which case the size is not reported. It is empty if
+	// whole segments are blocked.
 	Replaced string `json:"replaced,omitempty"`
-	// Since is when the first of the events was recorded that it holds back, and Until how long a reader may do that; zero: for ever.
+	// Since is the recorded time of the first blocked event. Until is when the reader's retention hold expires, or zero
+	// if it never does.
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until,omitzero"`
 }
 
-// decide finds where the log is to begin. Readers hold back what they have not had.
+// plan decides where the log should start. Readers block the deletion of events that they have not received.
 func (p *picture) decide(readers []reader) cut {
 	open := len(p.parts) - 1
 	c := cut{parts: open, ruled: open, why: map[string]string{}}
@@ -200,7 +207,8 @@ func (p *picture) decide(readers []reader) cut {
 	return c
 }
 
-// limited adds up what those segments take that have events of topics with limits: of others nothing would go.
+// limitedBytes returns the total size of the segments in [from, to) that contain a topic with a limit. Other segments
+// would not be deleted anyway.
 func (p *picture) limited(from, to int) (sum int64) {
 	for i := from; i < to; i++ {
 		for name := range p.parts[i].topics {
@@ -213,7 +221,7 @@ func (p *picture) limited(from, to int) (sum int64) {
 	return sum
 }
 
-// has reports whether a topic has events in some of the parts.
+// hasEvents reports whether a topic has events in the segments in [from, to).
 func (p *picture) has(topic string, from, to int) bool {
 	return from < to && slices.ContainsFunc(p.parts[from:to], func(s part) bool { return s.topics[topic].events > 0 })
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// Waiting is who reads a shard and has not finished everything.
+// Waiting is a reader of a shard that has not processed all events yet.
 type Waiting struct {
 	// Kind is subscription or source.
 	Kind, Name string
-	// Hold is how long events wait for it.
+	// Hold is the reader's retention hold: how long deletion waits for it.
 	Hold time.Duration
-	// Since is when it began to read; older events wait from then on.
+	// Since is when the reader started. For older events, the hold counts from this time.
 	Since time.Time
-	// Reads reports whether it reads a topic.
+	// Reads reports whether the reader consumes a topic.
 	Reads func(topic string) bool
-	// Position is the offset up to which everything is finished but for Held.
+	// Position is the offset up to which all events are processed, except those in Held.
 	Position uint64
-	// Held are events that are kept for it before that: those where parked streams wait.
+	// Held lists the events before Position that the reader still needs, because they or their streams are parked.
 	Held []Held
 }
 
-// since is when it began to wait for what was recorded at a time.
+// holdStart returns when the reader's hold starts for an event with the given recorded time.
 func (w *Waiting) since(recorded int64) time.Time {
 	if t := time.Unix(0, recorded); t.After(w.Since) {
 		return t
@@ -32,16 +32,17 @@ func (w *Waiting) since(recorded int64) time.Time {
 	return w.Since
 }
 
-// Held is an event, and when it was recorded, in nanoseconds since 1970; 0: that is not known.
+// Held is a parked event. Recorded is its recorded time in Unix nanoseconds, or 0 if unknown.
 type Held struct {
 	Offset   uint64
 	Recorded int64
-	// Topic and Key name its stream, all of which waits from there on; Alone: only the event does.
+	// Topic and Key identify the event's stream. All later events of the stream are held too, unless Alone is set.
 	Topic, Key string
 	Alone      bool
 }
 
-// next finds what else waits where the time of a held event is over: the first event of its stream in a segment whose time is not.
+// nextHeld is called when the hold on a parked event has expired. It returns the first event of the same stream in a
+// segment whose hold has not expired.
 func (w *Worker) next(h Held, portions []shard.Portion, over func(recorded int64) bool) (next Held, some bool, err error) {
 	i := slices.IndexFunc(portions, func(e shard.Portion) bool { return e.LastOffset > h.Offset && e.Ends > 0 && !over(e.Ends) })
 	if i < 0 || h.Alone {
@@ -58,21 +59,22 @@ func (w *Worker) next(h Held, portions []shard.Portion, over func(recorded int64
 	return h, true, nil
 }
 
-// reader is one that holds back events: from is the first of them, which waits since then, and until it goes with its segment.
+// blocker is a reader that blocks trimming. from is the first offset that it needs. Its hold runs from since to until,
+// after which the event is deleted with its segment.
 type reader struct {
 	Waiting
 	from  uint64
 	since time.Time
 	until time.Time
-	late  bool // it has not had events whose time is over
+	late  bool // set if the hold on some undelivered events has expired
 }
 
-// readers are those that the last round has found.
+// warnState tracks the warnings about the readers that the last round found.
 type readers struct {
-	waited map[string]string // what was last logged of each that waits for long
+	waited map[string]string // the last warning for each lagging reader
 }
 
-// holding finds who still wants events of the first parts.
+// findBlockers returns the readers that still need events in the first n segments.
 func (f *front) holding(ctx context.Context, p *picture, parts int) (all []reader, err error) {
 	upTo := p.parts[parts-1].LastOffset
 	found, err := f.Readers(ctx, f.Number, f.Log, upTo)
@@ -98,7 +100,8 @@ func (f *front) holding(ctx context.Context, p *picture, parts int) (all []reade
 	return all, nil
 }
 
-// first finds the oldest event that a reader holds back: none that it has waited for too long. A segment waits as long as its newest event does.
+// findFirstNeeded finds the oldest event that a reader needs and whose hold has not expired. A segment is held as long
+// as its newest event is.
 func (f *front) first(p *picture, parts int, r *reader) error {
 	over := func(recorded int64) bool { return p.sure.Sub(r.Waiting.since(recorded)) >= r.Hold }
 	take := func(offset uint64, recorded, last int64) {
@@ -146,14 +149,15 @@ func (f *front) first(p *picture, parts int, r *reader) error {
 	return nil
 }
 
-// What is logged of a reader that holds back events.
+// Warning levels for a reader that blocks deletion.
 const (
 	waits    = "waits"
 	halfOver = "half"
 	loses    = "loses"
 )
 
-// warnOfLoss says once that events go without a reader: all that it has not had, or those of streams that are parked for it.
+// warnOfLoss warns once that events are being deleted before a reader has received them, because it lags or has parked
+// their streams.
 func (f *front) warnOfLoss(r *reader, said map[string]string) {
 	who := r.Kind + " " + r.Name
 	if f.waited.waited[who+loses] == "" {
@@ -162,7 +166,7 @@ func (f *front) warnOfLoss(r *reader, said map[string]string) {
 	said[who+loses] = loses
 }
 
-// warn says once when half of the time is over in which events wait for a reader.
+// warn warns once when half of a reader's retention hold has elapsed.
 func (f *front) warn(now time.Time, r *reader, said map[string]string) {
 	who := r.Kind + " " + r.Name
 	if said[who] = waits; now.Sub(r.since) < r.until.Sub(r.since)/2 {

@@ -14,13 +14,13 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// files is what a node says of its files: up to which removal they lack what was to be erased, by shard.
+// fileProgress is a node's report of the last removal applied to its files, by shard.
 type files struct {
 	Node string
 	UpTo map[uint32]uint64
 }
 
-// page asks for erasures of a topic.
+// listRequest asks for one page of a topic's erasures.
 type page struct {
 	Topic string
 	Keys  []string `json:",omitempty"`
@@ -33,7 +33,7 @@ const (
 	largestPage = 10_000
 )
 
-// ListErasures gives receipts.
+// ListErasures returns erasure receipts.
 func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequest) (*gestav1.ListErasuresResponse, error) {
 	if _, err := s.topic(ctx, q.GetTopic()); err != nil {
 		return nil, err
@@ -60,7 +60,8 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	return list, nil
 }
 
-// answerList lists those of the shards that this node leads: one more than a page, so that it is known whether there is another.
+// handleList lists the erasures of the shards that this node leads. It returns at least one more than the limit if
+// there is a next page.
 func (s *Erasures) answerList(ctx context.Context, q page) (all []found, err error) {
 	for _, w := range s.r.workers.all() {
 		some, err := w.list(ctx, &q)
@@ -72,7 +73,7 @@ func (s *Erasures) answerList(ctx context.Context, q page) (all []found, err err
 	return all, nil
 }
 
-// list gives a page of a shard's erasures, and the one behind it.
+// list returns a page of a shard's erasures, followed by the next erasure if there is one.
 func (w *Worker) list(ctx context.Context, q *page) (all []found, err error) {
 	if len(q.Keys) == 0 {
 		for _, prefix := range []string{q.Topic + "/", q.Topic + ":"} {
@@ -94,7 +95,7 @@ func (w *Worker) list(ctx context.Context, q *page) (all []found, err error) {
 			all = append(all, found{Erasure: *e, Shard: w.Number, Asked: true})
 		}
 	}
-	slices.Sort(events) // a page ends where the next one begins
+	slices.Sort(events) // pages must be contiguous in name order
 	for _, prefix := range slices.Compact(events) {
 		if all, err = w.listFrom(ctx, q, prefix, all); err != nil {
 			return nil, err
@@ -103,7 +104,7 @@ func (w *Worker) list(ctx context.Context, q *page) (all []found, err error) {
 	return all, nil
 }
 
-// listFrom adds erasures whose names begin with a prefix.
+// listFrom appends the erasures whose names start with prefix.
 func (w *Worker) listFrom(ctx context.Context, q *page, prefix string, all []found) ([]found, error) {
 	after := q.After
 	if after > prefix && !strings.HasPrefix(after, prefix) {
@@ -130,7 +131,7 @@ func (w *Worker) listFrom(ctx context.Context, q *page, prefix string, all []fou
 	return all, nil
 }
 
-// files asks every node for its own.
+// collectFileProgress asks every node for its fileProgress.
 func (s *Erasures) files(ctx context.Context) map[string]files {
 	all := map[string]files{s.o.Self: {Node: s.o.Self, UpTo: s.o.ErasedUpTo()}}
 	for _, a := range s.o.Others(ctx, filesMethod, nil) {
@@ -142,7 +143,7 @@ func (s *Erasures) files(ctx context.Context) map[string]files {
 	return all
 }
 
-// outlook is what a receipt needs to know of the cluster.
+// clusterState holds the cluster-wide inputs to an erasure receipt.
 type outlook struct {
 	files    map[string]files // by node
 	replicas map[uint32][]string
@@ -158,7 +159,7 @@ func (s *Erasures) look(ctx context.Context, all []found) *outlook {
 	return &outlook{files: s.files(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))}
 }
 
-// receipt says how far an erasure is, and who may still hold what it names.
+// receipt returns the state of an erasure and the parties that may still have its events.
 func (o *outlook) receipt(f *found) (state string, holders []Holder) {
 	for _, node := range o.replicas[f.Shard] {
 		if why := f.heldBy(node, o.files); why != "" {
@@ -186,7 +187,8 @@ func (o *outlook) receipt(f *found) (state string, holders []Holder) {
 	return state, holders
 }
 
-// leftWith says what a reader may have written elsewhere of an erasure's events; empty: nothing that is known of.
+// readerCopyReason describes the copies of the erased events that a reader may have written elsewhere. It returns "" if
+// none are known.
 func (f *found) leftWith(r *Reader) string {
 	had := r.Offset >= f.Offset
 	switch {
@@ -202,7 +204,7 @@ func (f *found) leftWith(r *Reader) string {
 	return r.Remains
 }
 
-// heldBy says why a node may still hold an erasure's events; empty: it does not.
+// nodeCopyReason returns the reason why a node may still have the erased events, or "" if it does not have them.
 func (f *found) heldBy(node string, nodes map[string]files) string {
 	there, answers := nodes[node]
 	upTo, known := there.UpTo[f.Shard]
@@ -219,7 +221,7 @@ func (f *found) heldBy(node string, nodes map[string]files) string {
 	return ""
 }
 
-// all are the workers, in the order of their shards.
+// all returns the workers, sorted by shard.
 func (a *workers) all() (all []*Worker) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

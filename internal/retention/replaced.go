@@ -9,30 +9,32 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// replaced removes what newer events and states have replaced: of the topics with such a rule, and always of the server's own. Each segment is looked at once in a
-// term, when what it has is old enough and its readers have had it. What was found is removed when it is worth a removal, each of which ends a segment.
+// compactor is the job that deletes events superseded by newer events or snapshots. It covers the topics with a
+// compaction policy and all system topics. It scans each segment once per term, when the segment is old enough and its
+// readers have received it. Superseded events accumulate until they are worth a removal, because each removal seals a
+// segment.
 type replaced struct {
 	*Worker
 	looked map[string]looked // by topic
 	own    ownStreams
 	found  shard.Selection
-	finds  map[string]shard.Portion // by user's topic: the newest segment by which some were found
-	since  time.Time                // when the first of them was found
-	urgent bool                     // somebody has let some of them go at once
+	finds  map[string]shard.Portion // by user topic, the newest segment whose scan may have selected events
+	since  time.Time                // when the first event was selected
+	urgent bool                     // set if an operator requested immediate deletion
 	open   map[string]*opened
 	lost   map[string]loss // by topic
-	// recalled: what an earlier leader has looked at is known.
+	// restored is set once the previous leader's scan progress has been loaded.
 	recalled bool
 }
 
-// looked is how far a topic was looked through, by which rule, and for what.
+// scanState records the last segment scanned for a topic, and the policy and compaction mode used.
 type looked struct {
 	segment uint64
 	by      Rule
 	how     *shard.Replacing
 }
 
-// like reports whether two rules replace the same events.
+// sameCompaction reports whether two policies supersede the same events.
 func (r *Rule) like(other *Rule) bool {
 	return r.Newest == other.Newest && r.State == other.State && r.Spares == other.Spares && r.After == other.After
 }
@@ -43,15 +45,15 @@ func removeReplaced(w *Worker) func(context.Context) error {
 }
 
 const (
-	// enoughFound is how many events are removed without waiting for more.
+	// maxPendingEvents is the number of selected events that triggers a removal immediately.
 	enoughFound = 4 << 20
-	// leastFound is how many bytes of events are removed at a time, if that is the part replacedPart of the log or mostFound, and leastOwn how many of the
-	// server's own.
+	// A removal is worthwhile at 1/compactDivisor of the log's size, clamped between minCompactBytes and
+	// maxCompactBytes, or at minSystemBytes of system events.
 	leastFound   = 1 << 20
 	mostFound    = 256 << 20
 	replacedPart = 8
 	leastOwn     = 16 << 20
-	// foundPatience is how long less than that waits.
+	// smallCompactDelay is how long a smaller selection waits.
 	foundPatience = 24 * time.Hour
 )
 
@@ -87,7 +89,7 @@ func (c *replaced) round(ctx context.Context) error {
 	}
 	c.note()
 	if rolled, err := c.roll(ctx, portions, rules); rolled || err != nil {
-		c.Again(hurry) // to go with the others
+		c.Again(hurry) // compact the new segment together with the others
 		return err
 	}
 	if c.worth(portions) {
@@ -96,7 +98,7 @@ func (c *replaced) round(ctx context.Context) error {
 	return nil
 }
 
-// rules are those by which something is replaced, and that are followed by now. The server's own topics always have one.
+// rules returns the compaction policies that are currently in effect. System topics always have one.
 func (c *replaced) rules(ctx context.Context) (map[string]*Rule, error) {
 	all := map[string]*Rule{}
 	for _, topic := range event.SystemTopics {
@@ -115,7 +117,8 @@ func (c *replaced) rules(ctx context.Context) (map[string]*Rule, error) {
 	return all, c.tellTime(ctx)
 }
 
-// forgetOthers drops what was found by rules that hold no more: what is not removed yet stays.
+// resetIfRulesChanged discards the selection if a policy that produced it no longer applies, so that those events are
+// kept.
 func (c *replaced) forgetOthers(rules map[string]*Rule) {
 	for topic, at := range c.looked {
 		if r := rules[topic]; r == nil || !r.like(&at.by) {
@@ -125,7 +128,7 @@ func (c *replaced) forgetOthers(rules map[string]*Rule) {
 	}
 }
 
-// forget has all be looked for again, and nothing removed that was found.
+// reset discards the selection and the scan progress, so that all segments are scanned again.
 func (c *replaced) forget() {
 	c.removed()
 	c.looked = map[string]looked{}
@@ -135,7 +138,7 @@ func (c *replaced) removed() {
 	c.found, c.finds, c.since, c.urgent = shard.Selection{}, map[string]shard.Portion{}, time.Time{}, false
 }
 
-// look looks through a segment for the topics that may lose by now what its events have replaced.
+// scan selects the events that a segment's events supersede, for the topics that are due.
 func (c *replaced) look(ctx context.Context, e *shard.Portion, rules map[string]*Rule, waiting readersOf) error {
 	if !e.Sealed {
 		return nil
@@ -176,14 +179,15 @@ func (c *replaced) look(ctx context.Context, e *shard.Portion, rules map[string]
 	return nil
 }
 
-// due says what a topic may lose by what stands in a segment: nil while that is too new, is waited for, or was looked at.
+// due returns the compaction mode with which to scan a segment for a topic. It returns nil if the segment is too new,
+// is still needed by a reader, or was already scanned.
 func (c *replaced) due(topic string, r *Rule, e *shard.Portion, waiting readersOf) *shard.Replacing {
 	at, known := c.looked[topic]
 	if !known {
 		at.how = r.how()
 	}
 	age, ahead := c.Clock.Now().Sub(time.Unix(0, e.Ends)), c.keeper.ahead()
-	if r.Said.After(c.keeper.Doubt) { // then somebody says that the clock is right
+	if r.Said.After(c.keeper.Doubt) { // an operator has confirmed the clock since the jump
 		ahead = 0
 	}
 	if e.Segment <= at.segment || age < leastAge || r.After > 0 && age-ahead < r.After || waiting.want(topic, e) {
@@ -192,7 +196,7 @@ func (c *replaced) due(topic string, r *Rule, e *shard.Portion, waiting readersO
 	return at.how
 }
 
-// how says it to the shard.
+// mode translates the policy into the shard's compaction mode.
 func (r *Rule) how() *shard.Replacing {
 	switch {
 	case r == &ownRule:
@@ -203,7 +207,7 @@ func (r *Rule) how() *shard.Replacing {
 	return &shard.Replacing{States: event.States{Type: r.State.Type, Versions: []uint32{r.State.Version}}, Spares: r.Spares}
 }
 
-// remove removes what was found, unless somebody waits for it by now.
+// remove deletes the selected events, unless a reader now needs them.
 func (c *replaced) remove(ctx context.Context, portions []shard.Portion) error {
 	if current, err := c.current(ctx); !current {
 		return err
@@ -229,7 +233,7 @@ func (c *replaced) remove(ctx context.Context, portions []shard.Portion) error {
 	return nil
 }
 
-// worth reports whether what was found is worth a removal. Somebody who lets events go at once need not wait.
+// worthRemoving reports whether the selection is worth a removal. A request for immediate deletion skips the wait.
 func (c *replaced) worth(portions []shard.Portion) bool {
 	all, own := c.found.Bytes()
 	if own >= leastOwn || all-own >= c.enough(portions) {
@@ -238,7 +242,7 @@ func (c *replaced) worth(portions []shard.Portion) bool {
 	return all > own && (c.Clock.Now().Sub(c.since) >= foundPatience || c.urgent)
 }
 
-// say has the status tell who holds back what others have replaced, and which rules name a state that nobody writes.
+// updateStatus reports the readers that block compaction, and the policies that name a state that is never written.
 func (c *replaced) say(rules map[string]*Rule, waiting *readersOf, portions []shard.Portion) error {
 	holders, err := c.holding(rules, waiting, portions)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// Log is a shard, beside its leader and for one term.
+// Log is the leader's access to a shard. It is valid for one term.
 type Log interface {
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
 	Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
@@ -21,27 +21,30 @@ type Log interface {
 	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
 }
 
-// Options is what Retention is made of.
+// Options configures a Retention.
 type Options struct {
-	// Rules gives those of the topics on a shard that have one, by topic. The channel is closed when there may be others.
+	// Rules returns the policies of a shard's topics, by topic. The channel is closed when they may have changed.
 	Rules func(shard uint32) (all map[string]Rule, changed <-chan struct{})
-	// Refresh waits until this node knows all that was declared before the call; nil: it always does.
+	// Refresh waits until this node has seen every resource applied before the call. It may be nil if the node is
+	// always up to date.
 	Refresh func(ctx context.Context) error
-	// Ready reports whether every member of the cluster can follow removals. Before, nothing is done.
+	// Ready reports whether every cluster member supports removal records. No job runs until then.
 	Ready func() bool
-	// Readers lists those that may not have finished what a shard has up to an offset.
+	// Readers returns the readers that may not have processed a shard's events up to an offset.
 	Readers func(ctx context.Context, shard uint32, log Log, upTo uint64) ([]Waiting, error)
-	// Carry repeats what a stream among the cursors says, so that all before may go, and Forgets reports whether it belongs to nobody any more.
+	// Carry re-appends the state of a cursor stream, so that its earlier events can be deleted. Forgets reports whether
+	// the stream's owner no longer exists.
 	Carry   func(ctx context.Context, log Log, key string) error
 	Forgets func(key string) bool
-	// Dropped are the topics that were deleted with their events, and the shards that still have some; Closed notes that a shard has none any more.
+	// Dropped returns the topics that were deleted with their events, and the shards that still have some. Closed
+	// records that a shard has none left.
 	Dropped func() map[string][]uint32
 	Closed  func(ctx context.Context, topic string, shard uint32) error
 	Clock   clock.Clock
 	Logger  *slog.Logger
 }
 
-// Retention removes what the rules name from the shards that this node leads.
+// Retention enforces the retention policies on the shards that this node leads.
 type Retention struct {
 	o       Options
 	workers workers
@@ -51,38 +54,38 @@ type Retention struct {
 	noted  map[uint32]noted
 }
 
-// New makes it; Lead has it work.
+// New returns a Retention. It is idle until Lead is called.
 func New(o Options) *Retention {
 	return &Retention{o: o, status: map[uint32]*Status{}, noted: map[uint32]noted{}}
 }
 
-// roundEvery is how long it takes at most until something new is noticed.
+// roundInterval is the longest interval between two rounds.
 const roundEvery = 5 * time.Second
 
-// refreshWait is how long a round waits to know all rules; other jobs have work to do.
+// refreshWait limits how long a job waits for up-to-date policies, so that it does not block the other jobs.
 const refreshWait = 5 * time.Second
 
-// Worker is what the jobs of one shard have, for one term.
+// Worker is the state shared by the jobs of one shard during one term.
 type Worker struct {
 	Options
 	Number uint32
-	// Log writes and reads as the term's leader, and Shard removes what the log has.
+	// Log reads and writes as the term's leader. Shard removes events.
 	Log    Log
 	Shard  *shard.Shard
 	Logger *slog.Logger
-	// Rules are those of the shard's topics, as they are in this round.
+	// Rules holds the policies of the shard's topics for the current round.
 	Rules map[string]Rule
 
 	of      *Retention
-	changed <-chan struct{} // closed when there may be other rules
+	changed <-chan struct{} // closed when the policies may have changed
 	soon    time.Duration
 	keeper  timekeeper
 	erasing *erasing
 	topics  topicsOf
-	wake    chan struct{} // begins a round
+	wake    chan struct{} // starts a round
 }
 
-// nudge has a round begin soon.
+// wake schedules a round as soon as possible.
 func (w *Worker) nudge() {
 	select {
 	case w.wake <- struct{}{}:
@@ -90,10 +93,11 @@ func (w *Worker) nudge() {
 	}
 }
 
-// Again has the next round begin after a time, if it would come later.
+// Again schedules the next round no later than the given delay.
 func (w *Worker) Again(in time.Duration) { w.soon = min(w.soon, in) }
 
-// current reports whether the round's rules still hold. A node that was away may know older ones, by which more would go.
+// rulesAreCurrent reports whether the round's policies still apply. After downtime, a node may have stale policies that
+// would delete too much.
 func (w *Worker) current(ctx context.Context) (bool, error) {
 	if err := w.refresh(ctx); err != nil {
 		return false, err
@@ -106,7 +110,7 @@ func (w *Worker) current(ctx context.Context) (bool, error) {
 	}
 }
 
-// refresh waits until this node knows all that was declared.
+// refresh waits until this node has seen all applied resources.
 func (w *Worker) refresh(ctx context.Context) error {
 	if w.Refresh == nil {
 		return nil
@@ -116,7 +120,7 @@ func (w *Worker) refresh(ctx context.Context) error {
 	return w.Refresh(ctx)
 }
 
-// Lead works beside a shard's leader until ctx ends.
+// Lead runs the jobs on a shard's leader until ctx is done.
 func (r *Retention) Lead(ctx context.Context, number uint32, log Log, replica *shard.Shard) {
 	w := &Worker{Options: r.o, Number: number, Log: log, Shard: replica, Logger: r.o.Logger.With("shard", number), of: r, wake: make(chan struct{}, 1)}
 	all := begin(w)

@@ -8,17 +8,18 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// rarely is after how long a segment is ended that has little to lose.
+// maxOpenAge is the age at which the open segment is sealed even if little of it can be compacted.
 const rarely = 30 * 24 * time.Hour
 
-// opened is what a topic has in the open segment, and since when nothing was added.
+// openUsage is a topic's usage of the open segment, and the time at which it last grew.
 type opened struct {
 	segment uint64
 	shard.Weight
 	since time.Time
 }
 
-// roll ends the open segment when what it has of some topic is old enough and worth it: a quiet topic would never fill it.
+// roll seals the open segment if some topic's events in it are old enough and worth compacting. A quiet topic would
+// never fill it.
 func (c *replaced) roll(ctx context.Context, portions []shard.Portion, rules map[string]*Rule) (rolled bool, err error) {
 	open := &portions[len(portions)-1]
 	if open.Sealed || open.LastOffset < open.FirstOffset {
@@ -40,7 +41,7 @@ func (c *replaced) roll(ctx context.Context, portions []shard.Portion, rules map
 	return false, nil
 }
 
-// opened counts what a topic has in the open segment, from where it was counted last.
+// measureOpen updates a topic's usage of the open segment, continuing from the previous count.
 func (c *replaced) opened(ctx context.Context, topic string, open *shard.Portion) (*opened, error) {
 	has := c.open[topic]
 	if has == nil || has.segment != open.Segment {
@@ -63,7 +64,8 @@ func (c *replaced) opened(ctx context.Context, topic string, open *shard.Portion
 	return has, nil
 }
 
-// ripe reports whether what a topic has in the open segment may replace others, and is worth a segment of its own.
+// shouldRoll reports whether a topic's events in the open segment are old enough to supersede others, and justify
+// sealing it.
 func (c *replaced) ripe(open *shard.Portion, has *opened, r *Rule, least int64) bool {
 	now := c.Clock.Now()
 	quiet, age := now.Sub(has.since) >= max(r.After, leastAge), now.Sub(time.Unix(0, open.Begins))

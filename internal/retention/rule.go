@@ -6,33 +6,38 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Rule says how much of a topic is kept. The zero value of each part sets no limit.
+// Rule is the retention policy of a topic. A zero field sets no limit.
 type Rule struct {
-	// Age, Bytes and Events are limits: the oldest events go when one is passed. Of a topic with partitions, these are the limits of each.
+	// Age, Bytes and Events are limits; the oldest events are deleted when any of them is exceeded. For a partitioned
+	// topic, they apply to each partition.
 	Age    time.Duration
 	Bytes  int64
 	Events uint64
 	// Newest keeps the newest event of each stream.
 	Newest bool
-	// State keeps, of each entity, the newest commit with a state of this type that Spares others stand behind, and all that follows.
+	// State enables compaction by snapshot. Each entity keeps its newest snapshot of this type that is followed by
+	// Spares newer ones, and everything after it.
 	State  State
 	Spares int
-	// After is how old what replaces an event must be, for Newest and State.
+	// After is the age that a newer event or snapshot must reach before it supersedes others. It applies to Newest and
+	// State.
 	After time.Duration
-	// From is when the rule is followed first. Until then, what goes must go by Before as well; nil: that keeps everything.
+	// From is the end of the grace period. Until then, an event is deleted only if the previous policy, Before, deletes
+	// it too. A nil Before keeps everything.
 	From   time.Time
 	Before *Rule
-	// Said is when somebody last let events go at once, whatever the clock does.
+	// Said is when an operator last requested immediate deletion, which overrides any doubt about the clock.
 	Said time.Time
 }
 
-// State names the state that an entity is loaded from; the zero value names none.
+// State identifies the type and version of an entity snapshot. The zero value means none.
 type State struct {
 	Type    string
 	Version uint32
 }
 
-// RuleOf makes the rule of a declared topic, which lies on a number of shards. Nil: it keeps everything.
+// RuleOf returns the policy of a topic resource that is spread over the given number of shards, or nil if the topic
+// keeps everything.
 func RuleOf(r *resource.Resource, shards int) *Rule {
 	t, err := r.Topic()
 	if err != nil || t.Keep == nil {
@@ -56,10 +61,11 @@ func ruleOf(k *resource.Keep, shards int) *Rule {
 	return r
 }
 
-// replaces reports whether events go because of newer ones or of states.
+// compacts reports whether the policy deletes events that newer events or snapshots supersede.
 func (r *Rule) replaces() bool { return r.Newest || r.State != State{} }
 
-// followed is what replaces events by a rule at a time: while it is new, only what did so before as well.
+// effectiveCompaction returns the compaction policy in effect at a given time. During the grace period, it deletes only
+// events that the previous policy also deleted.
 func (r *Rule) followed(now time.Time) (is Rule, some bool) {
 	is = *r
 	if before := r.Before; now.Before(r.From) {
@@ -71,8 +77,8 @@ func (r *Rule) followed(now time.Time) (is Rule, some bool) {
 	return is, is.replaces()
 }
 
-// counts reports whether there is a limit to the number of events, or to their bytes.
+// hasSizeLimit reports whether the policy limits the number or total size of events.
 func (r *Rule) counts() bool { return r.Bytes > 0 || r.Events > 0 }
 
-// limited reports whether the oldest events go at some time.
+// limited reports whether the policy has an age, size or count limit.
 func (r *Rule) limited() bool { return r.Age > 0 || r.Bytes > 0 || r.Events > 0 }

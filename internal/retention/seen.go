@@ -2,7 +2,8 @@ package retention
 
 import "time"
 
-// seen is how far a topic was looked through, and by which rule, for the next leader: it need not look at all that is left again.
+// scanCheckpoint is a topic's stored scan progress with the policy used, so that the next leader need not rescan the
+// log.
 type seen struct {
 	Segment uint64        `json:"segment"`
 	Newest  bool          `json:"newest,omitempty"`
@@ -11,10 +12,11 @@ type seen struct {
 	After   time.Duration `json:"after,omitempty"`
 }
 
-// mostSeen bounds the topics of which that is noted: the note is written every few minutes.
+// maxScanCheckpoints limits the number of topics in the checkpoint, which is written every few minutes.
 const mostSeen = 1000
 
-// recall takes what an earlier leader has noted, as far as the rules are the same. The worker's own clock has read the note by then.
+// restoreProgress loads the previous leader's scan progress for the policies that have not changed. The clock tracker
+// must have read the checkpoint already.
 func (c *replaced) recall(rules map[string]*Rule) {
 	c.recalled = true
 	for topic, s := range c.keeper.Looked {
@@ -25,7 +27,7 @@ func (c *replaced) recall(rules map[string]*Rule) {
 	}
 }
 
-// note has the next note say how far this worker has looked, once all is removed that was found there.
+// saveProgress adds the scan progress to the next checkpoint, provided that all selected events have been removed.
 func (c *replaced) note() {
 	if !c.recalled || c.found.Len() > 0 {
 		return

@@ -10,32 +10,34 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Server answers what people ask about retention. A node answers for the shards that it leads, and asks the others for theirs.
+// Server serves retention status and forecasts. A node handles the shards that it leads and asks the other nodes for
+// the rest.
 type Server struct {
 	here *Retention
-	// others asks all other nodes the same, which answer by AnswerPeer, and gives what came back.
+	// others sends a request to all other nodes, which handle it in AnswerPeer, and returns their responses.
 	others func(ctx context.Context, method string, body []byte) [][]byte
 }
 
-// NewServer makes one.
+// NewServer returns a Server.
 func NewServer(here *Retention, others func(ctx context.Context, method string, body []byte) [][]byte) *Server {
 	return &Server{here: here, others: others}
 }
 
-// What a node asks the others.
+// Methods of the RPCs between nodes.
 const (
 	askStatus   = "retention.status"
 	askForecast = "retention.forecast"
 )
 
-// forecastQuestion is that of askForecast.
+// forecastRequest is the request of methodForecast.
 type forecastQuestion struct {
 	Topic  string         `json:"topic"`
 	Keep   *resource.Keep `json:"keep"`
 	Shards []uint32       `json:"shards"`
 }
 
-// AnswerPeer answers another node for the shards that are led here; handled is false for what is not asked of retention.
+// AnswerPeer serves another node's RPC for the locally led shards. It returns handled == false if the method is not a
+// retention method.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	switch method {
 	case askStatus:
@@ -55,12 +57,12 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 	return answer, true, err
 }
 
-// Status says how it stands with all shards that have rules, as far as their leaders answer.
+// Status returns the status of every shard that has a policy and whose leader responds.
 func (s *Server) Status(ctx context.Context) []Status {
 	return gatherShards(s, ctx, askStatus, nil, s.here.Status(), func(a *Status) uint32 { return a.Shard })
 }
 
-// Forecast says for each shard of a topic what a rule would remove, as far as their leaders answer.
+// Forecast returns the effect of a policy on each of the topic's shards whose leader responds.
 func (s *Server) Forecast(ctx context.Context, topic string, keep *resource.Keep, shards []uint32) ([]Forecast, error) {
 	here, err := s.here.Forecast(ctx, topic, keep, shards)
 	if err != nil || len(here) == len(shards) {
@@ -73,7 +75,7 @@ func (s *Server) Forecast(ctx context.Context, topic string, keep *resource.Keep
 	return gatherShards(s, ctx, askForecast, body, here, func(a *Forecast) uint32 { return a.Shard }), nil
 }
 
-// gatherShards adds what the other nodes answer, in the order of the shards.
+// collectShards appends the other nodes' responses and returns one result per shard, sorted by shard.
 func gatherShards[T any](s *Server, ctx context.Context, method string, body []byte, all []T, shard func(*T) uint32) []T {
 	for _, b := range s.others(ctx, method, body) {
 		var some []T

@@ -7,20 +7,23 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// A removal that files are to follow soon ends a segment, and segments are never joined. So the more small ones there are, the more is gathered for the next.
+// A removal that requires a prompt file rewrite seals a segment, and segments are never merged. So the more small
+// segments there are, the more work is batched into each removal.
 
 const (
-	// smallPart is which part of a full segment a small one has at most, and fewSmall how many of those do not matter.
+	// A segment is small if it is below 1/smallSegmentDivisor of the full size. Fewer than smallSegmentAllowance of
+	// them have no effect.
 	smallPart = 8
 	fewSmall  = 16
-	// leastPause is how long an erasure waits at least that a deletion behind it keeps from files, and longestPause how long files wait at most to follow the next erasures.
+	// minErasePause is the minimum wait of an erasure whose rewrite is blocked by a later deletion. maxErasePause is
+	// the longest pause between two batches of erasures.
 	leastPause   = time.Minute
 	longestPause = time.Hour
-	// longestOpen is after how long a segment is ended for the sake of deletions that did not end it.
+	// maxDeletionDelay is the age at which the open segment is sealed for deletions that did not seal it themselves.
 	longestOpen = 24 * time.Hour
 )
 
-// crowd says how many times more small segments there are than do not matter.
+// fragmentation returns the number of small segments as a multiple of smallSegmentAllowance.
 func (w *Worker) crowd(portions []shard.Portion) int {
 	small, most := 0, w.Shard.Settings().SegmentBytes/smallPart
 	for i := range portions {
@@ -31,10 +34,10 @@ func (w *Worker) crowd(portions []shard.Portion) int {
 	return small / fewSmall
 }
 
-// pause is how long files wait after one removal of erasures until the next.
+// erasePause returns the pause between two batches of erasures.
 func pause(crowd int) time.Duration { return min(time.Duration(crowd)*time.Minute, longestPause) }
 
-// enough is how many bytes are worth a removal, or a new segment.
+// removalThreshold returns the number of bytes that justifies a removal or a new segment.
 func (w *Worker) enough(portions []shard.Portion) int64 {
 	sum := int64(0)
 	for i := range portions {
@@ -45,5 +48,5 @@ func (w *Worker) enough(portions []shard.Portion) int64 {
 	return min(max(sum/replacedPart, leastFound, crowded), mostFound)
 }
 
-// nothing has a segment end with a removal that removes nothing more.
+// emptyRemoval builds a removal that removes nothing and only seals the open segment.
 func nothing(*event.Removal) error { return nil }

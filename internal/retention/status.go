@@ -6,26 +6,27 @@ import (
 	"time"
 )
 
-// Status is what retention has found out about a shard in its last round.
+// Status describes a shard as of the last retention round.
 type Status struct {
 	Shard uint32 `json:"shard"`
-	// Trimmed is when segments went last; zero: that is not known.
+	// Trimmed is when segments were last deleted, or zero if unknown.
 	Trimmed time.Time `json:"trimmed,omitzero"`
-	// Oldest is when the oldest event was recorded that is kept.
+	// Oldest is the recorded time of the oldest retained event.
 	Oldest time.Time `json:"oldest,omitzero"`
-	// Bytes is what the log takes, and Due what of it goes next.
+	// Bytes is the size of the log. Due is the part that will be deleted next.
 	Bytes int64 `json:"bytes,omitempty"`
 	Due   int64 `json:"due,omitempty"`
-	// Doubt is when the clock has jumped: events go later by as much by their age, until it is Trusted, or somebody says that it is right. Zero: it is.
+	// Doubt is when the clock jumped, or zero if it is trusted. Age-based deletion is delayed by the size of the jump
+	// until the time in Trusted, or until an operator confirms the clock.
 	Doubt   time.Time `json:"doubt,omitzero"`
 	Trusted time.Time `json:"trusted,omitzero"`
-	// Holders keep events that the rules let go.
+	// Holders lists the topics and readers that block deletion.
 	Holders []Keeper `json:"holders,omitempty"`
-	// Topics says of each topic why it lets no more go.
+	// Topics holds, for each topic, the reason why no more is deleted.
 	Topics map[string]string `json:"topics,omitempty"`
 }
 
-// report keeps what a round has found.
+// report stores the result of a round as the shard's status.
 func (f *front) report(p *picture, c cut) {
 	r := f.of
 	r.mu.Lock()
@@ -47,7 +48,7 @@ func (f *front) report(p *picture, c cut) {
 	r.status[f.Number] = s
 }
 
-// noted is what was found out of events that others have replaced: who holds them back, and why topics let no more go.
+// compactionStatus lists the readers that block compaction and, for each topic, the reason why no more is compacted.
 type noted struct {
 	holders []Keeper
 	why     map[string]string
@@ -66,7 +67,7 @@ func (r *Retention) forget(shard uint32) {
 	delete(r.noted, shard)
 }
 
-// Status says how it stands with the shards that are led here and have rules.
+// Status returns the status of the locally led shards that have policies.
 func (r *Retention) Status() (all []Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,7 +81,7 @@ func (r *Retention) Status() (all []Status) {
 	return all
 }
 
-// eachOnce names a subscription once that has several lanes: as the one of them that has waited for longest.
+// mergeLanes merges the entries for the lanes of a subscription into one, that of the lane that has waited the longest.
 func eachOnce(all []Keeper) (some []Keeper) {
 	for _, k := range all {
 		same := func(o Keeper) bool { return o.Kind == k.Kind && o.Name == k.Name && o.Replaced == k.Replaced }
@@ -98,8 +99,8 @@ func eachOnce(all []Keeper) (some []Keeper) {
 	return some
 }
 
-// Held says how many bytes of events are held back that the rules let go, and the largest part that a reader has used of the time for which they wait: at 1
-// they go without it.
+// Held returns the size of the expired events whose deletion is blocked, and the largest fraction of its retention hold
+// that any reader has used. At 1, events are deleted before the reader has received them.
 func (r *Retention) Held() (bytes int64, used float64) {
 	now := r.o.Clock.Now()
 	for _, s := range r.Status() {

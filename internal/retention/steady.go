@@ -11,53 +11,58 @@ import (
 )
 
 const (
-	// jump is how far the clock may be off what it should show.
+	// jumpThreshold is the largest deviation from the expected time that does not count as a clock jump.
 	jump = time.Minute
-	// longestDoubt is how long the clock must go right after the longest jump until it is trusted. After others, it is as long as it has jumped.
+	// After a jump, the clock must stay stable for the size of the jump, but at most maxDistrust, before it is trusted
+	// again.
 	longestDoubt = 24 * time.Hour
-	// noteEvery is how often the log is told what time it is, where times matter: whoever leads next knows by that whether its own clock is another one.
+	// checkpointInterval is how often the current time is written to the log while a policy depends on it. The next
+	// leader uses it to detect that its own clock differs.
 	noteEvery = 10 * time.Minute
-	// mostDoubts is how many jumps are known apart.
+	// maxJumps is the number of jumps tracked separately. Older ones are merged.
 	mostDoubts = 16
 )
 
-// noteKey names the stream of the notes among the cursors. No cursor has it: theirs end with a part of their own.
+// checkpointKey is the key of the checkpoint stream in the cursors topic. It cannot collide with a cursor, whose key
+// has a second part.
 const noteKey = "retention"
 
-// note is what the log knows of time and of what went.
+// checkpoint is the retention state that is stored in the log.
 type note struct {
 	Time time.Time `json:"time"`
-	// Doubt is when the clock has jumped last; zero: it is trusted. Doubts are the jumps that may have been wrong, which older versions do not write.
+	// Doubt is when the clock last jumped, or zero if it is trusted. Doubts lists the jumps that are not trusted yet;
+	// older versions do not write it.
 	Doubt  time.Time `json:"doubt,omitzero"`
 	Doubts []doubt   `json:"doubts,omitempty"`
-	// Trimmed is when segments went last.
+	// Trimmed is when segments were last deleted.
 	Trimmed time.Time `json:"trimmed,omitzero"`
-	// Looked is how far topics were looked through for what others have replaced, all of which is removed.
+	// Looked holds each topic's compaction scan progress. All superseded events found up to that point have been
+	// removed.
 	Looked map[string]seen `json:"looked,omitempty"`
 }
 
-// doubt is a jump of the clock. A node that was off for a night sees one, too: nobody has counted the time. Off is how far it was, and Left how long the clock must
-// still go right until that is believed.
+// clockJump is a jump of the wall clock. A long downtime looks the same, because no process measured the elapsed time.
+// Off is the size of the jump. Left is how long the clock must stay stable before the jump is trusted.
 type doubt struct {
 	Off  time.Duration `json:"off"`
 	Left time.Duration `json:"left"`
 }
 
-// timekeeper notices a clock that jumps, also from one leader to the next.
+// clockTracker detects wall clock jumps, including those between one leader and the next.
 type timekeeper struct {
 	note
 	known   bool
-	looked  time.Time // by the machine's own count, which no clock moves
-	written time.Time // Time of the note that the log has
+	looked  time.Time // monotonic time of the last observation
+	written time.Time // Time of the last checkpoint in the log
 }
 
-// wall is what the clock shows, without the machine's own count.
+// wall returns t in UTC without its monotonic reading.
 func wall(t time.Time) time.Time { return t.Round(0).UTC() }
 
-// look takes what the clock shows now.
+// observe compares the wall clock with the elapsed monotonic time and records any jump.
 func (k *timekeeper) look(now, counted time.Time) {
 	now = wall(now)
-	expected, slack := k.Time, noteEvery+jump // since another leader's last note
+	expected, slack := k.Time, noteEvery+jump // Initially, compare with the previous leader's last checkpoint.
 	if !k.looked.IsZero() {
 		expected, slack = k.Time.Add(counted.Sub(k.looked)), jump
 	}
@@ -77,7 +82,7 @@ func (k *timekeeper) doubt(now time.Time, off time.Duration) {
 	k.Doubt, k.Doubts = now, append(k.Doubts, doubt{off, min(off, longestDoubt)})
 }
 
-// believe takes in that the clock has gone right for a time.
+// recordStable credits a period of stable time to the outstanding jumps.
 func (k *timekeeper) believe(passed time.Duration) {
 	var left []doubt
 	for _, d := range k.Doubts {
@@ -90,10 +95,10 @@ func (k *timekeeper) believe(passed time.Duration) {
 	}
 }
 
-// sum adds up two times that are not negative, as far as there are such long ones.
+// saturatingAdd adds two non-negative durations without overflowing.
 func sum(a, b time.Duration) time.Duration { return a + min(b, math.MaxInt64-a) }
 
-// ahead is how far the clock may be ahead: events go later by so much by their age.
+// maxAhead returns how far the clock may be ahead. Age-based deletion is delayed by this amount.
 func (k *timekeeper) ahead() (all time.Duration) {
 	for _, d := range k.Doubts {
 		all = sum(all, d.Off)
@@ -101,7 +106,7 @@ func (k *timekeeper) ahead() (all time.Duration) {
 	return all
 }
 
-// trusted is when the clock is believed if it goes on without a jump.
+// trustedAt returns when the clock will be trusted if it does not jump again.
 func (k *timekeeper) trusted() time.Time {
 	left := time.Duration(0)
 	for _, d := range k.Doubts {
@@ -110,12 +115,12 @@ func (k *timekeeper) trusted() time.Time {
 	return k.Time.Add(left)
 }
 
-// due reports whether the log is to have another note.
+// due reports whether a new checkpoint should be written.
 func (k *timekeeper) due(was note) bool {
 	return k.Doubt != was.Doubt || k.Trimmed != was.Trimmed || k.Time.Sub(k.written) >= noteEvery
 }
 
-// read takes what an earlier leader has left in the log.
+// read loads the checkpoint that the previous leader wrote.
 func (k *timekeeper) read(ctx context.Context, w *Worker) error {
 	r, err := w.newest(ctx, event.Cursors, noteKey)
 	if err == nil && r != nil {
@@ -125,7 +130,8 @@ func (k *timekeeper) read(ctx context.Context, w *Worker) error {
 	return err
 }
 
-// take takes in a note. One of an older version does not say how far the clock was off: that may have been any time.
+// decode parses a checkpoint. One from an older version does not record the size of a jump, so the size is assumed to
+// be unbounded.
 func (k *timekeeper) take(data []byte) error {
 	err := json.Unmarshal(data, &k.note)
 	if !k.Doubt.IsZero() && len(k.Doubts) == 0 {
@@ -135,7 +141,7 @@ func (k *timekeeper) take(data []byte) error {
 	return err
 }
 
-// write has the log know it.
+// write appends the checkpoint to the log.
 func (k *timekeeper) write(ctx context.Context, log Log) error {
 	data, err := json.Marshal(k.note)
 	if err != nil {

@@ -8,13 +8,13 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// beginClosing is the job that removes the events of topics that were deleted with them.
+// newDropTopicsJob returns the job that removes the events of deleted topics.
 func beginClosing(w *Worker) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if w.Dropped == nil || len(w.closing()) == 0 {
 			return nil
 		}
-		if err := w.refresh(ctx); err != nil { // a node that was away may not know that a topic was made again since
+		if err := w.refresh(ctx); err != nil { // After downtime, this node may not know that a topic was recreated.
 			return err
 		}
 		for _, topic := range w.closing() {
@@ -29,7 +29,7 @@ func beginClosing(w *Worker) func(context.Context) error {
 	}
 }
 
-// closing are the topics that were deleted with their events, as far as the shard still has some.
+// droppedTopics returns the deleted topics that still have events in this shard.
 func (w *Worker) closing() (topics []string) {
 	for topic, shards := range w.Dropped() {
 		if slices.Contains(shards, w.Number) {
@@ -40,10 +40,10 @@ func (w *Worker) closing() (topics []string) {
 	return topics
 }
 
-// lookForTopic is how often a call that deletes a topic looks whether all shards have removed its events.
+// dropPollInterval is how often DeleteTopic checks whether all shards have removed the topic's events.
 const lookForTopic = 50 * time.Millisecond
 
-// DeleteTopic deletes one with all its events.
+// DeleteTopic deletes a topic and all its events.
 func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTopicRequest) (*gestav1.ErasuresDeleteTopicResponse, error) {
 	name := q.GetTopic()
 	if _, err := s.topic(ctx, name); err != nil {

@@ -2,18 +2,20 @@ package retention
 
 import "github.com/gesta-db/gesta/internal/shard"
 
-// mostTopics bounds what is remembered of all segments together, some 24 bytes for each topic in each. Of the others the index is asked.
+// maxCachedTopics limits the entries in a topicCache. There is one per topic and segment, of about 24 bytes. Segments
+// that do not fit are looked up in the index.
 const mostTopics = 1 << 20
 
-// topicsOf remembers which topics segments have. A shard may have many thousand segments, and every round wants to know of each.
+// topicCache caches the topics of each segment. A shard can have many thousands of segments, and every round examines
+// all of them.
 type topicsOf struct {
 	by    map[uint64]inSegment
-	names map[string]string // one copy of each
+	names map[string]string // interned topic names
 	sum   int
 	first uint64
 }
 
-// inSegment is what a generation of a segment has.
+// segmentTopics lists the topics in one generation of a segment.
 type inSegment struct {
 	generation uint64
 	topics     []inTopic
@@ -24,7 +26,7 @@ type inTopic struct {
 	events uint64
 }
 
-// topicsIn calls f with every topic that has events in a sealed portion, and how many.
+// topicsIn calls f with the name and event count of every topic in a sealed segment.
 func (w *Worker) topicsIn(e *shard.Portion, f func(topic string, events uint64)) error {
 	all, known := w.topics.by[e.Segment]
 	if !known || all.generation != e.Generation {
@@ -71,7 +73,7 @@ func (o *topicsOf) forget(segment uint64) {
 	}
 }
 
-// forgetBefore forgets the segments that are gone.
+// forgetBefore evicts the segments that have been trimmed.
 func (o *topicsOf) forgetBefore(first uint64) {
 	if first == o.first {
 		return

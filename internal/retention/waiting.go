@@ -9,13 +9,14 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// readersOf are those of a shard who may not have had everything, as a round finds them.
+// laggingReaders lists the readers of a shard that may not have received all events, as of one round.
 type readersOf struct {
 	all []Waiting
-	now time.Time // how late it is at least
+	now time.Time // a lower bound for the current time
 }
 
-// eachDue calls f with the users' topics that may lose by now what their events in a segment have replaced, if nobody waits: segment by segment, the oldest first.
+// eachDue calls f for every user topic and segment that would be due for a scan if no reader blocked it, oldest segment
+// first.
 func (c *replaced) eachDue(rules map[string]*Rule, portions []shard.Portion, f func(topic string, e *shard.Portion)) error {
 	due := func(topic string, e *shard.Portion) bool {
 		rule := rules[topic]
@@ -40,7 +41,7 @@ func (c *replaced) eachDue(rules map[string]*Rule, portions []shard.Portion, f f
 	return nil
 }
 
-// waiting finds who has not had what the rules of users' topics would let go.
+// readersOfDue returns the readers that have not received the segments that are due for a scan.
 func (c *replaced) waiting(ctx context.Context, rules map[string]*Rule, portions []shard.Portion) (r readersOf, err error) {
 	r.now = c.Clock.Now().Add(-c.keeper.ahead())
 	upTo := uint64(0)
@@ -51,7 +52,7 @@ func (c *replaced) waiting(ctx context.Context, rules map[string]*Rule, portions
 	return r, err
 }
 
-// ask finds who has not had everything up to an offset.
+// loadReaders stores in r the readers that have not processed all events up to an offset.
 func (c *replaced) ask(ctx context.Context, r *readersOf, upTo uint64, portions []shard.Portion) (err error) {
 	if r.all, err = c.Readers(ctx, c.Number, c.Log, upTo); err != nil {
 		return err
@@ -75,7 +76,7 @@ func (c *replaced) ask(ctx context.Context, r *readersOf, upTo uint64, portions 
 	return nil
 }
 
-// askOfFound finds who has not had everything up to the segments by which something was found.
+// readersOfSelected returns the readers that have not received the segments that produced the current selection.
 func (c *replaced) askOfFound(ctx context.Context, portions []shard.Portion) (r readersOf, err error) {
 	upTo := uint64(0)
 	for _, e := range c.finds {
@@ -89,7 +90,8 @@ func (c *replaced) askOfFound(ctx context.Context, portions []shard.Portion) (r 
 	return r, err
 }
 
-// wanted reports whether somebody waits for what was found: who was declared, or restarted, since it was.
+// selectionIsBlocked reports whether a reader needs selected events, because it was created or restarted after the
+// scan.
 func (c *replaced) wanted(r *readersOf) bool {
 	for topic, e := range c.finds {
 		if r.want(topic, &e) {
@@ -99,7 +101,7 @@ func (c *replaced) wanted(r *readersOf) bool {
 	return false
 }
 
-// want reports whether somebody waits for an event of a topic in a segment or before it, and has not done so for too long.
+// anyBlocks reports whether any reader with an unexpired hold needs an event of the topic in or before a segment.
 func (r *readersOf) want(topic string, e *shard.Portion) bool {
 	return slices.ContainsFunc(r.all, func(reader Waiting) bool {
 		_, _, waits := r.waits(&reader, topic, e)
@@ -107,7 +109,8 @@ func (r *readersOf) want(topic string, e *shard.Portion) bool {
 	})
 }
 
-// waits reports whether a reader does, and when the first and the last of the events were recorded that decide it.
+// blocks is like anyBlocks for one reader. It also returns the recorded times of the first and last events that
+// determine the hold.
 func (r *readersOf) waits(reader *Waiting, topic string, e *shard.Portion) (first, last int64, waits bool) {
 	if !reader.Reads(topic) {
 		return 0, 0, false
@@ -123,12 +126,12 @@ func (r *readersOf) waits(reader *Waiting, topic string, e *shard.Portion) (firs
 	return 0, 0, false
 }
 
-// holds reports whether a reader may still wait for what was recorded at a time.
+// holdApplies reports whether a reader's hold still covers an event with the given recorded time.
 func (r *readersOf) holds(reader *Waiting, recorded int64) bool {
 	return r.now.Sub(reader.since(recorded)) < reader.Hold
 }
 
-// holding names those for whose sake events stay that others have replaced: of each topic, those who wait for the first segment that was not looked at.
+// findBlockers returns the readers that block compaction: for each topic, those that need its first unscanned segment.
 func (c *replaced) holding(rules map[string]*Rule, r *readersOf, portions []shard.Portion) (all []Keeper, err error) {
 	if len(r.all) == 0 {
 		return nil, nil
@@ -151,13 +154,14 @@ func (c *replaced) holding(rules map[string]*Rule, r *readersOf, portions []shar
 	return all, err
 }
 
-// loss is what was said last of a topic that has lost events: by which rule they went, and which readers had not had them.
+// lossWarning records the last data loss warning for a topic: the policy, and the readers that had not received the
+// deleted events.
 type loss struct {
 	by      Rule
 	readers map[string]bool
 }
 
-// warnOfLoss says once of each rule and reader that events go which the reader has not had, since others have replaced them.
+// warnOfLoss warns once per policy and reader that superseded events were deleted before the reader received them.
 func (c *replaced) warnOfLoss(r *readersOf) {
 	for topic := range c.finds {
 		newest, said := c.found.Newest(topic), c.lost[topic]

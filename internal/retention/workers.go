@@ -2,13 +2,13 @@ package retention
 
 import "sync"
 
-// workers are those of the shards that this node leads.
+// workers holds the workers of the shards that this node leads.
 type workers struct {
 	mu sync.Mutex
 	by map[uint32]*Worker
 }
 
-// add makes a worker known until the function is called that it gives.
+// add registers a worker and returns a function that unregisters it.
 func (a *workers) add(w *Worker) (remove func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -25,7 +25,7 @@ func (a *workers) add(w *Worker) (remove func()) {
 	}
 }
 
-// of is a shard's worker; nil: another node leads the shard, or none.
+// get returns a shard's worker, or nil if this node does not lead the shard.
 func (a *workers) of(shard uint32) *Worker {
 	a.mu.Lock()
 	defer a.mu.Unlock()
