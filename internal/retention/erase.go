@@ -14,10 +14,10 @@ import (
 )
 
 // maxEraseDelay is the longest time that erased events stay in files so that late retries can be deduplicated.
-const longestWait = 24 * time.Hour
+const maxEraseDelay = 24 * time.Hour
 
 // eraseRequest asks to delete or erase the events of one stream.
-type wish struct {
+type eraseRequest struct {
 	Topic, Key string
 	// Event is the ID of the single event to erase. If it is empty, the request covers all events.
 	Event string `json:",omitempty"`
@@ -32,12 +32,12 @@ type wish struct {
 	// is empty if the request is never retried.
 	ID string `json:",omitempty"`
 
-	came bool // set if an earlier attempt of this request succeeded
+	duplicate bool // set if an earlier attempt of this request succeeded
 }
 
 // execute records an erasure in the log and returns it with its offset. The offset is 0 if nothing was written.
-func (w *Worker) fulfil(ctx context.Context, q *wish) (e event.Erasure, offset uint64, err error) {
-	for range appendTries {
+func (w *Worker) execute(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
+	for range maxAppendAttempts {
 		if q.Event != "" {
 			e, offset, err = w.eraseEvent(ctx, q)
 		} else {
@@ -51,13 +51,13 @@ func (w *Worker) fulfil(ctx context.Context, q *wish) (e event.Erasure, offset u
 }
 
 // maxAppendAttempts limits the attempts to delete a stream that is being written concurrently.
-const appendTries = 16
+const maxAppendAttempts = 16
 
 // eraseStream deletes a stream. It writes no second tombstone if the stream is already deleted and has no newer events.
-func (w *Worker) eraseStream(ctx context.Context, q *wish) (e event.Erasure, offset uint64, err error) {
+func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
 	e = event.Erasure{Topic: q.Topic, Key: q.Key, First: 1}
 	if q.ID != "" {
-		if done, at, err := w.came(ctx, q, &e); done || err != nil {
+		if done, at, err := w.findDuplicate(ctx, q, &e); done || err != nil {
 			return e, at, err
 		}
 	}
@@ -77,7 +77,7 @@ func (w *Worker) eraseStream(ctx context.Context, q *wish) (e event.Erasure, off
 		return e, 0, err
 	}
 	if commit == nil && extent.Events == 0 {
-		if done, before, err := w.erasedBefore(ctx, q, &e); done || err != nil {
+		if done, before, err := w.findEarlierErasure(ctx, q, &e); done || err != nil {
 			return e, before, err
 		}
 	} else {
@@ -87,12 +87,12 @@ func (w *Worker) eraseStream(ctx context.Context, q *wish) (e event.Erasure, off
 	if last.IsZero() {
 		last = e.Requested // an earlier request removed the events at that time
 	}
-	return w.ask(ctx, q, e, last, commit)
+	return w.writeErasure(ctx, q, e, last, commit)
 }
 
 // findDuplicate reports whether the same request has already deleted the stream, in which case newer events are kept.
-func (w *Worker) came(ctx context.Context, q *wish, e *event.Erasure) (done bool, offset uint64, err error) {
-	tombstone, err := w.one(ctx, event.ReadSpec{Topic: []byte(q.Topic), Key: []byte(q.Key), From: event.Point{Kind: event.AtID, ID: []byte(q.ID)}})
+func (w *Worker) findDuplicate(ctx context.Context, q *eraseRequest, e *event.Erasure) (done bool, offset uint64, err error) {
+	tombstone, err := w.readOne(ctx, event.ReadSpec{Topic: []byte(q.Topic), Key: []byte(q.Key), From: event.Point{Kind: event.AtID, ID: []byte(q.ID)}})
 	if errs.CodeOf(err) == errs.NotFound || err == nil && tombstone == nil {
 		return false, 0, nil
 	}
@@ -103,14 +103,14 @@ func (w *Worker) came(ctx context.Context, q *wish, e *event.Erasure) (done bool
 	if err != nil || before == nil {
 		return false, 0, err
 	}
-	*e, q.came = *before, true
+	*e, q.duplicate = *before, true
 	e.End, e.Offset = tombstone.Revision, tombstone.Offset
 	return true, at, nil
 }
 
 // findEarlierErasure looks up the erasure of a stream that has only its tombstone left. It reports done if the request
 // asks for nothing more than that erasure did.
-func (w *Worker) erasedBefore(ctx context.Context, q *wish, e *event.Erasure) (done bool, offset uint64, err error) {
+func (w *Worker) findEarlierErasure(ctx context.Context, q *eraseRequest, e *event.Erasure) (done bool, offset uint64, err error) {
 	before, at, err := w.erasure(ctx, e.Name())
 	if err != nil || before == nil {
 		return false, 0, err
@@ -137,13 +137,13 @@ func (w *Worker) erasure(ctx context.Context, name string) (*event.Erasure, uint
 
 // eraseEvent erases the events with a given ID. It refuses to erase the stream's newest event or an event that is
 // needed to load an entity.
-func (w *Worker) eraseEvent(ctx context.Context, q *wish) (e event.Erasure, offset uint64, err error) {
+func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
 	e = event.Erasure{Topic: q.Topic, Key: q.Key, Event: q.Event}
 	before, at, err := w.erasure(ctx, e.Name())
 	if err != nil {
 		return e, 0, err
 	}
-	found, err := w.one(ctx, event.ReadSpec{Topic: []byte(q.Topic), Key: []byte(q.Key), From: event.Point{Kind: event.AtID, ID: []byte(q.Event)}})
+	found, err := w.readOne(ctx, event.ReadSpec{Topic: []byte(q.Topic), Key: []byte(q.Key), From: event.Point{Kind: event.AtID, ID: []byte(q.Event)}})
 	if err != nil || found == nil {
 		if before != nil && errs.CodeOf(err) == errs.NotFound {
 			return *before, at, nil
@@ -161,40 +161,40 @@ func (w *Worker) eraseEvent(ctx context.Context, q *wish) (e event.Erasure, offs
 	if all.To >= newest.Revision {
 		return e, 0, errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s/%s and records the stream's revision; append another event first, or erase the stream", q.Event, q.Topic, q.Key)
 	}
-	if err := w.unneeded(q, all.To, newest); err != nil {
+	if err := w.checkNotNeeded(q, all.To, newest); err != nil {
 		return e, 0, err
 	}
 	e.First, e.End, e.Offset, e.Events, e.Since = all.From, all.To+1, found.Offset, all.Events, all.First
 	if before != nil && before.Removal == 0 { // The files may still contain events from the earlier erasure.
 		e.First = min(e.First, before.First)
 	}
-	return w.ask(ctx, q, e, all.Last, nil)
+	return w.writeErasure(ctx, q, e, all.Last, nil)
 }
 
 // checkNotNeeded returns an error if an entity needs the event at the given revision to load. The event must be covered
 // by a later tombstone, or by a later snapshot that the handlers can read. last is the stream's newest event.
-func (w *Worker) unneeded(q *wish, revision uint64, last *eventwire.Recorded) error {
+func (w *Worker) checkNotNeeded(q *eraseRequest, revision uint64, last *eventwire.Recorded) error {
 	reads, known := event.States{}, q.Reads != nil
 	if known {
 		reads = *q.Reads
 	}
-	stands, _, err := w.Shard.StateOf([]byte(q.Topic), []byte(q.Key), reads)
-	if err != nil || revision < stands {
+	covered, _, err := w.Shard.StateOf([]byte(q.Topic), []byte(q.Key), reads)
+	if err != nil || revision < covered {
 		return err
 	}
-	newest, carried, err := w.Shard.StateOf([]byte(q.Topic), []byte(q.Key), event.States{All: true})
+	newest, snapshot, err := w.Shard.StateOf([]byte(q.Topic), []byte(q.Key), event.States{All: true})
 	if err != nil {
 		return err
 	}
 	if !known {
-		if is, err := w.decided(last); err != nil || !is && carried == nil {
+		if is, err := w.fromHandler(last); err != nil || !is && snapshot == nil {
 			return err
 		}
 		return errs.New(errs.Conflict, "%s/%s is an entity, and no handler for %s is attached to confirm that it can be loaded without event %s; start the handler and retry, or erase the whole stream", q.Topic, q.Key, q.Topic, q.Event)
 	}
 	has := "the entity has no snapshot"
-	if carried != nil {
-		has = fmt.Sprintf("its latest snapshot is %s/%d at revision %d", carried.Type, carried.Version, newest)
+	if snapshot != nil {
+		has = fmt.Sprintf("its latest snapshot is %s/%d at revision %d", snapshot.Type, snapshot.Version, newest)
 	}
 	return errs.New(errs.Conflict, "%s/%s is an entity, and event %s (revision %d) is not yet covered by a snapshot that all handlers of %s can read (readable: %s; %s); retry after the next snapshot, or erase the whole stream",
 		q.Topic, q.Key, q.Event, revision, q.Topic, statesText(&reads), has)
@@ -202,7 +202,7 @@ func (w *Worker) unneeded(q *wish, revision uint64, last *eventwire.Recorded) er
 
 // fromHandler reports whether a handler produced an event: either its ID is prefixed by a command ID, or its causation
 // ID is one.
-func (w *Worker) decided(r *eventwire.Recorded) (bool, error) {
+func (w *Worker) fromHandler(r *eventwire.Recorded) (bool, error) {
 	command := r.ID[:max(strings.LastIndexByte(r.ID, '/'), 0)]
 	for _, id := range []string{command, r.Metadata[event.CausationID]} {
 		if id == "" {
@@ -229,7 +229,7 @@ func statesText(s *event.States) string {
 
 // writeErasure appends an erasure to the log, in the same commit as the tombstone if there is one. last is the recorded
 // time of the newest affected event.
-func (w *Worker) ask(ctx context.Context, q *wish, e event.Erasure, last time.Time, commit *event.Commit) (event.Erasure, uint64, error) {
+func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Erasure, last time.Time, commit *event.Commit) (event.Erasure, uint64, error) {
 	if e.Requested = w.Clock.Now().UTC(); q.Erase {
 		if e.Due = e.Requested; !q.Now {
 			e.Due = w.dueAfter(e.Requested, last)
@@ -240,13 +240,13 @@ func (w *Worker) ask(ctx context.Context, q *wish, e event.Erasure, last time.Ti
 		return e, 0, err
 	}
 	if before != nil && before.Removal == 0 {
-		e.Due = sooner(e.Due, before.Due)
+		e.Due = earlierDeadline(e.Due, before.Due)
 	}
 	if q.Dry {
 		return e, 0, nil
 	}
-	if w.erasing.full() {
-		return e, 0, errs.New(errs.Busy, "%d erasures are pending on shard %d; nothing was deleted, retry later", mostOpen, w.Number)
+	if w.eraseJob.full() {
+		return e, 0, errs.New(errs.Busy, "%d erasures are pending on shard %d; nothing was deleted, retry later", maxPending, w.Number)
 	}
 	if commit == nil {
 		commit = event.NewErasure(newID(), &e)
@@ -270,14 +270,14 @@ func (w *Worker) ask(ctx context.Context, q *wish, e event.Erasure, last time.Ti
 // deduplication window, but no later than maxEraseDelay after the request.
 func (w *Worker) dueAfter(requested, last time.Time) time.Time {
 	if forgotten := last.Add(w.Shard.Settings().IDWindow); forgotten.After(requested) {
-		return earlier(forgotten, requested.Add(longestWait)).UTC()
+		return earlier(forgotten, requested.Add(maxEraseDelay)).UTC()
 	}
 	return requested
 }
 
 // earlierDeadline returns the earlier of two rewrite deadlines, ignoring a zero one. A later request for the same
 // stream must not postpone a deadline that was already promised.
-func sooner(a, b time.Time) time.Time {
+func earlierDeadline(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
 	}

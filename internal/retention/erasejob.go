@@ -24,44 +24,44 @@ import (
 
 const (
 	// maxSelected is the maximum number of events in one removal.
-	mostSelected = 1 << 20
+	maxSelected = 1 << 20
 	// maxPending limits a shard's pending erasures, which are held in memory.
-	mostOpen = 100_000
+	maxPending = 100_000
 	// maxUpdatesPerCommit is the maximum number of erasures whose progress one commit records.
-	mostNoted = 256
+	maxUpdatesPerCommit = 256
 )
 
 // eraseJob processes the erasures of one shard during one term.
-type erasing struct {
-	w       *Worker
-	begun   bool
-	open    map[string]*event.Erasure // pending erasures, by name
-	stands  map[string]uint64         // log revision of each pending erasure
-	through event.Point               // how far @erasures has been read
-	newest  uint64                    // offset of the newest erasure event read
-	done    uint64                    // stored checkpoint: all erasures up to this offset are complete
-	erased  time.Time                 // when a file rewrite was last requested
+type eraseJob struct {
+	w           *Worker
+	started     bool
+	pending     map[string]*event.Erasure // pending erasures, by name
+	revisions   map[string]uint64         // log revision of each pending erasure
+	readPos     event.Point               // how far @erasures has been read
+	newest      uint64                    // offset of the newest erasure event read
+	checkpoint  uint64                    // stored checkpoint: all erasures up to this offset are complete
+	lastRewrite time.Time                 // when a file rewrite was last requested
 
-	count   atomic.Int64 // len(pending)
-	mu      sync.Mutex
-	removed uint64        // erasures up to this offset are hidden from readers
-	changed chan struct{} // closed when hiddenUpTo advances
+	count      atomic.Int64 // len(pending)
+	mu         sync.Mutex
+	hiddenUpTo uint64        // erasures up to this offset are hidden from readers
+	changed    chan struct{} // closed when hiddenUpTo advances
 }
 
-func beginErasing(w *Worker) func(context.Context) error {
-	w.erasing = &erasing{w: w, open: map[string]*event.Erasure{}, stands: map[string]uint64{}, changed: make(chan struct{})}
-	return w.erasing.run
+func newEraseJob(w *Worker) func(context.Context) error {
+	w.eraseJob = &eraseJob{w: w, pending: map[string]*event.Erasure{}, revisions: map[string]uint64{}, changed: make(chan struct{})}
+	return w.eraseJob.run
 }
 
-func (e *erasing) run(ctx context.Context) error {
+func (e *eraseJob) run(ctx context.Context) error {
 	for {
-		if err := e.learn(ctx); err != nil {
+		if err := e.readRequests(ctx); err != nil {
 			return err
 		}
-		if err := e.locate(ctx); err != nil {
+		if err := e.locateTombstones(ctx); err != nil {
 			return err
 		}
-		hide, erase, err := e.now()
+		hide, erase, err := e.nextBatch()
 		if err != nil {
 			return err
 		}
@@ -75,21 +75,21 @@ func (e *erasing) run(ctx context.Context) error {
 			return err
 		}
 	}
-	e.tell()
-	if err := e.noteDone(ctx); err != nil {
+	e.notifyHidden()
+	if err := e.saveCheckpoint(ctx); err != nil {
 		return err
 	}
-	return e.end(ctx)
+	return e.rollIfOverdue(ctx)
 }
 
 // nextBatch returns the erasures to hide and to erase now. A due erasure that waits to be batched with others is hidden
 // in the meantime.
-func (e *erasing) now() (hide, erase []*event.Erasure, err error) {
-	if hide, erase = e.due(); len(erase) == 0 || e.erased.IsZero() {
+func (e *eraseJob) nextBatch() (hide, erase []*event.Erasure, err error) {
+	if hide, erase = e.due(); len(erase) == 0 || e.lastRewrite.IsZero() {
 		return hide, erase, nil
 	}
 	portions, err := e.w.Shard.Portions()
-	if err != nil || e.w.Clock.Now().Sub(e.erased) >= pause(e.w.crowd(portions)) {
+	if err != nil || e.w.Clock.Now().Sub(e.lastRewrite) >= erasePause(e.w.fragmentation(portions)) {
 		return hide, erase, err
 	}
 	for _, one := range erase {
@@ -102,7 +102,7 @@ func (e *erasing) now() (hide, erase []*event.Erasure, err error) {
 
 // rollIfOverdue seals the open segment if its removals have waited long enough, since files are rewritten only after
 // the segment is sealed. A deletion may be blocking an earlier erasure.
-func (e *erasing) end(ctx context.Context) error {
+func (e *eraseJob) rollIfOverdue(ctx context.Context) error {
 	waits, erases := e.w.Shard.RemovalOpen()
 	if !waits {
 		return nil
@@ -113,22 +113,22 @@ func (e *erasing) end(ctx context.Context) error {
 	}
 	now := e.w.Clock.Now()
 	open := &portions[len(portions)-1]
-	old := open.Begins > 0 && now.Sub(time.Unix(0, open.Begins)) >= longestOpen
-	if open.Sealed || !old && !(erases && now.Sub(e.erased) >= max(pause(e.w.crowd(portions)), leastPause)) {
+	old := open.Begins > 0 && now.Sub(time.Unix(0, open.Begins)) >= maxDeletionDelay
+	if open.Sealed || !old && !(erases && now.Sub(e.lastRewrite) >= max(erasePause(e.w.fragmentation(portions)), minErasePause)) {
 		return nil
 	}
-	e.erased = now
-	return e.w.Shard.Remove(ctx, nothing)
+	e.lastRewrite = now
+	return e.w.Shard.Remove(ctx, emptyRemoval)
 }
 
 // locateTombstones finds the tombstone of each pending erasure that was committed together with one and so does not
 // know its revision yet.
-func (e *erasing) locate(ctx context.Context) error {
-	for name, one := range e.open {
+func (e *eraseJob) locateTombstones(ctx context.Context) error {
+	for name, one := range e.pending {
 		if one.End > 0 {
 			continue
 		}
-		found, err := e.w.one(ctx, event.ReadSpec{Topic: []byte(one.Topic), Key: []byte(one.Key), From: event.Point{Kind: event.AtID, ID: []byte(one.Tombstone)}})
+		found, err := e.w.readOne(ctx, event.ReadSpec{Topic: []byte(one.Topic), Key: []byte(one.Key), From: event.Point{Kind: event.AtID, ID: []byte(one.Tombstone)}})
 		if err != nil && errs.CodeOf(err) != errs.NotFound {
 			return err
 		}
@@ -141,16 +141,16 @@ func (e *erasing) locate(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		one.Events, one.Since, one.Due = extent.Events, extent.First, sooner(one.Due, e.w.dueAfter(one.Requested, extent.Last))
+		one.Events, one.Since, one.Due = extent.Events, extent.First, earlierDeadline(one.Due, e.w.dueAfter(one.Requested, extent.Last))
 	}
 	return nil
 }
 
 // due returns the erasures whose events must be hidden, and those whose files must be rewritten now.
-func (e *erasing) due() (hide, erase []*event.Erasure) {
+func (e *eraseJob) due() (hide, erase []*event.Erasure) {
 	now := e.w.Clock.Now()
-	for _, name := range slices.Sorted(maps.Keys(e.open)) {
-		switch one := e.open[name]; {
+	for _, name := range slices.Sorted(maps.Keys(e.pending)) {
+		switch one := e.pending[name]; {
 		case !one.Due.IsZero() && !one.Due.After(now):
 			erase = append(erase, one)
 		case !one.Removed:
@@ -161,17 +161,17 @@ func (e *erasing) due() (hide, erase []*event.Erasure) {
 }
 
 // readRequests reads the erasure events written since the last round.
-func (e *erasing) learn(ctx context.Context) error {
-	if !e.begun {
-		if err := e.findDone(ctx); err != nil {
+func (e *eraseJob) readRequests(ctx context.Context) error {
+	if !e.started {
+		if err := e.loadCheckpoint(ctx); err != nil {
 			return err
 		}
-		e.begun = true
+		e.started = true
 	}
-	r, err := e.w.Log.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: e.through, TellEnd: true})
+	r, err := e.w.Log.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: e.readPos, TellEnd: true})
 	if errs.CodeOf(err) == errs.Trimmed {
-		e.through = event.Point{Kind: event.Start} // trimmed erasures were carried forward
-		return e.learn(ctx)
+		e.readPos = event.Point{Kind: event.Start} // trimmed erasures were carried forward
+		return e.readRequests(ctx)
 	}
 	if err != nil {
 		return err
@@ -186,16 +186,16 @@ func (e *erasing) learn(ctx context.Context) error {
 			return err
 		}
 		for _, b := range batch.Events {
-			if err := e.take(b); err != nil {
+			if err := e.applyEvent(b); err != nil {
 				return err
 			}
 		}
-		e.through = event.Point{Kind: event.AtPosition, Position: batch.Position}
+		e.readPos = event.Point{Kind: event.AtPosition, Position: batch.Position}
 	}
 }
 
 // applyEvent updates the pending erasures with one event of @erasures.
-func (e *erasing) take(recorded []byte) error {
+func (e *eraseJob) applyEvent(recorded []byte) error {
 	var r eventwire.Recorded
 	if err := eventwire.DecodeRecorded(recorded, &r); err != nil || r.Key == "" {
 		return err
@@ -207,26 +207,26 @@ func (e *erasing) take(recorded []byte) error {
 	if one.Offset == 0 { // Use the offset of the tombstone in the same commit.
 		one.Offset = r.Offset - 1
 	}
-	if was := e.open[one.Name()]; was != nil && one.Removal == 0 {
-		one.Due = sooner(one.Due, was.Due)
+	if was := e.pending[one.Name()]; was != nil && one.Removal == 0 {
+		one.Due = earlierDeadline(one.Due, was.Due)
 	}
 	e.newest = max(e.newest, r.Offset)
-	if e.open[one.Name()], e.stands[one.Name()] = &one, r.Revision; one.Removed && (one.Due.IsZero() || one.Removal > 0) {
+	if e.pending[one.Name()], e.revisions[one.Name()] = &one, r.Revision; one.Removed && (one.Due.IsZero() || one.Removal > 0) {
 		e.drop(one.Name())
 	}
-	e.count.Store(int64(len(e.open)))
+	e.count.Store(int64(len(e.pending)))
 	return nil
 }
 
-func (e *erasing) drop(name string) {
-	delete(e.open, name)
-	delete(e.stands, name)
-	e.count.Store(int64(len(e.open)))
+func (e *eraseJob) drop(name string) {
+	delete(e.pending, name)
+	delete(e.revisions, name)
+	e.count.Store(int64(len(e.pending)))
 }
 
 // remove removes the events of the given erasures and records the progress. If erase is set, the files must be
 // rewritten soon.
-func (e *erasing) remove(ctx context.Context, all []*event.Erasure, erase bool) error {
+func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool) error {
 	if len(all) == 0 {
 		return nil
 	}
@@ -244,7 +244,7 @@ func (e *erasing) remove(ctx context.Context, all []*event.Erasure, erase bool) 
 		p := shard.Span{Topic: []byte(one.Topic), Key: []byte(one.Key), First: one.First, End: one.End, ID: []byte(one.Event)}
 		for p.First < p.End {
 			var err error
-			if p.First, err = s.SelectSpan(&x, p, mostSelected); err == nil && x.Len() >= mostSelected {
+			if p.First, err = s.SelectSpan(&x, p, maxSelected); err == nil && x.Len() >= maxSelected {
 				err = flush()
 			}
 			if err != nil {
@@ -256,26 +256,26 @@ func (e *erasing) remove(ctx context.Context, all []*event.Erasure, erase bool) 
 		return err
 	}
 	if erase {
-		e.erased = e.w.Clock.Now()
+		e.lastRewrite = e.w.Clock.Now()
 	}
 	for _, one := range all {
 		if one.Removed = true; erase {
 			one.Removal = max(s.Removed(), 1)
 		}
 	}
-	return e.note(ctx, all)
+	return e.recordProgress(ctx, all)
 }
 
 // recordProgress appends the progress of the erasures. If a newer request has extended one of them meanwhile, that
 // request wins and is read in the next pass.
-func (e *erasing) note(ctx context.Context, all []*event.Erasure) error {
-	for some := range slices.Chunk(all, mostNoted) {
-		err := e.noteAtOnce(ctx, some)
+func (e *eraseJob) recordProgress(ctx context.Context, all []*event.Erasure) error {
+	for some := range slices.Chunk(all, maxUpdatesPerCommit) {
+		err := e.appendProgress(ctx, some)
 		switch code := errs.CodeOf(err); {
 		case len(some) > 1 && (code == errs.Conflict || code == errs.TooLarge): // names can be long
 			half := len(some) / 2
-			if err = e.note(ctx, some[:half]); err == nil {
-				err = e.note(ctx, some[half:])
+			if err = e.recordProgress(ctx, some[:half]); err == nil {
+				err = e.recordProgress(ctx, some[half:])
 			}
 		case code == errs.Conflict:
 			err = nil
@@ -287,11 +287,11 @@ func (e *erasing) note(ctx context.Context, all []*event.Erasure) error {
 	return nil
 }
 
-func (e *erasing) noteAtOnce(ctx context.Context, some []*event.Erasure) error {
+func (e *eraseJob) appendProgress(ctx context.Context, some []*event.Erasure) error {
 	var c *event.Commit
 	for _, one := range some {
 		next := event.NewErasure(newID(), one)
-		next.Streams[0].Expect = event.Expect{Kind: event.Exact, Revision: e.stands[one.Name()]}
+		next.Streams[0].Expect = event.Expect{Kind: event.Exact, Revision: e.revisions[one.Name()]}
 		if c == nil {
 			c = next
 		} else {
@@ -305,7 +305,7 @@ func (e *erasing) noteAtOnce(ctx context.Context, some []*event.Erasure) error {
 func newID() string { return rand.Text() }
 
 // loadCheckpoint reads the offset up to which all erasures are complete.
-func (e *erasing) findDone(ctx context.Context) error {
+func (e *eraseJob) loadCheckpoint(ctx context.Context) error {
 	_, at, err := e.w.Log.Head(ctx, []byte(event.Erasures), nil)
 	if err != nil {
 		return err
@@ -317,45 +317,45 @@ func (e *erasing) findDone(ctx context.Context) error {
 	if at.Offset, err = strconv.ParseUint(string(newest.Data), 10, 64); err != nil {
 		return errs.New(errs.Corrupt, "cannot decode erasure checkpoint: %w", err)
 	}
-	e.done, e.newest = at.Offset, at.Offset
-	e.through = event.Point{Kind: event.AtPosition, Position: at}
+	e.checkpoint, e.newest = at.Offset, at.Offset
+	e.readPos = event.Point{Kind: event.AtPosition, Position: at}
 	return nil
 }
 
-func (e *erasing) full() bool { return e.count.Load() >= mostOpen }
+func (e *eraseJob) full() bool { return e.count.Load() >= maxPending }
 
 // saveCheckpoint records the offset up to which all erasures are complete, so that the next leader can skip them.
-func (e *erasing) noteDone(ctx context.Context) error {
-	if len(e.open) > 0 || e.newest == e.done {
+func (e *eraseJob) saveCheckpoint(ctx context.Context) error {
+	if len(e.pending) > 0 || e.newest == e.checkpoint {
 		return nil
 	}
 	_, err := e.w.Log.Append(ctx, event.NewSystem(event.Erasures, "", event.Expect{},
 		&event.Event{ID: newID(), Type: "erasures.done", Data: strconv.AppendUint(nil, e.newest, 10)}, nil))
 	if err == nil {
-		e.done = e.newest
+		e.checkpoint = e.newest
 	}
 	return err
 }
 
 // notifyHidden wakes the callers of waitHidden.
-func (e *erasing) tell() {
+func (e *eraseJob) notifyHidden() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.removed = e.newest
+	e.hiddenUpTo = e.newest
 	close(e.changed)
 	e.changed = make(chan struct{})
 }
 
 // waitHidden waits until the events of all erasures up to an offset are hidden from readers.
-func (e *erasing) await(ctx context.Context, offset uint64) error {
+func (e *eraseJob) waitHidden(ctx context.Context, offset uint64) error {
 	for {
 		e.mu.Lock()
-		removed, changed := e.removed, e.changed
+		removed, changed := e.hiddenUpTo, e.changed
 		e.mu.Unlock()
 		if removed >= offset {
 			return nil
 		}
-		e.w.nudge()
+		e.w.wake()
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -366,11 +366,11 @@ func (e *erasing) await(ctx context.Context, offset uint64) error {
 
 // newest returns the newest event of a stream, or nil if it has none.
 func (w *Worker) newest(ctx context.Context, topic, key string) (*eventwire.Recorded, error) {
-	return w.one(ctx, event.ReadSpec{Topic: []byte(topic), Key: []byte(key), From: event.Point{Kind: event.End}, Backwards: true})
+	return w.readOne(ctx, event.ReadSpec{Topic: []byte(topic), Key: []byte(key), From: event.Point{Kind: event.End}, Backwards: true})
 }
 
 // readOne reads a single event of a stream.
-func (w *Worker) one(ctx context.Context, spec event.ReadSpec) (*eventwire.Recorded, error) {
+func (w *Worker) readOne(ctx context.Context, spec event.ReadSpec) (*eventwire.Recorded, error) {
 	spec.Scope, spec.Limit = event.ScopeStream, 1
 	r, err := w.Log.Read(ctx, spec)
 	if err != nil {

@@ -97,18 +97,18 @@ func NewErasures(r *Retention, o ErasureOptions) *Erasures { return &Erasures{r:
 
 const (
 	// maxErasuresPerCall limits the number of keys or event IDs in one call.
-	mostWishes = 1_000
+	maxErasuresPerCall = 1_000
 	// leaderWait is how long a call waits for the leaders of the shards that it needs. leaderRetryInterval is the pause
 	// between attempts.
-	leaderWait = 15 * time.Second
-	leaderRest = 50 * time.Millisecond
+	leaderWait          = 15 * time.Second
+	leaderRetryInterval = 50 * time.Millisecond
 	// removalWait is how long a leader waits for the events to be hidden before it replies that the removal is in
 	// progress.
 	removalWait = 10 * time.Second
 )
 
 // eraseResult is an erasure as reported by its shard's leader.
-type found struct {
+type eraseResult struct {
 	event.Erasure
 	Shard uint32
 	// Asked is set if an erasure exists or would exist. Dry is set for a dry run. Before is set if an earlier request
@@ -120,44 +120,44 @@ type found struct {
 
 // DeleteStream deletes a stream.
 func (s *Erasures) DeleteStream(ctx context.Context, q *gestav1.DeleteStreamRequest) (*gestav1.DeleteStreamResponse, error) {
-	all, err := s.fulfil(ctx, []wish{{Topic: q.GetTopic(), Key: q.GetKey(), Dry: q.GetDryRun(), ID: q.GetId()}})
+	all, err := s.execute(ctx, []eraseRequest{{Topic: q.GetTopic(), Key: q.GetKey(), Dry: q.GetDryRun(), ID: q.GetId()}})
 	if err != nil {
 		return nil, err
 	}
 	if !all[0].Asked {
 		return nil, errs.New(errs.NotFound, "stream %s/%s has no events", q.GetTopic(), q.GetKey()).With("topic", q.GetTopic()).With("key", q.GetKey())
 	}
-	return &gestav1.DeleteStreamResponse{Erasure: message(&all[0], "", nil)}, nil
+	return &gestav1.DeleteStreamResponse{Erasure: erasureMessage(&all[0], "", nil)}, nil
 }
 
 // Erase erases whole streams, or individual events of one stream.
 func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1.EraseResponse, error) {
-	wishes, err := wishesOf(q)
+	requests, err := parseEraseRequest(q)
 	if err != nil {
 		return nil, err
 	}
-	all, err := s.fulfil(ctx, wishes)
+	all, err := s.execute(ctx, requests)
 	if err != nil {
 		return nil, err
 	}
 	a := &gestav1.EraseResponse{}
 	for i := range all {
-		a.Erasures = append(a.Erasures, message(&all[i], "", nil))
+		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", nil))
 	}
 	return a, nil
 }
 
-func wishesOf(q *gestav1.EraseRequest) (all []wish, err error) {
+func parseEraseRequest(q *gestav1.EraseRequest) (all []eraseRequest, err error) {
 	keys, ids := q.GetKeys(), q.GetEventIds()
 	switch {
 	case len(keys) == 0:
 		return nil, errs.New(errs.Invalid, "at least one key is required").With("field", "keys")
 	case len(ids) > 0 && len(keys) > 1:
 		return nil, errs.New(errs.Invalid, "erasing individual events requires exactly one key, got %d", len(keys)).With("field", "event_ids")
-	case max(len(keys), len(ids)) > mostWishes:
-		return nil, errs.New(errs.TooLarge, "%d erasures exceed the limit of %d per request", max(len(keys), len(ids)), mostWishes)
+	case max(len(keys), len(ids)) > maxErasuresPerCall:
+		return nil, errs.New(errs.TooLarge, "%d erasures exceed the limit of %d per request", max(len(keys), len(ids)), maxErasuresPerCall)
 	}
-	one := wish{Topic: q.GetTopic(), Erase: true, Now: q.GetNow(), Dry: q.GetDryRun(), ID: q.GetId()}
+	one := eraseRequest{Topic: q.GetTopic(), Erase: true, Now: q.GetNow(), Dry: q.GetDryRun(), ID: q.GetId()}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
 		if id == "" {
 			return nil, errs.New(errs.Invalid, "event IDs must not be empty").With("field", "event_ids")
@@ -176,43 +176,43 @@ func wishesOf(q *gestav1.EraseRequest) (all []wish, err error) {
 }
 
 // execute sends the requests to the leaders of their shards, and retries until each has a result.
-func (s *Erasures) fulfil(ctx context.Context, wishes []wish) ([]found, error) {
-	topic := wishes[0].Topic
+func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eraseResult, error) {
+	topic := requests[0].Topic
 	place, err := s.topic(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
-	for i := range wishes {
-		if wishes[i].Reads = place.Reads; wishes[i].Key == "" {
+	for i := range requests {
+		if requests[i].Reads = place.Reads; requests[i].Key == "" {
 			return nil, errs.New(errs.Invalid, "key is required: events without a key cannot be deleted as a stream; delete the topic, or set a retention policy").With("field", "key")
 		}
-		if err := cmp.Or(event.CheckKey(wishes[i].Key, s.o.Limits), event.CheckID(wishes[i].ID, s.o.Limits)); err != nil {
+		if err := cmp.Or(event.CheckKey(requests[i].Key, s.o.Limits), event.CheckID(requests[i].ID, s.o.Limits)); err != nil {
 			return nil, err
 		}
 	}
-	if !wishes[0].Dry {
+	if !requests[0].Dry {
 		if err := s.o.Allow(ctx); err != nil {
 			return nil, err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderWait)
 	defer cancel()
-	all := make([]found, len(wishes))
-	open := make([]int, len(wishes))
+	all := make([]eraseResult, len(requests))
+	open := make([]int, len(requests))
 	for i := range open {
 		open[i] = i
 	}
 	for {
-		some := make([]wish, len(open))
+		some := make([]eraseRequest, len(open))
 		for i, n := range open {
-			some[i] = wishes[n]
+			some[i] = requests[n]
 		}
-		answers, err := gather(ctx, s, fulfilMethod, some, s.answerWishes)
+		answers, err := fanOut(ctx, s, methodExecute, some, s.handleRequests)
 		if err != nil {
 			return nil, err
 		}
 		open = slices.DeleteFunc(open, func(n int) bool {
-			i := slices.IndexFunc(answers, func(f found) bool { return f.Key == wishes[n].Key && f.Event == wishes[n].Event })
+			i := slices.IndexFunc(answers, func(f eraseResult) bool { return f.Key == requests[n].Key && f.Event == requests[n].Event })
 			if i >= 0 {
 				all[n] = answers[i]
 			}
@@ -222,9 +222,9 @@ func (s *Erasures) fulfil(ctx context.Context, wishes []wish) ([]found, error) {
 			return all, nil
 		}
 		select {
-		case <-time.After(leaderRest):
+		case <-time.After(leaderRetryInterval):
 		case <-ctx.Done():
-			return nil, errs.New(errs.NoLeader, "shard %d has no leader to delete %s/%s; retry", place.ShardOf(wishes[open[0]].Key), topic, wishes[open[0]].Key)
+			return nil, errs.New(errs.NoLeader, "shard %d has no leader to delete %s/%s; retry", place.ShardOf(requests[open[0]].Key), topic, requests[open[0]].Key)
 		}
 	}
 }
@@ -242,21 +242,21 @@ func (s *Erasures) topic(ctx context.Context, name string) (Place, error) {
 
 // handleRequests executes the requests for the shards that this node leads. Requests for individual events are
 // validated first, so that one invalid request rejects them all.
-func (s *Erasures) answerWishes(ctx context.Context, wishes []wish) (all []found, err error) {
-	place, err := s.o.Topic(ctx, wishes[0].Topic)
+func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) (all []eraseResult, err error) {
+	place, err := s.o.Topic(ctx, requests[0].Topic)
 	if err != nil {
 		return nil, err
 	}
-	if wishes[0].Event != "" && !wishes[0].Dry {
-		tries := slices.Clone(wishes)
+	if requests[0].Event != "" && !requests[0].Dry {
+		tries := slices.Clone(requests)
 		for i := range tries {
 			tries[i].Dry = true
 		}
-		if _, err := s.fulfilHere(ctx, &place, tries); err != nil {
+		if _, err := s.executeLocal(ctx, &place, tries); err != nil {
 			return nil, err
 		}
 	}
-	if all, err = s.fulfilHere(ctx, &place, wishes); err != nil {
+	if all, err = s.executeLocal(ctx, &place, requests); err != nil {
 		return nil, err
 	}
 	newest := map[uint32]uint64{}
@@ -266,8 +266,8 @@ func (s *Erasures) answerWishes(ctx context.Context, wishes []wish) (all []found
 	ctx, cancel := context.WithTimeout(ctx, removalWait)
 	defer cancel()
 	for shard, offset := range newest {
-		w := s.r.workers.of(shard)
-		if offset == 0 || w == nil || w.erasing.await(ctx, offset) != nil {
+		w := s.r.workers.get(shard)
+		if offset == 0 || w == nil || w.eraseJob.waitHidden(ctx, offset) != nil {
 			continue
 		}
 		for i := range all {
@@ -278,23 +278,23 @@ func (s *Erasures) answerWishes(ctx context.Context, wishes []wish) (all []found
 }
 
 // maxConcurrentRequests is the number of requests executed concurrently, which lets the log batch their commits.
-const atOnce = 64
+const maxConcurrentRequests = 64
 
 // executeLocal executes the requests whose shards this node leads.
-func (s *Erasures) fulfilHere(ctx context.Context, place *Place, wishes []wish) (all []found, err error) {
+func (s *Erasures) executeLocal(ctx context.Context, place *Place, requests []eraseRequest) (all []eraseResult, err error) {
 	var mu sync.Mutex // guards all and err
-	var busy sync.WaitGroup
-	began, room := s.r.o.Clock.Now(), make(chan struct{}, atOnce)
-	for i := range wishes {
-		q, number := &wishes[i], place.ShardOf(wishes[i].Key)
-		w := s.r.workers.of(number)
+	var wg sync.WaitGroup
+	began, slots := s.r.o.Clock.Now(), make(chan struct{}, maxConcurrentRequests)
+	for i := range requests {
+		q, number := &requests[i], place.ShardOf(requests[i].Key)
+		w := s.r.workers.get(number)
 		if w == nil {
 			continue
 		}
-		room <- struct{}{}
-		busy.Go(func() {
-			defer func() { <-room }()
-			e, offset, failed := w.fulfil(ctx, q)
+		slots <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			e, offset, failed := w.execute(ctx, q)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -302,38 +302,38 @@ func (s *Erasures) fulfilHere(ctx context.Context, place *Place, wishes []wish) 
 			case failed != nil:
 				err = cmp.Or(err, failed)
 			default:
-				before := !q.came && !e.Requested.IsZero() && e.Requested.Before(began)
-				all = append(all, found{Erasure: e, Shard: number, Asked: e.End > 0, Dry: q.Dry, Before: before, offset: offset})
+				before := !q.duplicate && !e.Requested.IsZero() && e.Requested.Before(began)
+				all = append(all, eraseResult{Erasure: e, Shard: number, Asked: e.End > 0, Dry: q.Dry, Before: before, offset: offset})
 			}
 		})
 	}
-	busy.Wait()
+	wg.Wait()
 	return all, err
 }
 
 // Methods of the RPCs between nodes.
 const (
-	fulfilMethod = "erasures/fulfil"
-	listMethod   = "erasures/list"
-	filesMethod  = "erasures/files"
+	methodExecute = "erasures/fulfil"
+	methodList    = "erasures/list"
+	methodFiles   = "erasures/files"
 )
 
 // AnswerPeer serves another node's RPC. It returns handled == false if the method is not an erasure method.
 func (s *Erasures) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	switch method {
-	case fulfilMethod:
-		answer, err = reply(ctx, body, s.answerWishes)
-	case listMethod:
-		answer, err = reply(ctx, body, s.answerList)
-	case filesMethod:
-		answer, err = json.Marshal(files{Node: s.o.Self, UpTo: s.o.ErasedUpTo()})
+	case methodExecute:
+		answer, err = reply(ctx, body, s.handleRequests)
+	case methodList:
+		answer, err = reply(ctx, body, s.handleList)
+	case methodFiles:
+		answer, err = json.Marshal(fileProgress{Node: s.o.Self, UpTo: s.o.ErasedUpTo()})
 	default:
 		return nil, false, nil
 	}
 	return answer, true, err
 }
 
-func reply[Q any](ctx context.Context, body []byte, serve func(context.Context, Q) ([]found, error)) ([]byte, error) {
+func reply[Q any](ctx context.Context, body []byte, serve func(context.Context, Q) ([]eraseResult, error)) ([]byte, error) {
 	var q Q
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, errs.New(errs.Invalid, "cannot decode peer request: %w", err)
@@ -346,7 +346,7 @@ func reply[Q any](ctx context.Context, body []byte, serve func(context.Context, 
 }
 
 // fanOut runs a request on this node and all others. It skips unreachable nodes; any other error fails the call.
-func gather[Q any](ctx context.Context, s *Erasures, method string, q Q, serve func(context.Context, Q) ([]found, error)) ([]found, error) {
+func fanOut[Q any](ctx context.Context, s *Erasures, method string, q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([]eraseResult, error) {
 	all, err := serve(ctx, q)
 	if err != nil {
 		return nil, err
@@ -360,7 +360,7 @@ func gather[Q any](ctx context.Context, s *Erasures, method string, q Q, serve f
 		case errs.Unavailable, errs.UnknownOutcome, errs.NoLeader, errs.Unsupported:
 			continue
 		}
-		var some []found
+		var some []eraseResult
 		if err := cmp.Or(a.Err, json.Unmarshal(a.Body, &some)); err != nil {
 			return nil, err
 		}
@@ -369,7 +369,7 @@ func gather[Q any](ctx context.Context, s *Erasures, method string, q Q, serve f
 	return all, nil
 }
 
-func message(f *found, state string, holders []Holder) *gestav1.Erasure {
+func erasureMessage(f *eraseResult, state string, holders []Holder) *gestav1.Erasure {
 	m := &gestav1.Erasure{
 		Topic: f.Topic, Key: f.Key, EventId: f.Event, State: state, Events: f.Events, Since: timeMessage(f.Since),
 		Due: timeMessage(f.Due), Before: f.Before,

@@ -20,7 +20,7 @@ type Forecast struct {
 func (r *Retention) Forecast(ctx context.Context, topic string, keep *resource.Keep, shards []uint32) (all []Forecast, err error) {
 	rule := *ruleOf(keep, len(shards))
 	for _, number := range shards {
-		w := r.workers.of(number)
+		w := r.workers.get(number)
 		if w == nil {
 			continue
 		}
@@ -37,8 +37,8 @@ func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecas
 	if !rule.limited() {
 		return Forecast{Shard: w.Number}, nil // the policy trims nothing
 	}
-	alone := Worker{Options: w.Options, Number: w.Number, Log: w.Log, Shard: w.Shard, Logger: w.Logger, of: w.of}
-	alone.keeper.Time = wall(w.Clock.Now()).Add(leastAge)
+	alone := Worker{Options: w.Options, Number: w.Number, Log: w.Log, Shard: w.Shard, Logger: w.Logger, parent: w.parent}
+	alone.tracker.Time = wall(w.Clock.Now()).Add(minAge)
 	rules := map[string]Rule{topic: rule}
 	others, _ := w.Options.Rules(w.Number)
 	for name, other := range others {
@@ -47,19 +47,19 @@ func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecas
 		}
 	}
 	alone.Rules = rules
-	f := &front{Worker: &alone, weights: map[string]map[uint64]*weight{}}
-	p, err := f.look(ctx)
+	f := &trimmer{Worker: &alone, weights: map[string]map[uint64]*cachedWeight{}}
+	p, err := f.inspect(ctx)
 	result := Forecast{Shard: w.Number}
-	if err != nil || len(p.parts) == 0 {
+	if err != nil || len(p.segments) == 0 {
 		return result, err
 	}
-	n, _ := p.lets(topic)
-	for i := range min(n, len(p.parts)-1) {
-		has := p.parts[i].topics[topic]
-		result.Events, result.Bytes = result.Events+has.events, result.Bytes+max(has.bytes, shareOf(&p.parts[i], has))
+	n, _ := p.deletable(topic)
+	for i := range min(n, len(p.segments)-1) {
+		has := p.segments[i].topics[topic]
+		result.Events, result.Bytes = result.Events+has.events, result.Bytes+max(has.bytes, estimateBytes(&p.segments[i], has))
 	}
 	for name := range p.topics() {
-		if first, why := p.lets(name); why == WhyEverything && first < len(p.parts)-1 {
+		if first, why := p.deletable(name); why == WhyEverything && first < len(p.segments)-1 {
 			result.Forever = append(result.Forever, name)
 		}
 	}
@@ -67,7 +67,7 @@ func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecas
 }
 
 // estimateBytes estimates the bytes that some events occupy in a segment, assuming that all events have the same size.
-func shareOf(s *part, has share) int64 {
+func estimateBytes(s *segmentInfo, has usage) int64 {
 	all := uint64(0)
 	for _, t := range s.topics {
 		all += t.events

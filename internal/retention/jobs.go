@@ -11,10 +11,10 @@ var jobs = []struct {
 	name  string
 	begin func(*Worker) func(context.Context) error
 }{
-	{"topics", beginClosing},
-	{"erasure", beginErasing},
-	{"front", trimFront},
-	{"replaced", removeReplaced},
+	{"topics", newDropTopicsJob},
+	{"erasure", newEraseJob},
+	{"front", newTrimJob},
+	{"replaced", newCompactJob},
 }
 
 // job is a running job.

@@ -67,7 +67,7 @@ func TestLateReadersOfReplacedEvents(t *testing.T) {
 	}
 	write(0)
 	x.round(2 * time.Hour)
-	s := x.w.of.Status()[0]
+	s := x.w.parent.Status()[0]
 	if len(s.Holders) != 1 || s.Topics["beats"] != "held back by subscription slow" {
 		t.Fatalf("the status says %+v", s)
 	}

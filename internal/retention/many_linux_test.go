@@ -116,7 +116,7 @@ func (x *lone) measure(b *testing.B) {
 	took("round", 10, func() { x.round(time.Second) })
 	took("append", 1000, func() { x.write("small", "a", 100) })
 	took("removal", 10, func() {
-		if err := x.s.Remove(b.Context(), nothing); err != nil {
+		if err := x.s.Remove(b.Context(), emptyRemoval); err != nil {
 			b.Fatal(err)
 		}
 		x.settle()

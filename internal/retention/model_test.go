@@ -91,8 +91,8 @@ func (m *model) eventOf(id string) *event.Event {
 
 // write appends a commit of some events.
 func (m *model) write(s *modelStream) {
-	n, carry := 1+m.r.IntN(3), s.topic == "states" && m.r.IntN(4) == 0
-	m.did("write %d events to %s, behind %d, with a state: %t", n, s, len(s.all), carry)
+	n, carryForward := 1+m.r.IntN(3), s.topic == "states" && m.r.IntN(4) == 0
+	m.did("write %d events to %s, behind %d, with a state: %t", n, s, len(s.all), carryForward)
 	var c *event.Commit
 	for i := range n {
 		m.ids++
@@ -102,9 +102,9 @@ func (m *model) write(s *modelStream) {
 		} else {
 			c.Streams[0].Events, c.Bytes = append(c.Streams[0].Events, next.Streams[0].Events...), c.Bytes+next.Bytes
 		}
-		s.wrote(id, carry && i == n-1)
+		s.wrote(id, carryForward && i == n-1)
 	}
-	if carry {
+	if carryForward {
 		c.State = &event.State{Version: 3, Payload: event.Payload{Type: "order", Data: []byte(s.folded())}}
 	}
 	m.append(c)
@@ -130,9 +130,9 @@ func (m *model) repeat(s *modelStream) {
 
 // remove deletes or erases a stream.
 func (m *model) remove(s *modelStream) {
-	w := wish{Topic: s.topic, Key: s.key, Erase: m.r.IntN(2) == 0}
+	w := eraseRequest{Topic: s.topic, Key: s.key, Erase: m.r.IntN(2) == 0}
 	w.Now = w.Erase && m.r.IntN(2) == 0
-	e := m.wish(w)
+	e := m.eraseRequest(w)
 	m.did("remove %s: %+v", s, e)
 	if e.End == 0 && len(s.all) == 0 {
 		return
@@ -157,11 +157,11 @@ func (m *model) removeEvent(s *modelStream) {
 	if one.id == "" {
 		return
 	}
-	w := wish{Topic: s.topic, Key: s.key, Event: one.id, Erase: true}
+	w := eraseRequest{Topic: s.topic, Key: s.key, Event: one.id, Erase: true}
 	if s.topic == "states" {
 		w.Reads = &event.States{Type: "order", Versions: []uint32{3}}
 	}
-	e, _, err := m.w.fulfil(m.t.Context(), &w)
+	e, _, err := m.w.execute(m.t.Context(), &w)
 	if m.did("remove event %s of %s: %+v, %v", one.id, s, e, err); err == nil && e.First > 0 {
 		for i := e.First - 1; i < e.End-1; i++ {
 			s.all[i].removed = s.all[i].removed || s.all[i].id == one.id

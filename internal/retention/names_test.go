@@ -20,7 +20,7 @@ func TestErasuresOfOddNames(t *testing.T) {
 	}
 	for _, key := range keys {
 		for _, id := range []string{strings.Repeat("\x02", 256), "1:a"} {
-			if e := x.wish(wish{Topic: topic, Key: key, Event: id, Erase: true, Now: true}); e.Events != 1 {
+			if e := x.eraseRequest(eraseRequest{Topic: topic, Key: key, Event: id, Erase: true, Now: true}); e.Events != 1 {
 				t.Errorf("%q: %+v", key, e)
 			}
 		}
@@ -30,15 +30,15 @@ func TestErasuresOfOddNames(t *testing.T) {
 		if got := x.revisions(topic, key); !slices.Equal(got, []uint64{3}) {
 			t.Errorf("%q has %v", key, got)
 		}
-		x.wish(wish{Topic: topic, Key: key, Erase: true, Now: true})
+		x.eraseRequest(eraseRequest{Topic: topic, Key: key, Erase: true, Now: true})
 	}
 	x.round(time.Minute)
 	for _, key := range keys {
 		if got := x.revisions(topic, key); !slices.Equal(got, []uint64{4}) {
 			t.Errorf("%q has %v", key, got)
 		}
-		all, err := x.w.list(t.Context(), &page{Topic: topic, Keys: []string{key}, Limit: 10})
-		if err != nil || len(all) != 3 || slices.ContainsFunc(all, func(f found) bool { return f.Key != key || f.Removal == 0 }) {
+		all, err := x.w.list(t.Context(), &listRequest{Topic: topic, Keys: []string{key}, Limit: 10})
+		if err != nil || len(all) != 3 || slices.ContainsFunc(all, func(f eraseResult) bool { return f.Key != key || f.Removal == 0 }) {
 			t.Errorf("%q has the receipts %+v, %v", key, all, err)
 		}
 	}
@@ -49,10 +49,10 @@ func TestManyErasuresAtOnce(t *testing.T) {
 	x := newLone(t)
 	for i := range 100 {
 		x.put("a", fmt.Sprint(i), "x", 10, nil)
-		x.wish(wish{Topic: "a", Key: fmt.Sprint(i), Erase: true, Now: true})
+		x.eraseRequest(eraseRequest{Topic: "a", Key: fmt.Sprint(i), Erase: true, Now: true})
 	}
 	x.round(time.Minute)
-	if n := len(x.w.erasing.open); n > 0 {
+	if n := len(x.w.eraseJob.pending); n > 0 {
 		t.Errorf("%d erasures are not done", n)
 	}
 }
@@ -67,19 +67,19 @@ func TestPagesOfReceipts(t *testing.T) {
 			x.put("a", key, fmt.Sprint(i), 10, nil)
 		}
 		for i := range 3 {
-			x.wish(wish{Topic: "a", Key: key, Event: fmt.Sprint(i)})
+			x.eraseRequest(eraseRequest{Topic: "a", Key: key, Event: fmt.Sprint(i)})
 		}
-		x.wish(wish{Topic: "a", Key: key})
+		x.eraseRequest(eraseRequest{Topic: "a", Key: key})
 		want += 4
 	}
 	for _, of := range [][]string{nil, keys} {
-		names, q := map[string]bool{}, page{Topic: "a", Keys: of, Limit: 2}
+		names, q := map[string]bool{}, listRequest{Topic: "a", Keys: of, Limit: 2}
 		for more := true; more; {
 			all, err := x.w.list(t.Context(), &q)
 			if err != nil {
 				t.Fatal(err)
 			}
-			slices.SortFunc(all, func(a, b found) int { return strings.Compare(a.Name(), b.Name()) })
+			slices.SortFunc(all, func(a, b eraseResult) int { return strings.Compare(a.Name(), b.Name()) })
 			if more = len(all) > q.Limit; more {
 				all = all[:q.Limit]
 			}

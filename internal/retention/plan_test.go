@@ -13,15 +13,15 @@ import (
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
 // logOf makes a picture of a log with one topic: the last part is open.
-func logOf(sizes []int, rule Rule) *picture {
-	p := &picture{now: noon, rules: map[string]Rule{"beats": rule}, sure: noon}
+func logOf(sizes []int, rule Rule) *logState {
+	p := &logState{now: noon, rules: map[string]Rule{"beats": rule}, safeNow: noon}
 	for i, events := range sizes {
 		at := noon.Add(time.Duration(i-len(sizes)) * time.Hour).UnixNano()
-		s := part{Portion: shard.Portion{Segment: uint64(i + 1), Bytes: int64(100 * events), Begins: at, Ends: at, Sealed: i < len(sizes)-1}, topics: map[string]share{}}
+		s := segmentInfo{Portion: shard.Portion{Segment: uint64(i + 1), Bytes: int64(100 * events), Begins: at, Ends: at, Sealed: i < len(sizes)-1}, topics: map[string]usage{}}
 		if events > 0 {
-			s.topics["beats"] = share{uint64(events), int64(100 * events)}
+			s.topics["beats"] = usage{uint64(events), int64(100 * events)}
 		}
-		p.parts = append(p.parts, s)
+		p.segments = append(p.segments, s)
 	}
 	return p
 }
@@ -35,16 +35,16 @@ func TestLimitsAreKept(t *testing.T) {
 			rule.Events = 1
 		}
 		p := logOf(sizes, rule)
-		left := func(from int) (has share) {
-			for _, s := range p.parts[from:] {
+		left := func(from int) (has usage) {
+			for _, s := range p.segments[from:] {
 				has.events, has.bytes = has.events+s.topics["beats"].events, has.bytes+s.topics["beats"].bytes
 			}
 			return has
 		}
-		enough := func(s share) bool {
+		enough := func(s usage) bool {
 			return rule.Events > 0 && s.events >= rule.Events || rule.Bytes > 0 && s.bytes >= rule.Bytes
 		}
-		n := p.decide(nil).parts
+		n := p.plan(nil).segments
 		if n > 0 && left(n) != left(0) && !enough(left(n)) {
 			t.Fatalf("%d of %v go, and leave %+v", n, sizes, left(n))
 		}
@@ -57,29 +57,29 @@ func TestLimitsAreKept(t *testing.T) {
 func TestDecide(t *testing.T) {
 	sizes := []int{10, 10, 10, 10, 10, 10} // six hours ago, five, …
 	for _, c := range []struct {
-		name   string
-		change func(*picture)
-		rule   Rule
-		parts  int
-		why    string
+		name     string
+		change   func(*logState)
+		rule     Rule
+		segments int
+		why      string
 	}{
 		{"by age", nil, Rule{Age: 3*time.Hour + time.Minute}, 3, WhyLimit},
 		{"by the limit that is passed first", nil, Rule{Age: day, Events: 20}, 4, WhyLimit},
 		{"an hour after the rule", nil, Rule{Age: time.Hour, From: noon.Add(time.Second)}, 0, WhyNew},
 		{"what went before goes on", nil, Rule{Age: time.Hour, From: noon.Add(time.Second), Before: &Rule{Age: 5 * time.Hour}}, 2, WhyNew},
-		{"the clock has jumped", func(p *picture) { p.sure = noon.Add(-365 * day) }, Rule{Age: time.Hour}, 0, WhyClock},
-		{"the clock may be two hours ahead", func(p *picture) { p.sure = noon.Add(-2 * time.Hour) }, Rule{Age: time.Hour}, 4, WhyClock},
-		{"other limits need no clock", func(p *picture) { p.sure = noon.Add(-365 * day) }, Rule{Age: time.Hour, Events: 40}, 2, WhyClock},
-		{"ids are remembered", func(p *picture) { p.window = event.Settings{IDWindow: 5 * time.Hour, IDWindowEvents: 1000} }, Rule{Age: time.Hour}, 2, WhyWindow},
-		{"of fewer events", func(p *picture) {
+		{"the clock has jumped", func(p *logState) { p.safeNow = noon.Add(-365 * day) }, Rule{Age: time.Hour}, 0, WhyClock},
+		{"the clock may be two hours ahead", func(p *logState) { p.safeNow = noon.Add(-2 * time.Hour) }, Rule{Age: time.Hour}, 4, WhyClock},
+		{"other limits need no clock", func(p *logState) { p.safeNow = noon.Add(-365 * day) }, Rule{Age: time.Hour, Events: 40}, 2, WhyClock},
+		{"ids are remembered", func(p *logState) { p.window = event.Settings{IDWindow: 5 * time.Hour, IDWindowEvents: 1000} }, Rule{Age: time.Hour}, 2, WhyWindow},
+		{"of fewer events", func(p *logState) {
 			p.window = event.Settings{IDWindow: 5 * time.Hour, IDWindowEvents: 20}
-			for i := range p.parts {
-				p.parts[i].LastOffset = uint64(10 * (i + 1))
+			for i := range p.segments {
+				p.segments[i].LastOffset = uint64(10 * (i + 1))
 			}
 		}, Rule{Age: time.Hour}, 4, WhyWindow},
-		{"a minute", func(p *picture) {
-			for i := range p.parts {
-				p.parts[i].Ends = noon.Add(-time.Second).UnixNano()
+		{"a minute", func(p *logState) {
+			for i := range p.segments {
+				p.segments[i].Ends = noon.Add(-time.Second).UnixNano()
 			}
 		}, Rule{Events: 1}, 0, WhyLimit},
 	} {
@@ -87,8 +87,8 @@ func TestDecide(t *testing.T) {
 		if c.change != nil {
 			c.change(p)
 		}
-		if got := p.decide(nil); got.parts != c.parts || got.why["beats"] != c.why {
-			t.Errorf("%s: %d segments go, and then %q", c.name, got.parts, got.why["beats"])
+		if got := p.plan(nil); got.segments != c.segments || got.reasons["beats"] != c.why {
+			t.Errorf("%s: %d segments go, and then %q", c.name, got.segments, got.reasons["beats"])
 		}
 	}
 }
@@ -97,19 +97,19 @@ func TestDecide(t *testing.T) {
 func TestWhoStandsInTheWay(t *testing.T) {
 	p := logOf([]int{10, 10, 10}, Rule{Events: 5})
 	p.rules["slow"] = Rule{Age: day}
-	p.parts[1].topics["slow"] = share{1, 100}
-	if c := p.decide(nil); c.parts != 1 || c.why["beats"] != "held back by topic slow" || c.why["slow"] != WhyLimit {
+	p.segments[1].topics["slow"] = usage{1, 100}
+	if c := p.plan(nil); c.segments != 1 || c.reasons["beats"] != "held back by topic slow" || c.reasons["slow"] != WhyLimit {
 		t.Errorf("%+v", c)
 	}
-	delete(p.parts[1].topics, "slow")
-	if c := p.decide([]reader{{Waiting: Waiting{Kind: "subscription", Name: "mails"}}}); c.parts != 0 || c.why["beats"] != "held back by subscription mails" {
+	delete(p.segments[1].topics, "slow")
+	if c := p.plan([]blocker{{Waiting: Waiting{Kind: "subscription", Name: "mails"}}}); c.segments != 0 || c.reasons["beats"] != "held back by subscription mails" {
 		t.Errorf("%+v", c)
 	}
-	if c := p.decide(nil); c.parts != 2 || c.why["beats"] != WhySegment {
+	if c := p.plan(nil); c.segments != 2 || c.reasons["beats"] != WhySegment {
 		t.Errorf("%+v", c)
 	}
 	p.rules["beats"] = Rule{Events: 10}
-	if c := p.decide(nil); c.parts != 2 || c.why["beats"] != WhyLimit {
+	if c := p.plan(nil); c.segments != 2 || c.reasons["beats"] != WhyLimit {
 		t.Errorf("%+v", c)
 	}
 }
@@ -117,12 +117,12 @@ func TestWhoStandsInTheWay(t *testing.T) {
 // TestHolders names who keeps events that the rules let go, and how many bytes that are.
 func TestHolders(t *testing.T) {
 	p := logOf([]int{10, 10, 10, 10, 10, 10}, Rule{Events: 10})
-	for i := range p.parts {
-		p.parts[i].FirstOffset, p.parts[i].LastOffset = uint64(10*i+1), uint64(10*i+10)
+	for i := range p.segments {
+		p.segments[i].FirstOffset, p.segments[i].LastOffset = uint64(10*i+1), uint64(10*i+10)
 	}
-	p.parts[3].topics["orders"] = share{1, 100}
-	c := p.decide([]reader{{Waiting: Waiting{Kind: "subscription", Name: "slow", Hold: time.Hour}, from: 15, since: noon, until: noon.Add(time.Hour)}})
-	if c.parts != 1 || c.ruled != 5 || len(c.holders) != 2 {
+	p.segments[3].topics["orders"] = usage{1, 100}
+	c := p.plan([]blocker{{Waiting: Waiting{Kind: "subscription", Name: "slow", Hold: time.Hour}, from: 15, since: noon, until: noon.Add(time.Hour)}})
+	if c.segments != 1 || c.expired != 5 || len(c.holders) != 2 {
 		t.Fatalf("%+v", c)
 	}
 	for _, h := range c.holders {
@@ -136,9 +136,9 @@ func TestHolders(t *testing.T) {
 func TestNobodyHoldsBackTheirOwn(t *testing.T) {
 	p := logOf([]int{0, 0, 10, 10}, Rule{Events: 100})
 	for i := range 2 {
-		p.parts[i].topics["orders"], p.parts[i].Bytes = share{10, 1000}, 1000
+		p.segments[i].topics["orders"], p.segments[i].Bytes = usage{10, 1000}, 1000
 	}
-	if c := p.decide(nil); c.parts != 0 || len(c.holders) > 0 || c.why["beats"] != WhyLimit {
+	if c := p.plan(nil); c.segments != 0 || len(c.holders) > 0 || c.reasons["beats"] != WhyLimit {
 		t.Errorf("%+v", c)
 	}
 }

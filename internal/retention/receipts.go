@@ -15,13 +15,13 @@ import (
 )
 
 // fileProgress is a node's report of the last removal applied to its files, by shard.
-type files struct {
+type fileProgress struct {
 	Node string
 	UpTo map[uint32]uint64
 }
 
 // listRequest asks for one page of a topic's erasures.
-type page struct {
+type listRequest struct {
 	Topic string
 	Keys  []string `json:",omitempty"`
 	After string   `json:",omitempty"`
@@ -30,7 +30,7 @@ type page struct {
 
 const (
 	defaultPage = 1_000
-	largestPage = 10_000
+	maxPage     = 10_000
 )
 
 // ListErasures returns erasure receipts.
@@ -38,31 +38,31 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	if _, err := s.topic(ctx, q.GetTopic()); err != nil {
 		return nil, err
 	}
-	if q.GetLimit() > largestPage || len(q.GetKeys()) > mostWishes {
-		return nil, errs.New(errs.TooLarge, "request exceeds the limits of %d erasures per page or %d keys", largestPage, mostWishes)
+	if q.GetLimit() > maxPage || len(q.GetKeys()) > maxErasuresPerCall {
+		return nil, errs.New(errs.TooLarge, "request exceeds the limits of %d erasures per page or %d keys", maxPage, maxErasuresPerCall)
 	}
-	p := page{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage)}
-	all, err := gather(ctx, s, listMethod, p, s.answerList)
+	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage)}
+	all, err := fanOut(ctx, s, methodList, p, s.handleList)
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(all, func(a, b found) int { return cmp.Compare(a.Name(), b.Name()) })
+	slices.SortFunc(all, func(a, b eraseResult) int { return cmp.Compare(a.Name(), b.Name()) })
 	list := &gestav1.ListErasuresResponse{}
 	if len(all) > p.Limit {
 		all = all[:p.Limit]
 		list.Next = all[p.Limit-1].Name()
 	}
-	now := s.look(ctx, all)
+	now := s.collectClusterState(ctx, all)
 	for i := range all {
 		state, holders := now.receipt(&all[i])
-		list.Erasures = append(list.Erasures, message(&all[i], state, holders))
+		list.Erasures = append(list.Erasures, erasureMessage(&all[i], state, holders))
 	}
 	return list, nil
 }
 
 // handleList lists the erasures of the shards that this node leads. It returns at least one more than the limit if
 // there is a next page.
-func (s *Erasures) answerList(ctx context.Context, q page) (all []found, err error) {
+func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseResult, err error) {
 	for _, w := range s.r.workers.all() {
 		some, err := w.list(ctx, &q)
 		if err != nil {
@@ -74,7 +74,7 @@ func (s *Erasures) answerList(ctx context.Context, q page) (all []found, err err
 }
 
 // list returns a page of a shard's erasures, followed by the next erasure if there is one.
-func (w *Worker) list(ctx context.Context, q *page) (all []found, err error) {
+func (w *Worker) list(ctx context.Context, q *listRequest) (all []eraseResult, err error) {
 	if len(q.Keys) == 0 {
 		for _, prefix := range []string{q.Topic + "/", q.Topic + ":"} {
 			if all, err = w.listFrom(ctx, q, prefix, all); err != nil {
@@ -92,7 +92,7 @@ func (w *Worker) list(ctx context.Context, q *page) (all []found, err error) {
 			return nil, err
 		}
 		if e != nil && whole.Name() > q.After {
-			all = append(all, found{Erasure: *e, Shard: w.Number, Asked: true})
+			all = append(all, eraseResult{Erasure: *e, Shard: w.Number, Asked: true})
 		}
 	}
 	slices.Sort(events) // pages must be contiguous in name order
@@ -105,7 +105,7 @@ func (w *Worker) list(ctx context.Context, q *page) (all []found, err error) {
 }
 
 // listFrom appends the erasures whose names start with prefix.
-func (w *Worker) listFrom(ctx context.Context, q *page, prefix string, all []found) ([]found, error) {
+func (w *Worker) listFrom(ctx context.Context, q *listRequest, prefix string, all []eraseResult) ([]eraseResult, error) {
 	after := q.After
 	if after > prefix && !strings.HasPrefix(after, prefix) {
 		return all, nil
@@ -124,7 +124,7 @@ func (w *Worker) listFrom(ctx context.Context, q *page, prefix string, all []fou
 				return nil, err
 			}
 			if e != nil {
-				all = append(all, found{Erasure: *e, Shard: w.Number, Asked: true})
+				all = append(all, eraseResult{Erasure: *e, Shard: w.Number, Asked: true})
 			}
 		}
 	}
@@ -132,10 +132,10 @@ func (w *Worker) listFrom(ctx context.Context, q *page, prefix string, all []fou
 }
 
 // collectFileProgress asks every node for its fileProgress.
-func (s *Erasures) files(ctx context.Context) map[string]files {
-	all := map[string]files{s.o.Self: {Node: s.o.Self, UpTo: s.o.ErasedUpTo()}}
-	for _, a := range s.o.Others(ctx, filesMethod, nil) {
-		var f files
+func (s *Erasures) collectFileProgress(ctx context.Context) map[string]fileProgress {
+	all := map[string]fileProgress{s.o.Self: {Node: s.o.Self, UpTo: s.o.ErasedUpTo()}}
+	for _, a := range s.o.Others(ctx, methodFiles, nil) {
+		var f fileProgress
 		if a.Err == nil && json.Unmarshal(a.Body, &f) == nil {
 			all[f.Node] = f
 		}
@@ -144,25 +144,25 @@ func (s *Erasures) files(ctx context.Context) map[string]files {
 }
 
 // clusterState holds the cluster-wide inputs to an erasure receipt.
-type outlook struct {
-	files    map[string]files // by node
+type clusterState struct {
+	files    map[string]fileProgress // by node
 	replicas map[uint32][]string
 	removed  []string
 	readers  []Reader
 }
 
-func (s *Erasures) look(ctx context.Context, all []found) *outlook {
+func (s *Erasures) collectClusterState(ctx context.Context, all []eraseResult) *clusterState {
 	shards := map[uint32]bool{}
 	for i := range all {
 		shards[all[i].Shard] = true
 	}
-	return &outlook{files: s.files(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))}
+	return &clusterState{files: s.collectFileProgress(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))}
 }
 
 // receipt returns the state of an erasure and the parties that may still have its events.
-func (o *outlook) receipt(f *found) (state string, holders []Holder) {
+func (o *clusterState) receipt(f *eraseResult) (state string, holders []Holder) {
 	for _, node := range o.replicas[f.Shard] {
-		if why := f.heldBy(node, o.files); why != "" {
+		if why := f.nodeCopyReason(node, o.files); why != "" {
 			holders = append(holders, Holder{HolderNode, node, why})
 		}
 	}
@@ -180,7 +180,7 @@ func (o *outlook) receipt(f *found) (state string, holders []Holder) {
 	for i := range o.readers {
 		r := &o.readers[i]
 		known := func(h Holder) bool { return h.Kind == r.Kind && h.Name == r.Name }
-		if why := f.leftWith(r); why != "" && !slices.ContainsFunc(holders, known) {
+		if why := f.readerCopyReason(r); why != "" && !slices.ContainsFunc(holders, known) {
 			holders = append(holders, Holder{r.Kind, r.Name, why})
 		}
 	}
@@ -189,7 +189,7 @@ func (o *outlook) receipt(f *found) (state string, holders []Holder) {
 
 // readerCopyReason describes the copies of the erased events that a reader may have written elsewhere. It returns "" if
 // none are known.
-func (f *found) leftWith(r *Reader) string {
+func (f *eraseResult) readerCopyReason(r *Reader) string {
 	had := r.Offset >= f.Offset
 	switch {
 	case r.Shard != f.Shard || !r.Reads(f.Topic) || f.Event != "" && !had:
@@ -205,7 +205,7 @@ func (f *found) leftWith(r *Reader) string {
 }
 
 // nodeCopyReason returns the reason why a node may still have the erased events, or "" if it does not have them.
-func (f *found) heldBy(node string, nodes map[string]files) string {
+func (f *eraseResult) nodeCopyReason(node string, nodes map[string]fileProgress) string {
 	there, answers := nodes[node]
 	upTo, known := there.UpTo[f.Shard]
 	switch {

@@ -9,13 +9,13 @@ import (
 
 // TestLeftWithReaders holds when a receipt says that a subscription may still have written something elsewhere.
 func TestLeftWithReaders(t *testing.T) {
-	stream := found{Erasure: event.Erasure{Topic: "people", Key: "1", Offset: 10}, Shard: 3}
+	stream := eraseResult{Erasure: event.Erasure{Topic: "people", Key: "1", Offset: 10}, Shard: 3}
 	single := stream
 	single.Event = "e1"
 	reads := func(topic string) bool { return topic == "people" }
 	holds := func(_, key string) bool { return key == "1" }
 	for _, c := range []struct {
-		of   *found
+		of   *eraseResult
 		r    Reader
 		want string
 	}{
@@ -28,13 +28,13 @@ func TestLeftWithReaders(t *testing.T) {
 		{&single, Reader{Shard: 3, Offset: 10}, "may have received the event"},
 	} {
 		c.r.Reads = reads
-		if got := c.of.leftWith(&c.r); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		if got := c.of.readerCopyReason(&c.r); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %q, want %q", c.r, got, c.want)
 		}
 	}
 	other := stream
 	other.Topic = "orders"
-	if got := other.leftWith(&Reader{Shard: 3, Reads: reads}); got != "" {
+	if got := other.readerCopyReason(&Reader{Shard: 3, Reads: reads}); got != "" {
 		t.Errorf("it does not read the topic: %q", got)
 	}
 }

@@ -49,18 +49,18 @@ type Retention struct {
 	o       Options
 	workers workers
 
-	mu     sync.Mutex
-	status map[uint32]*Status // by shard
-	noted  map[uint32]noted
+	mu         sync.Mutex
+	status     map[uint32]*Status // by shard
+	compaction map[uint32]compactionStatus
 }
 
 // New returns a Retention. It is idle until Lead is called.
 func New(o Options) *Retention {
-	return &Retention{o: o, status: map[uint32]*Status{}, noted: map[uint32]noted{}}
+	return &Retention{o: o, status: map[uint32]*Status{}, compaction: map[uint32]compactionStatus{}}
 }
 
 // roundInterval is the longest interval between two rounds.
-const roundEvery = 5 * time.Second
+const roundInterval = 5 * time.Second
 
 // refreshWait limits how long a job waits for up-to-date policies, so that it does not block the other jobs.
 const refreshWait = 5 * time.Second
@@ -76,29 +76,29 @@ type Worker struct {
 	// Rules holds the policies of the shard's topics for the current round.
 	Rules map[string]Rule
 
-	of      *Retention
-	changed <-chan struct{} // closed when the policies may have changed
-	soon    time.Duration
-	keeper  timekeeper
-	erasing *erasing
-	topics  topicsOf
-	wake    chan struct{} // starts a round
+	parent      *Retention
+	changed     <-chan struct{} // closed when the policies may have changed
+	nextRoundIn time.Duration
+	tracker     clockTracker
+	eraseJob    *eraseJob
+	topics      topicCache
+	wakeCh      chan struct{} // starts a round
 }
 
 // wake schedules a round as soon as possible.
-func (w *Worker) nudge() {
+func (w *Worker) wake() {
 	select {
-	case w.wake <- struct{}{}:
+	case w.wakeCh <- struct{}{}:
 	default:
 	}
 }
 
 // Again schedules the next round no later than the given delay.
-func (w *Worker) Again(in time.Duration) { w.soon = min(w.soon, in) }
+func (w *Worker) Again(in time.Duration) { w.nextRoundIn = min(w.nextRoundIn, in) }
 
 // rulesAreCurrent reports whether the round's policies still apply. After downtime, a node may have stale policies that
 // would delete too much.
-func (w *Worker) current(ctx context.Context) (bool, error) {
+func (w *Worker) rulesAreCurrent(ctx context.Context) (bool, error) {
 	if err := w.refresh(ctx); err != nil {
 		return false, err
 	}
@@ -122,22 +122,22 @@ func (w *Worker) refresh(ctx context.Context) error {
 
 // Lead runs the jobs on a shard's leader until ctx is done.
 func (r *Retention) Lead(ctx context.Context, number uint32, log Log, replica *shard.Shard) {
-	w := &Worker{Options: r.o, Number: number, Log: log, Shard: replica, Logger: r.o.Logger.With("shard", number), of: r, wake: make(chan struct{}, 1)}
+	w := &Worker{Options: r.o, Number: number, Log: log, Shard: replica, Logger: r.o.Logger.With("shard", number), parent: r, wakeCh: make(chan struct{}, 1)}
 	all := begin(w)
 	defer r.workers.add(w)()
 	defer r.forget(number)
 	for ctx.Err() == nil {
 		w.Rules, w.changed = r.o.Rules(number)
-		w.soon = roundEvery
+		w.nextRoundIn = roundInterval
 		if r.o.Ready() {
 			for _, j := range all {
 				j.round(ctx, w.Logger)
 			}
 		}
-		next := time.NewTimer(w.soon)
+		next := time.NewTimer(w.nextRoundIn)
 		select {
 		case <-w.changed:
-		case <-w.wake:
+		case <-w.wakeCh:
 		case <-next.C:
 		case <-ctx.Done():
 		}

@@ -62,11 +62,11 @@ func ruleOf(k *resource.Keep, shards int) *Rule {
 }
 
 // compacts reports whether the policy deletes events that newer events or snapshots supersede.
-func (r *Rule) replaces() bool { return r.Newest || r.State != State{} }
+func (r *Rule) compacts() bool { return r.Newest || r.State != State{} }
 
 // effectiveCompaction returns the compaction policy in effect at a given time. During the grace period, it deletes only
 // events that the previous policy also deleted.
-func (r *Rule) followed(now time.Time) (is Rule, some bool) {
+func (r *Rule) effectiveCompaction(now time.Time) (is Rule, some bool) {
 	is = *r
 	if before := r.Before; now.Before(r.From) {
 		if before == nil || before.Newest != r.Newest || before.State != r.State {
@@ -74,11 +74,11 @@ func (r *Rule) followed(now time.Time) (is Rule, some bool) {
 		}
 		is.After, is.Spares = max(r.After, before.After), max(r.Spares, before.Spares)
 	}
-	return is, is.replaces()
+	return is, is.compacts()
 }
 
 // hasSizeLimit reports whether the policy limits the number or total size of events.
-func (r *Rule) counts() bool { return r.Bytes > 0 || r.Events > 0 }
+func (r *Rule) hasSizeLimit() bool { return r.Bytes > 0 || r.Events > 0 }
 
 // limited reports whether the policy has an age, size or count limit.
 func (r *Rule) limited() bool { return r.Age > 0 || r.Bytes > 0 || r.Events > 0 }

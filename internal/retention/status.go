@@ -27,20 +27,20 @@ type Status struct {
 }
 
 // report stores the result of a round as the shard's status.
-func (f *front) report(p *picture, c cut) {
-	r := f.of
+func (f *trimmer) report(p *logState, c trimPlan) {
+	r := f.parent
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if p == nil || len(p.parts) == 0 {
+	if p == nil || len(p.segments) == 0 {
 		delete(r.status, f.Number)
 		return
 	}
-	s := &Status{Shard: f.Number, Trimmed: f.keeper.Trimmed, Bytes: p.bytes(0, len(p.parts)), Due: p.bytes(0, c.parts), Holders: c.holders, Topics: c.why}
-	if p.sure.Before(p.now) {
-		s.Doubt, s.Trusted = f.keeper.Doubt, f.keeper.trusted()
+	s := &Status{Shard: f.Number, Trimmed: f.tracker.Trimmed, Bytes: p.bytes(0, len(p.segments)), Due: p.bytes(0, c.segments), Holders: c.holders, Topics: c.reasons}
+	if p.safeNow.Before(p.now) {
+		s.Doubt, s.Trusted = f.tracker.Doubt, f.tracker.trustedAt()
 	}
-	for i := range p.parts {
-		if begins := p.parts[i].Begins; begins != 0 && len(p.parts[i].topics) > 0 {
+	for i := range p.segments {
+		if begins := p.segments[i].Begins; begins != 0 && len(p.segments[i].topics) > 0 {
 			s.Oldest = time.Unix(0, begins)
 			break
 		}
@@ -49,22 +49,22 @@ func (f *front) report(p *picture, c cut) {
 }
 
 // compactionStatus lists the readers that block compaction and, for each topic, the reason why no more is compacted.
-type noted struct {
+type compactionStatus struct {
 	holders []Keeper
 	why     map[string]string
 }
 
-func (r *Retention) note(shard uint32, n noted) {
+func (r *Retention) setCompactionStatus(shard uint32, n compactionStatus) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.noted[shard] = n
+	r.compaction[shard] = n
 }
 
 func (r *Retention) forget(shard uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.status, shard)
-	delete(r.noted, shard)
+	delete(r.compaction, shard)
 }
 
 // Status returns the status of the locally led shards that have policies.
@@ -72,8 +72,8 @@ func (r *Retention) Status() (all []Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for shard, s := range r.status {
-		one, more := *s, r.noted[shard]
-		one.Holders = eachOnce(slices.Concat(s.Holders, more.holders))
+		one, more := *s, r.compaction[shard]
+		one.Holders = mergeLanes(slices.Concat(s.Holders, more.holders))
 		one.Topics = maps.Clone(s.Topics)
 		maps.Copy(one.Topics, more.why)
 		all = append(all, one)
@@ -82,7 +82,7 @@ func (r *Retention) Status() (all []Status) {
 }
 
 // mergeLanes merges the entries for the lanes of a subscription into one, that of the lane that has waited the longest.
-func eachOnce(all []Keeper) (some []Keeper) {
+func mergeLanes(all []Keeper) (some []Keeper) {
 	for _, k := range all {
 		same := func(o Keeper) bool { return o.Kind == k.Kind && o.Name == k.Name && o.Replaced == k.Replaced }
 		i := slices.IndexFunc(some, same)
@@ -90,11 +90,11 @@ func eachOnce(all []Keeper) (some []Keeper) {
 			some = append(some, k)
 			continue
 		}
-		most := max(some[i].Bytes, k.Bytes)
+		largest := max(some[i].Bytes, k.Bytes)
 		if k.Since.Before(some[i].Since) {
 			some[i] = k
 		}
-		some[i].Bytes = most
+		some[i].Bytes = largest
 	}
 	return some
 }
@@ -104,13 +104,13 @@ func eachOnce(all []Keeper) (some []Keeper) {
 func (r *Retention) Held() (bytes int64, used float64) {
 	now := r.o.Clock.Now()
 	for _, s := range r.Status() {
-		most := int64(0)
+		largest := int64(0)
 		for _, k := range s.Holders {
-			if most = max(most, k.Bytes); !k.Until.IsZero() {
+			if largest = max(largest, k.Bytes); !k.Until.IsZero() {
 				used = max(used, float64(now.Sub(k.Since))/float64(k.Until.Sub(k.Since)))
 			}
 		}
-		bytes += most
+		bytes += largest
 	}
 	return bytes, used
 }

@@ -12,7 +12,7 @@ func TestLanesAreOneKeeper(t *testing.T) {
 		return Keeper{Kind: "subscription", Name: "mails", Bytes: bytes, Since: since, Until: since.Add(time.Hour)}
 	}
 	other := Keeper{Kind: "topic", Name: "mails", Bytes: 1, Since: now}
-	got := eachOnce([]Keeper{mails(5, now), other, mails(3, now.Add(-time.Minute)), mails(4, now)})
+	got := mergeLanes([]Keeper{mails(5, now), other, mails(3, now.Add(-time.Minute)), mails(4, now)})
 	if want := []Keeper{mails(5, now.Add(-time.Minute)), other}; !slices.Equal(got, want) {
 		t.Errorf("%+v", got)
 	}

@@ -22,12 +22,12 @@ func TestLimitsCountWhatIsKept(t *testing.T) {
 		t.Fatalf("%d events are selected: %v", x.Len(), err)
 	}
 	r.f.Rules = map[string]Rule{"beats": {Events: 100}}
-	p, err := r.f.look(t.Context())
+	p, err := r.f.inspect(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	events := uint64(0)
-	for _, s := range p.parts {
+	for _, s := range p.segments {
 		events += s.topics["beats"].events
 	}
 	if events != 1980 || p.topics()["orders"] {

@@ -13,10 +13,10 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// wish has something removed, and fails when that is refused.
-func (x *lone) wish(w wish) event.Erasure {
+// eraseRequest has something removed, and fails when that is refused.
+func (x *lone) eraseRequest(w eraseRequest) event.Erasure {
 	x.t.Helper()
-	e, _, err := x.w.fulfil(x.t.Context(), &w)
+	e, _, err := x.w.execute(x.t.Context(), &w)
 	if err != nil {
 		x.t.Fatal(err)
 	}
@@ -27,14 +27,14 @@ func (x *lone) wish(w wish) event.Erasure {
 func TestWishBesideWork(t *testing.T) {
 	x := newLone(t)
 	x.put("a", "1", "x", 10, nil)
-	x.wish(wish{Topic: "a", Key: "1"})
-	e := x.w.erasing
-	if err := e.learn(t.Context()); err != nil {
+	x.eraseRequest(eraseRequest{Topic: "a", Key: "1"})
+	e := x.w.eraseJob
+	if err := e.readRequests(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	hide, _ := e.due()
 	x.put("a", "1", "y", 10, nil)
-	x.wish(wish{Topic: "a", Key: "1"})
+	x.eraseRequest(eraseRequest{Topic: "a", Key: "1"})
 	if err := e.remove(t.Context(), hide, false); err != nil {
 		t.Fatal(err)
 	}
@@ -52,10 +52,10 @@ func TestErasedAndDeleted(t *testing.T) {
 	for _, erase := range []bool{false, true} {
 		x := newLone(t)
 		x.put("a", "1", "x", 10, nil)
-		due := x.wish(wish{Topic: "a", Key: "1", Erase: true}).Due
+		due := x.eraseRequest(eraseRequest{Topic: "a", Key: "1", Erase: true}).Due
 		x.round(12 * time.Hour)
 		x.put("a", "1", "y", 10, nil)
-		if again := x.wish(wish{Topic: "a", Key: "1", Erase: erase}).Due; !again.Equal(due) {
+		if again := x.eraseRequest(eraseRequest{Topic: "a", Key: "1", Erase: erase}).Due; !again.Equal(due) {
 			t.Errorf("files are rewritten by %s, and not by %s", again, due)
 		}
 		x.round(13 * time.Hour)
@@ -68,7 +68,7 @@ func TestErasedAndDeleted(t *testing.T) {
 // refused says why an event is not erased; it fails when it is.
 func (x *lone) refused(key, id string, reads *event.States) string {
 	x.t.Helper()
-	_, _, err := x.w.fulfil(x.t.Context(), &wish{Topic: "orders", Key: key, Event: id, Erase: true, Reads: reads})
+	_, _, err := x.w.execute(x.t.Context(), &eraseRequest{Topic: "orders", Key: key, Event: id, Erase: true, Reads: reads})
 	if errs.CodeOf(err) != errs.Conflict {
 		x.t.Fatalf("event %s of %s: %v", id, key, err)
 	}
@@ -97,17 +97,17 @@ func TestEventsThatStatesStandFor(t *testing.T) {
 	if why := x.refused("plain", "1", reads); !strings.Contains(why, "has no snapshot") {
 		t.Error(why)
 	}
-	x.wish(wish{Topic: "orders", Key: "a", Event: "1", Reads: reads})
-	x.wish(wish{Topic: "orders", Key: "plain", Event: "2"})
+	x.eraseRequest(eraseRequest{Topic: "orders", Key: "a", Event: "1", Reads: reads})
+	x.eraseRequest(eraseRequest{Topic: "orders", Key: "plain", Event: "2"})
 	x.round(time.Minute)
 	if got := x.revisions("orders", "a"); !slices.Equal(got, []uint64{2, 3, 4, 5, 6}) {
 		t.Errorf("%v are left", got)
 	}
 
-	x.wish(wish{Topic: "orders", Key: "plain"})
+	x.eraseRequest(eraseRequest{Topic: "orders", Key: "plain"})
 	x.put("orders", "plain", "7", 10, nil)
 	x.put("orders", "plain", "8", 10, nil)
-	x.wish(wish{Topic: "orders", Key: "plain", Event: "7"}) // the tombstone before it makes no entity of the stream
+	x.eraseRequest(eraseRequest{Topic: "orders", Key: "plain", Event: "7"}) // the tombstone before it makes no entity of the stream
 }
 
 // TestEventsOfUnservedEntities erases no event of an entity without states while no handler is attached: it could not be loaded any more.
@@ -130,11 +130,11 @@ func TestEventsOfUnservedEntities(t *testing.T) {
 	end := event.NewSystem("orders", "a", event.Expect{}, &event.Event{ID: "c3/0", Type: event.Tombstone}, &event.State{Payload: event.Payload{Type: event.Tombstone}})
 	end.CommandID, end.Request = []byte("c3"), &[32]byte{1}
 	x.append(end)
-	x.wish(wish{Topic: "orders", Key: "a", Event: "c1/0"}) // nothing is loaded from what was before an entity's end
+	x.eraseRequest(eraseRequest{Topic: "orders", Key: "a", Event: "c1/0"}) // nothing is loaded from what was before an entity's end
 	for i := range 3 {
 		x.append(event.NewSystem("orders", "plain", event.Expect{}, &event.Event{ID: fmt.Sprintf("c1/%d", i), Type: "put", Metadata: map[string]string{event.CausationID: "c1"}}, nil))
 	}
-	x.wish(wish{Topic: "orders", Key: "plain", Event: "c1/0"})
+	x.eraseRequest(eraseRequest{Topic: "orders", Key: "plain", Event: "c1/0"})
 }
 
 // TestErasedWithItsRepeats erases an id that came again after it was forgotten: all events that have it go, from files too, and what stands between them stays.
@@ -144,10 +144,10 @@ func TestErasedWithItsRepeats(t *testing.T) {
 		x.put("a", "1", id, 10, nil)
 		x.clock.Advance(25 * time.Hour)
 	}
-	if e := x.wish(wish{Topic: "a", Key: "1", Event: "x", Dry: true}); e.Events != 2 {
+	if e := x.eraseRequest(eraseRequest{Topic: "a", Key: "1", Event: "x", Dry: true}); e.Events != 2 {
 		t.Errorf("%d events would go", e.Events)
 	}
-	if e := x.wish(wish{Topic: "a", Key: "1", Event: "x", Erase: true}); e.Events != 2 {
+	if e := x.eraseRequest(eraseRequest{Topic: "a", Key: "1", Event: "x", Erase: true}); e.Events != 2 {
 		t.Errorf("%d events go", e.Events)
 	}
 	x.round(time.Minute)
@@ -155,7 +155,7 @@ func TestErasedWithItsRepeats(t *testing.T) {
 		t.Errorf("%v are left", got)
 	}
 	x.put("a", "1", "x", 10, nil)
-	if _, _, err := x.w.fulfil(t.Context(), &wish{Topic: "a", Key: "1", Event: "x"}); errs.CodeOf(err) != errs.Conflict {
+	if _, _, err := x.w.execute(t.Context(), &eraseRequest{Topic: "a", Key: "1", Event: "x"}); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("the newest event goes: %v", err)
 	}
 }
@@ -183,14 +183,14 @@ func (l *together) Append(ctx context.Context, c *event.Commit) (event.Outcome, 
 // TestWishesOfOneCall removes several streams side by side, and of several events either all or none.
 func TestWishesOfOneCall(t *testing.T) {
 	x := newLone(t)
-	defer x.w.of.workers.add(x.w)()
+	defer x.w.parent.workers.add(x.w)()
 	place := Place{ShardOf: func(string) uint32 { return 1 }}
-	s := NewErasures(x.w.of, ErasureOptions{Topic: func(context.Context, string) (Place, error) { return place, nil }})
+	s := NewErasures(x.w.parent, ErasureOptions{Topic: func(context.Context, string) (Place, error) { return place, nil }})
 	for _, id := range []string{"1", "2", "3"} {
 		x.put("a", "1", id, 10, nil)
 		x.put("a", "2", id, 10, nil)
 	}
-	if _, err := s.answerWishes(t.Context(), []wish{{Topic: "a", Key: "1", Event: "1"}, {Topic: "a", Key: "1", Event: "3"}}); errs.CodeOf(err) != errs.Conflict {
+	if _, err := s.handleRequests(t.Context(), []eraseRequest{{Topic: "a", Key: "1", Event: "1"}, {Topic: "a", Key: "1", Event: "3"}}); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("the newest event goes: %v", err)
 	}
 	x.round(time.Minute)
@@ -200,7 +200,7 @@ func TestWishesOfOneCall(t *testing.T) {
 	x.w.Log = &together{Log: x.s, both: make(chan struct{})}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	if all, err := s.fulfilHere(ctx, &place, []wish{{Topic: "a", Key: "1"}, {Topic: "a", Key: "2"}}); err != nil || len(all) != 2 {
+	if all, err := s.executeLocal(ctx, &place, []eraseRequest{{Topic: "a", Key: "1"}, {Topic: "a", Key: "2"}}); err != nil || len(all) != 2 {
 		t.Errorf("%+v, %v", all, err)
 	}
 }

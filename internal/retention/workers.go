@@ -26,7 +26,7 @@ func (a *workers) add(w *Worker) (remove func()) {
 }
 
 // get returns a shard's worker, or nil if this node does not lead the shard.
-func (a *workers) of(shard uint32) *Worker {
+func (a *workers) get(shard uint32) *Worker {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.by[shard]

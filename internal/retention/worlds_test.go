@@ -52,7 +52,7 @@ type world struct {
 	// portions are what the log had before the last round.
 	portions []shard.Portion
 	ids      int
-	jumps    []doubt
+	jumps    []clockJump
 	jumped   time.Time
 	latest   time.Time // it has been for sure: what was found then may go later
 	ruled    bool      // the worker has looked at the clock in the last round
@@ -200,7 +200,7 @@ func (w *world) cursor(key string) {
 func (w *world) cut(segments int) {
 	w.say("%d segments end", segments)
 	for range segments {
-		if err := w.s.Remove(w.t.Context(), nothing); err != nil {
+		if err := w.s.Remove(w.t.Context(), emptyRemoval); err != nil {
 			w.t.Fatal(err)
 		}
 	}
@@ -231,7 +231,7 @@ func (w *world) declare(topic string) {
 			r.Before = &before
 		}
 	}
-	if delete(w.w.Rules, topic); r.limited() || r.replaces() {
+	if delete(w.w.Rules, topic); r.limited() || r.compacts() {
 		w.w.Rules[topic] = r
 	}
 	w.say("%s keeps %+v", topic, w.w.Rules[topic])
@@ -244,7 +244,7 @@ func (w *world) jump() {
 	w.pass(0)
 	w.clock.Advance(off)
 	if w.ruled {
-		w.jumps, w.jumped = append(w.jumps, doubt{off.Abs(), min(off.Abs(), longestDoubt)}), w.clock.Now()
+		w.jumps, w.jumped = append(w.jumps, clockJump{off.Abs(), min(off.Abs(), maxDistrust)}), w.clock.Now()
 	}
 	w.pass(0)
 }
@@ -253,7 +253,7 @@ func (w *world) jump() {
 func (w *world) pass(d time.Duration) {
 	w.t.Helper()
 	w.say("%s later", d)
-	var left []doubt
+	var left []clockJump
 	for _, j := range w.jumps {
 		if j.Left -= d; j.Left > 0 {
 			left = append(left, j)

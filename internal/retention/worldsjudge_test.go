@@ -135,14 +135,14 @@ func (w *world) lets(r *Rule, f fact, behind []fact) bool {
 		if at := w.segmentOf(b.offset); at != segment {
 			segment, bytes = at, bytes+aside
 		}
-		if events, bytes = events+1, bytes+b.bytes+beside; r.Newest && b.stream == f.stream && f.key != "" && (r.After == 0 || w.latest.Sub(b.recorded) >= r.After) && now.Sub(b.recorded) >= leastAge {
+		if events, bytes = events+1, bytes+b.bytes+beside; r.Newest && b.stream == f.stream && f.key != "" && (r.After == 0 || w.latest.Sub(b.recorded) >= r.After) && now.Sub(b.recorded) >= minAge {
 			return true
 		}
 	}
 	window := w.s.Window()
 	const notes = 5 // that the round has written since
 	forgotten := age >= window.IDWindow || w.portions[len(w.portions)-1].LastOffset+notes-f.offset >= window.IDWindowEvents
-	return age >= leastAge && (r.Events > 0 && events >= r.Events || r.Bytes > 0 && bytes >= r.Bytes || r.Age > 0 && sure.Sub(f.recorded) >= r.Age && forgotten)
+	return age >= minAge && (r.Events > 0 && events >= r.Events || r.Bytes > 0 && bytes >= r.Bytes || r.Age > 0 && sure.Sub(f.recorded) >= r.Age && forgotten)
 }
 
 // beside is what the log takes for an event beside itself at most, and aside for a segment.

@@ -80,7 +80,7 @@ func (x *lone) open() {
 		Clock: x.clock, Logger: slog.New(slog.DiscardHandler),
 		Readers: func(context.Context, uint32, Log, uint64) ([]Waiting, error) { return x.readers, nil },
 	}
-	x.w = &Worker{Options: o, Number: 1, Log: s, Shard: s, Logger: o.Logger, of: New(o), Rules: map[string]Rule{}}
+	x.w = &Worker{Options: o, Number: 1, Log: s, Shard: s, Logger: o.Logger, parent: New(o), Rules: map[string]Rule{}}
 	x.jobs = begin(x.w)
 }
 
@@ -89,8 +89,8 @@ func (x *lone) round(after time.Duration) {
 	x.t.Helper()
 	x.settle()
 	x.clock.Advance(after)
-	if k := &x.w.keeper; !k.looked.IsZero() {
-		k.looked = k.looked.Add(-after) // the machine has counted as much
+	if k := &x.w.tracker; !k.observedAt.IsZero() {
+		k.observedAt = k.observedAt.Add(-after) // the machine has counted as much
 	}
 	for _, j := range x.jobs {
 		if err := patiently(func() error { return j.run(x.t.Context()) }); err != nil {
@@ -267,12 +267,12 @@ func TestKeepState(t *testing.T) {
 	if got := x.revisions(event.Decisions, ""); got[0] < 40 || got[len(got)-1] != 60 {
 		t.Errorf("of a system topic's stream without a key there are %v", got)
 	}
-	for _, s := range x.w.of.Status() {
+	for _, s := range x.w.parent.Status() {
 		if s.Topics["misspelt"] != "no state ordre/3 is written" || s.Topics["orders"] == "no state order/3 is written" {
 			t.Errorf("the status says %v", s.Topics)
 		}
 	}
-	if len(x.w.of.Status()) == 0 {
+	if len(x.w.parent.Status()) == 0 {
 		t.Error("there is no status")
 	}
 }
@@ -308,7 +308,7 @@ func TestKeepStateBesideErasures(t *testing.T) {
 		x.put("orders", "a", fmt.Sprint(i), 700, carried)
 	}
 	x.put("orders", "a", "last", 10, nil)
-	x.wish(wish{Topic: "orders", Key: "a", Event: "60", Reads: &reads})
+	x.eraseRequest(eraseRequest{Topic: "orders", Key: "a", Event: "60", Reads: &reads})
 	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, Said: x.clock.Now().Add(time.Second)}
 	for range 5 {
 		x.round(time.Hour)
@@ -376,13 +376,13 @@ func TestNextLeaderGoesOn(t *testing.T) {
 		}
 		x.open()
 		x.w.Rules["beats"] = rule
-		c := &replaced{Worker: x.w, looked: map[string]looked{}, own: newOwnStreams(), open: map[string]*opened{}}
+		c := &compactor{Worker: x.w, scanned: map[string]scanState{}, system: newSystemStreams(), open: map[string]*openUsage{}}
 		rules, err := c.rules(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.recall(rules)
-		return c.looked["beats"].segment
+		c.restoreProgress(rules)
+		return c.scanned["beats"].segment
 	}
 	if at := next(rule); at == 0 {
 		t.Error("the next leader begins at the beginning")

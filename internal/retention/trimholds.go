@@ -25,7 +25,7 @@ type Waiting struct {
 }
 
 // holdStart returns when the reader's hold starts for an event with the given recorded time.
-func (w *Waiting) since(recorded int64) time.Time {
+func (w *Waiting) holdStart(recorded int64) time.Time {
 	if t := time.Unix(0, recorded); t.After(w.Since) {
 		return t
 	}
@@ -43,7 +43,7 @@ type Held struct {
 
 // nextHeld is called when the hold on a parked event has expired. It returns the first event of the same stream in a
 // segment whose hold has not expired.
-func (w *Worker) next(h Held, portions []shard.Portion, over func(recorded int64) bool) (next Held, some bool, err error) {
+func (w *Worker) nextHeld(h Held, portions []shard.Portion, over func(recorded int64) bool) (next Held, some bool, err error) {
 	i := slices.IndexFunc(portions, func(e shard.Portion) bool { return e.LastOffset > h.Offset && e.Ends > 0 && !over(e.Ends) })
 	if i < 0 || h.Alone {
 		return h, false, nil
@@ -61,7 +61,7 @@ func (w *Worker) next(h Held, portions []shard.Portion, over func(recorded int64
 
 // blocker is a reader that blocks trimming. from is the first offset that it needs. Its hold runs from since to until,
 // after which the event is deleted with its segment.
-type reader struct {
+type blocker struct {
 	Waiting
 	from  uint64
 	since time.Time
@@ -70,63 +70,63 @@ type reader struct {
 }
 
 // warnState tracks the warnings about the readers that the last round found.
-type readers struct {
-	waited map[string]string // the last warning for each lagging reader
+type warnState struct {
+	last map[string]string // the last warning for each lagging reader
 }
 
 // findBlockers returns the readers that still need events in the first n segments.
-func (f *front) holding(ctx context.Context, p *picture, parts int) (all []reader, err error) {
-	upTo := p.parts[parts-1].LastOffset
+func (f *trimmer) findBlockers(ctx context.Context, p *logState, n int) (all []blocker, err error) {
+	upTo := p.segments[n-1].LastOffset
 	found, err := f.Readers(ctx, f.Number, f.Log, upTo)
 	if err != nil {
 		return nil, err
 	}
-	said := map[string]string{}
+	logged := map[string]string{}
 	for i := range found {
-		r := reader{Waiting: found[i]}
-		if err := f.first(p, parts, &r); err != nil {
+		r := blocker{Waiting: found[i]}
+		if err := f.findFirstNeeded(p, n, &r); err != nil {
 			return nil, err
 		}
 		if r.late {
-			f.warnOfLoss(&r, said)
+			f.warnOfLoss(&r, logged)
 		}
 		if r.from == 0 {
 			continue
 		}
 		all = append(all, r)
-		f.warn(p.now, &r, said)
+		f.warn(p.now, &r, logged)
 	}
-	f.waited.waited = said
+	f.warnings.last = logged
 	return all, nil
 }
 
 // findFirstNeeded finds the oldest event that a reader needs and whose hold has not expired. A segment is held as long
 // as its newest event is.
-func (f *front) first(p *picture, parts int, r *reader) error {
-	over := func(recorded int64) bool { return p.sure.Sub(r.Waiting.since(recorded)) >= r.Hold }
+func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
+	over := func(recorded int64) bool { return p.safeNow.Sub(r.Waiting.holdStart(recorded)) >= r.Hold }
 	take := func(offset uint64, recorded, last int64) {
 		if r.from == 0 || offset < r.from {
-			r.from, r.since, r.until = offset, r.Waiting.since(recorded), r.Waiting.since(last).Add(r.Hold)
+			r.from, r.since, r.until = offset, r.Waiting.holdStart(recorded), r.Waiting.holdStart(last).Add(r.Hold)
 		}
 	}
 	for _, h := range r.Held {
 		switch {
-		case h.Offset > p.parts[parts-1].LastOffset:
+		case h.Offset > p.segments[n-1].LastOffset:
 		case over(h.Recorded):
 			r.late = true
-			next, some, err := f.next(h, p.portions, over)
+			next, some, err := f.nextHeld(h, p.portions, over)
 			if err != nil {
 				return err
 			}
-			if some && next.Offset <= p.parts[parts-1].LastOffset {
+			if some && next.Offset <= p.segments[n-1].LastOffset {
 				take(next.Offset, next.Recorded, next.Recorded)
 			}
 		default:
 			take(h.Offset, h.Recorded, h.Recorded)
 		}
 	}
-	for i := range p.parts[:parts] {
-		s := &p.parts[i]
+	for i := range p.segments[:n] {
+		s := &p.segments[i]
 		if s.LastOffset <= r.Position || r.from > 0 && r.from < s.FirstOffset {
 			continue
 		}
@@ -151,28 +151,28 @@ func (f *front) first(p *picture, parts int, r *reader) error {
 
 // Warning levels for a reader that blocks deletion.
 const (
-	waits    = "waits"
-	halfOver = "half"
-	loses    = "loses"
+	levelWaiting     = "waits"
+	levelHalfExpired = "half"
+	levelLosing      = "loses"
 )
 
 // warnOfLoss warns once that events are being deleted before a reader has received them, because it lags or has parked
 // their streams.
-func (f *front) warnOfLoss(r *reader, said map[string]string) {
+func (f *trimmer) warnOfLoss(r *blocker, logged map[string]string) {
 	who := r.Kind + " " + r.Name
-	if f.waited.waited[who+loses] == "" {
+	if f.warnings.last[who+levelLosing] == "" {
 		f.Logger.Warn("deleting undelivered events: a reader has lagged or kept them parked for longer than its retention hold", "reader", who, "hold", r.Hold.String())
 	}
-	said[who+loses] = loses
+	logged[who+levelLosing] = levelLosing
 }
 
 // warn warns once when half of a reader's retention hold has elapsed.
-func (f *front) warn(now time.Time, r *reader, said map[string]string) {
+func (f *trimmer) warn(now time.Time, r *blocker, logged map[string]string) {
 	who := r.Kind + " " + r.Name
-	if said[who] = waits; now.Sub(r.since) < r.until.Sub(r.since)/2 {
+	if logged[who] = levelWaiting; now.Sub(r.since) < r.until.Sub(r.since)/2 {
 		return
 	}
-	if said[who] = halfOver; f.waited.waited[who] != halfOver {
+	if logged[who] = levelHalfExpired; f.warnings.last[who] != levelHalfExpired {
 		f.Logger.Warn("a lagging reader is delaying retention; its unread events will be deleted when its hold expires", "reader", who,
 			"since", r.since.UTC(), "until", r.until.UTC())
 	}

@@ -18,9 +18,9 @@ func newFew(t *testing.T) *lone {
 }
 
 // remove has a stream deleted or erased.
-func (x *lone) remove(q wish) {
+func (x *lone) remove(q eraseRequest) {
 	x.t.Helper()
-	if e, offset, err := x.w.fulfil(x.t.Context(), &q); err != nil || offset == 0 {
+	if e, offset, err := x.w.execute(x.t.Context(), &q); err != nil || offset == 0 {
 		x.t.Fatalf("%+v, %v", e, err)
 	}
 }
@@ -33,7 +33,7 @@ func TestDeletionsShareSegments(t *testing.T) {
 		x.put("people", fmt.Sprint(i%streams), fmt.Sprint(i), 100, nil)
 	}
 	for i := range streams {
-		x.remove(wish{Topic: "people", Key: fmt.Sprint(i)})
+		x.remove(eraseRequest{Topic: "people", Key: fmt.Sprint(i)})
 		x.round(time.Second)
 		if got := x.revisions("people", fmt.Sprint(i)); len(got) != 1 || got[0] != 11 {
 			t.Fatalf("revisions %v are left of a stream that was deleted", got)
@@ -60,7 +60,7 @@ func TestErasuresShareSegments(t *testing.T) {
 		x.put("people", fmt.Sprint(i), fmt.Sprint(i), 100, nil)
 	}
 	for i := range streams {
-		x.remove(wish{Topic: "people", Key: fmt.Sprint(i), Erase: true, Now: true})
+		x.remove(eraseRequest{Topic: "people", Key: fmt.Sprint(i), Erase: true, Now: true})
 		x.round(30 * time.Second)
 		if got := x.revisions("people", fmt.Sprint(i)); len(got) != 1 || got[0] != 2 {
 			t.Fatalf("revisions %v are left of a stream that was erased", got)
@@ -69,7 +69,7 @@ func TestErasuresShareSegments(t *testing.T) {
 	if n := len(x.s.Segments()); n > 60 {
 		t.Errorf("%d erasures have made %d segments", streams, n)
 	}
-	x.round(longestPause)
+	x.round(maxErasePause)
 	for i := range streams {
 		e, _, err := x.w.erasure(t.Context(), fmt.Sprint("people/", i))
 		if err != nil || e == nil || e.Removal == 0 {
@@ -84,12 +84,12 @@ func TestTrimsShareSegments(t *testing.T) {
 	for _, x := range []struct {
 		all, gone int
 		worth     bool
-	}{{mostRolls, 1, true}, {2 * mostRolls, 1, false}, {2 * mostRolls, 2, true}} {
-		p := &picture{now: noon}
+	}{{maxRolls, 1, true}, {2 * maxRolls, 1, false}, {2 * maxRolls, 2, true}} {
+		p := &logState{now: noon}
 		for range x.all {
-			p.parts = append(p.parts, part{Portion: shard.Portion{Sealed: true, Bytes: 100}, topics: map[string]share{"beats": {events: 1}}})
+			p.segments = append(p.segments, segmentInfo{Portion: shard.Portion{Sealed: true, Bytes: 100}, topics: map[string]usage{"beats": {events: 1}}})
 		}
-		if got := r.f.worth(p, x.gone); got != x.worth {
+		if got := r.f.worthTrimming(p, x.gone); got != x.worth {
 			t.Errorf("%d of %d segments are worth a removal: %v", x.gone, x.all, got)
 		}
 	}

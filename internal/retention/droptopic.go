@@ -9,16 +9,16 @@ import (
 )
 
 // newDropTopicsJob returns the job that removes the events of deleted topics.
-func beginClosing(w *Worker) func(context.Context) error {
+func newDropTopicsJob(w *Worker) func(context.Context) error {
 	return func(ctx context.Context) error {
-		if w.Dropped == nil || len(w.closing()) == 0 {
+		if w.Dropped == nil || len(w.droppedTopics()) == 0 {
 			return nil
 		}
 		if err := w.refresh(ctx); err != nil { // After downtime, this node may not know that a topic was recreated.
 			return err
 		}
-		for _, topic := range w.closing() {
-			if err := w.Shard.CloseTopic(ctx, []byte(topic), mostSelected); err != nil {
+		for _, topic := range w.droppedTopics() {
+			if err := w.Shard.CloseTopic(ctx, []byte(topic), maxSelected); err != nil {
 				return err
 			}
 			if err := w.Closed(ctx, topic, w.Number); err != nil {
@@ -30,7 +30,7 @@ func beginClosing(w *Worker) func(context.Context) error {
 }
 
 // droppedTopics returns the deleted topics that still have events in this shard.
-func (w *Worker) closing() (topics []string) {
+func (w *Worker) droppedTopics() (topics []string) {
 	for topic, shards := range w.Dropped() {
 		if slices.Contains(shards, w.Number) {
 			topics = append(topics, topic)
@@ -41,7 +41,7 @@ func (w *Worker) closing() (topics []string) {
 }
 
 // dropPollInterval is how often DeleteTopic checks whether all shards have removed the topic's events.
-const lookForTopic = 50 * time.Millisecond
+const dropPollInterval = 50 * time.Millisecond
 
 // DeleteTopic deletes a topic and all its events.
 func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTopicRequest) (*gestav1.ErasuresDeleteTopicResponse, error) {
@@ -64,13 +64,13 @@ func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTop
 	defer cancel()
 	for {
 		for _, w := range s.r.workers.all() {
-			w.nudge()
+			w.wake()
 		}
 		if a.Done = len(s.r.o.Dropped()[name]) == 0; a.Done {
 			return a, nil
 		}
 		select {
-		case <-time.After(lookForTopic):
+		case <-time.After(dropPollInterval):
 		case <-ctx.Done():
 			return a, nil
 		}

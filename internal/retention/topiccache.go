@@ -4,24 +4,24 @@ import "github.com/gesta-db/gesta/internal/shard"
 
 // maxCachedTopics limits the entries in a topicCache. There is one per topic and segment, of about 24 bytes. Segments
 // that do not fit are looked up in the index.
-const mostTopics = 1 << 20
+const maxCachedTopics = 1 << 20
 
 // topicCache caches the topics of each segment. A shard can have many thousands of segments, and every round examines
 // all of them.
-type topicsOf struct {
-	by    map[uint64]inSegment
+type topicCache struct {
+	by    map[uint64]segmentTopics
 	names map[string]string // interned topic names
 	sum   int
 	first uint64
 }
 
 // segmentTopics lists the topics in one generation of a segment.
-type inSegment struct {
+type segmentTopics struct {
 	generation uint64
-	topics     []inTopic
+	topics     []topicCount
 }
 
-type inTopic struct {
+type topicCount struct {
 	name   string
 	events uint64
 }
@@ -30,9 +30,9 @@ type inTopic struct {
 func (w *Worker) topicsIn(e *shard.Portion, f func(topic string, events uint64)) error {
 	all, known := w.topics.by[e.Segment]
 	if !known || all.generation != e.Generation {
-		all = inSegment{generation: e.Generation}
+		all = segmentTopics{generation: e.Generation}
 		if err := w.Shard.TopicsIn(e, func(topic []byte, events uint64) {
-			all.topics = append(all.topics, inTopic{w.topics.name(topic), events})
+			all.topics = append(all.topics, topicCount{w.topics.name(topic), events})
 		}); err != nil {
 			return err
 		}
@@ -44,7 +44,7 @@ func (w *Worker) topicsIn(e *shard.Portion, f func(topic string, events uint64))
 	return nil
 }
 
-func (o *topicsOf) name(topic []byte) string {
+func (o *topicCache) name(topic []byte) string {
 	name, known := o.names[string(topic)]
 	if !known {
 		if o.names == nil {
@@ -56,17 +56,17 @@ func (o *topicsOf) name(topic []byte) string {
 	return name
 }
 
-func (o *topicsOf) remember(segment uint64, all inSegment) {
+func (o *topicCache) remember(segment uint64, all segmentTopics) {
 	o.forget(segment)
-	if size := len(all.topics) + 1; o.sum+size <= mostTopics {
+	if size := len(all.topics) + 1; o.sum+size <= maxCachedTopics {
 		if o.by == nil {
-			o.by = map[uint64]inSegment{}
+			o.by = map[uint64]segmentTopics{}
 		}
 		o.by[segment], o.sum = all, o.sum+size
 	}
 }
 
-func (o *topicsOf) forget(segment uint64) {
+func (o *topicCache) forget(segment uint64) {
 	if was, known := o.by[segment]; known {
 		delete(o.by, segment)
 		o.sum -= len(was.topics) + 1
@@ -74,7 +74,7 @@ func (o *topicsOf) forget(segment uint64) {
 }
 
 // forgetBefore evicts the segments that have been trimmed.
-func (o *topicsOf) forgetBefore(first uint64) {
+func (o *topicCache) forgetBefore(first uint64) {
 	if first == o.first {
 		return
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 // maxOpenAge is the age at which the open segment is sealed even if little of it can be compacted.
-const rarely = 30 * 24 * time.Hour
+const maxOpenAge = 30 * 24 * time.Hour
 
 // openUsage is a topic's usage of the open segment, and the time at which it last grew.
-type opened struct {
+type openUsage struct {
 	segment uint64
 	shard.Weight
 	since time.Time
@@ -20,32 +20,32 @@ type opened struct {
 
 // roll seals the open segment if some topic's events in it are old enough and worth compacting. A quiet topic would
 // never fill it.
-func (c *replaced) roll(ctx context.Context, portions []shard.Portion, rules map[string]*Rule) (rolled bool, err error) {
+func (c *compactor) roll(ctx context.Context, portions []shard.Portion, rules map[string]*Rule) (rolled bool, err error) {
 	open := &portions[len(portions)-1]
 	if open.Sealed || open.LastOffset < open.FirstOffset {
 		return false, nil
 	}
-	least := c.enough(portions)
+	threshold := c.removalThreshold(portions)
 	for topic, r := range rules {
 		if event.IsSystem([]byte(topic)) {
 			continue
 		}
-		has, err := c.opened(ctx, topic, open)
+		has, err := c.measureOpen(ctx, topic, open)
 		if err != nil {
 			return false, err
 		}
-		if has.Events > 0 && c.ripe(open, has, r, least) {
-			return true, c.Shard.Remove(ctx, nothing)
+		if has.Events > 0 && c.shouldRoll(open, has, r, threshold) {
+			return true, c.Shard.Remove(ctx, emptyRemoval)
 		}
 	}
 	return false, nil
 }
 
 // measureOpen updates a topic's usage of the open segment, continuing from the previous count.
-func (c *replaced) opened(ctx context.Context, topic string, open *shard.Portion) (*opened, error) {
+func (c *compactor) measureOpen(ctx context.Context, topic string, open *shard.Portion) (*openUsage, error) {
 	has := c.open[topic]
 	if has == nil || has.segment != open.Segment {
-		has = &opened{segment: open.Segment, Weight: shard.Weight{Next: open.FirstOffset}, since: c.Clock.Now()}
+		has = &openUsage{segment: open.Segment, Weight: shard.Weight{Next: open.FirstOffset}, since: c.Clock.Now()}
 		c.open[topic] = has
 	}
 	events := has.Events
@@ -66,11 +66,11 @@ func (c *replaced) opened(ctx context.Context, topic string, open *shard.Portion
 
 // shouldRoll reports whether a topic's events in the open segment are old enough to supersede others, and justify
 // sealing it.
-func (c *replaced) ripe(open *shard.Portion, has *opened, r *Rule, least int64) bool {
+func (c *compactor) shouldRoll(open *shard.Portion, has *openUsage, r *Rule, threshold int64) bool {
 	now := c.Clock.Now()
-	quiet, age := now.Sub(has.since) >= max(r.After, leastAge), now.Sub(time.Unix(0, open.Begins))
-	if has.Bytes >= least {
-		return quiet || age >= max(r.After, foundPatience)
+	quiet, age := now.Sub(has.since) >= max(r.After, minAge), now.Sub(time.Unix(0, open.Begins))
+	if has.Bytes >= threshold {
+		return quiet || age >= max(r.After, smallCompactDelay)
 	}
-	return quiet && r.Said.UnixNano() > open.Begins || age >= max(r.After, rarely)
+	return quiet && r.Said.UnixNano() > open.Begins || age >= max(r.After, maxOpenAge)
 }

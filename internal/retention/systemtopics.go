@@ -12,19 +12,19 @@ import (
 
 // systemRule is the policy of the system topics. systemReplacing is a sentinel that defers the choice to systemStreams.
 var (
-	ownRule = Rule{Newest: true}
-	own     shard.Replacing
+	systemRule      = Rule{Newest: true}
+	systemReplacing shard.Replacing
 )
 
 // systemStreams holds the compaction modes of system streams.
-type ownStreams struct{ cursor, newest shard.Replacing }
+type systemStreams struct{ cursor, newest shard.Replacing }
 
-func newOwnStreams() ownStreams {
-	return ownStreams{shard.Replacing{States: event.States{All: true}}, shard.Replacing{Newest: true}}
+func newSystemStreams() systemStreams {
+	return systemStreams{shard.Replacing{States: event.States{All: true}}, shard.Replacing{Newest: true}}
 }
 
 // modeFor returns the compaction mode of a system stream. A cursor's key has two parts.
-func (o *ownStreams) of(topic, key []byte) *shard.Replacing {
+func (o *systemStreams) modeFor(topic, key []byte) *shard.Replacing {
 	if string(topic) == event.Cursors && bytes.IndexByte(key, '/') > 0 {
 		return &o.cursor
 	}

@@ -10,7 +10,7 @@ import (
 
 // carryForward re-appends the system state (cursors, checkpoints and similar) that is stored before a segment, so that
 // it survives the trim.
-func (f *front) carry(ctx context.Context, segment uint64) error {
+func (f *trimmer) carryForward(ctx context.Context, segment uint64) error {
 	all, err := f.Shard.KeptBefore(segment)
 	if err != nil {
 		return err
@@ -19,13 +19,13 @@ func (f *front) carry(ctx context.Context, segment uint64) error {
 	for _, s := range all {
 		switch {
 		case s.Topic != event.Cursors:
-			err = f.repeat(ctx, s.Topic, s.Key, func(r *eventwire.Recorded) *event.Commit {
+			err = f.reappend(ctx, s.Topic, s.Key, func(r *eventwire.Recorded) *event.Commit {
 				return event.NewSystem(s.Topic, s.Key, event.Expect{}, &event.Event{ID: rand.Text(), Type: r.Type, ContentType: r.ContentType, Data: r.Data}, nil)
 			})
-		case s.Key == noteKey:
-			err = f.keeper.write(ctx, f.Log)
+		case s.Key == checkpointKey:
+			err = f.tracker.write(ctx, f.Log)
 		case s.Key == string(schemas):
-			err = f.repeat(ctx, s.Topic, s.Key, func(r *eventwire.Recorded) *event.Commit { return event.SchemasAgain(r.ID) })
+			err = f.reappend(ctx, s.Topic, s.Key, func(r *eventwire.Recorded) *event.Commit { return event.SchemasAgain(r.ID) })
 		case !f.Forgets(s.Key):
 			err = f.Carry(ctx, f.Log, s.Key)
 		}
@@ -37,12 +37,12 @@ func (f *front) carry(ctx context.Context, segment uint64) error {
 }
 
 // reappend appends a copy of a stream's newest event.
-func (f *front) repeat(ctx context.Context, topic, key string, again func(*eventwire.Recorded) *event.Commit) error {
+func (f *trimmer) reappend(ctx context.Context, topic, key string, build func(*eventwire.Recorded) *event.Commit) error {
 	r, err := f.newest(ctx, topic, key)
 	if err != nil || r == nil {
 		return err
 	}
-	c := again(r)
+	c := build(r)
 	c.Frees, c.Streams[0].Expect = true, event.Expect{Kind: event.Exact, Revision: r.Revision}
 	_, err = f.Log.Append(ctx, c)
 	return err

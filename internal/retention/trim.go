@@ -12,135 +12,135 @@ import (
 )
 
 // trimmer is the job that deletes whole segments from the start of the log once all their events may be deleted.
-type front struct {
+type trimmer struct {
 	*Worker
-	weights map[string]map[uint64]*weight // by topic and segment
-	trimmed time.Time                     // when this worker last trimmed
-	waited  readers
-	last    uint64 // the last offset in the previous round
+	weights  map[string]map[uint64]*cachedWeight // by topic and segment
+	trimmed  time.Time                           // when this worker last trimmed
+	warnings warnState
+	last     uint64 // the last offset in the previous round
 }
 
 // cachedWeight is the cached event count and size of a topic in one segment.
-type weight struct {
+type cachedWeight struct {
 	shard.Weight
 	generation, hides uint64
 	whole             bool
 }
 
-func trimFront(w *Worker) func(context.Context) error {
-	f := &front{Worker: w, weights: map[string]map[uint64]*weight{}}
+func newTrimJob(w *Worker) func(context.Context) error {
+	f := &trimmer{Worker: w, weights: map[string]map[uint64]*cachedWeight{}}
 	return f.round
 }
 
 const (
 	// fastRoundInterval is the interval between rounds while a size or count limit is near, so that a busy log stays
 	// close to its limit.
-	hurry = 500 * time.Millisecond
+	fastRoundInterval = 500 * time.Millisecond
 	// maxRolls bounds the number of segments that early rolls create: a segment is rolled for a size or count limit
 	// only if it holds at least 1/maxRolls of the log.
-	mostRolls = 64
+	maxRolls = 64
 	// A trim removes at least 1/minTrimDivisor of the log. A smaller one waits for smallTrimDelay.
-	worthwhile = 32
-	patience   = time.Minute
+	minTrimDivisor = 32
+	smallTrimDelay = time.Minute
 	// minRollEvents is the minimum number of events in a segment that is rolled because of a count limit.
-	leastRoll = 1000
+	minRollEvents = 1000
 )
 
-func (f *front) round(ctx context.Context) error {
+func (f *trimmer) round(ctx context.Context) error {
 	limited, replaces := false, false
 	for _, r := range f.Rules {
-		limited, replaces = limited || r.limited(), replaces || r.replaces()
+		limited, replaces = limited || r.limited(), replaces || r.compacts()
 	}
 	if !limited && !replaces {
-		f.report(nil, cut{})
+		f.report(nil, trimPlan{})
 		return nil
 	}
-	if err := f.tellTime(ctx); err != nil {
+	if err := f.updateClock(ctx); err != nil {
 		return err
 	}
-	p, err := f.look(ctx)
-	if err != nil || len(p.parts) == 0 {
+	p, err := f.inspect(ctx)
+	if err != nil || len(p.segments) == 0 {
 		return err
 	}
-	c := p.decide(nil)
+	c := p.plan(nil)
 	// The status also reports who blocks deletion, and how many bytes.
-	if f.worth(p, c.parts) || limited && c.parts > 0 {
-		held, err := f.holding(ctx, p, c.parts)
+	if f.worthTrimming(p, c.segments) || limited && c.segments > 0 {
+		held, err := f.findBlockers(ctx, p, c.segments)
 		if err != nil {
 			return err
 		}
-		c = p.decide(held)
+		c = p.plan(held)
 	}
 	if !limited {
 		c.holders = nil // only empty segments are trimmed
 	}
 	f.report(p, c)
-	if f.worth(p, c.parts) {
-		return f.trim(ctx, p, c.parts)
+	if f.worthTrimming(p, c.segments) {
+		return f.trim(ctx, p, c.segments)
 	}
 	return f.roll(ctx, p, c.forever)
 }
 
 // updateClock checks the clock for jumps and writes a checkpoint to the log if one is due.
-func (w *Worker) tellTime(ctx context.Context) error {
-	if !w.keeper.known {
-		if err := w.keeper.read(ctx, w); err != nil {
+func (w *Worker) updateClock(ctx context.Context) error {
+	if !w.tracker.known {
+		if err := w.tracker.read(ctx, w); err != nil {
 			return err
 		}
 	}
-	was := w.keeper.note
-	w.keeper.look(w.Clock.Now(), time.Now())
-	if w.keeper.due(was) {
-		return w.keeper.write(ctx, w.Log)
+	was := w.tracker.checkpoint
+	w.tracker.observe(w.Clock.Now(), time.Now())
+	if w.tracker.due(was) {
+		return w.tracker.write(ctx, w.Log)
 	}
 	return nil
 }
 
 // inspect collects the state of the log that a trim decision needs.
-func (f *front) look(ctx context.Context) (*picture, error) {
+func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 	portions, err := f.Shard.Portions()
 	if err != nil {
 		return nil, err
 	}
-	p := &picture{now: f.keeper.Time, rules: f.Rules, window: f.Shard.Window(), sure: f.sure(), portions: portions}
+	p := &logState{now: f.tracker.Time, rules: f.Rules, window: f.Shard.Window(), safeNow: f.safeNow(), portions: portions}
 	limited := slices.ContainsFunc(slices.Collect(maps.Values(f.Rules)), func(r Rule) bool { return r.limited() })
 	for _, e := range portions {
-		s := part{Portion: e, topics: map[string]share{}}
+		s := segmentInfo{Portion: e, topics: map[string]usage{}}
 		if e.Sealed {
 			err = f.topicsIn(&e, func(topic string, events uint64) {
 				if event.IsSystem([]byte(topic)) {
-					s.own += events
+					s.system += events
 				} else if events > 0 {
-					s.topics[topic] = share{events: events}
+					s.topics[topic] = usage{events: events}
 				}
 			})
 			if err == nil && e.Hides > 0 && limited {
-				err = f.visible(ctx, &s)
+				err = f.excludeHidden(ctx, &s)
 			}
 		} else {
-			err = f.openTopics(ctx, &s)
+			err = f.countOpenSegment(ctx, &s)
 		}
 		if err != nil {
 			return nil, err
 		}
-		p.parts = append(p.parts, s)
+		p.segments = append(p.segments, s)
 	}
-	return p, f.weigh(ctx, p)
+	return p, f.measureBytes(ctx, p)
 }
 
 // excludeHidden discounts the events that were removed but are still in a segment's file. They neither block deletion
 // nor count toward a limit.
-func (f *front) visible(ctx context.Context, s *part) error {
+func (f *trimmer) excludeHidden(ctx context.Context, s *segmentInfo) error {
 	for topic := range s.topics {
-		weigh := f.hasSome
-		if rule := f.Rules[topic]; rule.counts() || rule.Before != nil && rule.Before.counts() {
+		weigh := f.weightOfFirst
+		if rule := f.Rules[topic]; rule.hasSizeLimit() || rule.Before != nil && rule.Before.hasSizeLimit() {
 			weigh = f.weightOf
 		}
 		w, err := weigh(ctx, topic, s)
 		if err != nil {
 			return err
 		}
-		if s.topics[topic] = (share{events: w.Events}); w.Events == 0 {
+		if s.topics[topic] = (usage{events: w.Events}); w.Events == 0 {
 			delete(s.topics, topic)
 		}
 	}
@@ -149,27 +149,27 @@ func (f *front) visible(ctx context.Context, s *part) error {
 
 // safeNow returns a lower bound for the current time. An operator who has requested immediate deletion since the last
 // clock jump has confirmed that the clock is right.
-func (f *front) sure() time.Time {
+func (f *trimmer) safeNow() time.Time {
 	for _, r := range f.Rules {
-		if !r.Said.Before(f.keeper.Doubt) {
-			return f.keeper.Time
+		if !r.Said.Before(f.tracker.Doubt) {
+			return f.tracker.Time
 		}
 	}
-	return f.keeper.Time.Add(-f.keeper.ahead())
+	return f.tracker.Time.Add(-f.tracker.maxAhead())
 }
 
 // countOpenSegment counts the events in the unsealed segment for each topic that has a policy.
-func (f *front) openTopics(ctx context.Context, s *part) error {
+func (f *trimmer) countOpenSegment(ctx context.Context, s *segmentInfo) error {
 	if s.others = s.LastOffset + 1 - s.FirstOffset; s.others == 0 {
 		return nil
 	}
-	weigh := func(topic string) (share, error) {
+	weigh := func(topic string) (usage, error) {
 		w, err := f.weightOf(ctx, topic, s)
 		if err != nil {
-			return share{}, err
+			return usage{}, err
 		}
 		s.others -= min(w.Events, s.others)
-		return share{events: w.Events, bytes: w.Bytes}, nil
+		return usage{events: w.Events, bytes: w.Bytes}, nil
 	}
 	for _, topic := range event.SystemTopics {
 		if _, err := weigh(topic); err != nil {
@@ -189,9 +189,9 @@ func (f *front) openTopics(ctx context.Context, s *part) error {
 }
 
 // measureBytes computes the size per segment of each topic that has a size limit.
-func (f *front) weigh(ctx context.Context, p *picture) error {
-	for i := range p.parts {
-		s := &p.parts[i]
+func (f *trimmer) measureBytes(ctx context.Context, p *logState) error {
+	for i := range p.segments {
+		s := &p.segments[i]
 		for topic, has := range s.topics {
 			if rule := f.Rules[topic]; !s.Sealed || rule.Bytes == 0 && (rule.Before == nil || rule.Before.Bytes == 0) {
 				continue
@@ -205,7 +205,7 @@ func (f *front) weigh(ctx context.Context, p *picture) error {
 	}
 	for _, by := range f.weights {
 		for segment := range by {
-			if segment < p.parts[0].Segment {
+			if segment < p.segments[0].Segment {
 				delete(by, segment)
 			}
 		}
@@ -215,8 +215,8 @@ func (f *front) weigh(ctx context.Context, p *picture) error {
 
 // bytesOf returns a topic's share of a sealed segment's size. A topic that is alone in the segment is charged for all
 // of it, except the share of system events such as cursors.
-func (f *front) bytesOf(ctx context.Context, topic string, s *part) (int64, error) {
-	if len(s.topics) == 1 && s.own == 0 && s.Hides == 0 {
+func (f *trimmer) bytesOf(ctx context.Context, topic string, s *segmentInfo) (int64, error) {
+	if len(s.topics) == 1 && s.system == 0 && s.Hides == 0 {
 		return s.Bytes, nil
 	}
 	has, err := f.weightOf(ctx, topic, s)
@@ -227,8 +227,8 @@ func (f *front) bytesOf(ctx context.Context, topic string, s *part) (int64, erro
 		return has.Bytes, nil
 	}
 	all := has.Bytes
-	for _, own := range event.SystemTopics {
-		w, err := f.weightOf(ctx, own, s)
+	for _, system := range event.SystemTopics {
+		w, err := f.weightOf(ctx, system, s)
 		if err != nil {
 			return 0, err
 		}
@@ -238,28 +238,28 @@ func (f *front) bytesOf(ctx context.Context, topic string, s *part) (int64, erro
 }
 
 // weightOf returns the event count and size of a topic in a segment, reusing earlier results.
-func (f *front) weightOf(ctx context.Context, topic string, s *part) (*weight, error) {
-	return f.weighed(ctx, topic, s, math.MaxUint64)
+func (f *trimmer) weightOf(ctx context.Context, topic string, s *segmentInfo) (*cachedWeight, error) {
+	return f.countUpTo(ctx, topic, s, math.MaxUint64)
 }
 
 // weightOfFirst is like weightOf, but stops at the topic's first events.
-func (f *front) hasSome(ctx context.Context, topic string, s *part) (*weight, error) {
-	return f.weighed(ctx, topic, s, 1)
+func (f *trimmer) weightOfFirst(ctx context.Context, topic string, s *segmentInfo) (*cachedWeight, error) {
+	return f.countUpTo(ctx, topic, s, 1)
 }
 
-func (f *front) weighed(ctx context.Context, topic string, s *part, most uint64) (*weight, error) {
+func (f *trimmer) countUpTo(ctx context.Context, topic string, s *segmentInfo, limit uint64) (*cachedWeight, error) {
 	by := f.weights[topic]
 	if by == nil {
-		by = map[uint64]*weight{}
+		by = map[uint64]*cachedWeight{}
 		f.weights[topic] = by
 	}
 	w := by[s.Segment]
 	if w == nil || w.generation != s.Generation || w.hides != s.Hides || w.Next > s.LastOffset+1 {
-		w = &weight{generation: s.Generation, hides: s.Hides, Weight: shard.Weight{Next: s.FirstOffset, Kept: s.Hides > 0}}
+		w = &cachedWeight{generation: s.Generation, hides: s.Hides, Weight: shard.Weight{Next: s.FirstOffset, Kept: s.Hides > 0}}
 		by[s.Segment] = w
 	}
 	more := !w.whole && w.Next <= s.LastOffset
-	for more && w.Events < most {
+	for more && w.Events < limit {
 		var err error
 		if more, err = f.Shard.Weigh([]byte(topic), s.LastOffset, &w.Weight); err != nil {
 			return nil, err
@@ -274,47 +274,47 @@ func (f *front) weighed(ctx context.Context, topic string, s *part, most uint64)
 
 // worthTrimming reports whether the first n segments are worth a removal. Each removal seals a segment, so frequent
 // small removals would create many small segments.
-func (f *front) worth(p *picture, parts int) bool {
-	some := slices.ContainsFunc(p.parts[:parts], func(s part) bool { return len(s.topics) > 0 })
-	if !some && parts < mostRolls {
+func (f *trimmer) worthTrimming(p *logState, n int) bool {
+	some := slices.ContainsFunc(p.segments[:n], func(s segmentInfo) bool { return len(s.topics) > 0 })
+	if !some && n < maxRolls {
 		return false
 	}
-	fewer := parts > 1 || len(p.parts) <= mostRolls // Otherwise each trim would just create a segment for a later trim.
-	return p.bytes(0, parts) >= p.bytes(0, len(p.parts))/worthwhile || fewer && p.now.Sub(f.trimmed) >= patience || f.Shard.Status().Refusal != nil
+	fewer := n > 1 || len(p.segments) <= maxRolls // Otherwise each trim would just create a segment for a later trim.
+	return p.bytes(0, n) >= p.bytes(0, len(p.segments))/minTrimDivisor || fewer && p.now.Sub(f.trimmed) >= smallTrimDelay || f.Shard.Status().Refusal != nil
 }
 
 // trim deletes the first n segments.
-func (f *front) trim(ctx context.Context, p *picture, parts int) error {
-	if open := &p.parts[parts]; open.LastOffset < open.FirstOffset { // The log must start with an event.
-		if err := f.keeper.write(ctx, f.Log); err != nil {
+func (f *trimmer) trim(ctx context.Context, p *logState, n int) error {
+	if open := &p.segments[n]; open.LastOffset < open.FirstOffset { // The log must start with an event.
+		if err := f.tracker.write(ctx, f.Log); err != nil {
 			return err
 		}
 	}
-	segment := p.parts[parts].Segment
-	if err := f.carry(ctx, segment); err != nil {
+	segment := p.segments[n].Segment
+	if err := f.carryForward(ctx, segment); err != nil {
 		return err
 	}
-	if current, err := f.current(ctx); !current { // Carrying many cursors takes time, so check the policies again.
+	if current, err := f.rulesAreCurrent(ctx); !current { // Carrying many cursors takes time, so check the policies again.
 		return err
 	}
 	if err := f.Shard.TrimForgetting(ctx, segment, f.Forgets); err != nil {
 		return err
 	}
-	f.trimmed, f.keeper.Trimmed = p.now, p.now
+	f.trimmed, f.tracker.Trimmed = p.now, p.now
 	events := uint64(0)
-	for i := range p.parts[:parts] {
-		for _, s := range p.parts[i].topics {
+	for i := range p.segments[:n] {
+		for _, s := range p.segments[i].topics {
 			events += s.events
 		}
 	}
-	f.Logger.Info("deleting expired events", "events", events, "bytes", p.bytes(0, parts), "first_kept_offset", f.Shard.Cut().Offset)
-	f.Again(hurry)
-	return f.keeper.write(ctx, f.Log)
+	f.Logger.Info("deleting expired events", "events", events, "bytes", p.bytes(0, n), "first_kept_offset", f.Shard.Cut().Offset)
+	f.Again(fastRoundInterval)
+	return f.tracker.write(ctx, f.Log)
 }
 
 // roll seals the open segment if that is needed for its events to expire on time. A quiet topic would never fill it.
-func (f *front) roll(ctx context.Context, p *picture, forever bool) error {
-	open := &p.parts[len(p.parts)-1]
+func (f *trimmer) roll(ctx context.Context, p *logState, forever bool) error {
+	open := &p.segments[len(p.segments)-1]
 	if open.Sealed || open.others > 0 || forever {
 		return nil // the segment could not be deleted anyway
 	}
@@ -327,15 +327,15 @@ func (f *front) roll(ctx context.Context, p *picture, forever bool) error {
 			return nil
 		}
 		age, every = max(age, rule.Age), every && rule.Age > 0
-		full = full || rule.Bytes > 0 && has.bytes >= rule.Bytes/4 || rule.Events > 0 && has.events >= max(rule.Events/4, leastRoll)
+		full = full || rule.Bytes > 0 && has.bytes >= rule.Bytes/4 || rule.Events > 0 && has.events >= max(rule.Events/4, minRollEvents)
 		if grows && (rule.Bytes > 0 || rule.Events > 0) {
-			f.Again(hurry)
+			f.Again(fastRoundInterval)
 		}
 	}
-	old := every && p.now.Sub(time.Unix(0, open.Begins)) >= max(age/10, leastAge)
-	full = full && open.Bytes >= p.bytes(0, len(p.parts))/mostRolls
+	old := every && p.now.Sub(time.Unix(0, open.Begins)) >= max(age/10, minAge)
+	full = full && open.Bytes >= p.bytes(0, len(p.segments))/maxRolls
 	if len(open.topics) == 0 || !old && !full {
 		return nil
 	}
-	return f.Shard.Remove(ctx, nothing)
+	return f.Shard.Remove(ctx, emptyRemoval)
 }

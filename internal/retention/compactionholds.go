@@ -10,17 +10,17 @@ import (
 )
 
 // laggingReaders lists the readers of a shard that may not have received all events, as of one round.
-type readersOf struct {
+type laggingReaders struct {
 	all []Waiting
 	now time.Time // a lower bound for the current time
 }
 
 // eachDue calls f for every user topic and segment that would be due for a scan if no reader blocked it, oldest segment
 // first.
-func (c *replaced) eachDue(rules map[string]*Rule, portions []shard.Portion, f func(topic string, e *shard.Portion)) error {
+func (c *compactor) eachDue(rules map[string]*Rule, portions []shard.Portion, f func(topic string, e *shard.Portion)) error {
 	due := func(topic string, e *shard.Portion) bool {
 		rule := rules[topic]
-		return rule != nil && !event.IsSystem([]byte(topic)) && c.due(topic, rule, e, readersOf{}) != nil
+		return rule != nil && !event.IsSystem([]byte(topic)) && c.due(topic, rule, e, laggingReaders{}) != nil
 	}
 	for i := range portions {
 		e, some := &portions[i], false
@@ -42,29 +42,29 @@ func (c *replaced) eachDue(rules map[string]*Rule, portions []shard.Portion, f f
 }
 
 // readersOfDue returns the readers that have not received the segments that are due for a scan.
-func (c *replaced) waiting(ctx context.Context, rules map[string]*Rule, portions []shard.Portion) (r readersOf, err error) {
-	r.now = c.Clock.Now().Add(-c.keeper.ahead())
+func (c *compactor) readersOfDue(ctx context.Context, rules map[string]*Rule, portions []shard.Portion) (r laggingReaders, err error) {
+	r.now = c.Clock.Now().Add(-c.tracker.maxAhead())
 	upTo := uint64(0)
 	err = c.eachDue(rules, portions, func(_ string, e *shard.Portion) { upTo = max(upTo, e.LastOffset) })
 	if err == nil && upTo > 0 {
-		err = c.ask(ctx, &r, upTo, portions)
+		err = c.loadReaders(ctx, &r, upTo, portions)
 	}
 	return r, err
 }
 
 // loadReaders stores in r the readers that have not processed all events up to an offset.
-func (c *replaced) ask(ctx context.Context, r *readersOf, upTo uint64, portions []shard.Portion) (err error) {
+func (c *compactor) loadReaders(ctx context.Context, r *laggingReaders, upTo uint64, portions []shard.Portion) (err error) {
 	if r.all, err = c.Readers(ctx, c.Number, c.Log, upTo); err != nil {
 		return err
 	}
 	for i := range r.all {
 		reader := &r.all[i]
-		over := func(recorded int64) bool { return !r.holds(reader, recorded) }
+		over := func(recorded int64) bool { return !r.holdApplies(reader, recorded) }
 		for _, h := range reader.Held {
 			if !over(h.Recorded) {
 				continue
 			}
-			next, some, err := c.next(h, portions, over)
+			next, some, err := c.nextHeld(h, portions, over)
 			if err != nil {
 				return err
 			}
@@ -77,24 +77,24 @@ func (c *replaced) ask(ctx context.Context, r *readersOf, upTo uint64, portions 
 }
 
 // readersOfSelected returns the readers that have not received the segments that produced the current selection.
-func (c *replaced) askOfFound(ctx context.Context, portions []shard.Portion) (r readersOf, err error) {
+func (c *compactor) readersOfSelected(ctx context.Context, portions []shard.Portion) (r laggingReaders, err error) {
 	upTo := uint64(0)
-	for _, e := range c.finds {
+	for _, e := range c.selectedBy {
 		upTo = max(upTo, e.LastOffset)
 	}
 	if upTo == 0 {
 		return r, nil
 	}
-	r.now = c.Clock.Now().Add(-c.keeper.ahead())
-	err = c.ask(ctx, &r, upTo, portions)
+	r.now = c.Clock.Now().Add(-c.tracker.maxAhead())
+	err = c.loadReaders(ctx, &r, upTo, portions)
 	return r, err
 }
 
 // selectionIsBlocked reports whether a reader needs selected events, because it was created or restarted after the
 // scan.
-func (c *replaced) wanted(r *readersOf) bool {
-	for topic, e := range c.finds {
-		if r.want(topic, &e) {
+func (c *compactor) selectionIsBlocked(r *laggingReaders) bool {
+	for topic, e := range c.selectedBy {
+		if r.anyBlocks(topic, &e) {
 			return true
 		}
 	}
@@ -102,24 +102,24 @@ func (c *replaced) wanted(r *readersOf) bool {
 }
 
 // anyBlocks reports whether any reader with an unexpired hold needs an event of the topic in or before a segment.
-func (r *readersOf) want(topic string, e *shard.Portion) bool {
+func (r *laggingReaders) anyBlocks(topic string, e *shard.Portion) bool {
 	return slices.ContainsFunc(r.all, func(reader Waiting) bool {
-		_, _, waits := r.waits(&reader, topic, e)
+		_, _, waits := r.blocks(&reader, topic, e)
 		return waits
 	})
 }
 
 // blocks is like anyBlocks for one reader. It also returns the recorded times of the first and last events that
 // determine the hold.
-func (r *readersOf) waits(reader *Waiting, topic string, e *shard.Portion) (first, last int64, waits bool) {
+func (r *laggingReaders) blocks(reader *Waiting, topic string, e *shard.Portion) (first, last int64, waits bool) {
 	if !reader.Reads(topic) {
 		return 0, 0, false
 	}
-	if reader.Position < e.LastOffset && r.holds(reader, e.Ends) {
+	if reader.Position < e.LastOffset && r.holdApplies(reader, e.Ends) {
 		return e.Begins, e.Ends, true
 	}
 	for _, h := range reader.Held {
-		if h.Topic == topic && h.Offset <= e.LastOffset && r.holds(reader, h.Recorded) {
+		if h.Topic == topic && h.Offset <= e.LastOffset && r.holdApplies(reader, h.Recorded) {
 			return h.Recorded, h.Recorded, true
 		}
 	}
@@ -127,26 +127,26 @@ func (r *readersOf) waits(reader *Waiting, topic string, e *shard.Portion) (firs
 }
 
 // holdApplies reports whether a reader's hold still covers an event with the given recorded time.
-func (r *readersOf) holds(reader *Waiting, recorded int64) bool {
-	return r.now.Sub(reader.since(recorded)) < reader.Hold
+func (r *laggingReaders) holdApplies(reader *Waiting, recorded int64) bool {
+	return r.now.Sub(reader.holdStart(recorded)) < reader.Hold
 }
 
 // findBlockers returns the readers that block compaction: for each topic, those that need its first unscanned segment.
-func (c *replaced) holding(rules map[string]*Rule, r *readersOf, portions []shard.Portion) (all []Keeper, err error) {
+func (c *compactor) findBlockers(rules map[string]*Rule, r *laggingReaders, portions []shard.Portion) (all []Keeper, err error) {
 	if len(r.all) == 0 {
 		return nil, nil
 	}
-	said := map[string]bool{}
+	logged := map[string]bool{}
 	err = c.eachDue(rules, portions, func(topic string, e *shard.Portion) {
-		if said[topic] {
+		if logged[topic] {
 			return
 		}
-		said[topic] = true
+		logged[topic] = true
 		for i := range r.all {
 			reader := &r.all[i]
-			if first, last, waits := r.waits(reader, topic, e); waits {
+			if first, last, waits := r.blocks(reader, topic, e); waits {
 				all = append(all, Keeper{
-					Kind: reader.Kind, Name: reader.Name, Replaced: topic, Since: reader.since(first), Until: reader.since(last).Add(reader.Hold),
+					Kind: reader.Kind, Name: reader.Name, Replaced: topic, Since: reader.holdStart(first), Until: reader.holdStart(last).Add(reader.Hold),
 				})
 			}
 		}
@@ -156,16 +156,16 @@ func (c *replaced) holding(rules map[string]*Rule, r *readersOf, portions []shar
 
 // lossWarning records the last data loss warning for a topic: the policy, and the readers that had not received the
 // deleted events.
-type loss struct {
+type lossWarning struct {
 	by      Rule
 	readers map[string]bool
 }
 
 // warnOfLoss warns once per policy and reader that superseded events were deleted before the reader received them.
-func (c *replaced) warnOfLoss(r *readersOf) {
-	for topic := range c.finds {
-		newest, said := c.found.Newest(topic), c.lost[topic]
-		now := loss{c.looked[topic].by, map[string]bool{}}
+func (c *compactor) warnOfLoss(r *laggingReaders) {
+	for topic := range c.selectedBy {
+		newest, logged := c.selected.Newest(topic), c.lossWarnings[topic]
+		now := lossWarning{c.scanned[topic].rule, map[string]bool{}}
 		for i := range r.all {
 			reader := &r.all[i]
 			name := reader.Kind + " " + reader.Name
@@ -173,11 +173,11 @@ func (c *replaced) warnOfLoss(r *readersOf) {
 			if !late || !reader.Reads(topic) || now.readers[name] {
 				continue
 			}
-			if now.readers[name] = true; !said.readers[name] || !said.by.like(&now.by) {
+			if now.readers[name] = true; !logged.readers[name] || !logged.by.sameCompaction(&now.by) {
 				c.Logger.Warn("compacting undelivered events: a reader has lagged or kept them parked for longer than its retention hold",
 					"topic", topic, "reader", name, "hold", reader.Hold.String())
 			}
 		}
-		c.lost[topic] = now
+		c.lossWarnings[topic] = now
 	}
 }

@@ -12,79 +12,79 @@ import (
 
 const (
 	// jumpThreshold is the largest deviation from the expected time that does not count as a clock jump.
-	jump = time.Minute
+	jumpThreshold = time.Minute
 	// After a jump, the clock must stay stable for the size of the jump, but at most maxDistrust, before it is trusted
 	// again.
-	longestDoubt = 24 * time.Hour
+	maxDistrust = 24 * time.Hour
 	// checkpointInterval is how often the current time is written to the log while a policy depends on it. The next
 	// leader uses it to detect that its own clock differs.
-	noteEvery = 10 * time.Minute
+	checkpointInterval = 10 * time.Minute
 	// maxJumps is the number of jumps tracked separately. Older ones are merged.
-	mostDoubts = 16
+	maxJumps = 16
 )
 
 // checkpointKey is the key of the checkpoint stream in the cursors topic. It cannot collide with a cursor, whose key
 // has a second part.
-const noteKey = "retention"
+const checkpointKey = "retention"
 
 // checkpoint is the retention state that is stored in the log.
-type note struct {
+type checkpoint struct {
 	Time time.Time `json:"time"`
 	// Doubt is when the clock last jumped, or zero if it is trusted. Doubts lists the jumps that are not trusted yet;
 	// older versions do not write it.
-	Doubt  time.Time `json:"doubt,omitzero"`
-	Doubts []doubt   `json:"doubts,omitempty"`
+	Doubt  time.Time   `json:"doubt,omitzero"`
+	Doubts []clockJump `json:"doubts,omitempty"`
 	// Trimmed is when segments were last deleted.
 	Trimmed time.Time `json:"trimmed,omitzero"`
 	// Looked holds each topic's compaction scan progress. All superseded events found up to that point have been
 	// removed.
-	Looked map[string]seen `json:"looked,omitempty"`
+	Looked map[string]scanCheckpoint `json:"looked,omitempty"`
 }
 
 // clockJump is a jump of the wall clock. A long downtime looks the same, because no process measured the elapsed time.
 // Off is the size of the jump. Left is how long the clock must stay stable before the jump is trusted.
-type doubt struct {
+type clockJump struct {
 	Off  time.Duration `json:"off"`
 	Left time.Duration `json:"left"`
 }
 
 // clockTracker detects wall clock jumps, including those between one leader and the next.
-type timekeeper struct {
-	note
-	known   bool
-	looked  time.Time // monotonic time of the last observation
-	written time.Time // Time of the last checkpoint in the log
+type clockTracker struct {
+	checkpoint
+	known      bool
+	observedAt time.Time // monotonic time of the last observation
+	written    time.Time // Time of the last checkpoint in the log
 }
 
 // wall returns t in UTC without its monotonic reading.
 func wall(t time.Time) time.Time { return t.Round(0).UTC() }
 
 // observe compares the wall clock with the elapsed monotonic time and records any jump.
-func (k *timekeeper) look(now, counted time.Time) {
+func (k *clockTracker) observe(now, monotonic time.Time) {
 	now = wall(now)
-	expected, slack := k.Time, noteEvery+jump // Initially, compare with the previous leader's last checkpoint.
-	if !k.looked.IsZero() {
-		expected, slack = k.Time.Add(counted.Sub(k.looked)), jump
+	expected, slack := k.Time, checkpointInterval+jumpThreshold // Initially, compare with the previous leader's last checkpoint.
+	if !k.observedAt.IsZero() {
+		expected, slack = k.Time.Add(monotonic.Sub(k.observedAt)), jumpThreshold
 	}
-	if off := now.Sub(expected); !k.Time.IsZero() && (off < -jump || off > slack) {
-		k.doubt(now, off.Abs())
+	if off := now.Sub(expected); !k.Time.IsZero() && (off < -jumpThreshold || off > slack) {
+		k.recordJump(now, off.Abs())
 	} else {
-		k.believe(now.Sub(k.Time))
+		k.recordStable(now.Sub(k.Time))
 	}
-	k.Time, k.looked = now, counted
+	k.Time, k.observedAt = now, monotonic
 }
 
-func (k *timekeeper) doubt(now time.Time, off time.Duration) {
-	if len(k.Doubts) == mostDoubts {
+func (k *clockTracker) recordJump(now time.Time, off time.Duration) {
+	if len(k.Doubts) == maxJumps {
 		first, second := k.Doubts[0], k.Doubts[1]
-		k.Doubts = append([]doubt{{sum(first.Off, second.Off), max(first.Left, second.Left)}}, k.Doubts[2:]...)
+		k.Doubts = append([]clockJump{{saturatingAdd(first.Off, second.Off), max(first.Left, second.Left)}}, k.Doubts[2:]...)
 	}
-	k.Doubt, k.Doubts = now, append(k.Doubts, doubt{off, min(off, longestDoubt)})
+	k.Doubt, k.Doubts = now, append(k.Doubts, clockJump{off, min(off, maxDistrust)})
 }
 
 // recordStable credits a period of stable time to the outstanding jumps.
-func (k *timekeeper) believe(passed time.Duration) {
-	var left []doubt
+func (k *clockTracker) recordStable(passed time.Duration) {
+	var left []clockJump
 	for _, d := range k.Doubts {
 		if d.Left -= max(passed, 0); d.Left > 0 {
 			left = append(left, d)
@@ -96,18 +96,18 @@ func (k *timekeeper) believe(passed time.Duration) {
 }
 
 // saturatingAdd adds two non-negative durations without overflowing.
-func sum(a, b time.Duration) time.Duration { return a + min(b, math.MaxInt64-a) }
+func saturatingAdd(a, b time.Duration) time.Duration { return a + min(b, math.MaxInt64-a) }
 
 // maxAhead returns how far the clock may be ahead. Age-based deletion is delayed by this amount.
-func (k *timekeeper) ahead() (all time.Duration) {
+func (k *clockTracker) maxAhead() (all time.Duration) {
 	for _, d := range k.Doubts {
-		all = sum(all, d.Off)
+		all = saturatingAdd(all, d.Off)
 	}
 	return all
 }
 
 // trustedAt returns when the clock will be trusted if it does not jump again.
-func (k *timekeeper) trusted() time.Time {
+func (k *clockTracker) trustedAt() time.Time {
 	left := time.Duration(0)
 	for _, d := range k.Doubts {
 		left = max(left, d.Left)
@@ -116,15 +116,15 @@ func (k *timekeeper) trusted() time.Time {
 }
 
 // due reports whether a new checkpoint should be written.
-func (k *timekeeper) due(was note) bool {
-	return k.Doubt != was.Doubt || k.Trimmed != was.Trimmed || k.Time.Sub(k.written) >= noteEvery
+func (k *clockTracker) due(was checkpoint) bool {
+	return k.Doubt != was.Doubt || k.Trimmed != was.Trimmed || k.Time.Sub(k.written) >= checkpointInterval
 }
 
 // read loads the checkpoint that the previous leader wrote.
-func (k *timekeeper) read(ctx context.Context, w *Worker) error {
-	r, err := w.newest(ctx, event.Cursors, noteKey)
+func (k *clockTracker) read(ctx context.Context, w *Worker) error {
+	r, err := w.newest(ctx, event.Cursors, checkpointKey)
 	if err == nil && r != nil {
-		err = k.take(r.Data)
+		err = k.decode(r.Data)
 	}
 	k.known, k.written = err == nil, k.Time
 	return err
@@ -132,22 +132,22 @@ func (k *timekeeper) read(ctx context.Context, w *Worker) error {
 
 // decode parses a checkpoint. One from an older version does not record the size of a jump, so the size is assumed to
 // be unbounded.
-func (k *timekeeper) take(data []byte) error {
-	err := json.Unmarshal(data, &k.note)
+func (k *clockTracker) decode(data []byte) error {
+	err := json.Unmarshal(data, &k.checkpoint)
 	if !k.Doubt.IsZero() && len(k.Doubts) == 0 {
-		k.Doubts = []doubt{{math.MaxInt64, longestDoubt}}
-		k.believe(k.Time.Sub(k.Doubt))
+		k.Doubts = []clockJump{{math.MaxInt64, maxDistrust}}
+		k.recordStable(k.Time.Sub(k.Doubt))
 	}
 	return err
 }
 
 // write appends the checkpoint to the log.
-func (k *timekeeper) write(ctx context.Context, log Log) error {
-	data, err := json.Marshal(k.note)
+func (k *clockTracker) write(ctx context.Context, log Log) error {
+	data, err := json.Marshal(k.checkpoint)
 	if err != nil {
 		return err
 	}
-	c := event.NewSystem(event.Cursors, noteKey, event.Expect{},
+	c := event.NewSystem(event.Cursors, checkpointKey, event.Expect{},
 		&event.Event{ID: rand.Text(), Type: "retention", ContentType: "application/json", Data: data}, nil)
 	c.Frees = true
 	if _, err = log.Append(ctx, c); err == nil {

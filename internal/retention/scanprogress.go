@@ -4,7 +4,7 @@ import "time"
 
 // scanCheckpoint is a topic's stored scan progress with the policy used, so that the next leader need not rescan the
 // log.
-type seen struct {
+type scanCheckpoint struct {
 	Segment uint64        `json:"segment"`
 	Newest  bool          `json:"newest,omitempty"`
 	State   State         `json:"state,omitzero"`
@@ -13,30 +13,30 @@ type seen struct {
 }
 
 // maxScanCheckpoints limits the number of topics in the checkpoint, which is written every few minutes.
-const mostSeen = 1000
+const maxScanCheckpoints = 1000
 
 // restoreProgress loads the previous leader's scan progress for the policies that have not changed. The clock tracker
 // must have read the checkpoint already.
-func (c *replaced) recall(rules map[string]*Rule) {
-	c.recalled = true
-	for topic, s := range c.keeper.Looked {
+func (c *compactor) restoreProgress(rules map[string]*Rule) {
+	c.restored = true
+	for topic, s := range c.tracker.Looked {
 		by := Rule{Newest: s.Newest, State: s.State, Spares: s.Spares, After: s.After}
-		if r := rules[topic]; r != nil && r.like(&by) && c.looked[topic].segment < s.Segment {
-			c.looked[topic] = looked{s.Segment, by, r.how()}
+		if r := rules[topic]; r != nil && r.sameCompaction(&by) && c.scanned[topic].segment < s.Segment {
+			c.scanned[topic] = scanState{s.Segment, by, r.mode()}
 		}
 	}
 }
 
 // saveProgress adds the scan progress to the next checkpoint, provided that all selected events have been removed.
-func (c *replaced) note() {
-	if !c.recalled || c.found.Len() > 0 {
+func (c *compactor) saveProgress() {
+	if !c.restored || c.selected.Len() > 0 {
 		return
 	}
-	c.keeper.Looked = map[string]seen{}
-	for topic, at := range c.looked {
-		if len(c.keeper.Looked) == mostSeen {
+	c.tracker.Looked = map[string]scanCheckpoint{}
+	for topic, at := range c.scanned {
+		if len(c.tracker.Looked) == maxScanCheckpoints {
 			return
 		}
-		c.keeper.Looked[topic] = seen{at.segment, at.by.Newest, at.by.State, at.by.Spares, at.by.After}
+		c.tracker.Looked[topic] = scanCheckpoint{at.segment, at.rule.Newest, at.rule.State, at.rule.Spares, at.rule.After}
 	}
 }

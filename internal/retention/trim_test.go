@@ -22,7 +22,7 @@ type rig struct {
 	o     shard.Options
 	clock *clock.Manual
 	s     *shard.Shard
-	f     *front
+	f     *trimmer
 	rules map[string]Rule
 	// readers are those that hold back events.
 	readers []Waiting
@@ -57,8 +57,8 @@ func (r *rig) open() *rig {
 		Readers: func(context.Context, uint32, Log, uint64) ([]Waiting, error) { return r.readers, nil },
 		Carry:   func(context.Context, Log, string) error { return nil }, Forgets: func(string) bool { return false },
 	})
-	w := &Worker{Options: of.o, Number: 1, Log: r.s, Shard: r.s, Logger: of.o.Logger, of: of}
-	r.f = &front{Worker: w, weights: map[string]map[uint64]*weight{}}
+	w := &Worker{Options: of.o, Number: 1, Log: r.s, Shard: r.s, Logger: of.o.Logger, parent: of}
+	r.f = &trimmer{Worker: w, weights: map[string]map[uint64]*cachedWeight{}}
 	return r
 }
 
@@ -75,7 +75,7 @@ func (r *rig) round() Status {
 	if err := r.f.round(r.t.Context()); err != nil {
 		r.t.Fatal(err)
 	}
-	for _, s := range r.f.of.Status() {
+	for _, s := range r.f.parent.Status() {
 		return s
 	}
 	return Status{}
@@ -184,7 +184,7 @@ func TestReadersHoldBackBesideEmptySegments(t *testing.T) {
 	r := newRig(t)
 	r.append("beats", 2000)
 	for range 2 {
-		if err := r.s.Remove(t.Context(), nothing); err != nil {
+		if err := r.s.Remove(t.Context(), emptyRemoval); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -288,13 +288,13 @@ func TestOlderRulesRemoveNothing(t *testing.T) {
 func TestRestingLogIsLeftAlone(t *testing.T) {
 	r := newRig(t)
 	r.rules["beats"] = Rule{Events: 1 << 20}
-	for i, want := range []time.Duration{hurry, roundEvery, hurry, roundEvery} {
+	for i, want := range []time.Duration{fastRoundInterval, roundInterval, fastRoundInterval, roundInterval} {
 		if i%2 == 0 {
 			r.append("beats", 10)
 		}
-		r.f.soon = roundEvery
-		if r.round(); r.f.soon != want {
-			t.Errorf("round %d: the next one comes after %s, want %s", i, r.f.soon, want)
+		r.f.nextRoundIn = roundInterval
+		if r.round(); r.f.nextRoundIn != want {
+			t.Errorf("round %d: the next one comes after %s, want %s", i, r.f.nextRoundIn, want)
 		}
 	}
 }

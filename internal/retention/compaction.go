@@ -1,0 +1,262 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/shard"
+)
+
+// compactor is the job that deletes events superseded by newer events or snapshots. It covers the topics with a
+// compaction policy and all system topics. It scans each segment once per term, when the segment is old enough and its
+// readers have received it. Superseded events accumulate until they are worth a removal, because each removal seals a
+// segment.
+type compactor struct {
+	*Worker
+	scanned      map[string]scanState // by topic
+	system       systemStreams
+	selected     shard.Selection
+	selectedBy   map[string]shard.Portion // by user topic, the newest segment whose scan may have selected events
+	since        time.Time                // when the first event was selected
+	urgent       bool                     // set if an operator requested immediate deletion
+	open         map[string]*openUsage
+	lossWarnings map[string]lossWarning // by topic
+	// restored is set once the previous leader's scan progress has been loaded.
+	restored bool
+}
+
+// scanState records the last segment scanned for a topic, and the policy and compaction mode used.
+type scanState struct {
+	segment uint64
+	rule    Rule
+	mode    *shard.Replacing
+}
+
+// sameCompaction reports whether two policies supersede the same events.
+func (r *Rule) sameCompaction(other *Rule) bool {
+	return r.Newest == other.Newest && r.State == other.State && r.Spares == other.Spares && r.After == other.After
+}
+
+func newCompactJob(w *Worker) func(context.Context) error {
+	c := &compactor{Worker: w, scanned: map[string]scanState{}, selectedBy: map[string]shard.Portion{}, system: newSystemStreams(), open: map[string]*openUsage{}, lossWarnings: map[string]lossWarning{}}
+	return c.round
+}
+
+const (
+	// maxPendingEvents is the number of selected events that triggers a removal immediately.
+	maxPendingEvents = 4 << 20
+	// A removal is worthwhile at 1/compactDivisor of the log's size, clamped between minCompactBytes and
+	// maxCompactBytes, or at minSystemBytes of system events.
+	minCompactBytes = 1 << 20
+	maxCompactBytes = 256 << 20
+	compactDivisor  = 8
+	minSystemBytes  = 16 << 20
+	// smallCompactDelay is how long a smaller selection waits.
+	smallCompactDelay = 24 * time.Hour
+)
+
+func (c *compactor) round(ctx context.Context) error {
+	portions, err := c.Shard.Portions()
+	if err != nil || len(portions) == 0 {
+		return err
+	}
+	c.topics.forgetBefore(portions[0].Segment)
+	rules, err := c.rules(ctx)
+	if err != nil {
+		return err
+	}
+	if c.resetIfRulesChanged(rules); !c.restored && len(rules) > len(event.SystemTopics) {
+		c.restoreProgress(rules)
+	}
+	waiting, err := c.readersOfDue(ctx, rules, portions)
+	if err != nil {
+		return err
+	}
+	for i := range portions {
+		if err := c.scan(ctx, &portions[i], rules, waiting); err != nil {
+			return err
+		}
+		if c.selected.Len() >= maxPendingEvents {
+			if err := c.remove(ctx, portions); err != nil || c.selected.Len() > 0 {
+				return err
+			}
+		}
+	}
+	if err := c.updateStatus(rules, &waiting, portions); err != nil {
+		return err
+	}
+	c.saveProgress()
+	if rolled, err := c.roll(ctx, portions, rules); rolled || err != nil {
+		c.Again(fastRoundInterval) // compact the new segment together with the others
+		return err
+	}
+	if c.worthRemoving(portions) {
+		return c.remove(ctx, portions)
+	}
+	return nil
+}
+
+// rules returns the compaction policies that are currently in effect. System topics always have one.
+func (c *compactor) rules(ctx context.Context) (map[string]*Rule, error) {
+	all := map[string]*Rule{}
+	for _, topic := range event.SystemTopics {
+		all[topic] = &systemRule
+	}
+	now := c.Clock.Now()
+	for topic := range c.Rules {
+		r := c.Rules[topic]
+		if r, some := r.effectiveCompaction(now); some {
+			all[topic] = &r
+		}
+	}
+	if len(all) == len(event.SystemTopics) {
+		return all, nil
+	}
+	return all, c.updateClock(ctx)
+}
+
+// resetIfRulesChanged discards the selection if a policy that produced it no longer applies, so that those events are
+// kept.
+func (c *compactor) resetIfRulesChanged(rules map[string]*Rule) {
+	for topic, at := range c.scanned {
+		if r := rules[topic]; r == nil || !r.sameCompaction(&at.rule) {
+			c.reset()
+			return
+		}
+	}
+}
+
+// reset discards the selection and the scan progress, so that all segments are scanned again.
+func (c *compactor) reset() {
+	c.clearSelection()
+	c.scanned = map[string]scanState{}
+}
+
+func (c *compactor) clearSelection() {
+	c.selected, c.selectedBy, c.since, c.urgent = shard.Selection{}, map[string]shard.Portion{}, time.Time{}, false
+}
+
+// scan selects the events that a segment's events supersede, for the topics that are due.
+func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string]*Rule, waiting laggingReaders) error {
+	if !e.Sealed {
+		return nil
+	}
+	due := map[string]*shard.Replacing{}
+	has := false
+	err := c.topicsIn(e, func(topic string, events uint64) {
+		r := rules[topic]
+		if r == nil || events == 0 {
+			return
+		}
+		if mode := c.due(topic, r, e, waiting); mode != nil {
+			due[topic], has = mode, true
+		}
+	})
+	if err != nil || !has {
+		return err
+	}
+	err = c.Shard.Replaced(ctx, e.Segment, func(topic, key []byte) *shard.Replacing {
+		if mode := due[string(topic)]; mode != &systemReplacing {
+			return mode
+		}
+		return c.system.modeFor(topic, key)
+	}, &c.selected)
+	if err != nil {
+		return err
+	}
+	for topic, mode := range due {
+		c.urgent = c.urgent || rules[topic].Said.UnixNano() > e.Begins
+		c.scanned[topic] = scanState{e.Segment, *rules[topic], mode}
+		if !event.IsSystem([]byte(topic)) {
+			c.selectedBy[topic] = *e
+		}
+	}
+	if c.selected.Len() > 0 && c.since.IsZero() {
+		c.since = c.Clock.Now()
+	}
+	return nil
+}
+
+// due returns the compaction mode with which to scan a segment for a topic. It returns nil if the segment is too new,
+// is still needed by a reader, or was already scanned.
+func (c *compactor) due(topic string, r *Rule, e *shard.Portion, waiting laggingReaders) *shard.Replacing {
+	at, known := c.scanned[topic]
+	if !known {
+		at.mode = r.mode()
+	}
+	age, ahead := c.Clock.Now().Sub(time.Unix(0, e.Ends)), c.tracker.maxAhead()
+	if r.Said.After(c.tracker.Doubt) { // an operator has confirmed the clock since the jump
+		ahead = 0
+	}
+	if e.Segment <= at.segment || age < minAge || r.After > 0 && age-ahead < r.After || waiting.anyBlocks(topic, e) {
+		return nil
+	}
+	return at.mode
+}
+
+// mode translates the policy into the shard's compaction mode.
+func (r *Rule) mode() *shard.Replacing {
+	switch {
+	case r == &systemRule:
+		return &systemReplacing
+	case r.Newest:
+		return &shard.Replacing{Newest: true}
+	}
+	return &shard.Replacing{States: event.States{Type: r.State.Type, Versions: []uint32{r.State.Version}}, Spares: r.Spares}
+}
+
+// remove deletes the selected events, unless a reader now needs them.
+func (c *compactor) remove(ctx context.Context, portions []shard.Portion) error {
+	if current, err := c.rulesAreCurrent(ctx); !current {
+		return err
+	}
+	waiting, err := c.readersOfSelected(ctx, portions)
+	if err != nil {
+		return err
+	}
+	if c.selectionIsBlocked(&waiting) {
+		c.reset()
+		return nil
+	}
+	if err := c.Shard.RemoveSelected(ctx, &c.selected, false); err != nil {
+		return err
+	}
+	c.warnOfLoss(&waiting)
+	all, _ := c.selected.Bytes()
+	c.Logger.Info("deleting superseded events", "events", c.selected.Len(), "bytes", all)
+	c.clearSelection()
+	if c.saveProgress(); c.restored {
+		return c.tracker.write(ctx, c.Log)
+	}
+	return nil
+}
+
+// worthRemoving reports whether the selection is worth a removal. A request for immediate deletion skips the wait.
+func (c *compactor) worthRemoving(portions []shard.Portion) bool {
+	all, system := c.selected.Bytes()
+	if system >= minSystemBytes || all-system >= c.removalThreshold(portions) {
+		return true
+	}
+	return all > system && (c.Clock.Now().Sub(c.since) >= smallCompactDelay || c.urgent)
+}
+
+// updateStatus reports the readers that block compaction, and the policies that name a state that is never written.
+func (c *compactor) updateStatus(rules map[string]*Rule, waiting *laggingReaders, portions []shard.Portion) error {
+	holders, err := c.findBlockers(rules, waiting, portions)
+	if err != nil {
+		return err
+	}
+	why := map[string]string{}
+	for _, h := range holders {
+		why[h.Replaced] = whyHeld + h.Kind + " " + h.Name
+	}
+	for topic, r := range rules {
+		if mode := c.scanned[topic].mode; r.State != (State{}) && mode != nil && mode.Looked > 0 && mode.Found == 0 {
+			why[topic] = fmt.Sprintf("no state %s/%d is written", r.State.Type, r.State.Version)
+		}
+	}
+	c.parent.setCompactionStatus(c.Number, compactionStatus{holders, why})
+	return nil
+}
