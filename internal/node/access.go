@@ -15,20 +15,21 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// TokenName is the file in the data folder with the token of its admin: who can read the folder may do everything at this node. It is new
-// at each start.
+// TokenName is the name of the file in the data directory that holds the node's admin token. Anyone who can read the
+// directory therefore has full access to the node. The token is regenerated at every start.
 const TokenName = "admin.token"
 
-// ownKeys are what makes a caller the admin of this node, and who counts as one without them while the cluster is open.
+// adminAuth holds the credentials that identify this node's admin, and the conditions under which a caller without
+// credentials counts as an admin in permissive mode.
 type ownKeys struct {
 	token    string
-	file     string // with a token that an operator has chosen; empty: there is none
-	insecure bool   // the operator accepts that anybody does everything
-	alone    bool   // nobody beyond this machine reaches the node
+	file     string // path of an operator-supplied token file; may be empty
+	insecure bool   // the operator has opted to trust every caller
+	alone    bool   // the node listens only on loopback addresses
 }
 
-// openAccess draws the admin's token and writes it into the folder. Without room for it, or in a folder that is only read, the node goes on:
-// then nobody has the token.
+// initAdminAuth generates the admin token and writes it to the data directory. If the write fails, for example because
+// the disk is full or read-only, the node still starts, but no caller can obtain the token.
 func (n *Node) openAccess(o *options) error {
 	if file := n.config.AdminTokenFile; file != "" {
 		if _, err := readToken(file); err != nil {
@@ -46,10 +47,10 @@ func (n *Node) openAccess(o *options) error {
 	return nil
 }
 
-// leastToken is the length of a token that nobody guesses.
+// minTokenLength is the minimum length of an operator-supplied token. It makes guessing impractical.
 const leastToken = 20
 
-// readToken reads a token that an operator has chosen, as it is now: it can be changed while the node runs.
+// readToken reads an operator-supplied token. The file is read on every call, so it can be rotated at run time.
 func readToken(file string) (string, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -63,7 +64,7 @@ func readToken(file string) (string, error) {
 	return token, nil
 }
 
-// writePrivate writes a file that only the server's user can read. It need not outlive a crash.
+// writePrivate writes a file that only the server's user can read. The file is not synced and may be lost in a crash.
 func writePrivate(fsys vfs.FS, name string, text []byte) error {
 	if err := fsys.Remove(name); err != nil && !isNotExist(err) {
 		return err
@@ -84,10 +85,10 @@ func writePrivate(fsys vfs.FS, name string, text []byte) error {
 	return err
 }
 
-// isAdmin reports whether a caller has shown the node's own token, or that of the operator's file.
+// isAdmin reports whether the caller presented the node's admin token or the operator-supplied token.
 func (a *ownKeys) isAdmin(who gateway.Caller) bool { return a.own(who.Token) != "" }
 
-// own says by what a token is that of the node's admin; empty: it is not.
+// tokenSource describes which admin token matches the presented one. It returns "" if neither matches.
 func (a *ownKeys) own(shown authz.Token) string {
 	switch {
 	case shown == "":
@@ -105,7 +106,7 @@ func (a *ownKeys) own(shown authz.Token) string {
 
 func same(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 
-// reaches refuses a caller who may not declare what reaches another system.
+// checkExternal returns an error unless the caller may apply resources that connect to external systems.
 func (a *ownKeys) reaches(who gateway.Caller) error {
 	switch {
 	case a.insecure, a.isAdmin(who), who.Local, a.alone && loopback(who.Addr) && !who.Forwarded:

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// observeFields are the settings for looking into a node that runs. What is pushed to a collector is set by
-// OpenTelemetry's own variables (package otlp).
+// observabilityFields returns the profiling and tracing settings. OTLP export is configured separately, through the
+// standard OpenTelemetry environment variables (see package otlp).
 func observeFields() []Field {
 	return []Field{
 		text(Field{Name: "admin", Kind: Address, Help: "listen address for pprof profiles (/debug/pprof), served without TLS; disabled if unset. A non-loopback address requires insecure. Port 0 selects a free port",
@@ -47,20 +47,20 @@ func freePort(addr string) bool {
 	return err == nil && port == "0"
 }
 
-// profileDoor serves profiles while the node runs.
+// profileServer serves pprof profiles for the lifetime of the node.
 type profileDoor struct {
 	server *http.Server
-	gate   atomic.Pointer[gateway.Gateway] // knows who may; nil while the node starts
+	gate   atomic.Pointer[gateway.Gateway] // authorizes requests; nil during startup
 }
 
 func (n *Node) adminDoor() Door {
 	d := &profileDoor{}
-	// A profile takes as long as it was asked to, so that answers have no time limit.
+	// There is no write timeout, because the client chooses how long a profile takes.
 	d.server = &http.Server{Handler: ownHost(d.forAdmins(profiles())), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
 	return d
 }
 
-// Serve answers until Close.
+// Serve serves requests on l until Close is called.
 func (d *profileDoor) Serve(l net.Listener) error {
 	if err := d.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return errs.New(errs.Internal, "admin listener failed: %w", err)
@@ -68,14 +68,14 @@ func (d *profileDoor) Serve(l net.Listener) error {
 	return nil
 }
 
-// Open has a closed cluster's rules hold here too.
+// Open starts applying access control to profile requests.
 func (d *profileDoor) Open(g *gateway.Gateway) { d.gate.Store(g) }
 
-// Close cuts off what is under way.
+// Close stops the server and aborts in-flight requests.
 func (d *profileDoor) Close(context.Context) error { return d.server.Close() }
 
-// ownHost refuses what a page of another site asks through a browser on this machine, by a name that it has pointed
-// here.
+// rejectHostNames rejects requests that address the server by a host name other than localhost. This prevents DNS
+// rebinding attacks through a browser on the same machine.
 func ownHost(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if host, _, err := net.SplitHostPort(r.Host); err == nil && host != "localhost" && net.ParseIP(host) == nil {
@@ -86,7 +86,8 @@ func ownHost(next http.Handler) http.Handler {
 	})
 }
 
-// forAdmins refuses who is no admin of a closed cluster. While the node starts, it knows nobody, and a profile may be what shows why it takes long.
+// requireAdmin rejects callers who are not admins when access control is enforced. During startup it allows every
+// request: callers cannot be authenticated yet, and a profile may be needed to diagnose a slow start.
 func (d *profileDoor) forAdmins(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if gate := d.gate.Load(); gate != nil {

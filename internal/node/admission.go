@@ -15,25 +15,25 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// authorizer holds the gateway's callers to the rules.
+// authorizer applies the access rules to the gateway's callers.
 type authorizer struct{ judge *authz.Judge }
 
-// Authorize refuses who may not do something.
+// Authorize returns an error unless the caller may perform the action on the topic.
 func (a authorizer) Authorize(who gateway.Caller, action gateway.Action, topic []byte) error {
 	return a.judge.Allow(identityOf(who), action, topic)
 }
 
-// Sees reports whether an answer may tell a caller of something.
+// Sees reports whether the caller may perform the action on the topic. It is used to filter responses.
 func (a authorizer) Sees(who gateway.Caller, action gateway.Action, topic []byte) bool {
 	return a.judge.May(identityOf(who), action, topic)
 }
 
-// Grant gives an open call its right.
+// Grant authorizes a long-lived call and returns its grant.
 func (a authorizer) Grant(who gateway.Caller, action gateway.Action, topic []byte) (*authz.Grant, error) {
 	return a.judge.Grant(identityOf(who), action, topic)
 }
 
-// identityOf is who was found at the door. The program around the node is no caller.
+// identityOf returns the caller's authenticated identity. A program that embeds the node acts as the server itself.
 func identityOf(who gateway.Caller) *authz.Identity {
 	if who.Identity == nil && who.Local {
 		return authz.Server()
@@ -41,7 +41,7 @@ func identityOf(who gateway.Caller) *authz.Identity {
 	return who.Identity
 }
 
-// openAdmission makes what finds out who callers are, before there is a gateway.
+// initAuthn creates the authentication server. It must run before the gateway is created.
 func (n *Node) openAdmission(o *options) {
 	group := n.engine.host.Meta()
 	n.issuers = n.newIssuers(o)
@@ -57,7 +57,7 @@ func (n *Node) openAdmission(o *options) {
 	n.admission.Update()
 }
 
-// serveAccess answers the calls by which people say who may do what.
+// serveAccess registers the access-control API.
 func (n *Node) serveAccess() {
 	gestav1.RegisterAccessServer(n.gate.Admin(), n.admission)
 	if n.engine.peers != nil {
@@ -65,8 +65,8 @@ func (n *Node) serveAccess() {
 	}
 }
 
-// knowsAccess reports whether what holds in the cluster has come here. A node that joins has nothing of it at first; a founder's log begins
-// with the cluster, which is open then.
+// accessStateKnown reports whether this node has received the cluster's access-control state. A joining node has none
+// at first. A bootstrapping node always has it, because its log starts with the creation of the cluster.
 func (n *Node) knowsAccess() bool {
 	id := n.engine.host.Identity()
 	founded := len(id.Founders) == 0 || slices.ContainsFunc(id.Founders, func(f cluster.Founder) bool { return f.Replica == id.Replica })
@@ -74,8 +74,8 @@ func (n *Node) knowsAccess() bool {
 		slices.ContainsFunc(n.engine.host.Meta().Members(), func(m meta.Member) bool { return m.Replica == id.Replica })
 }
 
-// awaitAccess waits a while for what a node that joins must know before it answers anybody. It goes on without when nobody tells it, and
-// then refuses who would read or write.
+// awaitAccess waits, for a limited time, until a joining node has received the access-control state. After a timeout,
+// startup continues and the node denies reads and writes until the state arrives.
 func (n *Node) awaitAccess(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, meta.Patience)
 	defer cancel()
@@ -91,7 +91,7 @@ func (n *Node) awaitAccess(ctx context.Context) {
 	n.admission.Update()
 }
 
-// obstacles says what of this node speaks against closing the cluster.
+// enforcementWarnings lists the problems that enabling access control would cause on this node.
 func (n *Node) obstacles(o *options) (all []string) {
 	if n.config.DoorCaller == "" {
 		for _, d := range o.doors {
@@ -104,7 +104,7 @@ func (n *Node) obstacles(o *options) (all []string) {
 	return all
 }
 
-// askMembers asks all other members at once.
+// callMembers calls a peer method on all other members concurrently and returns their responses.
 func (n *Node) askMembers(ctx context.Context, method string, body []byte) (answers []authn.Answer) {
 	nodes := otherNodes{n.engine}
 	var others []meta.Member
@@ -129,7 +129,8 @@ func (n *Node) askMembers(ctx context.Context, method string, body []byte) (answ
 	return answers
 }
 
-// mayChangeAccess refuses who may not say who may do what, also while nobody is refused otherwise: it would hold when the cluster is closed.
+// checkAccessChange returns an error unless the caller may change the access-control configuration. The check applies
+// in permissive mode too, because the change takes effect once access control is enforced.
 func (n *Node) mayChangeAccess(who gateway.Caller) error {
 	if n.trusts(who) {
 		return nil
@@ -137,7 +138,8 @@ func (n *Node) mayChangeAccess(who gateway.Caller) error {
 	return errs.New(errs.Forbidden, "only an admin may change access control on a node that is exposed to the network; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
 }
 
-// mayReach refuses who may not declare what reaches another system: a stranger could use the node's secrets otherwise.
+// checkExternalAccess returns an error unless the caller may apply resources that connect to external systems. Without
+// this check, any caller could make use of the node's secrets.
 func (n *Node) mayReach(who gateway.Caller) error {
 	if n.trusts(who) {
 		return nil
@@ -145,7 +147,8 @@ func (n *Node) mayReach(who gateway.Caller) error {
 	return n.ownKeys.reaches(who)
 }
 
-// trusts reports whether a caller is an admin. It asks again what the gateway has asked: the cluster may have been closed since.
+// isTrusted reports whether the caller is an admin. It repeats the gateway's check, because access control may have
+// been enabled since then.
 func (n *Node) trusts(who gateway.Caller) bool {
 	closed, one := n.judge.Policy().Closed, identityOf(who)
 	if (closed || one != nil && one.Subject != "") && n.judge.Admits(one, authz.Admin, nil) {

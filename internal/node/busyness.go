@@ -7,10 +7,10 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 )
 
-// busyFor is the time over which a node's load is told: long enough to be calm, short enough to see a change.
+// loadWindow is the period over which a node's load is averaged. It smooths out spikes but still shows changes quickly.
 const busyFor = 10 * time.Second
 
-// busyness tells a node's load of the last seconds by what was counted since it started.
+// loadTracker computes a node's recent load from samples of cumulative counters.
 type busyness struct {
 	mu      sync.Mutex
 	samples []sample // oldest first
@@ -19,10 +19,10 @@ type busyness struct {
 type sample struct {
 	at        time.Time
 	appends   uint64
-	processor time.Duration // used by the process, user and system
+	processor time.Duration // CPU time of the process, user plus system
 }
 
-// note adds a sample and forgets those that are too old.
+// record adds a sample and discards samples that are no longer needed to cover loadWindow.
 func (b *busyness) note(s sample) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -32,7 +32,7 @@ func (b *busyness) note(s sample) {
 	}
 }
 
-// load is what was done a second, from the oldest sample to the newest.
+// load returns the per-second rates between the oldest and the newest sample.
 func (b *busyness) load() cluster.Load {
 	b.mu.Lock()
 	defer b.mu.Unlock()

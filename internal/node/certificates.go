@@ -13,21 +13,22 @@ import (
 	"github.com/gesta-db/gesta/internal/clock"
 )
 
-// lookAtFilesEvery bounds how often connections have the certificate's files looked at.
+// reloadCheckInterval is the minimum time between checks for changed certificate files. New connections trigger the
+// checks.
 const lookAtFilesEvery = 5 * time.Second
 
-// keys are what this node shows, and whom it trusts to vouch for its peers.
+// tlsMaterial holds this node's certificates and the CAs that it trusts.
 type keys struct {
-	pair      tls.Certificate   // for clients; none: they are answered in plain text
-	own       tls.Certificate   // for other nodes
-	authority *x509.CertPool    // nil: peers do not speak TLS
-	trusted   string            // the text of the authorities' file
-	signer    *x509.Certificate // of own, among the authorities; nil: it is not there
-	clients   *x509.CertPool    // of the authorities that vouch for clients; nil: none is asked for a certificate
+	pair      tls.Certificate   // presented to clients; zero if clients use plaintext
+	own       tls.Certificate   // presented to other nodes
+	authority *x509.CertPool    // nil if peers do not use TLS
+	trusted   string            // contents of the peer CA file
+	signer    *x509.Certificate // the CA that signed peerCert; nil if it is not in the file
+	clients   *x509.CertPool    // CAs for client certificates; nil if none are requested
 }
 
-// certificates give the keys for each new connection, read anew when their files have changed: certificates are renewed
-// while a node runs.
+// certificates supplies the TLS material for each new connection. It reloads the files when they change, so that
+// certificates can be renewed without a restart.
 type certificates struct {
 	config *Config
 	clock  clock.Clock
@@ -35,17 +36,17 @@ type certificates struct {
 
 	mu       sync.Mutex
 	looked   time.Time
-	files    string // how they were when they were last read
+	files    string // fingerprint of the files when they were last read
 	keys     keys
-	reminded time.Time // when the log last said what ends
-	former   time.Time // until when the authorities of the file before are trusted too; zero: there are none
+	reminded time.Time // time of the last expiry warning
+	former   time.Time // end of the grace period for the previous CAs; zero if none
 }
 
-// formerHolds is how long nodes trust an authority after its file has changed: until the last of them has the new one, and has shown a
-// certificate of it.
+// caGracePeriod is how long the previous peer CAs remain trusted after the CA file changes. It gives every node time to
+// load the new CA and to present a certificate signed by it.
 const formerHolds = time.Hour
 
-// openCertificates reads the files; nil without certificate.
+// openCertificates loads the certificate files. It returns nil if no certificate is configured.
 func openCertificates(c *Config, on clock.Clock, log *slog.Logger) (*certificates, error) {
 	if c.TLSCert == "" && c.Cluster.PeerCert == "" {
 		return nil, nil
@@ -56,7 +57,7 @@ func openCertificates(c *Config, on clock.Clock, log *slog.Logger) (*certificate
 	return s, err
 }
 
-// current are the keys for a connection that is being made.
+// current returns the TLS material for a new connection, reloading it first if necessary.
 func (s *certificates) current() keys {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,10 +69,10 @@ func (s *certificates) current() keys {
 	return s.keys
 }
 
-// renew reads the files if they have changed. What cannot be used is logged once: it may be half written, and is read
-// again when it changes.
+// reload reads the files again if they have changed. An unusable file may be partially written, so the error is logged
+// once and the file is retried when it next changes.
 func (s *certificates) renew() {
-	files := s.config.keyFiles() // before they are read: what changes meanwhile is seen the next time
+	files := s.config.keyFiles() // taken before reading, so that a concurrent change is detected next time
 	if files == s.files {
 		return
 	}
@@ -92,7 +93,7 @@ func (s *certificates) renew() {
 	s.log.Info("reloaded TLS certificates", "valid_until", fresh.ends())
 }
 
-// forget ends the trust in the authorities of the file before.
+// expirePreviousCAs stops trusting the previous peer CAs once their grace period has ended.
 func (s *certificates) forget(now time.Time) {
 	if s.former.IsZero() || now.Before(s.former) {
 		return
@@ -102,7 +103,7 @@ func (s *certificates) forget(now time.Time) {
 	s.keys.authority.AppendCertsFromPEM([]byte(s.keys.trusted))
 }
 
-// ends is when the first of the certificates ends.
+// earliestExpiry returns the time at which the first of the certificates expires.
 func (k *keys) ends() (first time.Time) {
 	for _, pair := range []tls.Certificate{k.pair, k.own} {
 		if leaf := pair.Leaf; leaf != nil && (first.IsZero() || leaf.NotAfter.Before(first)) {
@@ -112,7 +113,8 @@ func (k *keys) ends() (first time.Time) {
 	return first
 }
 
-// server is how clients are answered; nil without certificate. With asks, they are asked for one of theirs; who has none can still send a token.
+// server returns the TLS configuration for client-facing listeners, or nil if there is no certificate. If requestCert
+// is true, clients are asked for an optional certificate; those without one can still send a token.
 func (s *certificates) server(asks bool) *tls.Config {
 	if s == nil || s.config.TLSCert == "" {
 		return nil
@@ -133,7 +135,8 @@ func (s *certificates) server(asks bool) *tls.Config {
 	return c
 }
 
-// peers is how nodes prove to each other who they are, asked for each connection; nil without an authority for it.
+// peers returns a function that supplies the mutual TLS configuration for each peer connection. It returns nil if no
+// peer CA is configured.
 func (s *certificates) peers() func() *tls.Config {
 	if s == nil || s.keys.authority == nil {
 		return nil
@@ -144,16 +147,17 @@ func (s *certificates) peers() func() *tls.Config {
 	}
 }
 
-// ClientTLS is how a client reaches the nodes of this one's cluster; nil: in plain text.
+// ClientTLS returns the TLS configuration for a client of this node's cluster, or nil if the cluster uses plaintext.
 func (c *Config) ClientTLS() (*tls.Config, error) {
 	if c.TLSCert == "" {
 		return nil, nil
 	}
 	k, err := c.readKeys()
-	return &tls.Config{Certificates: []tls.Certificate{k.pair}, RootCAs: k.authority, MinVersion: tls.VersionTLS12}, err // without authority: the machine's
+	// nil RootCAs selects the system roots
+	return &tls.Config{Certificates: []tls.Certificate{k.pair}, RootCAs: k.authority, MinVersion: tls.VersionTLS12}, err
 }
 
-// keyFiles differs when the files have changed.
+// tlsFilesFingerprint returns a string that changes whenever one of the TLS files changes.
 func (c *Config) keyFiles() (states string) {
 	for _, name := range []string{c.TLSCert, c.TLSKey, c.Cluster.PeerCA, c.Cluster.PeerCert, c.Cluster.PeerKey, c.TLSClientCA} {
 		if i, err := os.Stat(name); err == nil {
@@ -187,7 +191,8 @@ func (c *Config) readKeys() (k keys, err error) {
 	return k, checkNodeUse(setting, k.own.Leaf)
 }
 
-// checkNodeUse refuses a certificate that cannot be a node's: nodes are servers and clients of each other.
+// checkPeerKeyUsage rejects a certificate that is not valid for both server and client authentication. Nodes act in
+// both roles toward each other.
 func checkNodeUse(setting string, leaf *x509.Certificate) error {
 	if len(leaf.ExtKeyUsage)+len(leaf.UnknownExtKeyUsage) == 0 || slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageAny) {
 		return nil
@@ -200,7 +205,7 @@ func checkNodeUse(setting string, leaf *x509.Certificate) error {
 	return nil
 }
 
-// readAuthorities reads the file of a setting; nil without one.
+// readCAs reads the CA file named by a setting. It returns a nil pool if file is empty.
 func readAuthorities(setting, file string) (pool *x509.CertPool, text string, err error) {
 	if file == "" {
 		return nil, "", nil
@@ -216,7 +221,7 @@ func readAuthorities(setting, file string) (pool *x509.CertPool, text string, er
 	return pool, string(pem), nil
 }
 
-// readPair is tls.LoadX509KeyPair with a limit.
+// readPair is like tls.LoadX509KeyPair, but limits the size of the files.
 func readPair(cert, key string) (pair tls.Certificate, err error) {
 	certPEM, err := readSmall(cert)
 	if err != nil {

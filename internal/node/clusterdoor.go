@@ -21,18 +21,20 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// clusterDoor serves the calls about the cluster.
+// clusterService implements the cluster administration API.
 type clusterDoor struct {
 	gestav1.UnimplementedClusterServer
 	host   *cluster.Host
 	factor int
-	// about is what only the house knows of this node: its own health is told to the others, and here read fresh.
+	// localHealth returns the parts of this node's health that package cluster cannot determine. Other nodes receive
+	// them periodically, but local status requests read them directly.
 	about func() cluster.Health
-	// certificates are this node's; nil: it has none.
+	// certificates is nil if the node has no certificate.
 	certificates *certificates
 }
 
-// Ready reports whether this node has caught up and can take calls, and why not. How old its rules are is said in any case.
+// Ready reports whether this node has caught up and can serve requests. If it cannot, the reasons include the age of
+// its access rules.
 func (c clusterDoor) Ready() (bool, []string) {
 	ok, why := c.host.Ready()
 	if ok {
@@ -60,7 +62,7 @@ func (c clusterDoor) Status(context.Context, *gestav1.ClusterStatusRequest) (*ge
 	return s, nil
 }
 
-// GetNode describes one member.
+// GetNode returns the status of one member.
 func (c clusterDoor) GetNode(_ context.Context, q *gestav1.GetNodeRequest) (*gestav1.GetNodeResponse, error) {
 	for _, n := range c.nodes() {
 		if n.NodeId == q.GetNodeId() {
@@ -70,9 +72,9 @@ func (c clusterDoor) GetNode(_ context.Context, q *gestav1.GetNodeRequest) (*ges
 	return nil, errs.New(errs.NotFound, "node %s not found in the cluster", q.GetNodeId()).With("node", q.GetNodeId())
 }
 
-// nodes are the members.
+// nodes returns the status of every member.
 func (c clusterDoor) nodes() []*gestav1.ClusterNode {
-	c.host.Health(c.about()) // a node without peers tells nobody else
+	c.host.Health(c.about()) // refresh; a standalone node sends no health reports
 	heard := c.host.Nodes()
 	reports := leaderReports(heard)
 	nodes := make([]*gestav1.ClusterNode, len(heard))
@@ -82,14 +84,14 @@ func (c clusterDoor) nodes() []*gestav1.ClusterNode {
 	return nodes
 }
 
-// leaderReport is what a group's leader last said of it.
+// leaderReport is the latest state of a Raft group as reported by its leader.
 type leaderReport struct {
 	term     uint64
 	applied  uint64
-	learners map[string]bool // by their nodes
+	learners map[string]bool // keyed by node ID
 }
 
-// leaderReports returns what the leaders said, by the number of the group.
+// leaderReports returns the latest leader report for each Raft group, keyed by group number.
 func leaderReports(nodes []cluster.Node) map[uint32]leaderReport {
 	reports := map[uint32]leaderReport{}
 	for _, n := range nodes {
@@ -132,7 +134,7 @@ func nodeOf(n cluster.Node, reports map[uint32]leaderReport) *gestav1.ClusterNod
 	return out
 }
 
-// momentOf is nil for no moment.
+// optionalTimestamp converts t to a Protobuf timestamp. It returns nil for the zero time.
 func momentOf(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil
@@ -144,7 +146,7 @@ func stateOf(n cluster.Node) string {
 	switch {
 	case n.Silent:
 		return gateway.NodeSilent
-	case n.Health.Stopping: // what it has registered may be of its last stop: it cannot change that without a leader
+	case n.Health.Stopping: // checked first: the registered state may be stale, because changing it needs a leader
 		return gateway.NodeStopping
 	case n.Member.Draining:
 		return gateway.NodeDraining
@@ -154,7 +156,7 @@ func stateOf(n cluster.Node) string {
 	return gateway.NodeReady
 }
 
-// expected are the nodes that were added, or founded the cluster, and have not come.
+// expected returns the nodes that were added or are initial members, but have not joined yet.
 func (c clusterDoor) expected() (list []*gestav1.ExpectedNode) {
 	for _, e := range c.host.Meta().Expected() {
 		list = append(list, &gestav1.ExpectedNode{NodeId: e.Node, PeerAddress: e.Peer, Added: momentOf(e.Added)})
@@ -167,7 +169,7 @@ func (c clusterDoor) expected() (list []*gestav1.ExpectedNode) {
 	return list
 }
 
-// groups are the replicas of every shard.
+// groups returns the replica placement of every Raft group.
 func (c clusterDoor) groups() (list []*gestav1.ClusterGroup) {
 	for _, v := range c.host.Groups() {
 		list = append(list, &gestav1.ClusterGroup{
@@ -177,7 +179,7 @@ func (c clusterDoor) groups() (list []*gestav1.ClusterGroup) {
 	return list
 }
 
-// Add expects a node.
+// Add registers a node that is expected to join.
 func (c clusterDoor) Add(ctx context.Context, q *gestav1.ClusterAddRequest) (*gestav1.ClusterAddResponse, error) {
 	if err := checkNodeID(q.GetNodeId()); err != nil {
 		return nil, err
@@ -188,7 +190,7 @@ func (c clusterDoor) Add(ctx context.Context, q *gestav1.ClusterAddRequest) (*ge
 	return &gestav1.ClusterAddResponse{}, c.host.Expect(ctx, q.GetNodeId(), q.GetPeerAddress())
 }
 
-// checkPeerAddress refuses an address at which no node can be reached.
+// checkPeerAddress rejects an address that other nodes could not connect to.
 func checkPeerAddress(addr string) error {
 	host, port, err := net.SplitHostPort(addr)
 	n, wrong := strconv.Atoi(port)
@@ -206,33 +208,33 @@ func checkPeerAddress(addr string) error {
 	return errs.New(errs.Invalid, "invalid peer_address %q: %s", addr, why).With("field", "peer_address")
 }
 
-// MoveShard lets one node hold a replica in the place of another.
+// MoveShard moves a shard's replica from one node to another.
 func (c clusterDoor) MoveShard(ctx context.Context, q *gestav1.MoveShardRequest) (*gestav1.MoveShardResponse, error) {
 	return &gestav1.MoveShardResponse{}, c.host.MoveShard(ctx, q.GetShard(), q.GetFromNodeId(), q.GetToNodeId())
 }
 
-// ReplicateShard changes how many replicas a shard is to have.
+// ReplicateShard changes a shard's replication factor.
 func (c clusterDoor) ReplicateShard(ctx context.Context, q *gestav1.ReplicateShardRequest) (*gestav1.ReplicateShardResponse, error) {
 	s, err := c.host.ReplicateShard(ctx, q.GetShard(), int(q.GetFactor()))
 	return &gestav1.ReplicateShardResponse{Shard: c.shardOf(s, "")}, err
 }
 
-// Remove takes a node out.
+// Remove removes a node from the cluster.
 func (c clusterDoor) Remove(ctx context.Context, q *gestav1.ClusterRemoveRequest) (*gestav1.ClusterRemoveResponse, error) {
 	return &gestav1.ClusterRemoveResponse{}, c.host.Remove(ctx, q.GetNodeId(), q.GetAcceptDataLoss())
 }
 
-// Drain lets a node lead nothing, or ends that.
+// Drain moves all leadership off a node, or allows the node to lead again.
 func (c clusterDoor) Drain(ctx context.Context, q *gestav1.ClusterDrainRequest) (*gestav1.ClusterDrainResponse, error) {
 	return &gestav1.ClusterDrainResponse{}, c.host.DrainNode(ctx, q.GetNodeId(), q.GetDraining())
 }
 
-// Transfer lets a node lead a shard.
+// Transfer transfers the leadership of a shard to a node.
 func (c clusterDoor) Transfer(ctx context.Context, q *gestav1.ClusterTransferRequest) (*gestav1.ClusterTransferResponse, error) {
 	return &gestav1.ClusterTransferResponse{}, c.host.TransferShard(ctx, q.GetShard(), q.GetNodeId())
 }
 
-// ListShards lists them by their numbers.
+// ListShards lists the shards in numerical order.
 func (c clusterDoor) ListShards(context.Context, *gestav1.ListShardsRequest) (*gestav1.ListShardsResponse, error) {
 	leaders := map[uint32]string{}
 	for _, g := range c.groups() {
@@ -245,7 +247,7 @@ func (c clusterDoor) ListShards(context.Context, *gestav1.ListShardsRequest) (*g
 	return list, nil
 }
 
-// AddShard makes one more.
+// AddShard creates a shard.
 func (c clusterDoor) AddShard(ctx context.Context, q *gestav1.AddShardRequest) (*gestav1.AddShardResponse, error) {
 	factor := cmp.Or(int(q.GetFactor()), c.factor)
 	s, err := c.host.AddShard(ctx, factor)

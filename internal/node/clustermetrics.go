@@ -14,7 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/transport"
 )
 
-// clusterMetrics count what passes between nodes, and what becomes of the groups. Nodes are labels: a cluster has few.
+// clusterMetrics holds the metrics for peer traffic and Raft groups. Node IDs are safe to use as labels, because a
+// cluster has few nodes.
 type clusterMetrics struct {
 	sent, sentBytes, received, receivedBytes, dropped, lost *prometheus.CounterVec
 	refused, forwarded, elections                           *prometheus.CounterVec
@@ -22,10 +23,10 @@ type clusterMetrics struct {
 	repaired, damaged                                       prometheus.Counter
 	roundTrip                                               prometheus.Histogram
 
-	ways sync.Map // of *way, by wayKey: frames are counted often
+	ways sync.Map // linkKey to *linkCounters; avoids a label lookup per frame
 }
 
-// wayKey is a connection for a class of messages to or from a peer.
+// linkKey identifies the connection that carries one class of messages to or from a peer.
 type wayKey struct {
 	replica uint64
 	class   transport.Class
@@ -61,7 +62,7 @@ func (m *metrics) clusterMetrics() {
 	c.elections = m.counterVec("gesta_elections_total", "Raft elections observed by this node, counted as term increases. Shard 0 is the meta group.", "shard")
 }
 
-// way finds the counters of a connection, by the node's name once that is known.
+// link returns the counters of a peer connection. They are cached only once the peer's node ID is known.
 func (c *clusterMetrics) way(replica uint64, class transport.Class, name func(uint64) string) *way {
 	key := wayKey{replica, class}
 	if w, ok := c.ways.Load(key); ok {
@@ -125,10 +126,10 @@ func (m *metrics) clusterListener() *cluster.Listener {
 
 func shardLabel(number uint32) string { return strconv.FormatUint(uint64(number), 10) }
 
-// nodeStates are all states a node may be in: each is told, also while no node is in it.
+// nodeStates lists all node states. Each is exported even when no node is in that state.
 var nodeStates = []string{gateway.NodeReady, gateway.NodeNotReady, gateway.NodeDraining, gateway.NodeStopping, gateway.NodeSilent}
 
-// clusterGauges tell of the cluster as this node sees it.
+// clusterGauges registers the gauges that describe the cluster as this node sees it.
 func (m *metrics) clusterGauges(c clusterDoor) {
 	m.gaugeFunc("gesta_cluster_feature_level", "Active feature level of the cluster.", func() float64 { return float64(c.host.Level()) })
 	m.group([]metricDoc{

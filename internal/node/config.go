@@ -6,41 +6,42 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Config is every setting of a server. DefaultConfig gives the defaults, LoadConfig reads file, environment and flags,
-// Fields describes each setting; the flags, the environment's names and docs/reference/configuration.md are made from
-// those.
+// Config holds all server settings. DefaultConfig returns the defaults, and LoadConfig overrides them from a file, the
+// environment and flags. Fields describes each setting, and is the source of the flags, the environment variable names
+// and docs/reference/configuration.md.
 type Config struct {
-	Data         string        // the data folder
-	GRPC         string        // HOST:PORT of the gRPC listener; port 0 takes a free one
-	HTTP         string        // HOST:PORT of the HTTP listener; port 0 takes a free one
-	DrainTimeout time.Duration // how long a stop waits for what is under way
-	DiskFloor    int64         // bytes that must stay free on the data folder's volume
-	MemoryLimit  int64         // bytes the Go runtime aims to stay below; 0: from the caches' sizes
-	Insecure     bool          // allows to listen beyond loopback without TLS
-	Paused       bool          // pauses all subscriptions before any begins
+	Data         string        // data directory
+	GRPC         string        // HOST:PORT of the gRPC listener; port 0 selects a free port
+	HTTP         string        // HOST:PORT of the HTTP listener; port 0 selects a free port
+	DrainTimeout time.Duration // how long shutdown waits for in-flight requests
+	DiskFloor    int64         // minimum free bytes on the data volume
+	MemoryLimit  int64         // soft memory limit in bytes; 0 derives it from the cache sizes
+	Insecure     bool          // allows non-loopback listeners without TLS
+	Paused       bool          // pauses all subscriptions and sources before they start
 	TLSCert      string        // PEM file
 	TLSKey       string        // PEM file
-	TLSMode      string        // whether plain text is taken beside TLS
-	TLSClientCA  string        // PEM file; empty: clients are not asked for a certificate
+	TLSMode      string        // whether plaintext is accepted in addition to TLS
+	TLSClientCA  string        // PEM file; if empty, client certificates are not requested
 	LogLevel     string        // debug, info, warn or error
 	LogFormat    string        // auto, text or json
-	Admin        string        // HOST:PORT of the listener for profiles; empty: none
-	TraceEvery   int64         // the appends of one in so many frames of append streams are traced; 0: of none
-	// InitialAccess says whether a new cluster begins open or closed.
+	Admin        string        // HOST:PORT of the pprof listener; empty disables it
+	TraceEvery   int64         // trace one in this many append stream frames; 0 disables it
+	// InitialAccess selects whether a new cluster starts in permissive ("open") or enforced ("closed") mode.
 	InitialAccess string
-	// AdminTokenFile is a file with a token of an admin, for automation; empty: there is none.
+	// AdminTokenFile is an optional file that holds a permanent admin token for automation.
 	AdminTokenFile string
-	// DoorCaller is the subject of who shows nothing at a door for another product's protocol; empty: nobody in particular.
+	// CompatSubject is the subject assigned to clients that send no credentials to a compatibility listener. If it is
+	// empty, such clients are anonymous.
 	DoorCaller string
-	Secrets    string // the folder with secrets for other systems; empty: none
-	SQLite     string // the folder of SQLite files that subscriptions fill; empty: one in the data folder
-	Webhooks   string // JSON file of handlers that are asked by HTTP; empty: none
+	Secrets    string // optional directory of secrets for external systems
+	SQLite     string // directory of SQLite sink files; defaults to one in the data directory
+	Webhooks   string // optional JSON file that lists webhook handlers
 	Web        HTTPConfig
 	Cluster    ClusterConfig
 	Limits     limits.Limits
 }
 
-// DefaultConfig gives every setting's default.
+// DefaultConfig returns a Config with every setting at its default.
 func DefaultConfig() Config {
 	c := Config{Limits: limits.Default()}
 	for _, f := range Fields() {
@@ -53,20 +54,20 @@ func DefaultConfig() Config {
 
 // Field describes one setting.
 type Field struct {
-	Name    string // in the file, with a dot where the file nests: "limits.event_bytes"
+	Name    string // key in the file, with dots for nesting: "limits.event_bytes"
 	Former  string // the name before a rename, still accepted as an alias; may be empty
 	Kind    Kind
 	Default string
-	Help    string // a sentence without a full stop
-	Reason  string // why the default is what it is; may be empty
-	Range   string // what is allowed, where the kind does not say it
-	List    bool   // several values, with commas between; a file may have a list
-	Secret  bool   // masked where settings are printed
+	Help    string // description, without a final period
+	Reason  string // rationale for the default; may be empty
+	Range   string // allowed values, if Kind does not imply them
+	List    bool   // takes comma-separated values, or a YAML list in the file
+	Secret  bool   // masked when settings are printed
 	Get     func(*Config) string
 	Set     func(*Config, string) error
 }
 
-// Kind says how a setting is written.
+// Kind is the type of a setting's value.
 type Kind string
 
 // The kinds of settings.

@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	// fewestFiles and mostFiles bound the file descriptors that are kept back from clients: segments, index tables, the
-	// connections to other nodes. Between the two it is a third of what the process may have.
+	// minReservedFiles and maxReservedFiles bound the number of file descriptors that are reserved for segments, index
+	// tables and peer connections. Within these bounds, a third of the process limit is reserved.
 	fewestFiles = 64
 	mostFiles   = 1024
-	// reportRefusedEvery is how often the log says that connections are refused.
+	// rejectLogInterval is the minimum time between warnings about rejected connections.
 	reportRefusedEvery = time.Minute
 )
 
-// connections bounds how many clients are connected to all doors together, so that the log always finds a file
-// descriptor.
+// connLimiter limits the total number of client connections across all listeners, so that the event log never runs out
+// of file descriptors.
 type connections struct {
 	limit int64
 	log   *slog.Logger
@@ -29,7 +29,7 @@ type connections struct {
 	logged  time.Time
 }
 
-// newConnections returns the bound for a process that may have so many files open; 0: there is no limit.
+// newConnLimiter returns a limiter for a process whose open file limit is files. Zero means unlimited.
 func newConnections(files uint64, log *slog.Logger) *connections {
 	return &connections{limit: clientsAmong(files), log: log}
 }
@@ -42,7 +42,7 @@ func clientsAmong(files uint64) int64 {
 	return max(n-min(max(n/3, fewestFiles), mostFiles), 1)
 }
 
-// within returns l with its connections counted.
+// wrap returns a listener whose connections count toward the limit.
 func (c *connections) within(l net.Listener) net.Listener { return &countedListener{l, c} }
 
 type countedListener struct {
@@ -50,8 +50,8 @@ type countedListener struct {
 	connections *connections
 }
 
-// Accept closes connections beyond the limit at once: a client that waits for an answer would not learn that there is
-// none.
+// Accept returns the next connection within the limit. It closes excess connections immediately, because their clients
+// would otherwise wait indefinitely for a response.
 func (l *countedListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()

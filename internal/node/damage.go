@@ -9,10 +9,11 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// mostDamage bounds how many damaged places are remembered; a disk with more is told so by these.
+// maxCorruptLocations limits how many corrupt locations are remembered and logged. That many are ample evidence of a
+// failing disk.
 const mostDamage = 1000
 
-// damageLog tells people of damage that calls meet: each place once, however many readers come by.
+// corruptionLog logs corruption that requests encounter. It logs each location once, however many readers hit it.
 type damageLog struct {
 	log   *slog.Logger
 	count prometheus.Counter

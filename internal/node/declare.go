@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// serveResources answers the calls by which people declare resources.
+// serveResources registers the API for applying resources.
 func (n *Node) serveResources(receivers map[string]subscription.Factory, origins map[string]source.Factory, facts source.Factory) {
 	server := declaration.New(declaration.Options{
 		Store: n.engine.host.Meta(), Log: declaredLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.mayReach, Judge: n.admission.Declare,
@@ -58,14 +58,15 @@ func (n *Node) serveResources(receivers map[string]subscription.Factory, origins
 	}
 }
 
-// workplaces are the nodes that work for what is declared.
+// resourceNodes determines which nodes run a resource, and sends calls to them.
 type workplaces struct {
 	otherNodes
 	node *Node
 }
 
-// For names the node that has the file of a subscription, and for what reaches another system all nodes: any may come
-// to lead a shard.
+// For returns the IDs of the nodes on which a resource must be checked. For a SQLite sink, this is the node that stores
+// the file. For a resource that connects to an external system, it is every node, because any node can become a shard's
+// leader. Otherwise it is this node.
 func (w workplaces) For(body any) ([]string, error) {
 	self := w.node.ID()
 	all := []string{self}
@@ -83,7 +84,7 @@ func (w workplaces) For(body any) ([]string, error) {
 	return all[:1], nil
 }
 
-// ownerOf finds the node that has a file; with one node it needs no name.
+// ownerOf returns the node that stores a SQLite file. The name may be omitted in a single-node cluster.
 func ownerOf(name string, all []string) ([]string, error) {
 	switch {
 	case slices.Contains(all, name):
@@ -96,10 +97,10 @@ func ownerOf(name string, all []string) ([]string, error) {
 		name, strings.Join(all, ", "))
 }
 
-// askFor is how long a node may take to say whether a resource would work there.
+// remoteCheckTimeout is how long another node may take to check a resource.
 const askFor = tryFor + time.Second
 
-// Ask has another node answer.
+// Ask calls a peer method on the node with the given ID.
 func (w workplaces) Ask(ctx context.Context, node, method string, body []byte) ([]byte, error) {
 	members := w.host.Meta().Members()
 	i := slices.IndexFunc(members, func(m meta.Member) bool { return m.Node == node })
@@ -111,18 +112,18 @@ func (w workplaces) Ask(ctx context.Context, node, method string, body []byte) (
 	return w.Call(ctx, members[i].Replica, method, body)
 }
 
-// tryFor is how long another system may take to answer while something is declared.
+// checkTimeout is how long an external system may take to respond while a resource is being applied.
 const tryFor = 5 * time.Second
 
-// try opens a receiver as its worker will, and looks whether the other system answers, where the receiver can tell. The notes are what a person
-// should know although it does.
+// checkSink opens a subscription's sink as its worker would and, if the sink supports it, checks that the external
+// system is reachable. It returns warnings for the operator when the check succeeds.
 func try(ctx context.Context, open subscription.Factory, s *resource.Subscription) (notes []string, err error) {
 	if open == nil {
 		return nil, nil
 	}
 	r, err := open(s)
 	if errs.CodeOf(err) == errs.Invalid && errs.As(err).Details["secret"] != "" {
-		return nil, errs.New(errs.Unavailable, "%w", err) // the declaration can be right all the same
+		return nil, errs.New(errs.Unavailable, "%w", err) // the resource itself may still be valid
 	}
 	if err != nil {
 		return nil, err
@@ -150,17 +151,17 @@ func try(ctx context.Context, open subscription.Factory, s *resource.Subscriptio
 	return notes, nil
 }
 
-// declaredLog is the log as declarations are held against it.
+// applyLog is the view of the event log against which resources are validated.
 type declaredLog struct {
 	*router.Router
 	shards shards
 	gate   *gateway.Gateway
 }
 
-// Shards lists the shards.
+// Shards returns the numbers of all shards.
 func (l declaredLog) Shards() []uint32 { return l.shards.Shards() }
 
-// Topics yields the topics with the numbers of their events.
+// Topics yields the name and event count of each topic.
 func (l declaredLog) Topics(yield func(string, uint64) bool) {
 	topics := gestav1.NewTopicsClient(l.gate.As(server))
 	for q, more := (&gestav1.ListTopicsRequest{Limit: gateway.LargestPage}), true; more; {
@@ -177,7 +178,7 @@ func (l declaredLog) Topics(yield func(string, uint64) bool) {
 	}
 }
 
-// DeleteTopic deletes one for who declares.
+// DeleteTopic deletes a topic with the permissions of the caller who is applying resources.
 func (l declaredLog) DeleteTopic(ctx context.Context, who gateway.Caller, name string) error {
 	_, err := gestav1.NewTopicsClient(l.gate.As(who)).DeleteTopic(ctx, &gestav1.DeleteTopicRequest{Name: name})
 	return err

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/derived"
 )
 
-// withDerived adds the source that every node has: topics made of other topics.
+// withDerived returns a copy of all that includes the built-in connector for derived topics.
 func (n *Node) withDerived(all map[string]source.Factory) map[string]source.Factory {
 	all = maps.Clone(all)
 	if all == nil {
@@ -20,13 +20,13 @@ func (n *Node) withDerived(all map[string]source.Factory) map[string]source.Fact
 	return all
 }
 
-// originLog is the log as topics are derived from it.
+// derivedInput is the view of the event log from which derived topics read.
 type originLog struct {
 	router *router.Router
 	topics sourceTopics
 }
 
-// Shards lists the shards of a topic, or all for an empty name.
+// Shards returns the shards of a topic, or all shards if topic is empty.
 func (l originLog) Shards(topic string) []uint32 {
 	if topic == "" {
 		return l.router.Shards()
@@ -34,7 +34,7 @@ func (l originLog) Shards(topic string) []uint32 {
 	return l.topics.Shards(topic)
 }
 
-// Read reads a shard, wherever it is.
+// Read reads from a shard, which may be local or remote.
 func (l originLog) Read(ctx context.Context, shard uint32, spec event.ReadSpec) (event.Reader, error) {
 	s, err := l.router.Shard(shard)
 	if err != nil {

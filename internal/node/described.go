@@ -7,13 +7,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metricDoc is a metric as docs/reference/metrics.md shows it.
+// metricDoc describes a metric for docs/reference/metrics.md.
 type metricDoc struct {
 	Name, Kind, Help string
 	Labels           []string
 }
 
-// unit is what the metric's name says that its values are in.
+// unit returns the unit implied by the metric's name.
 func (d metricDoc) unit() string {
 	name := strings.TrimSuffix(d.Name, "_total")
 	for _, unit := range []string{"seconds", "bytes", "events", "entries", "segments"} {
@@ -24,7 +24,8 @@ func (d metricDoc) unit() string {
 	return "number"
 }
 
-// described makes metrics and remembers what they are, so that the reference page is made from the code.
+// metricFactory creates and registers metrics, and records their descriptions so that the reference page can be
+// generated from the code.
 type described struct {
 	to   prometheus.Registerer
 	docs []metricDoc
@@ -64,8 +65,9 @@ func (d *described) counterFunc(name, help string, read func() float64) {
 	add(d, metricDoc{name, "counter", help, nil}, prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, read))
 }
 
-// group adds metrics that are read together, in one moment: gauges, but for those that say that they are counters. read gives each value
-// with the number of its doc and its labels' values, which may come and go.
+// group registers metrics that are collected together from one snapshot. Each is a gauge unless its Kind is "counter".
+// On every scrape, read calls emit for each value, with the metric's index in docs and its label values. The set of
+// label values may change between scrapes.
 func (d *described) group(docs []metricDoc, read func(give func(doc int, value float64, labels ...string))) {
 	g := &metricGroup{read: read}
 	for _, doc := range docs {
@@ -81,21 +83,21 @@ func (d *described) group(docs []metricDoc, read func(give func(doc int, value f
 	d.to.MustRegister(g)
 }
 
-// metricGroup are metrics that are read together.
+// metricGroup is a prometheus.Collector for metrics that are collected together.
 type metricGroup struct {
 	descs []*prometheus.Desc
 	kinds []prometheus.ValueType
 	read  func(give func(doc int, value float64, labels ...string))
 }
 
-// Describe is prometheus.Collector's.
+// Describe implements prometheus.Collector.
 func (g *metricGroup) Describe(to chan<- *prometheus.Desc) {
 	for _, desc := range g.descs {
 		to <- desc
 	}
 }
 
-// Collect is prometheus.Collector's.
+// Collect implements prometheus.Collector.
 func (g *metricGroup) Collect(to chan<- prometheus.Metric) {
 	g.read(func(doc int, value float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(g.descs[doc], g.kinds[doc], value, labels...)

@@ -13,19 +13,20 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// lookEvery is how often the disk and the node's readiness are looked at: see the reason of min_free_disk.
+// pollInterval is how often free disk space and readiness are checked. The default of min_free_disk depends on it.
 const lookEvery = 500 * time.Millisecond
 
-// openingSpace is what opening the log writes at most: the manifest and log of the index, term and vote, what is renewed.
+// minStartupSpace is an upper bound on the bytes written while the log is opened: the index's manifest and log, the
+// Raft term and vote, and any files that are rewritten.
 const openingSpace = 16 * limits.MiB
 
-// awaitSpace waits while the disk is too full for the log to be opened.
+// awaitSpace blocks until the disk has enough free space to open the log, or ctx is done.
 func (n *Node) awaitSpace(ctx context.Context, fs vfs.FS) error {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	for waited := false; ; waited = true {
 		free, err := fs.Free(n.config.Data)
-		if err != nil || free >= openingSpace { // where free space cannot be known, opening will show
+		if err != nil || free >= openingSpace { // if free space is unknown, let the open succeed or fail
 			n.starting.waits.Store(nil)
 			return nil
 		}
@@ -42,20 +43,21 @@ func (n *Node) awaitSpace(ctx context.Context, fs vfs.FS) error {
 	}
 }
 
-// diskWatch refuses appends while the volume is below its floor.
+// diskMonitor causes appends to be rejected while free space on the data volume is below min_free_disk.
 type diskWatch struct {
 	fs     vfs.FS
 	dir    string
 	floor  uint64
 	gate   *gateway.Gateway
-	low    func(*errs.Error) // hands over what is led here, and refuses what stays; nil: the gate refuses
+	low    func(*errs.Error) // transfers leadership and rejects the remaining appends; if nil, the gateway rejects them
 	log    *slog.Logger
 	last   atomic.Pointer[gateway.Disk]
 	below  bool
 	failed bool
 }
 
-// look looks once. To go up again there must be a sixteenth more than the floor, so that the node does not waver at it.
+// poll checks free space once. To avoid flapping, appends resume only when free space exceeds the minimum by one
+// sixteenth.
 func (w *diskWatch) look() {
 	free, err := w.fs.Free(w.dir)
 	if err != nil {

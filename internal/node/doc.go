@@ -1,29 +1,35 @@
-// Package node builds, opens, runs and closes one Gesta server. It is the only place that knows everybody: it reads the
-// configuration, locks the data folder, opens the meta group, the index and the shard, puts the gateway before them and
-// the doors before the gateway, and picks the metrics from what the packages report through their listeners. What
-// reaches other products it does not know: the binary gives it as options.
+// Package node assembles, runs and shuts down one Gesta server. It is the composition root: it loads the configuration,
+// locks the data directory, opens the meta group and the shards, puts the gateway in front of them and the protocol
+// servers in front of the gateway, and turns the other packages' listener callbacks into metrics. It links no
+// connectors to external systems; the program supplies those as options. Validating, storing and encoding events is
+// left to other packages.
 //
-// It promises:
-//   - A configuration that is wrong is refused before anything is touched, in a sentence that names the setting.
-//   - One process per data folder; a folder of a newer format, or that is not a data folder, is refused untouched.
-//   - Nothing is served beyond loopback without TLS unless insecure is set.
-//   - Close drains: new work is refused, what is under way finishes within the drain timeout, readers that follow are
-//     told, then the log is closed with a durable mark. A second signal stops at once, which is no worse than a crash.
-//   - Below the disk floor appends are refused with no_space, reads go on; above it appends go on by themselves.
+// Start reading at [Start] and Node.open in node.go. Settings are defined in config.go and fields.go, and listeners in
+// listeners.go.
 //
-// It does not know how events are judged, stored or encoded.
+// The package guarantees the following:
+//   - An invalid configuration is rejected before anything is modified, with an error that names the setting.
+//   - Only one process uses a data directory at a time. A directory that has a newer format, or is not a data
+//     directory, is rejected without being modified.
+//   - No non-loopback address is served without TLS unless insecure is set.
+//   - Close drains the node: it rejects new requests, lets in-flight requests finish within the drain timeout,
+//     notifies following readers, and closes the log with a durable marker. A second signal stops the node
+//     immediately, which is no worse than a crash.
+//   - While free disk space is below min_free_disk, appends fail with no_space and reads continue. Appends resume
+//     automatically once space is freed.
 //
-// # The data folder
+// # The data directory
 //
-//	node.yaml   format version, node id, incarnation, cluster id, groups, and a check of those lines
-//	lock        held by the process that runs
-//	shards/     the truth
+//	node.yaml   format version, node ID, incarnation, cluster ID, Raft groups, and a checksum
+//	lock        locked by the running process
+//	shards/     the event logs, which are the source of truth
 //	meta/       the meta group
-//	index/      derived
+//	index/      indexes, which can be rebuilt from the logs
 //
-// node.yaml is written to a temporary name, synced, renamed, and the folder synced, before anything else is created in
-// the folder: a crash before the rename leaves a folder without anything of worth, which the next start takes as new;
-// after it the identity never changes. In the same way the file comes to name the cluster, once, and each group that
-// the folder gets a replica of, before that replica takes part in anything: one whose own folder is gone later is not
-// taken for a new one (see package replica).
+// Before any data is written to the directory, node.yaml is written under a temporary name, synced and renamed, and the
+// directory is synced. A crash before the rename leaves nothing of value, so the next start treats the directory as
+// new. After the rename, the node's identity never changes.
+//
+// The same procedure records the cluster ID, once, and each Raft group before the local replica takes part in that
+// group. A replica whose own directory is later lost is therefore not mistaken for a new one (see package replica).
 package node

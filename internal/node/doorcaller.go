@@ -5,7 +5,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// doorCaller is who shows nothing at a door whose clients have no way to; nil: nobody in particular.
+// compatIdentity returns the identity assigned to clients that send no credentials to a compatibility listener, or nil
+// if none is configured.
 func (c *Config) doorCaller() *authz.Identity {
 	if c.DoorCaller == "" {
 		return nil

@@ -21,17 +21,18 @@ import (
 	"github.com/gesta-db/gesta/internal/source/backed"
 )
 
-// engine is what stands behind the gateway: this node's part of the cluster, and the way to the others.
+// engine holds the components behind the gateway: this node's part of the cluster, and its connections to other nodes.
 type engine struct {
 	host   *cluster.Host
-	peers  *peers // nil: the node stays alone
+	peers  *peers // nil on a standalone node
 	shards shards
 	router *router.Router
 	backed *backed.Topics
 	book   *registry.Book
 }
 
-// openEngine makes the host and lets peers speak to it. It does not open the host: that may take other nodes.
+// openEngine creates the cluster host and connects it to the peer transport. It does not open the host, because opening
+// may have to wait for other nodes.
 func openEngine(f *folder, c *Config, l listeners, m *metrics, with *options, removed func(error)) (*engine, error) {
 	log := with.log
 	self, err := c.member(f, l, *with)
@@ -42,7 +43,7 @@ func openEngine(f *folder, c *Config, l listeners, m *metrics, with *options, re
 	if err != nil {
 		return nil, err
 	}
-	if f.identity.ClusterID == "" { // later, the list only tells where others may be
+	if f.identity.ClusterID == "" { // after bootstrap, the list is only a source of peer addresses
 		if err := checkListed(self, forming.Initial); err != nil {
 			return nil, err
 		}
@@ -85,7 +86,7 @@ func openEngine(f *folder, c *Config, l listeners, m *metrics, with *options, re
 	return e, nil
 }
 
-// truths takes the appends to topics that have their truth elsewhere.
+// newBackedTopics creates the component that handles appends to Kafka-backed topics.
 func (e *engine) truths(c *Config, with *options) *backed.Topics {
 	return backed.New(backed.Options{
 		Declared: func(kind string) ([]resource.Resource, uint64, <-chan struct{}) { return e.host.Meta().Declared(kind) },
@@ -94,7 +95,7 @@ func (e *engine) truths(c *Config, with *options) *backed.Topics {
 	})
 }
 
-// routing says how the router finds the log.
+// routerOptions returns the options with which the router locates shards.
 func (e *engine) routing(c *Config, m *metrics, with *options) router.Options {
 	o := router.Options{
 		Cluster: e.shards, Topics: e.shards, Self: e.host.Identity().Replica, Limits: &c.Limits, Clock: with.clock,
@@ -106,7 +107,7 @@ func (e *engine) routing(c *Config, m *metrics, with *options) router.Options {
 	return o
 }
 
-// others is the way to other nodes' entities; nil when there are none.
+// entityPeers returns the transport for commands to entities on other nodes, or nil on a standalone node.
 func (e *engine) others() gateway.Nodes {
 	if e.peers == nil {
 		return nil
@@ -114,7 +115,7 @@ func (e *engine) others() gateway.Nodes {
 	return e.peers.transport
 }
 
-// discover makes a way to find nodes of what the setting says.
+// discover parses the discover setting and returns a function that looks up peer addresses.
 func discover(setting string) (func(context.Context) ([]string, error), error) {
 	finder, err := discovery.Parse(setting)
 	if err != nil {
@@ -123,14 +124,14 @@ func discover(setting string) (func(context.Context) ([]string, error), error) {
 	return finder.Seeds, nil
 }
 
-// member describes this node to the others.
+// member returns the membership record that this node advertises to the cluster.
 func (c *Config) member(f *folder, l listeners, with options) (meta.Member, error) {
 	m := meta.Member{
 		Node: f.identity.NodeID, Replica: f.identity.Incarnation, Zone: c.Cluster.Zone, Version: with.version, Feature: with.feature,
 		GRPC: advertised(c.Cluster.Advertise, l.at("grpc")), HTTP: advertised(c.Cluster.HTTPAdvertise, l.at("http")), Peer: advertised(c.Cluster.PeerAdvertise, l.at("peer")),
 	}
 	if l.at("peer") == nil {
-		m.Peer = "" // where nobody listens
+		m.Peer = "" // do not advertise an address without a listener
 		return m, nil
 	}
 	return m, checkAdvertised("peer_advertise", m.Peer)
@@ -151,7 +152,7 @@ func shardOptions(f *folder, c *Config, m *metrics, with *options, number uint32
 	return o
 }
 
-// newHistory draws a history's number; 0 means none.
+// newHistory returns a random history ID. It never returns 0, which means "no history".
 func newHistory() uint64 {
 	var b [8]byte
 	for binary.LittleEndian.Uint64(b[:]) == 0 {
@@ -160,7 +161,7 @@ func newHistory() uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// shardListener tells people what they should know of a shard's doings.
+// shardListener returns a listener that logs the shard events that matter to operators.
 func shardListener(log *slog.Logger, m *metrics) *shard.Listener {
 	told, damage := time.Now(), &damageLog{log: log, count: m.damage}
 	return &shard.Listener{
@@ -195,18 +196,18 @@ func (e *engine) close() error {
 	return e.host.Close()
 }
 
-// topicsDoor gives the gateway the meta group in its words.
+// topicStore adapts the meta group to the gateway's interface for topics.
 type topicsDoor struct {
 	*meta.Meta
 }
 
-// Topic looks a name up.
+// Topic returns the topic with the given name, if it exists.
 func (t topicsDoor) Topic(name []byte) (gateway.Topic, bool) {
 	found, ok := t.Meta.Topic(string(name))
 	return topicOf(found), ok
 }
 
-// Topics lists topics.
+// Topics returns one page of topics and reports whether more follow.
 func (t topicsDoor) Topics(prefix, after string, limit int) ([]gateway.Topic, bool) {
 	found, more := t.Meta.Topics(prefix, after, limit)
 	topics := make([]gateway.Topic, len(found))
@@ -220,30 +221,31 @@ func topicOf(t meta.Topic) gateway.Topic {
 	return gateway.Topic{Name: t.Name, Shard: t.Shard, Partitions: t.Partitions, Created: t.Created, Kafka: t.Kafka}
 }
 
-// EnsureTopic makes one where the layout says.
+// EnsureTopic creates a topic with the given layout unless it already exists.
 func (t topicsDoor) EnsureTopic(ctx context.Context, name string, l gateway.Layout) (bool, error) {
 	return t.Meta.EnsureTopic(ctx, name, meta.Layout(l))
 }
 
-// historiesOf lets the cluster follow the level that brings histories from elsewhere.
+// requireImportFeature returns a function that requires the feature level needed to import streams with their original
+// revisions and states, raising the cluster's level if possible.
 func historiesOf(group *meta.Meta) func(context.Context) error {
 	return func(ctx context.Context) error {
 		return group.Require(ctx, meta.FeatureResources, "appending with first_revision or per-event states")
 	}
 }
 
-// cursorsDoor gives the gateway the named cursors in its words.
+// cursorStore adapts the meta group to the gateway's interface for named cursors.
 type cursorsDoor struct {
 	*meta.Meta
 }
 
-// Cursor looks a name up.
+// Cursor returns the cursor with the given name, if it exists.
 func (c cursorsDoor) Cursor(name string) (gateway.Cursor, bool) {
 	found, ok := c.Meta.Cursor(name)
 	return gateway.Cursor(found), ok
 }
 
-// Cursors lists them in the order of their names.
+// Cursors returns one page of cursors, ordered by name, and reports whether more follow.
 func (c cursorsDoor) Cursors(prefix, after string, limit int) ([]gateway.Cursor, bool) {
 	found, more := c.Meta.Cursors(prefix, after, limit)
 	list := make([]gateway.Cursor, len(found))
@@ -253,7 +255,7 @@ func (c cursorsDoor) Cursors(prefix, after string, limit int) ([]gateway.Cursor,
 	return list, more
 }
 
-// SetCursor makes or moves one.
+// SetCursor creates or updates a cursor.
 func (c cursorsDoor) SetCursor(ctx context.Context, name, position string, expect *string) (gateway.Cursor, error) {
 	set, err := c.Meta.SetCursor(ctx, name, position, expect)
 	return gateway.Cursor(set), err

@@ -18,7 +18,7 @@ import (
 	grpcserver "github.com/gesta-db/gesta/internal/server/grpc"
 )
 
-// newIDs draws what the ids of commands begin with that come without one.
+// newCommandIDPrefix returns a random prefix for the IDs assigned to commands that arrive without one.
 func newIDs() string { return strings.ToLower(rand.Text()[:13]) }
 
 func (n *Node) grpcDoor() Door {
@@ -30,21 +30,21 @@ func (n *Node) grpcDoor() Door {
 	return n.grpc
 }
 
-// attach joins what carries a handler's frames with who reads them.
+// attach attaches a remote handler's frame stream to the gateway and serves it.
 func (n *Node) attach(who gateway.Caller, frames *grpcserver.Frames) error {
 	return remote.Serve(frames, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 		return n.gate.Attach(ctx, who, hello, h)
 	})
 }
 
-// Attach lets a handler in this process serve. Errors are those of the gateway's Attach.
+// Attach attaches an in-process handler. It returns the same errors as the gateway's Attach.
 func (n *Node) Attach(ctx context.Context, hello *gestav1.Hello) (handling.Link, *gestav1.Welcome, error) {
 	return local.Open(ctx, hello, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 		return n.gate.Attach(ctx, gateway.Caller{Name: "in process", Identity: authz.Server()}, hello, h)
 	})
 }
 
-// entityMetrics count what entities do.
+// entityMetrics holds the metrics for entities and their handlers.
 type entityMetrics struct {
 	kinds    kinds
 	repeated prometheus.Counter
@@ -74,7 +74,7 @@ func (m *metrics) entityMetrics() {
 	e.kinds.begin()
 }
 
-// entityListener counts, and has the other nodes told of handlers as they come and go.
+// entityListener returns a listener that updates the metrics and notifies other nodes when handlers attach or detach.
 func (n *Node) entityListener() *entity.Listener {
 	l := n.metrics.entityListener()
 	if count := l.Attached; n.engine.peers != nil {

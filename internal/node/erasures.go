@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/retention"
 )
 
-// serveErasures lets people remove events.
+// serveErasures registers the erasure API.
 func (n *Node) serveErasures(work *retention.Retention) {
 	group := n.engine.host.Meta()
 	server := retention.NewErasures(work, retention.ErasureOptions{
@@ -44,7 +44,9 @@ func (n *Node) placeOf(ctx context.Context, topic string) (retention.Place, erro
 	return retention.Place{ShardOf: func(key string) uint32 { return t.ShardOf([]byte(key)) }, Kafka: t.Kafka, Reads: n.readStates(topic)}, nil
 }
 
-// readStates names the states from which the entities of a topic are loaded; nil: that is not known. A handler must read the one that the topic keeps.
+// readableStates returns the snapshot type and versions from which a topic's entities are loaded, or nil if they are
+// unknown. If no handler reports them, it falls back to the state that the topic's retention policy keeps, which every
+// handler must be able to read.
 func (n *Node) readStates(topic string) *event.States {
 	if reads := n.engine.host.Reads(topic); reads != nil {
 		return reads
@@ -63,7 +65,7 @@ func (n *Node) topicEvents(ctx context.Context, topic string) (uint64, error) {
 	return n.engine.router.TopicEvents(&t)
 }
 
-// replicas names the nodes that have one of each shard.
+// replicas returns, for each shard, the IDs of the nodes that host a replica.
 func (n *Node) replicas() map[uint32][]string {
 	all := map[uint32][]string{}
 	for _, s := range n.engine.host.Meta().Shards() {
@@ -74,7 +76,8 @@ func (n *Node) replicas() map[uint32][]string {
 	return all
 }
 
-// erasedUpTo says which removals this node's files have followed. A shard of which nothing can be said now is left out.
+// erasedUpTo returns, for each local replica, the log index up to which erasures have been applied to its files. It
+// omits shards whose progress is currently unknown.
 func (n *Node) erasedUpTo() map[uint32]uint64 {
 	all := map[uint32]uint64{}
 	for _, s := range n.engine.host.Meta().Shards() {
@@ -89,7 +92,8 @@ func (n *Node) erasedUpTo() map[uint32]uint64 {
 	return all
 }
 
-// readers are the subscriptions and derived topics, as far as somebody answers for them.
+// erasureReaders returns the subscriptions and derived topics that may have read erased events. The list is incomplete
+// if some subscriptions cannot be queried.
 func (n *Node) readers(ctx context.Context, shards []uint32) (all []retention.Reader) {
 	list, err := n.consumers.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{})
 	if err != nil {
@@ -118,7 +122,7 @@ func (n *Node) readers(ctx context.Context, shards []uint32) (all []retention.Re
 			continue
 		}
 		for _, shard := range shards {
-			at := uint64(math.MaxUint64) // where nothing comes of the deletion, it is the same whether it was read
+			at := uint64(math.MaxUint64) // progress is irrelevant if the erasure does not propagate
 			if !otherKeys(s) {
 				if at, err = n.derivedUpTo(ctx, &declared[i], s, shard); err != nil {
 					at = 0

@@ -9,20 +9,21 @@ import (
 )
 
 const (
-	// renewWithin is how long before its end a certificate is spoken of: long enough for who must ask others for a new one.
+	// expiryWarningPeriod is how long before a certificate expires the warnings start. It leaves time to request a new
+	// certificate from another team.
 	renewWithin = 30 * 24 * time.Hour
-	// remindEvery is how often the log has it.
+	// expiryWarningInterval is how often the warning is logged.
 	remindEvery = 24 * time.Hour
 )
 
-// shownTo is a certificate of this node.
+// nodeCertificate is one of the certificates that this node presents.
 type shownTo struct {
-	who     string // clients or nodes
+	who     string // "clients" or "nodes"
 	setting string
-	leaf    *x509.Certificate // nil: there is none
+	leaf    *x509.Certificate // nil if not configured
 }
 
-// shown are the certificates of this node, that for clients first.
+// presented returns this node's client-facing certificate, followed by its peer certificate.
 func (s *certificates) shown() [2]shownTo {
 	all := [2]shownTo{{who: "clients", setting: "tls.cert"}, {who: "nodes", setting: "tls.cert"}}
 	if s == nil {
@@ -36,7 +37,7 @@ func (s *certificates) shown() [2]shownTo {
 	return all
 }
 
-// ending says which certificates end soon, or have ended.
+// expiryWarnings returns a warning for each certificate that has expired or expires soon.
 func (s *certificates) ending() (notes []string) {
 	all := s.shown()
 	for i, c := range all {
@@ -54,13 +55,15 @@ func (s *certificates) ending() (notes []string) {
 	return append(notes, s.endingAuthority(all[1].setting)...)
 }
 
-// ends tells whether a certificate has ended, or does soon. Those that live for days are renewed by themselves.
+// expiryState reports whether c has expired or expires soon. The warning period is at most a quarter of the lifetime,
+// because short-lived certificates are renewed automatically.
 func (s *certificates) ends(c *x509.Certificate) (ended, soon bool) {
 	left := c.NotAfter.Sub(s.clock.Now())
 	return left <= 0, left <= min(renewWithin, c.NotAfter.Sub(c.NotBefore)/4)
 }
 
-// endingAuthority is about who has signed the certificate for other nodes: when that ends, so does all that it has signed.
+// caExpiryWarning returns a warning if the CA that signed the peer certificate has expired or expires soon. Its expiry
+// invalidates every certificate that it signed.
 func (s *certificates) endingAuthority(setting string) []string {
 	if s == nil {
 		return nil
@@ -76,7 +79,8 @@ func (s *certificates) endingAuthority(setting string) []string {
 	return nil
 }
 
-// signerOf finds who has signed a certificate in the text of the authorities' file: of several, who ends last. Nil: nobody, or it is its own.
+// signerOf returns the CA in the given PEM data that signed leaf. If there are several, it returns the one that expires
+// last. It returns nil if there is none, or if leaf is self-signed.
 func signerOf(leaf *x509.Certificate, authorities string) (signer *x509.Certificate) {
 	for rest := []byte(authorities); ; {
 		var block *pem.Block
@@ -90,7 +94,8 @@ func signerOf(leaf *x509.Certificate, authorities string) (signer *x509.Certific
 	}
 }
 
-// cutOff says that the other nodes refuse this one, because its certificate has ended; empty: they do not.
+// peerCertExpired returns an explanation if other nodes reject this one because its peer certificate has expired, and
+// "" otherwise.
 func (s *certificates) cutOff() string {
 	if c := s.shown()[1]; c.leaf != nil && !s.clock.Now().Before(c.leaf.NotAfter) {
 		return "this node's peer certificate (" + c.setting + ") expired at " + c.leaf.NotAfter.UTC().Format(time.RFC3339) +
@@ -99,7 +104,7 @@ func (s *certificates) cutOff() string {
 	return ""
 }
 
-// remind has the log say what ends, once a day.
+// logExpiryWarnings logs the expiry warnings, at most once per expiryWarningInterval.
 func (s *certificates) remind(log *slog.Logger) {
 	if s == nil {
 		return
@@ -113,7 +118,7 @@ func (s *certificates) remind(log *slog.Logger) {
 	}
 }
 
-// expiryGauge has when the certificates end.
+// expiryGauge registers the gauge that exports the certificates' expiry times.
 func (m *metrics) expiryGauge(of *certificates) {
 	m.group([]metricDoc{{Name: "gesta_certificate_expiry_seconds", Help: "Expiry time of this node's client-facing or peer certificate, in seconds since the Unix epoch; 0 if there is none.", Labels: []string{"use"}}},
 		func(give func(int, float64, ...string)) {

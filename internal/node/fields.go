@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Fields gives every setting, in the order of the documentation: first the server's own, then the limits.
+// Fields returns every setting in documentation order: the server settings, followed by the limits.
 func Fields() []Field {
 	return append(serverFields(), limitFields()...)
 }
@@ -23,17 +23,17 @@ func FieldOf(name string) (Field, bool) {
 	return Field{}, false
 }
 
-// Flag is the setting's name on the command line, without the dashes in front.
+// Flag returns the setting's flag name, without leading dashes.
 func (f Field) Flag() string {
 	return strings.NewReplacer(".", "-", "_", "-").Replace(f.Name)
 }
 
-// Env is the setting's name in the environment.
+// Env returns the name of the setting's environment variable.
 func (f Field) Env() string {
 	return "GESTA_" + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(f.Name))
 }
 
-// Effective is the value as it may be printed.
+// Effective returns the setting's value for display. Secrets are masked.
 func (f Field) Effective(c *Config) string {
 	if v := f.Get(c); !f.Secret || v == "" {
 		return v
@@ -89,7 +89,7 @@ func serverFields() []Field {
 	}, clusterFields(), handlerFields(), observeFields(), httpFields())
 }
 
-// limitFields makes a setting of every limit.
+// limitFields returns a setting for each limit.
 func limitFields() []Field {
 	rows := limits.Table()
 	fields := make([]Field, len(rows))

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// followSubscriptions runs those whose files are here, until the node closes.
+// followSubscriptions runs the subscriptions whose SQLite files are stored on this node, until ctx is done.
 func (n *Node) followSubscriptions(ctx context.Context) {
 	n.subscriptions.Follow(ctx, func() map[uint32]subscription.Log {
 		all := map[uint32]subscription.Log{}
@@ -25,7 +25,8 @@ func (n *Node) followSubscriptions(ctx context.Context) {
 	})
 }
 
-// hasFilesOf reports whether a node is this one. Without a name it is the only one, and stays the same when others join.
+// ownsFiles reports whether files assigned to the given node ID are stored on this node. An empty ID was applied in a
+// single-node cluster, and continues to refer to that node after others join.
 func (n *Node) hasFilesOf(node string) bool {
 	if node != "" {
 		return node == n.ID()
@@ -34,17 +35,19 @@ func (n *Node) hasFilesOf(node string) bool {
 	return !slices.ContainsFunc(n.engine.host.Meta().Members(), func(m meta.Member) bool { return m.Replica < self })
 }
 
-// followed is a shard that may be led elsewhere: only its leader writes there what is the server's own.
+// followedShard is a read-only view of a shard whose leader may be another node. Only the leader can append internal
+// events.
 type followed struct {
 	*router.Shard
-	json func(*eventwire.View) []byte // for the condition
+	json func(*eventwire.View) []byte // decodes payloads for the filter
 }
 
 func (followed) Append(context.Context, *event.Commit) (event.Outcome, error) {
 	return event.Outcome{}, errs.New(errs.Unsupported, "internal appends are supported only on the shard's leader")
 }
 
-// Read holds the condition against the events here: a subscription's counts its failures, and cannot be sent to another node.
+// Read evaluates the read's filter on this node. A subscription's filter counts its own failures, so it cannot be sent
+// to another node.
 func (f followed) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	where := spec.Where
 	spec.Where = nil
@@ -55,14 +58,14 @@ func (f followed) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, 
 	return &narrowed{r, where, f.json}, nil
 }
 
-// narrowed is a read of which a condition keeps some events.
+// filteredReader returns only the events that match a predicate.
 type narrowed struct {
 	event.Reader
 	where event.Predicate
 	json  func(*eventwire.View) []byte
 }
 
-// Next gives the next batch, which may have no events.
+// Next returns the next batch, which may be empty.
 func (r *narrowed) Next(ctx context.Context) (event.Batch, error) {
 	b, err := r.Reader.Next(ctx)
 	if err != nil {

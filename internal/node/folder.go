@@ -18,21 +18,21 @@ import (
 
 const lockName = "lock"
 
-// folder is a data folder that this process holds.
+// dataDir is a data directory that this process has locked.
 type folder struct {
 	dir      string
 	fs       vfs.FS
 	mu       sync.Mutex
-	identity Identity // see who
-	fresh    bool     // made just now
+	identity Identity // guarded by mu; see currentIdentity
+	fresh    bool     // initialized by this process
 	lock     io.Closer
-	// dropTokens: a recovery that ends at this start revokes all tokens.
+	// dropTokens is true if a forced recovery that completes during this start must revoke all tokens.
 	dropTokens bool
 }
 
 func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
-// openFolder makes the folder when there is none, takes it for this process, and finds out who the node is.
+// openDataDir creates the data directory if necessary, locks it, and loads or creates the node's identity.
 func openFolder(fsys vfs.FS, dir, nodeID string) (*folder, error) {
 	if err := makeFolder(fsys, dir); err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func openFolder(fsys vfs.FS, dir, nodeID string) (*folder, error) {
 		return nil, lockFailed(dir, err)
 	}
 	f := &folder{dir: dir, fs: fsys, lock: lock}
-	// A file that replaced another is durable, but perhaps not its name: the process before may have been killed in front of that.
+	// The previous process may have been killed after renaming a file but before syncing the directory.
 	if err = fsys.SyncDir(dir); err == nil {
 		err = f.identify(nodeID)
 	}
@@ -59,18 +59,19 @@ func makeFolder(fsys vfs.FS, dir string) error {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return refuse("data", "cannot be created: %w", err)
 	}
-	// Its name must last as long as what is in it. Not every system lets the folder above be synced by us; then it is not ours to.
+	// Make the new directory entry durable. If we lack permission to sync the parent, its durability is not our
+	// responsibility.
 	if err := fsys.SyncDir(filepath.Dir(filepath.Clean(dir))); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("sync the parent directory of %s: %w", dir, err)
 	}
 	return nil
 }
 
-// ours are the names that a folder without node.yaml may have: what a crash while it was made leaves behind, and what a
-// volume has of its own.
+// allowedInNewDir lists the entries that a directory without node.yaml may contain: leftovers from a crash during
+// initialization, and files that the operating system creates.
 var ours = []string{lockName, recoverName, identityTemp, "lost+found", ".DS_Store"}
 
-// checkOurs refuses a folder that holds something else, before anything is written to it.
+// checkDataDir rejects a directory that is neither empty nor a data directory. It runs before anything is written.
 func checkOurs(fsys vfs.FS, dir string) error {
 	names, err := fsys.List(dir)
 	if err != nil {
@@ -126,19 +127,20 @@ func (f *folder) identify(nodeID string) error {
 	return nil
 }
 
-// who gives the identity as it is now.
+// currentIdentity returns a copy of the node's identity.
 func (f *folder) who() Identity {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.identity
 }
 
-// belong makes the folder belong to a cluster, durably; closed: it founded that closed.
+// setCluster durably records the cluster to which the directory belongs. closed is true if this node bootstrapped the
+// cluster in enforced mode.
 func (f *folder) belong(id string, founders []cluster.Founder, closed bool) error {
 	return f.become(func(i *Identity) { i.ClusterID, i.Founders, i.Closed = id, founders, closed })
 }
 
-// hold notes that the folder has a replica of a group, durably.
+// addGroup durably records that the directory has a replica of a Raft group.
 func (f *folder) hold(group uint32) error {
 	return f.become(func(i *Identity) { i.Groups = append(slices.Clone(i.Groups), group) })
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// gaugeSources is what the gauges are read from, each time somebody asks.
+// gaugeSources holds the functions from which gauges are read on every scrape.
 type gaugeSources struct {
-	shards      func() map[uint32][]float64 // by number, as shardValues gives them
+	shards      func() map[uint32][]float64 // the result of shardValues for each shard
 	topics      func() int
 	disk        func() gateway.Disk
 	connections func() int
@@ -23,7 +23,8 @@ type gaugeSources struct {
 	entities    func() entity.Stats
 }
 
-// startGauges are there from the first moment: an alert compares nothing with a series that a node which never gets out of its start lacks.
+// startGauges registers the gauges that must exist from the beginning of startup. If a node that is stuck starting did
+// not export them, alerts on them would never fire.
 func (m *metrics) startGauges(version string, ready func() bool) {
 	m.group([]metricDoc{{Name: "gesta_build_info", Help: "Always 1. The labels identify the build.", Labels: []string{"go", "version"}}},
 		func(give func(int, float64, ...string)) { give(0, 1, runtime.Version(), version) })
@@ -72,7 +73,8 @@ func (m *metrics) gauges(s gaugeSources) {
 
 var byShard = []string{"shard"}
 
-// shardGauges and shardValues stand in the same order. Of the meta group, shard 0, there is the first alone.
+// shardGauges lists the per-shard gauges in the order of the values from shardValues. Only the first is reported for
+// the meta group (shard 0).
 var shardGauges = []metricDoc{
 	{Name: "gesta_shard_stopped", Help: "1 if the local replica has stopped because of corruption or a failure; gesta cluster status shows the cause. Shard 0 is the meta group.", Labels: byShard},
 	{Name: "gesta_shard_leader", Help: "1 if this node is the shard's leader.", Labels: byShard},

@@ -10,8 +10,8 @@ import (
 	"unicode"
 )
 
-// give sets a field to what a file, a variable or a flag has for it. What was surely not meant as it stands there is
-// refused, because a path or a name takes any text, and would be found out about later.
+// setFromInput sets a field to a value from a file, an environment variable or a flag. It rejects values that are
+// clearly mistakes, because paths and names accept any string and the mistake would otherwise surface much later.
 func (f Field) give(c *Config, value string) error {
 	if f.Kind == Path {
 		path, err := PathOf(value)
@@ -26,8 +26,8 @@ func (f Field) give(c *Config, value string) error {
 	return f.Set(c, value)
 }
 
-// PlainValue is the value of a variable without what files of variables leave around it where no shell reads them:
-// blanks, the line end of Windows, and a pair of quotes.
+// PlainValue strips what an environment file leaves around a value when no shell interprets it: whitespace, a Windows
+// line ending, and a pair of quotes.
 func PlainValue(s string) string {
 	s = strings.TrimSpace(s)
 	if n := len(s); n > 1 && (s[0] == '"' || s[0] == '\'') && s[n-1] == s[0] {
@@ -36,7 +36,8 @@ func PlainValue(s string) string {
 	return s
 }
 
-// plain is PlainValue, but for a path that is there as it is written: an earlier version has made it.
+// plain is like PlainValue, but leaves a path unchanged if it exists as written. An earlier version may have created
+// such a path.
 func (f Field) plain(value string) string {
 	if f.Kind == Path && isThere(value) {
 		return value
@@ -49,11 +50,10 @@ func isThere(path string) bool {
 	return err == nil
 }
 
-// placeholder finds a variable that nobody has replaced: $HOME and %APPDATA% at the beginning, ${NAME} and $(NAME)
-// anywhere.
+// placeholder matches an unexpanded variable: $HOME or %APPDATA% at the start, or ${NAME} or $(NAME) anywhere.
 var placeholder = regexp.MustCompile(`^\$\w+|^%\w+%|\$\{[^}]*\}|\$\([^)]*\)`)
 
-// checkPlain refuses control characters, quotes that were not taken off, and placeholders.
+// checkPlain rejects a value that contains control characters, a leading quote or an unexpanded variable.
 func checkPlain(value string) error {
 	if i := strings.IndexFunc(value, unicode.IsControl); i >= 0 {
 		return fmt.Errorf("%q contains a line break or another control character; remove it", value)
@@ -67,8 +67,8 @@ func checkPlain(value string) error {
 	return nil
 }
 
-// PathOf is the path that a text means: ~ is the home folder, which shells replace only at the beginning of a word. A
-// path that is there as it is written is taken as it is written.
+// PathOf validates a user-supplied path and expands a leading ~ to the home directory, which shells do only at the
+// start of a word. A path that exists as written is returned unchanged.
 func PathOf(text string) (string, error) {
 	if text == "" || isThere(text) {
 		return text, nil

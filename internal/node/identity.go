@@ -22,29 +22,32 @@ import (
 const (
 	identityName = "node.yaml"
 	identityTemp = identityName + vfs.ReplaceExt
-	// FormatVersion is the data folder's; it only goes up.
+	// FormatVersion is the version of the data directory's format. It only increases.
 	FormatVersion = 1
 )
 
-// Identity is who the node is: what node.yaml holds.
+// Identity is the node's persistent identity, stored in node.yaml.
 type Identity struct {
 	Format int `yaml:"format"`
-	// NodeID names the node to people and in status.
+	// NodeID is the node's human-readable name.
 	NodeID string `yaml:"node_id"`
-	// Incarnation is drawn when the folder is made and is the replica's number in every Raft group: a folder that was lost and made
-	// anew is another replica, never one that forgot its votes.
+	// Incarnation is a random number chosen when the directory is initialized. It is the node's replica ID in every
+	// Raft group. A node that loses its directory thus returns as a new replica, never as one that has forgotten its
+	// votes.
 	Incarnation uint64 `yaml:"-"`
-	// ClusterID is empty while the folder belongs to no cluster.
+	// ClusterID is empty until the node bootstraps or joins a cluster.
 	ClusterID string `yaml:"cluster_id"`
-	// Founders founded the cluster: their replicas are the first voters of the meta group.
+	// Founders are the nodes that bootstrapped the cluster. They are the initial voters of the meta group.
 	Founders []cluster.Founder `yaml:"-"`
-	// Closed: the folder founded its cluster closed.
+	// Closed is true if this node bootstrapped its cluster in enforced mode.
 	Closed bool `yaml:"closed"`
-	// Groups are those of which the folder has ever had a replica: 0 for the meta group, and shards by their numbers.
+	// Groups lists every Raft group of which the directory has ever had a replica: 0 for the meta group, and otherwise
+	// the shard number.
 	Groups []uint32 `yaml:"groups,flow"`
 }
 
-// identityFile is node.yaml's form. Check is the CRC32C of the lines before it. A founder is its replica's number, its name and its address.
+// identityFile is the serialized form of node.yaml. Check is the CRC32C of the preceding lines. Each founder is encoded
+// as its replica ID, node ID and peer address, separated by spaces.
 type identityFile struct {
 	Identity    `yaml:",inline"`
 	Incarnation string   `yaml:"incarnation"`
@@ -52,20 +55,21 @@ type identityFile struct {
 	Check       string   `yaml:"check"`
 }
 
-// newIdentity draws who a new folder is. Without a name it gets one.
+// newIdentity returns a random identity for a new data directory. If nodeID is empty, it generates one.
 func newIdentity(nodeID string) Identity {
 	var raw [8]byte
-	for binary.BigEndian.Uint64(raw[:]) == 0 { // Raft knows no replica 0
+	for binary.BigEndian.Uint64(raw[:]) == 0 { // 0 is not a valid Raft replica ID
 		mustRead(raw[:])
 	}
 	return Identity{Format: FormatVersion, NodeID: cmp.Or(nodeID, "n-"+hex.EncodeToString(raw[:4])), Incarnation: binary.BigEndian.Uint64(raw[:])}
 }
 
-// unused tells that the folder never belonged to a cluster, nor held anything: its node was refused, or nobody answered it. Under another
-// name it is another node, with a number of its own, for a cluster may have noted the old one.
+// unused reports whether the directory has never belonged to a cluster or held a replica, because the node was rejected
+// or reached no peer. Such a node may change its ID, but then gets a new incarnation too, because a cluster may have
+// recorded the old one.
 func (i Identity) unused() bool { return i.ClusterID == "" && len(i.Groups) == 0 }
 
-// mustRead: crypto/rand ends the program rather than fail.
+// mustRead fills b with random bytes. crypto/rand crashes the program instead of returning an error.
 func mustRead(b []byte) { _, _ = rand.Read(b) }
 
 func (i Identity) encode() []byte {
@@ -102,7 +106,8 @@ func checkOf(body string) string {
 	return fmt.Sprintf("%08x", crc32.Checksum([]byte(body), crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// decodeIdentity reads node.yaml's text. The format comes first: a newer one may have changed everything else.
+// decodeIdentity parses node.yaml. It checks the format version first, because a newer format may change every other
+// field.
 func decodeIdentity(name string, text []byte) (Identity, error) {
 	var f identityFile
 	if err := yaml.Unmarshal(text, &f); err != nil {
@@ -149,8 +154,8 @@ func readIdentity(fsys vfs.FS, dir string) (Identity, error) {
 	return decodeIdentity(name, text)
 }
 
-// CheckIdentity tells what is wrong with a data folder's node.yaml: corrupt when it is missing or damaged, unsupported when a newer
-// version wrote the folder.
+// CheckIdentity validates the node.yaml of a data directory. The error code is corrupt if the file is missing or
+// corrupt, and unsupported if a newer version wrote it.
 func CheckIdentity(fsys vfs.FS, dir string) error {
 	_, err := readIdentity(fsys, dir)
 	if isNotExist(err) {
@@ -159,7 +164,7 @@ func CheckIdentity(fsys vfs.FS, dir string) error {
 	return err
 }
 
-// writeIdentity makes node.yaml whole or not at all: see the package document.
+// writeIdentity replaces node.yaml atomically. See the package documentation.
 func writeIdentity(fsys vfs.FS, dir string, i Identity) error {
 	return vfs.Replace(fsys, filepath.Join(dir, identityName), i.encode())
 }

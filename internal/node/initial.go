@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 )
 
-// beginsClosed is the initial_access of a cluster that refuses what no rule allows from its first moment on.
+// initialAccessEnforced is the value of initial_access that makes a new cluster enforce access control from the start.
 const beginsClosed = "closed"
 
 var initialAccess = []string{"open", beginsClosed}
@@ -19,7 +19,8 @@ func (c *Config) checkInitialAccess() error {
 	return nil
 }
 
-// checkFounding refuses to found a closed cluster whose nodes would turn each other away.
+// checkBootstrap refuses to bootstrap a multi-node cluster in enforced mode without mutual TLS, because the nodes would
+// reject each other.
 func (c *Config) checkFounding(f *cluster.Forming) error {
 	if c.InitialAccess == beginsClosed && max(len(f.Initial), f.Count) > 1 && c.Cluster.PeerCA == "" {
 		return refuse("initial_access", "is closed, which requires nodes to authenticate each other; set tls.cert, tls.key and tls.peer_ca on every node, or set initial_access to open")
@@ -27,7 +28,7 @@ func (c *Config) checkFounding(f *cluster.Forming) error {
 	return nil
 }
 
-// compareAccess warns who may believe that the cluster is closed.
+// warnIfPermissive logs a warning if initial_access requests enforced mode but the existing cluster is permissive.
 func (n *Node) compareAccess() {
 	if p := n.judge.Policy(); n.config.InitialAccess == beginsClosed && !p.Closed && !p.Unknown {
 		n.log.Warn("access control is disabled and all requests are allowed: initial_access=closed applies only to a new cluster; run gesta access enable to enforce it")

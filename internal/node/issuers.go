@@ -10,10 +10,11 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// issuersName is the folder in the data folder with the keys of issuers, as they were fetched last.
+// issuersName is the subdirectory of the data directory that caches the signing keys of OIDC issuers.
 const issuersName = "issuers"
 
-// newIssuers makes those who know callers by the tokens of other issuers. Their keys outlive a restart, as far as the folder can be written to.
+// newIssuers creates the verifiers for OIDC tokens. Their keys are cached across restarts if the data directory is
+// writable.
 func (n *Node) newIssuers(o *options) *oidc.Issuers {
 	fsys, dir, log := n.folder.fs, filepath.Join(n.folder.dir, issuersName), n.log.With("part", "access")
 	return oidc.New(oidc.Options{
@@ -33,7 +34,7 @@ func (n *Node) newIssuers(o *options) *oidc.Issuers {
 	})
 }
 
-// keepKeys replaces a file whole, or removes it when there is no text.
+// storeKeys replaces a key cache file by renaming a temporary file, or removes it if text is nil.
 func keepKeys(fsys vfs.FS, dir, name string, text []byte) error {
 	at := filepath.Join(dir, name)
 	if text == nil {
@@ -64,7 +65,7 @@ func readWhole(fsys vfs.FS, name string) ([]byte, error) {
 	return io.ReadAll(io.NewSectionReader(f, 0, size))
 }
 
-// tryIssuer looks whether the keys of an issuer can be fetched from here.
+// checkIssuer checks that this node can fetch an OIDC issuer's keys.
 func tryIssuer(ctx context.Context, r *resource.Resource) ([]string, error) {
 	body, err := resource.Parse(r.Kind, r.Version().Spec)
 	if err != nil {

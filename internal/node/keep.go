@@ -16,10 +16,11 @@ import (
 	"github.com/gesta-db/gesta/internal/retention"
 )
 
-// keepWait bounds how long the leaders of a topic's shards are asked how it stands with what it keeps.
+// retentionStatusTimeout limits how long the leaders of a topic's shards may take to report their retention status.
 const keepWait = 3 * time.Second
 
-// keepOf says how much of a topic is kept, and, when it is to say all, how that stands on its shards; nil: it keeps everything.
+// retentionOf returns a topic's retention policy, or nil if it has none. If all is true, the result includes the
+// retention status of each of the topic's shards.
 func (n *Node) keepOf(ctx context.Context, t *gateway.Topic, all bool) *gestav1.TopicKeep {
 	r, declared := n.engine.host.Meta().Resource(resource.KindTopic, t.Name)
 	if !declared {
@@ -72,7 +73,7 @@ func stamp(t time.Time) *timestamppb.Timestamp {
 	return timestamppb.New(t)
 }
 
-// removes says what the rule of a topic would remove now.
+// forecastRetention estimates how much of a topic the retention policy k would delete now.
 func (n *Node) removes(ctx context.Context, topic string, k *resource.Keep) (r declaration.Removal, err error) {
 	shards := sourceTopics{n.engine.host.Meta()}.Shards(topic)
 	server := n.retention.Load()

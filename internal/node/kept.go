@@ -5,7 +5,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// keptOf is what a kind's topic keeps of its entities, as it is declared.
+// compactionOf returns the compaction settings of an entity kind's topic.
 func (n *Node) keptOf(kind string) (kept entity.Kept) {
 	r, declared := n.engine.host.Meta().Resource(resource.KindTopic, kind)
 	if !declared {

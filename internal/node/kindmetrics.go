@@ -10,29 +10,30 @@ import (
 )
 
 const (
-	// namedKinds bounds the kinds that metrics tell apart: each is a dozen series or two.
+	// maxLabeledKinds limits how many entity kinds get their own label value. Each adds one or two dozen series.
 	namedKinds = 100
-	// otherKinds stands for all others. Among them are those that never had a handler here: anybody can send a command to any name.
+	// otherKinds is the label value for all remaining kinds. These include kinds that never had a handler on this node,
+	// because a client can send a command to any name.
 	otherKinds = "(other)"
 )
 
-// kinds are the metrics that tell the kinds of entities apart.
+// perKindMetrics holds the metrics that are labeled by entity kind.
 type kinds struct {
 	commands, faults, opened *prometheus.CounterVec
 	open                     *prometheus.GaugeVec
 
-	named sync.Map // by kind, the *kindMetrics
+	named sync.Map // kind to *kindMetrics
 	count atomic.Int32
 	other *kindMetrics
 }
 
-// kindMetrics are those of one kind that each command needs.
+// kindMetrics caches the label value and the counter that every command of one kind uses.
 type kindMetrics struct {
 	name string
 	ok   prometheus.Counter
 }
 
-// begin shows everything that there may be, as nothing yet.
+// init exports every series for otherKinds with a value of zero.
 func (k *kinds) begin() {
 	k.other = k.name(otherKinds)
 	for _, row := range errs.Table() {
@@ -56,7 +57,8 @@ func (k *kinds) of(kind string) *kindMetrics {
 	return k.other
 }
 
-// served is of for a kind that has, or had, a handler here.
+// served is like lookup, for a kind that has or had a handler on this node. It gives the kind its own label value
+// unless maxLabeledKinds has been reached.
 func (k *kinds) served(kind string) *kindMetrics {
 	m := k.of(kind)
 	if m != k.other || k.count.Load() >= namedKinds {
@@ -69,7 +71,7 @@ func (k *kinds) served(kind string) *kindMetrics {
 	return m
 }
 
-// executed is on the hot path: it runs once for each command.
+// executed counts the result of a command. It is on the hot path.
 func (k *kinds) executed(kind string, err error) {
 	if err == nil {
 		k.served(kind).ok.Inc()

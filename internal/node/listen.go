@@ -9,14 +9,14 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Network is where a node listens, and how it reaches the others.
+// Network abstracts how a node listens and how it connects to other nodes.
 type Network interface {
-	// Listen listens at HOST:PORT; port 0 takes a free one.
+	// Listen listens on HOST:PORT. Port 0 selects a free port.
 	Listen(addr string) (net.Listener, error)
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// machine is the network of the machine.
+// osNetwork is the Network implemented by the operating system's TCP stack.
 type machine struct{}
 
 func (machine) Listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
@@ -26,7 +26,8 @@ func (machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
-// listenOn takes an address; name is the setting that has it, or the listener when there is none.
+// listenOn binds an address. Errors refer to it by name, which is the address's setting or, if it has none, the
+// listener's name.
 func listenOn(on Network, name, addr string) (net.Listener, error) {
 	l, err := on.Listen(addr)
 	switch {

@@ -10,39 +10,41 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Door answers at an address of a node.
+// Server serves one protocol on one of a node's listeners.
 type Door interface {
-	// Serve answers on l until Close, and closes it. Before Open it answers with what the node waits for.
+	// Serve serves requests on l until Close is called, and then closes l. Until Open is called, it responds with the
+	// reason why the node is not ready.
 	Serve(l net.Listener) error
-	// Open lets calls through to the gateway.
+	// Open starts passing requests to the gateway.
 	Open(g *gateway.Gateway)
-	// Close lets what is under way finish. When ctx ends first, it cuts that off and returns ctx's error.
+	// Close waits for in-flight requests to finish. If ctx is done first, it aborts them and returns ctx's error.
 	Close(ctx context.Context) error
 }
 
-// stage says when a listener serves.
+// stage is the part of the node's lifetime during which a listener is served.
 type stage int
 
 const (
-	// always is from the first moment to the last: for who looks into the node.
+	// stageAlways lasts from the start of the node until it is drained. It is for diagnostics.
 	always stage = iota
-	// forClients is from the open data folder on, until the node is drained. Their connections are counted.
+	// stageClients lasts from the opening of the data directory until the node is drained. Connections count toward the
+	// client connection limit.
 	forClients
-	// forNodes is as long as there is an engine.
+	// stagePeers lasts as long as the engine exists.
 	forNodes
 )
 
-// entry describes a listener.
+// listenerSpec describes a listener.
 type entry struct {
-	name    string // for log lines
-	setting string // that has the address
+	name    string // used in log messages
+	setting string // the setting that holds the address
 	stage   stage
 	door    func(*Node) Door
-	cutOff  string // what the log says when its calls did not finish in time; empty: nothing
+	cutOff  string // logged if requests are aborted at shutdown; may be empty
 }
 
-// entries are the listeners of every node; those without an address are left out. A new one is a line here, and a
-// setting.
+// builtinListeners returns the listeners that every node supports. To add one, add a line here and a setting for its
+// address.
 func entries() []entry {
 	return []entry{
 		{"grpc", "grpc", forClients, (*Node).grpcDoor, "canceled in-flight gRPC requests"},
@@ -52,13 +54,13 @@ func entries() []entry {
 	}
 }
 
-// address is where a listener is to listen.
+// address is a listener's description together with its configured address.
 type address struct {
 	entry
 	addr string
 }
 
-// addresses are those of a configuration.
+// addresses returns the addresses of the built-in listeners, omitting optional listeners that are not configured.
 func (c *Config) addresses() (all []address) {
 	for _, e := range entries() {
 		if f, _ := FieldOf(e.setting); f.Get(c) != "" || f.Default != "" {
@@ -68,21 +70,22 @@ func (c *Config) addresses() (all []address) {
 	return all
 }
 
-// clientAddresses are those at which everybody may call who reaches them.
+// clientAddresses returns the addresses of the client-facing listeners.
 func (c *Config) clientAddresses() []address {
 	return slices.DeleteFunc(c.addresses(), func(a address) bool { return a.stage != forClients })
 }
 
-// listener is an address that is taken, and what answers there.
+// listener is a bound address and the server that handles it.
 type listener struct {
 	address
 	net.Listener
-	served Door // nil: not yet
+	served Door // nil until the listener's stage begins
 }
 
 type listeners []*listener
 
-// listen takes the addresses, before anything is written, so that a start that cannot work changes nothing.
+// listen binds all addresses. It runs before anything is written, so that a start with an unusable address changes
+// nothing.
 func listen(on Network, at []address) (all listeners, err error) {
 	for _, a := range at {
 		l, err := listenOn(on, a.setting, a.addr)
@@ -95,7 +98,7 @@ func listen(on Network, at []address) (all listeners, err error) {
 	return all, nil
 }
 
-// at returns the listener of a name; nil: there is none.
+// byName returns the listener with the given name, or nil if there is none.
 func (all listeners) at(name string) net.Listener {
 	for _, l := range all {
 		if l.name == name {
@@ -105,7 +108,8 @@ func (all listeners) at(name string) net.Listener {
 	return nil
 }
 
-// addr is where the listener of a name listens, with the port that was taken for port 0; empty: nowhere.
+// addr returns the bound address of the named listener, or "" if there is none. It has the actual port if port 0 was
+// configured.
 func (all listeners) addr(name string) string {
 	if l := all.at(name); l != nil {
 		return l.Addr().String()
@@ -113,14 +117,14 @@ func (all listeners) addr(name string) string {
 	return ""
 }
 
-// open lets calls through to the gateway.
+// open makes every server start passing requests to the gateway.
 func (all listeners) open(g *gateway.Gateway) {
 	for _, l := range all {
 		l.served.Open(g)
 	}
 }
 
-// setReady has those doors tell their clients whether the node is ready that know how.
+// setReady reports the node's readiness to the servers that expose it to clients.
 func (all listeners) setReady(ready bool) {
 	for _, l := range all {
 		if d, ok := l.served.(interface{ SetReady(bool) }); ok {
@@ -129,7 +133,7 @@ func (all listeners) setReady(ready bool) {
 	}
 }
 
-// connections returns how many clients are connected by gRPC.
+// connections returns the number of open gRPC connections.
 func (all listeners) connections() (n int) {
 	for _, l := range all {
 		if d, ok := l.served.(interface{ Connections() int }); ok {
@@ -139,14 +143,14 @@ func (all listeners) connections() (n int) {
 	return n
 }
 
-// release gives up addresses; those that are served already are closed by then.
+// release closes all listeners. The servers of those that were being served must already be closed.
 func (all listeners) release() {
 	for _, l := range all {
 		_ = l.Close()
 	}
 }
 
-// serve has the doors of a stage answer. One that stops by itself is reported to whoever waits on Failed.
+// serve starts the servers of a stage. If one stops unexpectedly, its error is delivered on Failed.
 func (n *Node) serve(at stage) {
 	for _, l := range n.listeners {
 		if l.stage != at {
@@ -159,7 +163,7 @@ func (n *Node) serve(at stage) {
 		}
 		n.serving.Go(func() {
 			if err := l.served.Serve(taken); err != nil {
-				if !errors.Is(err, net.ErrClosed) { // which is how one ends with its node
+				if !errors.Is(err, net.ErrClosed) { // expected during shutdown
 					n.log.Error("listener stopped", "door", l.name, "error", err)
 				}
 				n.fail(err)
@@ -168,7 +172,8 @@ func (n *Node) serve(at stage) {
 	}
 }
 
-// closeDoors drains those of a stage at once: a call that one of them waits for takes no time from the others.
+// closeServers drains the servers of a stage concurrently, so that a slow request on one does not use up the drain
+// timeout of the others.
 func (n *Node) closeDoors(ctx context.Context, at stage) {
 	var doors sync.WaitGroup
 	for _, l := range n.listeners {

@@ -8,23 +8,23 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Sources is where settings come from, weakest first: the defaults, the file, the environment, the flags.
+// Sources lists the sources of settings in increasing order of precedence: defaults, file, environment, flags.
 type Sources struct {
-	// Defaults hold in the place of the usual ones, by name in the file: "log.level".
+	// Defaults overrides built-in defaults. It is keyed by setting name, such as "log.level".
 	Defaults map[string]string
-	File     string            // path of a YAML file; empty: none
-	Env      []string          // as os.Environ gives it
-	Flags    map[string]string // by flag name without dashes: "drain-timeout"
+	File     string            // optional path of a YAML file
+	Env      []string          // in the format of os.Environ
+	Flags    map[string]string // keyed by flag name without dashes: "drain-timeout"
 }
 
-// secretEnv begins the names of variables with secrets for other systems.
+// secretEnv is the prefix of environment variables that hold secrets for external systems.
 const secretEnv = "GESTA_SECRET_"
 
-// otherEnv are names that begin with GESTA_ and are no settings of a server: they belong to the clients' commands.
+// otherEnv lists the GESTA_ variables that are not server settings, because other commands use them.
 var otherEnv = []string{"GESTA_ADDR", "GESTA_CONFIG", "GESTA_DEV_GRPC", "GESTA_DEV_HTTP", "GESTA_DEV_PEER", "GESTA_PROBES", "GESTA_TLS_CA", "GESTA_TOKEN"}
 
-// LoadConfig merges the sources over the defaults and validates the result. Unknown keys, names and flags are refused; the
-// error is invalid, says where (file and line, or the name), and what was perhaps meant.
+// LoadConfig merges the sources over the defaults and validates the result. It rejects unknown keys, variables and
+// flags with an invalid error that gives the location (file and line, or name) and suggests a similar name.
 func LoadConfig(s Sources) (Config, error) {
 	c := DefaultConfig()
 	for name, value := range s.Defaults {
@@ -76,9 +76,9 @@ func (c *Config) readEnv(environ []string) error {
 	return checkAliases(values, "", Field.Env)
 }
 
-// serviceLink matches what Kubernetes puts into each container for every service, and Docker for a linked container:
-// GESTA_SERVICE_HOST, GESTA_PORT=tcp://… and so on for a service called gesta. GESTA_PORT=7070 is none, but somebody's
-// who expects it to do something.
+// serviceLink matches the variables that Kubernetes injects for every service, and Docker for every linked container,
+// such as GESTA_SERVICE_HOST and GESTA_PORT=tcp://… for a service named gesta. It does not match GESTA_PORT=7070, which
+// a user must have set expecting it to have an effect.
 var serviceLink = regexp.MustCompile(
 	`^\w+_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)=|^\w+_PORT=\w+://`)
 

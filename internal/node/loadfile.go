@@ -16,11 +16,11 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// mostFile bounds a file that a setting names, and the one with the settings. They are a few KiB; what is larger was
-// named by mistake.
+// maxConfigFileSize limits the size of the configuration file and of files named by settings. Such files are a few KiB,
+// so a larger one indicates a wrong path.
 const mostFile = 1 << 20
 
-// readSmall reads a file of up to mostFile bytes.
+// readSmall reads a file of at most maxConfigFileSize bytes.
 func readSmall(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -45,7 +45,7 @@ func (c *Config) readFile(path string) error {
 	return c.readYAML(path, text)
 }
 
-// readYAML reads the one document with settings; others may be empty.
+// readYAML reads settings from text, which may contain at most one non-empty YAML document.
 func (c *Config) readYAML(path string, text []byte) error {
 	r := fileReader{config: c, path: path, seen: map[string]int{}, values: map[string]string{}}
 	documents := yaml.NewDecoder(bytes.NewReader(text))
@@ -69,7 +69,7 @@ func (c *Config) readYAML(path string, text []byte) error {
 	}
 }
 
-// isNull reports whether nothing, null or ~ stands there: the setting, or the group of settings, is not given.
+// isNull reports whether n is empty, null or ~, all of which leave the setting or group unset.
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
 type fileReader struct {
@@ -130,7 +130,7 @@ func (r *fileReader) entry(name string, key, value *yaml.Node) error {
 	return nil
 }
 
-// valueText is a setting's value in the form that variables and flags have: a list has commas.
+// valueText converts a YAML value to the syntax of flags and environment variables. Lists become comma-separated.
 func valueText(f Field, n *yaml.Node) (string, error) {
 	if n.Kind == yaml.ScalarNode {
 		return n.Value, nil
@@ -148,7 +148,7 @@ func valueText(f Field, n *yaml.Node) (string, error) {
 	return strings.Join(texts, ","), nil
 }
 
-// isGroup reports whether settings nest below name.
+// isGroup reports whether name is a group that contains nested settings.
 func isGroup(name string) bool {
 	return slices.ContainsFunc(Fields(), func(f Field) bool { return strings.HasPrefix(f.Name, name+".") })
 }

@@ -9,11 +9,12 @@ import (
 	"golang.org/x/term"
 )
 
-// NewLogger makes the logger that the settings ask for: text when w is a terminal, JSON otherwise, unless log.format says.
+// NewLogger returns a logger configured by the log settings. By default it writes text if w is a terminal, and JSON
+// otherwise.
 func (c *Config) NewLogger(w io.Writer) *slog.Logger {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
-		level = slog.LevelInfo // Validate has refused it
+		level = slog.LevelInfo // unreachable after Validate
 	}
 	options := &slog.HandlerOptions{Level: level}
 	if c.LogFormat == "text" || c.LogFormat == "auto" && isTerminal(w) {
@@ -27,7 +28,7 @@ func isTerminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// logSettings prints what is in force: every setting of the server, and the limits that are not at their defaults.
+// logSettings logs the effective configuration: every server setting, and the limits that differ from their defaults.
 func (c *Config) logSettings(log *slog.Logger) {
 	var attrs []any
 	unchanged := 0

@@ -8,21 +8,24 @@ import (
 )
 
 const (
-	// memoryBeside is what the caches leave out: what is in flight, the tables of segments that are not sealed, frames, the program.
+	// memoryOverhead is the memory budget outside the caches: in-flight requests, tables of unsealed segments, frames
+	// and the program itself.
 	memoryBeside = 256 * limits.MiB
-	// usualEntities is the entity cache that has room beside: it is charged for more than it takes. A larger one is added.
+	// includedEntityCache is the entity cache size that fits within memoryOverhead, because the cache overestimates its
+	// usage. Any excess is added to the memory limit.
 	usualEntities = 256 * limits.MiB
-	// inFlightShare is the part of the memory limit that requests and answers may have: with the default limit, most of what the
-	// caches leave.
+	// inFlightShare divides the memory limit to give the budget for requests and responses. With the default limit,
+	// this is most of the memory outside the caches.
 	inFlightShare = 2
-	// deliveryShare is the part of the memory limit that events on their way to receivers may have.
+	// deliveryShare divides the memory limit to give the budget for events that are being delivered to sinks.
 	deliveryShare = 8
-	// gcPercent lets garbage grow to twice what is live before it is collected: appends make much short-lived garbage on a small
-	// heap, where the default would spend a tenth of the time on marking. Near the memory limit collections come sooner.
+	// gcPercent lets garbage grow to twice the live heap before a collection. Appends produce much short-lived garbage
+	// on a small heap, and the default would spend a tenth of the time marking. The runtime collects sooner near the
+	// memory limit.
 	gcPercent = 200
 )
 
-// memoryLimit is what the runtime aims to stay below.
+// memoryLimit returns the soft memory limit for the Go runtime.
 func (c *Config) memoryLimit() int64 {
 	if c.MemoryLimit != 0 {
 		return c.MemoryLimit
@@ -30,11 +33,11 @@ func (c *Config) memoryLimit() int64 {
 	return c.Limits.HeadsCacheBytes + c.Limits.BlockCacheBytes + memoryBeside + max(0, c.Limits.EntityCacheBytes-usualEntities)
 }
 
-// inFlightLimit is how much memory the requests and answers of all connections together may take.
+// inFlightLimit returns the memory budget for the requests and responses of all connections.
 func (c *Config) inFlightLimit() int64 { return c.memoryLimit() / inFlightShare }
 
-// TuneMemory sets the Go runtime's memory limit and collection rate for the whole process: for a program that is a server and
-// nothing else. GOMEMLIMIT and GOGC in the environment win.
+// TuneMemory sets the Go runtime's memory limit and GC percentage. These affect the whole process, so only a dedicated
+// server should call it. GOMEMLIMIT and GOGC in the environment take precedence.
 func (c *Config) TuneMemory() {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(c.memoryLimit())

@@ -16,14 +16,15 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// metrics are what /metrics shows: counters and histograms that the packages' listeners feed, and gauges that are read when
-// asked for (gauges.go). Labels have few values: codes of the error table, the first hundred kinds of entities, never other topics or keys.
+// metrics holds the metrics served at /metrics. Counters and histograms are updated by the other packages' listener
+// callbacks, and gauges are read on each scrape (see gauges.go). Labels have low cardinality: error codes and the first
+// hundred entity kinds are used, but never other topics or keys.
 type metrics struct {
 	registry *prometheus.Registry
 	described
 
 	appends       map[errs.Code]prometheus.Counter
-	answered      atomic.Uint64 // appends that ended well
+	answered      atomic.Uint64 // number of successful appends
 	appendedOK    prometheus.Counter
 	appendEvents  prometheus.Counter
 	appendBytes   prometheus.Counter
@@ -53,8 +54,8 @@ type metrics struct {
 	cluster clusterMetrics
 }
 
-// Buckets double. Latencies from a quarter of a millisecond, about the time of one sync of a fast disk, to 16 s, beyond the
-// deadline of a call; sizes from 1 KiB to 4 MiB, the largest commit.
+// Each bucket is twice as large as the previous one. Latencies range from 0.25 ms, about one fsync on a fast disk, to
+// 16 s, which exceeds the request timeout. Sizes range from 1 KiB to 4 MiB, the largest commit.
 var (
 	latencyBuckets = prometheus.ExponentialBuckets(0.00025, 2, 17)
 	byteBuckets    = prometheus.ExponentialBuckets(1024, 2, 13)
@@ -143,7 +144,7 @@ func (m *metrics) gatewayListener() *gateway.Listener {
 	}
 }
 
-// appendDone is on the hot path: it runs once for each append.
+// appendDone records the result of an append. It is on the hot path.
 func (m *metrics) appendDone(took time.Duration, events, bytes int, err error) {
 	m.appendSeconds.Observe(took.Seconds())
 	if err != nil {

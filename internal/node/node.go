@@ -33,8 +33,8 @@ type Node struct {
 	parts        *Parts
 	folder       *folder
 	ownKeys      ownKeys
-	judge        authz.Judge   // holds callers to the rules
-	certificates *certificates // nil: none
+	judge        authz.Judge   // evaluates the access rules
+	certificates *certificates // nil without TLS
 	admission    *authn.Server
 	issuers      *oidc.Issuers
 	engine       *engine
@@ -42,27 +42,27 @@ type Node struct {
 	disk         *diskWatch
 	busy         busyness
 	starting     *readiness
-	push         *otlp.Pusher // nil: not started
+	push         *otlp.Pusher // nil until started
 
 	listeners     listeners
-	clients       *connections // of all doors for clients
+	clients       *connections // shared by all client-facing listeners
 	grpc          *grpcserver.Door
 	subscriptions *subscription.Subscriptions
 	sources       *source.Sources
 	retention     atomic.Pointer[retention.Server]
-	removeSource  func(ctx context.Context, name string) error // set before calls come
-	consumers     *subscription.Server                         // set before calls come
+	removeSource  func(ctx context.Context, name string) error // set before requests are served
+	consumers     *subscription.Server                         // set before requests are served
 
 	stopWatch    context.CancelFunc
-	stopWebhooks context.CancelFunc // set when the node serves
+	stopWebhooks context.CancelFunc // set once the node is serving
 	serving      sync.WaitGroup
-	failed       chan error // a door that stopped by itself
+	failed       chan error // receives the first fatal error
 	once         sync.Once
 	closeErr     error
 }
 
-// Start opens the data folder and serves until Close. It returns when appends are taken, or with the first thing that
-// is wrong, and then has left nothing open. When ctx ends before, Start gives up.
+// Start opens the data directory and serves requests until Close is called. It returns once the node accepts appends.
+// If a step fails or ctx is done first, Start releases everything that it opened and returns the error.
 func Start(ctx context.Context, c Config, with ...Option) (*Node, error) {
 	o := newOptions(with)
 	if err := c.Validate(); err != nil {
@@ -85,8 +85,8 @@ func Start(ctx context.Context, c Config, with ...Option) (*Node, error) {
 	return n, nil
 }
 
-// open goes bottom up: ports, folder, log, gateway. The doors answer from the second step on: until the last, with what
-// the node waits for.
+// open starts the node from the bottom up: listeners, data directory, log, gateway. The servers start responding once
+// the data directory is open, and report why the node is not ready until the last step.
 func (n *Node) open(ctx context.Context, o *options) (err error) {
 	c := &n.config
 	if o.certificates, err = openCertificates(c, o.clock, n.log); err != nil {
@@ -136,7 +136,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		if others := n.engine.host.OtherVoters(); len(others) > 0 {
 			return refuse("peer_listen", "is not set, but this node must reach other voters (%s); start it with its previous peer address, or see gesta recover if the other nodes are permanently lost", strings.Join(others, ", "))
 		}
-		// Nobody else can serve: what is true when this returns stays so.
+		// On a standalone node, wait for the first shard. No other node can take over its leadership afterward.
 		if err := n.engine.host.Serving(ctx, gateway.FirstShard); err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		}
 	}
 	n.startSources(o)
-	n.startSubscriptions(o.receivers, o.taken) // they wait for sources
+	n.startSubscriptions(o.receivers, o.taken) // after sources, which subscriptions wait for
 	n.startRetention(o)
 	n.startSchemas()
 	n.awaitAccess(ctx)
@@ -167,7 +167,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	return nil
 }
 
-// greet says what is in force, and what an operator should have meant.
+// logStartup logs the effective settings, and warns about conditions that the operator may not have intended.
 func (n *Node) greet(exposed bool) {
 	n.config.logSettings(n.log)
 	n.certificates.remind(n.log)
@@ -222,7 +222,7 @@ func (n *Node) clusterDoor() clusterDoor {
 	return clusterDoor{host: n.engine.host, factor: int(n.config.Cluster.Replication), about: n.about, certificates: n.certificates}
 }
 
-// about is the part of this node's health that only the house knows.
+// localHealth returns the parts of this node's health that package cluster cannot determine by itself.
 func (n *Node) about() cluster.Health {
 	h := cluster.Health{Started: n.gate.Identity().Started, Load: n.busy.load()}
 	ready, checks := n.gate.Ready()
@@ -254,15 +254,16 @@ func (n *Node) openMetrics() {
 	n.metrics.expiryGauge(n.certificates)
 }
 
-// fail ends the node: a listener stopped, or the cluster has dropped it, which it repeats.
+// fail reports a fatal error on Failed: a listener has stopped, or the cluster has removed this node. It may be called
+// repeatedly; only the first error is kept.
 func (n *Node) fail(err error) {
 	select {
 	case n.failed <- err:
-	default: // it ends already
+	default: // a failure is already pending
 	}
 }
 
-// watch looks at the disk and at readiness now and then.
+// startBackground starts the node's background tasks, including the periodic checks of disk space and readiness.
 func (n *Node) watch() {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stopWatch = stop
@@ -294,30 +295,31 @@ func (n *Node) showReady() {
 	n.listeners.setReady(ready)
 }
 
-// Addr is where gRPC listens, HTTPAddr where HTTP does: with the port that was taken for port 0.
+// Addr returns the address of the gRPC listener, with the actual port if port 0 was configured.
 func (n *Node) Addr() string { return n.listeners.addr("grpc") }
 
-// HTTPAddr is where HTTP listens.
+// HTTPAddr returns the address of the HTTP listener, with the actual port if port 0 was configured.
 func (n *Node) HTTPAddr() string { return n.listeners.addr("http") }
 
 // Connect returns a connection for callers in this process.
 func (n *Node) Connect() *rpc.Direct { return n.grpc.Connect(n.Addr()) }
 
-// AdminAddr is where profiles are served; empty: nowhere.
+// AdminAddr returns the address of the pprof listener, or "" if it is disabled.
 func (n *Node) AdminAddr() string { return n.listeners.addr("admin") }
 
-// Gate is what the node's doors call.
+// Gate returns the gateway to which the node's servers pass requests.
 func (n *Node) Gate() *gateway.Gateway { return n.gate }
 
-// ID is the node's name.
+// ID returns the node ID.
 func (n *Node) ID() string { return n.folder.who().NodeID }
 
-// Failed receives the error of a listener that stopped by itself: then Close is what is left to do.
+// Failed returns a channel that receives a fatal error, such as a listener that stopped unexpectedly. The caller should
+// then call Close.
 func (n *Node) Failed() <-chan error { return n.failed }
 
-// Close drains and closes the node: new work is refused, what is under way finishes within the drain timeout or until
-// ctx ends, whichever is first, and is cut off then. It returns what went wrong with closing the log; being cut off is
-// not wrong.
+// Close drains and closes the node. It rejects new requests and waits for in-flight ones until the drain timeout
+// expires or ctx is done, and then aborts them. It returns any error from closing the log; aborting requests is not an
+// error.
 func (n *Node) Close(ctx context.Context) error {
 	n.once.Do(func() { n.closeErr = n.close(ctx) })
 	return n.closeErr
@@ -339,7 +341,7 @@ func (n *Node) close(ctx context.Context) error {
 	n.stopWebhooks()
 	n.gate.CloseEntities()
 	n.closeDoors(ctx, always)
-	if err := n.push.Close(ctx); err != nil { // before what the metrics are read from is closed
+	if err := n.push.Close(ctx); err != nil { // must precede closing the components that the metrics read
 		n.log.Warn("failed to export the final traces or metrics", "error", err)
 	}
 	err := n.engine.close()
@@ -354,7 +356,7 @@ func (n *Node) close(ctx context.Context) error {
 	return nil
 }
 
-// abandon closes what a start that failed has opened.
+// abortStart releases the resources of a failed start.
 func (n *Node) abandon() {
 	gone, cancel := context.WithCancel(context.Background())
 	cancel()

@@ -21,7 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Option changes what a node is made of beside its settings.
+// Option configures a node's dependencies and extensions, as opposed to its settings.
 type Option func(*options)
 
 type options struct {
@@ -36,17 +36,17 @@ type options struct {
 	doors   []OwnDoor
 	workers []Workers
 	checks  []func() gateway.Check
-	// receivers are those of subscriptions.
+	// sinks holds the sink connectors for subscriptions.
 	receivers map[string]subscription.Factory
 	taken     func() Taken
-	// origins are those of sources.
+	// sources holds the source connectors.
 	origins map[string]source.Factory
-	// truths and facts are the two halves of topics that have their truth elsewhere: what is written there, and what is read.
+	// backedWriter and backedReader write to and read from the Kafka topics behind Kafka-backed topics.
 	truths backed.Factory
 	facts  source.Factory
-	// certificates are those of the settings; nil: none.
+	// certificates is loaded from the settings. It is nil without TLS.
 	certificates *certificates
-	// greet is called when the node answers at its addresses, before it logs anything.
+	// onListen is called once the node's addresses are bound, before the node logs anything.
 	greet func(*Node)
 }
 
@@ -63,77 +63,80 @@ func newOptions(with []Option) *options {
 	return o
 }
 
-// WithVersion says which version runs.
+// WithVersion sets the version that the node reports.
 func WithVersion(v string) Option { return func(o *options) { o.version = v } }
 
-// WithLogger sends log lines to l instead of nowhere: the same warning or error once a minute.
+// WithLogger sets the node's logger. By default, logs are discarded. Identical warnings and errors are logged at most
+// once a minute.
 func WithLogger(l *slog.Logger) Option { return func(o *options) { o.log = l } }
 
-// WithGreeting has greet called as soon as the node's addresses are known, before the first log line.
+// WithGreeting registers a function that is called as soon as the node's addresses are known, before the first log
+// line.
 func WithGreeting(greet func(*Node)) Option { return func(o *options) { o.greet = greet } }
 
-// WithFS keeps the log on another file system than the machine's.
+// WithFS makes the node store its data on fsys instead of the operating system's file system.
 func WithFS(fsys vfs.FS) Option { return func(o *options) { o.fs = fsys } }
 
-// withFeature makes the node one of a release that knows a lower feature level.
+// withFeature makes the node behave like an older release that supports only the given feature level.
 func withFeature(level uint32) Option { return func(o *options) { o.feature = level } }
 
-// WithClock has the node look at another clock than the machine's. Timers stay the machine's.
+// WithClock replaces the node's wall clock. Timers still use the system clock.
 func WithClock(c clock.Clock) Option { return func(o *options) { o.clock = c } }
 
-// WithNetwork has the node listen, and reach the other nodes, through n.
+// WithNetwork makes the node listen and connect to its peers through n.
 func WithNetwork(n Network) Option { return func(o *options) { o.network = n } }
 
-// WithShards has change look at, and change, what each shard is opened with.
+// WithShards registers a function that can inspect and modify each shard's options before the shard is opened.
 func WithShards(change func(*shard.Options)) Option { return func(o *options) { o.shard = change } }
 
-// WithRetention has change look at, and change, what removes events is made of.
+// WithRetention registers a function that can inspect and modify the retention options.
 func WithRetention(change func(*retention.Options)) Option {
 	return func(o *options) { o.keeping = change }
 }
 
-// Parts is what a node gives those that it does not know, so that a program links only the protocols that it names.
+// Parts holds the shared components that a node provides to extensions. Supplying protocols as extensions lets a
+// program link only the ones that it uses.
 type Parts struct {
-	Starting rpc.Starting // says what the node waits for until there is a gateway
+	Starting rpc.Starting // reports why the node is not ready before the gateway exists
 	Limits   *limits.Limits
-	Memory   *gateway.Memory // of the requests and answers of all connections
-	TLS      *tls.Config     // for clients; nil: plain text
-	WebTLS   *tls.Config     // for browsers, which are asked for a certificate only if a setting says so; nil: plain text
-	Plain    bool            // is taken beside TLS
+	Memory   *gateway.Memory // memory budget for requests and responses, shared by all connections
+	TLS      *tls.Config     // for clients; nil means plaintext
+	WebTLS   *tls.Config     // for HTTP, where client certificates are opt-in; nil means plaintext
+	Plain    bool            // accept plaintext in addition to TLS
 	Logger   *slog.Logger
-	Caller   *authz.Identity // of who shows nothing at a door for another protocol; nil: nobody in particular
+	Caller   *authz.Identity // identity of compatibility clients without credentials; may be nil
 }
 
-// RPC is what a gRPC door takes of them.
+// RPC returns the options for a gRPC server that uses these components.
 func (p *Parts) RPC() rpc.Options {
 	return rpc.Options{Starting: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, Plain: p.Plain, Caller: p.Caller}
 }
 
-// OwnDoor is a door for clients that speak another protocol.
+// ExtraServer describes an additional listener for clients that use another protocol.
 type OwnDoor struct {
-	Name string // in log lines and errors
-	Addr string // HOST:PORT; port 0 takes a free one
+	Name string // used in logs and errors
+	Addr string // HOST:PORT; port 0 selects a free port
 	New  func(*Parts) Door
-	// Setting is what a user changes to have another address, for errors; empty: Name.
+	// Setting is the name of the setting that controls the address, for use in errors. It defaults to Name.
 	Setting string
 }
 
-// WithDoor has the node listen at one more address. The same rules hold there as for gRPC and HTTP.
+// WithServer adds a client-facing listener. It is subject to the same address and TLS checks as gRPC and HTTP.
 func WithDoor(d OwnDoor) Option { return func(o *options) { o.doors = append(o.doors, d) } }
 
-// Workers makes what runs beside the leaders of shards, once the node serves. See router.Router.Leads for what it is
-// called with.
+// Workers is called once the node is serving, and returns a function to run on the leader of each shard. See
+// router.Router.Leads for that function's arguments.
 type Workers func(g *gateway.Gateway, p *Parts) func(context.Context, router.Lead)
 
-// WithWorkers runs work for every shard that the node leads, while it does.
+// WithWorkers runs a worker for every shard for as long as the node leads that shard.
 func WithWorkers(w Workers) Option { return func(o *options) { o.workers = append(o.workers, w) } }
 
-// WithCheck has the node be ready only when check holds, too. Its reason stands wherever the node says why it is not.
+// WithCheck adds a readiness check. While it fails, its reason is included wherever the node reports readiness.
 func WithCheck(check func() gateway.Check) Option {
 	return func(o *options) { o.checks = append(o.checks, check) }
 }
 
-// addresses are those of the doors that were given.
+// addresses returns the addresses of the listeners added with WithServer.
 func (o *options) addresses() (all []address) {
 	for _, d := range o.doors {
 		e := entry{name: d.Name, setting: cmp.Or(d.Setting, d.Name), stage: forClients, cutOff: "canceled in-flight " + d.Name + " requests"}

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// The pages of docs/reference that are made from the code; a test holds them to it.
+// pages lists the generated pages in docs/reference. A test checks that they are up to date.
 //
 //go:generate go test -run TestReferencePages -update .
 var pages = map[string]func() string{

@@ -24,11 +24,11 @@ import (
 	"github.com/gesta-db/gesta/internal/transport"
 )
 
-// peers is the way to the other nodes, and what answers them.
+// peers owns the peer transport and dispatches requests from other nodes to the local components.
 type peers struct {
 	transport *transport.Transport
 	host      *cluster.Host
-	about     about // what only the house knows of this node
+	about     about // supplies this node's own health
 	proofs    proofs
 	gate      atomic.Pointer[gateway.Gateway]
 
@@ -58,7 +58,7 @@ func newPeers(c *Config, f *folder, with *options, m *metrics, find func(context
 	return p, err
 }
 
-// name is that of a peer's node for people; empty while it is not known.
+// name returns the node ID of a replica, or "" if it is not known yet.
 func (p *peers) name(replica uint64) string {
 	if p.host == nil {
 		return ""
@@ -66,12 +66,12 @@ func (p *peers) name(replica uint64) string {
 	return p.host.Known(replica)
 }
 
-// about is asked once there is a gateway.
+// healthSource holds the function that reports local health. It is set once the gateway exists.
 type about struct {
 	ask atomic.Pointer[func() cluster.Health]
 }
 
-// Store sets whom to ask.
+// Store sets the function that reports local health.
 func (a *about) Store(ask func() cluster.Health) { a.ask.Store(&ask) }
 
 func (a *about) load() cluster.Health {
@@ -81,7 +81,7 @@ func (a *about) load() cluster.Health {
 	return cluster.Health{}
 }
 
-// peerDoor answers the other nodes.
+// peerServer is the Server for the peer listener.
 type peerDoor struct{ *peers }
 
 func (n *Node) peerDoor() Door {
@@ -89,32 +89,33 @@ func (n *Node) peerDoor() Door {
 	return peerDoor{n.engine.peers}
 }
 
-// Serve answers until Close.
+// Serve serves peer connections on l until Close is called.
 func (d peerDoor) Serve(l net.Listener) error { return d.transport.Serve(l) }
 
-// Open lets the others ask the gateway; what is the host's to answer they may ask before.
+// Open lets peers call the gateway. Calls to the cluster host are served before that.
 func (d peerDoor) Open(g *gateway.Gateway) { d.gate.Store(g) }
 
-// Close ends what the others wait for.
+// Close closes the transport, which ends the peers' pending calls.
 func (d peerDoor) Close(ctx context.Context) error { return d.transport.Close(ctx) }
 
-// Deliver passes messages on to their group.
+// Deliver passes Raft messages to their group.
 func (p *peers) Deliver(group uint32, ms []*raftpb.Message) { p.host.Deliver(group, ms) }
 
-// Unreachable passes on that messages may be lost.
+// Unreachable notifies a Raft group that messages to a replica may have been lost.
 func (p *peers) Unreachable(group uint32, to uint64) { p.host.Unreachable(group, to) }
 
-// Health is what the others hear of this node; how the way to them is, is noted at the same pace.
+// Health returns the encoded health report that is sent to other nodes. It also refreshes the host's record of the link
+// to each peer.
 func (p *peers) Health() []byte {
 	for _, s := range p.transport.Peers() {
-		if s.Addr != "" { // one that this node looks for
+		if s.Addr != "" { // only peers that this node dials
 			p.host.Linked(s.Incarnation, cluster.Link{Connected: s.Connected, Addr: s.Addr, Reason: s.Reason, RoundTrip: s.RoundTrip, ClockOffset: s.ClockOffset})
 		}
 	}
 	return p.host.Health(p.about.load())
 }
 
-// refused says which nodes this one has turned away lately, and why.
+// rejections describes the peer connections that this node has recently rejected. p may be nil.
 func (p *peers) refused() (why []string) {
 	if p == nil {
 		return nil
@@ -125,7 +126,7 @@ func (p *peers) refused() (why []string) {
 	return why
 }
 
-// Call answers a question.
+// Call dispatches a peer's request to the first component that handles the method.
 func (p *peers) Call(ctx context.Context, _ transport.Peer, method string, body []byte) ([]byte, error) {
 	answer, handled, err := p.host.Call(ctx, method, body)
 	if !handled {
@@ -161,7 +162,7 @@ func (p *peers) Call(ctx context.Context, _ transport.Peer, method string, body 
 	return answer, err
 }
 
-// shard is a replica here, for who has none.
+// shard returns the local replica of a shard, to serve a node that has no replica.
 func (p *peers) shard(number uint32) (event.Log, error) {
 	if l := p.host.Local(number); l != nil {
 		return l, nil
@@ -169,12 +170,12 @@ func (p *peers) shard(number uint32) (event.Log, error) {
 	return nil, errs.New(errs.NoLeader, "shard %d has no replica on this node; retry, or use another node", number)
 }
 
-// Submit takes commits for a shard that is led here.
+// Submit accepts forwarded commits for a shard that this node leads.
 func (p *peers) Submit(_ transport.Peer, shard uint32, calls []*event.Call) {
 	p.host.Submit(shard, calls)
 }
 
-// Execute takes a command to an entity that is run here.
+// Execute runs a forwarded command on an entity that this node hosts.
 func (p *peers) Execute(_ transport.Peer, body []byte, deadline time.Time, done func([]byte, error)) {
 	if gate := p.gate.Load(); gate != nil {
 		gate.ExecuteForPeer(body, deadline, done)
@@ -183,14 +184,14 @@ func (p *peers) Execute(_ transport.Peer, body []byte, deadline time.Time, done 
 	done(nil, errs.New(errs.Unavailable, "the node that hosts the entity is starting and did not execute the command; retry shortly"))
 }
 
-// Read reads from the replica here.
+// Read serves a peer's read from the local replica.
 func (p *peers) Read(ctx context.Context, _ transport.Peer, shard uint32, spec event.ReadSpec) (event.Reader, error) {
 	return p.host.Read(ctx, shard, spec)
 }
 
 var errStarting = errs.New(errs.Unavailable, "the node that hosts the shard is starting; retry shortly")
 
-// latest migrates the events of a read that another node asks for.
+// latest returns the migrator that upcasts events for a peer's read.
 func (p *peers) latest() (event.Migrator, error) {
 	gate := p.gate.Load()
 	if gate == nil {
@@ -199,7 +200,7 @@ func (p *peers) latest() (event.Migrator, error) {
 	return gate.Latest(), nil
 }
 
-// where makes a condition of its text, for a read that another node asks for.
+// where compiles the filter expression of a peer's read.
 func (p *peers) where(text string) (event.Predicate, error) {
 	gate := p.gate.Load()
 	if gate == nil {
@@ -210,10 +211,11 @@ func (p *peers) where(text string) (event.Predicate, error) {
 	return spec.Where, err
 }
 
-// SnapshotLost passes on that an offer of segments, or of the meta group's state, did not arrive.
+// SnapshotLost notifies a Raft group that its snapshot, which is an offer of segments or the meta group's state, was
+// not delivered.
 func (p *peers) SnapshotLost(group uint32, to uint64) { p.host.SnapshotLost(group, to) }
 
-// Open opens a sealed segment of a shard here.
+// Open opens a sealed segment of a local shard so that a peer can fetch it.
 func (p *peers) Open(_ context.Context, group uint32, name string) (transport.Source, error) {
 	f, err := p.host.OpenFile(group, name)
 	if err != nil {
@@ -222,19 +224,19 @@ func (p *peers) Open(_ context.Context, group uint32, name string) (transport.So
 	return segmentFile{f}, nil
 }
 
-// segmentFile is a segment in the words of the peers' door.
+// segmentFile adapts a segment file to transport.Source.
 type segmentFile struct{ *cluster.File }
 
-// Size is that of the file.
+// Size returns the size of the file in bytes.
 func (s segmentFile) Size() int64 { return s.Bytes }
 
-// Identity tells this content from any other under the name.
+// Identity returns a digest that distinguishes this file from others with the same name.
 func (s segmentFile) Identity() []byte { return s.Digest[:] }
 
-// wire is the transport in the host's words.
+// hostTransport adapts the peer transport to the interface that the cluster host uses.
 type wire struct{ *transport.Transport }
 
-// Fetch reads a file piece by piece.
+// Fetch streams a file from a peer, starting at offset from, and calls take for each chunk.
 func (w wire) Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, take func([]byte) error) error {
 	f, err := w.Transport.Fetch(ctx, to, group, name, transport.Resume{Offset: from})
 	if err != nil {

@@ -11,27 +11,26 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// ClusterConfig is how a node comes to its cluster and what it tells the others of itself.
+// ClusterConfig holds the settings that determine how a node bootstraps or joins a cluster, and what it advertises.
 type ClusterConfig struct {
-	NodeID        string // names the node; empty: drawn with the folder
-	PeerListen    string // HOST:PORT for the other nodes; empty: the node stays alone
-	PeerAdvertise string // where the others reach it; empty: peer_listen
-	Advertise     string // where clients reach gRPC; empty: grpc
-	HTTPAdvertise string // where clients reach HTTP; empty: http
-	Initial       string // id=HOST:PORT,… of those that found a cluster together
-	Join          string // HOST:PORT,… of nodes whose cluster to join
-	JoinWait      bool   // join only once the node was added
-	Discover      string // where to find such nodes
-	Founders      int64  // how many of them found a new cluster; 0: it exists
-	Zone          string // what fails together
-	Replication   int64  // replicas of a shard
-	PeerCA        string // PEM file of whom the other nodes' certificates are from
-	PeerCert      string // PEM file of what this node shows the others; empty: what it shows clients
+	NodeID        string // if empty, generated when the data directory is created
+	PeerListen    string // HOST:PORT of the peer listener; if empty, the node is standalone
+	PeerAdvertise string // advertised peer address; defaults to peer_listen
+	Advertise     string // advertised gRPC address; defaults to grpc
+	HTTPAdvertise string // advertised HTTP address; defaults to http
+	Initial       string // ID=HOST:PORT,… of the nodes that bootstrap the cluster
+	Join          string // HOST:PORT,… of members of the cluster to join
+	JoinWait      bool   // wait until an operator has added the node
+	Discover      string // discovery method for the nodes to join
+	Founders      int64  // number of nodes that bootstrap the cluster; 0 only joins
+	Zone          string // failure domain
+	Replication   int64  // replication factor of new shards
+	PeerCA        string // PEM file of the CAs that sign peer certificates
+	PeerCert      string // PEM file of the peer certificate; defaults to the client-facing one
 	PeerKey       string // PEM file
 }
 
-// clusterFields are the settings of a node that is one of many.
-// mostFounders is more than a cluster has nodes.
+// maxFounders is the upper bound of the founders setting. It exceeds any practical cluster size.
 const mostFounders = 100
 
 func clusterFields() []Field {
@@ -112,7 +111,7 @@ func checkNodeID(id string) error {
 	return nil
 }
 
-// seeds are the initial members.
+// seeds parses and validates initial_members.
 func (c *Config) seeds() (seeds []cluster.Seed, err error) {
 	seen := map[string]bool{}
 	for _, one := range splitList(c.Cluster.Initial) {
@@ -138,14 +137,14 @@ func (c *Config) seeds() (seeds []cluster.Seed, err error) {
 	case c.Cluster.NodeID == "":
 		return nil, refuse("node_id", "is not set; with --initial-members, each node must use its ID from that list")
 	case !seen[c.Cluster.NodeID] && (c.Cluster.Join != "" || c.Cluster.Discover != ""):
-		return nil, nil // it comes later, and joins
+		return nil, nil // this node joins after bootstrap
 	case !seen[c.Cluster.NodeID]:
 		return nil, refuse("initial_members", "does not include this node (%s); use the same complete list on every node", c.Cluster.NodeID)
 	}
 	return seeds, nil
 }
 
-// forming is how this node comes to its cluster while its folder is new.
+// bootstrapOptions returns how a node with a new data directory bootstraps or joins its cluster.
 func (c *Config) forming(discover func(string) (func(context.Context) ([]string, error), error)) (f cluster.Forming, err error) {
 	if f.Initial, err = c.seeds(); err != nil {
 		return f, err
@@ -165,8 +164,9 @@ func (c *Config) forming(discover func(string) (func(context.Context) ([]string,
 	return f, err
 }
 
-// checkListed refuses a list of initial members that has this node where it is not: it would found the cluster, and the others would wait for
-// it for ever. Names are not looked up: what they mean here may differ from what they mean to the others.
+// checkListed rejects a list of initial members that has the wrong address for this node. The node would otherwise
+// bootstrap the cluster while the others wait for it forever. Host names are not resolved, because they may resolve
+// differently on other nodes.
 func checkListed(self meta.Member, initial []cluster.Seed) error {
 	i := slices.IndexFunc(initial, func(s cluster.Seed) bool { return s.Node == self.Node })
 	if i < 0 || samePlace(initial[i].Addr, self.Peer) {
@@ -175,7 +175,8 @@ func checkListed(self meta.Member, initial []cluster.Seed) error {
 	return refuse("initial_members", "lists node %s at %s, but its advertised peer address is %s; correct the list on every node, or start this node with --peer-advertise %s", self.Node, initial[i].Addr, self.Peer, initial[i].Addr)
 }
 
-// samePlace reports whether two addresses may be one: their ports are equal, and so are their hosts where both are IP addresses.
+// mayBeSameAddress reports whether two addresses could be the same: their ports are equal, and so are their hosts if
+// both are IP addresses.
 func samePlace(a, b string) bool {
 	hostA, portA, _ := net.SplitHostPort(a)
 	hostB, portB, _ := net.SplitHostPort(b)
@@ -183,7 +184,7 @@ func samePlace(a, b string) bool {
 	return portA == portB && (ipA == nil || ipB == nil || ipA.Equal(ipB))
 }
 
-// advertised is what the others are told: what was set, or where this node listens, which must then mean something to them.
+// advertised returns the configured address if there is one, and otherwise the listener's bound address.
 func advertised(set string, listens net.Listener) string {
 	if set != "" || listens == nil {
 		return set
@@ -191,7 +192,7 @@ func advertised(set string, listens net.Listener) string {
 	return listens.Addr().String()
 }
 
-// checkAdvertised refuses to tell others an address that means any of this machine's own.
+// checkAdvertised rejects an address that other nodes cannot dial, such as a wildcard host or port 0.
 func checkAdvertised(name, addr string) error {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {

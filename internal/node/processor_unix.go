@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// processorUsed is the processor time that the process has used.
+// cpuTime returns the user and system CPU time that the process has consumed.
 func processorUsed() time.Duration {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
@@ -16,7 +16,7 @@ func processorUsed() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// openFilesLimit is how many files the process may have open.
+// openFilesLimit returns the process's limit on open files, or 0 if it is unknown.
 func openFilesLimit() uint64 {
 	var l syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// processorUsed is the processor time that the process has used.
+// cpuTime returns the user and system CPU time that the process has consumed.
 func processorUsed() time.Duration {
 	self, err := syscall.GetCurrentProcess()
 	if err != nil {
@@ -18,10 +18,10 @@ func processorUsed() time.Duration {
 	return spent(system) + spent(user)
 }
 
-// spent reads a span of time, which is told in units of 100 ns.
+// filetimeDuration converts an interval in units of 100 ns to a time.Duration.
 func spent(f syscall.Filetime) time.Duration {
 	return time.Duration(int64(f.HighDateTime)<<32|int64(f.LowDateTime)) * 100
 }
 
-// openFilesLimit is 0: Windows has no such limit.
+// openFilesLimit returns 0, because Windows has no such limit.
 func openFilesLimit() uint64 { return 0 }

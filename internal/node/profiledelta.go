@@ -10,8 +10,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// profileDelta gives a profile of what has come to one in a time: what it was afterwards, and with negative values what it was before. Tools
-// sum up by function, so nothing needs to be matched: the earlier profile's ids and texts only move out of the way of the later one's.
+// profileDelta returns the difference between two gzipped profiles. It concatenates the later profile with the earlier
+// one, whose sample values it negates. Tools aggregate samples by function, so entries need not be matched. The earlier
+// profile's IDs and string indexes are only shifted to avoid collisions.
 func profileDelta(before, after []byte, took time.Duration) ([]byte, error) {
 	was, err := inflate(before)
 	if err != nil {
@@ -29,7 +30,7 @@ func profileDelta(before, after []byte, took time.Duration) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	const durationNanos = 10 // the last one counts
+	const durationNanos = 10 // the last occurrence of the field wins
 	delta := protowire.AppendVarint(protowire.AppendTag(append(is, moved...), durationNanos, protowire.VarintType), uint64(took))
 	var out bytes.Buffer
 	z := gzip.NewWriter(&out)
@@ -46,10 +47,10 @@ func inflate(b []byte) ([]byte, error) {
 	return io.ReadAll(z)
 }
 
-// profileText is the field with the texts of a profile, which others name by their number.
+// stringTableField is the field number of a profile's string table, which other fields refer to by index.
 const profileText = 6
 
-// profileField says what a field of profile.proto holds, beside plain values.
+// profileField describes how a field of profile.proto is rewritten.
 type profileField struct {
 	kind   fieldKind
 	nested fieldsOf
@@ -59,16 +60,16 @@ type fieldKind uint8
 
 const (
 	plainField fieldKind = iota
-	textField            // the number of a text
-	idField              // 0 is none
-	countField           // of a sample
+	textField            // an index into the string table
+	idField              // an ID; 0 means none
+	countField           // a sample value
 	messageField
 )
 
-// fieldsOf are the fields of a message by their numbers.
+// messageFields maps a message's field numbers to their descriptions.
 type fieldsOf map[protowire.Number]profileField
 
-// profileMessage is what is taken over of an earlier profile.
+// profileMessage lists the fields that are copied from the earlier profile.
 var profileMessage = func() fieldsOf {
 	text, id := profileField{kind: textField}, profileField{kind: idField}
 	message := func(f fieldsOf) profileField { return profileField{messageField, f} }
@@ -81,10 +82,10 @@ var profileMessage = func() fieldsOf {
 	}
 }()
 
-// idShift is beyond all ids of a profile.
+// idShift is larger than any ID in a profile.
 const idShift = 1 << 32
 
-// profileShift moves a profile out of the way of another with so many texts.
+// profileShift rewrites a profile so that it can be appended to another whose string table has the given length.
 type profileShift struct{ texts uint64 }
 
 func shiftBehind(profile []byte) (s profileShift, err error) {
@@ -101,7 +102,7 @@ func shiftBehind(profile []byte) (s profileShift, err error) {
 	return s, nil
 }
 
-// message moves a message. Of fields that are not listed it keeps the values, or drops them.
+// message rewrites a message. Fields that are not listed are copied if keep is true, and dropped otherwise.
 func (s profileShift) message(fields fieldsOf, b []byte, keep bool) (out []byte, err error) {
 	for len(b) > 0 {
 		number, kind, tag := protowire.ConsumeTag(b)
@@ -127,7 +128,7 @@ func (s profileShift) message(fields fieldsOf, b []byte, keep bool) (out []byte,
 	return out, nil
 }
 
-// field moves a value: a number, a list of them, or a message.
+// field rewrites a field value, which is a varint, a packed list of varints, or a message.
 func (s profileShift) field(f profileField, kind protowire.Type, value, out []byte) ([]byte, error) {
 	if kind == protowire.VarintType {
 		v, _ := protowire.ConsumeVarint(value)

@@ -18,8 +18,8 @@ import (
 	"time"
 )
 
-// profiles serves what net/http/pprof does, with the same paths and parameters. That package is not imported: it puts its pages on
-// http.DefaultServeMux, and so on the public ones of a program that has a node inside.
+// profiles returns a handler with the same paths and parameters as net/http/pprof. That package is not imported because
+// it registers itself on http.DefaultServeMux, which a program that embeds a node may expose publicly.
 func profiles() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/{$}", listProfiles)
@@ -39,7 +39,7 @@ func plainText(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 }
 
-// download names a file for what is not to be looked at.
+// download sets the headers that mark the response as a binary attachment.
 func download(w http.ResponseWriter, name string) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Content-Type", "application/octet-stream")
@@ -47,14 +47,14 @@ func download(w http.ResponseWriter, name string) {
 }
 
 func refuseProfile(w http.ResponseWriter, status int, text string) {
-	w.Header().Set("X-Go-Pprof", "1") // by this the tool shows the text
+	w.Header().Set("X-Go-Pprof", "1") // makes go tool pprof display the message
 	w.Header().Del("Content-Disposition")
 	plainText(w)
 	w.WriteHeader(status)
 	fmt.Fprintln(w, text)
 }
 
-// listProfiles is a page of links.
+// listProfiles serves the index page.
 func listProfiles(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -67,7 +67,7 @@ func listProfiles(w http.ResponseWriter, _ *http.Request) {
 		"<p><a href='trace?seconds=1'>execution trace</a><p><a href='cmdline'>command line</a>\n")
 }
 
-// secondsOf is how long a profile is to take; 0: it was not said.
+// secondsOf returns the requested profile duration, or 0 if it is missing or invalid.
 func secondsOf(r *http.Request) time.Duration {
 	s, err := strconv.ParseFloat(r.FormValue("seconds"), 64)
 	if err != nil || s <= 0 {
@@ -85,7 +85,8 @@ func wait(ctx context.Context, d time.Duration) {
 	}
 }
 
-// during gives what is recorded over a time.
+// timedProfile returns a handler that records a profile for the requested duration, or for the default number of
+// seconds.
 func during(usual int, name string, start func(w io.Writer) error, stop func()) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		d := secondsOf(r)
@@ -102,7 +103,7 @@ func during(usual int, name string, start func(w io.Writer) error, stop func()) 
 	}
 }
 
-// giveProfile gives a profile by its name: as it is, or with seconds what comes to it in that time.
+// serveProfile serves a named profile. With the seconds parameter, it serves the change over that period.
 func giveProfile(w http.ResponseWriter, r *http.Request) {
 	p := pprof.Lookup(r.PathValue("name"))
 	if p == nil {
@@ -128,7 +129,7 @@ func giveProfile(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// deltas are the profiles that count up, or may be compared.
+// deltaProfiles lists the profiles that support the seconds parameter.
 var deltas = []string{"allocs", "block", "goroutine", "heap", "mutex", "threadcreate"}
 
 func giveDelta(w http.ResponseWriter, r *http.Request, p *pprof.Profile, d time.Duration) {
@@ -137,7 +138,7 @@ func giveDelta(w http.ResponseWriter, r *http.Request, p *pprof.Profile, d time.
 		return
 	}
 	var before, after bytes.Buffer
-	_ = p.WriteTo(&before, 0) // to memory
+	_ = p.WriteTo(&before, 0) // writing to a buffer cannot fail
 	wait(r.Context(), d)
 	if r.Context().Err() != nil {
 		return
@@ -152,7 +153,7 @@ func giveDelta(w http.ResponseWriter, r *http.Request, p *pprof.Profile, d time.
 	_, _ = w.Write(delta)
 }
 
-// giveSymbols names the functions at the addresses that are asked for, with + between them.
+// serveSymbols resolves a list of program counters, separated by "+", to function names.
 func giveSymbols(w http.ResponseWriter, r *http.Request) {
 	plainText(w)
 	asked := bufio.NewReader(strings.NewReader(r.URL.RawQuery))
@@ -160,7 +161,7 @@ func giveSymbols(w http.ResponseWriter, r *http.Request) {
 		asked = bufio.NewReader(http.MaxBytesReader(w, r.Body, 1<<20))
 	}
 	var found strings.Builder
-	found.WriteString("num_symbols: 1\n") // that there are any is all that is asked for by this
+	found.WriteString("num_symbols: 1\n") // pprof checks only whether the count is nonzero
 	for {
 		word, err := asked.ReadString('+')
 		if pc, bad := strconv.ParseUint(strings.TrimSuffix(word, "+"), 0, 64); bad == nil && pc != 0 {

@@ -15,22 +15,23 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// reviewEvery is how often the connections of other nodes are held to what holds by then.
+// peerRecheckInterval is how often established peer connections are authenticated again.
 const reviewEvery = time.Second
 
-// proofs judge who is a node of a closed cluster. What a caller says of itself proves nothing there, nor does its address: its certificate
-// must be from the nodes' authority and hold for the host of a node.
+// peerAuth authenticates peers in enforced mode. Neither a peer's claimed identity nor its source address is trusted:
+// its certificate must be signed by a peer CA and be valid for the host of a cluster member.
 type proofs struct {
 	host  *cluster.Host
-	find  func(context.Context) ([]string, error) // addresses of nodes; nil: there is nobody to ask
+	find  func(context.Context) ([]string, error) // discovers peer addresses; may be nil
 	clock clock.Clock
 
 	mu     sync.Mutex
 	looked time.Time
-	found  []string // their hosts
+	found  []string // cached hosts from find
 }
 
-// check refuses who is no node of the cluster while that is closed; shown is nil for a connection in plain text.
+// check rejects a peer that is not a cluster member while access control is enforced. state is nil for a plaintext
+// connection.
 func (p *proofs) check(ctx context.Context, shown *tls.ConnectionState) error {
 	if !p.host.Closed() {
 		return nil
@@ -46,13 +47,13 @@ func (p *proofs) check(ctx context.Context, shown *tls.ConnectionState) error {
 		namesOf(leaf))
 }
 
-// isHome reports whether a certificate holds for the host of a node.
+// matchesMember reports whether a certificate is valid for the host of a known or discovered node.
 func (p *proofs) isHome(ctx context.Context, leaf *x509.Certificate) bool {
 	holds := func(host string) bool { return leaf.VerifyHostname(host) == nil }
 	return slices.ContainsFunc(p.host.Homes(), holds) || slices.ContainsFunc(p.discovered(ctx), holds)
 }
 
-// discovered are the hosts of nodes that the settings join or discover find. It asks again now and then.
+// discovered returns the hosts found through the join or discover setting. The result is cached briefly.
 func (p *proofs) discovered(ctx context.Context) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -69,7 +70,7 @@ func (p *proofs) discovered(ctx context.Context) []string {
 	return p.found
 }
 
-// namesOf are the hosts that a certificate is for.
+// namesOf lists the hosts for which a certificate is valid, for use in messages.
 func namesOf(leaf *x509.Certificate) string {
 	names := slices.Clone(leaf.DNSNames)
 	for _, ip := range leaf.IPAddresses {
@@ -81,7 +82,8 @@ func namesOf(leaf *x509.Certificate) string {
 	return strings.Join(names, ", ")
 }
 
-// keep ends the connections of those that are no nodes, until ctx ends: the cluster may have been closed since they came.
+// recheckLoop periodically closes peer connections that no longer pass authentication, until ctx is done. Access
+// control may have been enabled after they were established.
 func (p *peers) keep(ctx context.Context) {
 	tick := time.NewTicker(reviewEvery)
 	defer tick.Stop()
@@ -95,11 +97,13 @@ func (p *peers) keep(ctx context.Context) {
 	}
 }
 
-// unproved says what this node lacks to prove itself to the others in a closed cluster; empty: nothing, or there are no others.
+// peerAuthProblem explains why this node could not authenticate to its peers in enforced mode. It returns "" if the
+// node could, or if it has no peers.
 func (n *Node) unproved(o *options) string {
 	host := n.engine.host
 	self := host.Identity().Replica
-	absent := slices.DeleteFunc(host.Absent(), func(f cluster.Founder) bool { return f.Replica == self }) // which has just begun
+	// this node may not have registered yet
+	absent := slices.DeleteFunc(host.Absent(), func(f cluster.Founder) bool { return f.Replica == self })
 	if n.engine.peers == nil || len(host.Meta().Members()) < 2 && len(absent) == 0 {
 		return ""
 	}

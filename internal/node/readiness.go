@@ -9,16 +9,16 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// readiness answers for the gateway while there is none yet: the node is starting.
+// readiness reports the node's readiness during startup, and delegates to the gateway once that exists.
 type readiness struct {
-	waits atomic.Pointer[string] // what stands before the log is opened
+	waits atomic.Pointer[string] // the reason why the log cannot be opened yet
 	host  atomic.Pointer[cluster.Host]
 	gate  atomic.Pointer[gateway.Gateway]
-	// certificates are this node's; nil: it has none.
+	// certificates is nil if the node has no certificate.
 	certificates *certificates
 }
 
-// Ready reports whether the node serves, and check by check why not.
+// Ready reports whether the node is serving requests, and returns the checks that explain why not.
 func (r *readiness) Ready() (bool, []gateway.Check) {
 	if g := r.gate.Load(); g != nil {
 		return g.Ready()

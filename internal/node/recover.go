@@ -23,44 +23,50 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// recoverName is the note in a data folder that a forced recovery has begun. The next start ends it.
+// recoverName is the name of the marker file that records that a forced recovery has begun. The next start completes
+// the recovery.
 const recoverName = "recover"
 
-// What stands in the note besides.
+// Optional lines in the recovery marker file. They are stored on disk and must not change.
 const (
-	besideOthers = "beside others\n" // first, when the node may go on alone although others answer
-	dropTokens   = "drop tokens\n"   // when all tokens are to be revoked
+	besideOthers = "beside others\n" // first line; recover even if other nodes are reachable
+	dropTokens   = "drop tokens\n"   // revoke all tokens
 )
 
-// knockTimeout is how long another node may take to answer before it counts as gone.
+// probeTimeout is how long another node may take to accept a connection before it is considered unreachable.
 const knockTimeout = 2 * time.Second
 
 // dialer connects to an address of another node.
 type dialer func(ctx context.Context, addr string) (net.Conn, error)
 
-// Recovery says what a forced recovery may do besides.
+// Recovery holds the options of a forced recovery.
 type Recovery struct {
-	// BesideOthers: other nodes of the cluster may answer; there are two clusters then.
+	// AllowReachableNodes permits recovery while other nodes of the cluster are reachable, which results in two
+	// clusters.
 	BesideOthers bool
-	// WithoutShards: the folder may lack shards; they begin anew, empty.
+	// AllowMissingShards permits recovery from a directory that lacks some shards. They are recreated empty.
 	WithoutShards bool
-	// Tokens says whether the tokens in the folder still hold; it must be said when there are some.
+	// Tokens selects whether the stored tokens remain valid. It must be set if there are any.
 	Tokens Tokens
 }
 
-// Tokens is what becomes of tokens when a folder is recovered: those that were revoked since the folder was copied would hold again.
+// Tokens selects what a forced recovery does with stored tokens. Keeping them makes tokens valid again that were
+// revoked after the directory was copied.
 type Tokens int
 
-// What can become of them.
+// The policies for tokens in a forced recovery.
 const (
-	AskTokens Tokens = iota // refuse to recover a folder that has some
+	AskTokens Tokens = iota // fail if the directory contains tokens
 	KeepTokens
 	DropTokens
 )
 
-// Recover makes the node of a data folder, which no process has open, the only one of a cluster of its own, with what the folder holds. It
-// is refused while something answers where another member of the old cluster was, and where the folder lacks shards, unless that is said to be
-// known. The note goes first: whoever starts the node after a crash in between ends with the same.
+// Recover turns the node in a data directory into the only member of a new cluster that has the directory's data. The
+// directory must not be in use. Unless the options allow it, Recover fails if another member's address is reachable or
+// if the directory lacks shards.
+//
+// The marker file is written before any replica is changed, so that the next start completes the recovery even after a
+// crash.
 func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error) {
 	if _, err := readIdentity(fsys, dir); isNotExist(err) {
 		return nil, errs.New(errs.NotFound, "%s is not a Gesta data directory: %s not found", dir, identityName)
@@ -89,8 +95,8 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 	return f.recoverGroups()
 }
 
-// alone refuses while something answers where another member was: two halves of a cluster that both serve acknowledge different events under
-// the same numbers.
+// checkPeersUnreachable returns an error if any other member's address accepts connections. If both halves of a cluster
+// served requests, they would acknowledge different events at the same offsets.
 func (f *folder) alone(dial dialer) error {
 	members, _ := meta.In(f.fs, f.path("meta"))
 	members = slices.DeleteFunc(members, func(m meta.Member) bool { return m.Replica == f.identity.Incarnation })
@@ -105,7 +111,8 @@ func (f *folder) alone(dial dialer) error {
 	return err
 }
 
-// knock refuses when something answers where a node was. Who it is cannot be asked: that may take this cluster's certificates.
+// probe returns an error if a member's peer address accepts a connection. It does not identify the listening process,
+// because that may require the cluster's certificates.
 func knock(dial dialer, m *meta.Member) error {
 	ctx, cancel := context.WithTimeout(context.Background(), knockTimeout)
 	defer cancel()
@@ -118,8 +125,9 @@ func knock(dial dialer, m *meta.Member) error {
 		With("node", m.Node)
 }
 
-// complete refuses a folder that lacks shards of the cluster, which other nodes held: their events would be lost although copies may be there.
-// What is left of a shard that has moved away is old, and no copy.
+// checkAllShardsPresent returns an error if the directory lacks any shard of the cluster. That shard's events would be
+// lost, although other nodes may still have them. Leftover files of a shard that was moved away are stale and do not
+// count.
 func (f *folder) complete() error {
 	members, shards := meta.In(f.fs, f.path("meta"))
 	held, err := f.fs.List(f.path("shards"))
@@ -149,7 +157,8 @@ func (f *folder) complete() error {
 		With("field", "although-shards-are-missing")
 }
 
-// askTokens refuses to decide whether old tokens hold.
+// checkTokenPolicy returns an error if the directory contains tokens and the operator has not chosen to keep or drop
+// them.
 func (f *folder) askTokens(said Tokens) error {
 	tokens := meta.AccessIn(f.fs, f.path("meta")).Tokens
 	if said != AskTokens || len(tokens) == 0 {
@@ -174,8 +183,9 @@ func (f *folder) noteRecovery(how *Recovery) error {
 	return vfs.Replace(f.fs, f.path(recoverName), []byte(text))
 }
 
-// recovering reports whether a forced recovery has begun, and does again what it began with. From here on the folder is of another cluster,
-// whose id none of the others has. Until the recovery has ended nobody can have joined it, so each try may draw another.
+// resumeRecovery reports whether a forced recovery has begun and, if so, repeats its steps. It then gives the directory
+// a new cluster ID that no other node has. Each attempt may choose a different ID, because no node can join before the
+// recovery completes.
 func (f *folder) recovering(dial dialer) (bool, error) {
 	note, err := f.readRecovery()
 	if isNotExist(err) {
@@ -202,10 +212,10 @@ func (f *folder) readRecovery() (note string, err error) {
 		return "", err
 	}
 	defer file.Close()
-	text := make([]byte, 256) // more than there is
+	text := make([]byte, 256) // larger than any marker file
 	n, err := file.ReadAt(text, 0)
 	if err == io.EOF {
-		err = nil // a reader may say so at the end
+		err = nil // ReadAt returns io.EOF for a short read
 	}
 	return string(text[:n]), err
 }
@@ -214,7 +224,7 @@ func (f *folder) recovered() error {
 	return errors.Join(f.fs.Remove(f.path(recoverName)), f.fs.SyncDir(f.dir))
 }
 
-// recoverGroups makes this node's replicas the only ones of their groups.
+// recoverGroups makes each local replica the only member of its Raft group, and returns the recovered shards.
 func (f *folder) recoverGroups() (shards []uint32, err error) {
 	if err := meta.Recover(f.fs, f.path("meta"), f.identity.Incarnation); err != nil {
 		return nil, err
@@ -226,7 +236,7 @@ func (f *folder) recoverGroups() (shards []uint32, err error) {
 	for _, name := range names {
 		number, err := strconv.ParseUint(name, 10, 32)
 		if err != nil {
-			continue // not ours
+			continue // not a shard directory
 		}
 		c := shard.Config{Number: uint32(number), Replica: f.identity.Incarnation, Limits: limits.Default()}
 		if err := shard.Recover(c, f.fs, filepath.Join(f.path("shards"), name)); err != nil {

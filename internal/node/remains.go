@@ -9,8 +9,9 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// remains says what a subscription has written elsewhere that the deletion of a stream does not reach, and what to do about it; empty: nothing, as far as
-// Gesta knows. A program or a webhook gets the deletion as an event, and what it makes of that is its own.
+// residualData describes the data that a subscription has written to its sink and that erasing a stream does not
+// remove, and how to remove it. It returns "" if Gesta knows of none. A consumer or webhook receives the deletion as an
+// event and is responsible for acting on it.
 func remains(name string, s *resource.Subscription) string {
 	to := s.To
 	switch {
@@ -50,7 +51,7 @@ func rowsRemain(name string, s *resource.Subscription, t *resource.Table) string
 	return fmt.Sprintf("the rows of table %s are keyed by event data; run \"gesta subscriptions rebuild %s\" to delete rows whose events no longer exist", t.Table, name)
 }
 
-// recordOfStream reports whether a deletion finds the topic and the key of a stream's records.
+// recordsKeyedByStream reports whether the Kafka topic and key of a stream's records can be computed from a tombstone.
 func recordOfStream(s *resource.Subscription, to *resource.Kafka) bool {
 	for _, x := range resource.Template(to.Topic).All() {
 		if x != "" && needsData(s, resource.Expression(x)) {
@@ -60,7 +61,7 @@ func recordOfStream(s *resource.Subscription, to *resource.Kafka) bool {
 	return ofStream(s, to.Key)
 }
 
-// ofStream reports whether an expression names the stream that an event is of.
+// identifiesStream reports whether an expression identifies an event's stream. The empty expression does.
 func ofStream(s *resource.Subscription, x resource.Expression) bool {
 	if x == "" {
 		return true
@@ -78,10 +79,11 @@ func needsData(s *resource.Subscription, x resource.Expression) bool {
 	return err != nil || v.Reads("data")
 }
 
-// otherKeys reports whether the streams of a derived topic are others than those that it is made of: a deletion does not reach them.
+// isRekeyed reports whether a derived topic's keys differ from those of its input, so that erasures do not propagate to
+// it.
 func otherKeys(s *resource.Source) bool { return s.Events.Key != "" || s.Events.Split != "" }
 
-// derivedRemains is remains for the source of a derived topic.
+// derivedResidualData is the equivalent of residualData for a derived topic.
 func derivedRemains(s *resource.Source) string {
 	if otherKeys(s) {
 		return "its derived events have different keys; erase the events derived from this stream in topic " + s.Topic

@@ -10,40 +10,41 @@ import (
 )
 
 const (
-	// repeatAfter is how long a warning or an error is not logged again. What goes on failing is tried again many times a second, and its log
-	// may be on the disk that is full.
+	// dedupWindow is how long a repeated warning or error is suppressed. A failing operation may be retried many times
+	// per second, and the log may be on the disk that is full.
 	repeatAfter = time.Minute
-	// mostAlike is how many lines of one message are logged within that time, whatever else they say.
+	// maxLinesPerMessage limits the lines logged per dedupWindow that have the same message but different attributes.
 	mostAlike = 20
-	// mostLines bounds what is remembered.
+	// maxTrackedLines limits how many distinct lines are remembered.
 	mostLines = 1000
 )
 
-// quiet is a logger that says the same warning or error once a minute, and then how often it was repeated.
+// deduplicated returns a logger that logs identical warnings and errors once a minute, with a count of the suppressed
+// repeats.
 func quiet(l *slog.Logger) *slog.Logger {
 	return slog.New(&repeats{Handler: l.Handler(), said: &said{lines: map[string]*saying{}}})
 }
 
-// repeats is a slog.Handler that leaves out what was said a moment ago.
+// dedupHandler is a slog.Handler that suppresses recently logged warnings and errors.
 type repeats struct {
 	slog.Handler
-	with string // what lines have from With and WithGroup
+	with string // encodes the attributes and groups from With and WithGroup
 	said *said
 }
 
-// said is what was logged lately, for all loggers of a node.
+// recentLines tracks recently logged lines. All loggers of a node share it.
 type said struct {
 	mu    sync.Mutex
 	lines map[string]*saying
 }
 
-// saying is a line, or all lines of a message.
+// lineStats counts the occurrences of one line, or of all lines with one message.
 type saying struct {
 	since         time.Time
 	times, missed int
 }
 
-// Handle is slog.Handler's.
+// Handle implements slog.Handler.
 func (h *repeats) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelWarn {
 		return h.Handler.Handle(ctx, r)
@@ -65,7 +66,8 @@ func (h *repeats) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, r)
 }
 
-// before tells whether a line is not to be logged, since it or too many like it were a moment ago; otherwise, how often that was so of it.
+// observe records a line and reports whether to suppress it, because the same line or too many with the same message
+// were logged recently. If the line is to be logged, observe also returns how many repeats were suppressed before it.
 func (s *said) before(now time.Time, message, rest string) (missed int, again bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,7 +84,7 @@ func (s *said) before(now time.Time, message, rest string) (missed int, again bo
 	return missed, false
 }
 
-// at returns what is known of a line; a new minute begins with the first after the last one.
+// stats returns the counters of a line. The first occurrence after the current window has ended starts a new window.
 func (s *said) at(line string, now time.Time) *saying {
 	one := s.lines[line]
 	if one == nil {
@@ -95,7 +97,7 @@ func (s *said) at(line string, now time.Time) *saying {
 	return one
 }
 
-// forget drops what is old, and everything where that is not enough.
+// evict drops expired entries, or all entries if that does not free enough space.
 func (s *said) forget(now time.Time) {
 	for line, one := range s.lines {
 		if now.Sub(one.since).Abs() >= repeatAfter {
@@ -107,7 +109,7 @@ func (s *said) forget(now time.Time) {
 	}
 }
 
-// WithAttrs is slog.Handler's.
+// WithAttrs implements slog.Handler.
 func (h *repeats) WithAttrs(attrs []slog.Attr) slog.Handler {
 	with := h.with
 	for _, a := range attrs {
@@ -116,7 +118,7 @@ func (h *repeats) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return &repeats{h.Handler.WithAttrs(attrs), with, h.said}
 }
 
-// WithGroup is slog.Handler's.
+// WithGroup implements slog.Handler.
 func (h *repeats) WithGroup(name string) slog.Handler {
 	return &repeats{h.Handler.WithGroup(name), h.with + "\x00" + strconv.Quote(name), h.said}
 }

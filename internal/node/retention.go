@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// startRetention removes what the topics' rules name, beside the leaders of this node's shards.
+// startRetention starts enforcing retention policies on the shards that this node leads.
 func (n *Node) startRetention(o *options) {
 	group := n.engine.host.Meta()
 	rules := &keepRules{meta: group}
@@ -58,7 +58,7 @@ func (m *metrics) keepMetrics(r *retention.Retention) {
 	})
 }
 
-// keepRules are those of the topics that are declared, as they were read last.
+// retentionRules caches the topics' retention policies by shard.
 type keepRules struct {
 	meta *meta.Meta
 
@@ -66,11 +66,11 @@ type keepRules struct {
 	declared <-chan struct{}
 	laid     <-chan struct{}
 	by       map[uint32]map[string]retention.Rule
-	ids      map[string]bool // of everything that is declared
+	ids      map[string]bool // IDs of all existing resources
 
 }
 
-// on gives the rules on a shard.
+// forShard returns the retention rules for a shard, keyed by topic, and a channel that is closed when resources change.
 func (k *keepRules) on(shard uint32) (map[string]retention.Rule, <-chan struct{}) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -78,7 +78,7 @@ func (k *keepRules) on(shard uint32) (map[string]retention.Rule, <-chan struct{}
 	return k.by[shard], k.declared
 }
 
-// read reads them anew when anything is declared otherwise.
+// refresh rebuilds the cache if resources or topic placement have changed. k.mu must be held.
 func (k *keepRules) read() {
 	if k.declared != nil && !closed(k.declared) && !closed(k.laid) {
 		return
@@ -115,7 +115,8 @@ func closed(c <-chan struct{}) bool {
 	}
 }
 
-// forgets reports whether a cursor is that of something which is no longer declared. Its name begins with the id, which is never used again.
+// isOrphaned reports whether a cursor belongs to a deleted resource. Such a cursor's name starts with the resource's
+// ID, which is never reused.
 func (k *keepRules) forgets(cursor string) bool {
 	id, _, of := strings.Cut(cursor, "/")
 	if !of {
@@ -127,7 +128,7 @@ func (k *keepRules) forgets(cursor string) bool {
 	return !k.ids[id]
 }
 
-// carryCursor repeats a cursor in the log.
+// carryCursor appends a source's or subscription's checkpoint to the log again, so that it survives retention.
 func carryCursor(ctx context.Context, log retention.Log, key string) error {
 	if strings.HasSuffix(key, source.CursorSuffix) {
 		return source.Carry(ctx, log, key)
@@ -135,10 +136,10 @@ func carryCursor(ctx context.Context, log retention.Log, key string) error {
 	return subscription.Carry(ctx, log, key)
 }
 
-// sourceHold is how long events wait for a derived topic.
+// sourceHold is how long retention waits for a derived topic to read an event.
 const sourceHold = 7 * 24 * time.Hour
 
-// readersOf lists the subscriptions and derived topics that may want events of a shard up to an offset.
+// pendingReaders returns the subscriptions and derived topics that may still need a shard's events up to offset upTo.
 func (n *Node) readersOf(ctx context.Context, shard uint32, log retention.Log, upTo uint64) (all []retention.Waiting, err error) {
 	backlogs, err := n.subscriptions.Backlogs(ctx, shard, log, upTo)
 	if err != nil {
@@ -168,7 +169,8 @@ func (n *Node) readersOf(ctx context.Context, shard uint32, log retention.Log, u
 	return all, nil
 }
 
-// derivedUpTo finds how much of a shard all workers of a derived topic have read. One that cannot be asked has read nothing.
+// derivedUpTo returns the offset up to which all workers of a derived topic have read a shard. It returns 0 if a
+// worker's checkpoint cannot be read.
 func (n *Node) derivedUpTo(ctx context.Context, r *resource.Resource, s *resource.Source, shard uint32) (uint64, error) {
 	in := sourceTopics{n.engine.host.Meta()}.Shards(s.Single())
 	if r.Shard != 0 {

@@ -8,14 +8,14 @@ import (
 	"syscall"
 )
 
-// Run is a server as a process: it starts a node, serves until ctx ends, then drains. The caller ends ctx at the first interrupt or
-// SIGTERM; another one while the node drains stops it at once. It tunes the Go runtime's memory for a server. It returns nil after a
-// stop that was asked for, also when that came before the node was ready.
+// Run runs a dedicated server process: it tunes the Go runtime's memory settings, starts a node, serves until ctx is
+// done, and then drains the node. The caller cancels ctx on the first SIGINT or SIGTERM; a second signal during the
+// drain stops the node immediately. Run returns nil after a requested shutdown, even if the node was not ready yet.
 func Run(ctx context.Context, c Config, with ...Option) error {
 	return run(ctx, nextSignal, c, with...)
 }
 
-// nextSignal gives a context that the next signal ends.
+// nextSignal returns a context that is canceled by the next SIGINT or SIGTERM.
 func nextSignal() (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 }
@@ -33,7 +33,7 @@ func run(ctx context.Context, next func() (context.Context, context.CancelFunc),
 	case err = <-n.Failed():
 	case <-ctx.Done():
 	}
-	hurry, release := next() // not before: the signal that ended ctx is no second one
+	hurry, release := next() // only now, so that the first signal is not counted twice
 	defer release()
 	defer context.AfterFunc(hurry, func() { n.log.Warn("forcing immediate shutdown") })()
 	return errors.Join(err, n.Close(hurry))

@@ -15,10 +15,10 @@ var schemaDocs = []metricDoc{
 		Help: "Events rejected because they violated their schema, or because the topic requires a schema and their type has none."},
 }
 
-// undescribed stands for types that no schema describes.
+// noSchemaLabel is the label value for event types that have no schema.
 const undescribed = "(none)"
 
-// schemaMetrics counts by schema.
+// schemaMetrics registers the per-schema validation counters.
 func (m *metrics) schemaMetrics(tallies func() []registry.Tally) {
 	m.group(schemaDocs, func(give func(int, float64, ...string)) {
 		sums := map[string][2]float64{undescribed: {}}

@@ -12,24 +12,25 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
-// declared is the meta group for schemas, once the host has opened it. Nothing is appended before.
+// resourceStore gives the schema registry access to the meta group. It is usable once the host is open, which happens
+// before any append.
 type declared struct{ host *cluster.Host }
 
-// Refresh waits until what was changed anywhere before the call is seen here.
+// Refresh waits until every change committed before the call is visible on this node.
 func (d declared) Refresh(ctx context.Context) error { return d.host.Meta().Refresh(ctx) }
 
-// Change is the number of the newest change that is seen here.
+// Change returns the latest resource version that is visible on this node.
 func (d declared) Change() uint64 { return d.host.Meta().Change() }
 
-// Declared lists a kind.
+// Declared returns the resources of a kind, the resource version, and a channel that is closed on the next change.
 func (d declared) Declared(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return d.host.Meta().Declared(kind)
 }
 
-// reading is how events are read by what is declared now.
+// reading returns the rules for decoding and migrating events under the current schemas.
 func (n *Node) reading() event.Reading { return n.engine.book.Reading() }
 
-// startSchemas answers for schemas, and brings their changes into the logs of the shards that this node leads.
+// startSchemas registers the schema API, and starts recording schema changes in the shards that this node leads.
 func (n *Node) startSchemas() {
 	book := n.engine.book
 	server := registry.NewServer(book, n.engine.router, func(ctx context.Context, method string,
@@ -50,10 +51,11 @@ func (n *Node) startSchemas() {
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { book.Lead(ctx, lead) })
 }
 
-// enterFor is how long the answer to a declaration waits for shards without a leader.
+// schemaActivationTimeout limits how long an apply request waits for shards that have no leader.
 const enterFor = 5 * time.Second
 
-// enterSchemas waits until a change of schemas holds in all shards.
+// awaitSchemas waits until a schema change is in effect on all shards. It returns the position from which the change
+// applies, and the shards that have not activated it in time.
 func (n *Node) enterSchemas(ctx context.Context, change uint64) (from string, left []uint32) {
 	ctx, cancel := context.WithTimeout(ctx, enterFor)
 	defer cancel()

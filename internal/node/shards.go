@@ -10,10 +10,10 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// shards gives the router the cluster in its words.
+// shards adapts the cluster host to the router's interfaces.
 type shards struct{ *cluster.Host }
 
-// Shards lists them: the first is there before the cluster has said so.
+// Shards returns the numbers of all shards. The first shard is included even before the meta group has recorded it.
 func (s shards) Shards() []uint32 {
 	all := s.Meta().Shards()
 	if len(all) == 0 {
@@ -26,7 +26,7 @@ func (s shards) Shards() []uint32 {
 	return numbers
 }
 
-// Replica is the one here.
+// Replica returns the local replica of a shard, or nil if there is none.
 func (s shards) Replica(number uint32) router.Replica {
 	if l := s.Local(number); l != nil {
 		return l
@@ -34,13 +34,13 @@ func (s shards) Replica(number uint32) router.Replica {
 	return nil
 }
 
-// Topic looks a name up.
+// Topic returns the topic with the given name, if it exists.
 func (s shards) Topic(name []byte) (router.Topic, bool) { return topicsDoor{s.Meta()}.Topic(name) }
 
-// Refresh waits for what was changed anywhere.
+// Refresh waits until every metadata change committed before the call is visible on this node.
 func (s shards) Refresh(ctx context.Context) error { return s.Meta().Refresh(ctx) }
 
-// Status is a shard's, with names for replicas.
+// Status returns the status of a shard, with node IDs in place of replica IDs.
 func (s shards) Status(number uint32) *gestav1.ShardStatus {
 	l := s.Local(number)
 	if l == nil {
@@ -55,9 +55,9 @@ func (s shards) Status(number uint32) *gestav1.ShardStatus {
 	}
 }
 
-// values are those of the shards' gauges.
+// values returns the values of shardGauges for each shard.
 func (s shards) values() map[uint32][]float64 {
-	all := map[uint32][]float64{0: {truth(s.Stopped(0) != nil)}} // the first gauge is the meta group's too
+	all := map[uint32][]float64{0: {truth(s.Stopped(0) != nil)}} // the meta group has only the first gauge
 	for _, number := range s.Shards() {
 		queued, removals := int64(0), shard.Removals{}
 		if l := s.Local(number); l != nil {
@@ -68,7 +68,7 @@ func (s shards) values() map[uint32][]float64 {
 	return all
 }
 
-// freed is what removals have given back here, in all.
+// freed returns the total number of bytes that deletions have freed on this node.
 func (s shards) freed() (bytes int64) {
 	for _, number := range s.Shards() {
 		if l := s.Local(number); l != nil {
@@ -78,7 +78,7 @@ func (s shards) freed() (bytes int64) {
 	return bytes
 }
 
-// index is how the indexes' caches do, in all.
+// index returns the index cache statistics, summed over all local replicas.
 func (s shards) index() (sum index.Metrics) {
 	for _, number := range s.Shards() {
 		if l := s.Local(number); l != nil {

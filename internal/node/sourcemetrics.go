@@ -6,12 +6,12 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// namedSources bounds those that metrics tell apart, in the order of their names.
+// maxLabeledSources limits how many sources, in name order, get their own label value.
 const namedSources = 200
 
 var bySource = []string{"source"}
 
-// sourceDocs and sourceValues stand in the same order; the states come last.
+// sourceDocs lists the source metrics in the order of sourceSum.values, followed by the state gauge.
 var sourceDocs = []metricDoc{
 	{Name: "gesta_source_lag_seconds", Labels: bySource,
 		Help: "Replication lag: time from the latest change's upstream commit to its commit in Gesta or, while the source is failing, time without progress."},
@@ -29,7 +29,7 @@ var sourceDocs = []metricDoc{
 
 var sourceStates = []string{source.Running, source.Starting, source.Retrying, source.Stopped, source.Paused}
 
-// sourceSum is a source with all parts that this node leads.
+// sourceSum aggregates the status of a source over the shards that this node leads.
 type sourceSum struct {
 	name   string
 	values [5]float64
@@ -44,8 +44,8 @@ func (s *sourceSum) add(part *gestav1.SourceStatus) {
 	}
 }
 
-// sumSources puts the parts of each source together, which come in the order of the names. The first sum is that of all sources that have
-// none of their own.
+// sumSources aggregates per-shard statuses by source. parts must be sorted by source name. The first element of the
+// result covers all sources beyond maxLabeledSources.
 func sumSources(parts []*gestav1.SourceStatus) []*sourceSum {
 	all := []*sourceSum{{name: subscription.Others, states: map[string]int{}}}
 	for _, part := range parts {

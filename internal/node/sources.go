@@ -16,17 +16,17 @@ import (
 	"github.com/gesta-db/gesta/internal/source/backed"
 )
 
-// WithOrigins says what sources can read, by their names in a declaration.
+// WithSources sets the available source connectors, keyed by their names in a source resource.
 func WithOrigins(all map[string]source.Factory) Option {
 	return func(o *options) { o.origins = maps.Clone(all) }
 }
 
-// WithTruths lets topics have their truth in Kafka: appends are written there, and what is there comes in.
+// WithBackedTopics enables Kafka-backed topics. Appends go to Kafka through write, and are ingested through read.
 func WithTruths(write backed.Factory, read source.Factory) Option {
 	return func(o *options) { o.truths, o.facts = write, read }
 }
 
-// startSources runs what is declared beside the leaders of this node's shards.
+// startSources registers the source API, and runs the sources on the shards that this node leads.
 func (n *Node) startSources(o *options) {
 	n.sources = source.NewSources(source.Options{
 		Declared: n.engine.host.Meta().Declared, Factories: o.origins, Topics: sourceTopics{n.engine.host.Meta()}, Limits: &n.config.Limits,
@@ -52,10 +52,10 @@ func (n *Node) startSources(o *options) {
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.engine.backed.Lead(ctx, lead.Shard, lead) })
 }
 
-// sourceTopics is where topics lie, for sources.
+// sourceTopics provides topic placement to sources.
 type sourceTopics struct{ meta *meta.Meta }
 
-// Shards are those that a topic lies on.
+// Shards returns the shards that store a topic, or nil if the topic does not exist.
 func (t sourceTopics) Shards(topic string) []uint32 {
 	found, ok := t.meta.Topic(topic)
 	switch {
@@ -67,13 +67,14 @@ func (t sourceTopics) Shards(topic string) []uint32 {
 	return []uint32{found.Shard}
 }
 
-// Has reports whether a stream lies on a shard.
+// Has reports whether a stream is stored on the given shard.
 func (t sourceTopics) Has(topic, key string, shard uint32) bool {
 	shards := t.Shards(topic)
 	return len(shards) > 0 && shards[partition.Of([]byte(key), len(shards))] == shard
 }
 
-// Ensure makes a topic on a shard, unless there is one that a source there can write to.
+// Ensure creates a topic on a shard if it does not exist. It returns an error if a source on that shard cannot write to
+// the topic.
 func (t sourceTopics) Ensure(ctx context.Context, topic string, shard uint32, whole bool) error {
 	if _, err := t.meta.EnsureTopic(ctx, topic, meta.Layout{Shards: []uint32{shard}}); err != nil {
 		return err
@@ -88,7 +89,7 @@ func (t sourceTopics) Ensure(ctx context.Context, topic string, shard uint32, wh
 	return nil
 }
 
-// tryTopic looks whether another system would do that is to have a topic's truth.
+// checkBackedTopic checks that the Kafka topic behind a Kafka-backed topic is usable.
 func (n *Node) tryTopic(ctx context.Context, open source.Factory, r *resource.Resource) ([]string, error) {
 	t, err := r.Topic()
 	if err != nil {
@@ -100,7 +101,7 @@ func (n *Node) tryTopic(ctx context.Context, open source.Factory, r *resource.Re
 	return n.tryOrigin(ctx, open, r, &resource.Source{Topic: r.Name, From: resource.FromStart}, t.Kafka, nil)
 }
 
-// trySource makes an origin as its worker will, and looks whether the other system would do, where the origin can tell.
+// checkSource creates a source's connector as its worker would and, if the connector supports it, checks the upstream.
 func (n *Node) trySource(ctx context.Context, open source.Factory, r *resource.Resource, s *resource.Source, by event.Reading) ([]string, error) {
 	if open == nil {
 		return nil, errs.New(errs.Invalid, "this binary was built without the %q source connector", s.Kind())

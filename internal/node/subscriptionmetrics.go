@@ -8,15 +8,15 @@ import (
 )
 
 const (
-	// namedSubscriptions bounds those that metrics tell apart: each is 14 series.
+	// maxLabeledSubscriptions limits how many subscriptions get their own label value. Each adds 14 series.
 	namedSubscriptions = 200
-	// summaryWithin bounds how long /metrics waits for subscriptions: less than a scrape may take.
+	// summaryTimeout limits how long /metrics waits for subscription summaries. It is shorter than a scrape timeout.
 	summaryWithin = 3 * time.Second
 )
 
 var bySubscription = []string{"subscription"}
 
-// subscriptionDocs and subscriptionValues stand in the same order; the states come last.
+// subscriptionDocs lists the subscription metrics in the order of subscriptionValues, followed by the state gauge.
 var subscriptionDocs = []metricDoc{
 	{Name: "gesta_subscription_lag_events", Labels: bySubscription,
 		Help: "Events after the subscription's checkpoint, also reported while it is paused or failing."},
@@ -74,7 +74,7 @@ func (m *metrics) subscriptionMetrics(summaries func(ctx context.Context, most i
 	})
 }
 
-// takenDocs are about what receivers take, in the order in which takenMetrics gives it.
+// sinkUsageDocs lists the sink resource metrics in the order in which sinkUsageMetrics emits them.
 var takenDocs = []metricDoc{
 	{Name: "gesta_postgres_connections",
 		Help: "Open connections of PostgreSQL sinks. All shards share one small pool per address."},

@@ -11,12 +11,12 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// WithReceivers says which receivers subscriptions can have, by their names in a declaration's `to`.
+// WithSinks sets the available sink connectors, keyed by their names in a subscription's `to` field.
 func WithReceivers(all map[string]subscription.Factory) Option {
 	return func(o *options) { o.receivers = all }
 }
 
-// WithReceiver is WithReceivers for one, beside those that were given before or in its place.
+// WithSink adds one sink connector, replacing any earlier one with the same name.
 func WithReceiver(name string, open subscription.Factory) Option {
 	return func(o *options) {
 		all := map[string]subscription.Factory{name: open}
@@ -29,21 +29,21 @@ func WithReceiver(name string, open subscription.Factory) Option {
 	}
 }
 
-// Taken is what receivers take of databases and of this machine.
+// SinkUsage describes the database connections and disk space that sinks use.
 type Taken struct {
-	// Connections lead to databases of PostgreSQL, MySQLConnections to those of MySQL and MariaDB.
+	// Connections counts open PostgreSQL connections, and MySQLConnections those to MySQL and MariaDB.
 	Connections, MySQLConnections int
-	// FileBytes are those of SQLite files and of their logs.
+	// FileBytes is the total size of the SQLite files and their write-ahead logs.
 	FileBytes int64
 }
 
-// WithTaken has metrics say what receivers take.
+// WithSinkUsage sets the function that supplies the sink resource metrics.
 func WithTaken(taken func() Taken) Option { return func(o *options) { o.taken = taken } }
 
-// busyBytes of appends that wait in a shard let what goes out wait.
+// busyBytes is the amount of queued append data above which a shard is busy, and delivery yields to appends.
 const busyBytes = 1 << 20
 
-// startSubscriptions runs what is declared beside the leaders of this node's shards.
+// startSubscriptions registers the subscription API, and runs the subscriptions on the shards that this node leads.
 func (n *Node) startSubscriptions(receivers map[string]subscription.Factory, taken func() Taken) {
 	language := sync.OnceValue(filter.New)
 	n.subscriptions = subscription.NewSubscriptions(subscription.Options{
@@ -74,7 +74,7 @@ func (n *Node) shardLoad(number uint32) (newest uint64, busy bool) {
 	return 0, false
 }
 
-// askOthers asks all other nodes at once.
+// callOthers calls a peer method on all other nodes concurrently and returns their responses.
 func (n *Node) askOthers(ctx context.Context, method string, body []byte) []subscription.Answer {
 	nodes := otherNodes{n.engine}
 	others := nodes.Others()
@@ -90,13 +90,13 @@ func (n *Node) askOthers(ctx context.Context, method string, body []byte) []subs
 	return answers
 }
 
-// otherNodes is the way to the members of the cluster.
+// otherNodes provides access to the other members of the cluster.
 type otherNodes struct{ *engine }
 
-// Self is this node.
+// Self returns this node's replica ID.
 func (o otherNodes) Self() uint64 { return o.host.Identity().Replica }
 
-// Others are the others; a node that runs alone reaches none.
+// Others returns the replica IDs of the other members, or nil on a standalone node.
 func (o otherNodes) Others() (others []uint64) {
 	if o.peers == nil {
 		return nil
@@ -109,7 +109,7 @@ func (o otherNodes) Others() (others []uint64) {
 	return others
 }
 
-// Call asks another node.
+// Call calls a peer method on another node.
 func (o otherNodes) Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error) {
 	return o.peers.transport.Call(ctx, to, method, body)
 }

@@ -15,7 +15,7 @@ func names(of func(Field) string) []string {
 	return out
 }
 
-// didYouMean names the known word nearest to word, if one is near enough to be a slip of the fingers.
+// didYouMean returns a suggestion of the known word closest to word, or "" if none is close enough to explain a typo.
 func didYouMean(word string, known []string) string {
 	best, distance := "", max(2, len(word)/3)+1
 	for _, k := range known {
@@ -29,7 +29,7 @@ func didYouMean(word string, known []string) string {
 	return fmt.Sprintf("; did you mean %s?", best)
 }
 
-// editDistance counts the insertions, deletions and replacements of bytes between a and b.
+// editDistance returns the Levenshtein distance between a and b, in bytes.
 func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -12,15 +12,16 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/commands"
 )
 
-// What the server does itself is no caller's, and never refused.
+// Callers for the server's own requests, which access control never denies.
 var (
 	server = gateway.Caller{Identity: authz.Server()}
-	// subscriber is who asks entities for subscriptions.
+	// subscriptionCaller is the caller for commands and state queries made by subscriptions.
 	subscriber = gateway.Caller{Name: "subscription", Identity: authz.Server()}
 )
 
-// stateAfter is what an entity amounted to after an event: as the commit carried it, unless handlers write newer states
-// by now, else as `gesta state --at` says. So a receiver never meets an old state among new ones.
+// stateAfter returns an entity's state at a revision. It uses the snapshot stored in the commit unless handlers now
+// write a newer version of the state. Otherwise it computes the state, like `gesta state --at`. A sink therefore never
+// sees old state versions mixed with new ones.
 func (n *Node) stateAfter(
 	ctx context.Context, kind, key string, revision uint64, carried *event.State,
 ) (*event.State, error) {
@@ -33,14 +34,14 @@ func (n *Node) stateAfter(
 	return o.State, err
 }
 
-// outdated reports whether handlers write newer versions of a state. Of those at other nodes that is known within a
-// second.
+// isStateOutdated reports whether any handler writes a newer version of the state than s. Information about handlers on
+// other nodes may be up to a second old.
 func (n *Node) outdated(kind string, s *event.State) bool {
 	newer := func(state string, version uint32) bool { return s.Type == state && s.Version < version }
 	return newer(n.gate.Writes(kind)) || newer(n.engine.host.Writes(kind))
 }
 
-// sendCommands opens a subscription's way to entities.
+// openEntitySink opens the sink that delivers a subscription's events to entities as commands.
 func (n *Node) sendCommands(id string, s *resource.Subscription) (subscription.Sink, error) {
 	return commands.Open(id, s, func(ctx context.Context, c *entity.Call) error {
 		_, err := n.gate.ExecuteOne(ctx, subscriber, c)

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	leastDiskFloor   = 64 * limits.MiB // one segment file of the default size must still fit
+	leastDiskFloor   = 64 * limits.MiB // leaves room for one segment of the default size
 	leastMemoryLimit = 64 * limits.MiB
 	mostDrainTimeout = time.Hour
 )
 
-// Validate checks every setting, each alone and as they stand together. The error is invalid and names the setting; it
-// touches nothing but the TLS files, which it reads.
+// Validate checks each setting and their combinations. It returns an invalid error that names the offending setting. It
+// reads the TLS files, but modifies nothing.
 func (c *Config) Validate() error {
 	for _, check := range []func() error{c.checkPaths, c.checkAddresses, c.checkSizes, c.checkLog, c.checkHTTP, c.checkDoorCaller, c.checkInitialAccess, c.checkTLS, c.checkCluster, c.checkExposure, c.checkAdmin, c.Limits.Validate} {
 		if err := check(); err != nil {
@@ -28,10 +28,11 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// refuse is the one form of a bad setting: names in file and flag, so that it is found wherever it was written.
+// invalidSetting returns the error for a bad setting. The message includes both the setting's name and its flag, so
+// that users can find it wherever they set it.
 func refuse(name, format string, args ...any) error {
 	where, field := name, name
-	if f, ok := FieldOf(name); ok { // what a program gives has none
+	if f, ok := FieldOf(name); ok { // addresses of extra servers may have no setting
 		where, field = name+" (--"+f.Flag()+")", f.stableName()
 	}
 	return errs.New(errs.Invalid, where+" "+format, args...).With("field", field)
@@ -48,7 +49,7 @@ func (c *Config) checkAddresses() error {
 	return checkApart(c.clientAddresses())
 }
 
-// checkApart refuses addresses that are none, or that two listeners have.
+// checkDistinct rejects addresses that are malformed or are used by two listeners.
 func checkApart(all []address) error {
 	taken := map[string]string{}
 	for _, a := range all {
@@ -124,16 +125,16 @@ func (c *Config) checkTLS() error {
 	return err
 }
 
-// prefersTLS reports whether plain text is taken beside TLS.
+// prefersTLS reports whether plaintext connections are accepted in addition to TLS.
 func (c *Config) prefersTLS() bool { return c.TLSMode == "prefer" }
 
-// plain reports whether who comes without TLS is answered.
+// acceptsPlaintext reports whether clients can connect without TLS.
 func (c *Config) plain() bool { return c.TLSCert == "" || c.prefersTLS() }
 
-// plainPeers reports whether nodes are answered that do not prove who they are, while the cluster is open.
+// acceptsPlaintextPeers reports whether unauthenticated peers are accepted in permissive mode.
 func (c *Config) plainPeers() bool { return c.Cluster.PeerCA == "" || c.prefersTLS() }
 
-// checkExposure keeps a server without TLS on loopback unless the operator has said otherwise in so many words.
+// checkExposure rejects non-loopback listeners that accept plaintext, unless the operator has set insecure.
 func (c *Config) checkExposure() error {
 	if k := c.Cluster; c.prefersTLS() && !c.Insecure && k.PeerListen != "" && !loopback(k.PeerListen) {
 		return c.refusePreferred("peer_listen", k.PeerListen)
@@ -160,7 +161,7 @@ func (c *Config) checkSecured(all []address) error {
 	return nil
 }
 
-// checkClients checks all addresses for clients, those of a program's own doors among them.
+// checkClients validates all client-facing addresses, including those of extra servers.
 func (c *Config) checkClients(all []address) error {
 	if err := checkApart(all); err != nil {
 		return err
@@ -168,13 +169,14 @@ func (c *Config) checkClients(all []address) error {
 	return c.checkSecured(all)
 }
 
-// exposed reports whether others can reach the server, in plain text.
+// exposed reports whether other hosts can connect to the server without TLS.
 func (c *Config) exposed(clients []address) bool {
 	open := c.plain() && slices.ContainsFunc(clients, func(a address) bool { return !loopback(a.addr) })
 	return open || c.Cluster.PeerListen != "" && c.plainPeers() && !loopback(c.Cluster.PeerListen)
 }
 
-// loopback: a host name other than localhost is not looked up, since what it means may change after the check.
+// isLoopback reports whether addr is a loopback IP address or localhost. It does not resolve other host names, because
+// their addresses may change after the check.
 func loopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {

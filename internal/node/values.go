@@ -29,7 +29,7 @@ func boolean(f Field, at func(*Config) *bool) Field {
 	return f
 }
 
-// parseBool takes the words of YAML too.
+// parseBool is like strconv.ParseBool, but also accepts the YAML spellings yes, no, on and off.
 func parseBool(s string) (bool, error) {
 	switch strings.ToLower(s) {
 	case "yes", "on":
@@ -128,7 +128,7 @@ func sizeText(n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-// roughSize writes a size for people, who need no bytes: 1.2 GiB.
+// roughSize formats a size approximately for display, for example "1.2 GiB".
 func roughSize(n uint64) string {
 	for _, unit := range sizeUnits {
 		if n >= uint64(unit.bytes) && unit.bytes > 1 {

@@ -15,18 +15,18 @@ const (
 	httpTimeoutRange = "100ms to 1h"
 )
 
-// HTTPConfig has the settings of the HTTP listener beside its address.
+// HTTPConfig holds the settings of the HTTP listener other than its address.
 type HTTPConfig struct {
-	HeaderTimeout time.Duration // for a request's headers to come
-	BodyTimeout   time.Duration // for a request's body to come
-	AnswerTimeout time.Duration // for an answer to be made and taken; each piece of one that goes on
+	HeaderTimeout time.Duration // for reading a request's headers
+	BodyTimeout   time.Duration // for reading a request's body
+	AnswerTimeout time.Duration // for producing and writing a response, or each chunk of a stream
 	IdleTimeout   time.Duration // between requests
-	Heartbeat     time.Duration // of server-sent events
-	CORSOrigins   string        // with commas between
-	Hosts         string        // with commas between
-	// MetricsPrivate shows a closed cluster's metrics to who may observe alone.
+	Heartbeat     time.Duration // interval for server-sent events
+	CORSOrigins   string        // comma-separated
+	Hosts         string        // comma-separated
+	// MetricsPrivate requires the observe permission for /metrics in enforced mode.
 	MetricsPrivate bool
-	// ClientCertificates has clients be asked for one here too.
+	// ClientCertificates makes the HTTP listener request client certificates too.
 	ClientCertificates bool
 }
 
@@ -52,7 +52,7 @@ func (n *Node) versionInfo() httpserver.Version {
 	}
 }
 
-// httpTimeouts are the settings of the HTTP listener that are durations.
+// httpTimeouts returns the HTTP settings that are durations.
 func httpTimeouts() []Field {
 	d := httpserver.DefaultSettings()
 	one := func(name string, otherwise time.Duration, help, reason string, at func(*Config) *time.Duration) Field {
@@ -74,7 +74,7 @@ func httpTimeouts() []Field {
 	}
 }
 
-// httpFields are the settings of the HTTP listener beside its address.
+// httpFields returns the settings of the HTTP listener other than its address.
 func httpFields() []Field {
 	origins := text(Field{Name: "cors_origins", Kind: Text, List: true, Range: "comma-separated origins such as https://example.org, or * for all",
 		Help:   "origins that may call the HTTP API from a browser (CORS)",

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// handlerFields are the settings of handlers that do not attach themselves.
+// handlerFields returns the settings for handlers that the server attaches itself, namely webhooks.
 func handlerFields() []Field {
 	return []Field{
 		text(Field{Name: "webhooks", Kind: Path, Help: "JSON file that lists webhook command handlers, with their URLs and entity kinds",
@@ -20,7 +20,7 @@ func handlerFields() []Field {
 	}
 }
 
-// readWebhooks reads the file of handlers; none when there is no file.
+// readWebhooks reads the webhook handler file. It returns nil if none is configured.
 func (c *Config) readWebhooks() ([]webhook.Config, error) {
 	if c.Webhooks == "" {
 		return nil, nil
@@ -36,7 +36,7 @@ func (c *Config) readWebhooks() ([]webhook.Config, error) {
 	return all, nil
 }
 
-// startWebhooks keeps the configured handlers attached until stopWebhooks.
+// startWebhooks keeps the configured webhook handlers attached until stopWebhooks is called.
 func (n *Node) startWebhooks(all []webhook.Config) {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stopWebhooks = stop
