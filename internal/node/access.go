@@ -1,118 +1,158 @@
 package node
 
 import (
-	"crypto/rand"
-	"crypto/subtle"
-	"io/fs"
-	"os"
-	"path/filepath"
+	"context"
 	"slices"
-	"strings"
+	"sync"
+	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/authn"
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// TokenName is the name of the file in the data directory that holds the node's admin token. Anyone who can read the
-// directory therefore has full access to the node. The token is regenerated at every start.
-const TokenName = "admin.token"
+// authorizer applies the access rules to the gateway's callers.
+type authorizer struct{ judge *authz.Judge }
 
-// adminAuth holds the credentials that identify this node's admin, and the conditions under which a caller without
-// credentials counts as an admin in permissive mode.
-type ownKeys struct {
-	token    string
-	file     string // path of an operator-supplied token file; may be empty
-	insecure bool   // the operator has opted to trust every caller
-	alone    bool   // the node listens only on loopback addresses
+// Authorize returns an error unless the caller may perform the action on the topic.
+func (a authorizer) Authorize(caller gateway.Caller, action gateway.Action, topic []byte) error {
+	return a.judge.Allow(identityOf(caller), action, topic)
 }
 
-// initAdminAuth generates the admin token and writes it to the data directory. If the write fails, for example because
-// the disk is full or read-only, the node still starts, but no caller can obtain the token.
-func (n *Node) openAccess(o *options) error {
-	if file := n.config.AdminTokenFile; file != "" {
-		if _, err := readToken(file); err != nil {
-			return err
+// Sees reports whether the caller may perform the action on the topic. It is used to filter responses.
+func (a authorizer) Sees(caller gateway.Caller, action gateway.Action, topic []byte) bool {
+	return a.judge.May(identityOf(caller), action, topic)
+}
+
+// Grant authorizes a long-lived call and returns its grant.
+func (a authorizer) Grant(caller gateway.Caller, action gateway.Action, topic []byte) (*authz.Grant, error) {
+	return a.judge.Grant(identityOf(caller), action, topic)
+}
+
+// identityOf returns the caller's authenticated identity. A program that embeds the node acts as the server itself.
+func identityOf(caller gateway.Caller) *authz.Identity {
+	if caller.Identity == nil && caller.Local {
+		return authz.Server()
+	}
+	return caller.Identity
+}
+
+// initAuthn creates the authentication server. It must run before the gateway is created.
+func (n *Node) initAuthn(o *options) {
+	group := n.engine.host.Meta()
+	n.issuers = n.newIssuers(o)
+	n.authn = authn.New(authn.Options{
+		Store: group, Known: n.accessStateKnown, Judge: &n.judge, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.fresh, Issuers: n.issuers,
+		Others: n.callMembers, MayChange: n.checkAccessChange, Logger: n.log.With("part", "access"),
+		Obstacles: func() []string { return n.enforcementWarnings(o) }, Unproved: func() string { return n.peerAuthProblem(o) },
+		Refused: func(r authz.Refusal) {
+			n.metrics.refused.WithLabelValues(r.Action).Add(float64(r.Count))
+			n.log.Warn("refused", "caller", r.Subject, "addr", r.Addr, "program", r.Program, "action", r.Action, "topic", r.Topic, "reason", r.Reason, "times", r.Count)
+		},
+	})
+	n.authn.Update()
+}
+
+// serveAccess registers the access-control API.
+func (n *Node) serveAccess() {
+	gestav1.RegisterAccessServer(n.gate.Admin(), n.authn)
+	if n.engine.peers != nil {
+		n.engine.peers.access.Store(n.authn)
+	}
+}
+
+// accessStateKnown reports whether this node has received the cluster's access-control state. A joining node has none
+// at first. A bootstrapping node always has it, because its log starts with the creation of the cluster.
+func (n *Node) accessStateKnown() bool {
+	id := n.engine.host.Identity()
+	founded := len(id.Founders) == 0 || slices.ContainsFunc(id.Founders, func(f cluster.Founder) bool { return f.Replica == id.Replica })
+	return n.engine.peers == nil || founded ||
+		slices.ContainsFunc(n.engine.host.Meta().Members(), func(m meta.Member) bool { return m.Replica == id.Replica })
+}
+
+// awaitAccess waits, for a limited time, until a joining node has received the access-control state. After a timeout,
+// startup continues and the node denies reads and writes until the state arrives.
+func (n *Node) awaitAccess(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, meta.Patience)
+	defer cancel()
+	look := time.NewTicker(10 * time.Millisecond)
+	defer look.Stop()
+	for !n.accessStateKnown() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-look.C:
 		}
 	}
-	all := append(n.config.addresses(), o.addresses()...)
-	n.ownKeys = ownKeys{
-		token: "gesta_" + strings.ToLower(rand.Text()), file: n.config.AdminTokenFile, insecure: n.config.Insecure,
-		alone: !slices.ContainsFunc(all, func(a address) bool { return a.addr != "" && !loopback(a.addr) }),
-	}
-	if err := writePrivate(n.folder.fs, filepath.Join(n.folder.dir, TokenName), []byte(n.ownKeys.token+"\n")); err != nil {
-		n.log.Warn("failed to write the admin token; commands that require it are denied until the next start", "file", TokenName, "error", err)
-	}
-	return nil
+	n.authn.Update()
 }
 
-// minTokenLength is the minimum length of an operator-supplied token. It makes guessing impractical.
-const leastToken = 20
-
-// readToken reads an operator-supplied token. The file is read on every call, so it can be rotated at run time.
-func readToken(file string) (string, error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return "", errs.New(errs.Invalid, "cannot read admin_token_file: %w", err).With("field", "admin_token_file")
-	}
-	token := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
-	if len(token) < leastToken || strings.ContainsAny(token, " \t\r\n") {
-		return "", errs.New(errs.Invalid, "admin_token_file: %s must contain a single token of at least %d characters; generate one with openssl rand -hex 32", file, leastToken).
-			With("field", "admin_token_file")
-	}
-	return token, nil
-}
-
-// writePrivate writes a file that only the server's user can read. The file is not synced and may be lost in a crash.
-func writePrivate(fsys vfs.FS, name string, text []byte) error {
-	if err := fsys.Remove(name); err != nil && !isNotExist(err) {
-		return err
-	}
-	f, err := fsys.Create(name)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if modes, ok := fsys.(interface {
-		Chmod(name string, mode fs.FileMode) error
-	}); ok {
-		if err := modes.Chmod(name, 0o600); err != nil {
-			return err
+// enforcementWarnings lists the problems that enabling access control would cause on this node.
+func (n *Node) enforcementWarnings(o *options) (all []string) {
+	if n.config.DoorCaller == "" {
+		for _, d := range o.extraServers {
+			all = append(all, "clients of the "+d.Name+" listener on node "+n.ID()+" usually send no credentials and would be denied; assign them a subject with the compat_subject setting")
 		}
 	}
-	_, err = f.WriteAt(text, 0)
-	return err
+	for _, what := range n.issuers.Problems() {
+		all = append(all, "on node "+n.ID()+", "+what)
+	}
+	return all
 }
 
-// isAdmin reports whether the caller presented the node's admin token or the operator-supplied token.
-func (a *ownKeys) isAdmin(who gateway.Caller) bool { return a.own(who.Token) != "" }
-
-// tokenSource describes which admin token matches the presented one. It returns "" if neither matches.
-func (a *ownKeys) own(shown authz.Token) string {
-	switch {
-	case shown == "":
-		return ""
-	case same(string(shown), a.token):
-		return "this node's " + TokenName
-	case a.file == "":
-		return ""
+// callMembers calls a peer method on all other members concurrently and returns their responses.
+func (n *Node) callMembers(ctx context.Context, method string, body []byte) (answers []authn.Answer) {
+	nodes := otherNodes{n.engine}
+	var others []meta.Member
+	for _, m := range nodes.host.Meta().Members() {
+		if m.Replica != nodes.Self() {
+			others = append(others, m)
+		}
 	}
-	if token, err := readToken(a.file); err != nil || !same(string(shown), token) {
-		return ""
+	answers = make([]authn.Answer, len(others))
+	var asked sync.WaitGroup
+	for i, m := range others {
+		asked.Go(func() {
+			a := &answers[i]
+			if a.Node = m.Node; n.engine.peers == nil {
+				a.Err = errs.New(errs.Unavailable, "this node has no peer connections")
+				return
+			}
+			a.Body, a.Err = nodes.Call(ctx, m.Replica, method, body)
+		})
 	}
-	return "the token in admin_token_file"
+	asked.Wait()
+	return answers
 }
 
-func same(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
-
-// checkExternal returns an error unless the caller may apply resources that connect to external systems.
-func (a *ownKeys) reaches(who gateway.Caller) error {
-	switch {
-	case a.insecure, a.isAdmin(who), who.Local, a.alone && loopback(who.Addr) && !who.Forwarded:
+// checkAccessChange returns an error unless the caller may change the access-control configuration. The check applies
+// in permissive mode too, because the change takes effect once access control is enforced.
+func (n *Node) checkAccessChange(caller gateway.Caller) error {
+	if n.isTrusted(caller) {
 		return nil
-	case who.Token != "":
-		return errs.New(errs.Forbidden, "applying a resource that connects to an external system requires this node's admin token, and the token sent does not match; use the file %s in the data directory, which changes at every start, or set admin_token_file for a permanent token", TokenName)
 	}
-	return errs.New(errs.Forbidden, "only an admin may apply a resource that connects to an external system on a node that is exposed to the network; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
+	return errs.New(errs.Forbidden, "only an admin may change access control on a node that is exposed to the network; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
+}
+
+// checkExternalAccess returns an error unless the caller may apply resources that connect to external systems. Without
+// this check, any caller could make use of the node's secrets.
+func (n *Node) checkExternalAccess(caller gateway.Caller) error {
+	if n.isTrusted(caller) {
+		return nil
+	}
+	return n.adminAuth.checkExternal(caller)
+}
+
+// isTrusted reports whether the caller is an admin. It repeats the gateway's check, because access control may have
+// been enabled since then.
+func (n *Node) isTrusted(caller gateway.Caller) bool {
+	closed, one := n.judge.Policy().Closed, identityOf(caller)
+	if (closed || one != nil && one.Subject != "") && n.judge.Admits(one, authz.Admin, nil) {
+		return true
+	}
+	return !closed && n.adminAuth.checkExternal(caller) == nil
 }

@@ -16,28 +16,28 @@ import (
 // Whoever could use a node's secrets must be known, or there is nobody else.
 func TestWhoMayDeclareWhatReachesOthers(t *testing.T) {
 	near, far := gateway.Caller{Addr: "127.0.0.1:5"}, gateway.Caller{Addr: "10.0.0.2:5"}
-	with := func(who gateway.Caller, set func(*gateway.Caller)) gateway.Caller { set(&who); return who }
+	with := func(caller gateway.Caller, set func(*gateway.Caller)) gateway.Caller { set(&caller); return caller }
 	token := func(c *gateway.Caller) { c.Token = "right" }
 	wrong := func(c *gateway.Caller) { c.Token = "wrong" }
 	forwarded := func(c *gateway.Caller) { c.Forwarded = true }
 	for name, c := range map[string]struct {
-		a    ownKeys
-		who  gateway.Caller
-		want bool
+		a      adminAuth
+		caller gateway.Caller
+		want   bool
 	}{
-		"on this machine":                {ownKeys{alone: true}, near, true},
-		"through a proxy here":           {ownKeys{alone: true}, with(near, forwarded), false},
-		"on a machine that others reach": {ownKeys{}, near, false},
-		"from elsewhere":                 {ownKeys{}, far, false},
-		"an admin from elsewhere":        {ownKeys{}, with(far, token), true},
-		"an admin through a proxy":       {ownKeys{alone: true}, with(with(near, forwarded), token), true},
-		"with a wrong token":             {ownKeys{}, with(far, wrong), false},
-		"with a wrong token, here":       {ownKeys{alone: true}, with(near, wrong), true},
-		"where everybody may":            {ownKeys{insecure: true}, far, true},
-		"the program around the node":    {ownKeys{}, gateway.Caller{Local: true}, true},
+		"on this machine":                {adminAuth{loopbackOnly: true}, near, true},
+		"through a proxy here":           {adminAuth{loopbackOnly: true}, with(near, forwarded), false},
+		"on a machine that others reach": {adminAuth{}, near, false},
+		"from elsewhere":                 {adminAuth{}, far, false},
+		"an admin from elsewhere":        {adminAuth{}, with(far, token), true},
+		"an admin through a proxy":       {adminAuth{loopbackOnly: true}, with(with(near, forwarded), token), true},
+		"with a wrong token":             {adminAuth{}, with(far, wrong), false},
+		"with a wrong token, here":       {adminAuth{loopbackOnly: true}, with(near, wrong), true},
+		"where everybody may":            {adminAuth{insecure: true}, far, true},
+		"the program around the node":    {adminAuth{}, gateway.Caller{Local: true}, true},
 	} {
 		c.a.token = "right"
-		if err := c.a.reaches(c.who); (err == nil) != c.want || err != nil && errs.CodeOf(err) != errs.Forbidden {
+		if err := c.a.checkExternal(c.caller); (err == nil) != c.want || err != nil && errs.CodeOf(err) != errs.Forbidden {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -52,7 +52,7 @@ func TestAChosenToken(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	a := ownKeys{token: "own", file: file}
+	a := adminAuth{token: "own", file: file}
 	first, second := strings.Repeat("a", 40), strings.Repeat("b", 40)
 	for _, c := range []struct {
 		text  string
@@ -88,10 +88,10 @@ func TestTheAdminsTokenIsNewAndPrivate(t *testing.T) {
 			t.Fatal(info, err)
 		}
 		text, err := os.ReadFile(name)
-		if err != nil || strings.TrimSpace(string(text)) != n.ownKeys.token {
+		if err != nil || strings.TrimSpace(string(text)) != n.adminAuth.token {
 			t.Fatalf("%s %v", text, err)
 		}
-		tokens = append(tokens, n.ownKeys.token)
+		tokens = append(tokens, n.adminAuth.token)
 		if err := n.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +109,7 @@ func TestTrustedCallers(t *testing.T) {
 	}
 	here := gateway.Caller{Addr: "127.0.0.1:9", Identity: &authz.Identity{}}
 	for name, c := range map[string]struct {
-		who          gateway.Caller
+		caller       gateway.Caller
 		open, closed bool
 	}{
 		"an admin":                    {ops(time.Time{}), true, true},
@@ -118,10 +118,10 @@ func TestTrustedCallers(t *testing.T) {
 		"the program around it":       {gateway.Caller{Local: true}, true, true},
 	} {
 		for _, closed := range []bool{false, true} {
-			n := &Node{ownKeys: ownKeys{alone: true}}
+			n := &Node{adminAuth: adminAuth{loopbackOnly: true}}
 			n.judge.Tick(now)
 			n.judge.Set(authz.NewPolicy(authz.Facts{Closed: closed, Rules: []authz.Rule{{Name: "admins", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Admin}}}}))
-			if got := n.trusts(c.who); got != (closed && c.closed || !closed && c.open) {
+			if got := n.isTrusted(c.caller); got != (closed && c.closed || !closed && c.open) {
 				t.Errorf("%s, closed %v: %v", name, closed, got)
 			}
 		}

@@ -219,7 +219,7 @@ func TestBackedTopic(t *testing.T) {
 // TestWhereTheTruthIsStays: a topic with a history of its own gets no other truth, and nobody else writes to one that has its truth elsewhere.
 func TestWhereTheTruthIsStays(t *testing.T) {
 	facts := newFacts()
-	n := start(t, testConfig(t, t.TempDir()), newElsewhere().option(), facts.origins())
+	n := start(t, testConfig(t, t.TempDir()), newElsewhere().option(), facts.sources())
 	put(t, dial(t, n), "orders", "7")
 	for name, declared := range map[string]string{
 		"events of its own":       backedTopic,

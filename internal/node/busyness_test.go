@@ -7,10 +7,10 @@ import (
 
 // Load is told of the last seconds, not since the start.
 func TestLoadIsThatOfTheLastSeconds(t *testing.T) {
-	var b busyness
+	var b loadTracker
 	at := time.Now()
 	note := func(after time.Duration, appends uint64, processor time.Duration) {
-		b.note(sample{at.Add(after), appends, processor})
+		b.record(sample{at.Add(after), appends, processor})
 	}
 	note(0, 5, time.Second)
 	if l := b.load(); l.Appends != 0 || l.Processors != 0 {

@@ -61,12 +61,12 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	cert, key := certificate(t)
 	replace(t, c.TLSCert, cert)
 	expect("at once", true, first)
-	at.Advance(lookAtFilesEvery)
+	at.Advance(reloadCheckInterval)
 	expect("without its key", true, first)
-	at.Advance(lookAtFilesEvery)
+	at.Advance(reloadCheckInterval)
 	expect("still without its key", true, first)
 	replace(t, c.TLSKey, key)
-	at.Advance(lookAtFilesEvery)
+	at.Advance(reloadCheckInterval)
 	second := expect("renewed", false, first)
 	if got := strings.Count(told.String(), "failed to reload"); got != 1 {
 		t.Errorf("told %d times: %s", got, told.String())
@@ -81,7 +81,7 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	third, key := certificate(t)
 	replace(t, c.TLSCert, third)
 	replace(t, c.TLSKey, key)
-	at.Advance(lookAtFilesEvery)
+	at.Advance(reloadCheckInterval)
 	if now := peers(); string(now.Certificates[0].Certificate[0]) == second || now.RootCAs.Equal(was.RootCAs) || now.ClientCAs.Equal(was.ClientCAs) {
 		t.Error("peers are shown the old certificate, or held to the old authority")
 	}
@@ -110,7 +110,7 @@ func TestNodesNeedCertificatesForBothEnds(t *testing.T) {
 	cert, key := by.sign(public)
 	replace(t, c.Cluster.PeerCert, cert)
 	replace(t, c.Cluster.PeerKey, key)
-	at.Advance(lookAtFilesEvery)
+	at.Advance(reloadCheckInterval)
 	if now := s.peers()().Certificates[0].Leaf; !now.Equal(was) || !told.has("clientAuth") {
 		t.Error("a certificate is shown that other nodes refuse, or the log does not say why it is not")
 	}
@@ -126,10 +126,10 @@ func TestTheFormerAuthorityHoldsForAnHour(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	trusts := func(when string, who *authority, want bool) {
+	isTrusted := func(when string, caller *authority, want bool) {
 		t.Helper()
 		other := Config{}
-		who.shows(&other, "127.0.0.1")
+		caller.shows(&other, "127.0.0.1")
 		pair, err := readPair(other.TLSCert, other.TLSKey)
 		if err != nil {
 			t.Fatal(err)
@@ -139,20 +139,20 @@ func TestTheFormerAuthorityHoldsForAnHour(t *testing.T) {
 			t.Errorf("%s: %v", when, err)
 		}
 	}
-	trusts("at first", old, true)
-	trusts("at first", next, false)
+	isTrusted("at first", old, true)
+	isTrusted("at first", next, false)
 	replace(t, c.Cluster.PeerCA, next.file)
-	at.Advance(lookAtFilesEvery)
-	trusts("changed", old, true)
-	trusts("changed", next, true)
+	at.Advance(reloadCheckInterval)
+	isTrusted("changed", old, true)
+	isTrusted("changed", next, true)
 	cert, key := next.sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	replace(t, c.TLSCert, cert)
 	replace(t, c.TLSKey, key)
-	at.Advance(formerHolds / 2)
-	trusts("after the node's own renewal", old, true)
-	at.Advance(formerHolds / 2)
-	trusts("an hour later", old, false)
-	trusts("an hour later", next, true)
+	at.Advance(caGracePeriod / 2)
+	isTrusted("after the node's own renewal", old, true)
+	at.Advance(caGracePeriod / 2)
+	isTrusted("an hour later", old, false)
+	isTrusted("an hour later", next, true)
 }
 
 // A certificate that ends is spoken of in time: in the log, in the cluster's status and in a metric. One that has ended is named before what
@@ -169,7 +169,7 @@ func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
 	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(told, nil))))
 	expect := func(when, says string) {
 		t.Helper()
-		if got := strings.Join(n.about().Reasons, "; "); says == "" && got != "" || !strings.Contains(got, says) {
+		if got := strings.Join(n.localHealth().Reasons, "; "); says == "" && got != "" || !strings.Contains(got, says) {
 			t.Errorf("%s: %q", when, got)
 		}
 	}
@@ -185,21 +185,21 @@ func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
 	if !found {
 		t.Error("the metric does not say when the certificate ends")
 	}
-	at.Set(end.Add(-renewWithin))
+	at.Set(end.Add(-expiryWarningPeriod))
 	expect("a month before", "tls.cert expires at "+end.UTC().Format(time.RFC3339))
 	expect("a month before the authority's end", "the CA in tls.peer_ca")
 	testkit.Eventually(t, "the log has it", func() bool { return told.has("needs renewal") })
 	at.Set(end)
 	expect("at the end", "expired at")
-	if n.certificates.cutOff() == "" {
+	if n.certificates.peerCertExpired() == "" {
 		t.Error("the node does not know why the others refuse it")
 	}
 	end = end.Add(1000 * time.Hour)
 	cert, key := sign()
 	replace(t, c.TLSCert, cert)
 	replace(t, c.TLSKey, key)
-	at.Advance(lookAtFilesEvery)
-	if n.certificates.cutOff() != "" {
+	at.Advance(reloadCheckInterval)
+	if n.certificates.peerCertExpired() != "" {
 		t.Error("a new certificate is not taken")
 	}
 }

@@ -11,17 +11,17 @@ import (
 // What the server does itself goes on in a closed cluster: it delivers, and derives topics from others.
 func TestWorkersGoOnInAClosedCluster(t *testing.T) {
 	table := &ledgerTable{rows: map[string]int{}}
-	n := start(t, testConfig(t, t.TempDir()), table.receivers())
+	n := start(t, testConfig(t, t.TempDir()), table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x","table":"orders"}}}`)
 	declarations := "kind: source\nname: paid\ntopic: payments\nfrom: start\nevents:\n  topic: orders\n"
-	resources := gestav1.NewResourcesClient(n.gate.As(server))
+	resources := gestav1.NewResourcesClient(n.gate.As(serverCaller))
 	if _, err := resources.ApplyResources(t.Context(), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(declarations)}}}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := gestav1.NewAccessClient(n.gate.As(server)).CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Force: true}); err != nil {
+	if _, err := gestav1.NewAccessClient(n.gate.As(serverCaller)).CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
-	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Token: n.ownKeys.token})
+	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Token: n.adminAuth.token})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestWorkersGoOnInAClosedCluster(t *testing.T) {
 	}
 	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
 	testkit.Eventually(t, "the derived topic has it", func() bool {
-		topic, err := gestav1.NewTopicsClient(n.gate.As(server)).GetTopic(t.Context(), &gestav1.GetTopicRequest{Name: "payments"})
+		topic, err := gestav1.NewTopicsClient(n.gate.As(serverCaller)).GetTopic(t.Context(), &gestav1.GetTopicRequest{Name: "payments"})
 		return err == nil && topic.GetTopic().GetEvents() == 1
 	})
 }

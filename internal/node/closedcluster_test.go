@@ -19,13 +19,13 @@ func TestTokensHoldAtAllNodes(t *testing.T) {
 	}
 	c.start("n1", "n2", "n3")
 	c.acquainted("n1", 3)
-	calls := gestav1.NewAccessClient(c.nodes["n1"].gate.As(server))
+	calls := gestav1.NewAccessClient(c.nodes["n1"].gate.As(serverCaller))
 	closed, err := calls.CloseAccess(within(t), &gestav1.CloseAccessRequest{Force: true})
 	if err != nil || len(closed.GetSilentNodes()) != 0 {
 		t.Fatal(closed, err)
 	}
 	apply := "kind: access\nname: writers\nsubjects: [token:writer]\nactions: [read, append]\ntopics: [orders]\n"
-	resources := gestav1.NewResourcesClient(c.nodes["n2"].gate.As(server))
+	resources := gestav1.NewResourcesClient(c.nodes["n2"].gate.As(serverCaller))
 	if _, err := resources.ApplyResources(within(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(apply)}}}); err != nil {
 		t.Fatal(err)
 	}

@@ -23,16 +23,16 @@ type clusterMetrics struct {
 	repaired, damaged                                       prometheus.Counter
 	roundTrip                                               prometheus.Histogram
 
-	ways sync.Map // linkKey to *linkCounters; avoids a label lookup per frame
+	links sync.Map // linkKey to *linkCounters; avoids a label lookup per frame
 }
 
 // linkKey identifies the connection that carries one class of messages to or from a peer.
-type wayKey struct {
+type linkKey struct {
 	replica uint64
 	class   transport.Class
 }
 
-type way struct {
+type linkCounters struct {
 	sent, sentBytes, received, receivedBytes, dropped, lost prometheus.Counter
 }
 
@@ -63,10 +63,10 @@ func (m *metrics) clusterMetrics() {
 }
 
 // link returns the counters of a peer connection. They are cached only once the peer's node ID is known.
-func (c *clusterMetrics) way(replica uint64, class transport.Class, name func(uint64) string) *way {
-	key := wayKey{replica, class}
-	if w, ok := c.ways.Load(key); ok {
-		return w.(*way)
+func (c *clusterMetrics) link(replica uint64, class transport.Class, name func(uint64) string) *linkCounters {
+	key := linkKey{replica, class}
+	if w, ok := c.links.Load(key); ok {
+		return w.(*linkCounters)
 	}
 	node := name(replica)
 	known := node != ""
@@ -74,9 +74,9 @@ func (c *clusterMetrics) way(replica uint64, class transport.Class, name func(ui
 		node = "unknown"
 	}
 	of := func(v *prometheus.CounterVec) prometheus.Counter { return v.WithLabelValues(node, class.String()) }
-	w := &way{of(c.sent), of(c.sentBytes), of(c.received), of(c.receivedBytes), of(c.dropped), of(c.lost)}
+	w := &linkCounters{of(c.sent), of(c.sentBytes), of(c.received), of(c.receivedBytes), of(c.dropped), of(c.lost)}
 	if known {
-		c.ways.Store(key, w)
+		c.links.Store(key, w)
 	}
 	return w
 }
@@ -84,20 +84,20 @@ func (c *clusterMetrics) way(replica uint64, class transport.Class, name func(ui
 func (m *metrics) peerListener(name func(uint64) string) *transport.Listener {
 	c := &m.cluster
 	return &transport.Listener{
-		Connected: func(to uint64, class transport.Class) { c.way(to, class, name) },
-		Lost:      func(to uint64, class transport.Class, _ error) { c.way(to, class, name).lost.Inc() },
+		Connected: func(to uint64, class transport.Class) { c.link(to, class, name) },
+		Lost:      func(to uint64, class transport.Class, _ error) { c.link(to, class, name).lost.Inc() },
 		Sent: func(to uint64, class transport.Class, messages, bytes int) {
-			w := c.way(to, class, name)
+			w := c.link(to, class, name)
 			w.sent.Add(float64(messages))
 			w.sentBytes.Add(float64(bytes))
 		},
 		Received: func(from uint64, class transport.Class, messages, bytes int) {
-			w := c.way(from, class, name)
+			w := c.link(from, class, name)
 			w.received.Add(float64(messages))
 			w.receivedBytes.Add(float64(bytes))
 		},
 		Dropped: func(to uint64, class transport.Class, messages int) {
-			c.way(to, class, name).dropped.Add(float64(messages))
+			c.link(to, class, name).dropped.Add(float64(messages))
 		},
 		Refused:   func(reason string) { c.refused.WithLabelValues(reason).Inc() },
 		RoundTrip: func(_ uint64, took time.Duration) { c.roundTrip.Observe(took.Seconds()) },
@@ -130,7 +130,7 @@ func shardLabel(number uint32) string { return strconv.FormatUint(uint64(number)
 var nodeStates = []string{gateway.NodeReady, gateway.NodeNotReady, gateway.NodeDraining, gateway.NodeStopping, gateway.NodeSilent}
 
 // clusterGauges registers the gauges that describe the cluster as this node sees it.
-func (m *metrics) clusterGauges(c clusterDoor) {
+func (m *metrics) clusterGauges(c clusterService) {
 	m.gaugeFunc("gesta_cluster_feature_level", "Active feature level of the cluster.", func() float64 { return float64(c.host.Level()) })
 	m.group([]metricDoc{
 		{Name: "gesta_cluster_nodes", Help: "Cluster members by state, as seen by this node: ready, not_ready, draining, stopping or silent.", Labels: []string{"state"}},
@@ -144,23 +144,23 @@ func (m *metrics) clusterGauges(c clusterDoor) {
 		{Name: "gesta_shard_tolerates", Help: "Number of node failures that the shard can currently tolerate without losing quorum; -1 if it has no quorum.", Labels: []string{"shard"}},
 		{Name: "gesta_replica_lag_entries", Help: "Replication lag of a replica in Raft entries. Reported only by the leader.", Labels: []string{"shard", "node"}},
 		{Name: "gesta_replica_lag_seconds", Help: "Replication lag of a replica in whole seconds, capped at 600. Reported only by the leader.", Labels: []string{"shard", "node"}},
-	}, func(give func(int, float64, ...string)) {
+	}, func(emit func(int, float64, ...string)) {
 		nodes := c.nodes()
-		giveNodes(nodes, give)
+		emitNodeGauges(nodes, emit)
 		for _, g := range c.groups() {
 			label := shardLabel(g.Shard)
-			give(6, float64(len(g.Voters)), label)
-			give(7, float64(len(g.Learners)), label)
-			give(8, float64(g.Tolerates), label)
+			emit(6, float64(len(g.Voters)), label)
+			emit(7, float64(len(g.Learners)), label)
+			emit(8, float64(g.Tolerates), label)
 		}
 		for _, l := range c.host.Lags() {
-			give(9, float64(l.Entries), shardLabel(l.Group), l.Node)
-			give(10, l.Time.Seconds(), shardLabel(l.Group), l.Node)
+			emit(9, float64(l.Entries), shardLabel(l.Group), l.Node)
+			emit(10, l.Time.Seconds(), shardLabel(l.Group), l.Node)
 		}
 	})
 }
 
-func giveNodes(nodes []*gestav1.ClusterNode, give func(int, float64, ...string)) {
+func emitNodeGauges(nodes []*gestav1.ClusterNode, emit func(int, float64, ...string)) {
 	states := map[string]int{}
 	for _, n := range nodes {
 		states[n.State]++
@@ -170,13 +170,13 @@ func giveNodes(nodes []*gestav1.ClusterNode, give func(int, float64, ...string))
 				led++
 			}
 		}
-		give(1, float64(led), n.NodeId)
-		give(2, float64(n.DiskFreeBytes), n.NodeId)
-		give(3, truth(n.Connected), n.NodeId)
-		give(4, n.ClockOffset.AsDuration().Seconds(), n.NodeId)
-		give(5, n.RoundTrip.AsDuration().Seconds(), n.NodeId)
+		emit(1, float64(led), n.NodeId)
+		emit(2, float64(n.DiskFreeBytes), n.NodeId)
+		emit(3, boolToFloat(n.Connected), n.NodeId)
+		emit(4, n.ClockOffset.AsDuration().Seconds(), n.NodeId)
+		emit(5, n.RoundTrip.AsDuration().Seconds(), n.NodeId)
 	}
 	for _, state := range nodeStates {
-		give(0, float64(states[state]), state)
+		emit(0, float64(states[state]), state)
 	}
 }

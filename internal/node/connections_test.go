@@ -10,7 +10,7 @@ import (
 
 func TestClientsAmongFiles(t *testing.T) {
 	for files, want := range map[uint64]int64{0: 1 << 40, 10: 1, 300: 200, 1024: 683, 65536: 64512, 1<<63 - 1: 1 << 40} {
-		if got := clientsAmong(files); got != want {
+		if got := maxClientConnections(files); got != want {
 			t.Errorf("of %d files clients may have %d, want %d", files, got, want)
 		}
 	}
@@ -19,7 +19,7 @@ func TestClientsAmongFiles(t *testing.T) {
 // Clients beyond the limit are sent away with one line in the log, and there is room again when others have left.
 func TestConnectionsAreBounded(t *testing.T) {
 	var log strings.Builder
-	c := newConnections(fewestFiles+2, slog.New(slog.NewTextHandler(&log, nil)))
+	c := newConnLimiter(minReservedFiles+2, slog.New(slog.NewTextHandler(&log, nil)))
 	if c.limit != 2 {
 		t.Fatalf("the limit is %d", c.limit)
 	}
@@ -30,7 +30,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	defer l.Close()
 	accepted := make(chan net.Conn, 10)
 	go func() {
-		within := c.within(l)
+		within := c.wrap(l)
 		for {
 			conn, err := within.Accept()
 			if err != nil {

@@ -16,18 +16,18 @@ func (n *Node) withDerived(all map[string]source.Factory) map[string]source.Fact
 	if all == nil {
 		all = map[string]source.Factory{}
 	}
-	all["events"] = derived.New(originLog{n.engine.router, sourceTopics{n.engine.host.Meta()}})
+	all["events"] = derived.New(derivedInput{n.engine.router, sourceTopics{n.engine.host.Meta()}})
 	return all
 }
 
 // derivedInput is the view of the event log from which derived topics read.
-type originLog struct {
+type derivedInput struct {
 	router *router.Router
 	topics sourceTopics
 }
 
 // Shards returns the shards of a topic, or all shards if topic is empty.
-func (l originLog) Shards(topic string) []uint32 {
+func (l derivedInput) Shards(topic string) []uint32 {
 	if topic == "" {
 		return l.router.Shards()
 	}
@@ -35,7 +35,7 @@ func (l originLog) Shards(topic string) []uint32 {
 }
 
 // Read reads from a shard, which may be local or remote.
-func (l originLog) Read(ctx context.Context, shard uint32, spec event.ReadSpec) (event.Reader, error) {
+func (l derivedInput) Read(ctx context.Context, shard uint32, spec event.ReadSpec) (event.Reader, error) {
 	s, err := l.router.Shard(shard)
 	if err != nil {
 		return nil, err

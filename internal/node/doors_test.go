@@ -41,7 +41,7 @@ func TestNoListenerForgetsTheRules(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		for _, e := range entries() {
+		for _, e := range builtinListeners() {
 			ask, there := asks[e.name]
 			if !there {
 				t.Errorf("what does the listener %s ask of its callers? Add it here", e.name)
@@ -49,7 +49,7 @@ func TestNoListenerForgetsTheRules(t *testing.T) {
 			if ask == nil {
 				continue
 			}
-			for token, want := range map[string]int{"": 401, "gesta_unknown": 401, known: 403, n.ownKeys.token: 200} {
+			for token, want := range map[string]int{"": 401, "gesta_unknown": 401, known: 403, n.adminAuth.token: 200} {
 				if !closed {
 					want = 200
 				}
@@ -82,5 +82,5 @@ func bears(t *testing.T, url, token string) int {
 
 func asServer(t *testing.T) context.Context {
 	t.Helper()
-	return admin.WithCaller(t.Context(), server)
+	return admin.WithCaller(t.Context(), serverCaller)
 }

@@ -23,23 +23,23 @@ import (
 
 // engine holds the components behind the gateway: this node's part of the cluster, and its connections to other nodes.
 type engine struct {
-	host   *cluster.Host
-	peers  *peers // nil on a standalone node
-	shards shards
-	router *router.Router
-	backed *backed.Topics
-	book   *registry.Book
+	host    *cluster.Host
+	peers   *peers // nil on a standalone node
+	shards  shards
+	router  *router.Router
+	backed  *backed.Topics
+	schemas *registry.Book
 }
 
 // openEngine creates the cluster host and connects it to the peer transport. It does not open the host, because opening
 // may have to wait for other nodes.
-func openEngine(f *folder, c *Config, l listeners, m *metrics, with *options, removed func(error)) (*engine, error) {
+func openEngine(f *dataDir, c *Config, l listeners, m *metrics, with *options, removed func(error)) (*engine, error) {
 	log := with.log
 	self, err := c.member(f, l, *with)
 	if err != nil {
 		return nil, err
 	}
-	forming, err := c.forming(discover)
+	forming, err := c.bootstrapOptions(discover)
 	if err != nil {
 		return nil, err
 	}
@@ -47,11 +47,11 @@ func openEngine(f *folder, c *Config, l listeners, m *metrics, with *options, re
 		if err := checkListed(self, forming.Initial); err != nil {
 			return nil, err
 		}
-		if err := c.checkFounding(&forming); err != nil {
+		if err := c.checkBootstrap(&forming); err != nil {
 			return nil, err
 		}
 	}
-	recovering, err := f.recovering(with.network.Dial)
+	recovering, err := f.resumeRecovery(with.network.Dial)
 	if err != nil {
 		return nil, fmt.Errorf("forced recovery: %w", err)
 	}
@@ -59,44 +59,44 @@ func openEngine(f *folder, c *Config, l listeners, m *metrics, with *options, re
 	o := cluster.Options{
 		FS: f.fs, Dir: f.path, Self: self, Forming: forming, Factor: int(c.Cluster.Replication), Limits: &c.Limits, Transport: cluster.Alone{},
 		Identity: cluster.Identity{Node: f.identity.NodeID, Replica: f.identity.Incarnation, Cluster: f.identity.ClusterID, Founders: f.identity.Founders, Groups: f.identity.Groups, Closed: f.identity.Closed},
-		Closed:   c.InitialAccess == beginsClosed, Keep: f.belong, Hold: f.hold, Clock: with.clock, Logger: log, Listener: m.clusterListener(), Removed: removed,
+		Closed:   c.InitialAccess == initialAccessEnforced, Keep: f.setCluster, Hold: f.addGroup, Clock: with.clock, Logger: log, Listener: m.clusterListener(), Removed: removed,
 		Yield: func(shard uint32) bool { return e.router.Yield(shard) },
 		Shard: func(number uint32) shard.Options {
 			o := shardOptions(f, c, m, with, number)
 			o.Leads = func(s *shard.Shard, term uint64) { e.router.Leading(number, s, term) }
 			o.Divert, o.Elsewhere = e.backed.Take, e.backed.Has
-			o.Check, o.JSON, o.Names = e.book.Check, e.book.Data, e.book.Names
+			o.Check, o.JSON, o.Names = e.schemas.Check, e.schemas.Data, e.schemas.Names
 			return o
 		},
 	}
 	if recovering {
-		o.Recovered, o.DropTokens = f.recovered, f.dropTokens
+		o.Recovered, o.DropTokens = f.finishRecovery, f.dropTokens
 	}
-	if l.at("peer") != nil {
+	if l.byName("peer") != nil {
 		if e.peers, err = newPeers(c, f, with, m, forming.Join); err != nil {
 			return nil, err
 		}
-		o.Transport = wire{e.peers.transport}
+		o.Transport = hostTransport{e.peers.transport}
 	}
 	e.host = cluster.New(o)
-	e.book = registry.New(declared{e.host}, log.With("part", "schemas"))
+	e.schemas = registry.New(resourceStore{e.host}, log.With("part", "schemas"))
 	e.shards = shards{e.host}
-	e.backed = e.truths(c, with)
-	e.router = router.New(e.routing(c, m, with))
+	e.backed = e.newBackedTopics(c, with)
+	e.router = router.New(e.routerOptions(c, m, with))
 	return e, nil
 }
 
 // newBackedTopics creates the component that handles appends to Kafka-backed topics.
-func (e *engine) truths(c *Config, with *options) *backed.Topics {
+func (e *engine) newBackedTopics(c *Config, with *options) *backed.Topics {
 	return backed.New(backed.Options{
 		Declared: func(kind string) ([]resource.Resource, uint64, <-chan struct{}) { return e.host.Meta().Declared(kind) },
 		Backed:   func() map[string]uint32 { return e.host.Meta().Backed() },
-		Open:     with.truths, Limits: &c.Limits, Logger: with.log.With("part", "backed"),
+		Open:     with.backedWriter, Limits: &c.Limits, Logger: with.log.With("part", "backed"),
 	})
 }
 
 // routerOptions returns the options with which the router locates shards.
-func (e *engine) routing(c *Config, m *metrics, with *options) router.Options {
+func (e *engine) routerOptions(c *Config, m *metrics, with *options) router.Options {
 	o := router.Options{
 		Cluster: e.shards, Topics: e.shards, Self: e.host.Identity().Replica, Limits: &c.Limits, Clock: with.clock,
 		Logger: with.log.With("part", "router"), Panicked: m.workerPanics.Inc,
@@ -108,7 +108,7 @@ func (e *engine) routing(c *Config, m *metrics, with *options) router.Options {
 }
 
 // entityPeers returns the transport for commands to entities on other nodes, or nil on a standalone node.
-func (e *engine) others() gateway.Nodes {
+func (e *engine) entityPeers() gateway.Nodes {
 	if e.peers == nil {
 		return nil
 	}
@@ -119,30 +119,30 @@ func (e *engine) others() gateway.Nodes {
 func discover(setting string) (func(context.Context) ([]string, error), error) {
 	finder, err := discovery.Parse(setting)
 	if err != nil {
-		return nil, refuse("discover", "is not a valid discovery method: %w", err)
+		return nil, invalidSetting("discover", "is not a valid discovery method: %w", err)
 	}
 	return finder.Seeds, nil
 }
 
 // member returns the membership record that this node advertises to the cluster.
-func (c *Config) member(f *folder, l listeners, with options) (meta.Member, error) {
+func (c *Config) member(f *dataDir, l listeners, with options) (meta.Member, error) {
 	m := meta.Member{
 		Node: f.identity.NodeID, Replica: f.identity.Incarnation, Zone: c.Cluster.Zone, Version: with.version, Feature: with.feature,
-		GRPC: advertised(c.Cluster.Advertise, l.at("grpc")), HTTP: advertised(c.Cluster.HTTPAdvertise, l.at("http")), Peer: advertised(c.Cluster.PeerAdvertise, l.at("peer")),
+		GRPC: advertised(c.Cluster.Advertise, l.byName("grpc")), HTTP: advertised(c.Cluster.HTTPAdvertise, l.byName("http")), Peer: advertised(c.Cluster.PeerAdvertise, l.byName("peer")),
 	}
-	if l.at("peer") == nil {
+	if l.byName("peer") == nil {
 		m.Peer = "" // do not advertise an address without a listener
 		return m, nil
 	}
 	return m, checkAdvertised("peer_advertise", m.Peer)
 }
 
-func shardOptions(f *folder, c *Config, m *metrics, with *options, number uint32) shard.Options {
+func shardOptions(f *dataDir, c *Config, m *metrics, with *options, number uint32) shard.Options {
 	log := with.log.With("group", "shard", "shard", number)
 	name := fmt.Sprintf("%04d", number)
 	o := shard.Options{
 		Config: shard.Config{
-			Number: number, Cluster: event.FoundedCluster(f.who().ClusterID), Replica: f.who().Incarnation, Limits: c.Limits,
+			Number: number, Cluster: event.FoundedCluster(f.currentIdentity().ClusterID), Replica: f.currentIdentity().Incarnation, Limits: c.Limits,
 			NewHistory: newHistory, Logger: log, Listener: shardListener(log, m),
 		},
 		FS: f.fs, Dir: f.path("shards", name), IndexDir: f.path("index", name), Clock: with.clock,
@@ -163,12 +163,12 @@ func newHistory() uint64 {
 
 // shardListener returns a listener that logs the shard events that matter to operators.
 func shardListener(log *slog.Logger, m *metrics) *shard.Listener {
-	told, damage := time.Now(), &damageLog{log: log, count: m.damage}
+	lastLogged, damage := time.Now(), &corruptionLog{log: log, count: m.corruption}
 	return &shard.Listener{
-		Damaged: damage.found,
+		Damaged: damage.report,
 		Loading: func(done, of int, since time.Duration) {
-			if since > time.Second && (time.Since(told) > time.Second || done == of) {
-				told = time.Now()
+			if since > time.Second && (time.Since(lastLogged) > time.Second || done == of) {
+				lastLogged = time.Now()
 				log.Info("loading the index", "segments", done, "of", of, "took", since.Round(time.Millisecond).String())
 			}
 		},
@@ -197,18 +197,18 @@ func (e *engine) close() error {
 }
 
 // topicStore adapts the meta group to the gateway's interface for topics.
-type topicsDoor struct {
+type topicStore struct {
 	*meta.Meta
 }
 
 // Topic returns the topic with the given name, if it exists.
-func (t topicsDoor) Topic(name []byte) (gateway.Topic, bool) {
+func (t topicStore) Topic(name []byte) (gateway.Topic, bool) {
 	found, ok := t.Meta.Topic(string(name))
 	return topicOf(found), ok
 }
 
 // Topics returns one page of topics and reports whether more follow.
-func (t topicsDoor) Topics(prefix, after string, limit int) ([]gateway.Topic, bool) {
+func (t topicStore) Topics(prefix, after string, limit int) ([]gateway.Topic, bool) {
 	found, more := t.Meta.Topics(prefix, after, limit)
 	topics := make([]gateway.Topic, len(found))
 	for i, f := range found {
@@ -222,31 +222,31 @@ func topicOf(t meta.Topic) gateway.Topic {
 }
 
 // EnsureTopic creates a topic with the given layout unless it already exists.
-func (t topicsDoor) EnsureTopic(ctx context.Context, name string, l gateway.Layout) (bool, error) {
+func (t topicStore) EnsureTopic(ctx context.Context, name string, l gateway.Layout) (bool, error) {
 	return t.Meta.EnsureTopic(ctx, name, meta.Layout(l))
 }
 
 // requireImportFeature returns a function that requires the feature level needed to import streams with their original
 // revisions and states, raising the cluster's level if possible.
-func historiesOf(group *meta.Meta) func(context.Context) error {
+func requireImportFeature(group *meta.Meta) func(context.Context) error {
 	return func(ctx context.Context) error {
 		return group.Require(ctx, meta.FeatureResources, "appending with first_revision or per-event states")
 	}
 }
 
 // cursorStore adapts the meta group to the gateway's interface for named cursors.
-type cursorsDoor struct {
+type cursorStore struct {
 	*meta.Meta
 }
 
 // Cursor returns the cursor with the given name, if it exists.
-func (c cursorsDoor) Cursor(name string) (gateway.Cursor, bool) {
+func (c cursorStore) Cursor(name string) (gateway.Cursor, bool) {
 	found, ok := c.Meta.Cursor(name)
 	return gateway.Cursor(found), ok
 }
 
 // Cursors returns one page of cursors, ordered by name, and reports whether more follow.
-func (c cursorsDoor) Cursors(prefix, after string, limit int) ([]gateway.Cursor, bool) {
+func (c cursorStore) Cursors(prefix, after string, limit int) ([]gateway.Cursor, bool) {
 	found, more := c.Meta.Cursors(prefix, after, limit)
 	list := make([]gateway.Cursor, len(found))
 	for i, f := range found {
@@ -256,7 +256,7 @@ func (c cursorsDoor) Cursors(prefix, after string, limit int) ([]gateway.Cursor,
 }
 
 // SetCursor creates or updates a cursor.
-func (c cursorsDoor) SetCursor(ctx context.Context, name, position string, expect *string) (gateway.Cursor, error) {
+func (c cursorStore) SetCursor(ctx context.Context, name, position string, expect *string) (gateway.Cursor, error) {
 	set, err := c.Meta.SetCursor(ctx, name, position, expect)
 	return gateway.Cursor(set), err
 }

@@ -19,9 +19,9 @@ import (
 )
 
 // newCommandIDPrefix returns a random prefix for the IDs assigned to commands that arrive without one.
-func newIDs() string { return strings.ToLower(rand.Text()[:13]) }
+func newCommandIDPrefix() string { return strings.ToLower(rand.Text()[:13]) }
 
-func (n *Node) grpcDoor() Door {
+func (n *Node) newGRPCServer() Door {
 	p := n.parts
 	n.grpc = grpcserver.New(grpcserver.Options{
 		Gateway: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, Plain: p.Plain, TraceEvery: uint64(n.config.TraceEvery), Attach: n.attach,
@@ -31,9 +31,9 @@ func (n *Node) grpcDoor() Door {
 }
 
 // attach attaches a remote handler's frame stream to the gateway and serves it.
-func (n *Node) attach(who gateway.Caller, frames *grpcserver.Frames) error {
+func (n *Node) attach(caller gateway.Caller, frames *grpcserver.Frames) error {
 	return remote.Serve(frames, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
-		return n.gate.Attach(ctx, who, hello, h)
+		return n.gate.Attach(ctx, caller, hello, h)
 	})
 }
 
@@ -46,7 +46,7 @@ func (n *Node) Attach(ctx context.Context, hello *gestav1.Hello) (handling.Link,
 
 // entityMetrics holds the metrics for entities and their handlers.
 type entityMetrics struct {
-	kinds    kinds
+	kinds    perKindMetrics
 	repeated prometheus.Counter
 	seconds  prometheus.Histogram
 	loads    prometheus.Histogram
@@ -71,7 +71,7 @@ func (m *metrics) entityMetrics() {
 	e.kinds.opened = m.counterVec("gesta_handler_breakers_opened_total", "Times that a circuit breaker opened.", "kind")
 	e.kinds.open = m.gaugeVec("gesta_handler_breakers_open", "Open circuit breakers. Commands fail immediately while a breaker is open.", "kind")
 	e.handlers = m.gauge("gesta_handlers", "Attached handler processes.")
-	e.kinds.begin()
+	e.kinds.init()
 }
 
 // entityListener returns a listener that updates the metrics and notifies other nodes when handlers attach or detach.

@@ -194,12 +194,12 @@ func TestDescriptionsThatDoNotParseAreRefused(t *testing.T) {
 func TestHandlersDescribeTheirEvents(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	serveNotes(t, within(t), gestav1.NewRuntimeClient(connect(t, n)), protobufHello(t))
-	described, err := clientOf(t, n).DescribedEvents(within(t), "note")
-	if err != nil || len(described) != 1 || described[0].Type != "written" || described[0].Message != "gesta.v1.Action" || len(described[0].Versions) != 1 {
-		t.Fatalf("%+v, %v", described, err)
+	metricFactory, err := clientOf(t, n).DescribedEvents(within(t), "note")
+	if err != nil || len(metricFactory) != 1 || metricFactory[0].Type != "written" || metricFactory[0].Message != "gesta.v1.Action" || len(metricFactory[0].Versions) != 1 {
+		t.Fatalf("%+v, %v", metricFactory, err)
 	}
 	declareAt(t, n, "kind: schema\nname: written\ntopic: note\ntype: written\nversions:\n  0: {message: gesta.v1.Action, descriptors: "+
-		base64.StdEncoding.EncodeToString(described[0].Descriptors)+"}\n")
+		base64.StdEncoding.EncodeToString(metricFactory[0].Descriptors)+"}\n")
 	if status, body := get(t, n, "/v1/messages/note"); status != http.StatusOK || !strings.Contains(body, "gesta.v1.Action") {
 		t.Errorf("by HTTP: %d %.200s", status, body)
 	}

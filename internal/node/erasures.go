@@ -16,13 +16,13 @@ import (
 func (n *Node) serveErasures(work *retention.Retention) {
 	group := n.engine.host.Meta()
 	server := retention.NewErasures(work, retention.ErasureOptions{
-		Topic: n.placeOf, Removed: group.Removed, Replicas: n.replicas, Self: n.ID(), ErasedUpTo: n.erasedUpTo, Readers: n.readers, Limits: &n.config.Limits,
+		Topic: n.topicPlacement, Removed: group.Removed, Replicas: n.replicas, Self: n.ID(), ErasedUpTo: n.erasedUpTo, Readers: n.erasureReaders, Limits: &n.config.Limits,
 		TopicEvents: n.topicEvents, UsersOf: group.UsersOf, DropTopic: group.DropTopic,
 		Allow: func(ctx context.Context) error {
 			return group.Require(ctx, meta.FeatureRemovals, "deleting events")
 		},
 		Others: func(ctx context.Context, method string, body []byte) []retention.Answer {
-			others := n.askOthers(ctx, method, body)
+			others := n.callOthers(ctx, method, body)
 			answers := make([]retention.Answer, len(others))
 			for i, a := range others {
 				answers[i] = retention.Answer(a)
@@ -36,22 +36,22 @@ func (n *Node) serveErasures(work *retention.Retention) {
 	}
 }
 
-func (n *Node) placeOf(ctx context.Context, topic string) (retention.Place, error) {
+func (n *Node) topicPlacement(ctx context.Context, topic string) (retention.Place, error) {
 	t, err := n.engine.router.Existing(ctx, []byte(topic))
 	if err != nil {
 		return retention.Place{}, err
 	}
-	return retention.Place{ShardOf: func(key string) uint32 { return t.ShardOf([]byte(key)) }, Kafka: t.Kafka, Reads: n.readStates(topic)}, nil
+	return retention.Place{ShardOf: func(key string) uint32 { return t.ShardOf([]byte(key)) }, Kafka: t.Kafka, Reads: n.readableStates(topic)}, nil
 }
 
 // readableStates returns the snapshot type and versions from which a topic's entities are loaded, or nil if they are
 // unknown. If no handler reports them, it falls back to the state that the topic's retention policy keeps, which every
 // handler must be able to read.
-func (n *Node) readStates(topic string) *event.States {
+func (n *Node) readableStates(topic string) *event.States {
 	if reads := n.engine.host.Reads(topic); reads != nil {
 		return reads
 	}
-	if kept := n.keptOf(topic); kept.State != "" {
+	if kept := n.compactionOf(topic); kept.State != "" {
 		return &event.States{Type: kept.State, Versions: []uint32{kept.Version}}
 	}
 	return nil
@@ -94,7 +94,7 @@ func (n *Node) erasedUpTo() map[uint32]uint64 {
 
 // erasureReaders returns the subscriptions and derived topics that may have read erased events. The list is incomplete
 // if some subscriptions cannot be queried.
-func (n *Node) readers(ctx context.Context, shards []uint32) (all []retention.Reader) {
+func (n *Node) erasureReaders(ctx context.Context, shards []uint32) (all []retention.Reader) {
 	list, err := n.consumers.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{})
 	if err != nil {
 		n.log.Warn("cannot list subscriptions; the erasure receipt is incomplete", "error", err)
@@ -109,7 +109,7 @@ func (n *Node) readers(ctx context.Context, shards []uint32) (all []retention.Re
 			continue
 		}
 		all = append(all, retention.Reader{
-			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Remains: remains(r.Name, spec),
+			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Remains: residualData(r.Name, spec),
 			Holds: func(topic, key string) bool {
 				return slices.ContainsFunc(l.GetHeld(), func(h *gestav1.HeldStream) bool { return !h.GetAlone() && h.GetTopic() == topic && h.GetKey() == key })
 			},
@@ -123,13 +123,13 @@ func (n *Node) readers(ctx context.Context, shards []uint32) (all []retention.Re
 		}
 		for _, shard := range shards {
 			at := uint64(math.MaxUint64) // progress is irrelevant if the erasure does not propagate
-			if !otherKeys(s) {
+			if !isRekeyed(s) {
 				if at, err = n.derivedUpTo(ctx, &declared[i], s, shard); err != nil {
 					at = 0
 				}
 			}
 			all = append(all, retention.Reader{
-				Kind: retention.HolderSource, Name: declared[i].Name, Shard: shard, Offset: at, Reads: s.Events.Reads, Remains: derivedRemains(s),
+				Kind: retention.HolderSource, Name: declared[i].Name, Shard: shard, Offset: at, Reads: s.Events.Reads, Remains: derivedResidualData(s),
 			})
 		}
 	}

@@ -360,7 +360,7 @@ func statesOfOneVersion(t *testing.T, n *Node, all ...*Node) {
 	move(3)
 	old := &event.State{Payload: event.Payload{Type: "stock"}}
 	testkit.Eventually(t, "all know the newer version", func() bool {
-		return !slices.ContainsFunc(all, func(n *Node) bool { return !n.outdated("stock", old) })
+		return !slices.ContainsFunc(all, func(n *Node) bool { return !n.isStateOutdated("stock", old) })
 	})
 	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
 	came := make(chan string, 3)

@@ -86,7 +86,7 @@ func serverFields() []Field {
 			func(c *Config) *string { return &c.LogLevel }),
 		text(Field{Name: "log.format", Kind: Text, Default: "auto", Range: "auto, text or json", Help: "log format. With auto, logs are text in a terminal and JSON otherwise"},
 			func(c *Config) *string { return &c.LogFormat }),
-	}, clusterFields(), handlerFields(), observeFields(), httpFields())
+	}, clusterFields(), handlerFields(), observabilityFields(), httpFields())
 }
 
 // limitFields returns a setting for each limit.

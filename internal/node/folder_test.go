@@ -53,7 +53,7 @@ func TestAFolderOfANewerFormat(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, identityName), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err := openFolder(vfs.OS(), dir, "")
+	_, err := openDataDir(vfs.OS(), dir, "")
 	if errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "newer version") {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestFoldersThatAreNotOurs(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, c.file), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			f, err := openFolder(vfs.OS(), dir, "")
+			f, err := openDataDir(vfs.OS(), dir, "")
 			if errs.CodeOf(err) != c.code {
 				t.Fatal(err)
 			}
@@ -96,7 +96,7 @@ func TestAFolderThatIsAFile(t *testing.T) {
 	if err := os.WriteFile(name, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openFolder(vfs.OS(), name, ""); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "data" {
+	if _, err := openDataDir(vfs.OS(), name, ""); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "data" {
 		t.Fatal(err)
 	}
 }
@@ -108,7 +108,7 @@ func TestPowerCutsWhileAFolderIsMade(t *testing.T) {
 			disk := crashfs.New(seed)
 			faults := faultfs.New(disk)
 			faults.FailNth(n)
-			f, err := openFolder(faults, "data", "")
+			f, err := openDataDir(faults, "data", "")
 			if err == nil && seed == 0 && faults.Count() < n {
 				return // there was no n-th operation
 			}
@@ -116,7 +116,7 @@ func TestPowerCutsWhileAFolderIsMade(t *testing.T) {
 			if err == nil {
 				made = &f.identity
 			}
-			again, err := openFolder(disk.Crash(), "data", "")
+			again, err := openDataDir(disk.Crash(), "data", "")
 			if err != nil {
 				t.Fatalf("operation %d, seed %d: %v", n, seed, err)
 			}
@@ -134,24 +134,24 @@ func TestWhoAFolderShowsIsDurable(t *testing.T) {
 		for seed := range uint64(16) {
 			disk := crashfs.New(seed)
 			faults := faultfs.New(disk)
-			f, err := openFolder(faults, "data", "")
+			f, err := openDataDir(faults, "data", "")
 			if err != nil {
 				t.Fatal(err)
 			}
 			faults.Fail(faultfs.Rule{After: n, Times: 1})
 			begun := faults.Count()
-			if f.belong("c", nil, false) == nil && faults.Count() <= begun+n {
+			if f.setCluster("c", nil, false) == nil && faults.Count() <= begun+n {
 				return // there was no n-th operation
 			}
 			disk = disk.CrashKeepAll()
 			disk.Forget()
-			shown, err := openFolder(disk, "data", "")
+			shown, err := openDataDir(disk, "data", "")
 			if err != nil {
 				t.Fatal(err)
 			}
-			again, err := openFolder(disk.CrashKeepSynced(), "data", "")
-			if err != nil || !reflect.DeepEqual(again.who(), shown.who()) {
-				t.Fatalf("operation %d, seed %d: %+v became %+v: %v", n, seed, shown.who(), again, err)
+			again, err := openDataDir(disk.CrashKeepSynced(), "data", "")
+			if err != nil || !reflect.DeepEqual(again.currentIdentity(), shown.currentIdentity()) {
+				t.Fatalf("operation %d, seed %d: %+v became %+v: %v", n, seed, shown.currentIdentity(), again, err)
 			}
 		}
 	}

@@ -61,7 +61,7 @@ func TestARemovedNodeStops(t *testing.T) {
 	for range cap(n.failed) {
 		n.fail(errs.New(errs.Unavailable, "the node was removed"))
 	}
-	if err := n.listeners.at("http").Close(); err != nil {
+	if err := n.listeners.byName("http").Close(); err != nil {
 		t.Fatal(err)
 	}
 	closed := make(chan error, 1)

@@ -27,8 +27,8 @@ type gaugeSources struct {
 // not export them, alerts on them would never fire.
 func (m *metrics) startGauges(version string, ready func() bool) {
 	m.group([]metricDoc{{Name: "gesta_build_info", Help: "Always 1. The labels identify the build.", Labels: []string{"go", "version"}}},
-		func(give func(int, float64, ...string)) { give(0, 1, runtime.Version(), version) })
-	m.gaugeFunc("gesta_ready", "1 if the node is serving requests and has caught up since it started, as reported by /ready; 0 during startup.", func() float64 { return truth(ready()) })
+		func(emit func(int, float64, ...string)) { emit(0, 1, runtime.Version(), version) })
+	m.gaugeFunc("gesta_ready", "1 if the node is serving requests and has caught up since it started, as reported by /ready; 0 during startup.", func() float64 { return boolToFloat(ready()) })
 }
 
 func (m *metrics) gauges(s gaugeSources) {
@@ -40,20 +40,20 @@ func (m *metrics) gauges(s gaugeSources) {
 		{Name: "gesta_entity_bytes", Help: "Estimated memory used by cached entities. Idle entities are evicted to stay within entity_cache_bytes."},
 		{Name: "gesta_commands_waiting", Help: "Commands waiting for a result."},
 		{Name: "gesta_entities_in_hand", Help: "Entities with a command or a state load in progress."},
-	}, func(give func(int, float64, ...string)) {
+	}, func(emit func(int, float64, ...string)) {
 		e := s.entities()
-		give(0, float64(e.Entities))
-		give(1, float64(e.Bytes))
-		give(2, float64(e.Pending))
-		give(3, float64(e.InHand))
+		emit(0, float64(e.Entities))
+		emit(1, float64(e.Bytes))
+		emit(2, float64(e.Pending))
+		emit(3, float64(e.InHand))
 	})
 	m.group([]metricDoc{
 		{Name: "gesta_disk_free_bytes", Help: "Free bytes on the data volume at the last check."},
 		{Name: "gesta_disk_floor_bytes", Help: "Free space below which appends are rejected (min_free_disk)."},
-	}, func(give func(int, float64, ...string)) {
+	}, func(emit func(int, float64, ...string)) {
 		d := s.disk()
-		give(0, float64(d.Free))
-		give(1, float64(d.Floor))
+		emit(0, float64(d.Free))
+		emit(1, float64(d.Floor))
 	})
 	m.gaugeFunc("gesta_index_heads_bytes", "Size of the stream head cache in bytes.", func() float64 { return float64(s.index().HeadsBytes) })
 	m.gaugeFunc("gesta_index_block_cache_bytes", "Size of the index block cache in bytes.", func() float64 { return float64(s.index().BlockCacheBytes) })
@@ -62,10 +62,10 @@ func (m *metrics) gauges(s gaugeSources) {
 	m.counterFunc("gesta_index_block_hits_total", "Index block cache hits.", func() float64 { return float64(s.index().BlockHits) })
 	m.counterFunc("gesta_index_block_misses_total", "Index block cache misses.", func() float64 { return float64(s.index().BlockMisses) })
 	m.counterFunc("gesta_log_freed_bytes_total", "Segment bytes reclaimed by deleting events.", func() float64 { return float64(s.freed()) })
-	m.group(shardGauges, func(give func(int, float64, ...string)) {
+	m.group(shardGauges, func(emit func(int, float64, ...string)) {
 		for number, values := range s.shards() {
 			for i, v := range values {
-				give(i, v, shardLabel(number))
+				emit(i, v, shardLabel(number))
 			}
 		}
 	})
@@ -95,7 +95,7 @@ var shardGauges = []metricDoc{
 
 func shardValues(s *gestav1.ShardStatus, queued int64, removals shard.Removals, stopped bool) []float64 {
 	lag := max(s.CommitIndex, s.AppliedIndex) - s.AppliedIndex
-	values := []float64{truth(stopped), truth(s.Role == "leader")}
+	values := []float64{boolToFloat(stopped), boolToFloat(s.Role == "leader")}
 	for _, n := range []uint64{s.Term, s.LastIndex, s.CommitIndex, s.AppliedIndex, lag, s.LastOffset, s.Segments, s.UnsealedSegments, s.LogBytes, s.IndexBytes} {
 		values = append(values, float64(n))
 	}
@@ -106,7 +106,7 @@ func shardValues(s *gestav1.ShardStatus, queued int64, removals shard.Removals, 
 	return append(values, float64(queued), float64(removals.Events), age.Seconds())
 }
 
-func truth(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}

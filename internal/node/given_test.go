@@ -129,7 +129,7 @@ func TestVariablesOfServicesDoNoHarm(t *testing.T) {
 // A file that was named by mistake is not read into memory whole.
 func TestFilesOfSettingsHaveALimit(t *testing.T) {
 	const endless = "/dev/zero"
-	if !isThere(endless) {
+	if !pathExists(endless) {
 		t.Skip("there is no endless file here")
 	}
 	cert, key := certificate(t)

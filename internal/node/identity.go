@@ -78,7 +78,7 @@ func (i Identity) encode() []byte {
 	if i.Closed {
 		body += "closed: true\n"
 	}
-	return fmt.Appendf(nil, "%scheck: %q\n", body, checkOf(body))
+	return fmt.Appendf(nil, "%scheck: %q\n", body, checksumOf(body))
 }
 
 func foundersText(founders []cluster.Founder) (list []string) {
@@ -102,7 +102,7 @@ func numbers(groups []uint32) (list []string) {
 	return list
 }
 
-func checkOf(body string) string {
+func checksumOf(body string) string {
 	return fmt.Sprintf("%08x", crc32.Checksum([]byte(body), crc32.MakeTable(crc32.Castagnoli)))
 }
 
@@ -111,28 +111,28 @@ func checkOf(body string) string {
 func decodeIdentity(name string, text []byte) (Identity, error) {
 	var f identityFile
 	if err := yaml.Unmarshal(text, &f); err != nil {
-		return Identity{}, damagedIdentity(name, "invalid YAML")
+		return Identity{}, corruptIdentity(name, "invalid YAML")
 	}
 	if f.Format > FormatVersion {
 		return Identity{}, errs.New(errs.Unsupported, "the data directory was written by a newer version of Gesta (%s has format %d, this version supports %d); use that version or a later one", name, f.Format, FormatVersion).With("file", name)
 	}
 	body, _, _ := strings.Cut(string(text), "check:")
 	incarnation, err := strconv.ParseUint(f.Incarnation, 16, 64)
-	if err != nil || incarnation == 0 || f.Format < 1 || f.NodeID == "" || f.Check != checkOf(body) {
-		return Identity{}, damagedIdentity(name, "checksum mismatch")
+	if err != nil || incarnation == 0 || f.Format < 1 || f.NodeID == "" || f.Check != checksumOf(body) {
+		return Identity{}, corruptIdentity(name, "checksum mismatch")
 	}
 	f.Identity.Incarnation = incarnation
 	for _, text := range f.Founders {
 		founder, err := parseFounder(text)
 		if err != nil {
-			return Identity{}, damagedIdentity(name, "invalid founders list")
+			return Identity{}, corruptIdentity(name, "invalid founders list")
 		}
 		f.Identity.Founders = append(f.Identity.Founders, founder)
 	}
 	return f.Identity, nil
 }
 
-func damagedIdentity(name, why string) error {
+func corruptIdentity(name, why string) error {
 	return errs.New(errs.Corrupt, "%s is corrupt (%s); restore this file from the latest backup of the data directory", name, why).With("file", name)
 }
 
@@ -159,7 +159,7 @@ func readIdentity(fsys vfs.FS, dir string) (Identity, error) {
 func CheckIdentity(fsys vfs.FS, dir string) error {
 	_, err := readIdentity(fsys, dir)
 	if isNotExist(err) {
-		return damagedIdentity(filepath.Join(dir, identityName), "file not found")
+		return corruptIdentity(filepath.Join(dir, identityName), "file not found")
 	}
 	return err
 }

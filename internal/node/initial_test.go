@@ -43,7 +43,7 @@ func TestANewClusterBeginsClosed(t *testing.T) {
 		if err := n.lists(t, ""); client.CodeOf(err) != client.CodeUnauthenticated {
 			t.Errorf("a stranger gets %v", err)
 		}
-		for _, admin := range []string{token, n.ownKeys.token} {
+		for _, admin := range []string{token, n.adminAuth.token} {
 			if err := n.lists(t, admin); err != nil {
 				t.Errorf("the admin gets %v", err)
 			}
@@ -54,7 +54,7 @@ func TestANewClusterBeginsClosed(t *testing.T) {
 	if told.has("access control is disabled") {
 		t.Error("it warns that the cluster is open")
 	}
-	if _, err := gestav1.NewAccessClient(n.gate.As(server)).OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil {
+	if _, err := gestav1.NewAccessClient(n.gate.As(serverCaller)).OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, n)
@@ -99,7 +99,7 @@ func TestNodesFoundAClosedCluster(t *testing.T) {
 	by.node(&conf)
 	c.conf["n4"] = conf
 	add := &gestav1.ClusterAddRequest{NodeId: "n4", PeerAddress: conf.Cluster.PeerListen}
-	if _, err := gestav1.NewClusterClient(c.nodes["n2"].gate.As(server)).Add(within(t), add); err != nil {
+	if _, err := gestav1.NewClusterClient(c.nodes["n2"].gate.As(serverCaller)).Add(within(t), add); err != nil {
 		t.Fatal(err)
 	}
 	c.start("n4")

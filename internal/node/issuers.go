@@ -16,18 +16,18 @@ const issuersName = "issuers"
 // newIssuers creates the verifiers for OIDC tokens. Their keys are cached across restarts if the data directory is
 // writable.
 func (n *Node) newIssuers(o *options) *oidc.Issuers {
-	fsys, dir, log := n.folder.fs, filepath.Join(n.folder.dir, issuersName), n.log.With("part", "access")
+	fsys, dir, log := n.dataDir.fs, filepath.Join(n.dataDir.dir, issuersName), n.log.With("part", "access")
 	return oidc.New(oidc.Options{
 		Now: o.clock.Now, Logger: log,
 		Load: func(name string) []byte {
-			text, err := readWhole(fsys, filepath.Join(dir, name+".json"))
+			text, err := readFileFS(fsys, filepath.Join(dir, name+".json"))
 			if err != nil && !isNotExist(err) {
 				log.Warn("failed to read the cached keys of an OIDC issuer; fetching them again", "issuer", name, "error", err)
 			}
 			return text
 		},
 		Keep: func(name string, text []byte) {
-			if err := keepKeys(fsys, dir, name+".json", text); err != nil {
+			if err := storeKeys(fsys, dir, name+".json", text); err != nil {
 				log.Warn("failed to cache the keys of an OIDC issuer; after a restart they are unavailable until the issuer responds", "issuer", name, "error", err)
 			}
 		},
@@ -35,7 +35,7 @@ func (n *Node) newIssuers(o *options) *oidc.Issuers {
 }
 
 // storeKeys replaces a key cache file by renaming a temporary file, or removes it if text is nil.
-func keepKeys(fsys vfs.FS, dir, name string, text []byte) error {
+func storeKeys(fsys vfs.FS, dir, name string, text []byte) error {
 	at := filepath.Join(dir, name)
 	if text == nil {
 		if err := fsys.Remove(at); !isNotExist(err) {
@@ -52,7 +52,7 @@ func keepKeys(fsys vfs.FS, dir, name string, text []byte) error {
 	return fsys.Rename(at+".new", at)
 }
 
-func readWhole(fsys vfs.FS, name string) ([]byte, error) {
+func readFileFS(fsys vfs.FS, name string) ([]byte, error) {
 	f, err := fsys.Open(name)
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func readWhole(fsys vfs.FS, name string) ([]byte, error) {
 }
 
 // checkIssuer checks that this node can fetch an OIDC issuer's keys.
-func tryIssuer(ctx context.Context, r *resource.Resource) ([]string, error) {
+func checkIssuer(ctx context.Context, r *resource.Resource) ([]string, error) {
 	body, err := resource.Parse(r.Kind, r.Version().Spec)
 	if err != nil {
 		return nil, err

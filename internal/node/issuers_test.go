@@ -70,7 +70,7 @@ func tryDeclare(t *testing.T, n *Node, text string) error {
 func closeAccess(t *testing.T, n *Node) {
 	t.Helper()
 	asAdmin := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: authz.Server()})
-	if _, err := n.admission.CloseAccess(asAdmin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
+	if _, err := n.authn.CloseAccess(asAdmin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -108,11 +108,11 @@ func TestAnIssuersTokens(t *testing.T) {
 	}
 
 	// What an issuer has opened ends when it is declared otherwise.
-	who, err := n.admission.Identify(within(t), authz.Credential{Bearer: authz.Token(sign(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}))})
+	caller, err := n.authn.Identify(within(t), authz.Credential{Bearer: authz.Token(sign(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}))})
 	if err != nil {
 		t.Fatal(err)
 	}
-	grant, err := n.judge.Grant(who, authz.Read, []byte("orders"))
+	grant, err := n.judge.Grant(caller, authz.Read, []byte("orders"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -230,18 +230,18 @@ func liveUntilKilled(t *testing.T, config string) {
 	var o options
 	tableReceivers()(&o)
 	files := &sqlite.Files{Folder: m.files()}
-	o.receivers["http"] = func(s *resource.Subscription) (subscription.Receiver, error) {
+	o.sinks["http"] = func(s *resource.Subscription) (subscription.Receiver, error) {
 		h, err := hook.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
 		return subscription.Receiver{Sink: h}, err
 	}
-	o.receivers["kafka"] = func(s *resource.Subscription) (subscription.Receiver, error) {
+	o.sinks["kafka"] = func(s *resource.Subscription) (subscription.Receiver, error) {
 		return kafka.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
 	}
-	o.receivers["sqlite"] = func(s *resource.Subscription) (subscription.Receiver, error) {
+	o.sinks["sqlite"] = func(s *resource.Subscription) (subscription.Receiver, error) {
 		l, err := files.Open(s)
 		return subscription.Receiver{Ledger: l}, err
 	}
-	start(t, conf, WithReceivers(o.receivers))
+	start(t, conf, WithReceivers(o.sinks))
 	fmt.Print(serving)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }

@@ -11,14 +11,14 @@ import (
 
 const (
 	// maxLabeledKinds limits how many entity kinds get their own label value. Each adds one or two dozen series.
-	namedKinds = 100
+	maxLabeledKinds = 100
 	// otherKinds is the label value for all remaining kinds. These include kinds that never had a handler on this node,
 	// because a client can send a command to any name.
 	otherKinds = "(other)"
 )
 
 // perKindMetrics holds the metrics that are labeled by entity kind.
-type kinds struct {
+type perKindMetrics struct {
 	commands, faults, opened *prometheus.CounterVec
 	open                     *prometheus.GaugeVec
 
@@ -34,14 +34,14 @@ type kindMetrics struct {
 }
 
 // init exports every series for otherKinds with a value of zero.
-func (k *kinds) begin() {
-	k.other = k.name(otherKinds)
+func (k *perKindMetrics) init() {
+	k.other = k.register(otherKinds)
 	for _, row := range errs.Table() {
 		k.commands.WithLabelValues(otherKinds, string(row.Code))
 	}
 }
 
-func (k *kinds) name(kind string) *kindMetrics {
+func (k *perKindMetrics) register(kind string) *kindMetrics {
 	k.faults.WithLabelValues(kind, "result")
 	k.faults.WithLabelValues(kind, "failure")
 	k.faults.WithLabelValues(kind, "state")
@@ -50,7 +50,7 @@ func (k *kinds) name(kind string) *kindMetrics {
 	return &kindMetrics{kind, k.commands.WithLabelValues(kind, "ok")}
 }
 
-func (k *kinds) of(kind string) *kindMetrics {
+func (k *perKindMetrics) lookup(kind string) *kindMetrics {
 	if m, ok := k.named.Load(kind); ok {
 		return m.(*kindMetrics)
 	}
@@ -59,12 +59,12 @@ func (k *kinds) of(kind string) *kindMetrics {
 
 // served is like lookup, for a kind that has or had a handler on this node. It gives the kind its own label value
 // unless maxLabeledKinds has been reached.
-func (k *kinds) served(kind string) *kindMetrics {
-	m := k.of(kind)
-	if m != k.other || k.count.Load() >= namedKinds {
+func (k *perKindMetrics) served(kind string) *kindMetrics {
+	m := k.lookup(kind)
+	if m != k.other || k.count.Load() >= maxLabeledKinds {
 		return m
 	}
-	m = k.name(kind)
+	m = k.register(kind)
 	if _, known := k.named.LoadOrStore(kind, m); !known {
 		k.count.Add(1)
 	}
@@ -72,15 +72,15 @@ func (k *kinds) served(kind string) *kindMetrics {
 }
 
 // executed counts the result of a command. It is on the hot path.
-func (k *kinds) executed(kind string, err error) {
+func (k *perKindMetrics) executed(kind string, err error) {
 	if err == nil {
 		k.served(kind).ok.Inc()
 		return
 	}
-	k.commands.WithLabelValues(k.of(kind).name, string(errs.RowOf(errs.CodeOf(err)).Code)).Inc()
+	k.commands.WithLabelValues(k.lookup(kind).name, string(errs.RowOf(errs.CodeOf(err)).Code)).Inc()
 }
 
-func (k *kinds) breaker(kind string, open bool) {
+func (k *perKindMetrics) breaker(kind string, open bool) {
 	name := k.served(kind).name
 	if !open {
 		k.open.WithLabelValues(name).Dec()

@@ -21,7 +21,7 @@ func TestMetricsNameKinds(t *testing.T) {
 	l.Breaker("account", true)
 	l.Breaker("account", false)
 	for range 2 {
-		for i := range namedKinds {
+		for i := range maxLabeledKinds {
 			l.Executed(fmt.Sprint("kind", i), 0, false, nil)
 		}
 	}
@@ -40,7 +40,7 @@ func TestMetricsNameKinds(t *testing.T) {
 			t.Errorf("there is no %s", want)
 		}
 	}
-	if n := strings.Count(page.Body.String(), "\ngesta_handler_breakers_open{"); n != namedKinds+1 {
+	if n := strings.Count(page.Body.String(), "\ngesta_handler_breakers_open{"); n != maxLabeledKinds+1 {
 		t.Errorf("%d kinds are named", n)
 	}
 }

@@ -124,7 +124,7 @@ func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
 
 	// What is tried is the form that events will have.
 	next := fmt.Sprintf(renamed, "data.sum") + sumTable("sums", "data.N", "types: [Deposited]") + copied
-	dry, err := gestav1.NewResourcesClient(n.gate.As(server)).ApplyResources(within(t),
+	dry, err := gestav1.NewResourcesClient(n.gate.As(serverCaller)).ApplyResources(within(t),
 		&gestav1.ApplyResourcesRequest{DryRun: true, Files: []*gestav1.ResourceFile{{Text: []byte(next)}}})
 	if got := notes(dry); err != nil || !strings.Contains(got, "of the newest 1 events that it reads, 1 match") ||
 		!strings.Contains(got, `such as copy/ann Deposited {"copied":5}`) || strings.Contains(got, "none of them has") {
@@ -214,7 +214,7 @@ func TestAMigrationIsMended(t *testing.T) {
 			}
 		}
 	}
-	subscriptions, ctx := gestav1.NewSubscriptionsClient(n.gate.As(server)), within(t)
+	subscriptions, ctx := gestav1.NewSubscriptionsClient(n.gate.As(serverCaller)), within(t)
 	for parked := false; !parked; {
 		list, err := subscriptions.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: "sums"})
 		if err != nil {

@@ -57,7 +57,7 @@ func write(l router.Lead, node string) error {
 func leaderCommit(node string) *event.Commit {
 	var s event.Stamper
 	all := limits.Default()
-	id := newIDs()
+	id := newCommandIDPrefix()
 	led, err := proto.Marshal(&gestav1.Event{Type: "Led", Data: []byte(node)})
 	if err != nil {
 		panic(err)

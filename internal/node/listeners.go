@@ -26,43 +26,43 @@ type stage int
 
 const (
 	// stageAlways lasts from the start of the node until it is drained. It is for diagnostics.
-	always stage = iota
+	stageAlways stage = iota
 	// stageClients lasts from the opening of the data directory until the node is drained. Connections count toward the
 	// client connection limit.
-	forClients
+	stageClients
 	// stagePeers lasts as long as the engine exists.
-	forNodes
+	stagePeers
 )
 
 // listenerSpec describes a listener.
-type entry struct {
-	name    string // used in log messages
-	setting string // the setting that holds the address
-	stage   stage
-	door    func(*Node) Door
-	cutOff  string // logged if requests are aborted at shutdown; may be empty
+type listenerSpec struct {
+	name         string // used in log messages
+	setting      string // the setting that holds the address
+	stage        stage
+	newServer    func(*Node) Door
+	abortMessage string // logged if requests are aborted at shutdown; may be empty
 }
 
 // builtinListeners returns the listeners that every node supports. To add one, add a line here and a setting for its
 // address.
-func entries() []entry {
-	return []entry{
-		{"grpc", "grpc", forClients, (*Node).grpcDoor, "canceled in-flight gRPC requests"},
-		{"http", "http", forClients, (*Node).httpDoor, "canceled in-flight HTTP requests"},
-		{"peer", "peer_listen", forNodes, (*Node).peerDoor, ""},
-		{"admin", "admin", always, (*Node).adminDoor, ""},
+func builtinListeners() []listenerSpec {
+	return []listenerSpec{
+		{"grpc", "grpc", stageClients, (*Node).newGRPCServer, "canceled in-flight gRPC requests"},
+		{"http", "http", stageClients, (*Node).newHTTPServer, "canceled in-flight HTTP requests"},
+		{"peer", "peer_listen", stagePeers, (*Node).newPeerServer, ""},
+		{"admin", "admin", stageAlways, (*Node).newAdminServer, ""},
 	}
 }
 
 // address is a listener's description together with its configured address.
 type address struct {
-	entry
+	listenerSpec
 	addr string
 }
 
 // addresses returns the addresses of the built-in listeners, omitting optional listeners that are not configured.
 func (c *Config) addresses() (all []address) {
-	for _, e := range entries() {
+	for _, e := range builtinListeners() {
 		if f, _ := FieldOf(e.setting); f.Get(c) != "" || f.Default != "" {
 			all = append(all, address{e, f.Get(c)})
 		}
@@ -72,14 +72,14 @@ func (c *Config) addresses() (all []address) {
 
 // clientAddresses returns the addresses of the client-facing listeners.
 func (c *Config) clientAddresses() []address {
-	return slices.DeleteFunc(c.addresses(), func(a address) bool { return a.stage != forClients })
+	return slices.DeleteFunc(c.addresses(), func(a address) bool { return a.stage != stageClients })
 }
 
 // listener is a bound address and the server that handles it.
 type listener struct {
 	address
 	net.Listener
-	served Door // nil until the listener's stage begins
+	server Door // nil until the listener's stage begins
 }
 
 type listeners []*listener
@@ -99,7 +99,7 @@ func listen(on Network, at []address) (all listeners, err error) {
 }
 
 // byName returns the listener with the given name, or nil if there is none.
-func (all listeners) at(name string) net.Listener {
+func (all listeners) byName(name string) net.Listener {
 	for _, l := range all {
 		if l.name == name {
 			return l.Listener
@@ -111,7 +111,7 @@ func (all listeners) at(name string) net.Listener {
 // addr returns the bound address of the named listener, or "" if there is none. It has the actual port if port 0 was
 // configured.
 func (all listeners) addr(name string) string {
-	if l := all.at(name); l != nil {
+	if l := all.byName(name); l != nil {
 		return l.Addr().String()
 	}
 	return ""
@@ -120,14 +120,14 @@ func (all listeners) addr(name string) string {
 // open makes every server start passing requests to the gateway.
 func (all listeners) open(g *gateway.Gateway) {
 	for _, l := range all {
-		l.served.Open(g)
+		l.server.Open(g)
 	}
 }
 
 // setReady reports the node's readiness to the servers that expose it to clients.
 func (all listeners) setReady(ready bool) {
 	for _, l := range all {
-		if d, ok := l.served.(interface{ SetReady(bool) }); ok {
+		if d, ok := l.server.(interface{ SetReady(bool) }); ok {
 			d.SetReady(ready)
 		}
 	}
@@ -136,7 +136,7 @@ func (all listeners) setReady(ready bool) {
 // connections returns the number of open gRPC connections.
 func (all listeners) connections() (n int) {
 	for _, l := range all {
-		if d, ok := l.served.(interface{ Connections() int }); ok {
+		if d, ok := l.server.(interface{ Connections() int }); ok {
 			n += d.Connections()
 		}
 	}
@@ -156,13 +156,13 @@ func (n *Node) serve(at stage) {
 		if l.stage != at {
 			continue
 		}
-		l.served = l.door(n)
+		l.server = l.newServer(n)
 		taken := l.Listener
-		if at == forClients {
-			taken = n.clients.within(taken)
+		if at == stageClients {
+			taken = n.clients.wrap(taken)
 		}
 		n.serving.Go(func() {
-			if err := l.served.Serve(taken); err != nil {
+			if err := l.server.Serve(taken); err != nil {
 				if !errors.Is(err, net.ErrClosed) { // expected during shutdown
 					n.log.Error("listener stopped", "door", l.name, "error", err)
 				}
@@ -174,17 +174,17 @@ func (n *Node) serve(at stage) {
 
 // closeServers drains the servers of a stage concurrently, so that a slow request on one does not use up the drain
 // timeout of the others.
-func (n *Node) closeDoors(ctx context.Context, at stage) {
-	var doors sync.WaitGroup
+func (n *Node) closeServers(ctx context.Context, at stage) {
+	var wg sync.WaitGroup
 	for _, l := range n.listeners {
-		if l.stage != at || l.served == nil {
+		if l.stage != at || l.server == nil {
 			continue
 		}
-		doors.Go(func() {
-			if err := l.served.Close(ctx); err != nil && l.cutOff != "" {
-				n.log.Warn(l.cutOff, "error", err)
+		wg.Go(func() {
+			if err := l.server.Close(ctx); err != nil && l.abortMessage != "" {
+				n.log.Warn(l.abortMessage, "error", err)
 			}
 		})
 	}
-	doors.Wait()
+	wg.Wait()
 }

@@ -10,10 +10,10 @@ import (
 const (
 	// memoryOverhead is the memory budget outside the caches: in-flight requests, tables of unsealed segments, frames
 	// and the program itself.
-	memoryBeside = 256 * limits.MiB
+	memoryOverhead = 256 * limits.MiB
 	// includedEntityCache is the entity cache size that fits within memoryOverhead, because the cache overestimates its
 	// usage. Any excess is added to the memory limit.
-	usualEntities = 256 * limits.MiB
+	includedEntityCache = 256 * limits.MiB
 	// inFlightShare divides the memory limit to give the budget for requests and responses. With the default limit,
 	// this is most of the memory outside the caches.
 	inFlightShare = 2
@@ -30,7 +30,7 @@ func (c *Config) memoryLimit() int64 {
 	if c.MemoryLimit != 0 {
 		return c.MemoryLimit
 	}
-	return c.Limits.HeadsCacheBytes + c.Limits.BlockCacheBytes + memoryBeside + max(0, c.Limits.EntityCacheBytes-usualEntities)
+	return c.Limits.HeadsCacheBytes + c.Limits.BlockCacheBytes + memoryOverhead + max(0, c.Limits.EntityCacheBytes-includedEntityCache)
 }
 
 // inFlightLimit returns the memory budget for the requests and responses of all connections.

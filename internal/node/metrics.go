@@ -21,10 +21,10 @@ import (
 // hundred entity kinds are used, but never other topics or keys.
 type metrics struct {
 	registry *prometheus.Registry
-	described
+	metricFactory
 
 	appends       map[errs.Code]prometheus.Counter
-	answered      atomic.Uint64 // number of successful appends
+	appendCount   atomic.Uint64 // number of successful appends
 	appendedOK    prometheus.Counter
 	appendEvents  prometheus.Counter
 	appendBytes   prometheus.Counter
@@ -43,7 +43,7 @@ type metrics struct {
 	syncSeconds, writeBytes, writeEntries prometheus.Histogram
 	prepareSeconds                        prometheus.Histogram
 	rolled, sealed, truncated, cuts       prometheus.Counter
-	damage                                prometheus.Counter
+	corruption                            prometheus.Counter
 	poisoned                              prometheus.Gauge
 
 	indexBuild, indexIngest prometheus.Histogram
@@ -64,7 +64,7 @@ var (
 
 func newMetrics() *metrics {
 	m := &metrics{registry: prometheus.NewRegistry()}
-	m.described.to = m.registry
+	m.metricFactory.to = m.registry
 	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.gatewayMetrics()
 	m.entityMetrics()
@@ -111,7 +111,7 @@ func (m *metrics) logMetrics() {
 	m.sealed = m.counter("gesta_log_segments_sealed_total", "Segments sealed.")
 	m.truncated = m.counter("gesta_log_truncations_total", "Times that uncommitted entries from a former leader were truncated from the log.")
 	m.cuts = m.counter("gesta_log_cuts_total", "Torn or corrupt final writes truncated during crash recovery.")
-	m.damage = m.counter("gesta_log_damage_total", "Distinct corrupt log locations encountered by reads and appends. The server log reports the file and offset.")
+	m.corruption = m.counter("gesta_log_damage_total", "Distinct corrupt log locations encountered by reads and appends. The server log reports the file and offset.")
 	m.poisoned = m.gauge("gesta_log_failed", "1 if a log write or fsync has failed. The node writes nothing until it is restarted.")
 }
 
@@ -152,7 +152,7 @@ func (m *metrics) appendDone(took time.Duration, events, bytes int, err error) {
 		return
 	}
 	m.appendedOK.Inc()
-	m.answered.Add(1)
+	m.appendCount.Add(1)
 	m.appendEvents.Add(float64(events))
 	m.appendBytes.Add(float64(bytes))
 }

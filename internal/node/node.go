@@ -31,21 +31,21 @@ type Node struct {
 	version      string
 	metrics      *metrics
 	parts        *Parts
-	folder       *folder
-	ownKeys      ownKeys
+	dataDir      *dataDir
+	adminAuth    adminAuth
 	judge        authz.Judge   // evaluates the access rules
 	certificates *certificates // nil without TLS
-	admission    *authn.Server
+	authn        *authn.Server
 	issuers      *oidc.Issuers
 	engine       *engine
 	gate         *gateway.Gateway
-	disk         *diskWatch
-	busy         busyness
+	disk         *diskMonitor
+	load         loadTracker
 	starting     *readiness
 	push         *otlp.Pusher // nil until started
 
 	listeners     listeners
-	clients       *connections // shared by all client-facing listeners
+	clients       *connLimiter // shared by all client-facing listeners
 	grpc          *grpcserver.Door
 	subscriptions *subscription.Subscriptions
 	sources       *source.Sources
@@ -53,12 +53,12 @@ type Node struct {
 	removeSource  func(ctx context.Context, name string) error // set before requests are served
 	consumers     *subscription.Server                         // set before requests are served
 
-	stopWatch    context.CancelFunc
-	stopWebhooks context.CancelFunc // set once the node is serving
-	serving      sync.WaitGroup
-	failed       chan error // receives the first fatal error
-	once         sync.Once
-	closeErr     error
+	stopBackground context.CancelFunc
+	stopWebhooks   context.CancelFunc // set once the node is serving
+	serving        sync.WaitGroup
+	failed         chan error // receives the first fatal error
+	once           sync.Once
+	closeErr       error
 }
 
 // Start opens the data directory and serves requests until Close is called. It returns once the node accepts appends.
@@ -76,7 +76,7 @@ func Start(ctx context.Context, c Config, with ...Option) (*Node, error) {
 	}
 	n.metrics.startGauges(o.version, func() bool { ready, _ := n.starting.Ready(); return ready })
 	if err := n.open(ctx, o); err != nil {
-		n.abandon()
+		n.abortStart()
 		if ctx.Err() != nil {
 			n.log.Info("stopped before the node was ready")
 		}
@@ -96,45 +96,45 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	if n.listeners, err = listen(o.network, append(c.addresses(), o.addresses()...)); err != nil {
 		return err
 	}
-	n.clients = newConnections(openFilesLimit(), n.log)
+	n.clients = newConnLimiter(openFilesLimit(), n.log)
 	n.parts = &Parts{
 		Starting: n.starting, Limits: &c.Limits, Memory: gateway.NewMemory(c.inFlightLimit(), &c.Limits),
-		TLS: o.certificates.server(true), WebTLS: o.certificates.server(c.Web.ClientCertificates), Plain: c.prefersTLS(), Logger: n.log, Caller: c.doorCaller(),
+		TLS: o.certificates.server(true), WebTLS: o.certificates.server(c.Web.ClientCertificates), Plain: c.prefersTLS(), Logger: n.log, Caller: c.compatIdentity(),
 	}
-	n.serve(always)
+	n.serve(stageAlways)
 	hooks, err := c.readWebhooks()
 	if err != nil {
 		return err
 	}
-	if n.folder, err = openFolder(o.fs, c.Data, c.Cluster.NodeID); err != nil {
+	if n.dataDir, err = openDataDir(o.fs, c.Data, c.Cluster.NodeID); err != nil {
 		return err
 	}
-	if err := n.openAccess(o); err != nil {
+	if err := n.initAdminAuth(o); err != nil {
 		return err
 	}
-	o.greet(n)
-	n.greet(c.exposed(append(c.clientAddresses(), o.addresses()...)))
+	o.onListen(n)
+	n.logStartup(c.exposed(append(c.clientAddresses(), o.addresses()...)))
 	n.startPush(ctx, o.version)
-	n.serve(forClients)
+	n.serve(stageClients)
 	if err := n.awaitSpace(ctx, o.fs); err != nil {
 		return err
 	}
 	began := time.Now()
-	if n.engine, err = openEngine(n.folder, c, n.listeners, n.metrics, o, n.fail); err != nil {
+	if n.engine, err = openEngine(n.dataDir, c, n.listeners, n.metrics, o, n.fail); err != nil {
 		return err
 	}
 	n.starting.host.Store(n.engine.host)
-	n.serve(forNodes)
+	n.serve(stagePeers)
 	if err := n.engine.host.Open(ctx); err != nil {
 		return err
 	}
-	o.origins = n.withDerived(o.origins)
+	o.sources = n.withDerived(o.sources)
 	n.openGate(o)
-	n.serveResources(o.receivers, o.origins, o.facts)
+	n.serveResources(o.sinks, o.sources, o.backedReader)
 	n.openMetrics()
 	if n.engine.peers == nil {
 		if others := n.engine.host.OtherVoters(); len(others) > 0 {
-			return refuse("peer_listen", "is not set, but this node must reach other voters (%s); start it with its previous peer address, or see gesta recover if the other nodes are permanently lost", strings.Join(others, ", "))
+			return invalidSetting("peer_listen", "is not set, but this node must reach other voters (%s); start it with its previous peer address, or see gesta recover if the other nodes are permanently lost", strings.Join(others, ", "))
 		}
 		// On a standalone node, wait for the first shard. No other node can take over its leadership afterward.
 		if err := n.engine.host.Serving(ctx, gateway.FirstShard); err != nil {
@@ -147,31 +147,31 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		}
 	}
 	n.startSources(o)
-	n.startSubscriptions(o.receivers, o.taken) // after sources, which subscriptions wait for
+	n.startSubscriptions(o.sinks, o.sinkUsage) // after sources, which subscriptions wait for
 	n.startRetention(o)
 	n.startSchemas()
 	n.awaitAccess(ctx)
-	n.compareAccess()
+	n.warnIfPermissive()
 	n.listeners.open(n.gate)
 	n.starting.gate.Store(n.gate)
-	n.watch()
+	n.startBackground()
 	n.startWebhooks(hooks)
 	for _, workers := range o.workers {
 		n.engine.router.Leads(workers(n.gate, n.parts))
 	}
-	for _, d := range o.doors {
+	for _, d := range o.extraServers {
 		n.log.Info("listening", "door", d.Name, "addr", n.listeners.addr(d.Name))
 	}
-	n.log.Info("ready", "grpc", n.Addr(), "http", n.HTTPAddr(), "data", c.Data, "node", n.folder.who().NodeID,
+	n.log.Info("ready", "grpc", n.Addr(), "http", n.HTTPAddr(), "data", c.Data, "node", n.dataDir.currentIdentity().NodeID,
 		"version", o.version, "took", time.Since(began).Round(time.Millisecond).String())
 	return nil
 }
 
 // logStartup logs the effective settings, and warns about conditions that the operator may not have intended.
-func (n *Node) greet(exposed bool) {
+func (n *Node) logStartup(exposed bool) {
 	n.config.logSettings(n.log)
-	n.certificates.remind(n.log)
-	if n.folder.fresh {
+	n.certificates.logExpiryWarnings(n.log)
+	if n.dataDir.fresh {
 		n.log.Info("created a new data directory", "data", n.config.Data, "node", n.ID())
 	}
 	if exposed {
@@ -193,40 +193,40 @@ func (n *Node) startPush(ctx context.Context, version string) {
 func (n *Node) openGate(o *options) {
 	i := n.engine.host.Identity()
 	group := n.engine.host.Meta()
-	n.openAdmission(o)
+	n.initAuthn(o)
 	n.gate = gateway.New(gateway.Options{
-		Histories:  historiesOf(group),
-		Forms:      n.engine.book,
-		Keep:       n.keepOf,
-		Authorizer: authorizer{&n.judge}, Authenticator: n.admission,
-		Log: n.engine.router, Topics: topicsDoor{group}, Cursors: cursorsDoor{group}, Reserved: group.Reserved, Cluster: n.clusterDoor(), Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
+		Histories:  requireImportFeature(group),
+		Forms:      n.engine.schemas,
+		Keep:       n.retentionOf,
+		Authorizer: authorizer{&n.judge}, Authenticator: n.authn,
+		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, Reserved: group.Reserved, Cluster: n.clusterService(), Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
 		Identity: gateway.Identity{NodeID: i.Node, ClusterID: i.Cluster, Version: o.version, Started: time.Now()},
 		Entities: &gateway.EntityOptions{
-			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newIDs(),
-			Placement: n.engine.host, Nodes: n.engine.others(),
+			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
+			Placement: n.engine.host, Nodes: n.engine.entityPeers(),
 			EveryState: func() bool { return n.engine.host.Level() >= meta.FeatureResources },
-			Kept:       n.keptOf,
-			Migrations: func() entity.Migrations { return n.engine.book.Reading() },
+			Kept:       n.compactionOf,
+			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },
 		},
 	})
 	n.serveAccess()
-	n.disk = &diskWatch{fs: o.fs, dir: n.config.Data, floor: uint64(n.config.DiskFloor), gate: n.gate, log: n.log}
+	n.disk = &diskMonitor{fs: o.fs, dir: n.config.Data, minFree: uint64(n.config.DiskFloor), gate: n.gate, log: n.log}
 	if n.engine.peers != nil {
 		n.disk.low = n.engine.host.LowDisk
-		n.engine.peers.about.Store(n.about)
+		n.engine.peers.health.Store(n.localHealth)
 	}
-	n.disk.look()
+	n.disk.poll()
 }
 
-func (n *Node) clusterDoor() clusterDoor {
-	return clusterDoor{host: n.engine.host, factor: int(n.config.Cluster.Replication), about: n.about, certificates: n.certificates}
+func (n *Node) clusterService() clusterService {
+	return clusterService{host: n.engine.host, factor: int(n.config.Cluster.Replication), localHealth: n.localHealth, certificates: n.certificates}
 }
 
 // localHealth returns the parts of this node's health that package cluster cannot determine by itself.
-func (n *Node) about() cluster.Health {
-	h := cluster.Health{Started: n.gate.Identity().Started, Load: n.busy.load()}
+func (n *Node) localHealth() cluster.Health {
+	h := cluster.Health{Started: n.gate.Identity().Started, Load: n.load.load()}
 	ready, checks := n.gate.Ready()
-	h.Ready, h.Reasons = ready, append(n.certificates.ending(), n.engine.peers.refused()...)
+	h.Ready, h.Reasons = ready, append(n.certificates.expiryWarnings(), n.engine.peers.rejections()...)
 	for _, c := range checks {
 		if !c.OK {
 			h.Reasons = append(h.Reasons, c.Reason)
@@ -250,7 +250,7 @@ func (n *Node) openMetrics() {
 		freed:    shards.freed,
 		entities: n.gate.EntityStats,
 	})
-	n.metrics.clusterGauges(n.clusterDoor())
+	n.metrics.clusterGauges(n.clusterService())
 	n.metrics.expiryGauge(n.certificates)
 }
 
@@ -264,33 +264,33 @@ func (n *Node) fail(err error) {
 }
 
 // startBackground starts the node's background tasks, including the periodic checks of disk space and readiness.
-func (n *Node) watch() {
+func (n *Node) startBackground() {
 	ctx, stop := context.WithCancel(context.Background())
-	n.stopWatch = stop
-	n.showReady()
+	n.stopBackground = stop
+	n.publishReadiness()
 	n.serving.Go(func() { n.followSubscriptions(ctx) })
-	n.serving.Go(func() { n.admission.Run(ctx) })
+	n.serving.Go(func() { n.authn.Run(ctx) })
 	if p := n.engine.peers; p != nil {
-		n.serving.Go(func() { p.keep(ctx) })
+		n.serving.Go(func() { p.recheckLoop(ctx) })
 	}
 	n.serving.Go(func() {
-		tick := time.NewTicker(lookEvery)
+		tick := time.NewTicker(pollInterval)
 		defer tick.Stop()
 		for {
 			select {
 			case <-ctx.Done():
 				return
 			case at := <-tick.C:
-				n.busy.note(sample{at, n.metrics.answered.Load(), processorUsed()})
-				n.disk.look()
-				n.showReady()
-				n.certificates.remind(n.log)
+				n.load.record(sample{at, n.metrics.appendCount.Load(), cpuTime()})
+				n.disk.poll()
+				n.publishReadiness()
+				n.certificates.logExpiryWarnings(n.log)
 			}
 		}
 	})
 }
 
-func (n *Node) showReady() {
+func (n *Node) publishReadiness() {
 	ready, _ := n.gate.Ready()
 	n.listeners.setReady(ready)
 }
@@ -311,7 +311,7 @@ func (n *Node) AdminAddr() string { return n.listeners.addr("admin") }
 func (n *Node) Gate() *gateway.Gateway { return n.gate }
 
 // ID returns the node ID.
-func (n *Node) ID() string { return n.folder.who().NodeID }
+func (n *Node) ID() string { return n.dataDir.currentIdentity().NodeID }
 
 // Failed returns a channel that receives a fatal error, such as a listener that stopped unexpectedly. The caller should
 // then call Close.
@@ -330,24 +330,24 @@ func (n *Node) close(ctx context.Context) error {
 	defer cancel()
 	began := time.Now()
 	n.log.Info("draining", "timeout", n.config.DrainTimeout.String())
-	n.stopWatch()
+	n.stopBackground()
 	n.gate.Drain()
 	n.gate.DrainEntities()
 	n.engine.router.Drain(ctx)
 	if err := n.engine.host.Drain(ctx); err != nil {
 		n.log.Warn("failed to transfer leadership", "error", err)
 	}
-	n.closeDoors(ctx, forClients)
+	n.closeServers(ctx, stageClients)
 	n.stopWebhooks()
 	n.gate.CloseEntities()
-	n.closeDoors(ctx, always)
+	n.closeServers(ctx, stageAlways)
 	if err := n.push.Close(ctx); err != nil { // must precede closing the components that the metrics read
 		n.log.Warn("failed to export the final traces or metrics", "error", err)
 	}
 	err := n.engine.close()
-	n.closeDoors(ctx, forNodes)
+	n.closeServers(ctx, stagePeers)
 	n.serving.Wait()
-	err = errors.Join(err, n.folder.close())
+	err = errors.Join(err, n.dataDir.close())
 	if err != nil {
 		n.log.Error("failed to close the log cleanly", "error", err)
 		return err
@@ -357,25 +357,25 @@ func (n *Node) close(ctx context.Context) error {
 }
 
 // abortStart releases the resources of a failed start.
-func (n *Node) abandon() {
-	gone, cancel := context.WithCancel(context.Background())
+func (n *Node) abortStart() {
+	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
-	if n.stopWatch != nil {
-		n.stopWatch()
+	if n.stopBackground != nil {
+		n.stopBackground()
 	}
-	n.closeDoors(gone, forClients)
-	n.closeDoors(gone, always)
+	n.closeServers(canceled, stageClients)
+	n.closeServers(canceled, stageAlways)
 	n.listeners.release()
-	_ = n.push.Close(gone)
+	_ = n.push.Close(canceled)
 	if n.gate != nil {
 		n.gate.CloseEntities()
 	}
 	if n.engine != nil {
 		_ = n.engine.close()
 	}
-	n.closeDoors(gone, forNodes)
+	n.closeServers(canceled, stagePeers)
 	n.serving.Wait()
-	if n.folder != nil {
-		_ = n.folder.close()
+	if n.dataDir != nil {
+		_ = n.dataDir.close()
 	}
 }

@@ -108,7 +108,7 @@ func get(t *testing.T, n *Node, path string) (status int, body string) {
 // The real shard and topics keep what the gateway relies on.
 func TestContracts(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
-	gatewaytest.TopicsContract(t, topicsDoor{n.engine.host.Meta()})
+	gatewaytest.TopicsContract(t, topicStore{n.engine.host.Meta()})
 	gatewaytest.ShardContract(t, n.engine.router)
 }
 
@@ -237,14 +237,14 @@ func TestBelowTheDiskFloorAppendsAreRefusedUntilThereIsSpace(t *testing.T) {
 	disk := &fullDisk{FS: vfs.OS(), free: 1 << 40}
 	var out strings.Builder
 	n := start(t, testConfig(t, t.TempDir()))
-	w := &diskWatch{fs: disk, dir: n.config.Data, floor: 256 << 20, gate: n.gate, log: slog.New(slog.NewTextHandler(&out, nil))}
-	n.stopWatch() // from here the test looks
+	w := &diskMonitor{fs: disk, dir: n.config.Data, minFree: 256 << 20, gate: n.gate, log: slog.New(slog.NewTextHandler(&out, nil))}
+	n.stopBackground() // from here the test looks
 	log := dial(t, n)
 	put(t, log, "orders", "1")
 	expect := func(free uint64, err error, refused bool) {
 		t.Helper()
 		disk.free, disk.err = free, err
-		w.look()
+		w.poll()
 		_, failed := log.Append(within(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Events: []*gestav1.Event{{Type: "T"}}}}})
 		if (failed != nil) != refused || refused && !strings.Contains(failed.Error(), "min_free_disk") {
 			t.Fatalf("with %d free: %v", free, failed)

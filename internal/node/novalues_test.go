@@ -81,11 +81,11 @@ func TestNoValueIsShown(t *testing.T) {
 	if err := c.WaitForSubscription(within(t), "cards", ""); err != nil {
 		shown("the subscription", err.Error())
 	}
-	subscriptions, err := gestav1.NewSubscriptionsClient(n.gate.As(server)).ListSubscriptions(within(t), &gestav1.ListSubscriptionsRequest{})
+	subscriptions, err := gestav1.NewSubscriptionsClient(n.gate.As(serverCaller)).ListSubscriptions(within(t), &gestav1.ListSubscriptionsRequest{})
 	if shown("the status", subscriptions.String()); err != nil {
 		t.Error(err)
 	}
-	asked, err := gestav1.NewSchemasClient(n.gate.As(server)).CheckSchema(within(t), &gestav1.CheckSchemaRequest{Name: "placed"})
+	asked, err := gestav1.NewSchemasClient(n.gate.As(serverCaller)).CheckSchema(within(t), &gestav1.CheckSchemaRequest{Name: "placed"})
 	if shown("the check", asked.String()); err != nil || len(asked.GetMisfits()) < 3 {
 		t.Errorf("%v, %v", asked, err)
 	}

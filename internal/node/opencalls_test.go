@@ -37,7 +37,7 @@ func newGuarded(t *testing.T, with ...Option) *guarded {
 	if _, _, err := g.engine.host.Meta().Declare(within(t), resource.Application{Items: []resource.Item{rule}, Salt: "x"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := g.admission.CloseAccess(g.admin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
+	if _, err := g.authn.CloseAccess(g.admin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
 	return g
@@ -46,7 +46,7 @@ func newGuarded(t *testing.T, with ...Option) *guarded {
 // issue makes a token.
 func (g *guarded) issue(name string) string {
 	g.t.Helper()
-	r, err := g.admission.CreateToken(g.admin, &gestav1.CreateTokenRequest{Name: name})
+	r, err := g.authn.CreateToken(g.admin, &gestav1.CreateTokenRequest{Name: name})
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func (g *guarded) issue(name string) string {
 
 func (g *guarded) revoke(name string) {
 	g.t.Helper()
-	if _, err := g.admission.RevokeToken(g.admin, &gestav1.RevokeTokenRequest{Name: name}); err != nil {
+	if _, err := g.authn.RevokeToken(g.admin, &gestav1.RevokeTokenRequest{Name: name}); err != nil {
 		g.t.Fatal(err)
 	}
 }
@@ -149,9 +149,9 @@ func (d drained) End(error) {}
 // TestHandlersAttachAgainInTime: a handler is asked to before its credential ends, so that no command waits for one.
 func TestHandlersAttachAgainInTime(t *testing.T) {
 	n, h := start(t, testConfig(t, t.TempDir())), drained{make(chan string, 1)}
-	who := gateway.Caller{Identity: &authz.Identity{Subject: "token:a", Until: time.Now().Add(time.Second)}}
+	caller := gateway.Caller{Identity: &authz.Identity{Subject: "token:a", Until: time.Now().Add(time.Second)}}
 	hello := &gestav1.Hello{Service: "s", Protocol: 1, Credit: 1, Kinds: []*gestav1.EntityKind{{Name: "k", State: &gestav1.StateType{Name: "k", Version: 1}}}}
-	a, _, err := n.gate.Attach(t.Context(), who, hello, h)
+	a, _, err := n.gate.Attach(t.Context(), caller, hello, h)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,41 +25,41 @@ import (
 type Option func(*options)
 
 type options struct {
-	version string
-	log     *slog.Logger
-	fs      vfs.FS
-	feature uint32
-	clock   clock.Clock
-	network Network
-	shard   func(*shard.Options)
-	keeping func(*retention.Options)
-	doors   []OwnDoor
-	workers []Workers
-	checks  []func() gateway.Check
+	version      string
+	log          *slog.Logger
+	fs           vfs.FS
+	feature      uint32
+	clock        clock.Clock
+	network      Network
+	shard        func(*shard.Options)
+	retention    func(*retention.Options)
+	extraServers []OwnDoor
+	workers      []Workers
+	checks       []func() gateway.Check
 	// sinks holds the sink connectors for subscriptions.
-	receivers map[string]subscription.Factory
-	taken     func() Taken
+	sinks     map[string]subscription.Factory
+	sinkUsage func() Taken
 	// sources holds the source connectors.
-	origins map[string]source.Factory
+	sources map[string]source.Factory
 	// backedWriter and backedReader write to and read from the Kafka topics behind Kafka-backed topics.
-	truths backed.Factory
-	facts  source.Factory
+	backedWriter backed.Factory
+	backedReader source.Factory
 	// certificates is loaded from the settings. It is nil without TLS.
 	certificates *certificates
 	// onListen is called once the node's addresses are bound, before the node logs anything.
-	greet func(*Node)
+	onListen func(*Node)
 }
 
 func newOptions(with []Option) *options {
 	o := &options{
-		version: "unknown", log: slog.New(slog.DiscardHandler), fs: vfs.OS(), clock: clock.System(), network: machine{},
+		version: "unknown", log: slog.New(slog.DiscardHandler), fs: vfs.OS(), clock: clock.System(), network: osNetwork{},
 		feature: cluster.Feature, shard: func(*shard.Options) {},
-		keeping: func(*retention.Options) {}, taken: func() Taken { return Taken{} }, greet: func(*Node) {},
+		retention: func(*retention.Options) {}, sinkUsage: func() Taken { return Taken{} }, onListen: func(*Node) {},
 	}
 	for _, set := range with {
 		set(o)
 	}
-	o.log = quiet(o.log)
+	o.log = deduplicated(o.log)
 	return o
 }
 
@@ -72,7 +72,7 @@ func WithLogger(l *slog.Logger) Option { return func(o *options) { o.log = l } }
 
 // WithGreeting registers a function that is called as soon as the node's addresses are known, before the first log
 // line.
-func WithGreeting(greet func(*Node)) Option { return func(o *options) { o.greet = greet } }
+func WithGreeting(greet func(*Node)) Option { return func(o *options) { o.onListen = greet } }
 
 // WithFS makes the node store its data on fsys instead of the operating system's file system.
 func WithFS(fsys vfs.FS) Option { return func(o *options) { o.fs = fsys } }
@@ -91,7 +91,7 @@ func WithShards(change func(*shard.Options)) Option { return func(o *options) { 
 
 // WithRetention registers a function that can inspect and modify the retention options.
 func WithRetention(change func(*retention.Options)) Option {
-	return func(o *options) { o.keeping = change }
+	return func(o *options) { o.retention = change }
 }
 
 // Parts holds the shared components that a node provides to extensions. Supplying protocols as extensions lets a
@@ -122,7 +122,9 @@ type OwnDoor struct {
 }
 
 // WithServer adds a client-facing listener. It is subject to the same address and TLS checks as gRPC and HTTP.
-func WithDoor(d OwnDoor) Option { return func(o *options) { o.doors = append(o.doors, d) } }
+func WithDoor(d OwnDoor) Option {
+	return func(o *options) { o.extraServers = append(o.extraServers, d) }
+}
 
 // Workers is called once the node is serving, and returns a function to run on the leader of each shard. See
 // router.Router.Leads for that function's arguments.
@@ -138,9 +140,9 @@ func WithCheck(check func() gateway.Check) Option {
 
 // addresses returns the addresses of the listeners added with WithServer.
 func (o *options) addresses() (all []address) {
-	for _, d := range o.doors {
-		e := entry{name: d.Name, setting: cmp.Or(d.Setting, d.Name), stage: forClients, cutOff: "canceled in-flight " + d.Name + " requests"}
-		e.door = func(n *Node) Door { return d.New(n.parts) }
+	for _, d := range o.extraServers {
+		e := listenerSpec{name: d.Name, setting: cmp.Or(d.Setting, d.Name), stage: stageClients, abortMessage: "canceled in-flight " + d.Name + " requests"}
+		e.newServer = func(n *Node) Door { return d.New(n.parts) }
 		all = append(all, address{e, d.Addr})
 	}
 	return all

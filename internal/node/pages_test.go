@@ -45,8 +45,8 @@ func TestMetricsPageIsComplete(t *testing.T) {
 			return slices.Contains(shownBy(t, c.nodes["n1"]), name) || slices.Contains(shownBy(t, c.nodes["n2"]), name)
 		})
 	}
-	if shown, described := shownBy(t, n), describedBy(n, false); !slices.Equal(shown, described) {
-		t.Errorf("shown %v\ndescribed %v", shown, described)
+	if shown, metricFactory := shownBy(t, n), describedBy(n, false); !slices.Equal(shown, metricFactory) {
+		t.Errorf("shown %v\ndescribed %v", shown, metricFactory)
 	}
 }
 
@@ -65,13 +65,13 @@ func shownBy(t *testing.T, n *Node) (shown []string) {
 }
 
 // describedBy lists what is on the page; what is told of other nodes counts only where there are some.
-func describedBy(n *Node, others bool) (described []string) {
+func describedBy(n *Node, others bool) (metricFactory []string) {
 	for _, d := range n.metrics.docs {
 		ofOthers := slices.Contains(d.Labels, "node") && strings.Contains(d.Name, "_total") || slices.Contains(d.Labels, "node") && slices.Contains(d.Labels, "shard")
 		if others || !ofOthers {
-			described = append(described, d.Name)
+			metricFactory = append(metricFactory, d.Name)
 		}
 	}
-	slices.Sort(described)
-	return described
+	slices.Sort(metricFactory)
+	return metricFactory
 }

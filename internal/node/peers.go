@@ -1,208 +1,260 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"io"
 	"net"
-	"slices"
-	"strconv"
-	"strings"
+	"sync/atomic"
+	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/gesta-db/gesta/internal/apply"
+	"github.com/gesta-db/gesta/internal/authn"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/schema/registry"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/transport"
 )
 
-// ClusterConfig holds the settings that determine how a node bootstraps or joins a cluster, and what it advertises.
-type ClusterConfig struct {
-	NodeID        string // if empty, generated when the data directory is created
-	PeerListen    string // HOST:PORT of the peer listener; if empty, the node is standalone
-	PeerAdvertise string // advertised peer address; defaults to peer_listen
-	Advertise     string // advertised gRPC address; defaults to grpc
-	HTTPAdvertise string // advertised HTTP address; defaults to http
-	Initial       string // ID=HOST:PORT,… of the nodes that bootstrap the cluster
-	Join          string // HOST:PORT,… of members of the cluster to join
-	JoinWait      bool   // wait until an operator has added the node
-	Discover      string // discovery method for the nodes to join
-	Founders      int64  // number of nodes that bootstrap the cluster; 0 only joins
-	Zone          string // failure domain
-	Replication   int64  // replication factor of new shards
-	PeerCA        string // PEM file of the CAs that sign peer certificates
-	PeerCert      string // PEM file of the peer certificate; defaults to the client-facing one
-	PeerKey       string // PEM file
+// peers owns the peer transport and dispatches requests from other nodes to the local components.
+type peers struct {
+	transport *transport.Transport
+	host      *cluster.Host
+	health    healthSource // supplies this node's own health
+	auth      peerAuth
+	gate      atomic.Pointer[gateway.Gateway]
+
+	subscriptions atomic.Pointer[subscription.Server]
+	sources       atomic.Pointer[source.Server]
+	resources     atomic.Pointer[apply.Server]
+	access        atomic.Pointer[authn.Server]
+	schemas       atomic.Pointer[registry.Server]
+	erasures      atomic.Pointer[retention.Erasures]
+	retention     atomic.Pointer[retention.Server]
 }
 
-// maxFounders is the upper bound of the founders setting. It exceeds any practical cluster size.
-const mostFounders = 100
+func newPeers(c *Config, f *dataDir, with *options, m *metrics, find func(context.Context) ([]string, error)) (*peers, error) {
+	p := &peers{auth: peerAuth{find: find, clock: with.clock}}
+	i := f.identity
+	var err error
+	p.transport, err = transport.New(transport.Options{
+		Self:     transport.Self{Cluster: i.ClusterID, Node: i.NodeID, Incarnation: i.Incarnation, Feature: with.feature, Version: with.version},
+		Resolver: func(id uint64) (string, bool) { return p.host.Addr(id) },
+		Agreed:   func(id uint64) (string, bool) { return p.host.Agreed(id) },
+		Handler:  p, Listener: m.peerListener(p.name), TLS: with.certificates.peers(), Plain: c.prefersTLS(), Limits: &c.Limits, Logger: with.log.With("part", "peers"), Clock: with.clock, Dial: with.network.Dial,
+		Level: func() uint32 { return p.host.Level() },
+		Heard: func(from uint64, health []byte, at time.Time) { p.host.Heard(from, health, at) },
+		Admit: func(from transport.Peer) error { return p.host.Admit(from.Node, from.Incarnation) },
+		Where: p.where, Latest: p.latest, Prove: p.auth.check,
+	})
+	return p, err
+}
 
-func clusterFields() []Field {
-	return []Field{
-		text(Field{Name: "node_id", Kind: Text, Range: "up to 63 letters, digits, hyphens, underscores and dots", Help: "unique ID of this node in the cluster; generated randomly if unset. It cannot change after the node has joined a cluster"},
-			func(c *Config) *string { return &c.Cluster.NodeID }),
-		text(Field{Name: "peer_listen", Kind: Address, Help: "listen address for traffic between nodes. If unset, the node runs standalone. A non-loopback address requires either tls.cert, tls.key and tls.peer_ca, or insecure",
-			Reason: "a standalone node does not need a peer port"},
-			func(c *Config) *string { return &c.Cluster.PeerListen }),
-		text(Field{Name: "peer_advertise", Kind: Address, Help: "peer address advertised to other nodes (default: peer_listen)"},
-			func(c *Config) *string { return &c.Cluster.PeerAdvertise }),
-		text(Field{Name: "advertise", Kind: Address, Help: "address advertised to gRPC clients (default: grpc)"},
-			func(c *Config) *string { return &c.Cluster.Advertise }),
-		text(Field{Name: "http_advertise", Kind: Address, Help: "address advertised to HTTP clients (default: http)"},
-			func(c *Config) *string { return &c.Cluster.HTTPAdvertise }),
-		text(Field{Name: "initial_members", Kind: Text, List: true, Range: "comma-separated ID=HOST:PORT entries, including this node", Help: "nodes that bootstrap a new cluster, each with its node_id and peer address. Use the same list on every node. A node that is not listed needs join or discover. Applies only to a new data directory"},
-			func(c *Config) *string { return &c.Cluster.Initial }),
-		text(Field{Name: "join", Kind: Text, List: true, Range: "comma-separated HOST:PORT entries", Help: "peer addresses of an existing cluster to join. Applies only to a new data directory"},
-			func(c *Config) *string { return &c.Cluster.Join }),
-		boolean(Field{Name: "join_wait", Default: "false", Help: "wait to be admitted with gesta cluster add instead of joining automatically"},
-			func(c *Config) *bool { return &c.Cluster.JoinWait }),
-		text(Field{Name: "discover", Kind: Text, Range: "static:…, dns:…, srv:… or kubernetes:…", Help: "service discovery method for finding the nodes to join if join is not set"},
-			func(c *Config) *string { return &c.Cluster.Discover }),
-		count(Field{Name: "founders", Default: "0", Range: "0 to 100", Help: "number of nodes, found through discover or join, that bootstrap a new cluster. With 0, the node only joins an existing cluster. Applies only to a new data directory"},
-			func(c *Config) *int64 { return &c.Cluster.Founders }),
-		text(Field{Name: "zone", Kind: Text, Help: "failure domain of this node, such as a rack or availability zone. Replicas are spread across zones"},
-			func(c *Config) *string { return &c.Cluster.Zone }),
-		count(Field{Name: "replication", Default: "3", Range: "1, 3 or 5", Help: "replication factor for new shards, reached once the cluster has enough nodes. Use gesta shards replicate to change an existing shard"},
-			func(c *Config) *int64 { return &c.Cluster.Replication }),
-		text(Field{Name: "tls.peer_ca", Kind: Path, Help: "PEM CA certificates for verifying other nodes. Enables mutual TLS between nodes, using tls.peer_cert and tls.peer_key or else tls.cert and tls.key. The file is reloaded when it changes, and the previous CAs remain trusted for one hour"},
-			func(c *Config) *string { return &c.Cluster.PeerCA }),
-		text(Field{Name: "tls.peer_cert", Kind: Path, Help: "PEM certificate chain presented to other nodes, valid for both server and client authentication, and reloaded when the file changes. Requires tls.peer_key and tls.peer_ca (default: tls.cert)",
-			Reason: "nodes are TLS clients of each other, and public CAs no longer issue client certificates"},
-			func(c *Config) *string { return &c.Cluster.PeerCert }),
-		text(Field{Name: "tls.peer_key", Kind: Path, Help: "PEM private key for tls.peer_cert"},
-			func(c *Config) *string { return &c.Cluster.PeerKey }),
+// name returns the node ID of a replica, or "" if it is not known yet.
+func (p *peers) name(replica uint64) string {
+	if p.host == nil {
+		return ""
 	}
+	return p.host.Known(replica)
 }
 
-func (c *Config) checkCluster() error {
-	k := &c.Cluster
-	for _, a := range []struct{ name, addr string }{
-		{"peer_listen", k.PeerListen}, {"peer_advertise", k.PeerAdvertise}, {"advertise", k.Advertise}, {"http_advertise", k.HTTPAdvertise},
-	} {
-		if a.addr == "" {
-			continue
+// healthSource holds the function that reports local health. It is set once the gateway exists.
+type healthSource struct {
+	fn atomic.Pointer[func() cluster.Health]
+}
+
+// Store sets the function that reports local health.
+func (a *healthSource) Store(ask func() cluster.Health) { a.fn.Store(&ask) }
+
+func (a *healthSource) load() cluster.Health {
+	if ask := a.fn.Load(); ask != nil {
+		return (*ask)()
+	}
+	return cluster.Health{}
+}
+
+// peerServer is the Server for the peer listener.
+type peerServer struct{ *peers }
+
+func (n *Node) newPeerServer() Door {
+	n.engine.peers.host, n.engine.peers.auth.host = n.engine.host, n.engine.host
+	return peerServer{n.engine.peers}
+}
+
+// Serve serves peer connections on l until Close is called.
+func (d peerServer) Serve(l net.Listener) error { return d.transport.Serve(l) }
+
+// Open lets peers call the gateway. Calls to the cluster host are served before that.
+func (d peerServer) Open(g *gateway.Gateway) { d.gate.Store(g) }
+
+// Close closes the transport, which ends the peers' pending calls.
+func (d peerServer) Close(ctx context.Context) error { return d.transport.Close(ctx) }
+
+// Deliver passes Raft messages to their group.
+func (p *peers) Deliver(group uint32, ms []*raftpb.Message) { p.host.Deliver(group, ms) }
+
+// Unreachable notifies a Raft group that messages to a replica may have been lost.
+func (p *peers) Unreachable(group uint32, to uint64) { p.host.Unreachable(group, to) }
+
+// Health returns the encoded health report that is sent to other nodes. It also refreshes the host's record of the link
+// to each peer.
+func (p *peers) Health() []byte {
+	for _, s := range p.transport.Peers() {
+		if s.Addr != "" { // only peers that this node dials
+			p.host.Linked(s.Incarnation, cluster.Link{Connected: s.Connected, Addr: s.Addr, Reason: s.Reason, RoundTrip: s.RoundTrip, ClockOffset: s.ClockOffset})
 		}
-		if err := checkAddress(a.name, a.addr); err != nil {
+	}
+	return p.host.Health(p.health.load())
+}
+
+// rejections describes the peer connections that this node has recently rejected. p may be nil.
+func (p *peers) rejections() (why []string) {
+	if p == nil {
+		return nil
+	}
+	for _, r := range p.transport.Refused() {
+		why = append(why, fmt.Sprintf("rejected node %s connecting from %s: %s", cmp.Or(r.Node, "(unknown ID)"), r.Addr, r.Why))
+	}
+	return why
+}
+
+// Call dispatches a peer's request to the first component that handles the method.
+func (p *peers) Call(ctx context.Context, _ transport.Peer, method string, body []byte) ([]byte, error) {
+	answer, handled, err := p.host.Call(ctx, method, body)
+	if !handled {
+		answer, handled, err = transport.AnswerShard(ctx, p.shard, method, body)
+	}
+	if gate := p.gate.Load(); !handled && gate != nil {
+		answer, handled, err = gate.AnswerPeer(ctx, method, body)
+	}
+	if s := p.subscriptions.Load(); !handled && s != nil {
+		answer, handled, err = s.AnswerPeer(ctx, method, body)
+	}
+	if s := p.sources.Load(); !handled && s != nil {
+		answer, handled, err = s.AnswerPeer(ctx, method, body)
+	}
+	if s := p.resources.Load(); !handled && s != nil {
+		answer, handled, err = s.AnswerPeer(ctx, method, body)
+	}
+	if s := p.schemas.Load(); !handled && s != nil {
+		answer, handled, err = s.AnswerPeer(ctx, method, body)
+	}
+	if s := p.retention.Load(); !handled && s != nil {
+		answer, handled, err = s.AnswerPeer(ctx, method, body)
+	}
+	if s := p.access.Load(); !handled && s != nil {
+		answer, handled, err = s.AnswerPeer(ctx, method, body)
+	}
+	if s := p.erasures.Load(); !handled && s != nil {
+		answer, handled, err = s.AnswerPeer(ctx, method, body)
+	}
+	if !handled {
+		return nil, errs.New(errs.Unsupported, "this node does not support peer method %s; it may be running an older version", method)
+	}
+	return answer, err
+}
+
+// shard returns the local replica of a shard, to serve a node that has no replica.
+func (p *peers) shard(number uint32) (event.Log, error) {
+	if l := p.host.Local(number); l != nil {
+		return l, nil
+	}
+	return nil, errs.New(errs.NoLeader, "shard %d has no replica on this node; retry, or use another node", number)
+}
+
+// Submit accepts forwarded commits for a shard that this node leads.
+func (p *peers) Submit(_ transport.Peer, shard uint32, calls []*event.Call) {
+	p.host.Submit(shard, calls)
+}
+
+// Execute runs a forwarded command on an entity that this node hosts.
+func (p *peers) Execute(_ transport.Peer, body []byte, deadline time.Time, done func([]byte, error)) {
+	if gate := p.gate.Load(); gate != nil {
+		gate.ExecuteForPeer(body, deadline, done)
+		return
+	}
+	done(nil, errs.New(errs.Unavailable, "the node that hosts the entity is starting and did not execute the command; retry shortly"))
+}
+
+// Read serves a peer's read from the local replica.
+func (p *peers) Read(ctx context.Context, _ transport.Peer, shard uint32, spec event.ReadSpec) (event.Reader, error) {
+	return p.host.Read(ctx, shard, spec)
+}
+
+var errStarting = errs.New(errs.Unavailable, "the node that hosts the shard is starting; retry shortly")
+
+// latest returns the migrator that upcasts events for a peer's read.
+func (p *peers) latest() (event.Migrator, error) {
+	gate := p.gate.Load()
+	if gate == nil {
+		return nil, errStarting
+	}
+	return gate.Latest(), nil
+}
+
+// where compiles the filter expression of a peer's read.
+func (p *peers) where(text string) (event.Predicate, error) {
+	gate := p.gate.Load()
+	if gate == nil {
+		return nil, errStarting
+	}
+	var spec event.ReadSpec
+	err := gate.Narrow(&spec, gateway.Filter{Where: text})
+	return spec.Where, err
+}
+
+// SnapshotLost notifies a Raft group that its snapshot, which is an offer of segments or the meta group's state, was
+// not delivered.
+func (p *peers) SnapshotLost(group uint32, to uint64) { p.host.SnapshotLost(group, to) }
+
+// Open opens a sealed segment of a local shard so that a peer can fetch it.
+func (p *peers) Open(_ context.Context, group uint32, name string) (transport.Source, error) {
+	f, err := p.host.OpenFile(group, name)
+	if err != nil {
+		return nil, err
+	}
+	return segmentFile{f}, nil
+}
+
+// segmentFile adapts a segment file to transport.Source.
+type segmentFile struct{ *cluster.File }
+
+// Size returns the size of the file in bytes.
+func (s segmentFile) Size() int64 { return s.Bytes }
+
+// Identity returns a digest that distinguishes this file from others with the same name.
+func (s segmentFile) Identity() []byte { return s.Digest[:] }
+
+// hostTransport adapts the peer transport to the interface that the cluster host uses.
+type hostTransport struct{ *transport.Transport }
+
+// Fetch streams a file from a peer, starting at offset from, and calls take for each chunk.
+func (w hostTransport) Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, take func([]byte) error) error {
+	f, err := w.Transport.Fetch(ctx, to, group, name, transport.Resume{Offset: from})
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	stop := context.AfterFunc(ctx, f.Close)
+	defer stop()
+	for {
+		piece, err := f.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := take(piece); err != nil {
 			return err
 		}
 	}
-	if k.Replication != 1 && k.Replication != 3 && k.Replication != 5 {
-		return refuse("replication", "is %d; it must be 1, 3 or 5, because an even number of replicas adds no fault tolerance", k.Replication)
-	}
-	if err := checkNodeID(k.NodeID); k.NodeID != "" && err != nil {
-		return err
-	}
-	if k.PeerListen == "" && (k.Initial != "" || k.Join != "" || k.Discover != "") {
-		return refuse("peer_listen", "is not set; a cluster node must listen for its peers, for example with --peer-listen 127.0.0.1:7090")
-	}
-	if k.PeerCA != "" && c.TLSCert == "" && k.PeerCert == "" {
-		return refuse("tls.peer_ca", "requires tls.cert and tls.key, because nodes use mutual TLS")
-	}
-	if k.JoinWait && k.Join == "" && k.Discover == "" {
-		return refuse("join_wait", "requires join or discover to locate the cluster")
-	}
-	if k.Founders != 0 && (k.Founders < 0 || k.Founders > mostFounders || k.Join == "" && k.Discover == "" || k.Initial != "") {
-		return refuse("founders", "is %d; it must be from 0 to %d, requires discover or join, and cannot be combined with initial_members", k.Founders, mostFounders)
-	}
-	_, err := c.seeds()
-	return err
-}
-
-func checkNodeID(id string) error {
-	if len(id) > 63 || id == "" || strings.Trim(id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") != "" {
-		return refuse("node_id", "is %q; use up to 63 letters, digits, hyphens, underscores and dots", id)
-	}
-	return nil
-}
-
-// seeds parses and validates initial_members.
-func (c *Config) seeds() (seeds []cluster.Seed, err error) {
-	seen := map[string]bool{}
-	for _, one := range splitList(c.Cluster.Initial) {
-		id, addr, ok := strings.Cut(one, "=")
-		if !ok {
-			return nil, refuse("initial_members", "has invalid entry %q; use ID=HOST:PORT, for example n1=10.0.0.1:7090,n2=10.0.0.2:7090,n3=10.0.0.3:7090", one)
-		}
-		if err := checkNodeID(id); err != nil {
-			return nil, refuse("initial_members", "has invalid node ID %q; use up to 63 letters, digits, hyphens, underscores and dots", id)
-		}
-		if err := checkAddress("initial_members", addr); err != nil {
-			return nil, err
-		}
-		if seen[id] || seen[addr] {
-			return nil, refuse("initial_members", "has a duplicate ID or address in %s", one)
-		}
-		seen[id], seen[addr] = true, true
-		seeds = append(seeds, cluster.Seed{Node: id, Addr: addr})
-	}
-	switch {
-	case len(seeds) == 0:
-		return nil, nil
-	case c.Cluster.NodeID == "":
-		return nil, refuse("node_id", "is not set; with --initial-members, each node must use its ID from that list")
-	case !seen[c.Cluster.NodeID] && (c.Cluster.Join != "" || c.Cluster.Discover != ""):
-		return nil, nil // this node joins after bootstrap
-	case !seen[c.Cluster.NodeID]:
-		return nil, refuse("initial_members", "does not include this node (%s); use the same complete list on every node", c.Cluster.NodeID)
-	}
-	return seeds, nil
-}
-
-// bootstrapOptions returns how a node with a new data directory bootstraps or joins its cluster.
-func (c *Config) forming(discover func(string) (func(context.Context) ([]string, error), error)) (f cluster.Forming, err error) {
-	if f.Initial, err = c.seeds(); err != nil {
-		return f, err
-	}
-	f.Wait, f.Count = c.Cluster.JoinWait, int(c.Cluster.Founders)
-	switch list := splitList(c.Cluster.Join); {
-	case len(list) > 0:
-		for _, addr := range list {
-			if err := checkAddress("join", addr); err != nil {
-				return f, err
-			}
-		}
-		f.Join = func(context.Context) ([]string, error) { return list, nil }
-	case c.Cluster.Discover != "":
-		f.Join, err = discover(c.Cluster.Discover)
-	}
-	return f, err
-}
-
-// checkListed rejects a list of initial members that has the wrong address for this node. The node would otherwise
-// bootstrap the cluster while the others wait for it forever. Host names are not resolved, because they may resolve
-// differently on other nodes.
-func checkListed(self meta.Member, initial []cluster.Seed) error {
-	i := slices.IndexFunc(initial, func(s cluster.Seed) bool { return s.Node == self.Node })
-	if i < 0 || samePlace(initial[i].Addr, self.Peer) {
-		return nil
-	}
-	return refuse("initial_members", "lists node %s at %s, but its advertised peer address is %s; correct the list on every node, or start this node with --peer-advertise %s", self.Node, initial[i].Addr, self.Peer, initial[i].Addr)
-}
-
-// mayBeSameAddress reports whether two addresses could be the same: their ports are equal, and so are their hosts if
-// both are IP addresses.
-func samePlace(a, b string) bool {
-	hostA, portA, _ := net.SplitHostPort(a)
-	hostB, portB, _ := net.SplitHostPort(b)
-	ipA, ipB := net.ParseIP(hostA), net.ParseIP(hostB)
-	return portA == portB && (ipA == nil || ipB == nil || ipA.Equal(ipB))
-}
-
-// advertised returns the configured address if there is one, and otherwise the listener's bound address.
-func advertised(set string, listens net.Listener) string {
-	if set != "" || listens == nil {
-		return set
-	}
-	return listens.Addr().String()
-}
-
-// checkAdvertised rejects an address that other nodes cannot dial, such as a wildcard host or port 0.
-func checkAdvertised(name, addr string) error {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return refuse(name, "is %q; expected HOST:PORT", addr)
-	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		return refuse(name, "is required when the node listens on all interfaces; set it to the address that other nodes use to reach this one, HOST:%s", port)
-	}
-	if n, err := strconv.Atoi(port); err != nil || n == 0 {
-		return refuse(name, "is %q; it must include a nonzero port", addr)
-	}
-	return nil
 }

@@ -22,7 +22,7 @@ func profileDelta(before, after []byte, took time.Duration) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	shift, err := shiftBehind(is)
+	shift, err := shiftAfter(is)
 	if err != nil {
 		return nil, err
 	}
@@ -48,37 +48,37 @@ func inflate(b []byte) ([]byte, error) {
 }
 
 // stringTableField is the field number of a profile's string table, which other fields refer to by index.
-const profileText = 6
+const stringTableField = 6
 
 // profileField describes how a field of profile.proto is rewritten.
 type profileField struct {
 	kind   fieldKind
-	nested fieldsOf
+	nested messageFields
 }
 
 type fieldKind uint8
 
 const (
-	plainField fieldKind = iota
-	textField            // an index into the string table
-	idField              // an ID; 0 means none
-	countField           // a sample value
+	plainField  fieldKind = iota
+	stringField           // an index into the string table
+	idField               // an ID; 0 means none
+	countField            // a sample value
 	messageField
 )
 
 // messageFields maps a message's field numbers to their descriptions.
-type fieldsOf map[protowire.Number]profileField
+type messageFields map[protowire.Number]profileField
 
 // profileMessage lists the fields that are copied from the earlier profile.
-var profileMessage = func() fieldsOf {
-	text, id := profileField{kind: textField}, profileField{kind: idField}
-	message := func(f fieldsOf) profileField { return profileField{messageField, f} }
-	return fieldsOf{
-		2:           message(fieldsOf{1: id, 2: {kind: countField}, 3: message(fieldsOf{1: text, 2: text, 4: text})}), // samples with labels
-		3:           message(fieldsOf{1: id, 5: text, 6: text}),                                                       // mappings
-		4:           message(fieldsOf{1: id, 2: id, 4: message(fieldsOf{1: id})}),                                     // locations with lines
-		5:           message(fieldsOf{1: id, 2: text, 3: text, 4: text}),                                              // functions
-		profileText: {},
+var profileMessage = func() messageFields {
+	text, id := profileField{kind: stringField}, profileField{kind: idField}
+	message := func(f messageFields) profileField { return profileField{messageField, f} }
+	return messageFields{
+		2:                message(messageFields{1: id, 2: {kind: countField}, 3: message(messageFields{1: text, 2: text, 4: text})}), // samples with labels
+		3:                message(messageFields{1: id, 5: text, 6: text}),                                                            // mappings
+		4:                message(messageFields{1: id, 2: id, 4: message(messageFields{1: id})}),                                     // locations with lines
+		5:                message(messageFields{1: id, 2: text, 3: text, 4: text}),                                                   // functions
+		stringTableField: {},
 	}
 }()
 
@@ -86,16 +86,16 @@ var profileMessage = func() fieldsOf {
 const idShift = 1 << 32
 
 // profileShift rewrites a profile so that it can be appended to another whose string table has the given length.
-type profileShift struct{ texts uint64 }
+type profileShift struct{ stringCount uint64 }
 
-func shiftBehind(profile []byte) (s profileShift, err error) {
+func shiftAfter(profile []byte) (s profileShift, err error) {
 	for len(profile) > 0 {
 		number, _, n := protowire.ConsumeField(profile)
 		if n < 0 {
 			return s, protowire.ParseError(n)
 		}
-		if number == profileText {
-			s.texts++
+		if number == stringTableField {
+			s.stringCount++
 		}
 		profile = profile[n:]
 	}
@@ -103,7 +103,7 @@ func shiftBehind(profile []byte) (s profileShift, err error) {
 }
 
 // message rewrites a message. Fields that are not listed are copied if keep is true, and dropped otherwise.
-func (s profileShift) message(fields fieldsOf, b []byte, keep bool) (out []byte, err error) {
+func (s profileShift) message(fields messageFields, b []byte, keep bool) (out []byte, err error) {
 	for len(b) > 0 {
 		number, kind, tag := protowire.ConsumeTag(b)
 		if tag < 0 {
@@ -152,8 +152,8 @@ func (s profileShift) field(f profileField, kind protowire.Type, value, out []by
 
 func (s profileShift) number(kind fieldKind, v uint64) uint64 {
 	switch {
-	case kind == textField:
-		return v + s.texts
+	case kind == stringField:
+		return v + s.stringCount
 	case kind == countField:
 		return -v
 	case v != 0:

@@ -23,14 +23,14 @@ import (
 func profiles() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/{$}", listProfiles)
-	mux.HandleFunc("/debug/pprof/{name}", giveProfile)
+	mux.HandleFunc("/debug/pprof/{name}", serveProfile)
 	mux.HandleFunc("/debug/pprof/cmdline", func(w http.ResponseWriter, _ *http.Request) {
 		plainText(w)
 		fmt.Fprint(w, strings.Join(os.Args, "\x00"))
 	})
-	mux.HandleFunc("/debug/pprof/symbol", giveSymbols)
-	mux.HandleFunc("/debug/pprof/profile", during(30, "profile", pprof.StartCPUProfile, pprof.StopCPUProfile))
-	mux.HandleFunc("/debug/pprof/trace", during(1, "trace", trace.Start, trace.Stop))
+	mux.HandleFunc("/debug/pprof/symbol", serveSymbols)
+	mux.HandleFunc("/debug/pprof/profile", timedProfile(30, "profile", pprof.StartCPUProfile, pprof.StopCPUProfile))
+	mux.HandleFunc("/debug/pprof/trace", timedProfile(1, "trace", trace.Start, trace.Stop))
 	return mux
 }
 
@@ -46,7 +46,7 @@ func download(w http.ResponseWriter, name string) {
 	w.Header().Set("Content-Disposition", `attachment; filename="`+name+`"`)
 }
 
-func refuseProfile(w http.ResponseWriter, status int, text string) {
+func writeProfileError(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("X-Go-Pprof", "1") // makes go tool pprof display the message
 	w.Header().Del("Content-Disposition")
 	plainText(w)
@@ -87,15 +87,15 @@ func wait(ctx context.Context, d time.Duration) {
 
 // timedProfile returns a handler that records a profile for the requested duration, or for the default number of
 // seconds.
-func during(usual int, name string, start func(w io.Writer) error, stop func()) http.HandlerFunc {
+func timedProfile(defaultSeconds int, name string, start func(w io.Writer) error, stop func()) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		d := secondsOf(r)
 		if d == 0 {
-			d = time.Duration(usual) * time.Second
+			d = time.Duration(defaultSeconds) * time.Second
 		}
 		download(w, name)
 		if err := start(w); err != nil {
-			refuseProfile(w, http.StatusInternalServerError, "Could not start: "+err.Error())
+			writeProfileError(w, http.StatusInternalServerError, "Could not start: "+err.Error())
 			return
 		}
 		defer stop()
@@ -104,10 +104,10 @@ func during(usual int, name string, start func(w io.Writer) error, stop func()) 
 }
 
 // serveProfile serves a named profile. With the seconds parameter, it serves the change over that period.
-func giveProfile(w http.ResponseWriter, r *http.Request) {
+func serveProfile(w http.ResponseWriter, r *http.Request) {
 	p := pprof.Lookup(r.PathValue("name"))
 	if p == nil {
-		refuseProfile(w, http.StatusNotFound, "Unknown profile")
+		writeProfileError(w, http.StatusNotFound, "Unknown profile")
 		return
 	}
 	if gc, _ := strconv.Atoi(r.FormValue("gc")); p.Name() == "heap" && gc > 0 {
@@ -117,9 +117,9 @@ func giveProfile(w http.ResponseWriter, r *http.Request) {
 	d := secondsOf(r)
 	switch {
 	case d > 0 && debug != 0:
-		refuseProfile(w, http.StatusBadRequest, "seconds and debug params are incompatible")
+		writeProfileError(w, http.StatusBadRequest, "seconds and debug params are incompatible")
 	case d > 0:
-		giveDelta(w, r, p, d)
+		serveDelta(w, r, p, d)
 	case debug != 0:
 		plainText(w)
 		_ = p.WriteTo(w, debug)
@@ -130,11 +130,11 @@ func giveProfile(w http.ResponseWriter, r *http.Request) {
 }
 
 // deltaProfiles lists the profiles that support the seconds parameter.
-var deltas = []string{"allocs", "block", "goroutine", "heap", "mutex", "threadcreate"}
+var deltaProfiles = []string{"allocs", "block", "goroutine", "heap", "mutex", "threadcreate"}
 
-func giveDelta(w http.ResponseWriter, r *http.Request, p *pprof.Profile, d time.Duration) {
-	if !slices.Contains(deltas, p.Name()) {
-		refuseProfile(w, http.StatusBadRequest, `"seconds" parameter is not supported for this profile type`)
+func serveDelta(w http.ResponseWriter, r *http.Request, p *pprof.Profile, d time.Duration) {
+	if !slices.Contains(deltaProfiles, p.Name()) {
+		writeProfileError(w, http.StatusBadRequest, `"seconds" parameter is not supported for this profile type`)
 		return
 	}
 	var before, after bytes.Buffer
@@ -146,7 +146,7 @@ func giveDelta(w http.ResponseWriter, r *http.Request, p *pprof.Profile, d time.
 	_ = p.WriteTo(&after, 0)
 	delta, err := profileDelta(before.Bytes(), after.Bytes(), d)
 	if err != nil {
-		refuseProfile(w, http.StatusInternalServerError, "failed to compute delta: "+err.Error())
+		writeProfileError(w, http.StatusInternalServerError, "failed to compute delta: "+err.Error())
 		return
 	}
 	download(w, p.Name()+"-delta")
@@ -154,7 +154,7 @@ func giveDelta(w http.ResponseWriter, r *http.Request, p *pprof.Profile, d time.
 }
 
 // serveSymbols resolves a list of program counters, separated by "+", to function names.
-func giveSymbols(w http.ResponseWriter, r *http.Request) {
+func serveSymbols(w http.ResponseWriter, r *http.Request) {
 	plainText(w)
 	asked := bufio.NewReader(strings.NewReader(r.URL.RawQuery))
 	if r.Method == http.MethodPost {

@@ -55,7 +55,7 @@ func TestProfileDelta(t *testing.T) {
 	named, there := map[uint64]bool{}, map[uint64]bool{}
 	each(t, plain, func(number protowire.Number, value []byte) {
 		switch number {
-		case profileText:
+		case stringTableField:
 			texts++
 		case 2:
 			samples++

@@ -91,8 +91,8 @@ func (a *authority) shows(c *Config, host string) {
 
 // closes has a node close the cluster against all that can be overruled.
 func (n *Node) closes(t *testing.T) error {
-	who := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: authz.Server()})
-	_, err := n.admission.CloseAccess(who, &gestav1.CloseAccessRequest{Force: true})
+	caller := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: authz.Server()})
+	_, err := n.authn.CloseAccess(caller, &gestav1.CloseAccessRequest{Force: true})
 	return err
 }
 

@@ -11,9 +11,9 @@ import (
 
 // readiness reports the node's readiness during startup, and delegates to the gateway once that exists.
 type readiness struct {
-	waits atomic.Pointer[string] // the reason why the log cannot be opened yet
-	host  atomic.Pointer[cluster.Host]
-	gate  atomic.Pointer[gateway.Gateway]
+	waitReason atomic.Pointer[string] // the reason why the log cannot be opened yet
+	host       atomic.Pointer[cluster.Host]
+	gate       atomic.Pointer[gateway.Gateway]
 	// certificates is nil if the node has no certificate.
 	certificates *certificates
 }
@@ -24,12 +24,12 @@ func (r *readiness) Ready() (bool, []gateway.Check) {
 		return g.Ready()
 	}
 	why := ""
-	if w := r.waits.Load(); w != nil {
+	if w := r.waitReason.Load(); w != nil {
 		why = *w
 	}
 	if h := r.host.Load(); h != nil {
 		why = h.Waits()
-		if cut := r.certificates.cutOff(); cut != "" {
+		if cut := r.certificates.peerCertExpired(); cut != "" {
 			why = strings.TrimSuffix(cut+"; "+why, "; ")
 		}
 	}

@@ -29,12 +29,12 @@ const recoverName = "recover"
 
 // Optional lines in the recovery marker file. They are stored on disk and must not change.
 const (
-	besideOthers = "beside others\n" // first line; recover even if other nodes are reachable
-	dropTokens   = "drop tokens\n"   // revoke all tokens
+	markerAllowReachable = "beside others\n" // first line; recover even if other nodes are reachable
+	markerDropTokens     = "drop tokens\n"   // revoke all tokens
 )
 
 // probeTimeout is how long another node may take to accept a connection before it is considered unreachable.
-const knockTimeout = 2 * time.Second
+const probeTimeout = 2 * time.Second
 
 // dialer connects to an address of another node.
 type dialer func(ctx context.Context, addr string) (net.Conn, error)
@@ -71,25 +71,25 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 	if _, err := readIdentity(fsys, dir); isNotExist(err) {
 		return nil, errs.New(errs.NotFound, "%s is not a Gesta data directory: %s not found", dir, identityName)
 	}
-	f, err := openFolder(fsys, dir, "")
+	f, err := openDataDir(fsys, dir, "")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, f.close()) }()
 	if !how.BesideOthers {
-		if err := f.alone(machine{}.Dial); err != nil {
+		if err := f.checkPeersUnreachable(osNetwork{}.Dial); err != nil {
 			return nil, err
 		}
 	}
 	if !how.WithoutShards {
-		if err := f.complete(); err != nil {
+		if err := f.checkAllShardsPresent(); err != nil {
 			return nil, err
 		}
 	}
-	if err := f.askTokens(how.Tokens); err != nil {
+	if err := f.checkTokenPolicy(how.Tokens); err != nil {
 		return nil, err
 	}
-	if err := f.noteRecovery(&how); err != nil {
+	if err := f.writeRecoveryMarker(&how); err != nil {
 		return nil, err
 	}
 	return f.recoverGroups()
@@ -97,12 +97,12 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 
 // checkPeersUnreachable returns an error if any other member's address accepts connections. If both halves of a cluster
 // served requests, they would acknowledge different events at the same offsets.
-func (f *folder) alone(dial dialer) error {
+func (f *dataDir) checkPeersUnreachable(dial dialer) error {
 	members, _ := meta.In(f.fs, f.path("meta"))
 	members = slices.DeleteFunc(members, func(m meta.Member) bool { return m.Replica == f.identity.Incarnation })
 	refusals := make(chan error, len(members))
 	for _, m := range members {
-		go func() { refusals <- knock(dial, &m) }()
+		go func() { refusals <- probe(dial, &m) }()
 	}
 	var err error
 	for range members {
@@ -113,8 +113,8 @@ func (f *folder) alone(dial dialer) error {
 
 // probe returns an error if a member's peer address accepts a connection. It does not identify the listening process,
 // because that may require the cluster's certificates.
-func knock(dial dialer, m *meta.Member) error {
-	ctx, cancel := context.WithTimeout(context.Background(), knockTimeout)
+func probe(dial dialer, m *meta.Member) error {
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	conn, err := dial(ctx, m.Peer)
 	if err != nil {
@@ -128,7 +128,7 @@ func knock(dial dialer, m *meta.Member) error {
 // checkAllShardsPresent returns an error if the directory lacks any shard of the cluster. That shard's events would be
 // lost, although other nodes may still have them. Leftover files of a shard that was moved away are stale and do not
 // count.
-func (f *folder) complete() error {
+func (f *dataDir) checkAllShardsPresent() error {
 	members, shards := meta.In(f.fs, f.path("meta"))
 	held, err := f.fs.List(f.path("shards"))
 	if err != nil && !isNotExist(err) {
@@ -159,9 +159,9 @@ func (f *folder) complete() error {
 
 // checkTokenPolicy returns an error if the directory contains tokens and the operator has not chosen to keep or drop
 // them.
-func (f *folder) askTokens(said Tokens) error {
+func (f *dataDir) checkTokenPolicy(policy Tokens) error {
 	tokens := meta.AccessIn(f.fs, f.path("meta")).Tokens
-	if said != AskTokens || len(tokens) == 0 {
+	if policy != AskTokens || len(tokens) == 0 {
 		return nil
 	}
 	var all []string
@@ -172,13 +172,13 @@ func (f *folder) askTokens(said Tokens) error {
 		With("field", "keep-tokens")
 }
 
-func (f *folder) noteRecovery(how *Recovery) error {
+func (f *dataDir) writeRecoveryMarker(how *Recovery) error {
 	text := "The next start of this node ends a forced recovery.\n"
 	if how.BesideOthers {
-		text = besideOthers
+		text = markerAllowReachable
 	}
 	if how.Tokens == DropTokens {
-		text += dropTokens
+		text += markerDropTokens
 	}
 	return vfs.Replace(f.fs, f.path(recoverName), []byte(text))
 }
@@ -186,14 +186,14 @@ func (f *folder) noteRecovery(how *Recovery) error {
 // resumeRecovery reports whether a forced recovery has begun and, if so, repeats its steps. It then gives the directory
 // a new cluster ID that no other node has. Each attempt may choose a different ID, because no node can join before the
 // recovery completes.
-func (f *folder) recovering(dial dialer) (bool, error) {
-	note, err := f.readRecovery()
+func (f *dataDir) resumeRecovery(dial dialer) (bool, error) {
+	note, err := f.readRecoveryMarker()
 	if isNotExist(err) {
 		return false, nil
 	}
-	f.dropTokens = strings.Contains(note, dropTokens)
-	if err == nil && !strings.HasPrefix(note, besideOthers) {
-		err = f.alone(dial)
+	f.dropTokens = strings.Contains(note, markerDropTokens)
+	if err == nil && !strings.HasPrefix(note, markerAllowReachable) {
+		err = f.checkPeersUnreachable(dial)
 	}
 	if err == nil {
 		_, err = f.recoverGroups()
@@ -201,12 +201,12 @@ func (f *folder) recovering(dial dialer) (bool, error) {
 	if err != nil {
 		return true, err
 	}
-	var drawn [4]byte
-	mustRead(drawn[:])
-	return true, f.belong(event.RecoveredCluster(f.identity.ClusterID, hex.EncodeToString(drawn[:])), f.identity.Founders, f.identity.Closed)
+	var suffix [4]byte
+	mustRead(suffix[:])
+	return true, f.setCluster(event.RecoveredCluster(f.identity.ClusterID, hex.EncodeToString(suffix[:])), f.identity.Founders, f.identity.Closed)
 }
 
-func (f *folder) readRecovery() (note string, err error) {
+func (f *dataDir) readRecoveryMarker() (note string, err error) {
 	file, err := f.fs.Open(f.path(recoverName))
 	if err != nil {
 		return "", err
@@ -220,12 +220,12 @@ func (f *folder) readRecovery() (note string, err error) {
 	return string(text[:n]), err
 }
 
-func (f *folder) recovered() error {
+func (f *dataDir) finishRecovery() error {
 	return errors.Join(f.fs.Remove(f.path(recoverName)), f.fs.SyncDir(f.dir))
 }
 
 // recoverGroups makes each local replica the only member of its Raft group, and returns the recovered shards.
-func (f *folder) recoverGroups() (shards []uint32, err error) {
+func (f *dataDir) recoverGroups() (shards []uint32, err error) {
 	if err := meta.Recover(f.fs, f.path("meta"), f.identity.Incarnation); err != nil {
 		return nil, err
 	}

@@ -14,12 +14,12 @@ import (
 // Tokens of an older copy may have been revoked since: who recovers it says what becomes of them. A closed cluster stays closed.
 func TestRecoveryAsksAboutTokens(t *testing.T) {
 	c := testConfig(t, t.TempDir())
-	local := admin.WithCaller(t.Context(), server)
+	local := admin.WithCaller(t.Context(), serverCaller)
 	n := start(t, c)
-	if _, err := n.admission.CreateToken(local, &gestav1.CreateTokenRequest{Name: "billing"}); err != nil {
+	if _, err := n.authn.CreateToken(local, &gestav1.CreateTokenRequest{Name: "billing"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.admission.CloseAccess(local, &gestav1.CloseAccessRequest{Force: true}); err != nil {
+	if _, err := n.authn.CloseAccess(local, &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, n)

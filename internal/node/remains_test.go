@@ -31,7 +31,7 @@ func TestRemains(t *testing.T) {
 		if err != nil {
 			t.Fatal(to, err)
 		}
-		got := remains("it", all[0].Body.(*resource.Subscription))
+		got := residualData("it", all[0].Body.(*resource.Subscription))
 		if (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%s: %q, want %q", to, got, want)
 		}

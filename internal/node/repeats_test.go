@@ -17,7 +17,7 @@ type sayer struct {
 
 func newSayer(t *testing.T) *sayer {
 	s := &sayer{t: t, now: time.Unix(0, 0)}
-	s.log = quiet(slog.New(slog.NewTextHandler(&s.out, nil)))
+	s.log = deduplicated(slog.New(slog.NewTextHandler(&s.out, nil)))
 	return s
 }
 
@@ -51,16 +51,16 @@ func TestRepeatsAreLoggedOnceAMinute(t *testing.T) {
 // Lines that differ in a number each time are no way around it, and no matter how many there are, few are remembered.
 func TestLinesThatAreAlike(t *testing.T) {
 	s := newSayer(t)
-	for i := range mostLines - 1 {
+	for i := range maxTrackedLines - 1 {
 		s.say(slog.LevelWarn, "refused", i, "")
 	}
-	if n := strings.Count(s.out.String(), "refused"); n != mostAlike {
+	if n := strings.Count(s.out.String(), "refused"); n != maxLinesPerMessage {
 		t.Errorf("%d lines are alike", n)
 	}
-	for i := range 3 * mostLines {
+	for i := range 3 * maxTrackedLines {
 		s.say(slog.LevelWarn, "refused", i, "")
 	}
-	if said := s.log.Handler().(*repeats).said; len(said.lines) > mostLines+1 {
+	if said := s.log.Handler().(*dedupHandler).recent; len(said.lines) > maxTrackedLines+1 {
 		t.Errorf("%d lines are remembered", len(said.lines))
 	}
 }

@@ -18,15 +18,15 @@ import (
 // startRetention starts enforcing retention policies on the shards that this node leads.
 func (n *Node) startRetention(o *options) {
 	group := n.engine.host.Meta()
-	rules := &keepRules{meta: group}
+	rules := &retentionRules{meta: group}
 	with := retention.Options{
-		Rules: rules.on, Refresh: group.Refresh, Ready: func() bool { return group.Feature() >= meta.FeatureRemovals }, Readers: n.readersOf, Carry: carryCursor, Forgets: rules.forgets,
+		Rules: rules.forShard, Refresh: group.Refresh, Ready: func() bool { return group.Feature() >= meta.FeatureRemovals }, Readers: n.pendingReaders, Carry: carryCursor, Forgets: rules.isOrphaned,
 		Dropped: group.Dropped, Closed: group.TopicClosed,
 		Clock: o.clock, Logger: n.log.With("part", "retention"),
 	}
-	o.keeping(&with)
+	o.retention(&with)
 	here := retention.New(with)
-	n.metrics.keepMetrics(here)
+	n.metrics.retentionMetrics(here)
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) {
 		if replica := n.engine.host.Local(lead.Shard); replica != nil {
 			here.Lead(ctx, lead.Shard, lead, replica)
@@ -34,7 +34,7 @@ func (n *Node) startRetention(o *options) {
 	})
 	n.serveErasures(here)
 	server := retention.NewServer(here, func(ctx context.Context, method string, body []byte) (answers [][]byte) {
-		for _, a := range n.askOthers(ctx, method, body) {
+		for _, a := range n.callOthers(ctx, method, body) {
 			if a.Err == nil {
 				answers = append(answers, a.Body)
 			}
@@ -47,7 +47,7 @@ func (n *Node) startRetention(o *options) {
 	}
 }
 
-func (m *metrics) keepMetrics(r *retention.Retention) {
+func (m *metrics) retentionMetrics(r *retention.Retention) {
 	m.gaugeFunc("gesta_keep_held_bytes", "Bytes of expired events whose deletion is blocked by another topic or a retention hold, on shards led by this node.", func() float64 {
 		bytes, _ := r.Held()
 		return float64(bytes)
@@ -59,34 +59,34 @@ func (m *metrics) keepMetrics(r *retention.Retention) {
 }
 
 // retentionRules caches the topics' retention policies by shard.
-type keepRules struct {
+type retentionRules struct {
 	meta *meta.Meta
 
-	mu       sync.Mutex
-	declared <-chan struct{}
-	laid     <-chan struct{}
-	by       map[uint32]map[string]retention.Rule
-	ids      map[string]bool // IDs of all existing resources
+	mu               sync.Mutex
+	resourcesChanged <-chan struct{}
+	layoutChanged    <-chan struct{}
+	byShard          map[uint32]map[string]retention.Rule
+	ids              map[string]bool // IDs of all existing resources
 
 }
 
 // forShard returns the retention rules for a shard, keyed by topic, and a channel that is closed when resources change.
-func (k *keepRules) on(shard uint32) (map[string]retention.Rule, <-chan struct{}) {
+func (k *retentionRules) forShard(shard uint32) (map[string]retention.Rule, <-chan struct{}) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.read()
-	return k.by[shard], k.declared
+	k.refresh()
+	return k.byShard[shard], k.resourcesChanged
 }
 
 // refresh rebuilds the cache if resources or topic placement have changed. k.mu must be held.
-func (k *keepRules) read() {
-	if k.declared != nil && !closed(k.declared) && !closed(k.laid) {
+func (k *retentionRules) refresh() {
+	if k.resourcesChanged != nil && !closed(k.resourcesChanged) && !closed(k.layoutChanged) {
 		return
 	}
 	all, _, declared := k.meta.Declared("")
 	topics, laid := k.meta.Laid()
-	k.declared, k.laid = declared, laid
-	k.by, k.ids = map[uint32]map[string]retention.Rule{}, map[string]bool{}
+	k.resourcesChanged, k.layoutChanged = declared, laid
+	k.byShard, k.ids = map[uint32]map[string]retention.Rule{}, map[string]bool{}
 	for i := range all {
 		r := &all[i]
 		k.ids[r.ID] = true
@@ -98,10 +98,10 @@ func (k *keepRules) read() {
 			if rule == nil {
 				continue
 			}
-			if k.by[shard] == nil {
-				k.by[shard] = map[string]retention.Rule{}
+			if k.byShard[shard] == nil {
+				k.byShard[shard] = map[string]retention.Rule{}
 			}
-			k.by[shard][r.Name] = *rule
+			k.byShard[shard][r.Name] = *rule
 		}
 	}
 }
@@ -117,14 +117,14 @@ func closed(c <-chan struct{}) bool {
 
 // isOrphaned reports whether a cursor belongs to a deleted resource. Such a cursor's name starts with the resource's
 // ID, which is never reused.
-func (k *keepRules) forgets(cursor string) bool {
+func (k *retentionRules) isOrphaned(cursor string) bool {
 	id, _, of := strings.Cut(cursor, "/")
 	if !of {
 		return false
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.read()
+	k.refresh()
 	return !k.ids[id]
 }
 
@@ -140,7 +140,7 @@ func carryCursor(ctx context.Context, log retention.Log, key string) error {
 const sourceHold = 7 * 24 * time.Hour
 
 // pendingReaders returns the subscriptions and derived topics that may still need a shard's events up to offset upTo.
-func (n *Node) readersOf(ctx context.Context, shard uint32, log retention.Log, upTo uint64) (all []retention.Waiting, err error) {
+func (n *Node) pendingReaders(ctx context.Context, shard uint32, log retention.Log, upTo uint64) (all []retention.Waiting, err error) {
 	backlogs, err := n.subscriptions.Backlogs(ctx, shard, log, upTo)
 	if err != nil {
 		return nil, err

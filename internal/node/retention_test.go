@@ -28,7 +28,7 @@ type keeping struct {
 func newKeeping(t *testing.T) *keeping {
 	k := &keeping{t: t, c: testConfig(t, t.TempDir()), table: &ledgerTable{rows: map[string]int{}}, now: clock.NewManual(time.Now().Add(-30 * 24 * time.Hour)), disk: &scarce{FS: vfs.OS()}}
 	k.disk.free.Store(1 << 40)
-	k.with = []Option{k.table.receivers(), WithClock(k.now), WithFS(k.disk)}
+	k.with = []Option{k.table.sinks(), WithClock(k.now), WithFS(k.disk)}
 	return k.start()
 }
 

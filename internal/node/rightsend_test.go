@@ -101,7 +101,7 @@ func (g *guarded) goesOn(token, method, path, accept, body string) <-chan string
 
 func (g *guarded) issueFor(name string, life time.Duration) string {
 	g.t.Helper()
-	r, err := g.admission.CreateToken(g.admin, &gestav1.CreateTokenRequest{Name: name, Lifetime: durationpb.New(life)})
+	r, err := g.authn.CreateToken(g.admin, &gestav1.CreateTokenRequest{Name: name, Lifetime: durationpb.New(life)})
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func (g *guarded) issueFor(name string, life time.Duration) string {
 
 func (g *guarded) block(subject string) {
 	g.t.Helper()
-	if _, err := g.admission.BlockSubject(g.admin, &gestav1.BlockSubjectRequest{Subject: subject}); err != nil {
+	if _, err := g.authn.BlockSubject(g.admin, &gestav1.BlockSubjectRequest{Subject: subject}); err != nil {
 		g.t.Fatal(err)
 	}
 }
@@ -131,5 +131,5 @@ func (g *guarded) deleteRule(name string) {
 }
 
 func (g *guarded) resources() gestav1.ResourcesClient {
-	return gestav1.NewResourcesClient(g.gate.As(server))
+	return gestav1.NewResourcesClient(g.gate.As(serverCaller))
 }

@@ -33,8 +33,8 @@ func run(ctx context.Context, next func() (context.Context, context.CancelFunc),
 	case err = <-n.Failed():
 	case <-ctx.Done():
 	}
-	hurry, release := next() // only now, so that the first signal is not counted twice
+	force, release := next() // only now, so that the first signal is not counted twice
 	defer release()
-	defer context.AfterFunc(hurry, func() { n.log.Warn("forcing immediate shutdown") })()
-	return errors.Join(err, n.Close(hurry))
+	defer context.AfterFunc(force, func() { n.log.Warn("forcing immediate shutdown") })()
+	return errors.Join(err, n.Close(force))
 }

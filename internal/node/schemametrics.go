@@ -16,20 +16,20 @@ var schemaDocs = []metricDoc{
 }
 
 // noSchemaLabel is the label value for event types that have no schema.
-const undescribed = "(none)"
+const noSchemaLabel = "(none)"
 
 // schemaMetrics registers the per-schema validation counters.
 func (m *metrics) schemaMetrics(tallies func() []registry.Tally) {
-	m.group(schemaDocs, func(give func(int, float64, ...string)) {
-		sums := map[string][2]float64{undescribed: {}}
+	m.group(schemaDocs, func(emit func(int, float64, ...string)) {
+		sums := map[string][2]float64{noSchemaLabel: {}}
 		for _, t := range tallies() {
-			name := cmp.Or(t.Schema, undescribed)
+			name := cmp.Or(t.Schema, noSchemaLabel)
 			s := sums[name]
 			sums[name] = [2]float64{s[0] + float64(t.Written), s[1] + float64(t.Refused)}
 		}
 		for name, s := range sums {
 			for i, v := range s {
-				give(i, v, name)
+				emit(i, v, name)
 			}
 		}
 	})

@@ -14,28 +14,28 @@ import (
 
 // resourceStore gives the schema registry access to the meta group. It is usable once the host is open, which happens
 // before any append.
-type declared struct{ host *cluster.Host }
+type resourceStore struct{ host *cluster.Host }
 
 // Refresh waits until every change committed before the call is visible on this node.
-func (d declared) Refresh(ctx context.Context) error { return d.host.Meta().Refresh(ctx) }
+func (d resourceStore) Refresh(ctx context.Context) error { return d.host.Meta().Refresh(ctx) }
 
 // Change returns the latest resource version that is visible on this node.
-func (d declared) Change() uint64 { return d.host.Meta().Change() }
+func (d resourceStore) Change() uint64 { return d.host.Meta().Change() }
 
 // Declared returns the resources of a kind, the resource version, and a channel that is closed on the next change.
-func (d declared) Declared(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (d resourceStore) Declared(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return d.host.Meta().Declared(kind)
 }
 
 // reading returns the rules for decoding and migrating events under the current schemas.
-func (n *Node) reading() event.Reading { return n.engine.book.Reading() }
+func (n *Node) reading() event.Reading { return n.engine.schemas.Reading() }
 
 // startSchemas registers the schema API, and starts recording schema changes in the shards that this node leads.
 func (n *Node) startSchemas() {
-	book := n.engine.book
+	book := n.engine.schemas
 	server := registry.NewServer(book, n.engine.router, func(ctx context.Context, method string,
 		body []byte) (answers [][]byte) {
-		for _, a := range n.askOthers(ctx, method, body) {
+		for _, a := range n.callOthers(ctx, method, body) {
 			if a.Err == nil {
 				answers = append(answers, a.Body)
 			}
@@ -52,12 +52,12 @@ func (n *Node) startSchemas() {
 }
 
 // schemaActivationTimeout limits how long an apply request waits for shards that have no leader.
-const enterFor = 5 * time.Second
+const schemaActivationTimeout = 5 * time.Second
 
 // awaitSchemas waits until a schema change is in effect on all shards. It returns the position from which the change
 // applies, and the shards that have not activated it in time.
-func (n *Node) enterSchemas(ctx context.Context, change uint64) (from string, left []uint32) {
-	ctx, cancel := context.WithTimeout(ctx, enterFor)
+func (n *Node) awaitSchemas(ctx context.Context, change uint64) (from string, left []uint32) {
+	ctx, cancel := context.WithTimeout(ctx, schemaActivationTimeout)
 	defer cancel()
 	at, left := registry.Await(ctx, change, n.engine.router.Shards(),
 		func(shard uint32) (registry.Loader, error) { return n.engine.router.Shard(shard) })

@@ -20,7 +20,7 @@ versions:
 
 func declareAt(t *testing.T, n *Node, text string) *gestav1.ApplyResourcesResponse {
 	t.Helper()
-	resources := gestav1.NewResourcesClient(n.gate.As(server))
+	resources := gestav1.NewResourcesClient(n.gate.As(serverCaller))
 	done, err := resources.ApplyResources(within(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}})
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func TestSchemasHoldAtAllNodes(t *testing.T) {
 		}
 	}
 	refuses()
-	list, err := gestav1.NewSchemasClient(c.nodes["n3"].gate.As(server)).ListSchemas(within(t), &gestav1.ListSchemasRequest{})
+	list, err := gestav1.NewSchemasClient(c.nodes["n3"].gate.As(serverCaller)).ListSchemas(within(t), &gestav1.ListSchemasRequest{})
 	if err != nil || len(list.GetSchemas()) != 1 || len(list.GetSchemas()[0].GetMisfits()) != 1 || list.GetSchemas()[0].GetMisfits()[0].GetRefused() < 3 {
 		t.Errorf("counted: %v, %v", list, err)
 	}

@@ -54,15 +54,15 @@ func TestSecretsStayInside(t *testing.T) {
 		t.Fatal(err)
 	}
 	asAdmin := admin.WithCaller(t.Context(), gateway.Caller{Local: true, Identity: authz.Server()})
-	made, err := n.admission.CreateToken(asAdmin, &gestav1.CreateTokenRequest{Name: "billing"})
+	made, err := n.authn.CreateToken(asAdmin, &gestav1.CreateTokenRequest{Name: "billing"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.admission.CloseAccess(asAdmin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
+	if _, err := n.authn.CloseAccess(asAdmin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
 	secrets := map[string]string{ // by what stands before them in the header
-		"Bearer " + made.GetSecret(): made.GetSecret(), "Bearer " + n.ownKeys.token: n.ownKeys.token,
+		"Bearer " + made.GetSecret(): made.GetSecret(), "Bearer " + n.adminAuth.token: n.adminAuth.token,
 		"Bearer gesta_marked1unknown": "marked1unknown", "gesta_marked2bare": "marked2bare", "Token marked3other": "marked3other",
 		"Basic bWFya2VkNGJhc2lj": "bWFya2VkNGJhc2lj", "Bearer eyJhbGciOi.marked5jwt.x": "marked5jwt",
 	}
@@ -71,7 +71,7 @@ func TestSecretsStayInside(t *testing.T) {
 	}
 	testkit.Eventually(t, "refusals are logged", func() bool { return out.has("msg=refused") })
 	for _, page := range []string{"cmdline", "goroutine?debug=2", "heap?debug=1", "allocs?debug=1"} {
-		fetch(t, "http://"+n.AdminAddr()+"/debug/pprof/"+page, "Bearer "+n.ownKeys.token, out)
+		fetch(t, "http://"+n.AdminAddr()+"/debug/pprof/"+page, "Bearer "+n.adminAuth.token, out)
 	}
 	closeNode(t, n) // pushes what is left
 	at.mu.Lock()

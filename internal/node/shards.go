@@ -35,7 +35,7 @@ func (s shards) Replica(number uint32) router.Replica {
 }
 
 // Topic returns the topic with the given name, if it exists.
-func (s shards) Topic(name []byte) (router.Topic, bool) { return topicsDoor{s.Meta()}.Topic(name) }
+func (s shards) Topic(name []byte) (router.Topic, bool) { return topicStore{s.Meta()}.Topic(name) }
 
 // Refresh waits until every metadata change committed before the call is visible on this node.
 func (s shards) Refresh(ctx context.Context) error { return s.Meta().Refresh(ctx) }
@@ -57,7 +57,7 @@ func (s shards) Status(number uint32) *gestav1.ShardStatus {
 
 // values returns the values of shardGauges for each shard.
 func (s shards) values() map[uint32][]float64 {
-	all := map[uint32][]float64{0: {truth(s.Stopped(0) != nil)}} // the meta group has only the first gauge
+	all := map[uint32][]float64{0: {boolToFloat(s.Stopped(0) != nil)}} // the meta group has only the first gauge
 	for _, number := range s.Shards() {
 		queued, removals := int64(0), shard.Removals{}
 		if l := s.Local(number); l != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // maxLabeledSources limits how many sources, in name order, get their own label value.
-const namedSources = 200
+const maxLabeledSources = 200
 
 var bySource = []string{"source"}
 
@@ -52,7 +52,7 @@ func sumSources(parts []*gestav1.SourceStatus) []*sourceSum {
 		sum := all[len(all)-1]
 		switch {
 		case sum.name == part.GetSource():
-		case len(all) > namedSources:
+		case len(all) > maxLabeledSources:
 			sum = all[0]
 		default:
 			sum = &sourceSum{name: part.GetSource(), states: map[string]int{}}
@@ -64,13 +64,13 @@ func sumSources(parts []*gestav1.SourceStatus) []*sourceSum {
 }
 
 func (m *metrics) sourceMetrics(status func(name string) []*gestav1.SourceStatus) {
-	m.group(sourceDocs, func(give func(int, float64, ...string)) {
+	m.group(sourceDocs, func(emit func(int, float64, ...string)) {
 		for _, s := range sumSources(status("")) {
 			for i, v := range s.values {
-				give(i, v, s.name)
+				emit(i, v, s.name)
 			}
 			for _, state := range sourceStates {
-				give(len(sourceDocs)-1, float64(s.states[state]), s.name, state)
+				emit(len(sourceDocs)-1, float64(s.states[state]), s.name, state)
 			}
 		}
 	})

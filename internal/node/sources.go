@@ -18,25 +18,25 @@ import (
 
 // WithSources sets the available source connectors, keyed by their names in a source resource.
 func WithOrigins(all map[string]source.Factory) Option {
-	return func(o *options) { o.origins = maps.Clone(all) }
+	return func(o *options) { o.sources = maps.Clone(all) }
 }
 
 // WithBackedTopics enables Kafka-backed topics. Appends go to Kafka through write, and are ingested through read.
 func WithTruths(write backed.Factory, read source.Factory) Option {
-	return func(o *options) { o.truths, o.facts = write, read }
+	return func(o *options) { o.backedWriter, o.backedReader = write, read }
 }
 
 // startSources registers the source API, and runs the sources on the shards that this node leads.
 func (n *Node) startSources(o *options) {
 	n.sources = source.NewSources(source.Options{
-		Declared: n.engine.host.Meta().Declared, Factories: o.origins, Topics: sourceTopics{n.engine.host.Meta()}, Limits: &n.config.Limits,
-		Truth: o.facts, Witness: n.engine.backed.Witness,
-		Cluster: func() string { return event.FoundedCluster(n.folder.who().ClusterID) }, Logger: n.log.With("part", "capture"),
-		Fits: n.engine.book.Fits, Encode: n.engine.book.EncodeData, JSON: n.engine.book.Data, Reading: n.reading,
+		Declared: n.engine.host.Meta().Declared, Factories: o.sources, Topics: sourceTopics{n.engine.host.Meta()}, Limits: &n.config.Limits,
+		Truth: o.backedReader, Witness: n.engine.backed.Witness,
+		Cluster: func() string { return event.FoundedCluster(n.dataDir.currentIdentity().ClusterID) }, Logger: n.log.With("part", "capture"),
+		Fits: n.engine.schemas.Fits, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: n.reading,
 	})
 	n.metrics.sourceMetrics(n.sources.Status)
 	server := source.NewServer(n.sources, n.engine.host.Meta(), func(ctx context.Context, method string, body []byte) []source.Answer {
-		others := n.askOthers(ctx, method, body)
+		others := n.callOthers(ctx, method, body)
 		answers := make([]source.Answer, len(others))
 		for i, a := range others {
 			answers[i] = source.Answer(a)
@@ -90,7 +90,7 @@ func (t sourceTopics) Ensure(ctx context.Context, topic string, shard uint32, wh
 }
 
 // checkBackedTopic checks that the Kafka topic behind a Kafka-backed topic is usable.
-func (n *Node) tryTopic(ctx context.Context, open source.Factory, r *resource.Resource) ([]string, error) {
+func (n *Node) checkBackedTopic(ctx context.Context, open source.Factory, r *resource.Resource) ([]string, error) {
 	t, err := r.Topic()
 	if err != nil {
 		return nil, err
@@ -98,24 +98,24 @@ func (n *Node) tryTopic(ctx context.Context, open source.Factory, r *resource.Re
 	if open == nil {
 		return nil, errs.New(errs.Invalid, "this binary was built without Kafka support")
 	}
-	return n.tryOrigin(ctx, open, r, &resource.Source{Topic: r.Name, From: resource.FromStart}, t.Kafka, nil)
+	return n.checkUpstream(ctx, open, r, &resource.Source{Topic: r.Name, From: resource.FromStart}, t.Kafka, nil)
 }
 
 // checkSource creates a source's connector as its worker would and, if the connector supports it, checks the upstream.
-func (n *Node) trySource(ctx context.Context, open source.Factory, r *resource.Resource, s *resource.Source, by event.Reading) ([]string, error) {
+func (n *Node) checkSource(ctx context.Context, open source.Factory, r *resource.Resource, s *resource.Source, by event.Reading) ([]string, error) {
 	if open == nil {
 		return nil, errs.New(errs.Invalid, "this binary was built without the %q source connector", s.Kind())
 	}
-	return n.tryOrigin(ctx, open, r, s, nil, by)
+	return n.checkUpstream(ctx, open, r, s, nil, by)
 }
 
-func (n *Node) tryOrigin(ctx context.Context, open source.Factory, r *resource.Resource, s *resource.Source, truth *resource.KafkaTopic, by event.Reading) ([]string, error) {
+func (n *Node) checkUpstream(ctx context.Context, open source.Factory, r *resource.Resource, s *resource.Source, backing *resource.KafkaTopic, by event.Reading) ([]string, error) {
 	if by == nil {
 		by = n.reading()
 	}
 	origin, err := open(source.Place{
-		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: &n.config.Limits, Has: func(string, string) bool { return true }, Truth: truth,
-		Fits: n.engine.book.Fits, Encode: n.engine.book.EncodeData, JSON: n.engine.book.Data, Reading: by,
+		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: &n.config.Limits, Has: func(string, string) bool { return true }, Truth: backing,
+		Fits: n.engine.schemas.Fits, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: by,
 	}, s)
 	if err != nil {
 		return nil, err
@@ -124,7 +124,7 @@ func (n *Node) tryOrigin(ctx context.Context, open source.Factory, r *resource.R
 	if !ok {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, tryFor)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	notes, err := remote.Check(ctx)
 	if err != nil && errs.CodeOf(err) != errs.Invalid {

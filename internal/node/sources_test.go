@@ -40,7 +40,7 @@ func (l *ledgerOfFacts) confirmed() int {
 	return l.forgotten
 }
 
-func (l *ledgerOfFacts) origins() Option {
+func (l *ledgerOfFacts) sources() Option {
 	return WithOrigins(map[string]source.Factory{"postgres": func(source.Place, *resource.Source) (source.Origin, error) { return l, nil }})
 }
 
@@ -128,7 +128,7 @@ postgres: {url: "postgres://x/y", tables: [public.orders]}
 // TestFactsComeIn brings transactions into the log, with a restart in between: each is one commit, once and in order.
 func TestFactsComeIn(t *testing.T) {
 	c, facts := testConfig(t, t.TempDir()), newFacts()
-	n := start(t, c, facts.origins())
+	n := start(t, c, facts.sources())
 	if err := declareSource(t, n, shop); err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func TestFactsComeIn(t *testing.T) {
 	}
 	testkit.Eventually(t, "all are confirmed", func() bool { return facts.confirmed() == each })
 	closeNode(t, n)
-	n = start(t, c, facts.origins())
+	n = start(t, c, facts.sources())
 	for i := range each {
 		facts.happen(tx(each + i)...)
 	}
@@ -168,7 +168,7 @@ func TestFactsComeIn(t *testing.T) {
 // What cannot be an event becomes one that says so, and the source goes on.
 func TestFactsThatAreRefused(t *testing.T) {
 	facts := newFacts()
-	n := start(t, testConfig(t, t.TempDir()), facts.origins())
+	n := start(t, testConfig(t, t.TempDir()), facts.sources())
 	if err := declareSource(t, n, shop); err != nil {
 		t.Fatal(err)
 	}
@@ -198,13 +198,13 @@ func TestFactsThatAreRefused(t *testing.T) {
 // A copy of a folder must not take the place of the node that it was copied from.
 func TestCopiesTakeNothing(t *testing.T) {
 	c, facts := testConfig(t, t.TempDir()), newFacts()
-	n := start(t, c, facts.origins())
+	n := start(t, c, facts.sources())
 	if err := declareSource(t, n, shop); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, n)
 	c.Paused = true
-	n = start(t, c, facts.origins())
+	n = start(t, c, facts.sources())
 	if r, _ := n.engine.host.Meta().Resource(resource.KindSource, "shop"); !r.Paused {
 		t.Error("the source is not paused")
 	}
@@ -213,7 +213,7 @@ func TestCopiesTakeNothing(t *testing.T) {
 // Who may not have others reached cannot declare a source, and an expression that means nothing is refused.
 func TestSourceIsTried(t *testing.T) {
 	facts := newFacts()
-	n := start(t, testConfig(t, t.TempDir()), facts.origins())
+	n := start(t, testConfig(t, t.TempDir()), facts.sources())
 	err := declareSource(t, n, strings.ReplaceAll(shop, "public.orders", "a.orders, b.orders"))
 	if err == nil || !strings.Contains(err.Error(), "{schema}") {
 		t.Error(err)
@@ -231,7 +231,7 @@ func TestSourceIsTried(t *testing.T) {
 func TestSourceOutlivesTheLeader(t *testing.T) {
 	c, facts := newCrew(t, "n1", "n2", "n3"), newFacts()
 	for name := range c.conf {
-		c.with[name] = facts.origins()
+		c.with[name] = facts.sources()
 	}
 	c.start("n1", "n2", "n3")
 	if err := declareSource(t, c.nodes["n1"], shop); err != nil {

@@ -9,9 +9,9 @@ import (
 
 const (
 	// maxLabeledSubscriptions limits how many subscriptions get their own label value. Each adds 14 series.
-	namedSubscriptions = 200
+	maxLabeledSubscriptions = 200
 	// summaryTimeout limits how long /metrics waits for subscription summaries. It is shorter than a scrape timeout.
-	summaryWithin = 3 * time.Second
+	summaryTimeout = 3 * time.Second
 )
 
 var bySubscription = []string{"subscription"}
@@ -57,25 +57,25 @@ func age(t, now time.Time) float64 {
 	return max(now.Sub(t).Seconds(), 0)
 }
 
-func (m *metrics) subscriptionMetrics(summaries func(ctx context.Context, most int) []*subscription.Summary) {
-	m.group(subscriptionDocs, func(give func(int, float64, ...string)) {
-		ctx, cancel := context.WithTimeout(context.Background(), summaryWithin)
+func (m *metrics) subscriptionMetrics(summaries func(ctx context.Context, limit int) []*subscription.Summary) {
+	m.group(subscriptionDocs, func(emit func(int, float64, ...string)) {
+		ctx, cancel := context.WithTimeout(context.Background(), summaryTimeout)
 		defer cancel()
-		all := summaries(ctx, namedSubscriptions)
+		all := summaries(ctx, maxLabeledSubscriptions)
 		now := time.Now()
 		for _, s := range all {
 			for i, v := range subscriptionValues(s, now) {
-				give(i, v, s.Subscription)
+				emit(i, v, s.Subscription)
 			}
 			for _, state := range subscriptionStates {
-				give(len(subscriptionDocs)-1, float64(s.States[state]), s.Subscription, state)
+				emit(len(subscriptionDocs)-1, float64(s.States[state]), s.Subscription, state)
 			}
 		}
 	})
 }
 
 // sinkUsageDocs lists the sink resource metrics in the order in which sinkUsageMetrics emits them.
-var takenDocs = []metricDoc{
+var sinkUsageDocs = []metricDoc{
 	{Name: "gesta_postgres_connections",
 		Help: "Open connections of PostgreSQL sinks. All shards share one small pool per address."},
 	{Name: "gesta_mysql_connections",
@@ -84,11 +84,11 @@ var takenDocs = []metricDoc{
 		Help: "Size in bytes of the SQLite sinks' database files, including their write-ahead logs."},
 }
 
-func (m *metrics) takenMetrics(taken func() Taken) {
-	m.group(takenDocs, func(give func(int, float64, ...string)) {
-		now := taken()
-		give(0, float64(now.Connections))
-		give(1, float64(now.MySQLConnections))
-		give(2, float64(now.FileBytes))
+func (m *metrics) sinkUsageMetrics(usage func() Taken) {
+	m.group(sinkUsageDocs, func(emit func(int, float64, ...string)) {
+		now := usage()
+		emit(0, float64(now.Connections))
+		emit(1, float64(now.MySQLConnections))
+		emit(2, float64(now.FileBytes))
 	})
 }

@@ -20,7 +20,7 @@ func TestSubscriptionMetrics(t *testing.T) {
 			Undelivered: time.Now().Add(-time.Hour), Delivered: 10, Attempts: 5, Failures: 4, Skipped: 2, Unanswered: 6,
 		}}
 	})
-	m.takenMetrics(func() Taken { return Taken{Connections: 3, MySQLConnections: 2, FileBytes: 4096} })
+	m.sinkUsageMetrics(func() Taken { return Taken{Connections: 3, MySQLConnections: 2, FileBytes: 4096} })
 	page := httptest.NewRecorder()
 	m.handler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
 	for _, want := range []string{
@@ -51,7 +51,7 @@ func TestSubscriptionMetrics(t *testing.T) {
 // TestLagOfPaused holds that the lag of a paused subscription is known, also after the node was started anew.
 func TestLagOfPaused(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
-	n := start(t, c, table.receivers())
+	n := start(t, c, table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
 	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
@@ -78,7 +78,7 @@ func TestLagOfPaused(t *testing.T) {
 			t.Errorf("an event waits since %v: lag %d, %+v", began, s.Lag(), s)
 		}
 		closeNode(t, n)
-		n = start(t, c, table.receivers())
+		n = start(t, c, table.sinks())
 		testkit.Eventually(t, "it is known", func() bool { s, err := n.subscriptions.Lanes(t.Context(), ""); return err == nil && len(s) == 1 })
 	}
 }

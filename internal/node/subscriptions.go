@@ -13,19 +13,19 @@ import (
 
 // WithSinks sets the available sink connectors, keyed by their names in a subscription's `to` field.
 func WithReceivers(all map[string]subscription.Factory) Option {
-	return func(o *options) { o.receivers = all }
+	return func(o *options) { o.sinks = all }
 }
 
 // WithSink adds one sink connector, replacing any earlier one with the same name.
 func WithReceiver(name string, open subscription.Factory) Option {
 	return func(o *options) {
 		all := map[string]subscription.Factory{name: open}
-		for other, factory := range o.receivers {
+		for other, factory := range o.sinks {
 			if other != name {
 				all[other] = factory
 			}
 		}
-		o.receivers = all
+		o.sinks = all
 	}
 }
 
@@ -38,26 +38,26 @@ type Taken struct {
 }
 
 // WithSinkUsage sets the function that supplies the sink resource metrics.
-func WithTaken(taken func() Taken) Option { return func(o *options) { o.taken = taken } }
+func WithTaken(taken func() Taken) Option { return func(o *options) { o.sinkUsage = taken } }
 
 // busyBytes is the amount of queued append data above which a shard is busy, and delivery yields to appends.
 const busyBytes = 1 << 20
 
 // startSubscriptions registers the subscription API, and runs the subscriptions on the shards that this node leads.
-func (n *Node) startSubscriptions(receivers map[string]subscription.Factory, taken func() Taken) {
+func (n *Node) startSubscriptions(sinks map[string]subscription.Factory, usage func() Taken) {
 	language := sync.OnceValue(filter.New)
 	n.subscriptions = subscription.NewSubscriptions(subscription.Options{
-		Mine:     n.hasFilesOf,
-		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().Laid, Factories: receivers, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
+		Mine:     n.ownsFiles,
+		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().Laid, Factories: sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (subscription.Condition, error) { return language().Compile(text) },
-		JSON:    n.engine.book.Data, Reading: n.reading,
+		JSON:    n.engine.schemas.Data, Reading: n.reading,
 		Beside: func(ctx context.Context) { n.sources.Taken(ctx) },
-		State:  n.stateAfter, Commands: n.sendCommands, Cluster: func() string { return event.FoundedCluster(n.folder.who().ClusterID) },
+		State:  n.stateAfter, Commands: n.openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.currentIdentity().ClusterID) },
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
-	n.metrics.takenMetrics(taken)
-	server := subscription.NewServer(n.subscriptions, n.engine.host.Meta(), n.askOthers)
+	n.metrics.sinkUsageMetrics(usage)
+	server := subscription.NewServer(n.subscriptions, n.engine.host.Meta(), n.callOthers)
 	n.consumers = server
 	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), server)
 	if n.engine.peers != nil {
@@ -75,7 +75,7 @@ func (n *Node) shardLoad(number uint32) (newest uint64, busy bool) {
 }
 
 // callOthers calls a peer method on all other nodes concurrently and returns their responses.
-func (n *Node) askOthers(ctx context.Context, method string, body []byte) []subscription.Answer {
+func (n *Node) callOthers(ctx context.Context, method string, body []byte) []subscription.Answer {
 	nodes := otherNodes{n.engine}
 	others := nodes.Others()
 	answers := make([]subscription.Answer, len(others))

@@ -72,7 +72,7 @@ func (l *ledgerTable) has(n int) bool {
 	return len(l.rows) == n
 }
 
-func (l *ledgerTable) receivers() Option {
+func (l *ledgerTable) sinks() Option {
 	open := func(*resource.Subscription) (subscription.Receiver, error) {
 		return subscription.Receiver{Ledger: l}, nil
 	}
@@ -91,7 +91,7 @@ func applySubscription(t *testing.T, n *Node, name string, spec string) {
 // TestTableFollowsTheLog declares a table, and starts the node anew in between: each event has its effect once.
 func TestTableFollowsTheLog(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
-	n := start(t, c, table.receivers())
+	n := start(t, c, table.sinks())
 	log := dial(t, n)
 	put(t, log, "orders", "a")
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
@@ -101,7 +101,7 @@ func TestTableFollowsTheLog(t *testing.T) {
 	}
 	testkit.Eventually(t, "the table has all events", func() bool { return table.has(21) })
 	closeNode(t, n)
-	n = start(t, c, table.receivers())
+	n = start(t, c, table.sinks())
 	log = dial(t, n)
 	for range 20 {
 		put(t, log, "orders", "b")
@@ -121,7 +121,7 @@ func TestTableFollowsTheLog(t *testing.T) {
 // TestCopiesDeliverNothing starts a copy of a folder as one should, and one that was recovered by force: both deliver nothing.
 func TestCopiesDeliverNothing(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
-	n := start(t, c, table.receivers())
+	n := start(t, c, table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
 	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
@@ -136,9 +136,9 @@ func TestCopiesDeliverNothing(t *testing.T) {
 		closeNode(t, n)
 	}
 	c.Paused = true
-	paused(start(t, c, table.receivers()))
+	paused(start(t, c, table.sinks()))
 	c.Paused = false
-	n = start(t, c, table.receivers())
+	n = start(t, c, table.sinks())
 	if err := n.engine.host.Meta().Pause(within(t), "subscription", "", false); err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestCopiesDeliverNothing(t *testing.T) {
 	if _, err := Recover(vfs.OS(), c.Data, Recovery{}); err != nil {
 		t.Fatal(err)
 	}
-	n = start(t, c, table.receivers())
+	n = start(t, c, table.sinks())
 	if r, _ := n.engine.host.Meta().Resource("subscription", "order-table"); !r.Paused || table.paused() {
 		t.Errorf("after a forced recovery the subscription is paused: %v, in the row: %v", r.Paused, table.paused())
 	}
@@ -156,7 +156,7 @@ func TestCopiesDeliverNothing(t *testing.T) {
 // TestFileOfANode holds that a file is filled by the node that has it.
 func TestFileOfANode(t *testing.T) {
 	table := &ledgerTable{rows: map[string]int{}}
-	n := start(t, testConfig(t, t.TempDir()), table.receivers())
+	n := start(t, testConfig(t, t.TempDir()), table.sinks())
 	applySubscription(t, n, "others", `{"topic":"orders","to":{"sqlite":{"file":"x.db","node_id":"elsewhere","table":"orders"}}}`)
 	applySubscription(t, n, "mine", `{"topic":"orders","to":{"sqlite":{"file":"x.db","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
@@ -169,7 +169,7 @@ func TestFileOfANode(t *testing.T) {
 // TestManageSubscriptions has a cluster's node asked about lanes that others lead, and has them paused and resumed.
 func TestManageSubscriptions(t *testing.T) {
 	table := &ledgerTable{rows: map[string]int{}}
-	n := start(t, testConfig(t, t.TempDir()), table.receivers())
+	n := start(t, testConfig(t, t.TempDir()), table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	log := dial(t, n)
 	at := put(t, log, "orders", "a").GetPosition()

@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	leastDiskFloor   = 64 * limits.MiB // leaves room for one segment of the default size
-	leastMemoryLimit = 64 * limits.MiB
-	mostDrainTimeout = time.Hour
+	minFreeDiskLowerBound = 64 * limits.MiB // leaves room for one segment of the default size
+	minMemoryLimit        = 64 * limits.MiB
+	maxDrainTimeout       = time.Hour
 )
 
 // Validate checks each setting and their combinations. It returns an invalid error that names the offending setting. It
 // reads the TLS files, but modifies nothing.
 func (c *Config) Validate() error {
-	for _, check := range []func() error{c.checkPaths, c.checkAddresses, c.checkSizes, c.checkLog, c.checkHTTP, c.checkDoorCaller, c.checkInitialAccess, c.checkTLS, c.checkCluster, c.checkExposure, c.checkAdmin, c.Limits.Validate} {
+	for _, check := range []func() error{c.checkPaths, c.checkAddresses, c.checkSizes, c.checkLog, c.checkHTTP, c.checkCompatSubject, c.checkInitialAccess, c.checkTLS, c.checkCluster, c.checkExposure, c.checkAdmin, c.Limits.Validate} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -30,7 +30,7 @@ func (c *Config) Validate() error {
 
 // invalidSetting returns the error for a bad setting. The message includes both the setting's name and its flag, so
 // that users can find it wherever they set it.
-func refuse(name, format string, args ...any) error {
+func invalidSetting(name, format string, args ...any) error {
 	where, field := name, name
 	if f, ok := FieldOf(name); ok { // addresses of extra servers may have no setting
 		where, field = name+" (--"+f.Flag()+")", f.stableName()
@@ -40,24 +40,24 @@ func refuse(name, format string, args ...any) error {
 
 func (c *Config) checkPaths() error {
 	if strings.TrimSpace(c.Data) == "" {
-		return refuse("data", "is empty; set it to a directory, for example ./gesta-data")
+		return invalidSetting("data", "is empty; set it to a directory, for example ./gesta-data")
 	}
 	return nil
 }
 
 func (c *Config) checkAddresses() error {
-	return checkApart(c.clientAddresses())
+	return checkDistinct(c.clientAddresses())
 }
 
 // checkDistinct rejects addresses that are malformed or are used by two listeners.
-func checkApart(all []address) error {
+func checkDistinct(all []address) error {
 	taken := map[string]string{}
 	for _, a := range all {
 		if err := checkAddress(a.setting, a.addr); err != nil {
 			return err
 		}
 		if other := taken[a.addr]; other != "" && !freePort(a.addr) {
-			return refuse(a.setting, "is %s, the same as %s; each listener needs its own port", a.addr, other)
+			return invalidSetting(a.setting, "is %s, the same as %s; each listener needs its own port", a.addr, other)
 		}
 		taken[a.addr] = a.setting
 	}
@@ -67,22 +67,22 @@ func checkApart(all []address) error {
 func checkAddress(name, addr string) error {
 	_, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return refuse(name, "is %q; expected HOST:PORT, for example 127.0.0.1:7070, or :7070 for all interfaces", addr)
+		return invalidSetting(name, "is %q; expected HOST:PORT, for example 127.0.0.1:7070, or :7070 for all interfaces", addr)
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
-		return refuse(name, "is %q; the port must be a number from 0 to 65535", addr)
+		return invalidSetting(name, "is %q; the port must be a number from 0 to 65535", addr)
 	}
 	return nil
 }
 
 func (c *Config) checkSizes() error {
 	switch {
-	case c.DiskFloor < leastDiskFloor:
-		return refuse("min_free_disk", "is %s; it must be at least %s to leave room for a clean shutdown", sizeText(c.DiskFloor), sizeText(leastDiskFloor))
-	case c.MemoryLimit != 0 && c.MemoryLimit < leastMemoryLimit:
-		return refuse("memory_limit", "is %s; it must be 0 or at least %s", sizeText(c.MemoryLimit), sizeText(leastMemoryLimit))
-	case c.DrainTimeout < 0 || c.DrainTimeout > mostDrainTimeout:
-		return refuse("drain_timeout", "is %s; it must be from 0s to %s", c.DrainTimeout, mostDrainTimeout)
+	case c.DiskFloor < minFreeDiskLowerBound:
+		return invalidSetting("min_free_disk", "is %s; it must be at least %s to leave room for a clean shutdown", sizeText(c.DiskFloor), sizeText(minFreeDiskLowerBound))
+	case c.MemoryLimit != 0 && c.MemoryLimit < minMemoryLimit:
+		return invalidSetting("memory_limit", "is %s; it must be 0 or at least %s", sizeText(c.MemoryLimit), sizeText(minMemoryLimit))
+	case c.DrainTimeout < 0 || c.DrainTimeout > maxDrainTimeout:
+		return invalidSetting("drain_timeout", "is %s; it must be from 0s to %s", c.DrainTimeout, maxDrainTimeout)
 	}
 	return nil
 }
@@ -95,10 +95,10 @@ var (
 
 func (c *Config) checkLog() error {
 	if !slices.Contains(logLevels, c.LogLevel) {
-		return refuse("log.level", "is %q; it must be one of %s", c.LogLevel, strings.Join(logLevels, ", "))
+		return invalidSetting("log.level", "is %q; it must be one of %s", c.LogLevel, strings.Join(logLevels, ", "))
 	}
 	if !slices.Contains(logFormats, c.LogFormat) {
-		return refuse("log.format", "is %q; it must be one of %s", c.LogFormat, strings.Join(logFormats, ", "))
+		return invalidSetting("log.format", "is %q; it must be one of %s", c.LogFormat, strings.Join(logFormats, ", "))
 	}
 	return nil
 }
@@ -107,19 +107,19 @@ func (c *Config) checkTLS() error {
 	k := &c.Cluster
 	switch {
 	case !slices.Contains(tlsModes, c.TLSMode):
-		return refuse("tls.mode", "is %q; it must be one of %s", c.TLSMode, strings.Join(tlsModes, ", "))
+		return invalidSetting("tls.mode", "is %q; it must be one of %s", c.TLSMode, strings.Join(tlsModes, ", "))
 	case (k.PeerCert == "") != (k.PeerKey == "") || k.PeerCert != "" && k.PeerCA == "":
-		return refuse("tls.peer_cert", "and tls.peer_key must be set together, and require tls.peer_ca")
+		return invalidSetting("tls.peer_cert", "and tls.peer_key must be set together, and require tls.peer_ca")
 	case c.prefersTLS() && c.TLSCert == "" && k.PeerCert == "":
-		return refuse("tls.mode", "is prefer, which requires tls.cert and tls.key")
+		return invalidSetting("tls.mode", "is prefer, which requires tls.cert and tls.key")
 	case c.TLSCert == "" && c.TLSClientCA != "":
-		return refuse("tls.client_ca", "requires tls.cert and tls.key, because client certificates need TLS")
+		return invalidSetting("tls.client_ca", "requires tls.cert and tls.key, because client certificates need TLS")
 	case c.TLSCert == "" && c.TLSKey == "" && k.PeerCert == "":
 		return nil
 	case c.TLSCert == "" && c.TLSKey != "":
-		return refuse("tls.cert", "is required when tls.key is set")
+		return invalidSetting("tls.cert", "is required when tls.key is set")
 	case c.TLSCert != "" && c.TLSKey == "":
-		return refuse("tls.key", "is required when tls.cert is set")
+		return invalidSetting("tls.key", "is required when tls.cert is set")
 	}
 	_, err := c.readKeys()
 	return err
@@ -129,33 +129,33 @@ func (c *Config) checkTLS() error {
 func (c *Config) prefersTLS() bool { return c.TLSMode == "prefer" }
 
 // acceptsPlaintext reports whether clients can connect without TLS.
-func (c *Config) plain() bool { return c.TLSCert == "" || c.prefersTLS() }
+func (c *Config) acceptsPlaintext() bool { return c.TLSCert == "" || c.prefersTLS() }
 
 // acceptsPlaintextPeers reports whether unauthenticated peers are accepted in permissive mode.
-func (c *Config) plainPeers() bool { return c.Cluster.PeerCA == "" || c.prefersTLS() }
+func (c *Config) acceptsPlaintextPeers() bool { return c.Cluster.PeerCA == "" || c.prefersTLS() }
 
 // checkExposure rejects non-loopback listeners that accept plaintext, unless the operator has set insecure.
 func (c *Config) checkExposure() error {
-	if k := c.Cluster; c.prefersTLS() && !c.Insecure && k.PeerListen != "" && !loopback(k.PeerListen) {
-		return c.refusePreferred("peer_listen", k.PeerListen)
+	if k := c.Cluster; c.prefersTLS() && !c.Insecure && k.PeerListen != "" && !isLoopback(k.PeerListen) {
+		return c.plaintextExposedError("peer_listen", k.PeerListen)
 	}
-	if k := c.Cluster; k.PeerListen != "" && k.PeerCA == "" && !c.Insecure && !loopback(k.PeerListen) {
-		return refuse("peer_listen", "is %s, which is reachable from other hosts, but peer authentication is not configured; set --tls-cert, --tls-key and --tls-peer-ca, listen on 127.0.0.1, or pass --insecure to accept that anyone can impersonate a node", k.PeerListen)
+	if k := c.Cluster; k.PeerListen != "" && k.PeerCA == "" && !c.Insecure && !isLoopback(k.PeerListen) {
+		return invalidSetting("peer_listen", "is %s, which is reachable from other hosts, but peer authentication is not configured; set --tls-cert, --tls-key and --tls-peer-ca, listen on 127.0.0.1, or pass --insecure to accept that anyone can impersonate a node", k.PeerListen)
 	}
 	return c.checkSecured(c.clientAddresses())
 }
 
-func (c *Config) refusePreferred(setting, addr string) error {
-	return refuse(setting, "is %s, which is reachable from other hosts, and --tls-mode prefer accepts plaintext; pass --insecure until all nodes and clients use TLS, or omit --tls-mode", addr)
+func (c *Config) plaintextExposedError(setting, addr string) error {
+	return invalidSetting(setting, "is %s, which is reachable from other hosts, and --tls-mode prefer accepts plaintext; pass --insecure until all nodes and clients use TLS, or omit --tls-mode", addr)
 }
 
 func (c *Config) checkSecured(all []address) error {
 	for _, a := range all {
-		if c.prefersTLS() && !c.Insecure && !loopback(a.addr) {
-			return c.refusePreferred(a.setting, a.addr)
+		if c.prefersTLS() && !c.Insecure && !isLoopback(a.addr) {
+			return c.plaintextExposedError(a.setting, a.addr)
 		}
-		if c.TLSCert == "" && !c.Insecure && !loopback(a.addr) {
-			return refuse(a.setting, "is %s, which is reachable from other hosts, but TLS is not configured; set --tls-cert and --tls-key, listen on 127.0.0.1, or pass --insecure to accept that anyone can read and write all data", a.addr)
+		if c.TLSCert == "" && !c.Insecure && !isLoopback(a.addr) {
+			return invalidSetting(a.setting, "is %s, which is reachable from other hosts, but TLS is not configured; set --tls-cert and --tls-key, listen on 127.0.0.1, or pass --insecure to accept that anyone can read and write all data", a.addr)
 		}
 	}
 	return nil
@@ -163,7 +163,7 @@ func (c *Config) checkSecured(all []address) error {
 
 // checkClients validates all client-facing addresses, including those of extra servers.
 func (c *Config) checkClients(all []address) error {
-	if err := checkApart(all); err != nil {
+	if err := checkDistinct(all); err != nil {
 		return err
 	}
 	return c.checkSecured(all)
@@ -171,13 +171,13 @@ func (c *Config) checkClients(all []address) error {
 
 // exposed reports whether other hosts can connect to the server without TLS.
 func (c *Config) exposed(clients []address) bool {
-	open := c.plain() && slices.ContainsFunc(clients, func(a address) bool { return !loopback(a.addr) })
-	return open || c.Cluster.PeerListen != "" && c.plainPeers() && !loopback(c.Cluster.PeerListen)
+	open := c.acceptsPlaintext() && slices.ContainsFunc(clients, func(a address) bool { return !isLoopback(a.addr) })
+	return open || c.Cluster.PeerListen != "" && c.acceptsPlaintextPeers() && !isLoopback(c.Cluster.PeerListen)
 }
 
 // isLoopback reports whether addr is a loopback IP address or localhost. It does not resolve other host names, because
 // their addresses may change after the check.
-func loopback(addr string) bool {
+func isLoopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return false

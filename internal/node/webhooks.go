@@ -27,7 +27,7 @@ func (c *Config) readWebhooks() ([]webhook.Config, error) {
 	}
 	text, err := readSmall(c.Webhooks)
 	if err != nil {
-		return nil, refuse("webhooks", "cannot be read: %w", err)
+		return nil, invalidSetting("webhooks", "cannot be read: %w", err)
 	}
 	all, err := webhook.Parse(text, &c.Limits)
 	if err != nil {

@@ -17,11 +17,11 @@ type Network interface {
 }
 
 // osNetwork is the Network implemented by the operating system's TCP stack.
-type machine struct{}
+type osNetwork struct{}
 
-func (machine) Listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+func (osNetwork) Listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 
-func (machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
+func (osNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	var d net.Dialer
 	return d.DialContext(ctx, "tcp", addr)
 }
@@ -43,5 +43,5 @@ func listenOn(on Network, name, addr string) (net.Listener, error) {
 		e.Err = err
 		return nil, e
 	}
-	return nil, refuse(name, "is %s, but the node cannot listen on that address: %w", addr, err)
+	return nil, invalidSetting(name, "is %s, but the node cannot listen on that address: %w", addr, err)
 }

@@ -7,21 +7,21 @@ import (
 
 // compatIdentity returns the identity assigned to clients that send no credentials to a compatibility listener, or nil
 // if none is configured.
-func (c *Config) doorCaller() *authz.Identity {
+func (c *Config) compatIdentity() *authz.Identity {
 	if c.DoorCaller == "" {
 		return nil
 	}
-	who := authz.Named(c.DoorCaller)
-	who.By = "the compat_subject setting"
-	return who
+	caller := authz.Named(c.DoorCaller)
+	caller.By = "the compat_subject setting"
+	return caller
 }
 
-func (c *Config) checkDoorCaller() error {
+func (c *Config) checkCompatSubject() error {
 	if c.DoorCaller == "" {
 		return nil
 	}
 	if wrong := resource.CheckSubject(c.DoorCaller); wrong != "" {
-		return refuse("compat_subject", "is %.80q, %s", c.DoorCaller, wrong)
+		return invalidSetting("compat_subject", "is %.80q, %s", c.DoorCaller, wrong)
 	}
 	return nil
 }

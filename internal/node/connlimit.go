@@ -11,15 +11,15 @@ import (
 const (
 	// minReservedFiles and maxReservedFiles bound the number of file descriptors that are reserved for segments, index
 	// tables and peer connections. Within these bounds, a third of the process limit is reserved.
-	fewestFiles = 64
-	mostFiles   = 1024
+	minReservedFiles = 64
+	maxReservedFiles = 1024
 	// rejectLogInterval is the minimum time between warnings about rejected connections.
-	reportRefusedEvery = time.Minute
+	rejectLogInterval = time.Minute
 )
 
 // connLimiter limits the total number of client connections across all listeners, so that the event log never runs out
 // of file descriptors.
-type connections struct {
+type connLimiter struct {
 	limit int64
 	log   *slog.Logger
 	open  atomic.Int64
@@ -30,24 +30,24 @@ type connections struct {
 }
 
 // newConnLimiter returns a limiter for a process whose open file limit is files. Zero means unlimited.
-func newConnections(files uint64, log *slog.Logger) *connections {
-	return &connections{limit: clientsAmong(files), log: log}
+func newConnLimiter(files uint64, log *slog.Logger) *connLimiter {
+	return &connLimiter{limit: maxClientConnections(files), log: log}
 }
 
-func clientsAmong(files uint64) int64 {
+func maxClientConnections(files uint64) int64 {
 	if files == 0 || files > 1<<40 { // RLIM_INFINITY differs between systems
 		return 1 << 40
 	}
 	n := int64(files)
-	return max(n-min(max(n/3, fewestFiles), mostFiles), 1)
+	return max(n-min(max(n/3, minReservedFiles), maxReservedFiles), 1)
 }
 
 // wrap returns a listener whose connections count toward the limit.
-func (c *connections) within(l net.Listener) net.Listener { return &countedListener{l, c} }
+func (c *connLimiter) wrap(l net.Listener) net.Listener { return &countedListener{l, c} }
 
 type countedListener struct {
 	net.Listener
-	connections *connections
+	connections *connLimiter
 }
 
 // Accept returns the next connection within the limit. It closes excess connections immediately, because their clients
@@ -63,15 +63,15 @@ func (l *countedListener) Accept() (net.Conn, error) {
 		}
 		l.connections.open.Add(-1)
 		_ = conn.Close()
-		l.connections.refuse()
+		l.connections.recordRejection()
 	}
 }
 
-func (c *connections) refuse() {
+func (c *connLimiter) recordRejection() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.refused++
-	if !c.logged.IsZero() && time.Since(c.logged) < reportRefusedEvery {
+	if !c.logged.IsZero() && time.Since(c.logged) < rejectLogInterval {
 		return
 	}
 	c.log.Warn("rejecting client connections because the open file limit was reached; raise the limit, for example with LimitNOFILE",
@@ -81,7 +81,7 @@ func (c *connections) refuse() {
 
 type countedConn struct {
 	net.Conn
-	connections *connections
+	connections *connLimiter
 	closed      atomic.Bool
 }
 

@@ -19,10 +19,10 @@ import (
 )
 
 // serveResources registers the API for applying resources.
-func (n *Node) serveResources(receivers map[string]subscription.Factory, origins map[string]source.Factory, facts source.Factory) {
+func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map[string]source.Factory, backedReader source.Factory) {
 	server := declaration.New(declaration.Options{
-		Store: n.engine.host.Meta(), Log: declaredLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.mayReach, Judge: n.admission.Declare,
-		Self: n.ID(), Nodes: workplaces{otherNodes{n.engine}, n},
+		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.checkExternalAccess, Judge: n.authn.Declare,
+		Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}, n},
 		Try: func(ctx context.Context, r *resource.Resource, by event.Reading) (_ []string, err error) {
 			defer func() { errs.LogPanic(n.log.With(r.Kind, r.Name), err) }()
 			defer errs.Recover(&err)
@@ -31,23 +31,23 @@ func (n *Node) serveResources(receivers map[string]subscription.Factory, origins
 				if err != nil {
 					return nil, err
 				}
-				return n.trySource(ctx, origins[s.Kind()], r, s, by)
+				return n.checkSource(ctx, sources[s.Kind()], r, s, by)
 			}
 			if r.Kind == resource.KindTopic {
-				return n.tryTopic(ctx, facts, r)
+				return n.checkBackedTopic(ctx, backedReader, r)
 			}
 			if r.Kind == resource.KindIssuer {
-				return tryIssuer(ctx, r)
+				return checkIssuer(ctx, r)
 			}
 			s, err := r.Subscription()
 			if err != nil {
 				return nil, err
 			}
-			return try(ctx, receivers[s.To.Kind()], s)
+			return checkSink(ctx, sinks[s.To.Kind()], s)
 		},
-		Enter:        n.enterSchemas,
+		Enter:        n.awaitSchemas,
 		Taken:        func(ctx context.Context) { n.consumers.Taken(ctx) },
-		Removes:      n.removes,
+		Removes:      n.forecastRetention,
 		Writes:       n.engine.host.Writes,
 		Serves:       func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
 		RemoveSource: func(ctx context.Context, name string) error { return n.removeSource(ctx, name) },
@@ -59,7 +59,7 @@ func (n *Node) serveResources(receivers map[string]subscription.Factory, origins
 }
 
 // resourceNodes determines which nodes run a resource, and sends calls to them.
-type workplaces struct {
+type resourceNodes struct {
 	otherNodes
 	node *Node
 }
@@ -67,7 +67,7 @@ type workplaces struct {
 // For returns the IDs of the nodes on which a resource must be checked. For a SQLite sink, this is the node that stores
 // the file. For a resource that connects to an external system, it is every node, because any node can become a shard's
 // leader. Otherwise it is this node.
-func (w workplaces) For(body any) ([]string, error) {
+func (w resourceNodes) For(body any) ([]string, error) {
 	self := w.node.ID()
 	all := []string{self}
 	for _, m := range w.host.Meta().Members() {
@@ -98,26 +98,26 @@ func ownerOf(name string, all []string) ([]string, error) {
 }
 
 // remoteCheckTimeout is how long another node may take to check a resource.
-const askFor = tryFor + time.Second
+const remoteCheckTimeout = checkTimeout + time.Second
 
 // Ask calls a peer method on the node with the given ID.
-func (w workplaces) Ask(ctx context.Context, node, method string, body []byte) ([]byte, error) {
+func (w resourceNodes) Ask(ctx context.Context, node, method string, body []byte) ([]byte, error) {
 	members := w.host.Meta().Members()
 	i := slices.IndexFunc(members, func(m meta.Member) bool { return m.Node == node })
 	if i < 0 || w.peers == nil {
 		return nil, errs.New(errs.Unavailable, "node %s is unreachable", node)
 	}
-	ctx, cancel := context.WithTimeout(ctx, askFor)
+	ctx, cancel := context.WithTimeout(ctx, remoteCheckTimeout)
 	defer cancel()
 	return w.Call(ctx, members[i].Replica, method, body)
 }
 
 // checkTimeout is how long an external system may take to respond while a resource is being applied.
-const tryFor = 5 * time.Second
+const checkTimeout = 5 * time.Second
 
 // checkSink opens a subscription's sink as its worker would and, if the sink supports it, checks that the external
 // system is reachable. It returns warnings for the operator when the check succeeds.
-func try(ctx context.Context, open subscription.Factory, s *resource.Subscription) (notes []string, err error) {
+func checkSink(ctx context.Context, open subscription.Factory, s *resource.Subscription) (notes []string, err error) {
 	if open == nil {
 		return nil, nil
 	}
@@ -133,7 +133,7 @@ func try(ctx context.Context, open subscription.Factory, s *resource.Subscriptio
 		receiver = r.Ledger
 	}
 	defer receiver.Close()
-	ctx, cancel := context.WithTimeout(ctx, tryFor)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	switch remote := receiver.(type) {
 	case interface {
@@ -152,18 +152,18 @@ func try(ctx context.Context, open subscription.Factory, s *resource.Subscriptio
 }
 
 // applyLog is the view of the event log against which resources are validated.
-type declaredLog struct {
+type applyLog struct {
 	*router.Router
 	shards shards
 	gate   *gateway.Gateway
 }
 
 // Shards returns the numbers of all shards.
-func (l declaredLog) Shards() []uint32 { return l.shards.Shards() }
+func (l applyLog) Shards() []uint32 { return l.shards.Shards() }
 
 // Topics yields the name and event count of each topic.
-func (l declaredLog) Topics(yield func(string, uint64) bool) {
-	topics := gestav1.NewTopicsClient(l.gate.As(server))
+func (l applyLog) Topics(yield func(string, uint64) bool) {
+	topics := gestav1.NewTopicsClient(l.gate.As(serverCaller))
 	for q, more := (&gestav1.ListTopicsRequest{Limit: gateway.LargestPage}), true; more; {
 		page, err := topics.ListTopics(context.Background(), q)
 		if err != nil {
@@ -179,7 +179,7 @@ func (l declaredLog) Topics(yield func(string, uint64) bool) {
 }
 
 // DeleteTopic deletes a topic with the permissions of the caller who is applying resources.
-func (l declaredLog) DeleteTopic(ctx context.Context, who gateway.Caller, name string) error {
-	_, err := gestav1.NewTopicsClient(l.gate.As(who)).DeleteTopic(ctx, &gestav1.DeleteTopicRequest{Name: name})
+func (l applyLog) DeleteTopic(ctx context.Context, caller gateway.Caller, name string) error {
+	_, err := gestav1.NewTopicsClient(l.gate.As(caller)).DeleteTopic(ctx, &gestav1.DeleteTopicRequest{Name: name})
 	return err
 }

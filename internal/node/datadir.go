@@ -19,35 +19,35 @@ import (
 const lockName = "lock"
 
 // dataDir is a data directory that this process has locked.
-type folder struct {
+type dataDir struct {
 	dir      string
 	fs       vfs.FS
 	mu       sync.Mutex
 	identity Identity // guarded by mu; see currentIdentity
 	fresh    bool     // initialized by this process
 	lock     io.Closer
-	// dropTokens is true if a forced recovery that completes during this start must revoke all tokens.
+	// markerDropTokens is true if a forced recovery that completes during this start must revoke all tokens.
 	dropTokens bool
 }
 
 func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
 // openDataDir creates the data directory if necessary, locks it, and loads or creates the node's identity.
-func openFolder(fsys vfs.FS, dir, nodeID string) (*folder, error) {
-	if err := makeFolder(fsys, dir); err != nil {
+func openDataDir(fsys vfs.FS, dir, nodeID string) (*dataDir, error) {
+	if err := createDataDir(fsys, dir); err != nil {
 		return nil, err
 	}
-	if err := checkOurs(fsys, dir); err != nil {
+	if err := checkDataDir(fsys, dir); err != nil {
 		return nil, err
 	}
 	lock, err := fsys.Lock(filepath.Join(dir, lockName))
 	if err != nil {
 		return nil, lockFailed(dir, err)
 	}
-	f := &folder{dir: dir, fs: fsys, lock: lock}
+	f := &dataDir{dir: dir, fs: fsys, lock: lock}
 	// The previous process may have been killed after renaming a file but before syncing the directory.
 	if err = fsys.SyncDir(dir); err == nil {
-		err = f.identify(nodeID)
+		err = f.loadOrCreateIdentity(nodeID)
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
@@ -55,9 +55,9 @@ func openFolder(fsys vfs.FS, dir, nodeID string) (*folder, error) {
 	return f, nil
 }
 
-func makeFolder(fsys vfs.FS, dir string) error {
+func createDataDir(fsys vfs.FS, dir string) error {
 	if err := fsys.MkdirAll(dir); err != nil {
-		return refuse("data", "cannot be created: %w", err)
+		return invalidSetting("data", "cannot be created: %w", err)
 	}
 	// Make the new directory entry durable. If we lack permission to sync the parent, its durability is not our
 	// responsibility.
@@ -69,13 +69,13 @@ func makeFolder(fsys vfs.FS, dir string) error {
 
 // allowedInNewDir lists the entries that a directory without node.yaml may contain: leftovers from a crash during
 // initialization, and files that the operating system creates.
-var ours = []string{lockName, recoverName, identityTemp, "lost+found", ".DS_Store"}
+var allowedInNewDir = []string{lockName, recoverName, identityTemp, "lost+found", ".DS_Store"}
 
 // checkDataDir rejects a directory that is neither empty nor a data directory. It runs before anything is written.
-func checkOurs(fsys vfs.FS, dir string) error {
+func checkDataDir(fsys vfs.FS, dir string) error {
 	names, err := fsys.List(dir)
 	if err != nil {
-		return refuse("data", "cannot be read: %w", err)
+		return invalidSetting("data", "cannot be read: %w", err)
 	}
 	if slices.Contains(names, identityName) {
 		return nil
@@ -84,14 +84,14 @@ func checkOurs(fsys vfs.FS, dir string) error {
 		if name == "shards" || name == "meta" {
 			return errs.New(errs.Corrupt, "%s is missing although the directory contains data; restore this file from the latest backup of the directory", filepath.Join(dir, identityName)).With("file", filepath.Join(dir, identityName))
 		}
-		if !slices.Contains(ours, name) {
-			return refuse("data", "is %s, which is neither empty nor a Gesta data directory (it contains %s); choose a new or empty directory", dir, some(names))
+		if !slices.Contains(allowedInNewDir, name) {
+			return invalidSetting("data", "is %s, which is neither empty nor a Gesta data directory (it contains %s); choose a new or empty directory", dir, abbreviateList(names))
 		}
 	}
 	return nil
 }
 
-func some(names []string) string {
+func abbreviateList(names []string) string {
 	const most = 3
 	if len(names) > most {
 		return strings.Join(names[:most], ", ") + ", …"
@@ -101,7 +101,7 @@ func some(names []string) string {
 
 func lockFailed(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
-		return refuse("data", "is %s, which is not writable (%w); make the user that runs gesta its owner, or choose another directory", dir, err)
+		return invalidSetting("data", "is %s, which is not writable (%w); make the user that runs gesta its owner, or choose another directory", dir, err)
 	}
 	if errs.CodeOf(err) != errs.Unavailable {
 		return fmt.Errorf("lock data directory %s: %w", dir, err)
@@ -109,14 +109,14 @@ func lockFailed(dir string, err error) error {
 	return errs.New(errs.Unavailable, "data directory %s is in use by another process; stop that process or use another directory", dir).With("file", filepath.Join(dir, lockName))
 }
 
-func (f *folder) identify(nodeID string) error {
+func (f *dataDir) loadOrCreateIdentity(nodeID string) error {
 	i, err := readIdentity(f.fs, f.dir)
 	switch {
 	case err == nil && (nodeID == "" || nodeID == i.NodeID):
 		f.identity = i
 		return nil
 	case err == nil && !i.unused():
-		return refuse("node_id", "is %s, but data directory %s belongs to node %s; a node ID cannot change after the node has joined a cluster", nodeID, f.dir, i.NodeID)
+		return invalidSetting("node_id", "is %s, but data directory %s belongs to node %s; a node ID cannot change after the node has joined a cluster", nodeID, f.dir, i.NodeID)
 	case err != nil && !isNotExist(err):
 		return err
 	}
@@ -128,7 +128,7 @@ func (f *folder) identify(nodeID string) error {
 }
 
 // currentIdentity returns a copy of the node's identity.
-func (f *folder) who() Identity {
+func (f *dataDir) currentIdentity() Identity {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.identity
@@ -136,16 +136,16 @@ func (f *folder) who() Identity {
 
 // setCluster durably records the cluster to which the directory belongs. closed is true if this node bootstrapped the
 // cluster in enforced mode.
-func (f *folder) belong(id string, founders []cluster.Founder, closed bool) error {
-	return f.become(func(i *Identity) { i.ClusterID, i.Founders, i.Closed = id, founders, closed })
+func (f *dataDir) setCluster(id string, founders []cluster.Founder, closed bool) error {
+	return f.updateIdentity(func(i *Identity) { i.ClusterID, i.Founders, i.Closed = id, founders, closed })
 }
 
 // addGroup durably records that the directory has a replica of a Raft group.
-func (f *folder) hold(group uint32) error {
-	return f.become(func(i *Identity) { i.Groups = append(slices.Clone(i.Groups), group) })
+func (f *dataDir) addGroup(group uint32) error {
+	return f.updateIdentity(func(i *Identity) { i.Groups = append(slices.Clone(i.Groups), group) })
 }
 
-func (f *folder) become(change func(*Identity)) error {
+func (f *dataDir) updateIdentity(change func(*Identity)) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	i := f.identity
@@ -157,8 +157,8 @@ func (f *folder) become(change func(*Identity)) error {
 	return nil
 }
 
-func (f *folder) path(parts ...string) string {
+func (f *dataDir) path(parts ...string) string {
 	return filepath.Join(append([]string{f.dir}, parts...)...)
 }
 
-func (f *folder) close() error { return f.lock.Close() }
+func (f *dataDir) close() error { return f.lock.Close() }

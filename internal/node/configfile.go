@@ -18,7 +18,7 @@ import (
 
 // maxConfigFileSize limits the size of the configuration file and of files named by settings. Such files are a few KiB,
 // so a larger one indicates a wrong path.
-const mostFile = 1 << 20
+const maxConfigFileSize = 1 << 20
 
 // readSmall reads a file of at most maxConfigFileSize bytes.
 func readSmall(path string) ([]byte, error) {
@@ -27,9 +27,9 @@ func readSmall(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, mostFile+1))
-	if err == nil && len(text) > mostFile {
-		return nil, fmt.Errorf("%s exceeds the maximum size of %s; check that the path is correct", path, sizeText(mostFile))
+	text, err := io.ReadAll(io.LimitReader(f, maxConfigFileSize+1))
+	if err == nil && len(text) > maxConfigFileSize {
+		return nil, fmt.Errorf("%s exceeds the maximum size of %s; check that the path is correct", path, sizeText(maxConfigFileSize))
 	}
 	return text, err
 }
@@ -60,7 +60,7 @@ func (c *Config) readYAML(path string, text []byte) error {
 			continue
 		}
 		if at := doc.Content[0].Line; first > 0 {
-			return r.refuse(at, "unexpected second YAML document (the first starts on line %d); put all settings in one document", first)
+			return r.errorAt(at, "unexpected second YAML document (the first starts on line %d); put all settings in one document", first)
 		}
 		first = doc.Content[0].Line
 		if err := r.mapping("", doc.Content[0]); err != nil {
@@ -79,7 +79,7 @@ type fileReader struct {
 	values map[string]string // setting → value
 }
 
-func (r *fileReader) refuse(line int, format string, args ...any) error {
+func (r *fileReader) errorAt(line int, format string, args ...any) error {
 	return errs.New(errs.Invalid, "%s:%d: %w", r.path, line, fmt.Errorf(format, args...)).With("file", r.path).With("line", fmt.Sprint(line))
 }
 
@@ -88,7 +88,7 @@ func (r *fileReader) mapping(prefix string, n *yaml.Node) error {
 	case isNull(n):
 		return nil
 	case n.Kind != yaml.MappingNode:
-		return r.refuse(n.Line, "%s must be a mapping of settings", cmp.Or(strings.TrimSuffix(prefix, "."), "the file"))
+		return r.errorAt(n.Line, "%s must be a mapping of settings", cmp.Or(strings.TrimSuffix(prefix, "."), "the file"))
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if err := r.entry(prefix+n.Content[i].Value, n.Content[i], n.Content[i+1]); err != nil {
@@ -107,10 +107,10 @@ func (r *fileReader) entry(name string, key, value *yaml.Node) error {
 	}
 	f, ok := FieldOf(name)
 	if !ok {
-		return r.refuse(key.Line, "unknown setting %q%s", name, didYouMean(name, fileNames()))
+		return r.errorAt(key.Line, "unknown setting %q%s", name, didYouMean(name, fileNames()))
 	}
 	if line, twice := r.seen[name]; twice {
-		return r.refuse(key.Line, "duplicate setting %s (first set on line %d)", name, line)
+		return r.errorAt(key.Line, "duplicate setting %s (first set on line %d)", name, line)
 	}
 	r.seen[name] = key.Line
 	if isNull(value) {
@@ -118,14 +118,14 @@ func (r *fileReader) entry(name string, key, value *yaml.Node) error {
 	}
 	text, err := valueText(f, value)
 	if err != nil {
-		return r.refuse(value.Line, "%s %w", name, err)
+		return r.errorAt(value.Line, "%s %w", name, err)
 	}
-	if err := f.give(r.config, text); err != nil {
-		return r.refuse(value.Line, "%s: %w", name, err)
+	if err := f.setFromInput(r.config, text); err != nil {
+		return r.errorAt(value.Line, "%s: %w", name, err)
 	}
 	r.values[name] = text
 	if err := CheckAliases(r.values); err != nil {
-		return r.refuse(key.Line, "%w", err)
+		return r.errorAt(key.Line, "%w", err)
 	}
 	return nil
 }

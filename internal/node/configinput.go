@@ -12,7 +12,7 @@ import (
 
 // setFromInput sets a field to a value from a file, an environment variable or a flag. It rejects values that are
 // clearly mistakes, because paths and names accept any string and the mistake would otherwise surface much later.
-func (f Field) give(c *Config, value string) error {
+func (f Field) setFromInput(c *Config, value string) error {
 	if f.Kind == Path {
 		path, err := PathOf(value)
 		if err != nil {
@@ -39,13 +39,13 @@ func PlainValue(s string) string {
 // plain is like PlainValue, but leaves a path unchanged if it exists as written. An earlier version may have created
 // such a path.
 func (f Field) plain(value string) string {
-	if f.Kind == Path && isThere(value) {
+	if f.Kind == Path && pathExists(value) {
 		return value
 	}
 	return PlainValue(value)
 }
 
-func isThere(path string) bool {
+func pathExists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil
 }
@@ -70,7 +70,7 @@ func checkPlain(value string) error {
 // PathOf validates a user-supplied path and expands a leading ~ to the home directory, which shells do only at the
 // start of a word. A path that exists as written is returned unchanged.
 func PathOf(text string) (string, error) {
-	if text == "" || isThere(text) {
+	if text == "" || pathExists(text) {
 		return text, nil
 	}
 	if err := checkPlain(text); err != nil {

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	leastHTTPTimeout = 100 * time.Millisecond
-	mostHTTPTimeout  = time.Hour
+	minHTTPTimeout   = 100 * time.Millisecond
+	maxHTTPTimeout   = time.Hour
 	httpTimeoutRange = "100ms to 1h"
 )
 
@@ -37,16 +37,16 @@ func (h HTTPConfig) settings() httpserver.Settings {
 	}
 }
 
-func (n *Node) httpDoor() Door {
+func (n *Node) newHTTPServer() Door {
 	return httpserver.New(httpserver.Options{
 		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.parts.WebTLS, Plain: n.parts.Plain, Logger: n.log, Version: n.versionInfo,
 		Settings: n.config.Web.settings(), Memory: n.parts.Memory,
-		Private: func() bool { return n.ownKeys.alone && !n.judge.Policy().Closed },
+		Private: func() bool { return n.adminAuth.loopbackOnly && !n.judge.Policy().Closed },
 	})
 }
 
 func (n *Node) versionInfo() httpserver.Version {
-	i := n.folder.who()
+	i := n.dataDir.currentIdentity()
 	return httpserver.Version{
 		Version: n.version, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH, Node: i.NodeID, Cluster: i.ClusterID,
 	}
@@ -76,7 +76,7 @@ func httpTimeouts() []Field {
 
 // httpFields returns the settings of the HTTP listener other than its address.
 func httpFields() []Field {
-	origins := text(Field{Name: "cors_origins", Kind: Text, List: true, Range: "comma-separated origins such as https://example.org, or * for all",
+	sources := text(Field{Name: "cors_origins", Kind: Text, List: true, Range: "comma-separated origins such as https://example.org, or * for all",
 		Help:   "origins that may call the HTTP API from a browser (CORS)",
 		Reason: "allowing none prevents websites from reaching a server on the user's own machine"},
 		func(c *Config) *string { return &c.Web.CORSOrigins })
@@ -90,7 +90,7 @@ func httpFields() []Field {
 	certificates := boolean(Field{Name: "http_client_certificates", Default: "false", Help: "also request client certificates, signed by a CA in tls.client_ca, on the HTTP port",
 		Reason: "browsers would prompt their users to choose a certificate"},
 		func(c *Config) *bool { return &c.Web.ClientCertificates })
-	return append(httpTimeouts(), origins, hosts, metrics, certificates)
+	return append(httpTimeouts(), sources, hosts, metrics, certificates)
 }
 
 func splitList(s string) (list []string) {
@@ -104,19 +104,19 @@ func splitList(s string) (list []string) {
 
 func (c *Config) checkHTTP() error {
 	for _, f := range httpTimeouts() {
-		if d, err := time.ParseDuration(f.Get(c)); err != nil || d < leastHTTPTimeout || d > mostHTTPTimeout {
-			return refuse(f.Name, "is %s; it must be %s", f.Get(c), strings.Replace(httpTimeoutRange, "100ms", "from 100ms", 1))
+		if d, err := time.ParseDuration(f.Get(c)); err != nil || d < minHTTPTimeout || d > maxHTTPTimeout {
+			return invalidSetting(f.Name, "is %s; it must be %s", f.Get(c), strings.Replace(httpTimeoutRange, "100ms", "from 100ms", 1))
 		}
 	}
 	for _, origin := range splitList(c.Web.CORSOrigins) {
 		u, err := url.Parse(origin)
 		if origin != "*" && (err != nil || u.Scheme == "" || u.Host == "" || origin != u.Scheme+"://"+u.Host) {
-			return refuse("cors_origins", "has invalid origin %q; use a scheme, a host and an optional port, for example https://example.org", origin)
+			return invalidSetting("cors_origins", "has invalid origin %q; use a scheme, a host and an optional port, for example https://example.org", origin)
 		}
 	}
 	for _, host := range splitList(c.Web.Hosts) {
 		if strings.ContainsAny(host, ":/ ") {
-			return refuse("http_hosts", "has invalid host %q; use a host name without a scheme or port, for example gesta.example.org", host)
+			return invalidSetting("http_hosts", "has invalid host %q; use a host name without a scheme or port, for example gesta.example.org", host)
 		}
 	}
 	return nil

@@ -26,49 +26,49 @@ func (d metricDoc) unit() string {
 
 // metricFactory creates and registers metrics, and records their descriptions so that the reference page can be
 // generated from the code.
-type described struct {
+type metricFactory struct {
 	to   prometheus.Registerer
 	docs []metricDoc
 }
 
-func add[C prometheus.Collector](d *described, doc metricDoc, c C) C {
+func add[C prometheus.Collector](d *metricFactory, doc metricDoc, c C) C {
 	d.docs = append(d.docs, doc)
 	d.to.MustRegister(c)
 	return c
 }
 
-func (d *described) counter(name, help string) prometheus.Counter {
+func (d *metricFactory) counter(name, help string) prometheus.Counter {
 	return add(d, metricDoc{name, "counter", help, nil}, prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help}))
 }
 
-func (d *described) counterVec(name, help string, labels ...string) *prometheus.CounterVec {
+func (d *metricFactory) counterVec(name, help string, labels ...string) *prometheus.CounterVec {
 	return add(d, metricDoc{name, "counter", help, labels}, prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels))
 }
 
-func (d *described) gauge(name, help string) prometheus.Gauge {
+func (d *metricFactory) gauge(name, help string) prometheus.Gauge {
 	return add(d, metricDoc{name, "gauge", help, nil}, prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help}))
 }
 
-func (d *described) gaugeVec(name, help string, labels ...string) *prometheus.GaugeVec {
+func (d *metricFactory) gaugeVec(name, help string, labels ...string) *prometheus.GaugeVec {
 	return add(d, metricDoc{name, "gauge", help, labels}, prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels))
 }
 
-func (d *described) gaugeFunc(name, help string, read func() float64) {
+func (d *metricFactory) gaugeFunc(name, help string, read func() float64) {
 	add(d, metricDoc{name, "gauge", help, nil}, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, read))
 }
 
-func (d *described) histogram(name, help string, buckets []float64) prometheus.Histogram {
+func (d *metricFactory) histogram(name, help string, buckets []float64) prometheus.Histogram {
 	return add(d, metricDoc{name, "histogram", help, nil}, prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets}))
 }
 
-func (d *described) counterFunc(name, help string, read func() float64) {
+func (d *metricFactory) counterFunc(name, help string, read func() float64) {
 	add(d, metricDoc{name, "counter", help, nil}, prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, read))
 }
 
 // group registers metrics that are collected together from one snapshot. Each is a gauge unless its Kind is "counter".
 // On every scrape, read calls emit for each value, with the metric's index in docs and its label values. The set of
 // label values may change between scrapes.
-func (d *described) group(docs []metricDoc, read func(give func(doc int, value float64, labels ...string))) {
+func (d *metricFactory) group(docs []metricDoc, read func(emit func(doc int, value float64, labels ...string))) {
 	g := &metricGroup{read: read}
 	for _, doc := range docs {
 		doc.Kind = cmp.Or(doc.Kind, "gauge")
@@ -87,7 +87,7 @@ func (d *described) group(docs []metricDoc, read func(give func(doc int, value f
 type metricGroup struct {
 	descs []*prometheus.Desc
 	kinds []prometheus.ValueType
-	read  func(give func(doc int, value float64, labels ...string))
+	read  func(emit func(doc int, value float64, labels ...string))
 }
 
 // Describe implements prometheus.Collector.

@@ -18,7 +18,7 @@ func (n *Node) followSubscriptions(ctx context.Context) {
 		all := map[uint32]subscription.Log{}
 		for _, number := range n.engine.router.Shards() {
 			if s, err := n.engine.router.Shard(number); err == nil {
-				all[number] = followed{s, n.engine.book.Data}
+				all[number] = followedShard{s, n.engine.schemas.Data}
 			}
 		}
 		return all
@@ -27,7 +27,7 @@ func (n *Node) followSubscriptions(ctx context.Context) {
 
 // ownsFiles reports whether files assigned to the given node ID are stored on this node. An empty ID was applied in a
 // single-node cluster, and continues to refer to that node after others join.
-func (n *Node) hasFilesOf(node string) bool {
+func (n *Node) ownsFiles(node string) bool {
 	if node != "" {
 		return node == n.ID()
 	}
@@ -37,36 +37,36 @@ func (n *Node) hasFilesOf(node string) bool {
 
 // followedShard is a read-only view of a shard whose leader may be another node. Only the leader can append internal
 // events.
-type followed struct {
+type followedShard struct {
 	*router.Shard
 	json func(*eventwire.View) []byte // decodes payloads for the filter
 }
 
-func (followed) Append(context.Context, *event.Commit) (event.Outcome, error) {
+func (followedShard) Append(context.Context, *event.Commit) (event.Outcome, error) {
 	return event.Outcome{}, errs.New(errs.Unsupported, "internal appends are supported only on the shard's leader")
 }
 
 // Read evaluates the read's filter on this node. A subscription's filter counts its own failures, so it cannot be sent
 // to another node.
-func (f followed) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+func (f followedShard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	where := spec.Where
 	spec.Where = nil
 	r, err := f.Shard.Read(ctx, spec)
 	if err != nil || where == nil {
 		return r, err
 	}
-	return &narrowed{r, where, f.json}, nil
+	return &filteredReader{r, where, f.json}, nil
 }
 
 // filteredReader returns only the events that match a predicate.
-type narrowed struct {
+type filteredReader struct {
 	event.Reader
 	where event.Predicate
 	json  func(*eventwire.View) []byte
 }
 
 // Next returns the next batch, which may be empty.
-func (r *narrowed) Next(ctx context.Context) (event.Batch, error) {
+func (r *filteredReader) Next(ctx context.Context) (event.Batch, error) {
 	b, err := r.Reader.Next(ctx)
 	if err != nil {
 		return b, err

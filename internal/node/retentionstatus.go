@@ -17,11 +17,11 @@ import (
 )
 
 // retentionStatusTimeout limits how long the leaders of a topic's shards may take to report their retention status.
-const keepWait = 3 * time.Second
+const retentionStatusTimeout = 3 * time.Second
 
 // retentionOf returns a topic's retention policy, or nil if it has none. If all is true, the result includes the
 // retention status of each of the topic's shards.
-func (n *Node) keepOf(ctx context.Context, t *gateway.Topic, all bool) *gestav1.TopicKeep {
+func (n *Node) retentionOf(ctx context.Context, t *gateway.Topic, all bool) *gestav1.TopicKeep {
 	r, declared := n.engine.host.Meta().Resource(resource.KindTopic, t.Name)
 	if !declared {
 		return nil
@@ -42,17 +42,17 @@ func (n *Node) keepOf(ctx context.Context, t *gateway.Topic, all bool) *gestav1.
 	if !all || server == nil {
 		return k
 	}
-	ctx, cancel := context.WithTimeout(ctx, keepWait)
+	ctx, cancel := context.WithTimeout(ctx, retentionStatusTimeout)
 	defer cancel()
 	for _, s := range server.Status(ctx) {
 		if slices.Contains(t.Shards(), s.Shard) {
-			k.Shards = append(k.Shards, shardKeep(&s, t.Name))
+			k.Shards = append(k.Shards, shardRetention(&s, t.Name))
 		}
 	}
 	return k
 }
 
-func shardKeep(s *retention.Status, topic string) *gestav1.ShardKeep {
+func shardRetention(s *retention.Status, topic string) *gestav1.ShardKeep {
 	m := &gestav1.ShardKeep{
 		Shard: s.Shard, Trimmed: stamp(s.Trimmed), Oldest: stamp(s.Oldest), Bytes: uint64(s.Bytes), DueBytes: uint64(s.Due), Waits: s.Topics[topic],
 		ClockJumped: stamp(s.Doubt), ClockTrusted: stamp(s.Trusted),
@@ -74,13 +74,13 @@ func stamp(t time.Time) *timestamppb.Timestamp {
 }
 
 // forecastRetention estimates how much of a topic the retention policy k would delete now.
-func (n *Node) removes(ctx context.Context, topic string, k *resource.Keep) (r declaration.Removal, err error) {
+func (n *Node) forecastRetention(ctx context.Context, topic string, k *resource.Keep) (r declaration.Removal, err error) {
 	shards := sourceTopics{n.engine.host.Meta()}.Shards(topic)
 	server := n.retention.Load()
 	if server == nil {
 		return r, errs.New(errs.Unavailable, "the node is starting; retry shortly")
 	}
-	ctx, cancel := context.WithTimeout(ctx, tryFor)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	found, err := server.Forecast(ctx, topic, k, shards)
 	r.Least, r.Forever, r.Silent = n.config.Limits.IDWindow, map[string][]uint32{}, slices.Clone(shards)

@@ -22,36 +22,36 @@ import (
 )
 
 // clusterService implements the cluster administration API.
-type clusterDoor struct {
+type clusterService struct {
 	gestav1.UnimplementedClusterServer
 	host   *cluster.Host
 	factor int
 	// localHealth returns the parts of this node's health that package cluster cannot determine. Other nodes receive
 	// them periodically, but local status requests read them directly.
-	about func() cluster.Health
+	localHealth func() cluster.Health
 	// certificates is nil if the node has no certificate.
 	certificates *certificates
 }
 
 // Ready reports whether this node has caught up and can serve requests. If it cannot, the reasons include the age of
 // its access rules.
-func (c clusterDoor) Ready() (bool, []string) {
+func (c clusterService) Ready() (bool, []string) {
 	ok, why := c.host.Ready()
 	if ok {
 		return ok, why
 	}
-	cut := c.certificates.cutOff()
+	cut := c.certificates.peerCertExpired()
 	if c.host.Closed() && c.certificates.peers() == nil && len(c.host.Meta().Members()) > 1 {
 		cut = "this node has no peer certificate, so other nodes reject it while access control is enabled; set tls.cert, tls.key and tls.peer_ca"
 	}
 	if cut != "" {
 		why = append([]string{cut}, why...)
 	}
-	return ok, append(why, outdated(c.host)...)
+	return ok, append(why, staleRulesWarning(c.host)...)
 }
 
 // Status describes the cluster as this node sees it.
-func (c clusterDoor) Status(context.Context, *gestav1.ClusterStatusRequest) (*gestav1.ClusterStatusResponse, error) {
+func (c clusterService) Status(context.Context, *gestav1.ClusterStatusRequest) (*gestav1.ClusterStatusResponse, error) {
 	i := c.host.Identity()
 	s := &gestav1.ClusterStatusResponse{
 		ClusterId: i.Cluster, NodeId: i.Node, Feature: c.host.Level(), Nodes: c.nodes(), Expected: c.expected(), Groups: c.groups(), Tolerates: -1,
@@ -63,7 +63,7 @@ func (c clusterDoor) Status(context.Context, *gestav1.ClusterStatusRequest) (*ge
 }
 
 // GetNode returns the status of one member.
-func (c clusterDoor) GetNode(_ context.Context, q *gestav1.GetNodeRequest) (*gestav1.GetNodeResponse, error) {
+func (c clusterService) GetNode(_ context.Context, q *gestav1.GetNodeRequest) (*gestav1.GetNodeResponse, error) {
 	for _, n := range c.nodes() {
 		if n.NodeId == q.GetNodeId() {
 			return &gestav1.GetNodeResponse{Node: n}, nil
@@ -73,8 +73,8 @@ func (c clusterDoor) GetNode(_ context.Context, q *gestav1.GetNodeRequest) (*ges
 }
 
 // nodes returns the status of every member.
-func (c clusterDoor) nodes() []*gestav1.ClusterNode {
-	c.host.Health(c.about()) // refresh; a standalone node sends no health reports
+func (c clusterService) nodes() []*gestav1.ClusterNode {
+	c.host.Health(c.localHealth()) // refresh; a standalone node sends no health reports
 	heard := c.host.Nodes()
 	reports := leaderReports(heard)
 	nodes := make([]*gestav1.ClusterNode, len(heard))
@@ -113,7 +113,7 @@ func nodeOf(n cluster.Node, reports map[uint32]leaderReport) *gestav1.ClusterNod
 	m, h := n.Member, n.Health
 	out := &gestav1.ClusterNode{
 		NodeId: m.Node, Zone: m.Zone, Version: m.Version, GrpcAddress: m.GRPC, HttpAddress: m.HTTP, PeerAddress: m.Peer,
-		State: stateOf(n), Reasons: n.Troubles(), Joined: timestamppb.New(m.Joined), Started: momentOf(h.Started), Heard: momentOf(n.HeardAt),
+		State: stateOf(n), Reasons: n.Troubles(), Joined: timestamppb.New(m.Joined), Started: optionalTimestamp(h.Started), Heard: optionalTimestamp(n.HeardAt),
 		Connected: n.Link.Connected, RoundTrip: durationpb.New(n.Link.RoundTrip), ClockOffset: durationpb.New(n.Link.ClockOffset),
 		DiskFreeBytes: h.Disk.Free, DiskFloorBytes: h.Disk.Floor, MemoryBytes: h.Memory,
 		AppendsPerSecond: h.Load.Appends, Processors: h.Load.Processors, Feature: m.Feature,
@@ -135,7 +135,7 @@ func nodeOf(n cluster.Node, reports map[uint32]leaderReport) *gestav1.ClusterNod
 }
 
 // optionalTimestamp converts t to a Protobuf timestamp. It returns nil for the zero time.
-func momentOf(t time.Time) *timestamppb.Timestamp {
+func optionalTimestamp(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil
 	}
@@ -157,9 +157,9 @@ func stateOf(n cluster.Node) string {
 }
 
 // expected returns the nodes that were added or are initial members, but have not joined yet.
-func (c clusterDoor) expected() (list []*gestav1.ExpectedNode) {
+func (c clusterService) expected() (list []*gestav1.ExpectedNode) {
 	for _, e := range c.host.Meta().Expected() {
-		list = append(list, &gestav1.ExpectedNode{NodeId: e.Node, PeerAddress: e.Peer, Added: momentOf(e.Added)})
+		list = append(list, &gestav1.ExpectedNode{NodeId: e.Node, PeerAddress: e.Peer, Added: optionalTimestamp(e.Added)})
 	}
 	for _, f := range c.host.Absent() {
 		if f.Replica != c.host.Identity().Replica {
@@ -170,7 +170,7 @@ func (c clusterDoor) expected() (list []*gestav1.ExpectedNode) {
 }
 
 // groups returns the replica placement of every Raft group.
-func (c clusterDoor) groups() (list []*gestav1.ClusterGroup) {
+func (c clusterService) groups() (list []*gestav1.ClusterGroup) {
 	for _, v := range c.host.Groups() {
 		list = append(list, &gestav1.ClusterGroup{
 			Shard: v.Number, Leader: v.Leader, Voters: v.Voters, Learners: v.Learners, Tolerates: int32(v.Tolerates), Settled: v.Settled,
@@ -180,7 +180,7 @@ func (c clusterDoor) groups() (list []*gestav1.ClusterGroup) {
 }
 
 // Add registers a node that is expected to join.
-func (c clusterDoor) Add(ctx context.Context, q *gestav1.ClusterAddRequest) (*gestav1.ClusterAddResponse, error) {
+func (c clusterService) Add(ctx context.Context, q *gestav1.ClusterAddRequest) (*gestav1.ClusterAddResponse, error) {
 	if err := checkNodeID(q.GetNodeId()); err != nil {
 		return nil, err
 	}
@@ -209,33 +209,33 @@ func checkPeerAddress(addr string) error {
 }
 
 // MoveShard moves a shard's replica from one node to another.
-func (c clusterDoor) MoveShard(ctx context.Context, q *gestav1.MoveShardRequest) (*gestav1.MoveShardResponse, error) {
+func (c clusterService) MoveShard(ctx context.Context, q *gestav1.MoveShardRequest) (*gestav1.MoveShardResponse, error) {
 	return &gestav1.MoveShardResponse{}, c.host.MoveShard(ctx, q.GetShard(), q.GetFromNodeId(), q.GetToNodeId())
 }
 
 // ReplicateShard changes a shard's replication factor.
-func (c clusterDoor) ReplicateShard(ctx context.Context, q *gestav1.ReplicateShardRequest) (*gestav1.ReplicateShardResponse, error) {
+func (c clusterService) ReplicateShard(ctx context.Context, q *gestav1.ReplicateShardRequest) (*gestav1.ReplicateShardResponse, error) {
 	s, err := c.host.ReplicateShard(ctx, q.GetShard(), int(q.GetFactor()))
 	return &gestav1.ReplicateShardResponse{Shard: c.shardOf(s, "")}, err
 }
 
 // Remove removes a node from the cluster.
-func (c clusterDoor) Remove(ctx context.Context, q *gestav1.ClusterRemoveRequest) (*gestav1.ClusterRemoveResponse, error) {
+func (c clusterService) Remove(ctx context.Context, q *gestav1.ClusterRemoveRequest) (*gestav1.ClusterRemoveResponse, error) {
 	return &gestav1.ClusterRemoveResponse{}, c.host.Remove(ctx, q.GetNodeId(), q.GetAcceptDataLoss())
 }
 
 // Drain moves all leadership off a node, or allows the node to lead again.
-func (c clusterDoor) Drain(ctx context.Context, q *gestav1.ClusterDrainRequest) (*gestav1.ClusterDrainResponse, error) {
+func (c clusterService) Drain(ctx context.Context, q *gestav1.ClusterDrainRequest) (*gestav1.ClusterDrainResponse, error) {
 	return &gestav1.ClusterDrainResponse{}, c.host.DrainNode(ctx, q.GetNodeId(), q.GetDraining())
 }
 
 // Transfer transfers the leadership of a shard to a node.
-func (c clusterDoor) Transfer(ctx context.Context, q *gestav1.ClusterTransferRequest) (*gestav1.ClusterTransferResponse, error) {
+func (c clusterService) Transfer(ctx context.Context, q *gestav1.ClusterTransferRequest) (*gestav1.ClusterTransferResponse, error) {
 	return &gestav1.ClusterTransferResponse{}, c.host.TransferShard(ctx, q.GetShard(), q.GetNodeId())
 }
 
 // ListShards lists the shards in numerical order.
-func (c clusterDoor) ListShards(context.Context, *gestav1.ListShardsRequest) (*gestav1.ListShardsResponse, error) {
+func (c clusterService) ListShards(context.Context, *gestav1.ListShardsRequest) (*gestav1.ListShardsResponse, error) {
 	leaders := map[uint32]string{}
 	for _, g := range c.groups() {
 		leaders[g.Shard] = g.Leader
@@ -248,13 +248,13 @@ func (c clusterDoor) ListShards(context.Context, *gestav1.ListShardsRequest) (*g
 }
 
 // AddShard creates a shard.
-func (c clusterDoor) AddShard(ctx context.Context, q *gestav1.AddShardRequest) (*gestav1.AddShardResponse, error) {
+func (c clusterService) AddShard(ctx context.Context, q *gestav1.AddShardRequest) (*gestav1.AddShardResponse, error) {
 	factor := cmp.Or(int(q.GetFactor()), c.factor)
 	s, err := c.host.AddShard(ctx, factor)
 	return &gestav1.AddShardResponse{Shard: c.shardOf(s, "")}, err
 }
 
-func (c clusterDoor) shardOf(s meta.Shard, leader string) *gestav1.Shard {
+func (c clusterService) shardOf(s meta.Shard, leader string) *gestav1.Shard {
 	out := &gestav1.Shard{Shard: s.Number, Factor: uint32(s.Factor), Leader: leader, PreferredLeader: c.host.Name(s.Leader), Created: timestamppb.New(s.Created)}
 	for _, id := range s.Replicas {
 		out.NodeIds = append(out.NodeIds, c.host.Name(id))

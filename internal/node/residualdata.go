@@ -12,14 +12,14 @@ import (
 // residualData describes the data that a subscription has written to its sink and that erasing a stream does not
 // remove, and how to remove it. It returns "" if Gesta knows of none. A consumer or webhook receives the deletion as an
 // event and is responsible for acting on it.
-func remains(name string, s *resource.Subscription) string {
+func residualData(name string, s *resource.Subscription) string {
 	to := s.To
 	switch {
 	case to == nil:
 		return ""
 	case to.Rows() != nil:
-		return rowsRemain(name, s, to.Rows())
-	case to.Kafka != nil && !recordOfStream(s, to.Kafka):
+		return residualRows(name, s, to.Rows())
+	case to.Kafka != nil && !recordsKeyedByStream(s, to.Kafka):
 		return "its Kafka records are addressed by event data, so they remain until the Kafka topic's retention deletes them"
 	case to.Kafka != nil:
 		return "its Kafka records remain until the Kafka topic's compaction or retention deletes them"
@@ -33,7 +33,7 @@ func remains(name string, s *resource.Subscription) string {
 	return ""
 }
 
-func rowsRemain(name string, s *resource.Subscription, t *resource.Table) string {
+func residualRows(name string, s *resource.Subscription, t *resource.Table) string {
 	if len(t.Statements) > 0 {
 		if _, has := t.Statements[event.Tombstone]; has {
 			return ""
@@ -41,7 +41,7 @@ func rowsRemain(name string, s *resource.Subscription, t *resource.Table) string
 		return "it has no statement for events of type " + event.Tombstone + "; delete the rows manually"
 	}
 	for _, c := range t.Upsert {
-		if ofStream(s, c.Value) {
+		if identifiesStream(s, c.Value) {
 			return ""
 		}
 	}
@@ -52,17 +52,17 @@ func rowsRemain(name string, s *resource.Subscription, t *resource.Table) string
 }
 
 // recordsKeyedByStream reports whether the Kafka topic and key of a stream's records can be computed from a tombstone.
-func recordOfStream(s *resource.Subscription, to *resource.Kafka) bool {
+func recordsKeyedByStream(s *resource.Subscription, to *resource.Kafka) bool {
 	for _, x := range resource.Template(to.Topic).All() {
 		if x != "" && needsData(s, resource.Expression(x)) {
 			return false
 		}
 	}
-	return ofStream(s, to.Key)
+	return identifiesStream(s, to.Key)
 }
 
 // identifiesStream reports whether an expression identifies an event's stream. The empty expression does.
-func ofStream(s *resource.Subscription, x resource.Expression) bool {
+func identifiesStream(s *resource.Subscription, x resource.Expression) bool {
 	if x == "" {
 		return true
 	}
@@ -81,11 +81,11 @@ func needsData(s *resource.Subscription, x resource.Expression) bool {
 
 // isRekeyed reports whether a derived topic's keys differ from those of its input, so that erasures do not propagate to
 // it.
-func otherKeys(s *resource.Source) bool { return s.Events.Key != "" || s.Events.Split != "" }
+func isRekeyed(s *resource.Source) bool { return s.Events.Key != "" || s.Events.Split != "" }
 
 // derivedResidualData is the equivalent of residualData for a derived topic.
-func derivedRemains(s *resource.Source) string {
-	if otherKeys(s) {
+func derivedResidualData(s *resource.Source) string {
+	if isRekeyed(s) {
 		return "its derived events have different keys; erase the events derived from this stream in topic " + s.Topic
 	}
 	return fmt.Sprintf("the events derived from this stream are erased too; run \"gesta erasures %s\" to track progress", s.Topic)

@@ -64,12 +64,12 @@ func (c *Config) readEnv(environ []string) error {
 		if !ok {
 			return errs.New(errs.Invalid, "unknown environment variable %s%s", name, didYouMean(name, envNames())).With("field", name)
 		}
-		if strings.Contains(value, " # ") && !isThere(value) {
+		if strings.Contains(value, " # ") && !pathExists(value) {
 			return errs.New(errs.Invalid, "environment variable %s: %q contains an inline comment, which would become part of the value; "+
 				"move the comment to its own line", name, value).With("field", f.stableName())
 		}
 		values[name] = f.plain(value)
-		if err := f.give(c, values[name]); err != nil {
+		if err := f.setFromInput(c, values[name]); err != nil {
 			return errs.New(errs.Invalid, "environment variable %s: %w", name, err).With("field", f.stableName())
 		}
 	}
@@ -90,7 +90,7 @@ func (c *Config) readFlags(flags map[string]string) error {
 			return errs.New(errs.Invalid, "unknown flag --%s%s", name, didYouMean(name, flagNames())).With("field", name)
 		}
 		f := fields[i]
-		if err := f.give(c, value); err != nil {
+		if err := f.setFromInput(c, value); err != nil {
 			return errs.New(errs.Invalid, "--%s: %w", name, err).With("field", f.stableName())
 		}
 	}

@@ -8,32 +8,32 @@ import (
 )
 
 // loadWindow is the period over which a node's load is averaged. It smooths out spikes but still shows changes quickly.
-const busyFor = 10 * time.Second
+const loadWindow = 10 * time.Second
 
 // loadTracker computes a node's recent load from samples of cumulative counters.
-type busyness struct {
+type loadTracker struct {
 	mu      sync.Mutex
 	samples []sample // oldest first
 }
 
 type sample struct {
-	at        time.Time
-	appends   uint64
-	processor time.Duration // CPU time of the process, user plus system
+	at      time.Time
+	appends uint64
+	cpu     time.Duration // CPU time of the process, user plus system
 }
 
 // record adds a sample and discards samples that are no longer needed to cover loadWindow.
-func (b *busyness) note(s sample) {
+func (b *loadTracker) record(s sample) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.samples = append(b.samples, s)
-	for len(b.samples) > 2 && s.at.Sub(b.samples[1].at) >= busyFor {
+	for len(b.samples) > 2 && s.at.Sub(b.samples[1].at) >= loadWindow {
 		b.samples = b.samples[1:]
 	}
 }
 
 // load returns the per-second rates between the oldest and the newest sample.
-func (b *busyness) load() cluster.Load {
+func (b *loadTracker) load() cluster.Load {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.samples) < 2 {
@@ -41,5 +41,5 @@ func (b *busyness) load() cluster.Load {
 	}
 	from, to := b.samples[0], b.samples[len(b.samples)-1]
 	took := to.at.Sub(from.at).Seconds()
-	return cluster.Load{Appends: float64(to.appends-from.appends) / took, Processors: (to.processor - from.processor).Seconds() / took}
+	return cluster.Load{Appends: float64(to.appends-from.appends) / took, Processors: (to.cpu - from.cpu).Seconds() / took}
 }

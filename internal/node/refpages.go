@@ -88,12 +88,12 @@ func metricsPage() string {
 	m := newMetrics()
 	m.startGauges("", nil)
 	m.gauges(gaugeSources{})
-	m.clusterGauges(clusterDoor{})
+	m.clusterGauges(clusterService{})
 	m.expiryGauge(nil)
 	m.subscriptionMetrics(nil)
-	m.takenMetrics(nil)
+	m.sinkUsageMetrics(nil)
 	m.sourceMetrics(nil)
-	m.keepMetrics(nil)
+	m.retentionMetrics(nil)
 	m.schemaMetrics(nil)
 	var b strings.Builder
 	b.WriteString(generatedNote + `# Metrics

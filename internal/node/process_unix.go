@@ -8,7 +8,7 @@ import (
 )
 
 // cpuTime returns the user and system CPU time that the process has consumed.
-func processorUsed() time.Duration {
+func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
 		return 0

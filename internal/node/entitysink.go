@@ -14,37 +14,37 @@ import (
 
 // Callers for the server's own requests, which access control never denies.
 var (
-	server = gateway.Caller{Identity: authz.Server()}
+	serverCaller = gateway.Caller{Identity: authz.Server()}
 	// subscriptionCaller is the caller for commands and state queries made by subscriptions.
-	subscriber = gateway.Caller{Name: "subscription", Identity: authz.Server()}
+	subscriptionCaller = gateway.Caller{Name: "subscription", Identity: authz.Server()}
 )
 
 // stateAfter returns an entity's state at a revision. It uses the snapshot stored in the commit unless handlers now
 // write a newer version of the state. Otherwise it computes the state, like `gesta state --at`. A sink therefore never
 // sees old state versions mixed with new ones.
 func (n *Node) stateAfter(
-	ctx context.Context, kind, key string, revision uint64, carried *event.State,
+	ctx context.Context, kind, key string, revision uint64, snapshot *event.State,
 ) (*event.State, error) {
-	if carried != nil && !n.outdated(kind, carried) {
-		if s, ok := n.gate.StateInJSON(kind, carried); ok {
+	if snapshot != nil && !n.isStateOutdated(kind, snapshot) {
+		if s, ok := n.gate.StateInJSON(kind, snapshot); ok {
 			return s, nil
 		}
 	}
-	o, err := n.gate.State(ctx, subscriber, &gateway.Question{Kind: kind, Key: key, Revision: revision, JSON: true})
+	o, err := n.gate.State(ctx, subscriptionCaller, &gateway.Question{Kind: kind, Key: key, Revision: revision, JSON: true})
 	return o.State, err
 }
 
 // isStateOutdated reports whether any handler writes a newer version of the state than s. Information about handlers on
 // other nodes may be up to a second old.
-func (n *Node) outdated(kind string, s *event.State) bool {
+func (n *Node) isStateOutdated(kind string, s *event.State) bool {
 	newer := func(state string, version uint32) bool { return s.Type == state && s.Version < version }
 	return newer(n.gate.Writes(kind)) || newer(n.engine.host.Writes(kind))
 }
 
 // openEntitySink opens the sink that delivers a subscription's events to entities as commands.
-func (n *Node) sendCommands(id string, s *resource.Subscription) (subscription.Sink, error) {
+func (n *Node) openEntitySink(id string, s *resource.Subscription) (subscription.Sink, error) {
 	return commands.Open(id, s, func(ctx context.Context, c *entity.Call) error {
-		_, err := n.gate.ExecuteOne(ctx, subscriber, c)
+		_, err := n.gate.ExecuteOne(ctx, subscriptionCaller, c)
 		return err
 	})
 }

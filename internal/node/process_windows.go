@@ -6,7 +6,7 @@ import (
 )
 
 // cpuTime returns the user and system CPU time that the process has consumed.
-func processorUsed() time.Duration {
+func cpuTime() time.Duration {
 	self, err := syscall.GetCurrentProcess()
 	if err != nil {
 		return 0
@@ -15,11 +15,11 @@ func processorUsed() time.Duration {
 	if syscall.GetProcessTimes(self, &created, &ended, &system, &user) != nil {
 		return 0
 	}
-	return spent(system) + spent(user)
+	return filetimeDuration(system) + filetimeDuration(user)
 }
 
 // filetimeDuration converts an interval in units of 100 ns to a time.Duration.
-func spent(f syscall.Filetime) time.Duration {
+func filetimeDuration(f syscall.Filetime) time.Duration {
 	return time.Duration(int64(f.HighDateTime)<<32|int64(f.LowDateTime)) * 100
 }
 

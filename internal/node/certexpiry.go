@@ -11,21 +11,21 @@ import (
 const (
 	// expiryWarningPeriod is how long before a certificate expires the warnings start. It leaves time to request a new
 	// certificate from another team.
-	renewWithin = 30 * 24 * time.Hour
+	expiryWarningPeriod = 30 * 24 * time.Hour
 	// expiryWarningInterval is how often the warning is logged.
-	remindEvery = 24 * time.Hour
+	expiryWarningInterval = 24 * time.Hour
 )
 
 // nodeCertificate is one of the certificates that this node presents.
-type shownTo struct {
-	who     string // "clients" or "nodes"
-	setting string
-	leaf    *x509.Certificate // nil if not configured
+type nodeCertificate struct {
+	audience string // "clients" or "nodes"
+	setting  string
+	leaf     *x509.Certificate // nil if not configured
 }
 
 // presented returns this node's client-facing certificate, followed by its peer certificate.
-func (s *certificates) shown() [2]shownTo {
-	all := [2]shownTo{{who: "clients", setting: "tls.cert"}, {who: "nodes", setting: "tls.cert"}}
+func (s *certificates) presented() [2]nodeCertificate {
+	all := [2]nodeCertificate{{audience: "clients", setting: "tls.cert"}, {audience: "nodes", setting: "tls.cert"}}
 	if s == nil {
 		return all
 	}
@@ -33,38 +33,38 @@ func (s *certificates) shown() [2]shownTo {
 		all[1].setting = "tls.peer_cert"
 	}
 	k := s.current()
-	all[0].leaf, all[1].leaf = k.pair.Leaf, k.own.Leaf
+	all[0].leaf, all[1].leaf = k.serverCert.Leaf, k.peerCert.Leaf
 	return all
 }
 
 // expiryWarnings returns a warning for each certificate that has expired or expires soon.
-func (s *certificates) ending() (notes []string) {
-	all := s.shown()
+func (s *certificates) expiryWarnings() (notes []string) {
+	all := s.presented()
 	for i, c := range all {
 		if c.leaf == nil || i == 1 && c.setting == all[0].setting && all[0].leaf != nil {
 			continue
 		}
 		end := c.leaf.NotAfter.UTC().Format(time.RFC3339)
-		switch ended, soon := s.ends(c.leaf); {
+		switch ended, soon := s.expiryState(c.leaf); {
 		case ended:
-			notes = append(notes, fmt.Sprintf("the certificate in %s expired at %s and %s reject it; replace the file (no restart is needed)", c.setting, end, c.who))
+			notes = append(notes, fmt.Sprintf("the certificate in %s expired at %s and %s reject it; replace the file (no restart is needed)", c.setting, end, c.audience))
 		case soon:
 			notes = append(notes, fmt.Sprintf("the certificate in %s expires at %s; replace the file (no restart is needed)", c.setting, end))
 		}
 	}
-	return append(notes, s.endingAuthority(all[1].setting)...)
+	return append(notes, s.caExpiryWarning(all[1].setting)...)
 }
 
 // expiryState reports whether c has expired or expires soon. The warning period is at most a quarter of the lifetime,
 // because short-lived certificates are renewed automatically.
-func (s *certificates) ends(c *x509.Certificate) (ended, soon bool) {
+func (s *certificates) expiryState(c *x509.Certificate) (ended, soon bool) {
 	left := c.NotAfter.Sub(s.clock.Now())
-	return left <= 0, left <= min(renewWithin, c.NotAfter.Sub(c.NotBefore)/4)
+	return left <= 0, left <= min(expiryWarningPeriod, c.NotAfter.Sub(c.NotBefore)/4)
 }
 
 // caExpiryWarning returns a warning if the CA that signed the peer certificate has expired or expires soon. Its expiry
 // invalidates every certificate that it signed.
-func (s *certificates) endingAuthority(setting string) []string {
+func (s *certificates) caExpiryWarning(setting string) []string {
 	if s == nil {
 		return nil
 	}
@@ -72,7 +72,7 @@ func (s *certificates) endingAuthority(setting string) []string {
 	if signer == nil {
 		return nil
 	}
-	if ended, soon := s.ends(signer); ended || soon {
+	if ended, soon := s.expiryState(signer); ended || soon {
 		return []string{fmt.Sprintf("the CA in tls.peer_ca that signed %s expires at %s, after which nodes reject every certificate that it signed; "+
 			"add a new CA to the file on every node, then install certificates signed by the new CA", setting, signer.NotAfter.UTC().Format(time.RFC3339))}
 	}
@@ -96,8 +96,8 @@ func signerOf(leaf *x509.Certificate, authorities string) (signer *x509.Certific
 
 // peerCertExpired returns an explanation if other nodes reject this one because its peer certificate has expired, and
 // "" otherwise.
-func (s *certificates) cutOff() string {
-	if c := s.shown()[1]; c.leaf != nil && !s.clock.Now().Before(c.leaf.NotAfter) {
+func (s *certificates) peerCertExpired() string {
+	if c := s.presented()[1]; c.leaf != nil && !s.clock.Now().Before(c.leaf.NotAfter) {
 		return "this node's peer certificate (" + c.setting + ") expired at " + c.leaf.NotAfter.UTC().Format(time.RFC3339) +
 			", so it cannot connect to other nodes; replace the file (no restart is needed)"
 	}
@@ -105,13 +105,13 @@ func (s *certificates) cutOff() string {
 }
 
 // logExpiryWarnings logs the expiry warnings, at most once per expiryWarningInterval.
-func (s *certificates) remind(log *slog.Logger) {
+func (s *certificates) logExpiryWarnings(log *slog.Logger) {
 	if s == nil {
 		return
 	}
 	now := s.clock.Now()
-	if notes := s.ending(); len(notes) > 0 && (s.reminded.IsZero() || now.Sub(s.reminded) >= remindEvery) {
-		s.reminded = now
+	if notes := s.expiryWarnings(); len(notes) > 0 && (s.lastWarning.IsZero() || now.Sub(s.lastWarning) >= expiryWarningInterval) {
+		s.lastWarning = now
 		for _, note := range notes {
 			log.Warn("certificate needs renewal", "reason", note)
 		}
@@ -121,13 +121,13 @@ func (s *certificates) remind(log *slog.Logger) {
 // expiryGauge registers the gauge that exports the certificates' expiry times.
 func (m *metrics) expiryGauge(of *certificates) {
 	m.group([]metricDoc{{Name: "gesta_certificate_expiry_seconds", Help: "Expiry time of this node's client-facing or peer certificate, in seconds since the Unix epoch; 0 if there is none.", Labels: []string{"use"}}},
-		func(give func(int, float64, ...string)) {
-			for _, c := range of.shown() {
+		func(emit func(int, float64, ...string)) {
+			for _, c := range of.presented() {
 				at := 0.0
 				if c.leaf != nil {
 					at = float64(c.leaf.NotAfter.Unix())
 				}
-				give(0, at, c.who)
+				emit(0, at, c.audience)
 			}
 		})
 }

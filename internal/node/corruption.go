@@ -11,10 +11,10 @@ import (
 
 // maxCorruptLocations limits how many corrupt locations are remembered and logged. That many are ample evidence of a
 // failing disk.
-const mostDamage = 1000
+const maxCorruptLocations = 1000
 
 // corruptionLog logs corruption that requests encounter. It logs each location once, however many readers hit it.
-type damageLog struct {
+type corruptionLog struct {
 	log   *slog.Logger
 	count prometheus.Counter
 
@@ -22,9 +22,9 @@ type damageLog struct {
 	seen map[string]bool
 }
 
-func (d *damageLog) found(err error) {
+func (d *corruptionLog) report(err error) {
 	e := errs.As(err)
-	if !d.first(e.Details["file"] + ":" + e.Details["offset"]) {
+	if !d.markSeen(e.Details["file"] + ":" + e.Details["offset"]) {
 		return
 	}
 	d.count.Inc()
@@ -32,10 +32,10 @@ func (d *damageLog) found(err error) {
 		"file", e.Details["file"], "offset", e.Details["offset"], "error", err)
 }
 
-func (d *damageLog) first(place string) bool {
+func (d *corruptionLog) markSeen(place string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.seen[place] || len(d.seen) == mostDamage {
+	if d.seen[place] || len(d.seen) == maxCorruptLocations {
 		return false
 	}
 	if d.seen == nil {

@@ -15,7 +15,7 @@ import (
 
 // observabilityFields returns the profiling and tracing settings. OTLP export is configured separately, through the
 // standard OpenTelemetry environment variables (see package otlp).
-func observeFields() []Field {
+func observabilityFields() []Field {
 	return []Field{
 		text(Field{Name: "admin", Kind: Address, Help: "listen address for pprof profiles (/debug/pprof), served without TLS; disabled if unset. A non-loopback address requires insecure. Port 0 selects a free port",
 			Reason: "profiles expose process internals and cost CPU time to collect"},
@@ -33,11 +33,11 @@ func (c *Config) checkAdmin() error {
 	if err := checkAddress("admin", c.Admin); err != nil {
 		return err
 	}
-	if !loopback(c.Admin) && !c.Insecure {
-		return refuse("admin", "is %s, which is reachable from other hosts, but profiles are served without authentication or TLS; listen on 127.0.0.1, or pass --insecure to accept the risk", c.Admin)
+	if !isLoopback(c.Admin) && !c.Insecure {
+		return invalidSetting("admin", "is %s, which is reachable from other hosts, but profiles are served without authentication or TLS; listen on 127.0.0.1, or pass --insecure to accept the risk", c.Admin)
 	}
 	if (c.Admin == c.GRPC || c.Admin == c.HTTP) && !freePort(c.Admin) {
-		return refuse("admin", "is %s, which grpc or http already uses; each listener needs its own port", c.Admin)
+		return invalidSetting("admin", "is %s, which grpc or http already uses; each listener needs its own port", c.Admin)
 	}
 	return nil
 }
@@ -48,20 +48,20 @@ func freePort(addr string) bool {
 }
 
 // profileServer serves pprof profiles for the lifetime of the node.
-type profileDoor struct {
+type profileServer struct {
 	server *http.Server
 	gate   atomic.Pointer[gateway.Gateway] // authorizes requests; nil during startup
 }
 
-func (n *Node) adminDoor() Door {
-	d := &profileDoor{}
+func (n *Node) newAdminServer() Door {
+	d := &profileServer{}
 	// There is no write timeout, because the client chooses how long a profile takes.
-	d.server = &http.Server{Handler: ownHost(d.forAdmins(profiles())), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
+	d.server = &http.Server{Handler: rejectHostNames(d.requireAdmin(profiles())), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
 	return d
 }
 
 // Serve serves requests on l until Close is called.
-func (d *profileDoor) Serve(l net.Listener) error {
+func (d *profileServer) Serve(l net.Listener) error {
 	if err := d.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return errs.New(errs.Internal, "admin listener failed: %w", err)
 	}
@@ -69,14 +69,14 @@ func (d *profileDoor) Serve(l net.Listener) error {
 }
 
 // Open starts applying access control to profile requests.
-func (d *profileDoor) Open(g *gateway.Gateway) { d.gate.Store(g) }
+func (d *profileServer) Open(g *gateway.Gateway) { d.gate.Store(g) }
 
 // Close stops the server and aborts in-flight requests.
-func (d *profileDoor) Close(context.Context) error { return d.server.Close() }
+func (d *profileServer) Close(context.Context) error { return d.server.Close() }
 
 // rejectHostNames rejects requests that address the server by a host name other than localhost. This prevents DNS
 // rebinding attacks through a browser on the same machine.
-func ownHost(next http.Handler) http.Handler {
+func rejectHostNames(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if host, _, err := net.SplitHostPort(r.Host); err == nil && host != "localhost" && net.ParseIP(host) == nil {
 			http.Error(w, "profiles must be requested by IP address or as localhost, not by host name", http.StatusForbidden)
@@ -88,15 +88,15 @@ func ownHost(next http.Handler) http.Handler {
 
 // requireAdmin rejects callers who are not admins when access control is enforced. During startup it allows every
 // request: callers cannot be authenticated yet, and a profile may be needed to diagnose a slow start.
-func (d *profileDoor) forAdmins(next http.Handler) http.Handler {
+func (d *profileServer) requireAdmin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if gate := d.gate.Load(); gate != nil {
-			if err := mayProfile(gate, r); err != nil {
+			if err := authorizeProfile(gate, r); err != nil {
 				code := errs.CodeOf(err)
 				if code == errs.Unauthenticated {
 					w.Header().Set("WWW-Authenticate", "Bearer")
 				}
-				refuseProfile(w, errs.RowOf(code).HTTP, err.Error())
+				writeProfileError(w, errs.RowOf(code).HTTP, err.Error())
 				return
 			}
 		}
@@ -104,10 +104,10 @@ func (d *profileDoor) forAdmins(next http.Handler) http.Handler {
 	})
 }
 
-func mayProfile(gate *gateway.Gateway, r *http.Request) error {
-	who, err := gate.Identify(r.Context(), authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
+func authorizeProfile(gate *gateway.Gateway, r *http.Request) error {
+	caller, err := gate.Identify(r.Context(), authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
 	if err != nil {
 		return err
 	}
-	return gate.Allow(gateway.Caller{Addr: r.RemoteAddr, Identity: who}, authz.Admin, nil)
+	return gate.Allow(gateway.Caller{Addr: r.RemoteAddr, Identity: caller}, authz.Admin, nil)
 }

@@ -1,0 +1,120 @@
+package node
+
+import (
+	"crypto/rand"
+	"crypto/subtle"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/vfs"
+)
+
+// TokenName is the name of the file in the data directory that holds the node's admin token. Anyone who can read the
+// directory therefore has full access to the node. The token is regenerated at every start.
+const TokenName = "admin.token"
+
+// adminAuth holds the credentials that identify this node's admin, and the conditions under which a caller without
+// credentials counts as an admin in permissive mode.
+type adminAuth struct {
+	token        string
+	file         string // path of an operator-supplied token file; may be empty
+	insecure     bool   // the operator has opted to trust every caller
+	loopbackOnly bool   // the node listens only on loopback addresses
+}
+
+// initAdminAuth generates the admin token and writes it to the data directory. If the write fails, for example because
+// the disk is full or read-only, the node still starts, but no caller can obtain the token.
+func (n *Node) initAdminAuth(o *options) error {
+	if file := n.config.AdminTokenFile; file != "" {
+		if _, err := readToken(file); err != nil {
+			return err
+		}
+	}
+	all := append(n.config.addresses(), o.addresses()...)
+	n.adminAuth = adminAuth{
+		token: "gesta_" + strings.ToLower(rand.Text()), file: n.config.AdminTokenFile, insecure: n.config.Insecure,
+		loopbackOnly: !slices.ContainsFunc(all, func(a address) bool { return a.addr != "" && !isLoopback(a.addr) }),
+	}
+	if err := writePrivate(n.dataDir.fs, filepath.Join(n.dataDir.dir, TokenName), []byte(n.adminAuth.token+"\n")); err != nil {
+		n.log.Warn("failed to write the admin token; commands that require it are denied until the next start", "file", TokenName, "error", err)
+	}
+	return nil
+}
+
+// minTokenLength is the minimum length of an operator-supplied token. It makes guessing impractical.
+const minTokenLength = 20
+
+// readToken reads an operator-supplied token. The file is read on every call, so it can be rotated at run time.
+func readToken(file string) (string, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return "", errs.New(errs.Invalid, "cannot read admin_token_file: %w", err).With("field", "admin_token_file")
+	}
+	token := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
+	if len(token) < minTokenLength || strings.ContainsAny(token, " \t\r\n") {
+		return "", errs.New(errs.Invalid, "admin_token_file: %s must contain a single token of at least %d characters; generate one with openssl rand -hex 32", file, minTokenLength).
+			With("field", "admin_token_file")
+	}
+	return token, nil
+}
+
+// writePrivate writes a file that only the server's user can read. The file is not synced and may be lost in a crash.
+func writePrivate(fsys vfs.FS, name string, text []byte) error {
+	if err := fsys.Remove(name); err != nil && !isNotExist(err) {
+		return err
+	}
+	f, err := fsys.Create(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if modes, ok := fsys.(interface {
+		Chmod(name string, mode fs.FileMode) error
+	}); ok {
+		if err := modes.Chmod(name, 0o600); err != nil {
+			return err
+		}
+	}
+	_, err = f.WriteAt(text, 0)
+	return err
+}
+
+// isAdmin reports whether the caller presented the node's admin token or the operator-supplied token.
+func (a *adminAuth) isAdmin(caller gateway.Caller) bool { return a.tokenSource(caller.Token) != "" }
+
+// tokenSource describes which admin token matches the presented one. It returns "" if neither matches.
+func (a *adminAuth) tokenSource(presented authz.Token) string {
+	switch {
+	case presented == "":
+		return ""
+	case constantTimeEqual(string(presented), a.token):
+		return "this node's " + TokenName
+	case a.file == "":
+		return ""
+	}
+	if token, err := readToken(a.file); err != nil || !constantTimeEqual(string(presented), token) {
+		return ""
+	}
+	return "the token in admin_token_file"
+}
+
+func constantTimeEqual(a, b string) bool {
+	return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1
+}
+
+// checkExternal returns an error unless the caller may apply resources that connect to external systems.
+func (a *adminAuth) checkExternal(caller gateway.Caller) error {
+	switch {
+	case a.insecure, a.isAdmin(caller), caller.Local, a.loopbackOnly && isLoopback(caller.Addr) && !caller.Forwarded:
+		return nil
+	case caller.Token != "":
+		return errs.New(errs.Forbidden, "applying a resource that connects to an external system requires this node's admin token, and the token sent does not match; use the file %s in the data directory, which changes at every start, or set admin_token_file for a permanent token", TokenName)
+	}
+	return errs.New(errs.Forbidden, "only an admin may apply a resource that connects to an external system on a node that is exposed to the network; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
+}
