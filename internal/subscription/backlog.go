@@ -10,27 +10,28 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Backlog is what a lane has not finished of a shard.
+// Backlog describes the events of a shard that one lane has not yet completed. Retention uses it to delay deletion.
 type Backlog struct {
-	// Subscription is its name, and Hold how long events wait for it.
+	// Subscription is the subscription's name, and Hold is the duration of its retention hold.
 	Subscription string
 	Hold         time.Duration
-	// Reads reports whether it reads a topic.
+	// Reads reports whether the lane reads the topic.
 	Reads func(topic string) bool
-	// Since is when it was declared, or began anew: events that are older wait from then on.
+	// Since is when the subscription was applied or restarted. For older events, the retention hold starts at this
+	// time.
 	Since time.Time
-	// Position is the offset up to which everything is finished but for Held.
+	// Position is the offset up to which all events are complete, except those in Held.
 	Position uint64
 	Held     map[Place]Hold
 }
 
-// noted is when workers were asked last to write their places.
+// flushLimiter records when each lane's worker was last asked to write its checkpoint.
 type noted struct {
 	mu sync.Mutex
 	at map[laneOf]time.Time
 }
 
-// noteEvery is how often a worker is asked for that at most: one that is really behind has no other.
+// minFlushInterval is the minimum time between such requests. A lagging worker has no newer checkpoint to write.
 const noteEvery = time.Minute
 
 func (n *noted) due(at laneOf) bool {
@@ -56,7 +57,8 @@ func (n *noted) forget(shard uint32, want map[laneOf]subscription) {
 	}
 }
 
-// Backlogs lists what the lanes that read a shard have not finished up to an offset. What counts is where their next workers would begin.
+// Backlogs returns the backlog up to offset upTo of every lane that reads the shard. It uses stored checkpoints,
+// because a lane's next worker would resume from them.
 func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upTo uint64) (all []Backlog, err error) {
 	declared, _, _ := m.o.Declared("subscription")
 	topics, _ := m.topics()
@@ -86,12 +88,12 @@ func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upT
 	return all, nil
 }
 
-// placeOf finds how far a lane came, for who reads beside the shard's leader. One that has finished nothing has its place written too: whoever
-// leads next knows by it what the lane has not had.
+// laneCheckpoint returns a lane's checkpoint to a caller on the shard's leader. If the lane has none, it writes the
+// starting position, so that the next leader can tell which events the lane has not received.
 func (m *Subscriptions) placeOf(ctx context.Context, at laneOf, s *subscription, log Log, upTo uint64) (Cursor, error) {
 	lane := Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}
 	c, found, err := placeIn(ctx, log, lane, s)
-	passed := c.Position.Offset >= upTo && s.spec.To.SQLite == nil // who sends a file's lane back cannot write that here
+	passed := c.Position.Offset >= upTo && s.spec.To.SQLite == nil // rewinding a SQLite lane does not update this log
 	if err != nil || passed || found && !m.noted.due(at) {
 		return c, err
 	}
@@ -112,7 +114,7 @@ func (m *Subscriptions) placeOf(ctx context.Context, at laneOf, s *subscription,
 	return c, m.copyPlace(ctx, lane, log, c)
 }
 
-// placeIn reads a lane's cursor, or where it begins without one.
+// logCheckpoint reads a lane's checkpoint from the log. If there is none, it returns the lane's starting position.
 func placeIn(ctx context.Context, log Log, lane Lane, s *subscription) (c Cursor, found bool, err error) {
 	k := logCursor{log: log, key: cursorKey(lane), here: true}
 	if c, found, err = k.load(ctx); !found {
@@ -127,7 +129,7 @@ func (m *Subscriptions) lane(at laneOf) *running {
 	return m.lanes[at]
 }
 
-// copyPlace has the log know where a lane is whose receiver keeps the cursor.
+// copyCheckpoint writes a copy of a transactional sink's checkpoint to the log.
 func (m *Subscriptions) copyPlace(ctx context.Context, lane Lane, log Log, at Cursor) error {
 	k := logCursor{log: log, key: cursorKey(lane)}
 	if _, _, err := k.load(ctx); err != nil {
@@ -136,20 +138,21 @@ func (m *Subscriptions) copyPlace(ctx context.Context, lane Lane, log Log, at Cu
 	if err := k.write(ctx, at); !errors.Is(err, ErrMoved) {
 		return err
 	}
-	return nil // its worker has written a newer one
+	return nil // the lane's worker has written a newer checkpoint
 }
 
-// methodPlace asks another node for the cursor that a lane has at its receiver.
+// methodCheckpoint is the peer method that returns the checkpoint that a lane has stored in its sink.
 const methodPlace = "subscriptions.place"
 
-// placeQuestion names the lane.
+// checkpointRequest identifies the lane in a methodCheckpoint call.
 type placeQuestion struct {
 	ID    string `json:"id"`
 	Shard uint32 `json:"shard"`
 	Lane  int    `json:"lane,omitempty"`
 }
 
-// atReceiver finds the cursor of a lane that is kept at its receiver: the worker knows it, which may be on another node.
+// sinkCheckpoint returns a checkpoint that is stored in a transactional sink. It asks the lane's worker, which may run
+// on another node.
 func (m *Subscriptions) atReceiver(ctx context.Context, at laneOf) (c Cursor, known bool) {
 	if c, known = m.placeHere(ctx, at); known || m.o.Nodes == nil {
 		return c, known
@@ -169,7 +172,7 @@ func (m *Subscriptions) atReceiver(ctx context.Context, at laneOf) (c Cursor, kn
 	return Cursor{}, false
 }
 
-// placeHere finds it on this node.
+// localCheckpoint is like sinkCheckpoint, but considers only the lanes on this node.
 func (m *Subscriptions) placeHere(ctx context.Context, at laneOf) (c Cursor, known bool) {
 	r := m.lane(at)
 	if r == nil {
@@ -190,7 +193,7 @@ func (m *Subscriptions) placeHere(ctx context.Context, at laneOf) (c Cursor, kno
 	return c, len(cursor) > 0 && c.Fold(cursor) == nil
 }
 
-// answerPlace answers another node.
+// handleCheckpoint serves methodCheckpoint.
 func (m *Subscriptions) answerPlace(ctx context.Context, body []byte) ([]byte, error) {
 	var q placeQuestion
 	if err := json.Unmarshal(body, &q); err != nil {

@@ -10,11 +10,11 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// lookEvery is how often a lane that does not get on looks whether its events are still in the log.
+// trimCheckInterval is how often a stalled lane checks that its pending events are still in the log.
 const lookEvery = time.Minute
 
-// lookBehind stops a lane whose events went while they waited here: whoever leads next could not deliver them, and what follows them may be gone as
-// well. It gives the time at which it wants to be called again.
+// checkTrimmed stops the lane if retention has deleted events that are buffered in its window. The next leader could
+// not deliver them, and later events may have been deleted too. It returns the time at which to call it again.
 func (w *worker) lookBehind(ctx context.Context) time.Time {
 	c := w.core
 	if w.looks || len(c.window) == 0 || c.load != have || c.health.stopped != "" {
@@ -40,16 +40,18 @@ func (w *worker) lookBehind(ctx context.Context) time.Time {
 	return time.Time{}
 }
 
-// keptFrom fails with trimmed if events went from the log's beginning that are behind a position, and of the topic that a read is of.
+// checkRetained returns a Trimmed error if retention has deleted events that follow position at and are in the scope
+// and topic of the read.
 func keptFrom(ctx context.Context, log Log, of *event.ReadSpec, at position.Position) error {
 	_, err := offsetOf(ctx, log, event.ReadSpec{Scope: of.Scope, Topic: of.Topic, From: event.Point{Kind: event.AtPosition, Position: at}})
 	return err
 }
 
-// missedSome begins the reason of a lane that has missed events.
+// trimmedPrefix is the prefix of the stop reason of a lane that has missed events.
 const missedSome = "trimmed: undelivered events were deleted"
 
-// missed says what a subscription has lost that was away for longer than events wait for it, and how it can go on.
+// trimmedFailure returns the failure for a subscription that lagged for longer than its retention hold. The message
+// identifies the lost events and explains how to continue.
 func missed(after uint64, err error, table bool) *Failure {
 	first := "the first retained event"
 	if offset := errs.As(err).Details["first_offset"]; offset != "" {

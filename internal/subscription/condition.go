@@ -11,19 +11,20 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Condition is a compiled expression. An error says that it has no answer for an event, as when a field is missing.
+// Condition is a compiled filter expression. Answer returns an error if the expression cannot be evaluated for an
+// event, for example because a field is missing.
 type Condition interface {
 	Answer(recorded []byte, v *eventwire.View) (bool, error)
 }
 
-// condition is what a subscription wants beyond what the index finds: topics by pattern, and its expression. Several
-// readers use it. An event on which the expression fails is counted, and is not wanted.
+// condition applies the filters that the index cannot evaluate: topic patterns and the subscription's expression. It is
+// safe for concurrent use by several readers. An event on which the expression fails is counted and does not match.
 type condition struct {
 	topics func(topic string) bool
-	all    bool                       // topics are chosen already
-	keep   func(*eventwire.View) bool // what another lane reads is not asked about here; nil: there is none
-	latest *latest                    // nil: events are seen as they are stored
-	// removals: events that remove all that their streams had are wanted, whatever the expression says.
+	all    bool                       // the read is already limited to the right topics
+	keep   func(*eventwire.View) bool // excludes the events of other lanes; nil if there is only one lane
+	latest *latest                    // nil if events are filtered as stored, without migration
+	// removals makes events that delete a stream's history match regardless of the expression.
 	removals bool
 
 	mu    sync.Mutex
@@ -31,25 +32,25 @@ type condition struct {
 	last  []byte
 	reads bool
 
-	noting     sync.Mutex // an evaluation may take long, and nobody who asks waits for it
+	noting     sync.Mutex // separate from mu, so that a slow evaluation does not block status requests
 	unanswered Unanswered
 }
 
-// Unanswered are the events on which a condition failed, so that they did not go out.
+// FilterErrors summarizes the events that were not delivered because the filter expression failed on them.
 type Unanswered struct {
 	Count uint64
-	// Types are those of the events, in the order in which they came, at most mostTypes.
+	// Types lists up to maxErrorTypes event types, in order of first occurrence.
 	Types []string
-	// Last is the newest one, with the reason.
+	// Last describes the most recent event and its error.
 	Last string
 
-	offset uint64 // of the last one: a reader that begins again meets the same events
+	offset uint64 // of the last event, so that a restarted reader does not count events twice
 }
 
 const mostTypes = 10
 
-// Match reports whether an event is wanted. It fails only after a panic, which must not unwind through the shard's
-// reader that calls it.
+// Match reports whether the subscription selects an event. It returns an error only after a panic, which must not
+// unwind through the calling shard reader.
 func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error) {
 	defer errs.Recover(&err)
 	c.mu.Lock()
@@ -67,9 +68,9 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 		return false, nil
 	}
 	if c.latest != nil {
-		newest := *v // the reader goes on with its own
+		newest := *v // copied because the reader still uses v
 		if recorded, err = c.latest.form(recorded, &newest); err != nil {
-			return true, nil // it goes out, and fails there
+			return true, nil // select the event, so that its delivery reports the error
 		}
 		v = &newest
 	}
@@ -77,13 +78,14 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 	if errs.AsPanic(err) != nil {
 		return false, err
 	}
-	if err != nil && !removes(v) { // that one has no data by nature
+	if err != nil && !removes(v) { // a tombstone has no data, so errors are expected
 		c.note(v, err)
 	}
 	return ok && err == nil, nil
 }
 
-// readsTopic remembers the last answer: events of a topic come in rows.
+// readsTopic reports whether the lane reads the topic. It caches the last result, because consecutive events often
+// share a topic.
 func (c *condition) readsTopic(topic []byte) bool {
 	if c.last == nil || !bytes.Equal(c.last, topic) {
 		c.last, c.reads = bytes.Clone(topic), c.topics(string(topic))
@@ -106,7 +108,7 @@ func (c *condition) note(v *eventwire.View, why error) {
 	}
 }
 
-// short bounds what is kept of a reason.
+// truncateReason limits a failure reason to maxReason bytes.
 func short(reason string) string {
 	if len(reason) > maxReason {
 		return strings.ToValidUTF8(reason[:maxReason], "")
@@ -114,7 +116,7 @@ func short(reason string) string {
 	return reason
 }
 
-// unanswered gives what a lane's condition had no answer for. Types only grow, so they need no copy.
+// filterErrors returns the lane's filter errors. Types is append-only, so it need not be copied.
 func (s *Source) unanswered() (u Unanswered) {
 	if c, is := s.Spec.Where.(*condition); is {
 		c.noting.Lock()

@@ -12,25 +12,26 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// consumer is a client that takes events of a subscription, at whichever nodes its shards are led.
+// consumer is a member of a consumer group. It fetches events from every node that leads one of the subscription's
+// shards.
 type consumer struct {
 	all   *Subscriptions
 	of    string // the subscription's ID
 	name  string
-	lease time.Duration // how long it has an event unless that is extended
+	lease time.Duration // how long the consumer holds an event unless it extends the lease
 
-	ctx   context.Context // of the questions that wait
+	ctx   context.Context // cancels pending long polls
 	mu    sync.Mutex
-	nodes map[uint64]bool // those that may have something; the others are being asked to say when
+	nodes map[uint64]bool // true if the node may have events; false while it is being long-polled
 	news  chan struct{}
 }
 
 const (
-	// waitAtOnce is how long another node is asked at a time to say when something is due.
+	// longPollTimeout is the duration of one long poll of a node.
 	waitAtOnce = 20 * time.Second
-	// askAgain is how long a node that did not answer is left alone.
+	// peerRetryInterval is the delay before retrying a node that did not respond.
 	askAgain = 200 * time.Millisecond
-	// answerWithin bounds what is answered at once.
+	// peerTimeout limits requests other than long polls.
 	answerWithin = 3 * time.Second
 )
 
@@ -40,7 +41,7 @@ func (m *Subscriptions) newConsumer(ctx context.Context, of string, lease time.D
 	return c
 }
 
-// meet notes the nodes that there are.
+// discoverNodes adds nodes that have joined the cluster.
 func (c *consumer) meet() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -51,7 +52,7 @@ func (c *consumer) meet() {
 	}
 }
 
-// take gives what is due, up to a number and as much as is sent at once, and does not wait for more.
+// take returns the available events, limited by count and by frameBytes. It does not wait for more.
 func (c *consumer) take(most int) (taken []*gestav1.Delivery) {
 	size := 0
 	for _, node := range c.promising() {
@@ -86,7 +87,7 @@ func (c *consumer) set(node uint64, promises bool) {
 	c.nodes[node] = promises
 }
 
-// await has a node say when it has something, or that it may.
+// await long-polls a node, and signals the consumer when the node may have events.
 func (c *consumer) await(node uint64, err error) {
 	for first := true; first || err != nil; first = false {
 		if err != nil && !sleep(c.ctx, askAgain) {
@@ -104,19 +105,19 @@ func (c *consumer) await(node uint64, err error) {
 	}
 }
 
-// leave gives back what the consumer has, wherever that is.
+// leave releases the consumer's unacknowledged events on all nodes.
 func (c *consumer) leave(lost bool) {
 	for _, node := range c.all.nodes() {
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), answerWithin)
 			defer cancel()
-			// What a node does not hear of runs out there.
+			// If a node misses this request, the leases expire there.
 			_, _ = c.all.ask(ctx, node, &question{Do: doLeave, Subscription: c.of, Consumer: c.name, Lost: lost})
 		}()
 	}
 }
 
-// verdict is what became of an attempt; without a failure it is done.
+// verdict is a consumer's result for an attempt. A nil Failure acknowledges the event.
 type verdict struct {
 	Attempt string
 	Failure *Failure `json:",omitempty"`
@@ -129,7 +130,7 @@ func (v *verdict) err() error {
 	return v.Failure
 }
 
-// settle passes verdicts on to where the attempts are known, and gives those that were over.
+// settle forwards verdicts to the nodes that own the attempts. It returns the attempts that had already ended.
 func (m *Subscriptions) settle(ctx context.Context, of string, all []verdict) (late []string, err error) {
 	return m.atHome(ctx, len(all), func(i int) string { return all[i].Attempt }, func(here []int) question {
 		q := question{Do: doSettle, Subscription: of}
@@ -140,7 +141,7 @@ func (m *Subscriptions) settle(ctx context.Context, of string, all []verdict) (l
 	})
 }
 
-// extend gives attempts a lease from now on, and gives those that were over.
+// extend renews the leases of attempts. It returns the attempts that had already ended.
 func (m *Subscriptions) extend(ctx context.Context, of string, all []string, lease time.Duration) (late []string, err error) {
 	return m.atHome(ctx, len(all), func(i int) string { return all[i] }, func(here []int) question {
 		q := question{Do: doExtend, Subscription: of, Lease: lease}
@@ -151,7 +152,8 @@ func (m *Subscriptions) extend(ctx context.Context, of string, all []string, lea
 	})
 }
 
-// atHome asks the nodes that know n attempts, all at once. A name that no node has given is late.
+// callOwners groups n attempts by the node that owns them and calls those nodes concurrently. An attempt name that no
+// node has issued is reported as late.
 func (m *Subscriptions) atHome(ctx context.Context, n int, name func(int) string, ask func([]int) question) (late []string, err error) {
 	homes := map[uint64][]int{}
 	for i := range n {

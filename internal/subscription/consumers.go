@@ -7,32 +7,33 @@ import (
 	"time"
 )
 
-// Consumers are receivers that come by themselves and share a subscription. To the core each event is a delivery of its
-// own; here it is offered, and becomes an attempt when a consumer takes it. So streams keep their order, and what a
-// consumer loses comes again before what follows it.
+// In a consumer group, clients connect and share a subscription's events. The core treats each event as a separate
+// delivery. The delivery is offered here and becomes an attempt when a consumer takes it. This preserves the order of
+// each stream: an event that a consumer loses is redelivered before the later events of its stream.
 
-// attempt is one event, at most at one consumer.
+// attempt is one delivery of an event to at most one consumer.
 type attempt struct {
 	event Event
-	// ended takes the core's answer, once. It does not block.
+	// ended reports the result to the core. It is called once and does not block.
 	ended func(error)
 
 	number   uint64
-	name     string // drawn when it is taken; no other one ever has it
+	name     string // unique ID, assigned when a consumer takes the event
 	consumer string
-	until    time.Time // when it ends by itself
+	until    time.Time // when the lease expires
 	lane     *share
-	suspect  bool      // it is to go out alone
-	since    time.Time // when it was taken
+	suspect  bool      // the event must be delivered in isolation
+	since    time.Time // when a consumer took the event
 }
 
-// attempts are those of a subscription on a node. Like a core it is stepped: it has no clock, and one goroutine at a time.
+// attempts tracks the attempts of one subscription on one node. Like Core, it is a state machine without a clock and is
+// not safe for concurrent use.
 type attempts struct {
-	prefix string // of names; it says where they are known
+	prefix string // prefix of attempt names, which identifies the owning node
 	number uint64
-	due    []*attempt // nobody has them yet, in order
+	due    []*attempt // offered but not yet taken, in order
 	out    map[string]*attempt
-	has    map[string]int // how many a consumer has
+	has    map[string]int // number of attempts in flight per consumer
 	alone  alone
 }
 
@@ -40,7 +41,7 @@ func newAttempts(prefix string) attempts {
 	return attempts{prefix: prefix, out: map[string]*attempt{}, has: map[string]int{}, alone: newAlone()}
 }
 
-// offer lets consumers have an event.
+// offer makes an event available to consumers.
 func (a *attempts) offer(e Event, lane *share, ended func(error)) *attempt {
 	a.number++
 	t := &attempt{event: e, lane: lane, ended: ended, number: a.number}
@@ -49,7 +50,7 @@ func (a *attempts) offer(e Event, lane *share, ended func(error)) *attempt {
 	return t
 }
 
-// take gives a consumer events until a time, as many as are due for it and it asks for.
+// take leases up to limit available events to a consumer until the given time.
 func (a *attempts) take(consumer string, most int, until time.Time) []*attempt {
 	taken := a.choose(consumer, most)
 	n := len(taken)
@@ -63,7 +64,7 @@ func (a *attempts) take(consumer string, most int, until time.Time) []*attempt {
 	return taken
 }
 
-// settle ends an attempt by its consumer's word. It reports whether that still counted.
+// settle ends an attempt with its consumer's verdict. It reports whether the attempt was still in flight.
 func (a *attempts) settle(name string, verdict error) bool {
 	t := a.out[name]
 	if t != nil {
@@ -82,7 +83,7 @@ func (a *attempts) end(t *attempt, err error) {
 	t.ended(err)
 }
 
-// extend lets an attempt last until another time. It reports whether there was still one.
+// extend sets a new lease expiry. It reports whether the attempt was still in flight.
 func (a *attempts) extend(name string, until time.Time) bool {
 	t := a.out[name]
 	if t != nil {
@@ -91,7 +92,7 @@ func (a *attempts) extend(name string, until time.Time) bool {
 	return t != nil
 }
 
-// withdraw ends an attempt for which nobody waits any more.
+// withdraw cancels an attempt whose result is no longer needed.
 func (a *attempts) withdraw(t *attempt) {
 	if a.out[t.name] == t {
 		a.end(t, nil)
@@ -103,12 +104,14 @@ func (a *attempts) withdraw(t *attempt) {
 	}
 }
 
-// leave takes everything back from a consumer. One that is lost may have been killed by an event that it had alone.
+// leave reclaims all of a consumer's events. If the consumer was lost while it held a single event, that event may have
+// crashed it.
 func (a *attempts) leave(consumer string, lost bool) {
 	a.takeBack(func(t *attempt) bool { return t.consumer == consumer }, lost)
 }
 
-// lapse takes back what was not settled in time, and gives the next time at which that may happen; zero: nothing is out.
+// expireLeases reclaims the attempts whose leases have expired. It returns the next expiry, or zero if no attempt is in
+// flight.
 func (a *attempts) lapse(now time.Time) (next time.Time) {
 	a.takeBack(func(t *attempt) bool { return !t.until.After(now) }, true)
 	for _, t := range a.out {

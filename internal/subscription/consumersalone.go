@@ -2,34 +2,37 @@ package subscription
 
 import "slices"
 
-// Of events that a consumer had together when it was lost, one may have killed it. Each of them goes to a consumer that has
-// nothing else, and gets nothing else meanwhile: so the next loss says which it was, and costs no other event a try.
+// When a consumer is lost while it holds several events, any one of them may have crashed it. Each of these events is
+// redelivered to an idle consumer, which receives nothing else until it responds. The next loss then identifies the
+// event, and does not count as a failed attempt for any other event.
 
-// alone are the events that go out so, and how many of them are due.
+// isolation tracks the events that must be delivered in isolation, and how many of them are available.
 type alone struct {
 	events map[place]bool
 	due    int
-	// busy are the consumers that have one of them, waiting the one that finishes what it has to take the next.
+	// busy contains the consumers that hold an isolated event. waiting is the consumer that is draining its other
+	// events in order to take the next one.
 	busy    map[string]bool
 	waiting string
-	// changed: since somebody looked, a consumer may take what it could not take before.
+	// changed is set when a consumer may have become eligible for an event since the last wakeup.
 	changed bool
 }
 
-// place names an event for as long as its lane has a worker.
+// eventRef identifies an event for the lifetime of its lane's worker.
 type place struct {
 	lane   *share
 	offset uint64
 }
 
-// mostAlone bounds what is remembered: events that were parked since are not asked for again.
+// maxIsolated limits the size of the set. Events that are parked are never offered again, so their entries would
+// otherwise accumulate.
 const mostAlone = 4 * mostAtOnce
 
 func newAlone() alone { return alone{events: map[place]bool{}, busy: map[string]bool{}} }
 
 func (t *attempt) place() place { return place{t.lane, t.event.View.Offset} }
 
-// offered takes that an attempt is due, gone that it is not any more.
+// offered records that an attempt has become available. dequeued records that it no longer is.
 func (a *alone) offered(t *attempt) {
 	if t.suspect = a.events[t.place()]; t.suspect {
 		a.due++
@@ -49,7 +52,7 @@ func (a *alone) add(t *attempt) {
 	a.events[t.place()] = true
 }
 
-// forget takes that a consumer has lived to give a verdict.
+// forget clears the suspicion on an event whose consumer survived to return a verdict.
 func (a *alone) forget(t *attempt) { delete(a.events, t.place()) }
 
 func (a *alone) ended(t *attempt) {
@@ -57,7 +60,7 @@ func (a *alone) ended(t *attempt) {
 	delete(a.busy, t.consumer)
 }
 
-// choose takes what is due for a consumer, up to a number, out of what is due.
+// choose removes up to limit attempts that the consumer may take from the queue, and returns them.
 func (a *attempts) choose(consumer string, most int) (taken []*attempt) {
 	first, others := a.forOne(consumer)
 	var f frame
@@ -89,21 +92,22 @@ func (a *attempts) choose(consumer string, most int) (taken []*attempt) {
 	return taken
 }
 
-// frameBytes is how much a consumer gets at once, beside an event that is larger alone: clients read messages of up to 4 MiB
-// unless they are told otherwise.
+// frameBytes limits the size of one response, unless a single event is larger. By default, gRPC clients accept messages
+// of up to 4 MiB.
 const frameBytes = 1 << 20
 
-// frame is how much is in one.
+// frame is the number of bytes in a response.
 type frame int
 
-// fits adds an attempt, and reports whether there was room. One always has it.
+// fits adds an attempt to the frame and reports whether it fits. The first attempt always fits.
 func (f *frame) fits(t *attempt) bool {
 	first := *f == 0
 	*f += frame(len(t.event.Recorded) + len(t.event.StateData()))
 	return first || *f <= frameBytes
 }
 
-// forOne gives the event that a consumer is to have alone, if there is one, and else whether it may have others.
+// nextIsolated returns the event that the consumer must take in isolation. If there is none, it reports whether the
+// consumer may take other events.
 func (a *attempts) forOne(consumer string) (first *attempt, others bool) {
 	if a.alone.busy[consumer] {
 		return nil, false
@@ -114,13 +118,13 @@ func (a *attempts) forOne(consumer string) (first *attempt, others bool) {
 	case a.has[consumer] == 0:
 		a.alone.waiting = ""
 		return a.due[slices.IndexFunc(a.due, func(t *attempt) bool { return t.suspect })], false
-	case a.has[a.alone.waiting] == 0: // nobody waits, or who did is gone
+	case a.has[a.alone.waiting] == 0: // no consumer is draining, or the draining one has left
 		a.alone.waiting = consumer
 	}
 	return nil, a.alone.waiting != consumer
 }
 
-// isDue reports whether there is something for a consumer.
+// isDue reports whether an event is available to the consumer.
 func (a *attempts) isDue(consumer string) bool {
 	first, others := a.forOne(consumer)
 	return first != nil || others && slices.ContainsFunc(a.due, func(t *attempt) bool { return !t.suspect })

@@ -17,17 +17,18 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Nodes is the way to the nodes of the cluster.
+// Nodes provides calls to the other nodes of the cluster.
 type Nodes interface {
 	Self() uint64
 	Others() []uint64
 	Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error)
 }
 
-// question is what the node that a consumer has reached asks those that lead shards.
+// consumerRequest is sent by a consumer's node to the nodes that lead shards. Its field names are part of the peer
+// protocol.
 type question struct {
 	Do           string
-	Subscription string        // its ID
+	Subscription string        // the subscription's ID
 	Consumer     string        `json:",omitempty"`
 	Most         int           `json:",omitempty"`
 	Lease        time.Duration `json:",omitempty"`
@@ -37,7 +38,7 @@ type question struct {
 	Verdicts     []verdict     `json:",omitempty"`
 }
 
-// What nodes ask.
+// The peer method for consumer groups, and its operations.
 const (
 	consumersMethod = "consumers"
 
@@ -55,7 +56,7 @@ func (m *Subscriptions) self() uint64 {
 	return m.o.Nodes.Self()
 }
 
-// nodes are all, this one first.
+// nodes returns the IDs of all nodes, starting with this one.
 func (m *Subscriptions) nodes() []uint64 {
 	if m.o.Nodes == nil {
 		return []uint64{0}
@@ -79,7 +80,7 @@ func (m *Subscriptions) ask(ctx context.Context, node uint64, q *question) (*ges
 	return a, proto.Unmarshal(got, a)
 }
 
-// answerConsumers answers another node.
+// handleConsumers serves a consumerRequest from another node.
 func (m *Subscriptions) answerConsumers(ctx context.Context, body []byte) ([]byte, error) {
 	var q question
 	if err := json.Unmarshal(body, &q); err != nil {
@@ -130,7 +131,7 @@ func (m *Subscriptions) answer(ctx context.Context, q *question) (*gestav1.Consu
 	return a, nil
 }
 
-// hubOf gives the hub of a subscription, by its ID.
+// hubOf returns the hub of the subscription with the given ID, creating it if necessary.
 func (m *Subscriptions) hubOf(id string) *hub {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -148,8 +149,8 @@ func (m *Subscriptions) isDeclared(id string) bool {
 	return m.declared[id]
 }
 
-// forgetGone drops what is kept of subscriptions that were deleted. change numbers the declarations: shards hear of them
-// at different times.
+// pruneDeleted drops the hubs and totals of deleted subscriptions. change is the resource version of all. Shards
+// observe versions at different times, so calls with an older version are ignored.
 func (m *Subscriptions) forgetGone(all []resource.Resource, change uint64) {
 	ids := make(map[string]bool, len(all))
 	for i := range all {
@@ -166,7 +167,7 @@ func (m *Subscriptions) forgetGone(all []resource.Resource, change uint64) {
 	maps.DeleteFunc(m.totals, func(id string, _ *totals) bool { return gone(id) })
 }
 
-// homeOf is the node that has given an attempt its name.
+// attemptOwner returns the node that issued an attempt name.
 func homeOf(name string) (uint64, bool) {
 	first, _, ok := strings.Cut(name, "-")
 	home, err := strconv.ParseUint(first, 16, 64)

@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// hub is where the lanes of a subscription on a node meet its consumers.
+// hub matches the events of a subscription's lanes on one node with consumers.
 type hub struct {
 	mu sync.Mutex
 	attempts
-	offered chan struct{} // closed when something is due, if somebody waits for that
-	clock   *time.Timer   // nil: nothing is out
-	looks   time.Time     // when it goes off
-	// asking is how many consumers ask at the moment, and askedAt when the last one did.
+	offered chan struct{} // closed when an event becomes available; nil if there are no waiters
+	clock   *time.Timer   // lease expiry timer; nil if no attempt is in flight
+	looks   time.Time     // when the timer fires
+	// requests is the number of consumer requests in progress, and lastRequest is when the last one finished.
 	asking  int
 	askedAt time.Time
 }
 
-// missedAfter is how long a consumer that comes by calls of its own may stay away before it counts as gone.
+// consumerIdleTimeout is how long after its last request a polling consumer still counts as connected.
 const missedAfter = 10 * time.Second
 
-// asked notes a consumer that asks; the function that it gives is called when that has its answer.
+// trackRequest records the start of a consumer request. Call the returned function when the request finishes.
 func (h *hub) asked() func() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -35,17 +35,17 @@ func (h *hub) asked() func() {
 	}
 }
 
-// attended reports whether there are consumers.
+// hasConsumers reports whether any consumer is connected.
 func (h *hub) attended(now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.asking > 0 || len(h.out) > 0 || now.Sub(h.askedAt) < missedAfter
 }
 
-// lapseEvery bounds how often the hub looks for what was not settled in time.
+// expiryInterval limits how often the hub scans for expired leases.
 const lapseEvery = 100 * time.Millisecond
 
-// deliver offers an event of a lane, and waits for what becomes of it.
+// deliver offers one event of a lane and waits for the result.
 func (h *hub) deliver(ctx context.Context, e Event, lane *share) error {
 	got := make(chan error, 1)
 	t := h.put(e, lane, func(err error) { got <- err })
@@ -77,7 +77,7 @@ func (h *hub) put(e Event, lane *share, ended func(error)) *attempt {
 	return t
 }
 
-// wake has those look who wait for something to be due.
+// wake wakes the consumers that are waiting for events. The caller must hold h.mu.
 func (h *hub) wake() {
 	if h.offered != nil {
 		close(h.offered)
@@ -86,14 +86,14 @@ func (h *hub) wake() {
 	h.alone.changed = false
 }
 
-// wakeSome is wake, if an end lets somebody take more.
+// wakeIfChanged calls wake if the end of an attempt has made a consumer eligible for more events.
 func (h *hub) wakeSome() {
 	if h.alone.changed {
 		h.wake()
 	}
 }
 
-// unwanted withdraws an attempt that no consumer has.
+// withdrawIfQueued withdraws an attempt unless a consumer has taken it, and reports whether it did.
 func (h *hub) unwanted(t *attempt) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -104,7 +104,7 @@ func (h *hub) unwanted(t *attempt) bool {
 	return true
 }
 
-// give lets a consumer have events for a time.
+// give leases up to limit events to a consumer.
 func (h *hub) give(consumer string, most int, lease time.Duration) []*attempt {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -119,7 +119,7 @@ func (h *hub) give(consumer string, most int, lease time.Duration) []*attempt {
 	return taken
 }
 
-// lookBy has the clock go off in time for a lease that ends at a time.
+// scheduleExpiry makes the timer fire in time for a lease that expires at end.
 func (h *hub) lookBy(now, end time.Time) {
 	switch {
 	case h.clock == nil:
@@ -131,7 +131,7 @@ func (h *hub) lookBy(now, end time.Time) {
 	}
 }
 
-// look takes back what was not settled in time.
+// onExpiry reclaims expired leases and rearms the timer.
 func (h *hub) look() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -146,7 +146,7 @@ func (h *hub) look() {
 	}
 }
 
-// wait returns when something is due for a consumer, or ctx ends.
+// wait blocks until an event is available to the consumer or ctx is done.
 func (h *hub) wait(ctx context.Context, consumer string) {
 	for {
 		h.mu.Lock()
@@ -167,7 +167,8 @@ func (h *hub) wait(ctx context.Context, consumer string) {
 	}
 }
 
-// each does something with every name, and gives those for which it was too late.
+// each calls do for every attempt name while holding the lock. It returns the names for which do returned false,
+// because the attempt had already ended.
 func (h *hub) each(names []string, do func(i int) bool) (late []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -187,23 +188,23 @@ func (h *hub) left(consumer string, lost bool) {
 	h.leave(consumer, lost)
 }
 
-// share is a lane's way to its consumers.
+// groupSink is the Sink through which one lane delivers to a consumer group.
 type share struct {
 	*hub
 	ending chan struct{}
 	once   sync.Once
-	log    Log // that the events are of
+	log    Log // the log that the events come from
 }
 
-// Deliver offers the one event that a delivery to consumers has.
+// Deliver offers the delivery's only event to the consumers and waits for the result.
 func (s *share) Deliver(ctx context.Context, events []Event) error {
 	return s.deliver(ctx, events[0], s)
 }
 
-// slowAfter is how long a consumer may have an event before the status says so.
+// slowAckThreshold is how long an event may remain unacknowledged before the status reports it.
 const slowAfter = time.Minute
 
-// waitsFor says what keeps a lane's events from being done; empty: nothing does.
+// stallReason explains why the lane's events are not being acknowledged. It returns "" if the lane is not stalled.
 func (s *share) waitsFor(now time.Time) string {
 	if !s.attended(now) {
 		return "no consumer is connected"
@@ -223,8 +224,8 @@ func (s *share) waitsFor(now time.Time) string {
 	return fmt.Sprintf("%d events are unacknowledged, the oldest since %s", out, first.UTC().Format(time.RFC3339))
 }
 
-// End takes back what no consumer has: the worker is about to end.
+// End withdraws the events that no consumer has taken. The worker calls it before it stops.
 func (s *share) End() { s.once.Do(func() { close(s.ending) }) }
 
-// Close does nothing: the hub stays.
+// Close does nothing, because the hub outlives the worker.
 func (s *share) Close() {}

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// mostAtOnce bounds how many events a consumer may have.
+	// maxInFlight is the maximum number of unacknowledged events per consumer.
 	mostAtOnce = 1000
-	// longestPull bounds how long a pull waits.
+	// maxPullWait is the maximum time that Pull waits for events.
 	longestPull = time.Minute
 )
 
-// shared finds a subscription that consumers share, and how long they have an event.
+// consumerGroup returns the ID and the acknowledgment timeout of the named consumer group.
 func (s *Server) shared(name string) (id string, ackTimeout time.Duration, err error) {
 	r, known := s.store.Resource(resource.KindSubscription, name)
 	if !known {
@@ -40,7 +40,7 @@ func checkMost(n uint32) error {
 	return nil
 }
 
-// Pull gives events to who comes without a connection of its own.
+// Pull returns events to a consumer that polls instead of keeping a stream open.
 func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.PullResponse, error) {
 	wait := q.GetWait().AsDuration()
 	if wait < 0 || wait > longestPull {
@@ -64,7 +64,7 @@ func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.Pul
 		case <-late.C:
 			return &gestav1.PullResponse{}, nil
 		case <-ctx.Done():
-			if why := context.Cause(ctx); why != ctx.Err() { // it may not consume any more
+			if why := context.Cause(ctx); why != ctx.Err() { // the caller is no longer allowed to consume
 				return nil, why
 			}
 			return &gestav1.PullResponse{}, nil
@@ -72,7 +72,7 @@ func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.Pul
 	}
 }
 
-// Settle takes what became of attempts.
+// Settle applies a consumer's verdicts: acknowledge, retry or park.
 func (s *Server) Settle(ctx context.Context, q *gestav1.SettleRequest) (*gestav1.SettleResponse, error) {
 	id, _, err := s.shared(q.GetName())
 	if err != nil {
@@ -86,7 +86,7 @@ func (s *Server) Settle(ctx context.Context, q *gestav1.SettleRequest) (*gestav1
 	return &gestav1.SettleResponse{Late: late}, err
 }
 
-// Extend lets attempts last as if they began now.
+// Extend renews the leases of attempts for a full acknowledgment timeout.
 func (s *Server) Extend(ctx context.Context, q *gestav1.ExtendRequest) (*gestav1.ExtendResponse, error) {
 	id, lease, err := s.shared(q.GetName())
 	if err != nil {

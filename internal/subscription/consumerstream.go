@@ -13,38 +13,39 @@ import (
 )
 
 const (
-	// streamLease is how long events are a connection's without a sign of the node that has it; extendEvery is when it gives one.
+	// streamLease is the lease on a streaming consumer's events. The consumer's node renews it every renewInterval.
 	streamLease = 10 * time.Second
 	extendEvery = 3 * time.Second
-	// lastVerdicts is how long a node that stops waits for what its consumers have in hand.
+	// drainTimeout is how long a stopping node waits for its consumers to settle their events.
 	lastVerdicts = 5 * time.Second
-	// requestsAhead is how many requests of a consumer are read before the first is answered: their verdicts go on together.
+	// requestsAhead is how many of a consumer's requests are buffered, so that their verdicts can be forwarded in one
+	// batch.
 	requestsAhead = 64
 )
 
-// Frames is the connection of a consumer.
+// Frames is the bidirectional stream of a consumer.
 type Frames interface {
 	Context() context.Context
 	Recv() (*gestav1.ConsumeRequest, error)
 	Send(*gestav1.ConsumeResponse) error
-	// Draining is closed when the node stops.
+	// Draining returns a channel that is closed when the node begins to shut down.
 	Draining() <-chan struct{}
 }
 
-// connected is a consumer whose events are its own as long as its connection lasts.
+// streamConsumer is a consumer that holds its events for as long as its stream stays open.
 type connected struct {
 	*consumer
 	frames   Frames
 	requests chan *gestav1.ConsumeRequest
-	over     chan struct{} // closed when no more requests come, and why
+	over     chan struct{} // closed when receiving ends; recvErr then holds the cause
 	why      error
 	most     int
-	has      map[string]bool // attempts
-	// there is an error when the subscription was deleted.
+	has      map[string]bool // names of the attempts in flight
+	// checkExists returns an error if the subscription has been deleted.
 	there func() error
 }
 
-// ServeConsumer serves a consumer until it leaves, or the node stops.
+// ServeConsumer serves a streaming consumer until it disconnects or the node stops.
 func (s *Server) ServeConsumer(frames Frames) error {
 	first, err := frames.Recv()
 	if err != nil {
@@ -64,7 +65,7 @@ func (s *Server) ServeConsumer(frames Frames) error {
 		there: func() error {
 			now, _, err := s.shared(name)
 			if err == nil && now != id {
-				err = errNotDeclared(name) // it was, and is another one
+				err = errNotDeclared(name) // deleted and recreated under the same name
 			}
 			return err
 		},
@@ -128,7 +129,7 @@ func (c *connected) run() error {
 	}
 }
 
-// end takes the last requests. The client ended its side, or the connection is lost.
+// end processes the remaining requests after the client has closed its side or the connection has failed.
 func (c *connected) end() error {
 	if len(c.requests) > 0 {
 		if err := c.accept(<-c.requests); err != nil {
@@ -141,7 +142,7 @@ func (c *connected) end() error {
 	return c.why
 }
 
-// fill gives the consumer what is due and it has room for.
+// fill sends available events until the consumer reaches its in-flight limit.
 func (c *connected) fill() error {
 	for len(c.has) < c.most {
 		got := c.take(c.most - len(c.has))
@@ -158,7 +159,7 @@ func (c *connected) fill() error {
 	return nil
 }
 
-// accept takes a request, and those that have come behind it.
+// accept processes a request together with any that are buffered after it.
 func (c *connected) accept(q *gestav1.ConsumeRequest) error {
 	var all []verdict
 	for ; q != nil; q = c.next() {
@@ -198,7 +199,7 @@ func (c *connected) next() *gestav1.ConsumeRequest {
 	}
 }
 
-// keep extends what the consumer has.
+// renewLeases extends the leases of the consumer's events.
 func (c *connected) keep() error {
 	if len(c.has) == 0 {
 		return nil
@@ -209,7 +210,8 @@ func (c *connected) keep() error {
 	return c.tell(late, err)
 }
 
-// tell says which attempts are over. A node that did not answer is not the consumer's matter: what it knows of comes again when it is time.
+// reportLate notifies the consumer of attempts that had already ended. It ignores the error of an unresponsive node,
+// because that node redelivers its events when their leases expire.
 func (c *connected) tell(late []string, _ error) error {
 	for _, name := range late {
 		delete(c.has, name)

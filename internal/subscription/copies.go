@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// copies is what a worker knows of its copy in the log. The cursor of a Ledger is beside the effects; the log has a
-// copy, which says that there was one, and how far retention may go.
+// checkpointCopy tracks the log's copy of a TxSink checkpoint. The checkpoint itself is stored in the sink. The copy
+// proves that it existed, and tells retention which events may be deleted.
 type copies struct {
-	counts  Counts // as of the last copy
+	counts  Counts // counters at the time of the last copy
 	at      time.Time
 	writing bool
 }
 
-// withoutRow finds where a lane begins whose receiver has no cursor. Where the log has a copy of one, that was lost, unless nothing had come to the
-// receiver: then the copy is the place from which events have waited for it.
+// startWithoutRow returns the starting point of a lane whose sink has no checkpoint. If the log has a copy, the
+// checkpoint was lost. The exception is a lane that has never delivered an event: its copy is the position from which
+// events have been retained for it.
 func (w *worker) withoutRow(ctx context.Context) (at Cursor, err error) {
 	k := logCursor{log: w.log, key: cursorKey(w.src.Lane)}
 	copied, found, err := k.load(ctx)
@@ -22,7 +23,7 @@ func (w *worker) withoutRow(ctx context.Context) (at Cursor, err error) {
 		return copied, err
 	}
 	var lost error
-	if found && w.src.Copied && !w.src.Refill { // a file that is removed is made anew
+	if found && w.src.Copied && !w.src.Refill { // a deleted SQLite file is recreated
 		lost = &Failure{Fault: FaultStop, Words: "the sink has no checkpoint for this subscription, which was at " +
 			copied.Position.String() + "; the database may have been replaced or restored. Resuming restarts it from its configured starting point"}
 	}
@@ -32,13 +33,14 @@ func (w *worker) withoutRow(ctx context.Context) (at Cursor, err error) {
 	return at, lost
 }
 
-// copyDue reports whether the copy is behind. There is none before the receiver has a cursor: it would look lost there.
+// copyDue reports whether the copy is out of date. No copy is written before the sink has a checkpoint, because the
+// checkpoint would then appear to be lost.
 func (w *worker) copyDue() bool {
 	return w.src.Copied && w.copies.counts != w.core.counts && len(w.core.known.Cursor) > 0
 }
 
-// copyCursor writes the copy a while after something went out, and never at rest. It gives the time at which it wants
-// to be called again.
+// copyCursor writes the copy some time after a delivery, and never while the lane is idle. It returns the time at which
+// to call it again.
 func (w *worker) copyCursor(ctx context.Context) time.Time {
 	c := &w.copies
 	if c.writing || !w.copyDue() {
@@ -53,16 +55,17 @@ func (w *worker) copyCursor(ctx context.Context) time.Time {
 		err := w.writeCopy(ctx, at)
 		w.post(func() {
 			if c.writing, c.at = false, time.Now(); err != nil {
-				c.counts = Counts{} // again
+				c.counts = Counts{} // forces a retry
 			}
 		})
 	})
 	return time.Time{}
 }
 
-// lastCopy writes it at the worker's end: the place of a subscription that is paused afterwards is known by it.
+// finalCopy writes the copy when the worker stops. If the subscription is then paused, its status is based on this
+// copy.
 func (w *worker) lastCopy(ctx context.Context) {
-	if !w.copyDue() && !w.copies.writing { // a write that is still in flight is about to be cancelled
+	if !w.copyDue() && !w.copies.writing { // a write that is still in flight is about to be canceled
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastWait)
@@ -80,7 +83,7 @@ func (w *worker) writeCopy(ctx context.Context, at Cursor) error {
 	return k.write(ctx, at)
 }
 
-// sooner gives the earlier of two times; zero is never.
+// earliest returns the earlier of two times. The zero time means never.
 func sooner(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b

@@ -8,76 +8,77 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 )
 
-// Policy is what becomes of an event that is to blame for its failures.
+// Policy is the error policy: the action to take on an event that keeps failing through its own fault.
 type Policy uint8
 
-// The policies. The zero value parks the event's stream.
+// The error policies. The zero value parks the event's stream.
 const (
 	ParkStream Policy = iota
 	ParkEvent
 	SkipEvent
 	StopAll
-	// WaitForIt tries it again for as long as it takes. With a strict order it is the default.
+	// WaitForIt retries the event indefinitely. It is the default in strict order.
 	WaitForIt
 )
 
-// Settings are how events go out.
+// Settings configures how a lane delivers events.
 type Settings struct {
-	// Name is the subscription's, for commands that people may copy.
+	// Name is the subscription's name. It appears in the commands that status messages suggest.
 	Name string
-	// Exact: the receiver is a Ledger. One transaction at a time has the effects and moves the cursor.
+	// Exact is set for a TxSink. One transaction at a time writes the events and advances the checkpoint.
 	Exact bool
-	// Strict: one event at a time, in the log's order.
+	// Strict delivers one event at a time, in log order.
 	Strict  bool
 	OnError Policy
-	// Shared: consumers take events at their own pace, so a failure of one slows down none.
+	// Shared is set for a consumer group. Consumers work at their own pace, so one failure does not slow the others.
 	Shared bool
-	// Concurrency is how many deliveries may be under way, Batch and BatchBytes how much one has at most.
+	// Concurrency limits the deliveries in flight. Batch and BatchBytes limit the size of each.
 	Concurrency       int
 	Batch, BatchBytes int
-	// Attempts alone, over at least AtLeast, give an event up.
+	// The error policy applies after an event has failed on its own Attempts times over a period of at least AtLeast.
 	Attempts int
 	AtLeast  time.Duration
-	// Every is the pause between tries; 0: each is longer than the one before, so that all of them take AtLeast.
+	// Every is a fixed retry interval. If it is 0, retries back off exponentially so that together they span AtLeast.
 	Every time.Duration
-	// WindowBytes and Window bound what was read and is not finished.
+	// WindowBytes and Window limit the events that have been read but are not complete.
 	WindowBytes, Window int
 }
 
-// Core decides for one lane: what goes out when, what a failure means, and where the cursor is. It has no clock and
-// does nothing itself: its arguments are what happened, and Next says what to do. It is used by one goroutine.
+// Core is the state machine of one lane. It schedules deliveries, interprets failures and computes the checkpoint. It
+// has no clock and performs no I/O: its methods receive the time and the results of I/O, and Next returns the actions
+// to perform. It is not safe for concurrent use.
 type Core struct {
 	set Settings
 	now time.Time
 
 	cursor  Cursor
-	known   Row // Exact: the row as the last transaction left it
+	known   Row // with Exact, the row as of the last transaction
 	doubt   *doubt
 	read    uint64
-	epoch   uint64 // rises when what was read and sent before counts for nothing
-	load    step   // of reading the cursor
+	epoch   uint64 // incremented to invalidate earlier reads and deliveries
+	load    step   // progress of loading the checkpoint
 	loads   int
-	away    bool // the cursor could not be read the last time
+	away    bool // the last attempt to load the checkpoint failed
 	window  []*item
 	bytes   int
 	streams map[Place]*stream
 	replays []*replay
-	nextTry time.Time // when held places are to be looked at
+	nextTry time.Time // when to check the holds for due retries
 	out     map[uint64]*Delivery
-	sent    uint64 // the highest offset that went out
+	sent    uint64 // the highest offset that has been sent
 
-	seq    uint64 // numbers deliveries and failures
+	seq    uint64 // sequence number for deliveries and failures
 	health health
 	writes writes
 	scan   uint64
-	turn   bool // replays and the window take turns
+	turn   bool // alternates between replays and the window
 	counts Counts
 	pace   pace
-	// skipping are deliveries that are out, and that a person passes over.
+	// skipping contains the in-flight deliveries that an operator has skipped.
 	skipping []*Delivery
 }
 
-// step is how far a thing is that is done outside.
+// ioState is the progress of an operation that the worker performs for the core.
 type step uint8
 
 const (
@@ -86,7 +87,7 @@ const (
 	have
 )
 
-// item is an event that was read.
+// item is an event that has been read from the log.
 type item struct {
 	event  Event
 	stream *stream
@@ -103,18 +104,18 @@ const (
 
 func (it *item) offset() uint64 { return it.event.View.Offset }
 
-// stream is what is known of a stream that has events in the window, or a hold.
+// stream is the state of a stream that has a hold or has events in the window.
 type stream struct {
 	place   Place
 	held    bool
-	items   int    // in the window
-	out     int    // events that are out
-	failed  uint64 // when an event of it failed alone the last time
-	scanned uint64 // the scan that found an event of it that holds back the later ones
+	items   int    // number of events in the window
+	out     int    // number of events in flight
+	failed  uint64 // sequence number of the last failure of a single event
+	scanned uint64 // the last scan that found an event that blocks the stream's later events
 }
 
-// Delivery is to be handed to the receiver. With Exact, Known and Next are what Ledger.Commit wants, and Events may
-// be empty.
+// Delivery is a batch of events for the sink. With Settings.Exact, Known and Next are the arguments of TxSink.Commit,
+// and Events may be empty.
 type Delivery struct {
 	ID     uint64
 	Events []Event
@@ -123,34 +124,33 @@ type Delivery struct {
 
 	items    []*item
 	replay   *replay
-	failures int // how many there had been when it went out
+	failures int // the lane's failure count when the delivery was sent
 	at       time.Time
-	skipped  bool   // a person passes over it
-	end      func() // has the receiver let go of it
+	skipped  bool   // an operator has skipped the delivery
+	end      func() // cancels the call to the sink
 }
 
-// Work is what is to be done outside.
+// Work lists the actions that the worker must perform for the core.
 type Work struct {
-	// Load: the cursor is to be read; Loaded takes it.
+	// Load requests that the checkpoint be read and passed to Loaded.
 	Load    bool
 	Deliver []*Delivery
-	// End are deliveries that nobody waits for any more.
+	// End lists the deliveries to cancel.
 	End []*Delivery
-	// Write is a cursor for the log, if not nil; Written takes what became of it.
+	// Write, if not nil, is a checkpoint to write to the log. Pass the result to Written.
 	Write *Write
-	// Streams are parts of streams to be read; Replayed takes them.
+	// Streams lists ranges of streams to read and pass to Replayed.
 	Streams []StreamRead
-	// Wake is when Next is to be called though nothing happened; zero: never.
+	// Wake is when to call Next again if nothing else happens. Zero means never.
 	Wake time.Time
 }
 
-// Counts is what happened since the worker began: Attempts are deliveries that went out, Failures those that failed, the
-// others are events.
+// Counts holds a worker's counters. Attempts and Failures count deliveries, and the other fields count events.
 type Counts struct {
 	Delivered, Attempts, Failures, Parked, Skipped uint64
 }
 
-// NewCore makes one that has not read its cursor yet.
+// NewCore returns a Core that has not yet loaded its checkpoint.
 func NewCore(set Settings) *Core {
 	c := &Core{set: set}
 	c.health = health{size: set.Batch, width: set.Concurrency}
@@ -158,7 +158,7 @@ func NewCore(set Settings) *Core {
 	return c
 }
 
-// reset begins at a cursor: what was read, and what is out, counts for nothing.
+// reset starts a new epoch at the given checkpoint, discarding buffered events and in-flight deliveries.
 func (c *Core) reset(at Cursor) {
 	if at.Holds == nil {
 		at.Holds = map[Place]Hold{}
@@ -175,8 +175,9 @@ func (c *Core) reset(at Cursor) {
 	}
 }
 
-// Loaded takes the cursor as it is kept. history is that of the log: behind a new one, restart numbers rise, so that
-// receivers take what comes for new though its revisions were there before.
+// Loaded initializes the core from the stored checkpoint. history is the log's current history. If it differs from the
+// checkpoint's, the restart number increases, so that sinks treat the following events as new even though they reuse
+// revisions.
 func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
 	c.now = now
 	if c.away {
@@ -201,29 +202,30 @@ func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
 
 func (c *Core) restartNumber() int64 { return max(c.now.UnixMilli(), c.cursor.Restart+1) }
 
-// reload reads the cursor anew: another worker may have moved it.
+// reload requests that the checkpoint be read again, because another worker may have moved it.
 func (c *Core) reload() {
 	c.load = wanted
 	c.reset(c.cursor)
 }
 
-// LoadFailed says that the cursor could not be read.
+// LoadFailed records a failure to read the checkpoint.
 func (c *Core) LoadFailed(now time.Time, err error) {
 	c.now, c.load, c.away = now, wanted, true
 	c.failedAtAll(failure(err))
 }
 
-// From is where the log is to be read from, and the epoch that Read wants with what comes.
+// From returns the position from which to read the log, and the epoch to pass to Read. ok is false until the checkpoint
+// is loaded.
 func (c *Core) From() (at position.Position, epoch uint64, ok bool) {
 	return c.cursor.Position, c.epoch, c.load == have
 }
 
-// Wants reports whether there is room for more of the log. One that has stopped wants nothing.
+// Wants reports whether the window has room for more events. It is false while the lane is stopped.
 func (c *Core) Wants() bool {
 	return c.load == have && c.health.stopped == "" && c.bytes < c.set.WindowBytes && len(c.window) < c.set.Window
 }
 
-// Read takes the next events that the subscription wants, and how far the log was read for them.
+// Read adds the next matching events to the window. upTo is the position up to which the log has been scanned.
 func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.Position) {
 	if c.now = now; epoch != c.epoch {
 		return
@@ -256,16 +258,16 @@ func (c *Core) stream(p Place) *stream {
 	return s
 }
 
-// forget drops what is known of a stream that has nothing here.
+// forget drops the state of a stream that has no buffered events and no hold.
 func (c *Core) forget(s *stream) {
 	if s.items == 0 && !s.held && s.out == 0 {
 		delete(c.streams, s.place)
 	}
 }
 
-// edge is the one place that says how far the cursor may go: to the lower edge of what is out, waiting or held back
-// in streams that have no hold. It gives how many items of the window lie before. With sent, what is out counts as
-// finished.
+// edge returns the highest offset to which the checkpoint may advance, and the number of window items up to it. No
+// other function computes this. The checkpoint stops before the first incomplete event of a stream without a hold. If
+// sent is true, in-flight events count as complete.
 func (c *Core) edge(sent bool) (passed int, offset uint64) {
 	for i, it := range c.window {
 		if it.state != done && !it.stream.held && (!sent || it.state != out) {
@@ -275,7 +277,7 @@ func (c *Core) edge(sent bool) (passed int, offset uint64) {
 	return len(c.window), max(c.read, c.cursor.Position.Offset)
 }
 
-// lift moves the position, and forgets what lies before.
+// advancePosition moves the checkpoint position to the edge and drops the window items before it.
 func (c *Core) lift() {
 	n, offset := c.edge(false)
 	for _, it := range c.window[:n] {
@@ -287,7 +289,7 @@ func (c *Core) lift() {
 	c.window, c.cursor.Position.Offset = c.window[n:], offset
 }
 
-// Next says what is to be done now. It is to be called after whatever happened, and at the time that it names.
+// Next returns the actions to perform now. Call it after every input, and at the time given in Work.Wake.
 func (c *Core) Next(now time.Time) Work {
 	var w Work
 	c.now = now
@@ -308,7 +310,7 @@ func (c *Core) Next(now time.Time) Work {
 	return w
 }
 
-// deliver gives all that can go out now.
+// deliver returns all deliveries that can start now.
 func (c *Core) deliver() (all []*Delivery) {
 	for c.mayDeliver() {
 		if d := c.next(); d != nil {
@@ -330,7 +332,7 @@ func (c *Core) mayDeliver() bool {
 	return len(c.out) < c.health.width && c.writes.settled()
 }
 
-// wake is the next time at which there is something to do though nothing happens; zero: there is none.
+// wake returns the next time at which the core has work without new input, or zero if there is none.
 func (c *Core) wake() (at time.Time) {
 	earliest := func(t time.Time, counts bool) {
 		if counts && t.After(c.now) && t.Before(farFuture) && (at.IsZero() || t.Before(at)) {
@@ -347,7 +349,7 @@ func (c *Core) wake() (at time.Time) {
 	return at
 }
 
-// next makes the next delivery: of the window, or of what is replayed.
+// next builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
 func (c *Core) next() *Delivery {
 	c.turn = !c.turn
 	d := &Delivery{failures: c.health.failures}
@@ -367,7 +369,7 @@ func (c *Core) next() *Delivery {
 	return d
 }
 
-// send marks a delivery as out, and says what its receiver needs to know.
+// send marks a delivery as in flight and fills in the fields that the sink needs.
 func (c *Core) send(d *Delivery) {
 	c.seq++
 	d.ID, d.at = c.seq, c.now
@@ -392,7 +394,7 @@ func (c *Core) send(d *Delivery) {
 	}
 }
 
-// after is the cursor as it is when a delivery has passed.
+// cursorAfter returns the encoded checkpoint that results if d succeeds.
 func (c *Core) after(d *Delivery) []byte {
 	next := c.cursor
 	n, offset := c.edge(true)
@@ -404,7 +406,7 @@ func (c *Core) after(d *Delivery) []byte {
 	return next.Encode()
 }
 
-// reached is the newest event that has had its effect when a delivery has passed.
+// reached returns the offset of the newest delivered event, assuming that d succeeds.
 func (c *Core) reached(d *Delivery) uint64 {
 	newest := c.cursor.Reached
 	for _, it := range d.items {
@@ -413,7 +415,8 @@ func (c *Core) reached(d *Delivery) uint64 {
 	return newest
 }
 
-// ahead gives what is finished beyond the edge: of the window from n on, and of what is to be read again.
+// ahead returns the offsets beyond the edge that are complete or in flight: those in the window from index n, and those
+// of the loaded checkpoint that have not been read again yet.
 func (c *Core) ahead(n int) (offsets []uint64) {
 	if n == len(c.window) && len(c.cursor.Ahead) == 0 {
 		return nil
@@ -431,12 +434,12 @@ func (c *Core) ahead(n int) (offsets []uint64) {
 	return offsets
 }
 
-// Delivered takes what became of a delivery.
+// Delivered records the result of a delivery.
 func (c *Core) Delivered(now time.Time, id uint64, err error) {
 	c.now = now
 	d := c.out[id]
 	if d == nil {
-		return // of an earlier epoch
+		return // the delivery belongs to an earlier epoch
 	}
 	delete(c.out, id)
 	switch {
@@ -449,7 +452,7 @@ func (c *Core) Delivered(now time.Time, id uint64, err error) {
 	}
 }
 
-// settle takes what became of a delivery, when that is known.
+// settle applies the result of a delivery once its outcome is known.
 func (c *Core) settle(d *Delivery, err error) {
 	for _, it := range d.items {
 		it.stream.out--
@@ -466,7 +469,7 @@ func (c *Core) settle(d *Delivery, err error) {
 	}
 	if err != nil {
 		c.failed(d, failure(err))
-		c.lift() // past a stream that is held from now on
+		c.lift() // the position can move past a stream that now has a hold
 		return
 	}
 	if c.set.Exact {
@@ -475,7 +478,7 @@ func (c *Core) settle(d *Delivery, err error) {
 	c.passed(d)
 }
 
-// passed finishes the events of a delivery.
+// succeeded marks the events of a delivery as complete.
 func (c *Core) passed(d *Delivery) {
 	for _, it := range d.items {
 		it.state = done
@@ -497,7 +500,8 @@ func (c *Core) passed(d *Delivery) {
 	c.lift()
 }
 
-// handled notes events whose effects the cursor stands for. A Ledger's cursor has moved with them.
+// handled records n completed events that the next checkpoint write must cover. A TxSink has already stored its
+// checkpoint with them.
 func (c *Core) handled(n int) {
 	if !c.set.Exact {
 		c.writes.handle(c.now, n)

@@ -7,67 +7,68 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 )
 
-// Cursor is how far a lane came. Every event up to Position is finished, but for those that Holds keep back; none
-// after it is, but for those in Ahead.
+// Cursor is a lane's checkpoint. All events up to Position are complete, except those blocked by Holds. No later event
+// is complete, except those in Ahead.
 type Cursor struct {
 	Position position.Position
-	// Ahead are offsets of events that a Ledger has while earlier ones are still tried. Who is given events twice
-	// anyway needs none.
+	// Ahead lists the offsets of events that a TxSink has committed while earlier events are still being retried.
+	// At-least-once sinks do not need it.
 	Ahead []uint64
-	// Restart is the time of the last restart or new history, in milliseconds since 1970; see Event.Restart.
+	// Restart is the time of the last restart or history change, in Unix milliseconds. See Event.Restart.
 	Restart int64
-	// Repeated is the offset up to which events went out before somebody went back.
+	// Repeated is the offset up to which events had been delivered before a rewind.
 	Repeated uint64
-	// Reached is the newest event that had its effect: at a Ledger, as long as that is there; elsewhere also one that was passed over.
+	// Reached is the offset of the newest delivered event. For a TxSink, it counts only events whose effects are still
+	// in the sink. For other sinks, it includes skipped events.
 	Reached uint64
 	Holds   map[Place]Hold
 }
 
-// Place names what a Hold keeps back: a stream, or one event of it.
+// HoldKey identifies the target of a Hold: a stream, or a single event of a stream.
 type Place struct {
 	Topic string `json:"topic"`
 	Key   string `json:"key,omitempty"`
-	// Alone is the revision of a single event; 0: the stream, from the hold's revision on.
+	// Alone is the revision of the single event. If it is 0, the hold blocks the stream from Hold.Revision onward.
 	Alone uint64 `json:"alone,omitempty"`
 }
 
-// Stream is the place of the whole stream.
+// Stream returns the key of the whole stream.
 func (p Place) Stream() Place { return Place{Topic: p.Topic, Key: p.Key} }
 
-// Hold says why a stream, or an event, waits. It is a place, not a copy: what waits is read from the log when its
-// time comes. A hold without a next try is parked: it waits until somebody replays or skips it.
+// Hold records that a stream or an event is blocked, and why. It holds a reference, not a copy: the events are read
+// from the log again for each retry. A hold without a retry time is parked until an operator replays or skips it.
 type Hold struct {
-	// Revision is the event that the place waits at, Offset where that is, and Recorded when it was recorded, in
-	// nanoseconds since 1970; after a success both may be those of the event before.
+	// Revision is the revision of the blocked event. Offset is its offset, and Recorded its recorded time in Unix
+	// nanoseconds. After a success, Offset and Recorded may be those of the preceding event.
 	Revision uint64 `json:"revision"`
 	Offset   uint64 `json:"offset"`
 	Recorded int64  `json:"recorded,omitempty"`
-	// Tries counts the failures of this event alone since the first one, which was at Since.
+	// Tries counts how often this event has failed on its own, and Since is the time of the first failure.
 	Tries int   `json:"tries,omitempty"`
 	Since int64 `json:"since,omitempty"`
-	// Proven are those among them that were the event's own fault, as far as one can know.
+	// Proven counts the failures that were attributed to the event rather than the sink.
 	Proven int `json:"proven,omitempty"`
-	// Next is when it is tried again; 0: it is parked. Like Since in milliseconds since 1970.
+	// Next is the time of the next retry, or 0 if the hold is parked. Next and Since are in Unix milliseconds.
 	Next int64 `json:"next,omitempty"`
-	// Reason is what may be stored of the failure.
+	// Reason is the part of the failure that is safe to store.
 	Reason string `json:"reason,omitempty"`
 }
 
-// Parked reports whether nothing is tried until somebody says so.
+// Parked reports whether the hold waits for an operator instead of a retry.
 func (h Hold) Parked() bool { return h.Next == 0 }
 
 const (
-	// maxHolds and maxHoldBytes bound what a cursor keeps back: past that, so much is refused that it is no longer a
-	// matter of events.
+	// maxHolds and maxHoldBytes limit the holds of a checkpoint. Beyond them, the sink is considered to be failing,
+	// rather than individual events.
 	maxHolds     = 1000
 	maxHoldBytes = 256 << 10
-	// maxReason bounds what is stored of a failure.
+	// maxReason is the maximum length of a stored failure reason, in bytes.
 	maxReason = 200
 )
 
 func (p Place) size(h Hold) int { return len(p.Topic) + len(p.Key) + len(h.Reason) + 100 }
 
-// clone gives a cursor that can be changed alone.
+// clone returns a copy whose holds can be modified independently.
 func (c *Cursor) clone() Cursor {
 	d := *c
 	d.Holds = maps.Clone(c.Holds)

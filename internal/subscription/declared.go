@@ -11,49 +11,49 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// subscription is one that was declared, as workers need it.
+// subscription is a subscription resource, parsed for use by workers.
 type subscription struct {
 	name string
-	// id is the name that its cursors are kept under, change the number of the change that made it what it is.
+	// id is the name under which checkpoints are stored. change is the resource version of the definition.
 	id       string
 	change   uint64
 	declared time.Time
 	spec     *resource.Subscription
-	// from is where each of its scopes began in each shard that there was; others are read from their start.
+	// from holds each scope's starting position in the shards that existed then. Other shards are read from the start.
 	from []position.List
-	// scopes are the parts of what it reads; nil: there is one, with all of it.
+	// scopes partition the subscription's topics. If it is nil, a single scope contains all of them.
 	scopes []resource.Scope
-	// paused: nothing goes out. Before lanesOf gives each lane its own, pausedLanes are others that this holds for.
+	// paused stops all delivery. pausedLanes lists individually paused lanes, until forLane folds it into paused.
 	paused      bool
 	pausedLanes []int
-	patient     bool // on_error is held back
-	// reading is how its events are read, and mark that of the reading for its topics.
+	patient     bool // on_error is suspended, so failures are retried indefinitely
+	// reading is the schema view used to read events, and mark identifies its version for the subscription's topics.
 	reading event.Reading
 	mark    uint64
 }
 
-// in is the subscription as one of its lanes has it.
+// forLane returns a copy of the subscription with the pause state of one lane.
 func (s subscription) in(lane int) subscription {
 	s.paused = s.paused || s.spec.Disabled || slices.Contains(s.pausedLanes, lane)
 	s.pausedLanes = nil
 	return s
 }
 
-// same reports whether a worker that was begun for one does for the other.
+// same reports whether a worker that was started for s can continue to run for o.
 func (s *subscription) same(o *subscription) bool {
 	return s.change == o.change && s.mark == o.mark && s.paused == o.paused && s.patient == o.patient
 }
 
-// lanes is how many it has in a shard: those of the declaration, for each scope.
+// lanes returns the number of lanes per shard: the configured number for each scope.
 func (s *subscription) lanes() int { return max(s.spec.Lanes, 1) * len(s.from) }
 
-// scope is the number of a lane's scope.
+// scope returns the index of a lane's scope.
 func (s *subscription) scope(l Lane) int { return l.Number / max(s.spec.Lanes, 1) }
 
-// start is where a lane began.
+// start returns a lane's starting position.
 func (s *subscription) start(l Lane) position.Position { return startIn(s.from[s.scope(l)], l.Shard) }
 
-// topics reports whether a lane reads a topic.
+// topics returns a function that reports whether the lane reads a topic.
 func (s *subscription) topics(l Lane) func(topic string) bool {
 	if s.scopes == nil {
 		return s.spec.Reads
@@ -63,7 +63,7 @@ func (s *subscription) topics(l Lane) func(topic string) bool {
 	}
 }
 
-// begin reads where the scopes of a subscription began.
+// parseScopes parses the starting positions of the resource's scopes.
 func (s *subscription) begin(r *resource.Resource) error {
 	s.scopes = r.Scopes
 	all := r.Scopes
@@ -83,24 +83,25 @@ func (s *subscription) begin(r *resource.Resource) error {
 	return nil
 }
 
-// counts reports whether going back would count things twice: only the user knows what their own statements do.
+// hasStatements reports whether the sink runs custom SQL statements. They may not be idempotent, so a rewind could
+// apply an event twice.
 func (s *subscription) counts() bool {
 	t := s.spec.To.Rows()
 	return t != nil && len(t.Statements) > 0
 }
 
-// exact reports whether the receiver keeps the cursor.
+// exact reports whether the sink is transactional and stores the checkpoint.
 func (s *subscription) exact() bool {
 	return s.spec.To.Rows() != nil || s.spec.To.Kafka != nil && s.spec.To.Kafka.Exact()
 }
 
-// refills reports whether a table that was lost is to be filled again.
+// refills reports whether a lost table is refilled automatically.
 func (s *subscription) refills() bool {
 	t := s.spec.To.Rows()
 	return t != nil && t.OnLoss == "refill"
 }
 
-// subscriptions reads what is declared. One that this version cannot read is left out, and said.
+// subscriptions parses subscription resources. It logs and omits any that this version cannot read.
 func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []subscription) {
 	for i := range declared {
 		r := &declared[i]
@@ -118,10 +119,10 @@ func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []subsc
 	return all
 }
 
-// usualBatch is how many events a Ledger has in one transaction, and a receiver in one delivery that does not say.
+// defaultBatch is the number of events per transaction or delivery, unless the sink specifies another.
 const usualBatch = 1000
 
-// settings are how events are to go out.
+// settings returns the delivery settings, taking a suspended error policy into account.
 func (s *subscription) settings() Settings {
 	set := settingsOf(s.spec)
 	set.Name = s.name
@@ -131,7 +132,7 @@ func (s *subscription) settings() Settings {
 	return set
 }
 
-// settingsOf are how a declaration wants its events to go out.
+// settingsOf returns the delivery settings that a subscription's definition specifies.
 func settingsOf(s *resource.Subscription) Settings {
 	set := Settings{
 		Strict: s.Order == resource.Strict, Concurrency: max(s.Concurrency, 1), Batch: usualBatch, BatchBytes: 4 << 20,
@@ -155,7 +156,7 @@ func settingsOf(s *resource.Subscription) Settings {
 	return set
 }
 
-// reads says which events a lane has.
+// newSource returns a Source that selects the lane's events. Its sink is not set.
 func (m *Subscriptions) reads(s *subscription, lane Lane) (src Source, err error) {
 	src = Source{Lane: lane, Start: s.start(lane), Refill: s.refills(), json: m.o.JSON, totals: m.totalsOf(s.id), memory: m.memory}
 	if m.o.Cluster != nil {
@@ -171,7 +172,8 @@ func (m *Subscriptions) reads(s *subscription, lane Lane) (src Source, err error
 		src.Keep = func(v *eventwire.View) bool { return LaneOf(v.Key, s.spec.Lanes) == lane.Number%s.spec.Lanes }
 	}
 	s.readBy(&src, &spec)
-	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil // those take commands, and events that they know
+	// these two sinks accept only commands and known event types
+	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil
 	where := &condition{topics: s.topics(lane), all: one, keep: src.Keep, latest: src.latest, removals: spec.Removals}
 	if s.spec.Where != "" {
 		if where.where, err = m.o.Compile(string(s.spec.Where)); err != nil {
@@ -191,7 +193,7 @@ func (m *Subscriptions) reads(s *subscription, lane Lane) (src Source, err error
 	return src, nil
 }
 
-// readBy has events read as the schemas say that are declared beside the subscription.
+// applySchemas configures the read to decode and migrate events with the registered schemas.
 func (s *subscription) readBy(src *Source, spec *event.ReadSpec) {
 	if s.mark == 0 {
 		return
@@ -202,7 +204,7 @@ func (s *subscription) readBy(src *Source, spec *event.ReadSpec) {
 	}
 }
 
-// startIn is where a subscription began in a shard.
+// startIn returns the position of a shard in from, or the zero position if it is not listed.
 func startIn(from position.List, shard uint32) position.Position {
 	for _, p := range from {
 		if p.Shard == shard {
@@ -219,7 +221,8 @@ func texts(all []string) (out [][]byte) {
 	return out
 }
 
-// LaneOf gives the lane of a stream, out of several. It parts streams as users of Akka and Chief of State part theirs: by Java's String.hashCode.
+// LaneOf returns the lane of a stream key. It uses Java's String.hashCode, so that streams are partitioned as in Akka
+// and Chief of State.
 func LaneOf(key []byte, lanes int) int {
 	hash := int32(0)
 	for _, unit := range utf16.Encode([]rune(string(key))) {

@@ -1,16 +1,21 @@
-// Package subscription carries events out of the log: every fact to the tables, services and people that need it.
+// Package subscription delivers events from the log to sinks and consumer groups.
 //
-// A subscription has a worker in each shard that it reads, beside the shard's leader and for one term. Its core is
-// stepped: time, what was read, what receivers said and what became of writes are its arguments, so that the
-// simulator plays it. A thin runtime reads from the log, calls the receivers, and writes the cursor.
+// Each lane of a subscription has one worker per shard. The worker runs on the shard's leader for one Raft term. Its
+// Core is a deterministic state machine whose inputs are the time, log reads, sink responses and the results of
+// checkpoint writes, so it can be tested in simulation. A thin runtime reads the log, calls the sink and writes the
+// checkpoint (a Cursor). The sinks are implemented in the packages under sink and in package commands.
 //
-// # What it promises
+// Start with sink.go for the sink interfaces, core.go for the state machine, worker.go for the runtime and
+// subscriptions.go for starting and stopping lanes. DESIGN.md describes the algorithms.
 //
-//   - Every event that a subscription wants has its effect: exactly once where the receiver keeps the cursor (Ledger), at least once
-//     elsewhere (Sink).
-//   - The events of a stream arrive in order; streams go out in parallel.
-//   - An event that a receiver refuses holds back its own stream alone, and only when another stream's event has passed meanwhile.
-//   - Events that are removed while they wait here do not go out; the event that says so does, whatever a subscription wants, and also where
-//     the stream is parked.
-//   - The cursor never passes an event that is out, waiting or held back: it is the lower edge of what is unfinished.
+// # Guarantees
+//
+//   - Every matching event is delivered: exactly once to a sink that stores the checkpoint (TxSink), and at least
+//     once to any other (Sink).
+//   - The events of a stream arrive in order. Different streams are delivered in parallel.
+//   - A rejected event blocks only its own stream. An ambiguous failure is attributed to the event only if another
+//     stream's event has succeeded in the meantime.
+//   - Events that are deleted while they are buffered are not delivered. The tombstone that announces the deletion is
+//     delivered regardless of the subscription's filters, even if the stream is parked.
+//   - The checkpoint never passes an incomplete event, unless it records a hold for it.
 package subscription

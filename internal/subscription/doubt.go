@@ -5,19 +5,20 @@ import (
 	"strings"
 )
 
-// doubt is a delivery to a Ledger that had no answer: the row says what became of it.
+// inDoubt is a delivery to a TxSink whose commit was not acknowledged. Reloading the row reveals the outcome.
 type doubt struct {
 	delivery *Delivery
 	err      error
 }
 
-// same reports whether nobody has written the row since it was known: then a transaction without an answer is not there, and
-// all that the core has decided still holds.
+// same reports whether the row is unchanged since r was read. If so, an unacknowledged transaction did not commit, and
+// the core's state is still valid.
 func (r *Row) same(now *Row) bool {
 	return now.Counter == r.Counter && bytes.Equal(now.Cursor, r.Cursor) && !now.Paused && !now.Lost
 }
 
-// failure is that of a transaction which was not committed. It may be that an event ends the receiver's session each time.
+// failure returns the failure for a transaction that did not commit. The event may be the cause, for example if it
+// terminates the database session every time.
 func (d *doubt) failure() *Failure {
 	return &Failure{Lost: true, Code: "no answer", Words: strings.TrimPrefix(d.err.Error(), ErrUnknown.Error()+": ")}
 }

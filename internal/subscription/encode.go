@@ -9,10 +9,10 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 )
 
-// A cursor is kept as JSON, so that a person who looks at its row or its events can read it. One format serves the
-// whole and what changed since another one: the whole is what changed since nothing.
+// change is the stored form of a checkpoint. It is JSON, so that operators can read it in the row or the log. The same
+// format holds both deltas and full checkpoints: a full checkpoint is a delta from the empty one.
 type change struct {
-	// Whole says that nothing before counts.
+	// Whole marks a full checkpoint, which replaces all earlier state.
 	Whole    bool     `json:"whole,omitempty"`
 	Position string   `json:"position"`
 	Ahead    []uint64 `json:"ahead,omitempty"`
@@ -20,7 +20,7 @@ type change struct {
 	Repeated uint64   `json:"repeated,omitempty"`
 	Reached  uint64   `json:"reached,omitempty"`
 	Held     []held   `json:"held,omitempty"`
-	// Freed are places that wait no longer.
+	// Freed lists the holds that have been released.
 	Freed []Place `json:"freed,omitempty"`
 }
 
@@ -29,12 +29,12 @@ type held struct {
 	Hold
 }
 
-// Encode gives the whole cursor.
+// Encode returns the full checkpoint in its stored form.
 func (c *Cursor) Encode() []byte {
 	return c.encode(change{Whole: true}, nil)
 }
 
-// Changes gives what makes this cursor of an earlier one.
+// Changes returns the encoded delta from an earlier checkpoint to c.
 func (c *Cursor) Changes(since *Cursor) []byte {
 	ch := change{}
 	for p := range since.Holds {
@@ -65,7 +65,7 @@ func comparePlaces(a, b Place) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Alone, b.Alone))
 }
 
-// Fold applies what Encode or Changes gave.
+// Fold applies the output of Encode or Changes to c.
 func (c *Cursor) Fold(data []byte) error {
 	var ch change
 	if err := json.Unmarshal(data, &ch); err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// EntityFailure says whose fault it is that an entity gave no answer.
+// EntityFailure classifies the error of a call to an entity.
 func EntityFailure(err error) *Failure {
 	e := errs.As(err)
 	f := &Failure{Code: string(e.Code), Words: e.Message}
@@ -28,8 +28,9 @@ func EntityFailure(err error) *Failure {
 	return f.causedBy(err)
 }
 
-// AppendName appends what names an event of a subscription to receivers that know repeats by it: its parts with their
-// lengths, so that no two events have the same, and the number of the restart, since to go back is to do things again.
+// AppendName appends an event's idempotency key to dst, for sinks that deduplicate. The parts are length-prefixed, so
+// that different events have different keys. The key includes the restart number, because a rewind is meant to repeat
+// the effects.
 func AppendName(dst []byte, subscription string, e *eventwire.Recorded, restart int64) []byte {
 	dst = append(append(dst, subscription...), 0)
 	for _, part := range []string{e.Topic, e.Key, e.Source, e.ID} {

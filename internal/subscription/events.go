@@ -7,16 +7,16 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Removes reports whether the event says that its stream was deleted with all that it had. It goes out whatever types, tags and conditions a subscription
-// has, and has no data.
+// Removes reports whether the event is a tombstone that deletes its stream's history. Such an event has no data, and is
+// delivered regardless of the subscription's types, tags and filter.
 func (e *Event) Removes() bool { return removes(&e.View) }
 
 func removes(v *eventwire.View) bool {
 	return string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event)
 }
 
-// takeEvents copies the events that are wanted of what a reader gave, since that is only lent, and gives the offset of the
-// last one, wanted or not. With a nil keep all are.
+// copyEvents copies the events that keep accepts out of the reader's buffer, which the reader reuses. A nil keep
+// accepts all events. last is the offset of the last event in recorded, whether or not it was accepted.
 func takeEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []Event, last uint64, err error) {
 	if len(recorded) == 0 {
 		return nil, 0, nil
@@ -62,7 +62,7 @@ func kept(recorded [][]byte, keep func(*eventwire.View) bool) (some [][]byte, er
 	return some, nil
 }
 
-// foldRecorded applies an event of a cursor's stream.
+// foldRecorded applies an event of a checkpoint stream to c.
 func (c *Cursor) foldRecorded(recorded []byte) error {
 	var r eventwire.Recorded
 	if err := eventwire.DecodeRecorded(recorded, &r); err != nil {

@@ -13,16 +13,16 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// What is asked of a subscription is asked of all nodes. Each says for which shards it has answered, so that none is
-// passed over because it has no leader at the moment.
+// Management requests are broadcast to all nodes. Each response lists the shards that it covers, so that a shard that
+// currently has no leader is not silently skipped.
 
-// message is a pointer to a generated one.
+// message is a pointer to a generated Protobuf message.
 type message[T any] interface {
 	*T
 	proto.Message
 }
 
-// ofOne is a question about a subscription; an empty name stands for all.
+// namedRequest is a request about one subscription, or about all of them if the name is empty.
 type ofOne interface {
 	proto.Message
 	GetName() string
@@ -44,7 +44,7 @@ func answerPeer[Q any, PQ interface {
 	return proto.MarshalOptions{}.MarshalAppend(appendShards(nil, led), a)
 }
 
-// appendShards appends how many shards there are, and their numbers.
+// appendShards appends the number of shards, followed by the shard numbers.
 func appendShards(dst []byte, shards []uint32) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(shards)))
 	for _, shard := range shards {
@@ -53,7 +53,7 @@ func appendShards(dst []byte, shards []uint32) []byte {
 	return dst
 }
 
-// cutShards takes apart what answerPeer gives.
+// cutShards splits a response of handlePeer into the shard list and the message.
 func cutShards(b []byte) (shards []uint32, rest []byte, err error) {
 	left, size := binary.Uvarint(b)
 	for ; size > 0 && left > 0; left-- {
@@ -68,9 +68,10 @@ func cutShards(b []byte) (shards []uint32, rest []byte, err error) {
 	return shards, b[size:], nil
 }
 
-// everywhere asks this node and all others, whatever one of them says, and gives the first error. A node that leads
-// nothing of a subscription has no answer, which is an error only when no node has one. One that is away matters as long as
-// nobody else answers for its shards. A shard that nobody answers for is no_leader.
+// broadcast sends a request to every node, including this one, even if some fail. It returns the responses or the first
+// error. A node that leads none of the subscription's shards responds with NotFound, which is an error only if all
+// nodes do. An unreachable node matters only if no other node covers its shards. A shard that no node covers results in
+// NoLeader.
 func everywhere[A any, PA message[A], Q ofOne](ctx context.Context, s *Server, method string, q Q, serve func(context.Context, Q) (PA, error)) (all []PA, err error) {
 	body, err := proto.Marshal(q)
 	if err != nil {
@@ -113,7 +114,7 @@ func everywhere[A any, PA message[A], Q ofOne](ctx context.Context, s *Server, m
 	return all, nil
 }
 
-// unmarshal reads an answer, and adds the shards that it is for.
+// unmarshal decodes a response and appends the shards that it covers to led.
 func (o *Answer) unmarshal(into proto.Message, led *[]uint32) error {
 	if o.Err != nil {
 		return o.Err
@@ -126,7 +127,7 @@ func (o *Answer) unmarshal(into proto.Message, led *[]uint32) error {
 	return proto.Unmarshal(body, into)
 }
 
-// passedOver is an error when nobody has answered for a shard that a subscription reads.
+// checkCoverage returns an error if the subscription reads a shard that no response covers.
 func (s *Server) passedOver(q ofOne, led []uint32) error {
 	var only *uint32
 	if r, is := any(q).(*gestav1.RestartSubscriptionRequest); is {
@@ -141,7 +142,7 @@ func (s *Server) passedOver(q ofOne, led []uint32) error {
 	return nil
 }
 
-// shardsRead are those where a subscription can have events; none for one that is not declared.
+// shardsRead returns the shards that hold the subscription's topics, or nil if the subscription does not exist.
 func (s *Server) shardsRead(name string) []uint32 {
 	topics, _ := s.here.topics()
 	r, declared := s.store.Resource(resource.KindSubscription, name)
@@ -155,7 +156,7 @@ func (s *Server) shardsRead(name string) []uint32 {
 	return topics.shardsOf(spec)
 }
 
-// unlessIdle forgives that nobody has a subscription whose topics are not there yet: it has nothing to do.
+// ignoreIfIdle suppresses NotFound for a subscription that has no lanes because none of its topics exists yet.
 func (s *Server) unlessIdle(name string, err error) error {
 	_, declared := s.store.Resource(resource.KindSubscription, name)
 	if errs.CodeOf(err) == errs.NotFound && declared && len(s.shardsRead(name)) == 0 {
@@ -164,7 +165,7 @@ func (s *Server) unlessIdle(name string, err error) error {
 	return err
 }
 
-// shardsOf are those of a subscription that are led here.
+// shardsOf returns the shards for which this node runs lanes of the subscription.
 func (m *Subscriptions) shardsOf(name string) (shards []uint32) {
 	if name == "" {
 		return nil

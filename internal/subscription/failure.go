@@ -7,11 +7,11 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// What Ledger.Commit may say beside a *Failure.
+// Errors that TxSink.Commit may return in addition to a *Failure.
 var (
 	ErrMoved   = errors.New("the checkpoint was modified concurrently")
 	ErrUnknown = errors.New("the transaction may have been committed")
-	// ErrBehind is Rebuilder.Replace's, when it has held up the live table for nothing.
+	// ErrBehind is returned by Rebuilder.Replace if it blocked the live table but the rebuilt table did not catch up.
 	ErrBehind = errors.New("timed out waiting for the rebuilt table to catch up")
 )
 
@@ -38,7 +38,7 @@ func (f *Failure) causedBy(err error) *Failure {
 // Unwrap returns the recovered panic that caused the failure, or nil.
 func (f *Failure) Unwrap() error { return f.panicked }
 
-// Error is the failure with the receiver's own words.
+// Error returns the failure including the sink's own message, which may quote user data.
 func (f *Failure) Error() string {
 	switch {
 	case f.Words == "":
@@ -49,7 +49,7 @@ func (f *Failure) Error() string {
 	return f.Kept() + ": " + f.Words
 }
 
-// Kept is what may be stored of a failure: its reason, or code, table and column.
+// StoredReason returns the part of the failure that is safe to store: Reason, or else the code, table and column.
 func (f *Failure) Kept() string {
 	if f.Reason != "" {
 		return f.Reason

@@ -11,28 +11,29 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// follower reads the log for a worker from a position on, for one epoch of its core. It has a reader only as long as it
-// reads, or waits at the end of the log: readers of the log's files hold memory.
+// follower reads the log for a worker during one epoch of its core. It keeps a reader open only while it is reading or
+// waiting at the end of the log, because readers of segment files hold memory.
 type follower struct {
 	w     *worker
 	epoch uint64
 	at    position.Position
-	room  chan struct{}                      // each lets it read some more events
-	end   atomic.Pointer[context.CancelFunc] // of the read that is under way
+	room  chan struct{}                      // each signal permits reading more events
+	end   atomic.Pointer[context.CancelFunc] // cancels the current read
 }
 
 const (
-	// restAfter is how long a reader is kept though the worker has no room, and yieldAfter if others wait to read.
+	// A reader that is waiting for room in the window is closed after readerIdleTimeout, or after yieldAfter if other
+	// lanes are waiting to read.
 	restAfter  = time.Second
 	yieldAfter = 20 * time.Millisecond
-	// turnBytes is how much is read before others have their turn.
+	// turnBytes is how much a reader reads before it yields to waiting lanes.
 	turnBytes = 8 << 20
 )
 
-// errRest ends a reader; the next one goes on where it was.
+// errReaderIdle closes the current reader. The next reader resumes at the same position.
 var errRest = errors.New("the reader is idle")
 
-// run reads, and begins again where that fails, or somebody looks.
+// run reads the log until ctx is done. It reopens the reader after a failure and after requestProgress.
 func (f *follower) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		reading, cancel := context.WithCancel(ctx)
@@ -52,15 +53,15 @@ func (f *follower) run(ctx context.Context) {
 				why = missed(f.at.Offset, err, f.w.src.Ledger != nil)
 			}
 			f.w.post(func() { f.w.core.Stop(why) })
-			continue // there is no room until somebody resumes it
+			continue // the read blocks until an operator resumes the lane
 		}
 		f.w.say.Warn("failed to read the log; retrying", "error", err)
 		sleep(ctx, time.Second)
 	}
 }
 
-// look has it say how far it came: a reader does that when it begins, and otherwise seldom, so that a thousand
-// subscriptions at rest cost nothing.
+// requestProgress makes the follower report its position by reopening the reader. A reader reports when it opens and
+// rarely afterwards, so that idle subscriptions cost almost nothing.
 func (f *follower) look() {
 	if end := f.end.Load(); end != nil {
 		(*end)()
@@ -99,7 +100,7 @@ func (f *follower) read(ctx context.Context) error {
 			return err
 		}
 		if b.Live && read > 0 || !live && read > turnBytes && f.w.held.all.wanted() {
-			return errRest // at the end of the log a new reader holds nothing of what came before
+			return errRest // at the end of the log, a new reader releases the earlier buffers
 		}
 		if err := f.waitForRoom(ctx, f.tired()); err != nil {
 			return err
@@ -107,7 +108,7 @@ func (f *follower) read(ctx context.Context) error {
 	}
 }
 
-// pass gives the worker a batch, in as many parts as there is room for.
+// forwardBatch passes a batch to the worker, split as necessary to stay within the memory budget.
 func (f *follower) pass(ctx context.Context, b *event.Batch) error {
 	for left := b.Events; ; {
 		n, size := f.w.held.take(left)
@@ -131,7 +132,7 @@ func (f *follower) pass(ctx context.Context, b *event.Batch) error {
 	}
 }
 
-// hand gives the worker events for which it has taken room.
+// postEvents passes the worker events for which size bytes of memory have been reserved.
 func (f *follower) hand(events []Event, size int, upTo position.Position, live bool) {
 	taken := f.w.post(func() {
 		f.w.took(f.epoch, events, upTo, live)
@@ -143,14 +144,14 @@ func (f *follower) hand(events []Event, size int, upTo position.Position, live b
 	}
 }
 
-// tired makes a function that reports whether a reader which has waited for room is to rest: for long, or while others
-// wait to read.
+// shouldYield returns a function that reports whether a blocked reader should be closed, either because it has waited
+// too long or because other lanes are waiting to read.
 func (f *follower) tired() func() bool {
 	began := time.Now()
 	return func() bool { return f.w.held.all.wanted() || time.Since(began) > restAfter }
 }
 
-// waitForRoom waits until the worker can take more, or tired reports true.
+// waitForRoom blocks until the worker can accept more events. It returns errReaderIdle if shouldYield reports true.
 func (f *follower) waitForRoom(ctx context.Context, tired func() bool) error {
 	var look <-chan time.Time
 	if tired != nil {

@@ -11,10 +11,11 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// mostSought is for how many held streams of a lane it is looked whether their events are still there: each takes a read.
+// maxDeletedChecks is the maximum number of holds per lane that annotateDeleted checks. Each check costs a read.
 const mostSought = 100
 
-// sayGone adds to the reasons of what is held that the event is gone: it was removed, or has waited for longer than the subscription's hold.
+// annotateDeleted extends the reason of each hold whose event is no longer in the log, because it was deleted or
+// outlasted the retention hold.
 func sayGone(ctx context.Context, log Log, all []Held) {
 	for i := range all[:min(len(all), mostSought)] {
 		h := &all[i]
@@ -29,7 +30,7 @@ func sayGone(ctx context.Context, log Log, all []Held) {
 	}
 }
 
-// firstFrom is the first revision that a stream has from the held one on; 0: it has none.
+// firstRevisionFrom returns the stream's first remaining revision at or after the held one, or 0 if there is none.
 func firstFrom(ctx context.Context, log Log, h *Held) (uint64, error) {
 	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(h.Topic), Key: []byte(h.Key),
 		From: event.Point{Kind: event.Number, Number: h.Revision}, Limit: 1, Stale: true})

@@ -7,19 +7,19 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// hands carry deliveries to the receiver beside the worker's loop. The last one that came back waits for the next errand: where events go out one
-// after another, a new goroutine for each would take longer to grow its stack than to deliver.
+// deliveryPool runs deliveries outside the worker's loop. It keeps one idle goroutine for reuse: when events are
+// delivered one at a time, growing the stack of a new goroutine would take longer than the delivery itself.
 type hands struct {
-	free chan errand // of the one that waits; nil: none does
+	free chan errand // input of the idle goroutine, or nil if there is none
 }
 
-// errand is a delivery, and the context that it lives in.
+// deliveryTask is a delivery and its context.
 type errand struct {
 	life context.Context
 	of   *Delivery
 }
 
-// give sends a delivery off. It is called by the loop, as are all others.
+// submit starts a delivery. Like all methods of the pool, it must be called from the worker's loop.
 func (h *hands) give(w *worker, e errand) {
 	next := h.free
 	if h.free = nil; next == nil {
@@ -29,7 +29,7 @@ func (h *hands) give(w *worker, e errand) {
 	next <- e
 }
 
-// back takes what became of an errand, and keeps who carried it, if nobody waits yet.
+// release keeps a finished goroutine for reuse, unless one is already idle.
 func (h *hands) back(next chan errand) {
 	if h.free == nil {
 		h.free = next
@@ -38,14 +38,14 @@ func (h *hands) back(next chan errand) {
 	}
 }
 
-// rest ends who waits.
+// stop ends the idle goroutine.
 func (h *hands) rest() {
 	if h.free != nil {
 		close(h.free)
 	}
 }
 
-// carry does errands until there are no more.
+// runDeliveries performs the tasks from next until it is closed.
 func (w *worker) carry(next chan errand) {
 	for e := range next {
 		err := w.deliver(e.life, e.of)

@@ -6,56 +6,57 @@ import (
 	"time"
 )
 
-// When a delivery fails, another stream decides whose fault it is. What failed in company is tried alone. What failed
-// alone is held and tried again, and the others go on. If the next event of another stream passes, the first one is
-// to blame: after enough tries the policy applies to it. If that fails too, it is the receiver: nothing is counted,
-// and one event is tried now and then.
+// This file attributes failures to the event or the sink by comparing streams. The events of a failed batch are retried
+// one at a time. An event that fails on its own gets a hold and is retried, while other streams continue. If another
+// stream's next event succeeds, the failure is attributed to the first event, and the error policy applies after enough
+// attempts. If that event fails too, the sink is considered down: failures are not counted, and the lane periodically
+// probes with a single event.
 
-// health is what is known of the receiver.
+// health is the core's assessment of the sink.
 type health struct {
-	size, width int // events of a delivery, and deliveries at once: fewer after a failure
+	size, width int // current batch size and concurrency, reduced after a failure
 	wider       time.Time
-	larger      time.Time // when more events may go at once again, though so many were too large
+	larger      time.Time // when the batch size may grow again after FaultSize
 	failures    int
 	suspect     *suspect
-	passed      uint64 // when the last delivery began that has passed, and when that was
+	passed      uint64 // ID of the newest successful delivery, and the time of the last success
 	passedAt    time.Time
-	trouble     bool // it is the receiver
-	unproven    bool // an event fails, and no other stream has spoken
-	rounds      int  // of waiting, in a row
-	passing     int  // failures in a row that were to pass by themselves, since passingAt
+	trouble     bool // the sink is considered down
+	unproven    bool // an event is failing, and no other stream has provided evidence
+	rounds      int  // number of consecutive backoffs
+	passing     int  // number of consecutive transient failures since transientSince
 	passingAt   time.Time
 	until       time.Time
-	stopped     string    // why nothing goes out until somebody resumes it
-	tries       int       // in strict order: of the first event,
-	since       time.Time // since then
+	stopped     string    // if not empty, why the lane is stopped until an operator resumes it
+	tries       int       // in strict order, the failure count of the first event
+	since       time.Time // time of the first of those failures
 	last        *Failure
-	at          Place // where it failed last
+	at          Place // the stream of the last failure
 	revision    uint64
 }
 
-// suspect is an event that failed alone, and is not judged yet.
+// suspect is an event that failed on its own and whose failure has not been attributed yet.
 type suspect struct {
 	place  Place
-	at     uint64    // when it failed
-	proven bool      // another stream had passed since it failed before, or just now
-	until  time.Time // how long another stream may have a say
+	at     uint64    // sequence number of the failure
+	proven bool      // another stream succeeded recently or since the previous failure
+	until  time.Time // deadline for evidence from another stream
 }
 
 const (
 	firstWait = time.Second
 	maxWait   = 30 * time.Second
-	// shortWait follows a failure that will pass by itself.
+	// shortWait is the initial delay after a transient failure.
 	shortWait = 20 * time.Millisecond
-	// soon is when an event is tried again that has failed for long, while the receiver is there.
+	// overdueRetryDelay is the retry delay for an event that has been failing for AtLeast while the sink is up.
 	soon = 200 * time.Millisecond
-	// witnessWait is how long another stream's event is waited for that could say whose fault a failure was.
+	// witnessWait is how long to wait for another stream's event that could attribute a failure.
 	witnessWait = time.Second
-	// stillThere is how long after a success the receiver is believed to be there.
+	// recentSuccess is how long after a success the sink is assumed to be up.
 	stillThere = 10 * time.Second
-	// largerAfter is how many times as long as a delivery took that was too large none goes out that is larger than the next.
+	// After FaultSize, the batch size does not grow for sizeBackoffFactor times the duration of the failed delivery.
 	largerAfter = 10
-	// widenAfter without a failure, twice as many deliveries go out at once.
+	// widenAfter is the failure-free period after which concurrency doubles.
 	widenAfter = 2 * time.Second
 )
 
@@ -69,16 +70,16 @@ func failure(err error) *Failure {
 	return &Failure{Words: err.Error()}
 }
 
-// stuck reports whether what was to pass by itself has not: somebody holds a lock, for instance.
+// stuck reports whether transient failures have persisted, for example because another session holds a lock.
 func (h *health) stuck(now time.Time) bool { return h.passing > 1 && now.Sub(h.passingAt) >= maxWait }
 
-// doubts reports whether the next events are to show whose fault a failure was.
+// probing reports whether the next deliveries serve to attribute a failure.
 func (h *health) doubts() bool { return h.suspect != nil || h.trouble }
 
-// failed takes a failure. Nothing of the delivery counts as finished.
+// failed handles a failed delivery. None of its events is complete.
 func (c *Core) failed(d *Delivery, f *Failure) {
 	h := &c.health
-	alone := h.failures == d.failures // no other failed meanwhile
+	alone := h.failures == d.failures // no other delivery failed in the meantime
 	h.failures++
 	c.counts.Failures++
 	if h.last = f; len(d.items) > 0 {
@@ -88,7 +89,7 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	switch {
 	case f.Fault == FaultStop:
 		c.stop(f.Error())
-	case f.Fault == FaultPassing && f.Lost: // consumers come and go
+	case f.Fault == FaultPassing && f.Lost: // a consumer disconnected, which is routine
 	case f.Fault == FaultPassing:
 		if h.passing == 0 {
 			h.passingAt = c.now
@@ -110,7 +111,7 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	}
 }
 
-// failedAtAll waits for the receiver, a little longer each time.
+// sinkFailed marks the sink as down and backs off exponentially.
 func (c *Core) failedAtAll(f *Failure) {
 	h := &c.health
 	c.acquit()
@@ -121,7 +122,7 @@ func (c *Core) failedAtAll(f *Failure) {
 	h.until = c.now.Add(max(wait, f.RetryAfter))
 }
 
-// acquit takes back the last try of a suspect: the receiver fails others too.
+// clearSuspect discounts the suspect's last failure, because the sink is failing other events too.
 func (c *Core) acquit() {
 	if s := c.health.suspect; s != nil {
 		c.health.suspect = nil
@@ -138,7 +139,7 @@ func (c *Core) postponeReplay(d *Delivery) {
 	}
 }
 
-// refused takes the failure of one event alone.
+// eventFailed handles the failure of a delivery with a single event.
 func (c *Core) refused(d *Delivery, f *Failure) {
 	it, certain := d.items[0], f.Fault != FaultUnclear
 	before := it.stream.failed
@@ -165,7 +166,7 @@ func (c *Core) refused(d *Delivery, f *Failure) {
 	if before == 0 {
 		before = d.ID
 	}
-	if c.health.suspect != nil { // two at once say nothing about either
+	if c.health.suspect != nil { // two concurrent failures provide no evidence about either
 		c.health.unproven = true
 		c.postpone(p, 2*witnessWait)
 		return
@@ -174,13 +175,14 @@ func (c *Core) refused(d *Delivery, f *Failure) {
 	c.health.suspect = &suspect{place: p, at: c.seq, proven: proven, until: c.now.Add(witnessWait)}
 }
 
-// other reports whether a delivery began after another stream's event had failed, and so says whose fault that was.
+// isWitness reports whether d started after the suspect failed and belongs to another stream. If so, its result
+// attributes the suspect's failure.
 func (c *Core) other(d *Delivery) bool {
 	s := c.health.suspect
 	return s != nil && d.ID > s.at && d.items[0].stream.place != s.place.Stream()
 }
 
-// holdAt keeps a stream, or an event of it, back at an event that failed once more. It reports whether there was room.
+// holdAt creates or updates the hold for a failed event. It returns false if the limit on holds has been reached.
 func (c *Core) holdAt(p Place, it *item, f *Failure) bool {
 	h, known := c.cursor.Holds[p]
 	if !known && !c.room(p) {
@@ -204,13 +206,14 @@ func (c *Core) holdAt(p Place, it *item, f *Failure) bool {
 	return true
 }
 
-// full waits as for a receiver that is away: so much fails that it is no longer a matter of events.
+// tooManyHolds backs off as for an unavailable sink, because so many failures are unlikely to be caused by individual
+// events.
 func (c *Core) full(f *Failure) {
 	c.failedAtAll(&Failure{Fault: FaultReceiver, Code: f.Code, Table: f.Table, Column: f.Column,
 		Words: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(c.cursor.Holds))})
 }
 
-// room reports whether one more place can be held.
+// canHold reports whether the checkpoint has room for another hold.
 func (c *Core) room(p Place) bool {
 	bytes := p.size(Hold{}) + maxReason
 	for q, h := range c.cursor.Holds {
@@ -219,8 +222,8 @@ func (c *Core) room(p Place) bool {
 	return len(c.cursor.Holds) < maxHolds && bytes <= maxHoldBytes
 }
 
-// pause is how long to wait after a number of tries: each time twice as long, so that all of them together take
-// AtLeast.
+// retryDelay returns the delay after the given number of failures. Unless Every is set, it doubles each time, so that
+// all attempts together span AtLeast.
 func (s *Settings) pause(tries int) time.Duration {
 	if s.Every > 0 {
 		return s.Every
@@ -230,7 +233,7 @@ func (s *Settings) pause(tries int) time.Duration {
 	return min(first<<min(tries-1, 20), max(maxWait, s.AtLeast))
 }
 
-// healthy takes that a delivery has passed: the receiver is there.
+// markHealthy records a successful delivery, which proves that the sink is up.
 func (c *Core) healthy(d *Delivery) {
 	h := &c.health
 	if h.trouble {
@@ -255,7 +258,8 @@ func (c *Core) healthy(d *Delivery) {
 	}
 }
 
-// tryOld tries at once what has failed for long: another stream has passed, so its next failure will say enough.
+// retryOverdue immediately retries the events that have been failing for AtLeast. Another stream has just succeeded, so
+// their next failure can be attributed to them.
 func (c *Core) tryOld() {
 	for p, h := range c.cursor.Holds {
 		if !h.Parked() && c.old(h) {
@@ -266,7 +270,7 @@ func (c *Core) tryOld() {
 	}
 }
 
-// noneDue judges a suspect when nothing of another stream is there to do it. It reports whether there was one.
+// expireSuspect resolves the suspect if no other stream has provided evidence in time, and reports whether it did.
 func (c *Core) noneDue() bool {
 	s := c.health.suspect
 	if s == nil || len(c.out) > 0 || s.until.After(c.now) {
@@ -277,8 +281,8 @@ func (c *Core) noneDue() bool {
 	return true
 }
 
-// resolve judges a suspect that no other stream has cleared. If none had passed before it failed either, the receiver
-// may have been away until now: that proves nothing, and the next pass has the event tried once more.
+// resolve attributes the failure of a suspect that has not been cleared. If no other stream had succeeded before the
+// failure, the sink may have been down until now. That proves nothing, so the event is retried after the next success.
 func (c *Core) resolve(s *suspect) {
 	if s.proven {
 		c.blame(s.place)
@@ -287,10 +291,10 @@ func (c *Core) resolve(s *suspect) {
 	c.health.unproven = true
 }
 
-// old reports whether an event has failed for as long as its tries are to take.
+// isOverdue reports whether an event has been failing for at least Settings.AtLeast.
 func (c *Core) old(h Hold) bool { return c.now.UnixMilli()-h.Since >= c.set.AtLeast.Milliseconds() }
 
-// blame counts a failure that was the event's own, and applies the policy once it has had its tries.
+// blame attributes a failure to the event, and applies the error policy once its attempts are exhausted.
 func (c *Core) blame(p Place) {
 	h, ok := c.cursor.Holds[p]
 	if !ok || h.Parked() {
@@ -306,7 +310,7 @@ func (c *Core) blame(p Place) {
 	}
 }
 
-// giveUp applies the policy.
+// giveUp applies the error policy to a hold.
 func (c *Core) giveUp(p Place, h Hold) {
 	c.endReplay(p)
 	switch {
@@ -325,7 +329,7 @@ func (c *Core) giveUp(p Place, h Hold) {
 		c.cursor.Holds[alone] = h
 		c.counts.Parked++
 		c.behind(p)
-		c.writes.must = true // it is in the log before what follows it goes out
+		c.writes.must = true // store the hold before delivering later events
 	case c.set.OnError == WaitForIt:
 	default:
 		c.park(p, h)
@@ -339,7 +343,7 @@ func (c *Core) park(p Place, h Hold) {
 	c.writes.changed(c.now)
 }
 
-// parkAt parks what a delivery was about, because its receiver says so.
+// parkAt parks the delivery's event or stream at the sink's request.
 func (c *Core) parkAt(d *Delivery, f *Failure) {
 	if c.set.Strict {
 		c.parkInOrder(d, f)
@@ -357,14 +361,14 @@ func (c *Core) parkAt(d *Delivery, f *Failure) {
 	c.park(p, c.cursor.Holds[p])
 }
 
-// leaveAlone tries an event no sooner than its receiver wants.
+// honorRetryAfter delays the next retry of an event for as long as the sink requested.
 func (c *Core) leaveAlone(p Place, after time.Duration) {
 	if h, held := c.cursor.Holds[p]; held && !h.Parked() && after > 0 {
 		c.postpone(p, after)
 	}
 }
 
-// place is what is held when the first event of a delivery fails.
+// holdKey returns the key of the hold to use if the delivery's first event fails.
 func (d *Delivery) place() Place {
 	if d.replay != nil {
 		return d.replay.place
@@ -372,7 +376,7 @@ func (d *Delivery) place() Place {
 	return d.items[0].stream.place
 }
 
-// behind lets a held stream go on behind the event that it waits at.
+// skipHeld lets a held stream continue after the event that blocks it.
 func (c *Core) behind(p Place) {
 	c.endReplay(p)
 	h := c.cursor.Holds[p]
@@ -384,12 +388,12 @@ func (c *Core) behind(p Place) {
 	c.tryAt(c.now)
 }
 
-// stop lets nothing out until somebody resumes it. The reason says what to do.
+// stop halts delivery until an operator resumes the lane. The reason must state the remedy.
 func (c *Core) stop(why string) { c.health.stopped = why }
 
 const thenResume = "; fix the cause, then run `gesta subscriptions resume`"
 
-// widen lets more out at once after a while without a failure.
+// widen increases concurrency after a period without failures.
 func (c *Core) widen() {
 	h := &c.health
 	if h.trouble || h.width >= c.set.Concurrency || h.wider.After(c.now) {

@@ -8,10 +8,10 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// With a strict order the first event that is left is the only one that can fail, so no other says whose fault that is: the
-// policy counts what its receiver has refused.
+// In strict order, only the first remaining event is ever in flight, so other streams cannot attribute its failure. The
+// error policy counts the sink's rejections instead.
 
-// refusedInOrder takes a failure where nothing may overtake: it waits, unless the policy says otherwise.
+// failedStrict handles a rejected event in strict order. The lane retries it until the error policy applies.
 func (c *Core) refusedInOrder(d *Delivery, f *Failure) {
 	if d.isLate() {
 		c.refusedLate(d, f)
@@ -32,7 +32,8 @@ func (c *Core) refusedInOrder(d *Delivery, f *Failure) {
 	h.until = c.now.Add(max(wait, f.RetryAfter))
 }
 
-// passOver applies the policy to an event that is given up. It reports whether the lane goes on behind it.
+// giveUpStrict applies the error policy to an event whose attempts are exhausted. It reports whether the lane continues
+// past the event.
 func (c *Core) passOver(it *item, f *Failure) bool {
 	switch c.set.OnError {
 	case SkipEvent:
@@ -46,7 +47,7 @@ func (c *Core) passOver(it *item, f *Failure) bool {
 	return false
 }
 
-// leaveBehind parks an event alone, where it can be seen and replayed.
+// parkSingle parks one event, so that an operator can inspect and replay it, and continues past it.
 func (c *Core) leaveBehind(it *item, f *Failure) bool {
 	at := Place{Topic: it.stream.place.Topic, Key: it.stream.place.Key, Alone: it.event.View.Revision}
 	if !c.room(at) {
@@ -62,15 +63,15 @@ func (c *Core) leaveBehind(it *item, f *Failure) bool {
 		Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Tries: tries, Since: since.UnixMilli(), Reason: short(f.Kept()),
 	}
 	c.counts.Parked++
-	c.writes.must = true // it is in the log before what follows it goes out
+	c.writes.must = true // store the hold before delivering later events
 	c.pass(it)
 	return true
 }
 
-// isLate reports whether a delivery is the replay of an event that was left behind alone.
+// isLate reports whether d replays an individually parked event.
 func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.place.Alone != 0 }
 
-// refusedLate parks an event again that was replayed. The others do not wait for it.
+// parkAgain parks an event whose replay failed. Other events do not wait for it.
 func (c *Core) refusedLate(d *Delivery, f *Failure) {
 	p := d.replay.place
 	h := c.cursor.Holds[p]
@@ -83,8 +84,8 @@ func (c *Core) refusedLate(d *Delivery, f *Failure) {
 	c.writes.changed(c.now)
 }
 
-// parkInOrder takes that no other try will help where nothing may overtake: a person has to decide, unless the
-// declaration did.
+// parkStrict handles a permanent failure in strict order. Unless the error policy skips or parks the event, the lane
+// stops for an operator.
 func (c *Core) parkInOrder(d *Delivery, f *Failure) {
 	it := d.items[0]
 	switch {
@@ -98,16 +99,16 @@ func (c *Core) parkInOrder(d *Delivery, f *Failure) {
 	}
 }
 
-// finish skips an event of the window.
+// skipItem skips an event in the window.
 func (c *Core) finish(it *item) {
 	c.counts.Skipped++
 	c.pass(it)
 }
 
-// pass goes on behind an event of the window that has not had its effect.
+// passItem marks an event in the window as complete without delivering it.
 func (c *Core) pass(it *item) {
 	it.state = done
-	if !c.set.Exact { // there it had no effect
+	if !c.set.Exact { // for a TxSink, Reached counts only committed events
 		c.cursor.Reached = max(c.cursor.Reached, it.offset())
 	}
 	c.health.tries = 0
@@ -115,7 +116,7 @@ func (c *Core) pass(it *item) {
 	c.lift()
 }
 
-// SkipFailing passes over the event that fails. Where that is tried again just now, it is given up first.
+// SkipFailing skips the failing event. If a retry is in flight, it is canceled first.
 func (c *Core) SkipFailing(now time.Time) error {
 	if c.now = now; c.undecided() {
 		return errUndecided
@@ -141,10 +142,11 @@ func (c *Core) SkipFailing(now time.Time) error {
 	return nil
 }
 
-// slowAnswer is how long a receiver may have an event before that counts as a failure for who wants to skip what fails.
+// slowResponse is how long the sink may take to respond before SkipFailing treats the event as failing and the status
+// reports the delay.
 const slowAnswer = 10 * time.Second
 
-// failing is the event that the lane waits at, if it has failed, or has no answer for long; nil: none.
+// failing returns the event that blocks the lane because it failed or has had no response for too long, or nil.
 func (c *Core) failing() *item {
 	for _, it := range c.window {
 		if it.state == done || it.stream.held {
@@ -160,12 +162,12 @@ func (c *Core) failing() *item {
 	return nil
 }
 
-// isAt reports whether an event is the one that failed last.
+// isLastFailure reports whether it is the event that failed most recently.
 func (h *health) isAt(it *item) bool {
 	return h.revision != 0 && it.event.View.Revision == h.revision && it.stream.place == h.at
 }
 
-// outSince is for how long an event has been out.
+// inFlightFor returns how long an event has been in flight.
 func (c *Core) outSince(it *item) time.Duration {
 	for _, d := range c.out {
 		if slices.Contains(d.items, it) {
@@ -175,7 +177,7 @@ func (c *Core) outSince(it *item) time.Duration {
 	return 0
 }
 
-// skipOut has the receiver let go of an event, which then counts as finished whatever becomes of it.
+// skipInFlight cancels an event's delivery. The event then counts as complete regardless of the result.
 func (c *Core) skipOut(it *item) {
 	for _, d := range c.out {
 		if len(d.items) == 1 && d.items[0] == it && !d.skipped {
@@ -185,7 +187,7 @@ func (c *Core) skipOut(it *item) {
 	}
 }
 
-// endSkipped takes what became of a delivery that was to be skipped meanwhile.
+// endSkipped records the end of a delivery that was skipped while in flight.
 func (c *Core) endSkipped(d *Delivery) {
 	c.skipping = slices.DeleteFunc(c.skipping, func(one *Delivery) bool { return one == d })
 	c.writes.must = true

@@ -5,24 +5,24 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// latest brings events into their newest form. A worker keeps the reading with which it began, so that all it delivers is
-// read by the state of the declarations that its subscription is of.
+// migrator converts events to their latest schema version. A worker keeps the schema view that it started with, so that
+// it reads all events with schemas of the same resource version as its subscription.
 type latest struct {
 	event.Reading
-	types [][]byte // those that are wanted; empty: all
+	types [][]byte // the selected event types; empty means all
 }
 
-// wants reports whether an event has a type that is wanted.
+// wants reports whether the event has one of the selected types.
 func (l *latest) wants(v *eventwire.View) bool { return len(l.types) == 0 || l.Is(v, l.types) }
 
-// form gives an event as a subscription's expressions see it.
+// migrate returns the event in the form that the subscription's expressions see.
 func (l *latest) form(recorded []byte, v *eventwire.View) ([]byte, error) {
 	v.JSON = l.Data
 	return l.Latest(recorded, v)
 }
 
-// take copies the events that a lane wants of what a reader gave, in the form in which they go out. What cannot be brought
-// into it fails when it is to go out.
+// take copies the lane's events out of the reader's buffer and migrates them. A migration error is stored in the event
+// and reported when it is delivered.
 func (s *Source) take(recorded [][]byte, keep func(*eventwire.View) bool) (events []Event, last uint64, err error) {
 	events, last, err = takeEvents(recorded, keep)
 	if err != nil || s.latest == nil {
@@ -35,11 +35,12 @@ func (s *Source) take(recorded [][]byte, keep func(*eventwire.View) bool) (event
 	return events, last, nil
 }
 
-// readable fails for an event that could not be brought into the form in which it is to go out.
+// checkMigrated returns a failure if any of the events could not be migrated.
 func readable(events []Event) error {
 	for i := range events {
 		if why := events[i].unread; why != nil {
-			return (&Failure{Fault: FaultEvent, Reason: why.Error()}).causedBy(why) // it has no value of the event
+			// safe to store: it quotes no event data
+			return (&Failure{Fault: FaultEvent, Reason: why.Error()}).causedBy(why)
 		}
 	}
 	return nil

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// ListSubscriptions lists the lanes of all nodes. Those for which nobody answers are there too, and say so.
+// ListSubscriptions returns the lanes of all nodes. Lanes that no node reports are included with an explanation.
 func (s *Server) ListSubscriptions(ctx context.Context, q *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error) {
 	if err := s.known(ctx, q.GetName()); err != nil {
 		return nil, err
@@ -45,7 +45,8 @@ func (s *Server) ListSubscriptions(ctx context.Context, q *gestav1.ListSubscript
 	return list, nil
 }
 
-// known is not_found for a subscription that is not declared. Before that is said, what was declared anywhere is waited for.
+// checkExists returns NotFound if the subscription does not exist. It refreshes the store first, so that it sees a
+// subscription that was just applied through another node.
 func (s *Server) known(ctx context.Context, name string) error {
 	if _, declared := s.store.Resource(resource.KindSubscription, name); declared || name == "" {
 		return nil
@@ -72,7 +73,7 @@ func (s *Server) list(ctx context.Context, q *gestav1.ListSubscriptionsRequest) 
 	return list, err
 }
 
-// addMissing adds the lanes that a subscription should have, and nobody has.
+// addMissing adds an entry for each lane that should exist but that no node has reported.
 func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse) {
 	type place struct {
 		subscription string

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Log is a shard, beside its leader and for one term.
+// Log provides access to a shard on its leader, for one Raft term.
 type Log interface {
 	Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
@@ -20,37 +20,37 @@ type Log interface {
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
 }
 
-// logCursor is a cursor in the log of the shard: a stream of a system topic, folded like an entity. Its events say what
-// changed, and every hundredth carries the whole.
+// logCursor stores a checkpoint in the shard's log, as a stream of a system topic that is folded like an entity. Each
+// event holds a delta, and every snapshotInterval events a commit also holds the full checkpoint.
 type logCursor struct {
 	log      Log
 	key      string
 	revision uint64
 	last     Cursor
-	changes  int  // since the whole was written
-	here     bool // it is read where the shard is led, as far as that knows it
+	changes  int  // number of deltas since the last full checkpoint
+	here     bool // read the leader's local state without a barrier
 }
 
 const (
 	cursorMoved = "cursor.moved"
 	cursorWhole = "cursor"
-	// cursorCarried is the type of an event that repeats a cursor, so that it stays when what is before it goes.
+	// cursorCarried is the type of an event that repeats a checkpoint, so that retention can delete earlier events.
 	cursorCarried = "cursor.carried"
 	wholeEvery    = 100
-	// loadBytes is how much of a cursor's stream is read at once.
+	// loadBytes is the size of one read of a checkpoint stream.
 	loadBytes = 1 << 20
 )
 
 func cursorKey(l Lane) string { return fmt.Sprintf("%s/%d", l.Subscription, l.Number) }
 
-// load reads the cursor; found is false when there is none yet.
+// load reads the checkpoint. found is false if there is none yet.
 func (k *logCursor) load(ctx context.Context) (at Cursor, found bool, err error) {
 	spec := event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(k.key), Bytes: loadBytes, Barrier: !k.here,
 		Accept: event.States{Type: cursorWhole, Versions: []uint32{1}}}
 	k.changes, at = 0, Cursor{}
 	for more := true; more; {
 		l, err := k.log.Load(ctx, spec)
-		if errs.CodeOf(err) == errs.Trimmed && spec.After > 0 { // it was written whole since
+		if errs.CodeOf(err) == errs.Trimmed && spec.After > 0 { // a full checkpoint has been written in the meantime
 			k.changes, at, spec.After = 0, Cursor{}, 0
 			continue
 		}
@@ -74,8 +74,8 @@ func (k *logCursor) load(ctx context.Context) (at Cursor, found bool, err error)
 	return at, k.revision > 0, nil
 }
 
-// write puts a cursor behind the one that is known. It repeats what has no outcome, with the id that it had, and for a while
-// what was refused. ErrMoved says that somebody else has written.
+// write appends a checkpoint after the last known one. It retries with the same event ID: indefinitely after an unknown
+// outcome, and for a limited time after a rejection. It returns ErrMoved if another worker has written a checkpoint.
 func (k *logCursor) write(ctx context.Context, c Cursor) error {
 	e := event.Event{ID: rand.Text(), Type: cursorMoved, ContentType: "application/json", Data: c.Changes(&k.last)}
 	expect := event.Expect{Kind: event.Exact, Revision: k.revision}
@@ -85,7 +85,7 @@ func (k *logCursor) write(ctx context.Context, c Cursor) error {
 		whole.Type, whole.ContentType, whole.Data = cursorWhole, "application/json", c.Encode()
 	}
 	commit := event.NewSystem(event.Cursors, k.key, expect, &e, whole)
-	commit.Frees = true // what went out is no longer held back
+	commit.Frees = true // the write releases delivered events for deletion
 	began, doubt := time.Now(), false
 	for wait := shortWait; ; wait = min(2*wait, time.Second) {
 		_, err := k.log.Append(ctx, commit)
@@ -114,7 +114,8 @@ func (k *logCursor) write(ctx context.Context, c Cursor) error {
 	}
 }
 
-// wasCarried reports whether nothing was written behind the cursor that is known but repetitions of it. They are known then.
+// wasCarried reports whether all events after the known checkpoint were written by Carry. If so, it advances the known
+// revision past them.
 func (k *logCursor) wasCarried(ctx context.Context) bool {
 	l, err := k.log.Load(ctx, event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(k.key), After: k.revision, Bytes: loadBytes, Barrier: true})
 	if err != nil || l.More || len(l.Events) == 0 {
@@ -130,7 +131,8 @@ func (k *logCursor) wasCarried(ctx context.Context) bool {
 	return true
 }
 
-// Carry repeats the cursor that a stream holds, so that all before may go. Whoever writes there does not notice.
+// Carry appends a full copy of the checkpoint in a stream, so that retention can delete the stream's earlier events.
+// The lane's worker is not affected.
 func Carry(ctx context.Context, log Log, key string) error {
 	k := logCursor{log: log, key: key}
 	at, found, err := k.load(ctx)
@@ -147,7 +149,7 @@ func Carry(ctx context.Context, log Log, key string) error {
 	return err
 }
 
-// sleep reports whether the time has passed.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

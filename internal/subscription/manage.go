@@ -10,20 +10,21 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// What people want is done by all lanes of a subscription that this node leads. It holds, and survives the worker,
-// when the call returns without an error. It is not_found where this node leads none, or none that waits at a place.
+// The operator commands in this file apply to the subscription's lanes on this node. If a call returns nil, the change
+// is durable and survives the worker. A call returns NotFound if this node runs no lane of the subscription, or none
+// that has the given hold.
 
-// Replay tries again at once what is held at a place; with the zero place, everything.
+// Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero.
 func (m *Subscriptions) Replay(ctx context.Context, name string, at Place) error {
 	return m.at(ctx, name, at, func(c *Core) error { return c.Replay(time.Now(), at) })
 }
 
-// Skip passes over the event of a stream that fails, and no other.
+// Skip skips the failing event of a stream, provided that it has the given revision.
 func (m *Subscriptions) Skip(ctx context.Context, name string, at Place, revision uint64) error {
 	return m.at(ctx, name, at, func(c *Core) error { return c.Skip(time.Now(), at, revision) })
 }
 
-// SkipFailing passes over the event that fails in a lane, whichever it is.
+// SkipFailing skips whichever event is failing in the lane.
 func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint32) error {
 	missing, skipped := m.none(name, nil), false
 	for _, r := range inLane(m.led(name, nil), &lane) {
@@ -46,7 +47,7 @@ func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint3
 	return missing
 }
 
-// inLane leaves the lanes of one number; nil: all.
+// inLane filters all by lane number. A nil lane selects every lane.
 func inLane(all []*running, lane *uint32) []*running {
 	if lane == nil {
 		return all
@@ -54,7 +55,7 @@ func inLane(all []*running, lane *uint32) []*running {
 	return slices.DeleteFunc(all, func(r *running) bool { return uint32(r.lane.Number) != *lane })
 }
 
-// at has done what concerns one stream: its lane does it, the others have nothing there.
+// applyToHold runs a command for one stream on every lane. The lanes that do not own the stream return NotFound.
 func (m *Subscriptions) at(ctx context.Context, name string, at Place, do func(*Core) error) error {
 	done, missing := at == (Place{}), m.none(name, nil)
 	for _, r := range m.led(name, nil) {
@@ -73,7 +74,7 @@ func (m *Subscriptions) at(ctx context.Context, name string, at Place, do func(*
 	return missing
 }
 
-// none is an error when nothing of a subscription is led here.
+// checkLeads returns NotFound if this node runs no lane of the subscription.
 func (m *Subscriptions) none(name string, shard *uint32) error {
 	if len(m.led(name, shard)) > 0 {
 		return nil
@@ -101,9 +102,9 @@ const (
 	lastLook  = 200 * time.Millisecond
 )
 
-// Wait returns when everything up to positions is handled, or all that there is when there are none: it has its
-// effect, or was not wanted. Shards that this node does not lead are passed over. What is parked before a position is
-// an error.
+// Wait blocks until all events up to the given positions have been delivered or filtered out. If upTo is empty, it
+// waits for the current end of each shard. It ignores shards that this node does not lead, and returns an error if an
+// event before a position is parked.
 func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.List) error {
 	for _, r := range m.led(name, nil) {
 		want := startIn(upTo, r.lane.Shard).Offset
@@ -120,14 +121,14 @@ func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.Lis
 	return m.none(name, nil)
 }
 
-// has reports whether a lane is still led here.
+// has reports whether the lane still runs on this node.
 func (m *Subscriptions) has(r *running) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lanes[laneOf{r.lane.Subscription, r.lane.Shard, r.lane.Number}] == r
 }
 
-// waitFor returns when a lane has handled everything up to an offset.
+// waitFor blocks until a lane has completed all events up to an offset.
 func (m *Subscriptions) waitFor(ctx context.Context, r *running, want uint64) error {
 	for pause := firstLook; ; pause = min(2*pause, lastLook) {
 		if !m.has(r) {
@@ -157,7 +158,7 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 	return !waits && s.Position.Offset >= upTo, nil
 }
 
-// missing says what is waited for.
+// waitReason explains why the lane has not reached the offset.
 func (s *Status) missing(upTo uint64) string {
 	for _, h := range s.Held {
 		if h.Offset <= upTo {

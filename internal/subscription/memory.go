@@ -6,25 +6,25 @@ import (
 	"sync/atomic"
 )
 
-// memory is what the lanes of a node together may hold of events that are read and not finished. Each has a share that
-// nobody can take from it, so that a receiver which is away holds up no other; beyond that, a lane may use what is left.
+// memory is the node's budget for events that have been read but are not complete. Each lane has a guaranteed share, so
+// that an unavailable sink cannot block other lanes. A lane may use more while memory is free.
 type memory struct {
 	total int64
-	lanes atomic.Int64 // also those that are about to begin
+	lanes atomic.Int64 // includes lanes that are about to start
 	held  atomic.Int64
-	// taking has lanes take room one after the other: what is free is free for one of them.
+	// reserveMu serializes reservations, so that two lanes cannot claim the same free memory.
 	taking sync.Mutex
-	// reading has room for lanes that read the log's files: each of these takes some memory too.
+	// reading is a semaphore for lanes that read segment files, since each reader uses memory too.
 	reading chan struct{}
 	waiting atomic.Int64
 }
 
 const (
-	// usualMemory is for nodes that do not say.
+	// defaultMemory is the budget if none is configured.
 	usualMemory = 64 << 20
-	// leastWindow is the share of a lane among very many: a batch of a few dozen events. One event always has room.
+	// minShare is the smallest share of a lane, enough for a few dozen events. One event always fits.
 	leastWindow = 16 << 10
-	// readingAtOnce is more than there are processors, since some wait for the disk.
+	// maxReaders exceeds the number of processors, because some readers wait for the disk.
 	readingAtOnce = 32
 )
 
@@ -35,12 +35,12 @@ func newMemory(total int64) *memory {
 	return &memory{total: total, reading: make(chan struct{}, readingAtOnce)}
 }
 
-// share is what a lane may hold in any case. The other half of the memory is for who needs more.
+// share returns a lane's guaranteed share. The other half of the budget is allocated on demand.
 func (m *memory) share() int {
 	return int(max(m.total/2/max(m.lanes.Load(), 1), leastWindow))
 }
 
-// turn waits until the log's files may be read. The function that it gives ends that, and may be called twice.
+// acquireReader waits for permission to read segment files. The returned function releases it and is idempotent.
 func (m *memory) turn(ctx context.Context) (end func(), err error) {
 	m.waiting.Add(1)
 	defer m.waiting.Add(-1)
@@ -57,15 +57,15 @@ func (m *memory) turn(ctx context.Context) (end func(), err error) {
 	}
 }
 
-// wanted reports whether somebody waits for a turn.
+// hasWaiters reports whether a lane is blocked in acquireReader.
 func (m *memory) wanted() bool { return m.waiting.Load() > 0 }
 
-// holding is what one lane has of the memory.
+// memoryAccount tracks one lane's use of the node's budget.
 type holding struct {
 	all   *memory
-	most  int // that it may have
+	most  int // the lane's maximum
 	bytes atomic.Int64
-	known int // of it, what the core has
+	known int // the part of bytes that is in the core's window
 }
 
 func (h *holding) begin(all *memory, most int) { h.all, h.most = all, most }
@@ -77,7 +77,7 @@ func (h *holding) add(bytes int) {
 	h.all.held.Add(int64(bytes))
 }
 
-// count takes how much the core has.
+// count updates the account with the current size of the core's window.
 func (h *holding) count(bytes int) {
 	if bytes != h.known {
 		h.add(bytes - h.known)
@@ -85,7 +85,7 @@ func (h *holding) count(bytes int) {
 	}
 }
 
-// free is how much the lane may take now.
+// free returns how many more bytes the lane may reserve now.
 func (h *holding) free() int {
 	limit := h.most
 	if h.all.held.Load() >= h.all.total/2 {
@@ -98,7 +98,7 @@ func (h *holding) free() int {
 	return limit - held
 }
 
-// take counts as many of the next events as there is room for, but one at least.
+// take reserves memory for as many of the events as fit, and for at least one.
 func (h *holding) take(events [][]byte) (n, bytes int) {
 	h.all.taking.Lock()
 	defer h.all.taking.Unlock()

@@ -7,17 +7,19 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Ready reports whether orders of people can be taken now: the cursor is known, and no transaction is about to move it.
+// Ready reports whether the core can accept an operator command: the checkpoint is loaded, and no transaction that
+// would move it is in flight.
 func (c *Core) Ready() bool { return c.load == have && !(c.set.Exact && len(c.out) > 0) }
 
-// Settled reports whether everything that people ordered stands where the cursor is kept.
+// Settled reports whether the effects of all operator commands have been stored in the checkpoint.
 func (c *Core) Settled() bool { return c.load == have && len(c.skipping) == 0 && c.writes.settled() }
 
-// Loads counts how often the cursor was read: an order that was not settled before the next time may be lost.
+// Loads returns how often the checkpoint has been loaded. A command that is not settled before the next load may be
+// lost.
 func (c *Core) Loads() int { return c.loads }
 
-// Restart goes to another position. What went out before will go out again, marked as repeated, and nothing is held
-// any more.
+// Restart moves the lane to another position and drops all holds. Events that were delivered before are redelivered and
+// marked as repeated.
 func (c *Core) Restart(now time.Time, at position.Position) {
 	c.now = now
 	next := Cursor{Position: at, Restart: c.restartNumber(), Repeated: max(c.cursor.Repeated, c.cursor.Position.Offset, c.sent),
@@ -31,7 +33,7 @@ func (c *Core) Restart(now time.Time, at position.Position) {
 	c.writes.must = true
 }
 
-// Replay tries again at once what is held at a place; with the zero place, everything.
+// Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero.
 func (c *Core) Replay(now time.Time, p Place) error {
 	if c.now = now; c.undecided() {
 		return errUndecided
@@ -53,7 +55,7 @@ func (c *Core) Replay(now time.Time, p Place) error {
 	return nil
 }
 
-// Skip goes on behind one event that fails. The revision is the one that the person saw: another one is not skipped.
+// Skip skips one failing event. The revision must match, so that only the event that the operator saw is skipped.
 func (c *Core) Skip(now time.Time, p Place, revision uint64) error {
 	if c.now = now; c.undecided() {
 		return errUndecided
@@ -79,7 +81,7 @@ func (c *Core) Skip(now time.Time, p Place, revision uint64) error {
 	return nil
 }
 
-// skipWaiting skips an event that the whole lane waits for.
+// skipWaiting skips an event that blocks the whole lane, and reports whether it found one.
 func (c *Core) skipWaiting(p Place, revision uint64) bool {
 	if c.health.at != p || c.health.revision != revision {
 		return false
@@ -98,12 +100,14 @@ func (c *Core) skipWaiting(p Place, revision uint64) bool {
 	return false
 }
 
-// undecided reports whether the cursor's row wants a decision of its own: nothing else may take it along.
+// needsResume reports whether the checkpoint row is lost or paused. Either state requires an explicit decision, which
+// another command must not make as a side effect.
 func (c *Core) undecided() bool { return c.known.Lost || c.known.Paused }
 
 var errUndecided = errs.New(errs.Conflict, "the subscription is stopped for another reason; check `gesta subscriptions describe` and resume it first")
 
-// Resume goes on after a stop. That a Ledger's table may be another one is noted beside it before anything else.
+// Resume continues after a stop. If a TxSink's table was lost or replaced, the checkpoint is written first to record
+// that the operator has accepted the current table.
 func (c *Core) Resume(now time.Time) {
 	c.now = now
 	c.writes.must = c.writes.must || c.known.Lost
@@ -115,16 +119,17 @@ func (c *Core) resume() {
 	h.stopped, h.until, h.rounds, h.tries = "", time.Time{}, 0, 0
 }
 
-// Stop lets nothing out until somebody resumes it.
+// Stop halts delivery until an operator resumes the lane.
 func (c *Core) Stop(f *Failure) {
 	c.health.last = f
 	c.stop(f.Error())
 }
 
-// Busy reports whether anything is out that may still be answered.
+// Busy reports whether a delivery or a checkpoint write is in flight.
 func (c *Core) Busy() bool { return len(c.out) > 0 || c.writes.out != 0 }
 
-// Last gives the cursor for a worker's end, if it has moved since it was written and no write is under way.
+// Last returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is in
+// flight.
 func (c *Core) Last(now time.Time) *Write {
 	if c.now = now; c.set.Exact || c.load != have || c.writes.out != 0 || !c.writes.dirty && !c.writes.must {
 		return nil

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// pace is how many events go out per second: an average in which the past fades, so that it needs no history.
+// rateMeter measures events per second as an exponentially weighted moving average.
 type pace struct {
 	rate float64
 	at   time.Time
 }
 
-// paceOver is the time in which the weight of an event falls to about a third.
+// rateWindow is the time constant of the average: an event's weight falls to 1/e in this time.
 const paceOver = 10 * time.Second
 
 func (p *pace) add(now time.Time, events int) {

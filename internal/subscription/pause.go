@@ -9,30 +9,30 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// pauseTimeout bounds how long a receiver is waited for that is to know of a pause.
+// pauseTimeout limits the time for writing the pause flag to sinks.
 const pauseTimeout = 10 * time.Second
 
-// Pause has the receivers that keep the cursor let no batch begin: a worker that has not heard of the pause could still
-// write. Everything else stands still as soon as the pause is declared. A nil lane stands for all.
+// Pause sets the pause flag in transactional sinks, which fences any worker that has not yet seen the pause. Other
+// lanes stop as soon as the pause is stored in the resource. A nil lane selects all lanes.
 func (m *Subscriptions) Pause(ctx context.Context, name string, lane *uint32) error {
 	err := m.setPaused(ctx, name, lane, true)
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	for m.working(name, lane) && sleep(ctx, firstLook) { // who pauses a subscription may restart it at once
+	for m.working(name, lane) && sleep(ctx, firstLook) { // the caller may restart the subscription immediately
 	}
 	return err
 }
 
-// working reports whether a lane has not taken up a pause.
+// working reports whether any selected lane has not yet applied a pause.
 func (m *Subscriptions) working(name string, lane *uint32) bool {
 	return slices.ContainsFunc(inLane(m.led(name, nil), lane), func(r *running) bool { return !r.of.paused })
 }
 
-// Resume ends what Pause did, and lets a subscription go on that has stopped by itself. One that a person has paused
-// begins as soon as that is not declared any more.
+// Resume reverses Pause, and also continues a subscription that stopped after an error. A subscription that an operator
+// paused starts as soon as the pause is removed from the resource.
 func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) error {
 	err := m.resume(ctx, name, lane)
-	for errors.Is(err, errEnded) && sleep(ctx, firstLook) { // what was declared just now has another worker begin
+	for errors.Is(err, errEnded) && sleep(ctx, firstLook) { // the resource change is replacing the worker
 		err = m.resume(ctx, name, lane)
 	}
 	return err
@@ -43,7 +43,7 @@ func (m *Subscriptions) resume(ctx context.Context, name string, lane *uint32) e
 	if failed != nil && name != "" {
 		return failed
 	}
-	for _, r := range inLane(m.led(name, nil), lane) { // those that began meanwhile too: they may have read the row before
+	for _, r := range inLane(m.led(name, nil), lane) { // includes new workers, which may have read the paused row
 		w, _ := r.state()
 		if failed == nil || !r.of.exact() {
 			r.supervisor.Resume()
@@ -56,7 +56,7 @@ func (m *Subscriptions) resume(ctx context.Context, name string, lane *uint32) e
 			return nil
 		}
 		err := w.order(ctx, resume)
-		if errors.Is(err, errMeanwhile) { // it has read the row anew, which may have settled the matter
+		if errors.Is(err, errMeanwhile) { // the worker reloaded the row, which may have cleared the stop
 			err = w.order(ctx, resume)
 		}
 		if err != nil {
@@ -69,7 +69,7 @@ func (m *Subscriptions) resume(ctx context.Context, name string, lane *uint32) e
 	return m.none(name, nil)
 }
 
-// setPaused changes the rows of all lanes that it can, and gives the first error.
+// setPaused updates the pause flag in the checkpoint rows of as many lanes as possible, and returns the first error.
 func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32, paused bool) (failed error) {
 	ctx, cancel := context.WithTimeout(ctx, pauseTimeout)
 	defer cancel()
@@ -90,7 +90,7 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 	return failed
 }
 
-// withLedger opens the lane's Ledger outside of its worker and calls f with it. A panic stops the lane.
+// withTxSink opens the lane's TxSink outside of its worker and calls f with it. A panic stops the lane.
 func (m *Subscriptions) withLedger(r *running, f func(Ledger) error) error {
 	return r.supervisor.Guard(func() error {
 		w, leave, err := m.idle(r)
@@ -102,7 +102,7 @@ func (m *Subscriptions) withLedger(r *running, f func(Ledger) error) error {
 	})
 }
 
-// idle makes a worker that does not run, to look at a lane's cursor or to change it.
+// idleWorker returns a worker that is not running, for reading or changing a lane's checkpoint.
 func (m *Subscriptions) idle(r *running) (w *worker, leave func(), err error) {
 	of := r.declared()
 	src, err := m.reads(&of, r.lane)

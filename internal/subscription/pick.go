@@ -1,7 +1,7 @@
 package subscription
 
-// pick chooses the next events that are due: those of a stream in their order, none while an earlier one of its
-// stream is unfinished elsewhere, none of a stream that is held.
+// pick selects the next batch from the window. It preserves the order of each stream, and omits streams that have a
+// hold or an event in flight.
 func (c *Core) pick() []*item {
 	c.scan++
 	if c.set.Strict {
@@ -26,7 +26,7 @@ func (c *Core) pick() []*item {
 	return picked
 }
 
-// due reports whether an event can go out now, with those of its stream that this scan found before it.
+// due reports whether an event can be sent now, together with the earlier events of its stream that this scan selected.
 func (c *Core) due(it *item) bool {
 	s := it.stream
 	return it.state == waiting && !s.held && s.out == 0
@@ -41,8 +41,8 @@ func (c *Core) pickFirst() []*item {
 	return nil
 }
 
-// pickOther chooses one event, of the stream whose last failure is the longest ago: what failed is judged by what
-// others do. A suspect is judged only by those that have not failed since they passed.
+// pickProbe selects one event from the stream that failed least recently, to provide evidence about a failure. While
+// there is a suspect, only streams that have not failed since their last success qualify.
 func (c *Core) pickOther() []*item {
 	var best *item
 	for _, it := range c.window {

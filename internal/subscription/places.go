@@ -8,9 +8,9 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// A subscription has lanes only in the shards where its topics are: elsewhere it can have no events.
+// A subscription has lanes only on the shards that hold its topics.
 
-// places are the shards of every topic; nil: all are everywhere.
+// topicShards maps each topic to its shards. A nil map means that every topic is on every shard.
 type places map[string][]uint32
 
 func (m *Subscriptions) topics() (places, <-chan struct{}) {
@@ -20,7 +20,7 @@ func (m *Subscriptions) topics() (places, <-chan struct{}) {
 	return m.o.Topics()
 }
 
-// shardsOf gives the shards where a subscription can have events, in order.
+// shardsOf returns the sorted shards that hold the subscription's topics.
 func (p places) shardsOf(s *resource.Subscription) []uint32 {
 	on := map[uint32]bool{}
 	add := func(topic string) {
@@ -45,7 +45,7 @@ func (p places) shardsOf(s *resource.Subscription) []uint32 {
 	return slices.Sorted(maps.Keys(on))
 }
 
-// lanesOf gives the lanes that subscriptions have in some shards.
+// lanesOf returns the lanes that the subscriptions need on the given shards.
 func lanesOf(all []subscription, topics places, shards map[uint32]Log) map[laneOf]subscription {
 	want := map[laneOf]subscription{}
 	for _, s := range all {

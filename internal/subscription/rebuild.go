@@ -13,37 +13,37 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// A table is rebuilt by a subscription of its own: declared like the one whose table it is, with cursors of its own, and
-// a table beside that one. Once it has everything that the live table has, its rows and cursors take the place of those
-// in one transaction, and it is withdrawn. Whoever leads a lane of it looks to that, so it outlives nodes and callers.
+// A table is rebuilt by a second subscription with the same definition, its own checkpoints and a shadow table. Once it
+// has caught up, one transaction replaces the live rows and checkpoints with its own, and the second subscription is
+// deleted. The leaders of its lanes drive this process, so it survives the loss of a node or of the caller.
 
-// Rebuilder is a Ledger whose table can be filled anew while it is in use.
+// Rebuilder is a TxSink whose table can be rebuilt while it is in use.
 type Rebuilder interface {
 	Ledger
-	// Rebuildable fails where the table cannot be rebuilt. The notes say what does not follow by itself.
+	// Rebuildable returns an error if the table cannot be rebuilt. The notes describe any steps left to the operator.
 	Rebuildable(ctx context.Context) (notes []string, err error)
-	// Shadow has the Ledger fill a table of that name, which is made like the declared one. It is called before
-	// anything else.
+	// Shadow redirects writes to a shadow table with the given name, created like the live table. It must be called
+	// before any other method.
 	Shadow(name string)
-	// Replace gives the declared table the rows of the one beside it, and the live subscription its cursors, in one
-	// transaction, if nothing is behind then. It is true as well when that was done before.
+	// Replace copies the shadow table's rows to the live table and its checkpoints to the live subscription, in one
+	// transaction, provided that the rebuild has caught up. It also returns true if this was done earlier.
 	Replace(ctx context.Context, r Replacement) (done bool, err error)
-	// Abandon removes the shadow table, and lets nobody make it again.
+	// Abandon drops the shadow table and prevents workers from recreating it.
 	Abandon(ctx context.Context, subscription string) error
 }
 
-// Replacement is a rebuilt table that is to take the place of the live one.
+// Replacement identifies a rebuild and the live subscription whose table it replaces.
 type Replacement struct {
-	// Live and Rebuilt are the subscriptions as their lanes name them; both have as many Lanes in a shard.
+	// Live and Rebuilt are subscription IDs, as in Lane.Subscription. Both have Lanes lanes per shard.
 	Live, Rebuilt string
 	Lanes         int
 }
 
-// Soon is how many events a rebuilt table may be behind when the live one is held up for it.
+// MaxSwitchLag is the rebuild's maximum lag, in events, at which the live subscription is blocked to let it catch up.
 const Soon = 10_000
 
-// Behind says how many events the cursor of a rebuilt table has to go until it has everything that a live one has. What
-// it holds back, and the live one does not, is no matter of time: then there is no end to it.
+// Behind returns the lag of a rebuild's checkpoint relative to the live one, in events. If the rebuild has a hold that
+// the live subscription lacks, waiting will not help, and the lag is math.MaxUint64.
 func Behind(live, rebuilt []byte) (events uint64, err error) {
 	var was, now Cursor
 	for _, c := range []struct {
@@ -66,14 +66,14 @@ func Behind(live, rebuilt []byte) (events uint64, err error) {
 	return reached - min(now.Position.Offset, reached), nil
 }
 
-// rebuildSuffix makes the name of the subscription that rebuilds another one's table. People cannot declare such names.
+// rebuildSuffix is appended to a subscription's name to name its rebuild. Users cannot apply such names.
 const rebuildSuffix = "@rebuild"
 
-// rebuilds gives the subscription whose table another one rebuilds.
+// rebuildTarget reports whether name is that of a rebuild, and returns the name of the live subscription.
 func rebuilds(name string) (live string, is bool) { return strings.CutSuffix(name, rebuildSuffix) }
 
-// rebuildable looks whether a subscription's table can be rebuilt, by the lanes that are led here, and counts the events
-// that it takes.
+// rebuildable checks whether the subscription's table can be rebuilt, and counts the events that the lanes on this node
+// would have to process.
 func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events uint64, notes []string, err error) {
 	for i, r := range m.led(name, nil) {
 		newest, err := m.newest(ctx, r)
@@ -107,7 +107,7 @@ func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events ui
 	return events, notes, m.none(name, nil)
 }
 
-// abandonRebuild removes the table that a rebuild fills.
+// abandonRebuild drops a rebuild's shadow table.
 func (m *Subscriptions) abandonRebuild(ctx context.Context, name string) error {
 	all := m.led(name, nil)
 	if len(all) == 0 {
@@ -116,7 +116,7 @@ func (m *Subscriptions) abandonRebuild(ctx context.Context, name string) error {
 	return m.withLedger(all[0], func(ledger Ledger) error { return ledger.(Rebuilder).Abandon(ctx, all[0].of.id) })
 }
 
-// mayRebuild refuses what no database has to be asked about.
+// validateRebuild performs the checks for a rebuild that need no database access.
 func mayRebuild(live *resource.Resource, all []resource.Resource) error {
 	refuse := func(format string, args ...any) error {
 		return errs.New(errs.Invalid, "subscription "+live.Name+" "+format, args...)
@@ -161,7 +161,8 @@ func sameTable(a, b *resource.To) bool {
 	return false
 }
 
-// rebuildOf declares the subscription that rebuilds another one's table. One that is under way stays.
+// rebuildOf returns the change that creates the rebuild of a subscription. Applying it does not affect a rebuild that
+// is in progress.
 func rebuildOf(live *resource.Resource) resource.Application {
 	return resource.Application{Actor: "rebuild", Salt: strings.ToLower(rand.Text()[:8]), Items: []resource.Item{
 		{
@@ -172,15 +173,15 @@ func rebuildOf(live *resource.Resource) resource.Application {
 }
 
 const (
-	// rebuildInterval is how often a rebuilt table is held against the live one. After each failure it takes twice as long:
-	// the live table may have been held up.
+	// rebuildInterval is how often a rebuild is compared with the live subscription. The interval doubles after each
+	// failure, because the attempt may have blocked the live table.
 	rebuildInterval    = time.Second
 	rebuildMaxInterval = 5 * time.Minute
-	// flushTimeout bounds what a lane is asked in between.
+	// flushTimeout limits the checkpoint write that precedes each comparison.
 	flushTimeout = 5 * time.Second
 )
 
-// startReplacing runs replace beside a worker; the returned function ends it.
+// startReplacing runs replace concurrently with a worker. The returned function stops it.
 func (m *Subscriptions) startReplacing(ctx context.Context, r *running, w *worker) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
@@ -194,7 +195,7 @@ func (m *Subscriptions) startReplacing(ctx context.Context, r *running, w *worke
 	}
 }
 
-// replace has a rebuilt table take the place of the live one, as soon as that can be.
+// replace repeatedly tries to switch from the live table to the rebuilt one.
 func (m *Subscriptions) replace(ctx context.Context, r *running, w *worker) {
 	for pause := rebuildInterval; sleep(ctx, pause); {
 		err := m.tryReplace(ctx, r, w)
@@ -217,14 +218,14 @@ func (m *Subscriptions) tryReplace(ctx context.Context, r *running, w *worker) e
 	mine, there := m.o.Store.Resource(resource.KindSubscription, r.name())
 	table := w.src.Ledger.(Rebuilder)
 	switch {
-	case !there || mine.ID != r.of.id: // the lane is about to end
+	case !there || mine.ID != r.of.id: // the lane is about to stop
 		return nil
 	case !declared || len(mine.Versions) > 1 || !bytes.Equal(mine.Version().Spec, live.Version().Spec) || r.of.outdated(&mine):
 		return m.redeclare(context.WithoutCancel(ctx), table, &mine, &live, declared)
 	case live.Paused || len(live.PausedLanes) > 0:
 		return errs.New(errs.Conflict, "subscription %s is paused: resume it", name)
 	}
-	// What no event moves stands in memory alone.
+	// Flush the checkpoint, because progress over filtered events is otherwise only in memory.
 	asked, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
 	err := w.order(asked, func(c *Core) error {
@@ -235,7 +236,7 @@ func (m *Subscriptions) tryReplace(ctx context.Context, r *running, w *worker) e
 		return nil
 	})
 	if err != nil || r.lane.Number > 0 {
-		return nil // its state says why
+		return nil // the lane's status reports any error
 	}
 	done, err := table.Replace(ctx, Replacement{Live: live.ID, Rebuilt: mine.ID, Lanes: r.of.lanes()})
 	if err != nil || !done {
@@ -245,13 +246,13 @@ func (m *Subscriptions) tryReplace(ctx context.Context, r *running, w *worker) e
 	return withdrawRebuild(ctx, m.o.Store, &mine)
 }
 
-// outdated reports whether events are read in another way than when a resource was declared.
+// outdated reports whether the schemas of the subscription's topics have changed since the resource was applied.
 func (s *subscription) outdated(r *resource.Resource) bool {
 	return s.mark != 0 && s.reading.Since(s.spec.Reads, r.Version().Change)
 }
 
-// redeclare gives up a rebuild whose subscription is declared otherwise by now, or its events are read otherwise, and begins the next one if it is still
-// declared at all.
+// restartRebuild abandons a rebuild whose live subscription or schemas have changed. It starts a new rebuild if the
+// live subscription still exists.
 func (m *Subscriptions) redeclare(ctx context.Context, table Rebuilder, mine, live *resource.Resource, again bool) error {
 	if err := table.Abandon(ctx, mine.ID); err != nil {
 		return err
@@ -263,8 +264,8 @@ func (m *Subscriptions) redeclare(ctx context.Context, table Rebuilder, mine, li
 	return err
 }
 
-// withdrawRebuild forgets a rebuild, unless somebody has. The next one has the same name, so it must still be the one that
-// was looked at.
+// withdrawRebuild deletes a rebuild unless it is already gone. Successive rebuilds share a name, so the deletion is
+// conditional on the ID.
 func withdrawRebuild(ctx context.Context, s Store, mine *resource.Resource) error {
 	for {
 		_, change, _ := s.Declared(mine.Kind)

@@ -8,116 +8,119 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Event is one on its way out.
+// Event is an event that is being delivered.
 type Event struct {
-	// Recorded is the encoding of gesta.v1.RecordedEvent, as the log keeps it; View has its parts.
+	// Recorded is the encoded gesta.v1.RecordedEvent, as stored in the log. View provides access to its fields.
 	Recorded []byte
 	View     eventwire.View
-	// Subscription names the one that the event goes out for, for ever.
+	// Subscription is the permanent ID of the delivering subscription.
 	Subscription string
-	// Cluster is the id with which the cluster was founded that recorded the event.
+	// Cluster is the bootstrap ID of the cluster that recorded the event.
 	Cluster string
-	// State is what the stream amounts to after the event, for a subscription that wants it; nil after a deletion.
+	// State is the entity's state after the event, if the subscription requests it. It is nil after a deletion.
 	State *event.State
-	// Restart is the time of the last restart, or new history, in milliseconds since 1970: a receiver that keeps the
-	// newest pair of restart and revision is safe from what comes late.
+	// Restart is the time of the last restart or history change, in Unix milliseconds. A sink can discard stale
+	// deliveries by tracking the highest pair of restart and revision.
 	Restart int64
-	// Repeated: it went out before somebody went back.
+	// Repeated is set if the event was already delivered before a rewind.
 	Repeated bool
-	// Late: it was parked alone, and later events of its stream may have gone before.
+	// Late is set if the event was parked individually, so that later events of its stream may have preceded it.
 	Late bool
-	// Failures is how often it has failed alone before.
+	// Failures is how often the event has already failed on its own.
 	Failures int
 
-	unread error     // it could not be brought into the form in which it is to go out
-	read   time.Time // when it came from the log
+	unread error     // set if the event could not be migrated
+	read   time.Time // when the event was read from the log
 }
 
-// Sink is a receiver that keeps no cursor: what it is given it may be given again.
+// Sink is an at-least-once destination. It does not store the checkpoint, so it may receive an event more than once.
 type Sink interface {
-	// Deliver hands over events, those of a stream in their order. Nil means that the receiver has them all; any
-	// error that it may have none, or some. An error that is no *Failure has FaultUnclear.
+	// Deliver sends events, preserving the order within each stream. A nil result means that the destination has all of
+	// them. After an error, it may have some or none. An error other than a *Failure is treated as FaultUnclear.
 	Deliver(ctx context.Context, events []Event) error
-	// Close lets go of connections. It is called once, when nothing is under way.
+	// Close releases connections. It is called once, when no call is in flight.
 	Close()
 }
 
-// Lane names the cursor that a worker moves.
+// Lane identifies the checkpoint that a worker advances.
 type Lane struct {
-	// Subscription is the name that the cursor is kept under elsewhere, made when the subscription was declared. It
-	// is never used again.
+	// Subscription is the ID under which the checkpoint is stored. It is generated when the subscription is created and
+	// is never reused.
 	Subscription string
 	Shard        uint32
-	Number       int // 0 for a subscription without lanes
+	Number       int // 0 if the subscription has a single lane
 }
 
-// Row is a lane's cursor where the effect is.
+// Row is a lane's checkpoint as stored in a TxSink.
 type Row struct {
-	// Counter rises with every transaction that writes the row.
+	// Counter is incremented by every transaction that writes the row.
 	Counter uint64
-	// Cursor is what this package wrote; empty in a row that was just made.
+	// Cursor is the encoded checkpoint. It is empty in a new row.
 	Cursor []byte
-	// Paused: a person wants no batch to begin.
+	// Paused is set by an operator to prevent new batches.
 	Paused bool
-	// Lost: Load failed with FaultStop. A Commit with the row is a person's decision to go on all the same, with the
-	// table as it is.
+	// Lost is set if Load failed with FaultStop. Passing such a row to Commit expresses an operator's decision to
+	// continue with the table in its current state.
 	Lost bool
 }
 
-// Ledger is a receiver that keeps the cursor beside the effects, so that each event has its effect once.
+// TxSink is a transactional sink. It stores the checkpoint in the same transaction as the data, which makes delivery
+// exactly-once.
 type Ledger interface {
-	// Load waits for transactions that hold the lane's row, those of an earlier leader too, and gives it. It makes
-	// the row, and the tables, when they are missing and may be made. A row whose table is gone or another one is a
-	// *Failure with FaultStop.
+	// Load returns the lane's row, after waiting for any transaction that has locked it, including one of a previous
+	// leader. It creates the row and the tables if they are missing and may be created. If the row's table has been
+	// dropped or replaced, Load returns a *Failure with FaultStop.
 	Load(ctx context.Context, lane Lane) (Row, error)
-	// Commit locks the row, writes the effects of events (there may be none) and the next cursor, and raises the
-	// counter, in one transaction. ErrMoved: the counter was another, the row is paused and there are events, or its
-	// table is gone or another one and known is not Lost; nothing was written.
-	// ErrUnknown: the transaction may have been committed, and Load says whether. Any other error: nothing was
-	// written.
+	// Commit locks the row, writes the events (there may be none) and the next checkpoint, and increments the counter,
+	// all in one transaction.
+	//
+	// It returns ErrMoved if the counter differs from known's, if the row is paused and there are events, or if the
+	// table has been dropped or replaced and known.Lost is not set. It returns ErrUnknown if the transaction may have
+	// committed, in which case Load reveals the outcome. After any error but ErrUnknown, nothing was written.
 	Commit(ctx context.Context, lane Lane, known Row, next []byte, events []Event) error
-	// Pause lets no batch begin any more, or ends that, and raises the counter: also a worker that has not heard of it
-	// finds out.
+	// Pause sets or clears the row's pause flag. It also increments the counter, so that a worker that is unaware of
+	// the change detects it.
 	Pause(ctx context.Context, lane Lane, paused bool) error
-	// Close lets go of connections. It is called once, when nothing is under way.
+	// Close releases connections. It is called once, when no call is in flight.
 	Close()
 }
 
-// Fault says whose fault a failure is.
+// Fault classifies a failure by its cause.
 type Fault uint8
 
-// The faults. Which of them a failure has, a receiver tells by codes, never by words.
+// The fault classes. A sink must derive them from error codes, never from message text.
 const (
-	// FaultUnclear: the event's or the receiver's; another stream's event decides.
+	// FaultUnclear means that either the event or the sink is the cause. Another stream's result decides.
 	FaultUnclear Fault = iota
-	// FaultEvent: the receiver would take others.
+	// FaultEvent means that the sink rejected this event but would accept others.
 	FaultEvent
-	// FaultReceiver: it would take none at the moment. Nothing is parked.
+	// FaultSink means that the sink currently accepts no events. Nothing is parked.
 	FaultReceiver
-	// FaultSize: a smaller batch may pass. Of one event alone it is FaultEvent.
+	// FaultSize means that a smaller batch may succeed. For a single event, it is equivalent to FaultEvent.
 	FaultSize
-	// FaultPassing: the same again will do, and no attempt is counted: deadlocks, forgotten statements.
+	// FaultTransient means that a retry should succeed, as after a deadlock or a lost prepared statement. It does not
+	// count as an attempt.
 	FaultPassing
-	// FaultPark: who has looked at the event says that no other try will help. Its stream is parked at once.
+	// FaultPark means that the sink has examined the event and retrying cannot help. The stream is parked immediately.
 	FaultPark
-	// FaultStop: a person must do something, and the words say what. The subscription stands still until somebody resumes it.
+	// FaultStop means that an operator must act as the message describes. The subscription stops until it is resumed.
 	FaultStop
 )
 
-// Failure is why a receiver did not take events.
+// Failure describes why a sink did not accept events. Its field names are part of the peer protocol.
 type Failure struct {
 	Fault Fault
-	// Code is the receiver's: an HTTP status, a SQLSTATE. With Table and Column it may be stored.
+	// Code is the sink's error code, such as an HTTP status or a SQLSTATE. Code, Table and Column are safe to store.
 	Code, Table, Column string
-	// Words are the receiver's own. They may quote users' data, so they are shown while the worker lives, and never
+	// Words is the sink's own error message. It may quote user data, so it is shown while the worker runs but is never
 	// stored.
 	Words string
-	// Lost: nothing is known of the event but that its receiver is gone. The first time, it is tried again at once; with
-	// FaultPassing, each time.
+	// Lost means that the connection to the sink or consumer was lost and nothing else is known. The first such failure
+	// is retried immediately. With FaultTransient, all of them are.
 	Lost bool
-	// Reason is given to be stored, instead of the code.
+	// Reason, if set, is stored instead of the code.
 	Reason string
-	// RetryAfter is how long the receiver wants to be left alone, or with FaultEvent, the event; 0: it did not say.
+	// RetryAfter is the delay that the sink requested, or 0. With FaultEvent, it applies only to the event.
 	RetryAfter time.Duration
 
 	panicked error // the recovered panic that caused the failure, if any

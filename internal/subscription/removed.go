@@ -12,14 +12,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Events may be removed while they wait here, for a receiver that is away or for consumers. They must not go out any more: people were told that nobody is
-// given them.
+// Events can be deleted while they are buffered for an unavailable sink or for consumers. They must not be delivered
+// afterwards, because deletion guarantees that they are no longer served.
 
-// onItsWay is how long after it was read an event goes out without another look at the log.
+// recheckAfter is how long after it was read an event may be delivered without checking that it still exists.
 const onItsWay = time.Second
 
-// left gives the events that nobody has removed since they were read. It fails where they went because they have waited for too long: a lane does not
-// pass over those.
+// dropDeleted returns the events that have not been deleted since they were read. It returns an error if retention has
+// trimmed one of them, because a lane must not skip those silently.
 func left(ctx context.Context, log Log, events []Event, table bool) ([]Event, error) {
 	now := time.Now()
 	waited := func(e Event) bool { return now.Sub(e.read) > onItsWay }
@@ -54,7 +54,7 @@ func left(ctx context.Context, log Log, events []Event, table bool) ([]Event, er
 	return some, nil
 }
 
-// overdue fails if the log begins behind an event that is gone.
+// checkEventTrimmed returns an error if a missing event was trimmed by retention.
 func overdue(ctx context.Context, log Log, e *Event, table bool) error {
 	_, at, err := log.Head(ctx, e.View.Topic, e.View.Key)
 	if err == nil {
@@ -67,10 +67,11 @@ func overdue(ctx context.Context, log Log, e *Event, table bool) error {
 	return unknown(err)
 }
 
-// goneWithin is how soon after the event that says so a stream's events are gone.
+// removalDelay is the time after a tombstone within which the stream's events are deleted.
 const goneWithin = 5 * time.Second
 
-// release has what is parked of a removed stream tried again: the events that failed are gone, and the receiver is to learn of it.
+// unparkDeleted schedules a retry of the parked holds of a deleted stream. The failing events will be gone by then, and
+// the sink must receive the tombstone.
 func (c *Core) release(stream Place) {
 	for p, h := range c.cursor.Holds {
 		if p.Stream() == stream && h.Parked() {
@@ -83,7 +84,7 @@ func (c *Core) release(stream Place) {
 	}
 }
 
-// unquote forgets the receiver's words of the last failure: they may have a value of what is gone.
+// redactLast discards the sink's message for the last failure, because it may quote deleted data.
 func (h *health) unquote() {
 	if h.last != nil {
 		kept := *h.last
@@ -98,13 +99,13 @@ func unknown(err error) error {
 	return &Failure{Fault: FaultPassing, Words: "cannot check whether the events still exist: " + err.Error()}
 }
 
-// offsetOf finds the first event of a read, as far as the log is here; 0: there is none.
+// firstLocalOffset returns the offset of a read's first event, or 0 if there is none. The result may be stale.
 func offsetOf(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) {
 	spec.Stale = true
 	return firstOf(ctx, log, spec)
 }
 
-// firstOf is offsetOf for all that is in the log.
+// firstOffset is like firstLocalOffset, but sees all committed events.
 func firstOf(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) {
 	spec.Limit = 1
 	r, err := log.Read(ctx, spec)
@@ -128,7 +129,7 @@ func firstOf(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) 
 	}
 }
 
-// giveLeft is give without events that were removed while they were due.
+// giveRemaining is like give, but drops events that were deleted while they were queued.
 func (h *hub) giveLeft(ctx context.Context, consumer string, most int, lease time.Duration) []*attempt {
 	for {
 		given := h.give(consumer, most, lease)

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// A held stream is tried again, and replayed, in the same way: it is read from the log at its revision, up to the
-// cursor's position, and goes out beside the others. When nothing of it is left before the position, it joins them:
-// so nothing overtakes, and the position does not know of it.
+// Retry and replay of a held stream are the same operation. The stream is read from the held revision up to the
+// checkpoint position, and delivered concurrently with the other streams. When it has caught up with the position, it
+// rejoins the window. This preserves its order and does not affect the position.
 
 const (
-	// maxReplays is how many places are replayed at once: what they read waits in memory.
+	// maxReplays limits concurrent replays, because each buffers events in memory.
 	maxReplays = 8
 )
 
@@ -19,12 +19,12 @@ type replay struct {
 	place Place
 	queue []*item
 	read  step
-	upTo  uint64 // how far the last read went
-	more  bool   // it left something out
+	upTo  uint64 // the offset limit of the last read
+	more  bool   // the last read did not return all events
 }
 
-// StreamRead asks for events of a held stream that the subscription wants: from a revision on, up to an offset, as
-// many as a batch has; with Alone, for the one event.
+// StreamRead requests up to one batch of a held stream's matching events, from a revision up to an offset. If the key
+// has Alone set, it requests only that event.
 type StreamRead struct {
 	Place    Place
 	Revision uint64
@@ -32,7 +32,7 @@ type StreamRead struct {
 	Epoch    uint64
 }
 
-// replaysDue begins to try again what is due, and reads on where the last read has gone out.
+// replaysDue starts the replays that are due, and returns a read for each replay that needs more events.
 func (c *Core) replaysDue() (reads []StreamRead) {
 	if len(c.replays) < maxReplays && !c.nextTry.After(c.now) {
 		c.beginReplays()
@@ -60,7 +60,8 @@ func (c *Core) endReplay(p Place) {
 	c.replays = slices.DeleteFunc(c.replays, func(r *replay) bool { return r.place == p })
 }
 
-// beginReplays also finds when the next one is due. What the position has not passed yet is out of a replay's reach.
+// beginReplays starts the replays that are due and computes when the next one is. A hold cannot be replayed until the
+// position has passed it.
 func (c *Core) beginReplays() {
 	c.nextTry = farFuture
 	for _, p := range slices.SortedFunc(maps.Keys(c.cursor.Holds), comparePlaces) {
@@ -78,14 +79,14 @@ func (c *Core) beginReplays() {
 	}
 }
 
-// tryAt has held places looked at from a time on.
+// scheduleRetry ensures that the holds are checked no later than the given time.
 func (c *Core) tryAt(at time.Time) {
 	if at.Before(c.nextTry) {
 		c.nextTry = at
 	}
 }
 
-// Replayed takes what StreamRead asked for; more says that the stream has more up to that offset.
+// Replayed supplies the result of a StreamRead. more is true if the stream has further events up to the offset.
 func (c *Core) Replayed(now time.Time, ask StreamRead, events []Event, more bool) {
 	c.now = now
 	r := c.replayOf(ask.Place)
@@ -102,14 +103,14 @@ func (c *Core) Replayed(now time.Time, ask StreamRead, events []Event, more bool
 	}
 }
 
-// ReplayFailed says that a held stream could not be read: it is asked for again later.
+// ReplayFailed records that a held stream could not be read. The read is retried later.
 func (c *Core) ReplayFailed(now time.Time, ask StreamRead) {
 	if c.now = now; ask.Epoch == c.epoch && c.replayOf(ask.Place) != nil {
 		c.postpone(ask.Place, time.Second)
 	}
 }
 
-// postpone ends a replay, and begins it again later.
+// postpone ends a hold's replay and schedules the next one.
 func (c *Core) postpone(p Place, after time.Duration) {
 	c.endReplay(p)
 	h := c.cursor.Holds[p]
@@ -118,8 +119,8 @@ func (c *Core) postpone(p Place, after time.Duration) {
 	c.tryAt(time.UnixMilli(h.Next))
 }
 
-// readUp goes on when a replay has nothing left to send: it reads what the position has passed meanwhile, or the
-// stream has caught up.
+// continueReplay handles a replay whose queue is empty. It requests the events that the position has passed in the
+// meantime, or releases the hold if the stream has caught up.
 func (c *Core) readUp(r *replay) {
 	if r.more || r.place.Alone == 0 && r.upTo < c.cursor.Position.Offset {
 		r.read = wanted
@@ -128,7 +129,7 @@ func (c *Core) readUp(r *replay) {
 	c.free(r.place)
 }
 
-// pickReplay chooses what goes out of the replays: an event that has failed before goes alone.
+// pickReplay selects the next batch from the replays. An event that has failed before is sent on its own.
 func (c *Core) pickReplay() ([]*item, *replay) {
 	for _, r := range c.replays {
 		if len(r.queue) == 0 || r.queue[0].state == out || r.queue[0].stream.out > 0 {
@@ -143,7 +144,7 @@ func (c *Core) pickReplay() ([]*item, *replay) {
 	return nil, nil
 }
 
-// replayed moves the place behind what has passed.
+// replayed advances a hold past a successful delivery.
 func (c *Core) replayed(d *Delivery) {
 	r, last := d.replay, d.items[len(d.items)-1]
 	r.queue = r.queue[len(d.items):]
@@ -157,7 +158,7 @@ func (c *Core) replayed(d *Delivery) {
 	}
 }
 
-// advance moves a hold behind an event that has passed.
+// advance moves a hold past a delivered event.
 func (c *Cursor) advance(p Place, last *item) {
 	if p.Alone != 0 {
 		delete(c.Holds, p)
@@ -168,7 +169,7 @@ func (c *Cursor) advance(p Place, last *item) {
 	c.Holds[p] = Hold{Revision: v.Revision + 1, Offset: v.Offset, Recorded: v.Recorded, Next: h.Next}
 }
 
-// free lets a stream join the others.
+// free releases a hold, so that its stream rejoins the window.
 func (c *Core) free(p Place) {
 	delete(c.cursor.Holds, p)
 	c.endReplay(p)

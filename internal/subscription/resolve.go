@@ -10,13 +10,13 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// resolve finds the position before the first event that a point names in a shard. From there on nothing goes unnoticed: also for start it is the
-// place before the first event that is left.
+// resolve returns the position just before the first event that a starting point selects in a shard. For the point
+// "start", this is the position before the first retained event, so that later trimming is detected.
 func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (position.Position, error) {
 	if point.Kind == event.AtPosition {
 		at, ok := point.Place().In(shard)
 		if point.Position, point.Others = at, nil; !ok {
-			point = event.Point{} // a shard that came later
+			point = event.Point{} // the shard was created later
 		}
 	}
 	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, From: point, TellEnd: true})
@@ -42,7 +42,7 @@ func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (pos
 	}
 }
 
-// beginning is where a lane begins that has no cursor.
+// startPosition returns the starting position of a lane that has no checkpoint.
 func beginning(ctx context.Context, log Log, src *Source) (position.Position, error) {
 	if src.Start.Offset > 0 {
 		return src.Start, nil

@@ -13,24 +13,24 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// rest is how far a lane came, while no worker has its cursor: somebody has paused it, or its receiver is away. So its
-// lag grows like that of any other.
+// idleLag holds a lane's progress while no worker has its checkpoint, because the lane is paused or its sink is
+// unavailable. It lets the status report a growing lag for such a lane too.
 type rest struct {
 	mu     sync.Mutex
 	known  bool
 	cursor Cursor
-	reads  *event.ReadSpec // from behind the last event that was looked at
+	reads  *event.ReadSpec // resumes after the last event that was scanned
 	keep   func(*eventwire.View) bool
-	oldest time.Time // when the first event was recorded that waits; zero: none was found yet
+	oldest time.Time // recorded time of the first pending event, or zero if none has been found
 }
 
-// peeker is a Ledger whose cursor can be read without making anything. One that follows a shard from elsewhere has no
-// copy in the log.
+// peeker is a TxSink whose checkpoint can be read without creating anything. It is needed for sinks that follow a shard
+// from another node, since those have no copy in the log.
 type peeker interface {
 	Peek(ctx context.Context, lane Lane) (Row, error)
 }
 
-// set takes the cursor that a worker had last, if it had one.
+// set records the last worker's checkpoint, if it had one.
 func (r *rest) set(at Cursor, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -38,7 +38,7 @@ func (r *rest) set(at Cursor, known bool) {
 	r.reads, r.oldest = nil, time.Time{}
 }
 
-// last is the cursor of a lane that has ended.
+// last returns the checkpoint of a lane that has stopped.
 func (r *running) last() (at Cursor, known bool) {
 	if w, _ := r.state(); w != nil {
 		return w.core.cursor, w.core.loads > 0
@@ -48,7 +48,7 @@ func (r *running) last() (at Cursor, known bool) {
 	return r.rest.cursor, r.rest.known
 }
 
-// atRest adds to a status how far the lane came.
+// idleStatus fills in the progress of a lane whose checkpoint no worker has loaded.
 func (m *Subscriptions) atRest(ctx context.Context, r *running, s *Status) error {
 	at := &r.rest
 	at.mu.Lock()
@@ -69,7 +69,7 @@ func (m *Subscriptions) atRest(ctx context.Context, r *running, s *Status) error
 	return err
 }
 
-// kept reads a lane's cursor where that changes nothing; a lane that has none is at its start.
+// storedCursor reads a lane's checkpoint without side effects. If there is none, it returns the starting position.
 func (m *Subscriptions) kept(ctx context.Context, r *running) (at Cursor, found bool, err error) {
 	defer errs.Recover(&err)
 	at = Cursor{Position: r.of.start(r.lane)}
@@ -100,8 +100,8 @@ func (m *Subscriptions) kept(ctx context.Context, r *running) (at Cursor, found 
 	return at, false, nil
 }
 
-// findOldest looks for the first event behind the cursor that the lane would deliver, and goes on where it was the last
-// time.
+// findOldest searches for the first event after the checkpoint that the lane would deliver. It resumes where the
+// previous search ended.
 func (m *Subscriptions) findOldest(ctx context.Context, r *running) error {
 	at := &r.rest
 	if at.reads == nil {
@@ -123,7 +123,7 @@ func (m *Subscriptions) findOldest(ctx context.Context, r *running) error {
 	for at.oldest.IsZero() {
 		b, err := reader.Next(ctx)
 		if errors.Is(err, io.EOF) || ctx.Err() != nil {
-			return nil // the next question looks on
+			return nil // the next status request continues the search
 		}
 		if err == nil {
 			err = at.look(b.Events)
@@ -138,7 +138,7 @@ func (m *Subscriptions) findOldest(ctx context.Context, r *running) error {
 	return nil
 }
 
-// look takes the first event that waits: what is held back, or finished ahead of others, does not.
+// scan records the time of the first pending event. It ignores events that are held or already complete.
 func (r *rest) look(recorded [][]byte) error {
 	for _, e := range recorded {
 		var v eventwire.View

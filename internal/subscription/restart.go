@@ -9,20 +9,20 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Restarting is where a subscription is to go on.
+// RestartOptions configures Restart.
 type Restarting struct {
 	From event.Point
-	// Dry changes nothing.
+	// Dry validates the restart without changing anything.
 	Dry bool
-	// Emptied: since the subscription was paused, the tables that the user's own statements write were emptied.
-	// Otherwise these would have their effect twice.
+	// Emptied confirms that the tables written by custom statements have been emptied since the subscription was
+	// paused. Otherwise, the statements would be applied twice.
 	Emptied bool
-	// Lane is one alone; nil: all.
+	// Lane selects one lane. Nil selects all.
 	Lane *uint32
 }
 
-// Restart goes to another place: what went out since will go out again. It gives how many events there are from there
-// on. One that a person has paused goes there too, and stays paused.
+// Restart moves a subscription to another position, from which events are redelivered. It returns the number of events
+// after that position. A paused subscription is moved too, and remains paused.
 func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32, to Restarting) (events uint64, err error) {
 	for _, r := range inLane(m.led(name, shard), to.Lane) {
 		var n uint64
@@ -75,7 +75,7 @@ func (m *Subscriptions) restart(ctx context.Context, r *running, to Restarting) 
 	return newest - min(at.Offset, newest), err
 }
 
-// restartCore restarts a lane's core, unless that would count things twice.
+// restartCore restarts a lane's core, unless that would apply custom statements twice.
 func (r *running) restartCore(c *Core, at position.Position, to Restarting) error {
 	emptied := to.Emptied && r.of.paused
 	if r.of.counts() && at.Offset < c.cursor.Reached && !emptied {
@@ -91,7 +91,8 @@ func (r *running) restartCore(c *Core, at position.Position, to Restarting) erro
 	return nil
 }
 
-// runOnce does what a person wants of a lane whose worker does not run: it reads the cursor, and writes what became of it.
+// runOnce executes an operator command for a lane without a running worker. It loads the checkpoint, applies do and
+// stores the result.
 func (w *worker) runOnce(ctx context.Context, do func(*Core) error) error {
 	at, row, err := w.loadCursor(ctx)
 	if err != nil && !row.Lost {

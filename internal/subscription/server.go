@@ -15,29 +15,30 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Store keeps what is declared, and what is paused; the meta group does.
+// Store holds resources and their pause state. The meta group implements it.
 type Store interface {
-	// Refresh waits until what was changed anywhere before the call is seen here.
+	// Refresh waits until all changes that were committed before the call are visible on this node.
 	Refresh(ctx context.Context) error
 	Pause(ctx context.Context, kind, name string, on bool) error
-	// PauseLane is Pause for one lane of a subscription, out of all that it has.
+	// PauseLane is like Pause for one lane. all is the subscription's total number of lanes.
 	PauseLane(ctx context.Context, name string, lane, all int, on bool) error
-	// HoldPolicy has a subscription try what fails for as long as it takes, whatever its declaration says, or ends that.
+	// HoldPolicy suspends or restores the error policy. While it is suspended, failures are retried indefinitely.
 	HoldPolicy(ctx context.Context, name string, on bool) error
 	Resource(kind, name string) (resource.Resource, bool)
 	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	Declare(ctx context.Context, a resource.Application) (effects []resource.Effect, change uint64, err error)
-	// Withdraw forgets a resource, if expect is the number of the newest change.
+	// Withdraw deletes a resource, provided that expect is the current resource version.
 	Withdraw(ctx context.Context, kind, name string, expect *uint64) error
 }
 
-// Answer is that of another node.
+// Answer is another node's response.
 type Answer struct {
 	Body []byte
 	Err  error
 }
 
-// Server is the service Subscriptions. A node answers for the shards that it leads, and asks the others for theirs.
+// Server implements the Subscriptions service. It handles the shards that this node leads, and forwards each request to
+// the other nodes for theirs.
 type Server struct {
 	gestav1.UnimplementedSubscriptionsServer
 	here   *Subscriptions
@@ -45,20 +46,21 @@ type Server struct {
 	others func(ctx context.Context, method string, body []byte) []Answer
 }
 
-// NewServer makes one. others asks all other nodes the same, which answer by AnswerPeer.
+// NewServer returns a Server. others must send a request to all other nodes, which handle it with AnswerPeer.
 func NewServer(here *Subscriptions, s Store, others func(ctx context.Context, method string, body []byte) []Answer) *Server {
 	return &Server{here: here, store: s, others: others}
 }
 
 const (
-	// methodTaken has another node wait until what is declared runs there.
+	// methodWaitApplied is the peer method that waits until a node runs the current resource version.
 	methodTaken = "subscriptions.taken"
-	// takenWait bounds how long an apply waits for that: a worker may end only when its receiver has answered.
+	// waitAppliedTimeout limits how long an apply waits for that. A worker may be unable to stop until its sink
+	// responds.
 	takenWait = 3 * time.Second
 )
 
-// Taken waits until subscriptions, and what works beside them, run at all nodes as they are declared, so that what is appended from then on does not go
-// out as it was declared before. It waits but some seconds.
+// Taken waits until subscriptions and other resource-driven workers run the current resource version on all nodes, so
+// that events appended afterwards are not delivered under an old definition. It gives up after a few seconds.
 func (s *Server) Taken(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, takenWait)
 	defer cancel()
@@ -68,7 +70,7 @@ func (s *Server) Taken(ctx context.Context) {
 	others.Wait()
 }
 
-// allTaken is taken, and the same for what works beside subscriptions.
+// waitAllApplied is like waitApplied, but also waits for the other resource-driven workers.
 func (m *Subscriptions) allTaken(ctx context.Context) {
 	m.taken(ctx)
 	if m.o.Beside != nil {
@@ -76,15 +78,15 @@ func (m *Subscriptions) allTaken(ctx context.Context) {
 	}
 }
 
-// answerTaken answers another node's Taken.
+// handleWaitApplied serves methodWaitApplied.
 func (s *Server) answerTaken(ctx context.Context) error {
 	err := s.store.Refresh(ctx)
 	s.here.allTaken(ctx)
 	return err
 }
 
-// AnswerPeer answers another node for the shards that are led here; handled is false for what is not asked of
-// subscriptions.
+// AnswerPeer handles another node's request for the shards that this node leads. handled is false if the method does
+// not belong to this package.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	if strings.Contains(method, gestav1.Subscriptions_ServiceDesc.ServiceName) {
 		s.here.begun(ctx)
@@ -116,7 +118,8 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 	return answer, true, err
 }
 
-// RestartSubscription restarts one everywhere, or nowhere if a node refuses it.
+// RestartSubscription restarts a subscription on all nodes. It performs a dry run first, so that nothing changes if any
+// node rejects the request.
 func (s *Server) RestartSubscription(ctx context.Context, q *gestav1.RestartSubscriptionRequest) (*gestav1.RestartSubscriptionResponse, error) {
 	if err := s.hasLane(ctx, q.GetName(), q.Lane); err != nil {
 		return nil, err
@@ -145,7 +148,7 @@ func (s *Server) restart(ctx context.Context, q *gestav1.RestartSubscriptionRequ
 	return &gestav1.RestartSubscriptionResponse{Events: n}, err
 }
 
-// RebuildSubscription begins to rebuild a table, unless that is under way already.
+// RebuildSubscription starts rebuilding a table, unless a rebuild is already in progress.
 func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubscriptionRequest) (*gestav1.RebuildSubscriptionResponse, error) {
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, err
@@ -185,7 +188,7 @@ func (s *Server) cancelRebuild(ctx context.Context, q *gestav1.RebuildSubscripti
 	return none, withdrawRebuild(ctx, s.store, &mine)
 }
 
-// rebuildable answers for the lanes that are led here. Nothing is declared by it.
+// rebuildable handles a rebuild request for the lanes on this node. It does not modify resources.
 func (s *Server) rebuildable(ctx context.Context, q *gestav1.RebuildSubscriptionRequest) (*gestav1.RebuildSubscriptionResponse, error) {
 	if q.GetCancel() {
 		return &gestav1.RebuildSubscriptionResponse{}, s.here.abandonRebuild(ctx, q.GetName()+rebuildSuffix)
@@ -194,7 +197,7 @@ func (s *Server) rebuildable(ctx context.Context, q *gestav1.RebuildSubscription
 	return &gestav1.RebuildSubscriptionResponse{Events: events, Notes: notes}, err
 }
 
-// ReplaySubscription replays what is held, everywhere.
+// ReplaySubscription retries blocked events on all nodes.
 func (s *Server) ReplaySubscription(ctx context.Context, q *gestav1.ReplaySubscriptionRequest) (*gestav1.ReplaySubscriptionResponse, error) {
 	_, err := everywhere(ctx, s, gestav1.Subscriptions_ReplaySubscription_FullMethodName, q, s.replay)
 	return &gestav1.ReplaySubscriptionResponse{}, err
@@ -204,7 +207,7 @@ func (s *Server) replay(ctx context.Context, q *gestav1.ReplaySubscriptionReques
 	return &gestav1.ReplaySubscriptionResponse{}, s.here.Replay(ctx, q.GetName(), Place{Topic: q.GetTopic(), Key: q.GetKey()})
 }
 
-// SkipEvent skips one, at the node that waits for it.
+// SkipEvent skips a failing event on the node whose lane it blocks.
 func (s *Server) SkipEvent(ctx context.Context, q *gestav1.SkipEventRequest) (*gestav1.SkipEventResponse, error) {
 	if (q.Lane != nil) == (q.GetTopic() != "" || q.GetRevision() > 0) {
 		return nil, errs.New(errs.Invalid, "specify either a stream and revision, or the lane with the failing event").With("field", "lane")
@@ -223,7 +226,8 @@ func (s *Server) skip(ctx context.Context, q *gestav1.SkipEventRequest) (*gestav
 	return &gestav1.SkipEventResponse{}, s.here.Skip(ctx, q.GetName(), Place{Topic: q.GetTopic(), Key: q.GetKey()}, q.GetRevision())
 }
 
-// WaitForSubscription waits everywhere, also for shards to have a leader, and for nodes that nobody stands in for.
+// WaitForSubscription waits until the subscription has caught up on all nodes. It keeps waiting while a shard has no
+// leader or a required node is unreachable.
 func (s *Server) WaitForSubscription(ctx context.Context, q *gestav1.WaitForSubscriptionRequest) (*gestav1.WaitForSubscriptionResponse, error) {
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, err

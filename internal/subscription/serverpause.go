@@ -8,26 +8,27 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// PauseSubscription pauses one where it is declared, so that it stays paused, or resumes it there; then at receivers
-// that keep the cursor, and where it has stopped. What is paused otherwise, as after a recovery, no receiver is told.
+// PauseSubscription pauses or resumes a subscription. It stores the change in the resource, which makes it durable, and
+// then applies it to transactional sinks and stopped lanes. A pause from any other cause, such as a forced recovery, is
+// not written to sinks.
 func (s *Server) PauseSubscription(ctx context.Context, q *gestav1.PauseSubscriptionRequest) (*gestav1.PauseSubscriptionResponse, error) {
 	if err := s.declarePause(ctx, q); err != nil {
 		return nil, err
 	}
 	_, err := everywhere(ctx, s, gestav1.Subscriptions_PauseSubscription_FullMethodName, q, s.pause)
 	if q.GetPaused() && errs.CodeOf(err) == errs.NotFound {
-		err = nil // it is led nowhere, and stands still
+		err = nil // no lane is running, so the pause is already in effect
 	}
 	return &gestav1.PauseSubscriptionResponse{}, s.unlessIdle(q.GetName(), err)
 }
 
-// declarePause has the meta group keep what is wanted.
+// storePause stores the requested pause state in the meta group.
 func (s *Server) declarePause(ctx context.Context, q *gestav1.PauseSubscriptionRequest) error {
 	lanes, err := s.lanesOf(ctx, q.GetName(), q.Lane)
 	if err != nil {
 		return err
 	}
-	patiently := q.WithPolicy != nil && !q.GetWithPolicy() // which is to hold when it goes on, whenever that is
+	patiently := q.WithPolicy != nil && !q.GetWithPolicy() // takes effect whenever the subscription resumes
 	if r, known := s.store.Resource(resource.KindSubscription, q.GetName()); known && !q.GetPaused() && !patiently {
 		if spec, err := r.Subscription(); err == nil && spec.Disabled {
 			return errDisabled(q.GetName())
@@ -48,7 +49,8 @@ func errDisabled(name string) error {
 	return errs.New(errs.Conflict, "subscription %s is disabled; apply it without disabled: true to enable it", name)
 }
 
-// lanesOf says how many lanes a subscription has in a shard. One that is asked for and is not there is invalid.
+// lanesOf returns the subscription's number of lanes per shard, or an Invalid error if the given lane does not exist.
+// It returns 0 if lane is nil.
 func (s *Server) lanesOf(ctx context.Context, name string, lane *uint32) (int, error) {
 	if lane == nil {
 		return 0, nil

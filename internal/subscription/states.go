@@ -11,12 +11,13 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// StateOf is the state of an entity after one of its events: what the event's commit carried, where that is as the
-// entity's handlers write states now, else what their fold makes, as JSON where that can be. Carried may be nil. The error is gone for one that is deleted by
-// then, and unavailable where no handler can make it now.
+// StateOf returns an entity's state after one of its events. It uses the snapshot in the event's commit (carried, which
+// may be nil) if the handlers still write that format. Otherwise, it folds the events. The state is JSON if possible.
+// The error is Gone if the entity was deleted at that revision, and Unavailable if no handler can compute the state
+// now.
 type StateOf func(ctx context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error)
 
-// asCarried is the StateOf of a receiver that takes states as they are stored.
+// storedSnapshot is the StateOf for sinks that accept snapshots exactly as stored.
 func asCarried(_ context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error) {
 	if carried == nil {
 		return nil, errs.New(errs.Invalid, "revision %d of %s/%s was appended without a snapshot", revision, kind, key)
@@ -25,13 +26,13 @@ func asCarried(_ context.Context, kind, key string, revision uint64, carried *ev
 }
 
 const (
-	// statesAtOnce is how many states a delivery has made at a time: commands wait for the same handlers.
+	// stateConcurrency limits how many states a delivery computes at once, because commands share the same handlers.
 	statesAtOnce = 32
-	// mostStates bounds the states of one delivery; with more it is made smaller.
+	// maxStateBytes limits the total size of a delivery's states. A larger delivery is split.
 	mostStates = 16 << 20
 )
 
-// StateData is the state for expressions: nil after a deletion alone.
+// StateData returns the state for use in expressions. It is nil only if State is nil, as after a deletion.
 func (e *Event) StateData() []byte {
 	switch {
 	case e.State == nil:
@@ -42,7 +43,7 @@ func (e *Event) StateData() []byte {
 	return e.State.Data
 }
 
-// addStates gives events the states after them. None goes out without.
+// addStates sets the State of each event, if the subscription requests states. Any error fails the whole delivery.
 func (w *worker) addStates(ctx context.Context, events []Event) error {
 	if w.src.State == nil {
 		return nil
@@ -80,7 +81,7 @@ func (w *worker) addStates(ctx context.Context, events []Event) error {
 	return nil
 }
 
-// stateAfter is the state after an event; nil after a deletion.
+// stateAfter returns the entity's state after an event, or nil after a deletion.
 func (w *worker) stateAfter(ctx context.Context, v *eventwire.View) (*event.State, error) {
 	if string(v.Type) == event.Tombstone {
 		return nil, nil

@@ -20,46 +20,47 @@ import (
 // The states of a lane.
 const (
 	Running  = "running"
-	Retrying = "retrying" // nothing goes out at the moment, and it is tried again
-	Stopped  = "stopped"  // until somebody resumes it
+	Retrying = "retrying" // delivery is failing and being retried
+	Stopped  = "stopped"  // until an operator resumes the lane
 	Paused   = "paused"
 	Starting = "starting"
 )
 
-// Status is how a lane is.
+// Status describes the current state of a lane.
 type Status struct {
 	Subscription string
 	Shard        uint32
 	Lane         int
 	State        string
-	// Reason says why nothing goes out, and what to do where somebody must.
+	// Reason explains why the lane is stalled, and what the operator must do, if anything.
 	Reason string
-	// Position is what is handled; Head where the shard ends, in events of users.
+	// Position is the checkpoint position. Head is the offset of the shard's newest user event.
 	Position position.Position
 	Head     uint64
-	// Reached is the newest event that was handled; 0: none was.
+	// Reached is the offset of the newest delivered event, or 0 if there is none.
 	Reached uint64
-	// Oldest is when the first event was recorded that waits, Held left out; zero: none does.
+	// Oldest is the recorded time of the first pending event, excluding Held. It is zero if there is none.
 	Oldest time.Time
 	Counts Counts
-	// LastError is the last failure with the receiver's own words, which may quote data.
+	// LastError is the last failure including the sink's message, which may quote user data.
 	LastError  string
 	Held       []Held
 	Unanswered Unanswered
-	// Rate is how many events go out per second.
+	// Rate is the number of events delivered per second.
 	Rate float64
-	// PolicyHeld: what fails is tried again for as long as it takes, whatever the declaration says.
+	// PolicyHeld is set while the error policy is suspended and failures are retried indefinitely.
 	PolicyHeld bool
 
-	// loaded: the worker has its cursor. Otherwise last is the one that it had before, if any.
+	// loaded is set if the worker has loaded its checkpoint. Otherwise, last is its previous checkpoint, if any.
 	loaded bool
 	last   *Cursor
 }
 
-// Lag is how many events of the shard are not handled, at the time of asking.
+// Lag returns the number of the shard's events after the checkpoint position.
 func (s *Status) Lag() uint64 { return s.Head - min(s.Position.Offset, s.Head) }
 
-// Undelivered is when the oldest event was recorded that has not had its effect, parked or not; zero: there is none.
+// Undelivered returns the recorded time of the oldest undelivered event, including parked ones, or zero if there is
+// none.
 func (s *Status) Undelivered() time.Time {
 	oldest := s.Oldest
 	for _, h := range s.Held {
@@ -70,13 +71,13 @@ func (s *Status) Undelivered() time.Time {
 	return oldest
 }
 
-// Held is a stream, or an event of one, that waits.
+// Held is a blocked stream or event, with its hold.
 type Held struct {
 	Place
 	Hold
 }
 
-// Status says how the lane is, as far as its core knows.
+// Status returns the part of the lane's status that the core knows.
 func (c *Core) Status(now time.Time) Status {
 	s := Status{State: Running, Counts: c.counts, Rate: c.pace.on(now), loaded: c.load == have}
 	if s.stand(&c.cursor); !s.loaded && c.loads > 0 {
@@ -99,7 +100,7 @@ func (c *Core) Status(now time.Time) Status {
 	default:
 		if stale := c.writes.stale(now); stale != "" {
 			s.State, s.Reason = Retrying, stale
-		} else if since := c.oldestOut(); !since.IsZero() && now.Sub(since) >= slowAnswer && !c.set.Shared { // consumers take their time
+		} else if since := c.oldestOut(); !since.IsZero() && now.Sub(since) >= slowAnswer && !c.set.Shared { // slow consumers are normal
 			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
 		}
 	}
@@ -109,7 +110,7 @@ func (c *Core) Status(now time.Time) Status {
 	return s
 }
 
-// stand takes from a cursor how far the lane came.
+// setProgress copies the position and holds from a checkpoint.
 func (s *Status) stand(at *Cursor) {
 	s.Position, s.Reached, s.Held = at.Position, at.Reached, nil
 	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), comparePlaces) {
@@ -117,7 +118,7 @@ func (s *Status) stand(at *Cursor) {
 	}
 }
 
-// oldestOut is when the first delivery went out that has no answer; zero: there is none.
+// oldestInFlight returns the start time of the oldest in-flight delivery, or zero if there is none.
 func (c *Core) oldestOut() (at time.Time) {
 	for _, d := range c.out {
 		at = sooner(at, d.at)
@@ -139,18 +140,18 @@ func (c *Core) unproven() string {
 		c.health.revision, c.health.at, c.skips(c.health.at, c.health.revision))
 }
 
-// skips is the command that passes over an event.
+// skipCommand returns the CLI command that skips an event.
 func (c *Core) skips(at Place, revision uint64) string {
 	stream := at.Stream().String()
 	if strings.ContainsFunc(stream, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-:@", r)
 	}) {
-		stream = "'" + strings.ReplaceAll(stream, "'", `'\''`) + "'" // for a shell
+		stream = "'" + strings.ReplaceAll(stream, "'", `'\''`) + "'" // shell quoting
 	}
 	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", c.set.Name, stream, revision)
 }
 
-// Lanes says how the lanes of a subscription are that this node leads; an empty name stands for all.
+// Lanes returns the status of the subscription's lanes on this node. An empty name selects all subscriptions.
 func (m *Subscriptions) Lanes(ctx context.Context, name string) ([]Status, error) {
 	led := m.led(name, nil)
 	all := m.statuses(ctx, led)
@@ -162,7 +163,7 @@ func (m *Subscriptions) Lanes(ctx context.Context, name string) ([]Status, error
 	return all, ctx.Err()
 }
 
-// askedAtOnce bounds how many lanes are asked at a time: one that does not answer must not hold up the others.
+// statusConcurrency is how many lanes are queried at once, so that an unresponsive lane does not delay the others.
 const askedAtOnce = 64
 
 func (m *Subscriptions) statuses(ctx context.Context, lanes []*running) []Status {
@@ -181,7 +182,7 @@ func (m *Subscriptions) statuses(ctx context.Context, lanes []*running) []Status
 	return all
 }
 
-// led gives the lanes led here, in order; shard nil: of all shards.
+// localLanes returns the subscription's lanes on this node, sorted. An empty name or a nil shard selects all.
 func (m *Subscriptions) led(name string, shard *uint32) (all []*running) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -213,7 +214,7 @@ func (r *running) state() (w *worker, why string) {
 	return r.worker, r.why
 }
 
-// status says how a lane is now, whether or not it has a worker.
+// status returns a lane's current status, whether or not it has a worker.
 func (m *Subscriptions) status(ctx context.Context, r *running) Status {
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
@@ -259,7 +260,8 @@ func (m *Subscriptions) status(ctx context.Context, r *running) Status {
 	return s
 }
 
-// newest is the offset of a shard's newest event of users. Of one that may be led elsewhere, its leader says so.
+// newest returns the offset of the shard's newest user event. If the shard may be led by another node, it asks the
+// leader.
 func (m *Subscriptions) newest(ctx context.Context, r *running) (uint64, error) {
 	if !r.far {
 		newest, _ := m.o.Shard(r.lane.Shard)

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Receiver is one of the two.
+// Receiver holds an opened sink. Exactly one of its fields is set.
 type Receiver struct {
 	Sink   Sink
 	Ledger Ledger
@@ -31,41 +31,43 @@ func (r Receiver) close() {
 	}
 }
 
-// Factory opens the receiver that a subscription is declared to have. It does not wait for another system; an error
-// is one of the declaration, or a secret that is not there.
+// Factory opens the sink of a subscription. It must not wait for an external system. An error means that the definition
+// is invalid or that a secret is missing.
 type Factory func(s *resource.Subscription) (Receiver, error)
 
-// Options is what Subscriptions are made of.
+// Options holds the dependencies of Subscriptions.
 type Options struct {
-	// Declared lists the resources of a kind; the channel is closed when any is another one.
+	// Declared returns the resources of a kind, the resource version, and a channel that is closed on the next change.
 	Declared func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
-	// Topics gives the shards of every topic; the channel is closed when there is another topic, or one less. Nil: all are on every shard.
+	// Topics returns the shards of each topic, and a channel that is closed when a topic is created or deleted. If it
+	// is nil, every topic is on every shard.
 	Topics func() (all map[string][]uint32, changed <-chan struct{})
-	// Factories are the receivers that this program has, by their names in a declaration's `to`.
+	// Factories maps each sink type in a subscription's `to` to its implementation in this build.
 	Factories map[string]Factory
-	// Compile makes a condition of an expression. It is used by one goroutine at a time.
+	// Compile compiles a filter expression. The result is used by one goroutine at a time.
 	Compile func(expression string) (Condition, error)
-	// Mine reports whether the files of a node are those of this one; an empty name is that of the only node.
+	// Mine reports whether node names this node, for SQLite files. An empty name refers to the only node.
 	Mine func(node string) bool
-	// JSON gives the data of an event as JSON for expressions, where they are of another form; nil: nobody knows any.
+	// JSON converts non-JSON event data to JSON for expressions. It may be nil.
 	JSON func(*eventwire.View) []byte
-	// Reading is how events are read by what is declared now; nil: as they are stored.
+	// Reading returns the current schema view. If it is nil, events are read as stored.
 	Reading func() event.Reading
-	// State gives the states after events.
+	// State computes an entity's state after an event.
 	State StateOf
-	// Commands opens the receiver that sends events as commands to entities; id names the subscription for ever.
+	// Commands opens the sink that sends events as commands to entities. id is the subscription's permanent ID.
 	Commands func(id string, s *resource.Subscription) (Sink, error)
-	// Shard gives the offset of a shard's newest event, and whether appends wait there: then deliveries wait a little.
+	// Shard returns the offset of a shard's newest event and reports whether appends are queued, in which case
+	// deliveries yield briefly.
 	Shard func(number uint32) (newest uint64, busy bool)
-	// Store keeps what is declared, for tables that are rebuilt.
+	// Store is used to create and delete rebuilds.
 	Store Store
-	// Nodes is the way to those of the cluster; nil: there is one.
+	// Nodes provides calls to other nodes. It is nil on a single node.
 	Nodes Nodes
-	// Cluster gives the id with which the cluster was founded; nil: there is none.
+	// Cluster returns the cluster's bootstrap ID. It may be nil.
 	Cluster func() string
-	// Beside waits until what else works by declarations runs as they are now; nil: nothing does.
+	// WaitOtherWorkers, if not nil, waits until other resource-driven workers run the current resource version.
 	Beside func(ctx context.Context)
-	// Memory bounds what all of them hold of events that wait; 0: 64 MiB.
+	// Memory limits the buffered events of all lanes, in bytes. The default is 64 MiB.
 	Memory int64
 	Logger *slog.Logger
 }
@@ -77,64 +79,65 @@ type Subscriptions struct {
 
 	mu    sync.Mutex
 	lanes map[laneOf]*running
-	hubs  map[string]*hub // of subscriptions that consumers share, by their IDs
-	// totals are those of all that had a worker here, by their IDs.
+	hubs  map[string]*hub // consumer groups, by subscription ID
+	// totals holds the counters of every subscription that has had a worker on this node, by ID.
 	totals map[string]*totals
-	// declared are the IDs of those that there are, by the newest change that was heard of.
+	// declared is the set of subscription IDs as of declaredVersion, the newest resource version seen.
 	declared   map[string]bool
 	declaredBy uint64
-	uptake     resource.Uptake // of the calls of keep that are under way
+	uptake     resource.Uptake // resource versions applied by the active supervise calls
 
 	noted noted
 }
 
-// laneOf names a lane by its subscription's name for others.
+// laneKey identifies a lane by subscription ID, shard and number.
 type laneOf struct {
 	id    string
 	shard uint32
 	lane  int
 }
 
-// running is a lane that is led here.
+// laneRunner is a lane that runs on this node.
 type running struct {
 	of     subscription
 	lane   Lane
 	log    Log
-	far    bool // the shard may be led elsewhere
+	far    bool // the shard may be led by another node
 	cancel context.CancelFunc
 	done   chan struct{}
 
 	supervisor *errs.Supervisor
 
 	mu     sync.Mutex
-	worker *worker // nil while there is none
-	why    string  // there is none
+	worker *worker // nil if no worker is running
+	why    string  // why there is no worker
 
-	head atomic.Uint64 // where the shard ended when that was known last
+	head atomic.Uint64 // last known end of the shard
 	rest rest
 }
 
-// NewSubscriptions makes them; Lead has them work.
+// NewSubscriptions returns a Subscriptions with no lanes. Call Lead and Follow to run them.
 func NewSubscriptions(o Options) *Subscriptions {
 	return &Subscriptions{
 		o: o, memory: newMemory(o.Memory), lanes: map[laneOf]*running{}, hubs: map[string]*hub{}, totals: map[string]*totals{},
 	}
 }
 
-// Lead runs all that reads a shard, beside its leader, until ctx ends.
+// Lead runs the lanes of a shard on its leader until ctx is done.
 func (m *Subscriptions) Lead(ctx context.Context, shard uint32, log Log) {
 	m.keep(ctx, func() map[uint32]Log { return map[uint32]Log{shard: log} }, func(s *subscription) bool { return s.spec.To.SQLite == nil })
 }
 
-// Follow runs what fills files of this node, for all shards, wherever these are led, until ctx ends.
+// Follow runs the subscriptions that write to this node's SQLite files until ctx is done. It reads all shards,
+// regardless of which nodes lead them.
 func (m *Subscriptions) Follow(ctx context.Context, shards func() map[uint32]Log) {
 	m.keep(ctx, shards, func(s *subscription) bool { return s.spec.To.SQLite != nil && m.o.Mine(s.spec.To.SQLite.NodeID) })
 }
 
-// lookAgain is how long a shard that is new may wait for a subscription that follows all.
+// shardPollInterval is how often supervise checks for new shards.
 const lookAgain = time.Second
 
-// keep runs some subscriptions of some shards, as they are declared.
+// supervise keeps the lanes of the selected subscriptions and shards in line with the resources until ctx is done.
 func (m *Subscriptions) keep(ctx context.Context, shards func() map[uint32]Log, which func(*subscription) bool) {
 	here := map[laneOf]*running{}
 	took, end := m.uptake.Begin()
@@ -168,7 +171,7 @@ func (m *Subscriptions) keep(ctx context.Context, shards func() map[uint32]Log, 
 	}
 }
 
-// declaredNow lists what is declared, and how events are read by the same state of the declarations.
+// currentResources returns the subscription resources and a schema view of the same resource version.
 func (m *Subscriptions) declaredNow() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.Reading) {
 	for {
 		all, change, changed = m.o.Declared(resource.KindSubscription)
@@ -181,20 +184,21 @@ func (m *Subscriptions) declaredNow() (all []resource.Resource, change uint64, c
 	}
 }
 
-// begun waits a moment until what was declared just now runs here: who declares a subscription may ask for it at once.
+// waitStarted briefly waits until this node runs the current resource version, because a client may query a
+// subscription immediately after applying it.
 func (m *Subscriptions) begun(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
 	m.taken(ctx)
 }
 
-// taken waits until what was declared just now runs here, and nothing that was declared before.
+// waitApplied waits until this node runs the current resource version and no earlier one.
 func (m *Subscriptions) taken(ctx context.Context) {
 	_, change, _ := m.o.Declared(resource.KindSubscription)
 	m.uptake.Wait(ctx, change)
 }
 
-// other returns when something else is declared, or there are other topics, or more shards.
+// waitForChange blocks until the resources, the topics or the number of shards change, or ctx is done.
 func other(ctx context.Context, declared, laid <-chan struct{}, more func() bool) {
 	look := time.NewTicker(lookAgain)
 	defer look.Stop()
@@ -211,8 +215,8 @@ func other(ctx context.Context, declared, laid <-chan struct{}, more func() bool
 	}
 }
 
-// reconcile ends the lanes that are not wanted so any more, and then begins those that are. One that is declared anew
-// goes on from its cursor.
+// reconcile stops the lanes that are obsolete or have changed, and then starts the missing ones. A changed lane resumes
+// from its checkpoint.
 func (m *Subscriptions) reconcile(ctx context.Context, here map[laneOf]*running, want map[laneOf]subscription, shards map[uint32]Log) {
 	ended := map[laneOf]*running{}
 	var noting sync.WaitGroup
@@ -249,7 +253,8 @@ func (m *Subscriptions) reconcile(ctx context.Context, here map[laneOf]*running,
 	}
 }
 
-// expect has the lanes that will begin count before the first does: it would have the room of all.
+// reserveShares registers all new lanes with the memory budget before any of them starts. Otherwise, the first would
+// receive the shares of all.
 func (m *Subscriptions) expect(here map[laneOf]*running, want map[laneOf]subscription) {
 	for at, s := range want {
 		if here[at] == nil && !s.paused {
@@ -258,8 +263,8 @@ func (m *Subscriptions) expect(here map[laneOf]*running, want map[laneOf]subscri
 	}
 }
 
-// notePlace has the cursor written, if that can be soon: what the old declaration has left out is not for the new one, and one that is paused has
-// no worker that knows what it has passed by.
+// flushCheckpoint writes the lane's checkpoint if that is possible quickly. A new definition must not see events that
+// the old one filtered out, and a paused lane has no worker that remembers its progress.
 func (r *running) notePlace(ctx context.Context) {
 	w, _ := r.state()
 	if w == nil {
@@ -267,14 +272,14 @@ func (r *running) notePlace(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*statusWait)
 	defer cancel()
-	w.status(ctx, math.MaxUint64) // has the reader say how far it is
+	w.status(ctx, math.MaxUint64) // makes the reader report its position
 	_ = w.order(ctx, func(c *Core) error {
 		c.writes.must = c.writes.must || !c.undecided()
 		return nil
-	}) // where that fails, some more events go out
+	}) // on failure, some events may be delivered again
 }
 
-// declared is what the lane belongs to, under its newest name.
+// definition returns the lane's subscription, with its current name.
 func (r *running) declared() subscription {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -287,7 +292,7 @@ func (r *running) rename(s subscription) {
 	r.of.name = s.name
 }
 
-// forget waits for a lane's end.
+// forget waits for a lane to stop and unregisters it.
 func (m *Subscriptions) forget(at laneOf, r *running) {
 	<-r.done
 	m.mu.Lock()
@@ -323,7 +328,7 @@ func (m *Subscriptions) start(ctx context.Context, at laneOf, s subscription, lo
 // run runs a lane until ctx is done or a panic stops it. If the lane fails to start, run retries with backoff.
 func (m *Subscriptions) run(ctx context.Context, r *running, say *slog.Logger) {
 	defer func() {
-		if r.supervisor.Err() != nil { // the status now comes from the stored cursor
+		if r.supervisor.Err() != nil { // the status now comes from the stored checkpoint
 			r.set(nil, "")
 			r.rest.set(Cursor{}, false)
 		}
@@ -364,7 +369,7 @@ func (r *running) set(w *worker, why string) {
 	r.worker, r.why = w, why
 }
 
-// source makes of a declaration what a lane reads, and opens its receiver.
+// source returns a lane's Source, with its sink opened, and its delivery settings.
 func (m *Subscriptions) source(s *subscription, lane Lane) (src Source, set Settings, err error) {
 	if src, err = m.reads(s, lane); err != nil {
 		return src, set, err
@@ -382,11 +387,12 @@ func (m *Subscriptions) source(s *subscription, lane Lane) (src Source, set Sett
 		return src, set, err
 	}
 	src.Sink, src.Ledger = receiver.Sink, receiver.Ledger
-	src.Copied = src.Ledger != nil && s.spec.To.SQLite == nil // what follows a shard from elsewhere cannot write there
+	// a SQLite lane may run on a node that cannot write to the shard
+	src.Copied = src.Ledger != nil && s.spec.To.SQLite == nil
 	return src, s.settings(), nil
 }
 
-// open opens the receiver that is declared. What rebuilds a table fills another one beside it.
+// open opens the subscription's sink. For a rebuild, it directs the sink to the shadow table.
 func (m *Subscriptions) open(s *subscription) (Receiver, error) {
 	open := m.o.Factories[s.spec.To.Kind()]
 	if open == nil {
@@ -400,13 +406,12 @@ func (m *Subscriptions) open(s *subscription) (Receiver, error) {
 }
 
 const (
-	// busyWait is how long a delivery waits at a time while appends do, and busyTimes how often: so a sink never
-	// stands still.
+	// While appends are queued, a delivery waits for busyWait up to maxBusyWaits times. The limit prevents starvation.
 	busyWait  = 5 * time.Millisecond
 	busyTimes = 10
 )
 
-// Take lets appends go first.
+// Take implements Throttle. It briefly delays a delivery while appends are queued on the shard.
 func (m *Subscriptions) Take(ctx context.Context, shard uint32) error {
 	for range busyTimes {
 		if _, busy := m.o.Shard(shard); !busy {

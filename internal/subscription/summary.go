@@ -6,24 +6,24 @@ import (
 	"time"
 )
 
-// Others stands for the subscriptions that have no Summary of their own.
+// Others is the name of the Summary that aggregates all subscriptions without their own.
 const Others = "(other)"
 
-// Summary is how a subscription is on this node: all of its lanes that have their worker here.
+// Summary aggregates the status of a subscription's lanes on this node.
 type Summary struct {
 	Subscription string
-	// States has the number of lanes in each state.
+	// States holds the number of lanes in each state.
 	States map[string]int
 	Lag    uint64
-	// Oldest and Undelivered are the earliest of the lanes.
+	// Oldest and Undelivered are the minimum over all lanes.
 	Oldest, Undelivered time.Time
 	Parked              int
-	// What happened on this node since it started.
+	// Counters since this node started.
 	Delivered, Attempts, Failures, Skipped, Unanswered uint64
 }
 
-// Summaries gives those of the first subscriptions that are declared, in the order of their names, so that all nodes
-// choose the same; the first summary is that of all others.
+// Summaries returns summaries for the first limit subscriptions by name, so that all nodes choose the same ones. The
+// first element aggregates all other subscriptions.
 func (m *Subscriptions) Summaries(ctx context.Context, most int) []*Summary {
 	named := m.firstNames(most)
 	lanes := m.led("", nil)
@@ -32,7 +32,7 @@ func (m *Subscriptions) Summaries(ctx context.Context, most int) []*Summary {
 	for i, s := range m.statuses(ctx, lanes) {
 		sum := all[0]
 		if _, found := slices.BinarySearch(named, s.Subscription); found {
-			if sum = all[len(all)-1]; sum.Subscription != s.Subscription { // lanes are in order
+			if sum = all[len(all)-1]; sum.Subscription != s.Subscription { // lanes are sorted by name
 				sum = &Summary{Subscription: s.Subscription, States: map[string]int{}}
 				all = append(all, sum)
 			}

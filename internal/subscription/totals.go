@@ -2,19 +2,18 @@ package subscription
 
 import "sync/atomic"
 
-// totals count what became of a subscription's events on this node since it started. They outlive workers, so that they
-// never fall.
+// totals holds a subscription's counters on this node. They outlive workers, so they never decrease.
 type totals struct {
 	delivered, attempts, failures, skipped, unanswered atomic.Uint64
 }
 
-// counted is what a worker has added to the totals.
+// counted holds the counts that a worker has already added to the totals.
 type counted struct {
 	Counts
 	unanswered uint64
 }
 
-// count adds what happened since the last call.
+// count adds the worker's activity since the last call to the totals.
 func (w *worker) count() {
 	now := counted{w.core.counts, w.src.unanswered().Count}
 	t, before := w.src.totals, w.counted
@@ -29,7 +28,7 @@ func (w *worker) count() {
 	w.counted = now
 }
 
-// totalsOf gives those of a subscription, by its ID.
+// totalsOf returns the totals of the subscription with the given ID, creating them if necessary.
 func (m *Subscriptions) totalsOf(id string) *totals {
 	m.mu.Lock()
 	defer m.mu.Unlock()

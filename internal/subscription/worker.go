@@ -15,33 +15,33 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Source is what a lane reads, and to whom it brings it.
+// Source describes the events that a lane reads and the sink that receives them.
 type Source struct {
 	Lane Lane
-	// Spec chooses the events: scope, topic and filters. Keep, if not nil, looks at those that are left.
+	// Spec selects events by scope, topic and filters. Keep, if not nil, filters them further.
 	Spec event.ReadSpec
 	Keep func(*eventwire.View) bool
-	// Start is where a lane begins that has no cursor; an offset of 0 is before the first event that is left then.
+	// Start is the position of a lane that has no checkpoint. Offset 0 means before the first retained event.
 	Start position.Position
-	// Sink or Ledger is the receiver; the worker does not close it.
+	// Either Sink or TxSink is set. The worker does not close it.
 	Sink   Sink
 	Ledger Ledger
-	// Copied: the log has a copy of a Ledger's cursor.
+	// Copied is set if the log keeps a copy of the TxSink's checkpoint.
 	Copied bool
-	// Refill begins a Ledger that has lost its cursor where the lane began; otherwise somebody has to say how to go on.
+	// Refill restarts a TxSink that has lost its checkpoint from Start. Otherwise, the lane stops for an operator.
 	Refill bool
-	// State gives states, for a subscription that wants them with its events; else nil.
+	// State computes entity states. It is nil unless the subscription requests them.
 	State StateOf
-	// Cluster is Event.Cluster.
+	// Cluster is the value for Event.Cluster.
 	Cluster string
 
-	json   func(*eventwire.View) []byte // Options.JSON, or that of the reading
-	latest *latest                      // nil: events go out as they are stored
-	totals *totals                      // of the subscription; nil: nobody counts
-	memory *memory                      // of the node; nil: the worker has some of its own
+	json   func(*eventwire.View) []byte // Options.JSON, or the converter of the schema view
+	latest *latest                      // nil if events are delivered as stored
+	totals *totals                      // the subscription's counters; may be nil
+	memory *memory                      // the node's budget; if nil, the worker gets its own
 }
 
-// worker runs the core of one lane, for one term of the shard's leader.
+// worker runs the Core of one lane and performs its I/O, for one term of the shard's leader.
 type worker struct {
 	src   Source
 	log   Log
@@ -56,28 +56,28 @@ type worker struct {
 	done   chan struct{}
 	group  sync.WaitGroup
 	orders []*order
-	// follower reads the log for the epoch, until reading is called.
+	// follower reads the log for the current epoch until stopReading is called.
 	epoch    uint64
 	follower *follower
 	reading  context.CancelFunc
-	sharing  context.Context // of what consumers have, for the epoch
+	sharing  context.Context // context of the current epoch's consumer group deliveries
 	takeBack context.CancelFunc
-	looking  []chan<- Status // those who want to know how far it is
+	looking  []chan<- Status // pending status requests
 	copies   copies
-	counted  counted // what the subscription's totals have of it
+	counted  counted // counts already added to the subscription's totals
 	held     holding
 	hands    hands
-	looked   time.Time // for what is not delivered, whether the log still has it
+	looked   time.Time // time of the last checkTrimmed
 	looks    bool
 }
 
-// Turns lets appends go first.
+// Throttle gives appends priority over deliveries.
 type Turns interface {
-	// Take waits a little while appends wait in a shard. It fails when ctx has ended.
+	// Take waits briefly while appends are queued on the shard. It returns an error if ctx is done.
 	Take(ctx context.Context, shard uint32) error
 }
 
-// order is what a person wants of a lane.
+// command is an operator request that is queued for a lane's core.
 type order struct {
 	do    func(*Core) error
 	got   chan error
@@ -86,11 +86,11 @@ type order struct {
 }
 
 const (
-	// lastWait bounds how long a worker that ends waits for what is out, so that it comes but once.
+	// shutdownWait limits how long a stopping worker waits for in-flight work in order to avoid redelivery.
 	lastWait = 500 * time.Millisecond
-	// statusWait bounds how long a question waits for the reader of the log.
+	// statusWait limits how long a status request waits for the log reader.
 	statusWait = time.Second
-	// replayBytes and replayEvents bound what is read of a held stream at once; among many lanes it is less.
+	// replayBytes and replayEvents limit one read of a held stream. With many lanes, the effective limit is lower.
 	replayBytes, replayEvents = 1 << 20, 1000
 )
 
@@ -108,8 +108,9 @@ func newWorker(src Source, set Settings, log Log, turns Turns, say *slog.Logger)
 	}
 }
 
-// run works until ctx ends, which is before the leadership does where that was planned. Then it waits a little for
-// what is out, and writes the cursor. A panic in any of the worker's goroutines cancels ctx.
+// run runs the worker's loop until ctx is done. In a planned leadership transfer, that happens while the node still
+// leads, so run can wait briefly for in-flight deliveries and write the checkpoint. A panic in any of the worker's
+// goroutines cancels ctx.
 func (w *worker) run(ctx context.Context) {
 	w.supervised = ctx
 	hard, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -142,7 +143,7 @@ func (w *worker) run(ctx context.Context) {
 	w.finish(hard)
 }
 
-// step does what the core says, and gives the time at which it wants to be asked again.
+// step starts the actions that the core requests, and returns the time at which to call it again.
 func (w *worker) step(ctx context.Context) time.Time {
 	w.takeOrders()
 	w.count()
@@ -173,7 +174,8 @@ func (w *worker) step(ctx context.Context) time.Time {
 	}
 }
 
-// lifeOf is the context of a delivery. What consumers have must not go on beside the events of a later epoch.
+// deliveryContext returns the parent context for a delivery. Consumer group deliveries are canceled with their epoch,
+// so that they cannot overlap with those of the next one.
 func (w *worker) lifeOf(ctx context.Context) context.Context {
 	if _, shared := w.src.Sink.(*share); shared {
 		return w.sharing
@@ -189,7 +191,7 @@ func (w *worker) spawn(f func()) {
 	})
 }
 
-// post has the loop do something; after the worker's end nothing is done, which it reports.
+// post runs f on the worker's loop. It returns false, without running f, if the worker has stopped.
 func (w *worker) post(f func()) bool {
 	select {
 	case w.in <- f:
@@ -210,7 +212,7 @@ func (w *worker) load(ctx context.Context) {
 		w.post(func() { w.core.LoadFailed(time.Now(), err) })
 		return
 	}
-	at.Reached = min(at.Reached, end.Offset) // a log that was recovered by force may end before
+	at.Reached = min(at.Reached, end.Offset) // after a forced recovery, the log may end earlier
 	if at.Position.Offset == 0 {
 		at.Position = position.Position{Shard: w.src.Lane.Shard, History: end.History}
 	}
@@ -222,7 +224,7 @@ func (w *worker) load(ctx context.Context) {
 	})
 }
 
-// loadCursor reads the cursor where it is kept; a lane without one begins where its declaration says.
+// loadCursor reads the checkpoint from the sink or the log. A lane without one starts at its configured position.
 func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error) {
 	if w.src.Ledger == nil {
 		at, found, err := w.kept.load(ctx)
@@ -278,7 +280,7 @@ func (w *worker) write(ctx context.Context, k *Write) {
 	w.post(func() { w.core.Written(time.Now(), k, err) })
 }
 
-// read keeps a reader at the place where the core wants to go on.
+// read starts a new follower when the epoch changes, and signals it when the window has room.
 func (w *worker) read(ctx context.Context) {
 	w.held.count(w.core.bytes)
 	at, epoch, ok := w.core.From()
@@ -293,21 +295,21 @@ func (w *worker) read(ctx context.Context) {
 	}
 	if ok && w.core.Wants() {
 		select {
-		case w.follower.room <- struct{}{}: // it looks itself how much there is for all
+		case w.follower.room <- struct{}{}: // the follower checks the node's memory budget itself
 		default:
 		}
 	}
 }
 
-// took takes what the follower has read.
+// onRead passes the follower's events to the core.
 func (w *worker) took(epoch uint64, events []Event, upTo position.Position, live bool) {
 	if w.core.Read(time.Now(), epoch, events, upTo); live {
 		w.answerStatus()
 	}
 }
 
-// status says how the lane is at the time of asking, when the shard ends at head: whoever follows the log says first how
-// far that is.
+// status returns the lane's current status, given that the shard ends at head. If the lane appears to lag, it first
+// asks the follower to report its position.
 func (w *worker) status(ctx context.Context, head uint64) Status {
 	got := make(chan Status, 1)
 	w.post(func() {
@@ -343,7 +345,7 @@ func (w *worker) answerStatus() {
 	w.looking = nil
 }
 
-// replay reads what a held stream has up to an offset.
+// replay reads a held stream and passes the result to the core.
 func (w *worker) replay(ctx context.Context, ask StreamRead) {
 	events, more, err := w.readStream(ctx, ask)
 	if errs.Escalate(ctx, err) {
@@ -402,7 +404,7 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead) (events []Event
 	return events, false, nil
 }
 
-// finish waits a little for what is out, and writes the cursor while that is still possible.
+// finish waits briefly for in-flight work and writes the checkpoint while that is still possible.
 func (w *worker) finish(ctx context.Context) {
 	w.reading()
 	if s, shared := w.src.Sink.(*share); shared {
@@ -419,7 +421,7 @@ func (w *worker) finish(ctx context.Context) {
 	}
 }
 
-// awaitAnswers waits a little for what is out.
+// drainInFlight waits up to shutdownWait for in-flight deliveries and writes.
 func (w *worker) awaitAnswers() {
 	timer := time.NewTimer(lastWait)
 	defer timer.Stop()
@@ -433,7 +435,7 @@ func (w *worker) awaitAnswers() {
 	}
 }
 
-// order does something that a person wants, and waits until it stands where the cursor is kept.
+// execute runs an operator command on the core and waits until its effect is stored in the checkpoint.
 func (w *worker) order(ctx context.Context, do func(*Core) error) error {
 	o := &order{do: do, got: make(chan error, 1)}
 	w.post(func() { w.orders = append(w.orders, o) })
@@ -453,11 +455,12 @@ func (w *worker) order(ctx context.Context, do func(*Core) error) error {
 	}
 }
 
-// withdraw answers an order for which nobody waits any more. What has not begun is not done later, when nobody expects it.
+// withdraw cancels a command whose caller has stopped waiting. A command that has not started is dropped, so that it
+// cannot take effect unexpectedly later.
 func (w *worker) withdraw(o *order, why error) {
 	i := slices.Index(w.orders, o)
 	if i < 0 {
-		return // it has its answer
+		return // already answered
 	}
 	w.orders = slices.Delete(w.orders, i, i+1)
 	if o.began {
@@ -472,7 +475,7 @@ var errEnded = errs.New(errs.Unavailable, "the shard's leader changed; retry")
 
 var errMeanwhile = errs.New(errs.Unavailable, "another worker moved the checkpoint concurrently; check the status and retry")
 
-// takeOrders begins what was ordered, and answers what is settled.
+// processCommands starts the queued commands and responds to those that have settled.
 func (w *worker) takeOrders() {
 	left := w.orders[:0]
 	for _, o := range w.orders {

@@ -7,36 +7,36 @@ import (
 )
 
 const (
-	// writeEvents and writeAfter are when a cursor is written that has moved: whichever is first.
+	// A changed checkpoint is written after writeEvents events or after writeAfter, whichever comes first.
 	writeEvents = 4096
 	writeAfter  = 5 * time.Second
-	// writeOffsets is how far it moves by what the subscription does not want before that is worth a write: about a
-	// segment. At rest, and among the cursors of others, nothing is written.
+	// writeOffsets is how far the position must advance over filtered events to justify a write: about one segment. An
+	// idle lane therefore writes nothing, even when other lanes' checkpoints advance the log.
 	writeOffsets = 100_000
 )
 
-// writes says when the cursor is to be written.
+// writes decides when the checkpoint is written.
 type writes struct {
 	pending
-	since time.Time // of the first change
-	at    uint64    // the position that was written
-	out   uint64    // the write that is under way
-	taken pending   // and what it takes with it
+	since time.Time // time of the first unwritten change
+	at    uint64    // the last position written
+	out   uint64    // ID of the write in flight, or 0
+	taken pending   // the changes that this write covers
 
 	failing int
-	refused time.Time // the first of the writes that failed in a row, and why the last one did
+	refused time.Time // time of the first consecutive failure; err is the most recent one
 	why     error
 	retry   time.Time
 }
 
-// pending is what no write has taken yet.
+// pending summarizes the changes that no write covers yet.
 type pending struct {
-	must    bool // it is written before anything else goes out
+	must    bool // the checkpoint must be written before the next delivery
 	dirty   bool
-	handled int // events
+	handled int // number of completed events
 }
 
-// Write is a cursor for the log of the shard. It holds only if nobody else has written one since.
+// Write is a checkpoint to append to the shard's log. It succeeds only if no other worker has written one since.
 type Write struct {
 	ID     uint64
 	Cursor Cursor
@@ -53,10 +53,10 @@ func (w *writes) handle(now time.Time, n int) {
 	w.changed(now)
 }
 
-// staleAfter is how long the cursor may stay behind what was done before somebody should know.
+// staleAfter is how long checkpoint writes may fail before the status reports it.
 const staleAfter = time.Minute
 
-// stale says why the cursor has not been written for long; empty: it is not so.
+// stale returns a status message if checkpoint writes have been failing for staleAfter, and "" otherwise.
 func (w *writes) stale(now time.Time) string {
 	if w.failing == 0 || now.Sub(w.refused) < staleAfter {
 		return ""
@@ -65,7 +65,7 @@ func (w *writes) stale(now time.Time) string {
 		w.refused.UTC().Format(time.RFC3339), w.why)
 }
 
-// settled reports whether everything that must be written is.
+// settled reports whether all mandatory writes have completed.
 func (w *writes) settled() bool { return !w.must && !(w.out != 0 && w.taken.must) }
 
 func (w *writes) due(now time.Time, position uint64) bool {
@@ -77,7 +77,7 @@ func (w *writes) begin(id uint64) {
 	w.out, w.taken, w.pending = id, w.pending, pending{}
 }
 
-// end takes what became of the write: one that failed leaves everything to the next.
+// end records the result of a write. The changes of a failed write become pending again.
 func (w *writes) end(now time.Time, position uint64, held bool) {
 	taken := w.taken
 	if w.out, w.taken = 0, (pending{}); held {
@@ -90,7 +90,7 @@ func (w *writes) end(now time.Time, position uint64, held bool) {
 	}
 }
 
-// write gives the cursor when it is to be written to the log.
+// write returns the checkpoint if a write to the log is due, and nil otherwise.
 func (c *Core) write() *Write {
 	if c.set.Exact || !c.writes.due(c.now, c.cursor.Position.Offset) {
 		return nil
@@ -100,7 +100,7 @@ func (c *Core) write() *Write {
 	return &Write{ID: c.seq, Cursor: c.cursor.clone()}
 }
 
-// Written takes what became of a Write: ErrMoved when somebody else has written the cursor since.
+// Written records the result of a Write. err is ErrMoved if another worker has written the checkpoint.
 func (c *Core) Written(now time.Time, w *Write, err error) {
 	if c.now = now; w.ID != c.writes.out {
 		return

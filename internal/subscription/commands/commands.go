@@ -1,7 +1,8 @@
-// Package commands sends events as commands to entities: what happened to one has another decide.
+// Package commands implements the subscription sink that sends events as commands to entities.
 //
-// An event may come again, so its command has an id that comes from the event and the subscription alone: while the id
-// is known, a repeat does nothing, also when the declaration makes another command of the event by then.
+// An event can be redelivered, so the command ID is derived only from the event and the subscription. Within the
+// deduplication window, a duplicate has no effect, even if the subscription has since been changed to build a different
+// command from the event.
 package commands
 
 import (
@@ -21,21 +22,21 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Execute has a command decided, wherever its entity lives.
+// Execute runs a command on the node that hosts its entity.
 type Execute func(ctx context.Context, c *entity.Call) error
 
-// Sink is a subscription's way to entities. It may be used for several deliveries at once.
+// Sink sends a subscription's events to entities. It is safe for concurrent use.
 type Sink struct {
 	subscription  string
 	execute       Execute
 	kind, command *filter.Name
 	key, data     *filter.Value
-	removals      bool // the declaration names the type of events that remove their streams
+	removals      bool // the subscription explicitly selects tombstones
 }
 
 var _ subscription.Sink = (*Sink)(nil)
 
-// Open makes the sink of a subscription, whose id is never another's. An error is one of the declaration.
+// Open returns the sink for a subscription with the given unique ID. An error means that the definition is invalid.
 func Open(id string, s *resource.Subscription, execute Execute) (*Sink, error) {
 	to, language := s.To.Entity, filter.NewValues(s.WithState)
 	o := &Sink{subscription: id, execute: execute, removals: slices.Contains(s.Types, event.Tombstone)}
@@ -55,10 +56,11 @@ func Open(id string, s *resource.Subscription, execute Execute) (*Sink, error) {
 	return o, err
 }
 
-// Close has nothing to let go of.
+// Close does nothing.
 func (o *Sink) Close() {}
 
-// Deliver has each event's command decided, one after the other. What only removes a stream is no reason for a command, unless its type was asked for.
+// Deliver executes one command per event, in order. It skips tombstones that delete a stream's history, unless the
+// subscription selects their type.
 func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	for i := range events {
 		if events[i].Removes() && !o.removals {
@@ -81,13 +83,14 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	return nil
 }
 
-// known reports whether the event's command was executed before, when the declaration made another one of it.
+// isDuplicate reports whether err means that the command ID was already used for a different command. That happens if
+// the event was delivered under an earlier definition.
 func known(err error) bool {
 	e := errs.As(err)
 	return e.Code == errs.Invalid && e.Details["field"] == "id"
 }
 
-// call makes the event's command.
+// call builds the command for an event.
 func (o *Sink) call(e *subscription.Event) (*entity.Call, error) {
 	var of eventwire.Recorded
 	if err := eventwire.AliasRecorded(e.Recorded, &of); err != nil {
@@ -119,7 +122,7 @@ func (o *Sink) call(e *subscription.Event) (*entity.Call, error) {
 	return c, err
 }
 
-// metadata says where the command comes from, so that what it causes can be followed back.
+// metadata returns the command's causation and tracing metadata, which links its effects to the event.
 func metadata(e *eventwire.Event) []event.Pair {
 	pairs := []event.Pair{{Name: event.CausationID, Value: e.ID}}
 	for _, name := range []string{"actor", "correlation_id", "traceparent"} {
