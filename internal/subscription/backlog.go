@@ -26,28 +26,28 @@ type Backlog struct {
 }
 
 // flushLimiter records when each lane's worker was last asked to write its checkpoint.
-type noted struct {
+type flushLimiter struct {
 	mu sync.Mutex
-	at map[laneOf]time.Time
+	at map[laneKey]time.Time
 }
 
 // minFlushInterval is the minimum time between such requests. A lagging worker has no newer checkpoint to write.
-const noteEvery = time.Minute
+const minFlushInterval = time.Minute
 
-func (n *noted) due(at laneOf) bool {
+func (n *flushLimiter) due(at laneKey) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if time.Since(n.at[at]) < noteEvery {
+	if time.Since(n.at[at]) < minFlushInterval {
 		return false
 	}
 	if n.at == nil {
-		n.at = map[laneOf]time.Time{}
+		n.at = map[laneKey]time.Time{}
 	}
 	n.at[at] = time.Now()
 	return true
 }
 
-func (n *noted) forget(shard uint32, want map[laneOf]subscription) {
+func (n *flushLimiter) forget(shard uint32, want map[laneKey]subscription) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for at := range n.at {
@@ -63,10 +63,10 @@ func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upT
 	declared, _, _ := m.o.Declared("subscription")
 	topics, _ := m.topics()
 	want := lanesOf(m.subscriptions(declared), topics, map[uint32]Log{shard: log})
-	m.noted.forget(shard, want)
+	m.flushLimiter.forget(shard, want)
 	for at, s := range want {
 		lane := Lane{Subscription: s.id, Shard: shard, Number: at.lane}
-		c, err := m.placeOf(ctx, at, &s, log, upTo)
+		c, err := m.laneCheckpoint(ctx, at, &s, log, upTo)
 		if err != nil {
 			return nil, err
 		}
@@ -90,47 +90,47 @@ func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upT
 
 // laneCheckpoint returns a lane's checkpoint to a caller on the shard's leader. If the lane has none, it writes the
 // starting position, so that the next leader can tell which events the lane has not received.
-func (m *Subscriptions) placeOf(ctx context.Context, at laneOf, s *subscription, log Log, upTo uint64) (Cursor, error) {
+func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *subscription, log Log, upTo uint64) (Cursor, error) {
 	lane := Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}
-	c, found, err := placeIn(ctx, log, lane, s)
+	c, found, err := logCheckpoint(ctx, log, lane, s)
 	passed := c.Position.Offset >= upTo && s.spec.To.SQLite == nil // rewinding a SQLite lane does not update this log
-	if err != nil || passed || found && !m.noted.due(at) {
+	if err != nil || passed || found && !m.flushLimiter.due(at) {
 		return c, err
 	}
 	if s.exact() {
-		if there, known := m.atReceiver(ctx, at); known && there.Position.Offset != c.Position.Offset {
-			return there, m.copyPlace(ctx, lane, log, there)
+		if there, known := m.sinkCheckpoint(ctx, at); known && there.Position.Offset != c.Position.Offset {
+			return there, m.copyCheckpoint(ctx, lane, log, there)
 		}
 	} else if r := m.lane(at); r != nil && !s.paused {
-		r.notePlace(ctx)
-		c, found, err = placeIn(ctx, log, lane, s)
+		r.flushCheckpoint(ctx)
+		c, found, err = logCheckpoint(ctx, log, lane, s)
 	}
 	if found || err != nil {
 		return c, err
 	}
-	if c.Position, err = beginning(ctx, log, &Source{Lane: lane, Start: c.Position}); err != nil {
+	if c.Position, err = startPosition(ctx, log, &Source{Lane: lane, Start: c.Position}); err != nil {
 		return c, err
 	}
-	return c, m.copyPlace(ctx, lane, log, c)
+	return c, m.copyCheckpoint(ctx, lane, log, c)
 }
 
 // logCheckpoint reads a lane's checkpoint from the log. If there is none, it returns the lane's starting position.
-func placeIn(ctx context.Context, log Log, lane Lane, s *subscription) (c Cursor, found bool, err error) {
-	k := logCursor{log: log, key: cursorKey(lane), here: true}
+func logCheckpoint(ctx context.Context, log Log, lane Lane, s *subscription) (c Cursor, found bool, err error) {
+	k := logCursor{log: log, key: cursorKey(lane), noBarrier: true}
 	if c, found, err = k.load(ctx); !found {
 		c.Position = s.start(lane)
 	}
 	return c, found, err
 }
 
-func (m *Subscriptions) lane(at laneOf) *running {
+func (m *Subscriptions) lane(at laneKey) *laneRunner {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lanes[at]
 }
 
 // copyCheckpoint writes a copy of a transactional sink's checkpoint to the log.
-func (m *Subscriptions) copyPlace(ctx context.Context, lane Lane, log Log, at Cursor) error {
+func (m *Subscriptions) copyCheckpoint(ctx context.Context, lane Lane, log Log, at Cursor) error {
 	k := logCursor{log: log, key: cursorKey(lane)}
 	if _, _, err := k.load(ctx); err != nil {
 		return err
@@ -142,10 +142,10 @@ func (m *Subscriptions) copyPlace(ctx context.Context, lane Lane, log Log, at Cu
 }
 
 // methodCheckpoint is the peer method that returns the checkpoint that a lane has stored in its sink.
-const methodPlace = "subscriptions.place"
+const methodCheckpoint = "subscriptions.place"
 
 // checkpointRequest identifies the lane in a methodCheckpoint call.
-type placeQuestion struct {
+type checkpointRequest struct {
 	ID    string `json:"id"`
 	Shard uint32 `json:"shard"`
 	Lane  int    `json:"lane,omitempty"`
@@ -153,18 +153,18 @@ type placeQuestion struct {
 
 // sinkCheckpoint returns a checkpoint that is stored in a transactional sink. It asks the lane's worker, which may run
 // on another node.
-func (m *Subscriptions) atReceiver(ctx context.Context, at laneOf) (c Cursor, known bool) {
-	if c, known = m.placeHere(ctx, at); known || m.o.Nodes == nil {
+func (m *Subscriptions) sinkCheckpoint(ctx context.Context, at laneKey) (c Cursor, known bool) {
+	if c, known = m.localCheckpoint(ctx, at); known || m.o.Nodes == nil {
 		return c, known
 	}
-	question, err := json.Marshal(placeQuestion{at.id, at.shard, at.lane})
+	request, err := json.Marshal(checkpointRequest{at.id, at.shard, at.lane})
 	if err != nil {
 		return c, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*statusWait)
 	defer cancel()
 	for _, node := range m.o.Nodes.Others() {
-		answer, err := m.o.Nodes.Call(ctx, node, methodPlace, question)
+		answer, err := m.o.Nodes.Call(ctx, node, methodCheckpoint, request)
 		if err == nil && len(answer) > 0 && c.Fold(answer) == nil {
 			return c, true
 		}
@@ -173,15 +173,15 @@ func (m *Subscriptions) atReceiver(ctx context.Context, at laneOf) (c Cursor, kn
 }
 
 // localCheckpoint is like sinkCheckpoint, but considers only the lanes on this node.
-func (m *Subscriptions) placeHere(ctx context.Context, at laneOf) (c Cursor, known bool) {
+func (m *Subscriptions) localCheckpoint(ctx context.Context, at laneKey) (c Cursor, known bool) {
 	r := m.lane(at)
 	if r == nil {
 		return c, false
 	}
-	r.notePlace(ctx)
+	r.flushCheckpoint(ctx)
 	w, _ := r.state()
 	if w == nil {
-		c, known, err := m.kept(ctx, r)
+		c, known, err := m.storedCursor(ctx, r)
 		r.supervisor.Stop(err)
 		return c, known && err == nil
 	}
@@ -194,12 +194,12 @@ func (m *Subscriptions) placeHere(ctx context.Context, at laneOf) (c Cursor, kno
 }
 
 // handleCheckpoint serves methodCheckpoint.
-func (m *Subscriptions) answerPlace(ctx context.Context, body []byte) ([]byte, error) {
-	var q placeQuestion
+func (m *Subscriptions) handleCheckpoint(ctx context.Context, body []byte) ([]byte, error) {
+	var q checkpointRequest
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, errs.New(errs.Invalid, "malformed peer request: %w", err)
 	}
-	c, known := m.placeHere(ctx, laneOf{q.ID, q.Shard, q.Lane})
+	c, known := m.localCheckpoint(ctx, laneKey{q.ID, q.Shard, q.Lane})
 	if !known {
 		return nil, nil
 	}

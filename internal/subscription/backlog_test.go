@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// atRest runs a test for a subscription to each kind of receiver, which is declared while three events are there already, and paused.
-func atRest(t *testing.T, test func(t *testing.T, m *Subscriptions, log *memLog, resume func())) {
+// idleStatus runs a test for a subscription to each kind of receiver, which is declared while three events are there already, and paused.
+func idleStatus(t *testing.T, test func(t *testing.T, m *Subscriptions, log *memLog, resume func())) {
 	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -41,13 +41,13 @@ func backlog(t *testing.T, m *Subscriptions, log *memLog) Backlog {
 
 // TestGoneBeforeTheFirst stops a subscription that was paused before its first event, when events have gone that waited for it.
 func TestGoneBeforeTheFirst(t *testing.T) {
-	atRest(t, func(t *testing.T, m *Subscriptions, log *memLog, resume func()) {
+	idleStatus(t, func(t *testing.T, m *Subscriptions, log *memLog, resume func()) {
 		if b := backlog(t, m, log); b.Position != 0 {
 			t.Errorf("it has had nothing: %+v", b)
 		}
 		log.trim(3)
 		resume()
-		if s := one(t, m); s.State != Stopped || !strings.HasPrefix(s.Reason, missedSome) {
+		if s := one(t, m); s.State != Stopped || !strings.HasPrefix(s.Reason, trimmedPrefix) {
 			t.Errorf("it is %s at %v: %s", s.State, s.Position, s.Reason)
 		}
 	})
@@ -55,13 +55,13 @@ func TestGoneBeforeTheFirst(t *testing.T) {
 
 // TestBacklogAfterARestart has events wait for a paused subscription from where a person has sent it back to.
 func TestBacklogAfterARestart(t *testing.T) {
-	atRest(t, func(t *testing.T, m *Subscriptions, log *memLog, _ func()) {
+	idleStatus(t, func(t *testing.T, m *Subscriptions, log *memLog, _ func()) {
 		for _, at := range []uint64{3, 0} {
 			from := event.Point{Kind: event.AtPosition, Position: log.position(int(at))}
 			if _, err := m.Restart(t.Context(), "mails", nil, Restarting{From: from}); err != nil {
 				t.Fatal(err)
 			}
-			<-time.After(noteEvery)
+			<-time.After(minFlushInterval)
 			all, err := m.Backlogs(t.Context(), 1, log, 3)
 			if waits := len(all) == 1 && all[0].Position == 0; err != nil || waits != (at == 0) {
 				t.Errorf("from offset %d: %+v, %v", at, all, err)

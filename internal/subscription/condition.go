@@ -20,10 +20,10 @@ type Condition interface {
 // condition applies the filters that the index cannot evaluate: topic patterns and the subscription's expression. It is
 // safe for concurrent use by several readers. An event on which the expression fails is counted and does not match.
 type condition struct {
-	topics func(topic string) bool
-	all    bool                       // the read is already limited to the right topics
-	keep   func(*eventwire.View) bool // excludes the events of other lanes; nil if there is only one lane
-	latest *latest                    // nil if events are filtered as stored, without migration
+	topics   func(topic string) bool
+	all      bool                       // the read is already limited to the right topics
+	keep     func(*eventwire.View) bool // excludes the events of other lanes; nil if there is only one lane
+	migrator *migrator                  // nil if events are filtered as stored, without migration
 	// removals makes events that delete a stream's history match regardless of the expression.
 	removals bool
 
@@ -32,8 +32,8 @@ type condition struct {
 	last  []byte
 	reads bool
 
-	noting     sync.Mutex // separate from mu, so that a slow evaluation does not block status requests
-	unanswered Unanswered
+	errorsMu     sync.Mutex // separate from mu, so that a slow evaluation does not block status requests
+	filterErrors Unanswered
 }
 
 // FilterErrors summarizes the events that were not delivered because the filter expression failed on them.
@@ -47,7 +47,7 @@ type Unanswered struct {
 	offset uint64 // of the last event, so that a restarted reader does not count events twice
 }
 
-const mostTypes = 10
+const maxErrorTypes = 10
 
 // Match reports whether the subscription selects an event. It returns an error only after a panic, which must not
 // unwind through the calling shard reader.
@@ -60,16 +60,16 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 		return false, nil
 	case c.removals && removes(v):
 		return c.keep == nil || c.keep(v), nil
-	case c.latest != nil && !c.latest.wants(v):
+	case c.migrator != nil && !c.migrator.wants(v):
 		return false, nil
 	case c.where == nil:
 		return true, nil
 	case c.keep != nil && !c.keep(v):
 		return false, nil
 	}
-	if c.latest != nil {
+	if c.migrator != nil {
 		newest := *v // copied because the reader still uses v
-		if recorded, err = c.latest.form(recorded, &newest); err != nil {
+		if recorded, err = c.migrator.migrate(recorded, &newest); err != nil {
 			return true, nil // select the event, so that its delivery reports the error
 		}
 		v = &newest
@@ -79,7 +79,7 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 		return false, err
 	}
 	if err != nil && !removes(v) { // a tombstone has no data, so errors are expected
-		c.note(v, err)
+		c.recordError(v, err)
 	}
 	return ok && err == nil, nil
 }
@@ -93,23 +93,23 @@ func (c *condition) readsTopic(topic []byte) bool {
 	return c.reads
 }
 
-func (c *condition) note(v *eventwire.View, why error) {
-	c.noting.Lock()
-	defer c.noting.Unlock()
-	u := &c.unanswered
+func (c *condition) recordError(v *eventwire.View, why error) {
+	c.errorsMu.Lock()
+	defer c.errorsMu.Unlock()
+	u := &c.filterErrors
 	if v.Offset <= u.offset {
 		return
 	}
 	u.Count++
 	u.offset = v.Offset
-	u.Last = fmt.Sprintf("revision %d of %s/%s: %s", v.Revision, v.Topic, v.Key, short(why.Error()))
-	if t := string(v.Type); len(u.Types) < mostTypes && !slices.Contains(u.Types, t) {
+	u.Last = fmt.Sprintf("revision %d of %s/%s: %s", v.Revision, v.Topic, v.Key, truncateReason(why.Error()))
+	if t := string(v.Type); len(u.Types) < maxErrorTypes && !slices.Contains(u.Types, t) {
 		u.Types = append(u.Types, t)
 	}
 }
 
 // truncateReason limits a failure reason to maxReason bytes.
-func short(reason string) string {
+func truncateReason(reason string) string {
 	if len(reason) > maxReason {
 		return strings.ToValidUTF8(reason[:maxReason], "")
 	}
@@ -117,11 +117,11 @@ func short(reason string) string {
 }
 
 // filterErrors returns the lane's filter errors. Types is append-only, so it need not be copied.
-func (s *Source) unanswered() (u Unanswered) {
+func (s *Source) filterErrors() (u Unanswered) {
 	if c, is := s.Spec.Where.(*condition); is {
-		c.noting.Lock()
-		defer c.noting.Unlock()
-		u = c.unanswered
+		c.errorsMu.Lock()
+		defer c.errorsMu.Unlock()
+		u = c.filterErrors
 	}
 	return u
 }

@@ -15,37 +15,37 @@ import (
 // consumer is a member of a consumer group. It fetches events from every node that leads one of the subscription's
 // shards.
 type consumer struct {
-	all   *Subscriptions
-	of    string // the subscription's ID
-	name  string
-	lease time.Duration // how long the consumer holds an event unless it extends the lease
+	manager        *Subscriptions
+	subscriptionID string // the subscription's ID
+	name           string
+	lease          time.Duration // how long the consumer holds an event unless it extends the lease
 
-	ctx   context.Context // cancels pending long polls
-	mu    sync.Mutex
-	nodes map[uint64]bool // true if the node may have events; false while it is being long-polled
-	news  chan struct{}
+	ctx       context.Context // cancels pending long polls
+	mu        sync.Mutex
+	nodes     map[uint64]bool // true if the node may have events; false while it is being long-polled
+	available chan struct{}
 }
 
 const (
 	// longPollTimeout is the duration of one long poll of a node.
-	waitAtOnce = 20 * time.Second
+	longPollTimeout = 20 * time.Second
 	// peerRetryInterval is the delay before retrying a node that did not respond.
-	askAgain = 200 * time.Millisecond
+	peerRetryInterval = 200 * time.Millisecond
 	// peerTimeout limits requests other than long polls.
-	answerWithin = 3 * time.Second
+	peerTimeout = 3 * time.Second
 )
 
 func (m *Subscriptions) newConsumer(ctx context.Context, of string, lease time.Duration) *consumer {
-	c := &consumer{all: m, of: of, name: rand.Text(), lease: lease, ctx: ctx, nodes: map[uint64]bool{}, news: make(chan struct{}, 1)}
-	c.meet()
+	c := &consumer{manager: m, subscriptionID: of, name: rand.Text(), lease: lease, ctx: ctx, nodes: map[uint64]bool{}, available: make(chan struct{}, 1)}
+	c.discoverNodes()
 	return c
 }
 
 // discoverNodes adds nodes that have joined the cluster.
-func (c *consumer) meet() {
+func (c *consumer) discoverNodes() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, node := range c.all.nodes() {
+	for _, node := range c.manager.nodes() {
 		if _, known := c.nodes[node]; !known {
 			c.nodes[node] = true
 		}
@@ -53,15 +53,15 @@ func (c *consumer) meet() {
 }
 
 // take returns the available events, limited by count and by frameBytes. It does not wait for more.
-func (c *consumer) take(most int) (taken []*gestav1.Delivery) {
+func (c *consumer) take(limit int) (taken []*gestav1.Delivery) {
 	size := 0
-	for _, node := range c.promising() {
-		ctx, cancel := context.WithTimeout(c.ctx, answerWithin)
-		q := question{Do: doTake, Subscription: c.of, Consumer: c.name, Most: most - len(taken), Lease: c.lease}
-		a, err := c.all.ask(ctx, node, &q)
+	for _, node := range c.readyNodes() {
+		ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
+		q := consumerRequest{Do: doTake, Subscription: c.subscriptionID, Consumer: c.name, Most: limit - len(taken), Lease: c.lease}
+		a, err := c.manager.callNode(ctx, node, &q)
 		cancel()
 		taken, size = append(taken, a.GetDeliveries()...), size+proto.Size(a)
-		if len(taken) >= most || size >= frameBytes {
+		if len(taken) >= limit || size >= frameBytes {
 			break
 		}
 		c.set(node, false)
@@ -70,49 +70,49 @@ func (c *consumer) take(most int) (taken []*gestav1.Delivery) {
 	return taken
 }
 
-func (c *consumer) promising() (nodes []uint64) {
+func (c *consumer) readyNodes() (nodes []uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for node, promises := range c.nodes {
-		if promises {
+	for node, ready := range c.nodes {
+		if ready {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
 }
 
-func (c *consumer) set(node uint64, promises bool) {
+func (c *consumer) set(node uint64, ready bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[node] = promises
+	c.nodes[node] = ready
 }
 
 // await long-polls a node, and signals the consumer when the node may have events.
 func (c *consumer) await(node uint64, err error) {
 	for first := true; first || err != nil; first = false {
-		if err != nil && !sleep(c.ctx, askAgain) {
+		if err != nil && !sleep(c.ctx, peerRetryInterval) {
 			return
 		}
-		_, err = c.all.ask(c.ctx, node, &question{Do: doWait, Subscription: c.of, Consumer: c.name, Wait: waitAtOnce})
+		_, err = c.manager.callNode(c.ctx, node, &consumerRequest{Do: doWait, Subscription: c.subscriptionID, Consumer: c.name, Wait: longPollTimeout})
 		if c.ctx.Err() != nil {
 			return
 		}
 	}
 	c.set(node, true)
 	select {
-	case c.news <- struct{}{}:
+	case c.available <- struct{}{}:
 	default:
 	}
 }
 
 // leave releases the consumer's unacknowledged events on all nodes.
 func (c *consumer) leave(lost bool) {
-	for _, node := range c.all.nodes() {
+	for _, node := range c.manager.nodes() {
 		go func() {
-			ctx, cancel := context.WithTimeout(context.Background(), answerWithin)
+			ctx, cancel := context.WithTimeout(context.Background(), peerTimeout)
 			defer cancel()
 			// If a node misses this request, the leases expire there.
-			_, _ = c.all.ask(ctx, node, &question{Do: doLeave, Subscription: c.of, Consumer: c.name, Lost: lost})
+			_, _ = c.manager.callNode(ctx, node, &consumerRequest{Do: doLeave, Subscription: c.subscriptionID, Consumer: c.name, Lost: lost})
 		}()
 	}
 }
@@ -132,8 +132,8 @@ func (v *verdict) err() error {
 
 // settle forwards verdicts to the nodes that own the attempts. It returns the attempts that had already ended.
 func (m *Subscriptions) settle(ctx context.Context, of string, all []verdict) (late []string, err error) {
-	return m.atHome(ctx, len(all), func(i int) string { return all[i].Attempt }, func(here []int) question {
-		q := question{Do: doSettle, Subscription: of}
+	return m.callOwners(ctx, len(all), func(i int) string { return all[i].Attempt }, func(here []int) consumerRequest {
+		q := consumerRequest{Do: doSettle, Subscription: of}
 		for _, i := range here {
 			q.Verdicts = append(q.Verdicts, all[i])
 		}
@@ -143,8 +143,8 @@ func (m *Subscriptions) settle(ctx context.Context, of string, all []verdict) (l
 
 // extend renews the leases of attempts. It returns the attempts that had already ended.
 func (m *Subscriptions) extend(ctx context.Context, of string, all []string, lease time.Duration) (late []string, err error) {
-	return m.atHome(ctx, len(all), func(i int) string { return all[i] }, func(here []int) question {
-		q := question{Do: doExtend, Subscription: of, Lease: lease}
+	return m.callOwners(ctx, len(all), func(i int) string { return all[i] }, func(here []int) consumerRequest {
+		q := consumerRequest{Do: doExtend, Subscription: of, Lease: lease}
 		for _, i := range here {
 			q.Attempts = append(q.Attempts, all[i])
 		}
@@ -154,22 +154,22 @@ func (m *Subscriptions) extend(ctx context.Context, of string, all []string, lea
 
 // callOwners groups n attempts by the node that owns them and calls those nodes concurrently. An attempt name that no
 // node has issued is reported as late.
-func (m *Subscriptions) atHome(ctx context.Context, n int, name func(int) string, ask func([]int) question) (late []string, err error) {
-	homes := map[uint64][]int{}
+func (m *Subscriptions) callOwners(ctx context.Context, n int, name func(int) string, ask func([]int) consumerRequest) (late []string, err error) {
+	owners := map[uint64][]int{}
 	for i := range n {
-		home, ok := homeOf(name(i))
-		if !ok || !slices.Contains(m.nodes(), home) {
+		owner, ok := attemptOwner(name(i))
+		if !ok || !slices.Contains(m.nodes(), owner) {
 			late = append(late, name(i))
 			continue
 		}
-		homes[home] = append(homes[home], i)
+		owners[owner] = append(owners[owner], i)
 	}
 	var mu sync.Mutex
 	var asked sync.WaitGroup
-	for home, here := range homes {
+	for owner, here := range owners {
 		asked.Go(func() {
 			q := ask(here)
-			a, failed := m.ask(ctx, home, &q)
+			a, failed := m.callNode(ctx, owner, &q)
 			mu.Lock()
 			defer mu.Unlock()
 			if late = append(late, a.GetLate()...); failed != nil {

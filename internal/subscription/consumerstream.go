@@ -14,10 +14,10 @@ import (
 
 const (
 	// streamLease is the lease on a streaming consumer's events. The consumer's node renews it every renewInterval.
-	streamLease = 10 * time.Second
-	extendEvery = 3 * time.Second
+	streamLease   = 10 * time.Second
+	renewInterval = 3 * time.Second
 	// drainTimeout is how long a stopping node waits for its consumers to settle their events.
-	lastVerdicts = 5 * time.Second
+	drainTimeout = 5 * time.Second
 	// requestsAhead is how many of a consumer's requests are buffered, so that their verdicts can be forwarded in one
 	// batch.
 	requestsAhead = 64
@@ -33,16 +33,16 @@ type Frames interface {
 }
 
 // streamConsumer is a consumer that holds its events for as long as its stream stays open.
-type connected struct {
+type streamConsumer struct {
 	*consumer
 	frames   Frames
 	requests chan *gestav1.ConsumeRequest
-	over     chan struct{} // closed when receiving ends; recvErr then holds the cause
-	why      error
-	most     int
-	has      map[string]bool // names of the attempts in flight
+	recvDone chan struct{} // closed when receiving ends; recvErr then holds the cause
+	recvErr  error
+	limit    int
+	inFlight map[string]bool // names of the attempts in flight
 	// checkExists returns an error if the subscription has been deleted.
-	there func() error
+	checkExists func() error
 }
 
 // ServeConsumer serves a streaming consumer until it disconnects or the node stops.
@@ -51,7 +51,7 @@ func (s *Server) ServeConsumer(frames Frames) error {
 	if err != nil {
 		return err
 	}
-	id, _, err := s.shared(first.GetName())
+	id, _, err := s.consumerGroup(first.GetName())
 	if err != nil {
 		return err
 	}
@@ -61,16 +61,16 @@ func (s *Server) ServeConsumer(frames Frames) error {
 	ctx, cancel := context.WithCancel(frames.Context())
 	defer cancel()
 	name := first.GetName()
-	c := &connected{
-		there: func() error {
-			now, _, err := s.shared(name)
+	c := &streamConsumer{
+		checkExists: func() error {
+			now, _, err := s.consumerGroup(name)
 			if err == nil && now != id {
 				err = errNotDeclared(name) // deleted and recreated under the same name
 			}
 			return err
 		},
-		consumer: s.here.newConsumer(ctx, id, streamLease), frames: frames, has: map[string]bool{},
-		requests: make(chan *gestav1.ConsumeRequest, requestsAhead), over: make(chan struct{}),
+		consumer: s.local.newConsumer(ctx, id, streamLease), frames: frames, inFlight: map[string]bool{},
+		requests: make(chan *gestav1.ConsumeRequest, requestsAhead), recvDone: make(chan struct{}),
 	}
 	go c.receive(ctx)
 	first.Name = ""
@@ -81,12 +81,12 @@ func (s *Server) ServeConsumer(frames Frames) error {
 	return err
 }
 
-func (c *connected) receive(ctx context.Context) {
-	defer close(c.over)
+func (c *streamConsumer) receive(ctx context.Context) {
+	defer close(c.recvDone)
 	for {
 		q, err := c.frames.Recv()
 		if err != nil {
-			c.why = err
+			c.recvErr = err
 			return
 		}
 		select {
@@ -97,29 +97,29 @@ func (c *connected) receive(ctx context.Context) {
 	}
 }
 
-func (c *connected) run() error {
-	tick := time.NewTicker(extendEvery)
+func (c *streamConsumer) run() error {
+	tick := time.NewTicker(renewInterval)
 	defer tick.Stop()
 	var last <-chan time.Time
 	for draining := c.frames.Draining(); ; {
-		if err := c.fill(); err != nil || last != nil && len(c.has) == 0 {
+		if err := c.fill(); err != nil || last != nil && len(c.inFlight) == 0 {
 			return err
 		}
 		var err error
 		select {
 		case q := <-c.requests:
 			err = c.accept(q)
-		case <-c.over:
+		case <-c.recvDone:
 			return c.end()
-		case <-c.news:
+		case <-c.available:
 		case <-tick.C:
-			c.meet()
-			if err = c.there(); err == nil {
-				err = c.keep()
+			c.discoverNodes()
+			if err = c.checkExists(); err == nil {
+				err = c.renewLeases()
 			}
 		case <-draining:
-			draining, last = nil, time.After(lastVerdicts)
-			c.most = 0
+			draining, last = nil, time.After(drainTimeout)
+			c.limit = 0
 		case <-last:
 			return nil
 		}
@@ -130,27 +130,27 @@ func (c *connected) run() error {
 }
 
 // end processes the remaining requests after the client has closed its side or the connection has failed.
-func (c *connected) end() error {
+func (c *streamConsumer) end() error {
 	if len(c.requests) > 0 {
 		if err := c.accept(<-c.requests); err != nil {
 			return err
 		}
 	}
-	if errors.Is(c.why, io.EOF) {
+	if errors.Is(c.recvErr, io.EOF) {
 		return nil
 	}
-	return c.why
+	return c.recvErr
 }
 
 // fill sends available events until the consumer reaches its in-flight limit.
-func (c *connected) fill() error {
-	for len(c.has) < c.most {
-		got := c.take(c.most - len(c.has))
+func (c *streamConsumer) fill() error {
+	for len(c.inFlight) < c.limit {
+		got := c.take(c.limit - len(c.inFlight))
 		if len(got) == 0 {
 			return nil
 		}
 		for _, d := range got {
-			c.has[d.GetAttempt()] = true
+			c.inFlight[d.GetAttempt()] = true
 		}
 		if err := c.frames.Send(&gestav1.ConsumeResponse{Deliveries: got}); err != nil {
 			return err
@@ -160,17 +160,17 @@ func (c *connected) fill() error {
 }
 
 // accept processes a request together with any that are buffered after it.
-func (c *connected) accept(q *gestav1.ConsumeRequest) error {
+func (c *streamConsumer) accept(q *gestav1.ConsumeRequest) error {
 	var all []verdict
 	for ; q != nil; q = c.next() {
 		if q.GetName() != "" {
 			return errs.New(errs.Invalid, "name is allowed only in the first request: a stream consumes one subscription").With("field", "name")
 		}
 		if q.Max != nil {
-			if err := checkMost(q.GetMax()); err != nil {
+			if err := checkMaxInFlight(q.GetMax()); err != nil {
 				return err
 			}
-			c.most = int(q.GetMax())
+			c.limit = int(q.GetMax())
 		}
 		verdicts, err := readVerdicts(q.GetVerdicts())
 		if err != nil {
@@ -181,16 +181,16 @@ func (c *connected) accept(q *gestav1.ConsumeRequest) error {
 	if len(all) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, answerWithin)
+	ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
 	defer cancel()
-	late, err := c.all.settle(ctx, c.of, all)
+	late, err := c.manager.settle(ctx, c.subscriptionID, all)
 	for _, v := range all {
-		delete(c.has, v.Attempt)
+		delete(c.inFlight, v.Attempt)
 	}
-	return c.tell(late, err)
+	return c.reportLate(late, err)
 }
 
-func (c *connected) next() *gestav1.ConsumeRequest {
+func (c *streamConsumer) next() *gestav1.ConsumeRequest {
 	select {
 	case q := <-c.requests:
 		return q
@@ -200,21 +200,21 @@ func (c *connected) next() *gestav1.ConsumeRequest {
 }
 
 // renewLeases extends the leases of the consumer's events.
-func (c *connected) keep() error {
-	if len(c.has) == 0 {
+func (c *streamConsumer) renewLeases() error {
+	if len(c.inFlight) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, answerWithin)
+	ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
 	defer cancel()
-	late, err := c.all.extend(ctx, c.of, slices.Collect(maps.Keys(c.has)), c.lease)
-	return c.tell(late, err)
+	late, err := c.manager.extend(ctx, c.subscriptionID, slices.Collect(maps.Keys(c.inFlight)), c.lease)
+	return c.reportLate(late, err)
 }
 
 // reportLate notifies the consumer of attempts that had already ended. It ignores the error of an unresponsive node,
 // because that node redelivers its events when their leases expire.
-func (c *connected) tell(late []string, _ error) error {
+func (c *streamConsumer) reportLate(late []string, _ error) error {
 	for _, name := range late {
-		delete(c.has, name)
+		delete(c.inFlight, name)
 	}
 	if len(late) == 0 {
 		return nil

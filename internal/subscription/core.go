@@ -51,21 +51,21 @@ type Core struct {
 	set Settings
 	now time.Time
 
-	cursor  Cursor
-	known   Row // with Exact, the row as of the last transaction
-	doubt   *doubt
-	read    uint64
-	epoch   uint64 // incremented to invalidate earlier reads and deliveries
-	load    step   // progress of loading the checkpoint
-	loads   int
-	away    bool // the last attempt to load the checkpoint failed
-	window  []*item
-	bytes   int
-	streams map[Place]*stream
-	replays []*replay
-	nextTry time.Time // when to check the holds for due retries
-	out     map[uint64]*Delivery
-	sent    uint64 // the highest offset that has been sent
+	cursor     Cursor
+	known      Row // with Exact, the row as of the last transaction
+	inDoubt    *inDoubt
+	read       uint64
+	epoch      uint64  // incremented to invalidate earlier reads and deliveries
+	load       ioState // progress of loading the checkpoint
+	loads      int
+	loadFailed bool // the last attempt to load the checkpoint failed
+	window     []*item
+	bytes      int
+	streams    map[Place]*stream
+	replays    []*replay
+	nextTry    time.Time // when to check the holds for due retries
+	inFlight   map[uint64]*Delivery
+	sent       uint64 // the highest offset that has been sent
 
 	seq    uint64 // sequence number for deliveries and failures
 	health health
@@ -73,18 +73,18 @@ type Core struct {
 	scan   uint64
 	turn   bool // alternates between replays and the window
 	counts Counts
-	pace   pace
+	rate   rateMeter
 	// skipping contains the in-flight deliveries that an operator has skipped.
 	skipping []*Delivery
 }
 
 // ioState is the progress of an operation that the worker performs for the core.
-type step uint8
+type ioState uint8
 
 const (
-	wanted step = iota
-	asked
-	have
+	ioNeeded ioState = iota
+	ioPending
+	ioDone
 )
 
 // item is an event that has been read from the log.
@@ -98,7 +98,7 @@ type state uint8
 
 const (
 	waiting state = iota
-	out
+	inFlight
 	done
 )
 
@@ -106,12 +106,12 @@ func (it *item) offset() uint64 { return it.event.View.Offset }
 
 // stream is the state of a stream that has a hold or has events in the window.
 type stream struct {
-	place   Place
-	held    bool
-	items   int    // number of events in the window
-	out     int    // number of events in flight
-	failed  uint64 // sequence number of the last failure of a single event
-	scanned uint64 // the last scan that found an event that blocks the stream's later events
+	key      Place
+	held     bool
+	items    int    // number of events in the window
+	inFlight int    // number of events in flight
+	failed   uint64 // sequence number of the last failure of a single event
+	scanned  uint64 // the last scan that found an event that blocks the stream's later events
 }
 
 // Delivery is a batch of events for the sink. With Settings.Exact, Known and Next are the arguments of TxSink.Commit,
@@ -127,7 +127,7 @@ type Delivery struct {
 	failures int // the lane's failure count when the delivery was sent
 	at       time.Time
 	skipped  bool   // an operator has skipped the delivery
-	end      func() // cancels the call to the sink
+	cancel   func() // cancels the call to the sink
 }
 
 // Work lists the actions that the worker must perform for the core.
@@ -153,7 +153,7 @@ type Counts struct {
 // NewCore returns a Core that has not yet loaded its checkpoint.
 func NewCore(set Settings) *Core {
 	c := &Core{set: set}
-	c.health = health{size: set.Batch, width: set.Concurrency}
+	c.health = health{batchSize: set.Batch, concurrency: set.Concurrency}
 	c.reset(Cursor{})
 	return c
 }
@@ -166,7 +166,7 @@ func (c *Core) reset(at Cursor) {
 	c.cursor, c.read = at, at.Position.Offset
 	c.epoch++
 	c.window, c.bytes = nil, 0
-	c.streams, c.replays, c.out = map[Place]*stream{}, nil, map[uint64]*Delivery{}
+	c.streams, c.replays, c.inFlight = map[Place]*stream{}, nil, map[uint64]*Delivery{}
 	c.nextTry, c.health.suspect, c.skipping = time.Time{}, nil, nil
 	for p := range at.Holds {
 		if p.Alone == 0 {
@@ -180,15 +180,15 @@ func (c *Core) reset(at Cursor) {
 // revisions.
 func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
 	c.now = now
-	if c.away {
-		c.away, c.health.trouble, c.health.rounds = false, false, 0
+	if c.loadFailed {
+		c.loadFailed, c.health.sinkDown, c.health.backoffs = false, false, 0
 	}
-	doubt := c.doubt
-	if c.load, c.doubt = have, nil; row.Paused {
+	inDoubt := c.inDoubt
+	if c.load, c.inDoubt = ioDone, nil; row.Paused {
 		c.stop("paused by an operator in the sink; resume it with `gesta subscriptions resume`")
 	}
-	if doubt != nil && c.known.same(&row) {
-		c.settle(doubt.delivery, doubt.failure())
+	if inDoubt != nil && c.known.same(&row) {
+		c.settle(inDoubt.delivery, inDoubt.failure())
 		return
 	}
 	c.reset(at)
@@ -204,25 +204,25 @@ func (c *Core) restartNumber() int64 { return max(c.now.UnixMilli(), c.cursor.Re
 
 // reload requests that the checkpoint be read again, because another worker may have moved it.
 func (c *Core) reload() {
-	c.load = wanted
+	c.load = ioNeeded
 	c.reset(c.cursor)
 }
 
 // LoadFailed records a failure to read the checkpoint.
 func (c *Core) LoadFailed(now time.Time, err error) {
-	c.now, c.load, c.away = now, wanted, true
-	c.failedAtAll(failure(err))
+	c.now, c.load, c.loadFailed = now, ioNeeded, true
+	c.sinkFailed(asFailure(err))
 }
 
 // From returns the position from which to read the log, and the epoch to pass to Read. ok is false until the checkpoint
 // is loaded.
 func (c *Core) From() (at position.Position, epoch uint64, ok bool) {
-	return c.cursor.Position, c.epoch, c.load == have
+	return c.cursor.Position, c.epoch, c.load == ioDone
 }
 
 // Wants reports whether the window has room for more events. It is false while the lane is stopped.
 func (c *Core) Wants() bool {
-	return c.load == have && c.health.stopped == "" && c.bytes < c.set.WindowBytes && len(c.window) < c.set.Window
+	return c.load == ioDone && c.health.stopped == "" && c.bytes < c.set.WindowBytes && len(c.window) < c.set.Window
 }
 
 // Read adds the next matching events to the window. upTo is the position up to which the log has been scanned.
@@ -239,20 +239,20 @@ func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.P
 			it.state = done
 		}
 		if e.Removes() {
-			c.release(s.place)
+			c.unparkDeleted(s.key)
 		}
 		c.window = append(c.window, it)
 	}
 	if c.read = max(c.read, upTo.Offset); upTo.History != 0 {
 		c.cursor.Position.History, c.cursor.Position.Shard = upTo.History, upTo.Shard
 	}
-	c.lift()
+	c.advancePosition()
 }
 
 func (c *Core) stream(p Place) *stream {
 	s := c.streams[p]
 	if s == nil {
-		s = &stream{place: p}
+		s = &stream{key: p}
 		c.streams[p] = s
 	}
 	return s
@@ -260,8 +260,8 @@ func (c *Core) stream(p Place) *stream {
 
 // forget drops the state of a stream that has no buffered events and no hold.
 func (c *Core) forget(s *stream) {
-	if s.items == 0 && !s.held && s.out == 0 {
-		delete(c.streams, s.place)
+	if s.items == 0 && !s.held && s.inFlight == 0 {
+		delete(c.streams, s.key)
 	}
 }
 
@@ -270,7 +270,7 @@ func (c *Core) forget(s *stream) {
 // sent is true, in-flight events count as complete.
 func (c *Core) edge(sent bool) (passed int, offset uint64) {
 	for i, it := range c.window {
-		if it.state != done && !it.stream.held && (!sent || it.state != out) {
+		if it.state != done && !it.stream.held && (!sent || it.state != inFlight) {
 			return i, max(it.offset()-1, c.cursor.Position.Offset)
 		}
 	}
@@ -278,7 +278,7 @@ func (c *Core) edge(sent bool) (passed int, offset uint64) {
 }
 
 // advancePosition moves the checkpoint position to the edge and drops the window items before it.
-func (c *Core) lift() {
+func (c *Core) advancePosition() {
 	n, offset := c.edge(false)
 	for _, it := range c.window[:n] {
 		it.stream.items--
@@ -293,17 +293,17 @@ func (c *Core) lift() {
 func (c *Core) Next(now time.Time) Work {
 	var w Work
 	c.now = now
-	rests := c.health.stopped != "" || c.health.until.After(now)
+	blocked := c.health.stopped != "" || c.health.until.After(now)
 	switch {
-	case c.load != have && !rests:
-		w.Load = c.load == wanted
-		c.load = asked
-	case c.load == have && !rests:
+	case c.load != ioDone && !blocked:
+		w.Load = c.load == ioNeeded
+		c.load = ioPending
+	case c.load == ioDone && !blocked:
 		c.widen()
 		w.Streams = c.replaysDue()
 		w.Deliver = c.deliver()
 	}
-	if c.load == have {
+	if c.load == ioDone {
 		w.Write = c.write()
 	}
 	w.End, w.Wake = c.skipping, c.wake()
@@ -315,7 +315,7 @@ func (c *Core) deliver() (all []*Delivery) {
 	for c.mayDeliver() {
 		if d := c.next(); d != nil {
 			all = append(all, d)
-		} else if !c.noneDue() {
+		} else if !c.expireSuspect() {
 			break
 		}
 	}
@@ -325,27 +325,27 @@ func (c *Core) deliver() (all []*Delivery) {
 func (c *Core) mayDeliver() bool {
 	switch {
 	case c.set.Exact:
-		return len(c.out) == 0
+		return len(c.inFlight) == 0
 	case c.set.Strict:
-		return len(c.out) == 0 && c.writes.settled()
+		return len(c.inFlight) == 0 && c.writes.settled()
 	}
-	return len(c.out) < c.health.width && c.writes.settled()
+	return len(c.inFlight) < c.health.concurrency && c.writes.settled()
 }
 
 // wake returns the next time at which the core has work without new input, or zero if there is none.
 func (c *Core) wake() (at time.Time) {
-	earliest := func(t time.Time, counts bool) {
+	consider := func(t time.Time, counts bool) {
 		if counts && t.After(c.now) && t.Before(farFuture) && (at.IsZero() || t.Before(at)) {
 			at = t
 		}
 	}
-	earliest(c.health.until, c.health.stopped == "")
+	consider(c.health.until, c.health.stopped == "")
 	if s := c.health.suspect; s != nil {
-		earliest(s.until, true)
+		consider(s.until, true)
 	}
-	earliest(c.nextTry, c.load == have)
-	earliest(c.writes.since.Add(writeAfter), c.writes.dirty)
-	earliest(c.writes.retry, c.load == have)
+	consider(c.nextTry, c.load == ioDone)
+	consider(c.writes.since.Add(writeAfter), c.writes.dirty)
+	consider(c.writes.retry, c.load == ioDone)
 	return at
 }
 
@@ -373,14 +373,14 @@ func (c *Core) next() *Delivery {
 func (c *Core) send(d *Delivery) {
 	c.seq++
 	d.ID, d.at = c.seq, c.now
-	c.out[d.ID] = d
+	c.inFlight[d.ID] = d
 	for _, it := range d.items {
-		it.state = out
-		it.stream.out++
+		it.state = inFlight
+		it.stream.inFlight++
 		it.event.Restart = c.cursor.Restart
 		it.event.Repeated = it.offset() <= c.cursor.Repeated
 		if d.replay != nil {
-			it.event.Late, it.event.Failures = d.replay.place.Alone != 0, c.cursor.Holds[d.replay.place].Tries
+			it.event.Late, it.event.Failures = d.replay.key.Alone != 0, c.cursor.Holds[d.replay.key].Tries
 		}
 		c.sent = max(c.sent, it.offset())
 		d.Events = append(d.Events, it.event)
@@ -389,19 +389,19 @@ func (c *Core) send(d *Delivery) {
 		c.counts.Attempts++
 	}
 	if c.set.Exact {
-		d.Known, d.Next = c.known, c.after(d)
+		d.Known, d.Next = c.known, c.cursorAfter(d)
 		c.writes.begin(d.ID)
 	}
 }
 
 // cursorAfter returns the encoded checkpoint that results if d succeeds.
-func (c *Core) after(d *Delivery) []byte {
+func (c *Core) cursorAfter(d *Delivery) []byte {
 	next := c.cursor
 	n, offset := c.edge(true)
 	next.Position.Offset, next.Ahead, next.Reached = offset, c.ahead(n), c.reached(d)
 	if d.replay != nil {
 		next = next.clone()
-		next.advance(d.replay.place, d.items[len(d.items)-1])
+		next.advance(d.replay.key, d.items[len(d.items)-1])
 	}
 	return next.Encode()
 }
@@ -437,16 +437,16 @@ func (c *Core) ahead(n int) (offsets []uint64) {
 // Delivered records the result of a delivery.
 func (c *Core) Delivered(now time.Time, id uint64, err error) {
 	c.now = now
-	d := c.out[id]
+	d := c.inFlight[id]
 	if d == nil {
 		return // the delivery belongs to an earlier epoch
 	}
-	delete(c.out, id)
+	delete(c.inFlight, id)
 	switch {
 	case errors.Is(err, ErrMoved):
 		c.reload()
 	case errors.Is(err, ErrUnknown):
-		c.load, c.doubt = wanted, &doubt{d, err}
+		c.load, c.inDoubt = ioNeeded, &inDoubt{d, err}
 	default:
 		c.settle(d, err)
 	}
@@ -455,7 +455,7 @@ func (c *Core) Delivered(now time.Time, id uint64, err error) {
 // settle applies the result of a delivery once its outcome is known.
 func (c *Core) settle(d *Delivery, err error) {
 	for _, it := range d.items {
-		it.stream.out--
+		it.stream.inFlight--
 		it.state = waiting
 	}
 	if c.set.Exact {
@@ -463,27 +463,27 @@ func (c *Core) settle(d *Delivery, err error) {
 	}
 	if d.skipped {
 		if c.endSkipped(d); err != nil {
-			c.finish(d.items[0])
+			c.skipItem(d.items[0])
 			return
 		}
 	}
 	if err != nil {
-		c.failed(d, failure(err))
-		c.lift() // the position can move past a stream that now has a hold
+		c.failed(d, asFailure(err))
+		c.advancePosition() // the position can move past a stream that now has a hold
 		return
 	}
 	if c.set.Exact {
 		c.known, c.cursor.Reached = Row{Counter: c.known.Counter + 1, Cursor: d.Next}, c.reached(d)
 	}
-	c.passed(d)
+	c.succeeded(d)
 }
 
 // succeeded marks the events of a delivery as complete.
-func (c *Core) passed(d *Delivery) {
+func (c *Core) succeeded(d *Delivery) {
 	for _, it := range d.items {
 		it.state = done
 		it.stream.failed = 0
-		if c.health.isAt(it) {
+		if c.health.isLastFailure(it) {
 			c.health.revision = 0
 		}
 	}
@@ -493,11 +493,11 @@ func (c *Core) passed(d *Delivery) {
 	if n := len(d.items); n > 0 {
 		c.cursor.Reached = c.reached(d)
 		c.counts.Delivered += uint64(n)
-		c.pace.add(c.now, n)
+		c.rate.add(c.now, n)
 		c.handled(n)
-		c.healthy(d)
+		c.markHealthy(d)
 	}
-	c.lift()
+	c.advancePosition()
 }
 
 // handled records n completed events that the next checkpoint write must cover. A TxSink has already stored its

@@ -42,7 +42,7 @@ func (c *Cursor) Changes(since *Cursor) []byte {
 			ch.Freed = append(ch.Freed, p)
 		}
 	}
-	slices.SortFunc(ch.Freed, comparePlaces)
+	slices.SortFunc(ch.Freed, compareHoldKeys)
 	return c.encode(ch, since.Holds)
 }
 
@@ -53,7 +53,7 @@ func (c *Cursor) encode(ch change, known map[Place]Hold) []byte {
 			ch.Held = append(ch.Held, held{p, h})
 		}
 	}
-	slices.SortFunc(ch.Held, func(a, b held) int { return comparePlaces(a.Place, b.Place) })
+	slices.SortFunc(ch.Held, func(a, b held) int { return compareHoldKeys(a.Place, b.Place) })
 	b, err := json.Marshal(ch)
 	if err != nil {
 		panic("cannot encode checkpoint: " + err.Error())
@@ -61,7 +61,7 @@ func (c *Cursor) encode(ch change, known map[Place]Hold) []byte {
 	return b
 }
 
-func comparePlaces(a, b Place) int {
+func compareHoldKeys(a, b Place) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Alone, b.Alone))
 }
 

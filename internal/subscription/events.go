@@ -17,7 +17,7 @@ func removes(v *eventwire.View) bool {
 
 // copyEvents copies the events that keep accepts out of the reader's buffer, which the reader reuses. A nil keep
 // accepts all events. last is the offset of the last event in recorded, whether or not it was accepted.
-func takeEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []Event, last uint64, err error) {
+func copyEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []Event, last uint64, err error) {
 	if len(recorded) == 0 {
 		return nil, 0, nil
 	}
@@ -27,7 +27,7 @@ func takeEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []Ev
 	}
 	last = v.Offset
 	if keep != nil {
-		if recorded, err = kept(recorded, keep); err != nil {
+		if recorded, err = filterRecorded(recorded, keep); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -40,7 +40,7 @@ func takeEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []Ev
 	for i, r := range recorded {
 		room = append(room, r...)
 		e := &events[i]
-		e.read = now
+		e.readAt = now
 		e.Recorded = room[len(room)-len(r) : len(room) : len(room)]
 		if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
 			return nil, 0, err
@@ -49,7 +49,7 @@ func takeEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []Ev
 	return events, last, nil
 }
 
-func kept(recorded [][]byte, keep func(*eventwire.View) bool) (some [][]byte, err error) {
+func filterRecorded(recorded [][]byte, keep func(*eventwire.View) bool) (some [][]byte, err error) {
 	for _, r := range recorded {
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(r, &v); err != nil {

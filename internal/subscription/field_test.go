@@ -17,13 +17,13 @@ import (
 
 // narrowSink takes batches up to a size, and notes what came and how many requests were under way at a time.
 type narrowSink struct {
-	mu     sync.Mutex
-	most   int
-	fault  Fault
-	away   bool
-	sizes  []int
-	under  int
-	widest map[time.Time]int
+	mu          sync.Mutex
+	limit       int
+	fault       Fault
+	unreachable bool
+	sizes       []int
+	under       int
+	widest      map[time.Time]int
 }
 
 func (n *narrowSink) Deliver(_ context.Context, events []Event) error {
@@ -35,14 +35,14 @@ func (n *narrowSink) Deliver(_ context.Context, events []Event) error {
 	}
 	n.widest[began] = max(n.widest[began], n.under)
 	n.sizes = append(n.sizes, len(events))
-	away, large := n.away, len(events) > n.most
+	unreachable, large := n.unreachable, len(events) > n.limit
 	n.mu.Unlock()
 	<-time.After(100 * time.Millisecond)
 	n.mu.Lock()
 	n.under--
 	n.mu.Unlock()
 	switch {
-	case away:
+	case unreachable:
 		return &Failure{Fault: FaultReceiver, Code: "503"}
 	case large:
 		return &Failure{Fault: n.fault, Code: "413"}
@@ -55,18 +55,18 @@ func (n *narrowSink) Close() {}
 // TestBatchesThatAreTooLarge holds that a batch which is too large comes as smaller ones, down to one event, and that an event
 // which is too large alone is to blame.
 func TestBatchesThatAreTooLarge(t *testing.T) {
-	for most, parked := range map[int]int{3: 0, 1: 0, 0: 1} {
+	for limit, parked := range map[int]int{3: 0, 1: 0, 0: 1} {
 		synctest.Test(t, func(t *testing.T) {
-			d, log, sink := &declared{}, newMemLog(), &narrowSink{most: most, fault: FaultSize}
+			d, log, sink := &declared{}, newMemLog(), &narrowSink{limit: limit, fault: FaultSize}
 			d.set(hook("mails", 1, false, strings.Replace(mails, `example"`, `example","batch":40`, 1)))
 			log.append("orders", "a", "Paid", 40)
 			m := lead(t, d, log, sink)
 			<-time.After(10 * time.Minute)
 			if s := one(t, m); len(s.Held) != parked || parked == 0 && s.Lag() != 0 || parked > 0 && !s.Held[0].Parked() {
-				t.Errorf("up to %d events: %+v", most, s)
+				t.Errorf("up to %d events: %+v", limit, s)
 			}
-			if most > 0 && len(sink.sizes) > 60 || !slices.Equal(sink.sizes[:4], []int{40, 20, 10, 5}) {
-				t.Errorf("up to %d events: sizes were %v", most, sink.sizes)
+			if limit > 0 && len(sink.sizes) > 60 || !slices.Equal(sink.sizes[:4], []int{40, 20, 10, 5}) {
+				t.Errorf("up to %d events: sizes were %v", limit, sink.sizes)
 			}
 		})
 	}
@@ -75,7 +75,7 @@ func TestBatchesThatAreTooLarge(t *testing.T) {
 // TestSlowlyAfterAnOutage holds that a receiver which is back gets one request at a time first, and more after a while.
 func TestSlowlyAfterAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &narrowSink{most: 1, away: true}
+		d, log, sink := &declared{}, newMemLog(), &narrowSink{limit: 1, unreachable: true}
 		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"concurrency":8,`, 1)))
 		lead(t, d, log, sink)
 		for i := range 2000 {
@@ -83,12 +83,12 @@ func TestSlowlyAfterAnOutage(t *testing.T) {
 		}
 		<-time.After(time.Hour)
 		sink.mu.Lock()
-		sink.away, sink.widest = false, nil
+		sink.unreachable, sink.widest = false, nil
 		sink.mu.Unlock()
 		<-time.After(time.Minute)
 		var first time.Time
 		for at := range sink.widest {
-			first = sooner(first, at)
+			first = earliest(first, at)
 		}
 		for at, n := range sink.widest {
 			if after := at.Sub(first); after < widenAfter && n > 1 || after < 2*widenAfter && n > 2 || n > 8 {
@@ -158,10 +158,10 @@ func TestChangedWhileParked(t *testing.T) {
 		m := lead(t, d, log, sink)
 		log.append("orders", "bad", "Paid", 2)
 		<-time.After(time.Minute)
-		before, _ := m.led("mails", nil)[0].state()
+		before, _ := m.localLanes("mails", nil)[0].state()
 		d.set(hook("mails", 1, false, mails))
 		synctest.Wait()
-		if after, _ := m.led("mails", nil)[0].state(); after != before {
+		if after, _ := m.localLanes("mails", nil)[0].state(); after != before {
 			t.Error("the same declaration began a new worker")
 		}
 		d.set(hook("mails", 2, false, strings.Replace(mails, "{", `{"concurrency":2,`, 1)))

@@ -14,30 +14,30 @@ import (
 
 // health is the core's assessment of the sink.
 type health struct {
-	size, width int // current batch size and concurrency, reduced after a failure
-	wider       time.Time
-	larger      time.Time // when the batch size may grow again after FaultSize
-	failures    int
-	suspect     *suspect
-	passed      uint64 // ID of the newest successful delivery, and the time of the last success
-	passedAt    time.Time
-	trouble     bool // the sink is considered down
-	unproven    bool // an event is failing, and no other stream has provided evidence
-	rounds      int  // number of consecutive backoffs
-	passing     int  // number of consecutive transient failures since transientSince
-	passingAt   time.Time
-	until       time.Time
-	stopped     string    // if not empty, why the lane is stopped until an operator resumes it
-	tries       int       // in strict order, the failure count of the first event
-	since       time.Time // time of the first of those failures
-	last        *Failure
-	at          Place // the stream of the last failure
-	revision    uint64
+	batchSize, concurrency int // current batch size and concurrency, reduced after a failure
+	widenAt                time.Time
+	growAt                 time.Time // when the batch size may grow again after FaultSize
+	failures               int
+	suspect                *suspect
+	lastSuccess            uint64 // ID of the newest successful delivery, and the time of the last success
+	lastSuccessAt          time.Time
+	sinkDown               bool // the sink is considered down
+	unproven               bool // an event is failing, and no other stream has provided evidence
+	backoffs               int  // number of consecutive backoffs
+	transient              int  // number of consecutive transient failures since transientSince
+	transientSince         time.Time
+	until                  time.Time
+	stopped                string    // if not empty, why the lane is stopped until an operator resumes it
+	tries                  int       // in strict order, the failure count of the first event
+	since                  time.Time // time of the first of those failures
+	last                   *Failure
+	at                     Place // the stream of the last failure
+	revision               uint64
 }
 
 // suspect is an event that failed on its own and whose failure has not been attributed yet.
 type suspect struct {
-	place  Place
+	key    Place
 	at     uint64    // sequence number of the failure
 	proven bool      // another stream succeeded recently or since the previous failure
 	until  time.Time // deadline for evidence from another stream
@@ -49,20 +49,20 @@ const (
 	// shortWait is the initial delay after a transient failure.
 	shortWait = 20 * time.Millisecond
 	// overdueRetryDelay is the retry delay for an event that has been failing for AtLeast while the sink is up.
-	soon = 200 * time.Millisecond
+	overdueRetryDelay = 200 * time.Millisecond
 	// witnessWait is how long to wait for another stream's event that could attribute a failure.
 	witnessWait = time.Second
 	// recentSuccess is how long after a success the sink is assumed to be up.
-	stillThere = 10 * time.Second
+	recentSuccess = 10 * time.Second
 	// After FaultSize, the batch size does not grow for sizeBackoffFactor times the duration of the failed delivery.
-	largerAfter = 10
+	sizeBackoffFactor = 10
 	// widenAfter is the failure-free period after which concurrency doubles.
 	widenAfter = 2 * time.Second
 )
 
 var farFuture = time.Unix(1<<40, 0)
 
-func failure(err error) *Failure {
+func asFailure(err error) *Failure {
 	var f *Failure
 	if errors.As(err, &f) {
 		return f
@@ -71,10 +71,12 @@ func failure(err error) *Failure {
 }
 
 // stuck reports whether transient failures have persisted, for example because another session holds a lock.
-func (h *health) stuck(now time.Time) bool { return h.passing > 1 && now.Sub(h.passingAt) >= maxWait }
+func (h *health) stuck(now time.Time) bool {
+	return h.transient > 1 && now.Sub(h.transientSince) >= maxWait
+}
 
 // probing reports whether the next deliveries serve to attribute a failure.
-func (h *health) doubts() bool { return h.suspect != nil || h.trouble }
+func (h *health) probing() bool { return h.suspect != nil || h.sinkDown }
 
 // failed handles a failed delivery. None of its events is complete.
 func (c *Core) failed(d *Delivery, f *Failure) {
@@ -84,83 +86,83 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	c.counts.Failures++
 	if h.last = f; len(d.items) > 0 {
 		v := &d.items[0].event.View
-		h.at, h.revision = d.items[0].stream.place, v.Revision
+		h.at, h.revision = d.items[0].stream.key, v.Revision
 	}
 	switch {
 	case f.Fault == FaultStop:
 		c.stop(f.Error())
 	case f.Fault == FaultPassing && f.Lost: // a consumer disconnected, which is routine
 	case f.Fault == FaultPassing:
-		if h.passing == 0 {
-			h.passingAt = c.now
+		if h.transient == 0 {
+			h.transientSince = c.now
 		}
-		h.until = c.now.Add(min(shortWait<<min(h.passing, 10), firstWait))
-		h.passing++
+		h.until = c.now.Add(min(shortWait<<min(h.transient, 10), firstWait))
+		h.transient++
 	case f.Fault == FaultReceiver || len(d.items) == 0:
-		c.failedAtAll(f)
+		c.sinkFailed(f)
 		c.postponeReplay(d)
 	case f.Fault == FaultPark && len(d.items) == 1:
 		c.parkAt(d, f)
 	case f.Fault == FaultSize && len(d.items) > 1:
-		h.size = len(d.items) / 2
-		h.larger = c.now.Add(largerAfter * c.now.Sub(d.at))
+		h.batchSize = len(d.items) / 2
+		h.growAt = c.now.Add(sizeBackoffFactor * c.now.Sub(d.at))
 	case len(d.items) > 1 || !alone && f.Fault == FaultUnclear:
-		h.size, h.width, h.wider = 1, 1, c.now.Add(widenAfter)
+		h.batchSize, h.concurrency, h.widenAt = 1, 1, c.now.Add(widenAfter)
 	default:
-		c.refused(d, f)
+		c.eventFailed(d, f)
 	}
 }
 
 // sinkFailed marks the sink as down and backs off exponentially.
-func (c *Core) failedAtAll(f *Failure) {
+func (c *Core) sinkFailed(f *Failure) {
 	h := &c.health
-	c.acquit()
-	h.last, h.trouble = f, true
-	h.size, h.width = 1, 1
-	wait := min(firstWait<<min(h.rounds, 10), maxWait)
-	h.rounds++
+	c.clearSuspect()
+	h.last, h.sinkDown = f, true
+	h.batchSize, h.concurrency = 1, 1
+	wait := min(firstWait<<min(h.backoffs, 10), maxWait)
+	h.backoffs++
 	h.until = c.now.Add(max(wait, f.RetryAfter))
 }
 
 // clearSuspect discounts the suspect's last failure, because the sink is failing other events too.
-func (c *Core) acquit() {
+func (c *Core) clearSuspect() {
 	if s := c.health.suspect; s != nil {
 		c.health.suspect = nil
-		if h, ok := c.cursor.Holds[s.place]; ok {
+		if h, ok := c.cursor.Holds[s.key]; ok {
 			h.Tries = max(h.Tries-1, 0)
-			c.cursor.Holds[s.place] = h
+			c.cursor.Holds[s.key] = h
 		}
 	}
 }
 
 func (c *Core) postponeReplay(d *Delivery) {
 	if d.replay != nil {
-		c.postpone(d.replay.place, c.health.until.Sub(c.now))
+		c.postpone(d.replay.key, c.health.until.Sub(c.now))
 	}
 }
 
 // eventFailed handles the failure of a delivery with a single event.
-func (c *Core) refused(d *Delivery, f *Failure) {
+func (c *Core) eventFailed(d *Delivery, f *Failure) {
 	it, certain := d.items[0], f.Fault != FaultUnclear
 	before := it.stream.failed
 	c.seq++
 	it.stream.failed = c.seq
 	if c.set.Strict {
-		c.refusedInOrder(d, f)
+		c.failedStrict(d, f)
 		return
 	}
-	if !certain && (c.health.trouble || before == 0 && c.other(d)) {
-		c.failedAtAll(f)
+	if !certain && (c.health.sinkDown || before == 0 && c.isWitness(d)) {
+		c.sinkFailed(f)
 		c.postponeReplay(d)
 		return
 	}
-	p := d.place()
+	p := d.holdKey()
 	if !c.holdAt(p, it, f) {
 		return
 	}
 	if certain {
 		c.blame(p)
-		c.leaveAlone(p, f.RetryAfter)
+		c.honorRetryAfter(p, f.RetryAfter)
 		return
 	}
 	if before == 0 {
@@ -171,29 +173,29 @@ func (c *Core) refused(d *Delivery, f *Failure) {
 		c.postpone(p, 2*witnessWait)
 		return
 	}
-	proven := c.health.passed > before || c.now.Sub(c.health.passedAt) < stillThere
-	c.health.suspect = &suspect{place: p, at: c.seq, proven: proven, until: c.now.Add(witnessWait)}
+	proven := c.health.lastSuccess > before || c.now.Sub(c.health.lastSuccessAt) < recentSuccess
+	c.health.suspect = &suspect{key: p, at: c.seq, proven: proven, until: c.now.Add(witnessWait)}
 }
 
 // isWitness reports whether d started after the suspect failed and belongs to another stream. If so, its result
 // attributes the suspect's failure.
-func (c *Core) other(d *Delivery) bool {
+func (c *Core) isWitness(d *Delivery) bool {
 	s := c.health.suspect
-	return s != nil && d.ID > s.at && d.items[0].stream.place != s.place.Stream()
+	return s != nil && d.ID > s.at && d.items[0].stream.key != s.key.Stream()
 }
 
 // holdAt creates or updates the hold for a failed event. It returns false if the limit on holds has been reached.
 func (c *Core) holdAt(p Place, it *item, f *Failure) bool {
 	h, known := c.cursor.Holds[p]
-	if !known && !c.room(p) {
-		c.full(f)
+	if !known && !c.canHold(p) {
+		c.tooManyHolds(f)
 		return false
 	}
 	h.Revision, h.Offset, h.Recorded = it.event.View.Revision, it.offset(), it.event.View.Recorded
 	if h.Tries++; h.Tries == 1 {
 		h.Since = c.now.UnixMilli()
 	}
-	h.Reason = short(f.Kept())
+	h.Reason = truncateReason(f.Kept())
 	c.cursor.Holds[p] = h
 	if c.writes.changed(c.now); p.Alone == 0 {
 		it.stream.held = true
@@ -201,20 +203,20 @@ func (c *Core) holdAt(p Place, it *item, f *Failure) bool {
 	if f.Lost && h.Tries == 1 {
 		c.postpone(p, 0)
 	} else {
-		c.postpone(p, c.set.pause(h.Tries))
+		c.postpone(p, c.set.retryDelay(h.Tries))
 	}
 	return true
 }
 
 // tooManyHolds backs off as for an unavailable sink, because so many failures are unlikely to be caused by individual
 // events.
-func (c *Core) full(f *Failure) {
-	c.failedAtAll(&Failure{Fault: FaultReceiver, Code: f.Code, Table: f.Table, Column: f.Column,
+func (c *Core) tooManyHolds(f *Failure) {
+	c.sinkFailed(&Failure{Fault: FaultReceiver, Code: f.Code, Table: f.Table, Column: f.Column,
 		Words: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(c.cursor.Holds))})
 }
 
 // canHold reports whether the checkpoint has room for another hold.
-func (c *Core) room(p Place) bool {
+func (c *Core) canHold(p Place) bool {
 	bytes := p.size(Hold{}) + maxReason
 	for q, h := range c.cursor.Holds {
 		bytes += q.size(h)
@@ -224,7 +226,7 @@ func (c *Core) room(p Place) bool {
 
 // retryDelay returns the delay after the given number of failures. Unless Every is set, it doubles each time, so that
 // all attempts together span AtLeast.
-func (s *Settings) pause(tries int) time.Duration {
+func (s *Settings) retryDelay(tries int) time.Duration {
 	if s.Every > 0 {
 		return s.Every
 	}
@@ -234,46 +236,46 @@ func (s *Settings) pause(tries int) time.Duration {
 }
 
 // markHealthy records a successful delivery, which proves that the sink is up.
-func (c *Core) healthy(d *Delivery) {
+func (c *Core) markHealthy(d *Delivery) {
 	h := &c.health
-	if h.trouble {
-		h.trouble, h.rounds, h.wider = false, 0, c.now.Add(widenAfter)
+	if h.sinkDown {
+		h.sinkDown, h.backoffs, h.widenAt = false, 0, c.now.Add(widenAfter)
 	}
-	if c.set.Shared && !h.doubts() {
-		h.width = c.set.Concurrency
+	if c.set.Shared && !h.probing() {
+		h.concurrency = c.set.Concurrency
 	}
-	h.tries, h.passing = 0, 0
-	if !h.larger.After(c.now) {
-		h.size = min(max(h.size*2, 1), c.set.Batch)
+	h.tries, h.transient = 0, 0
+	if !h.growAt.After(c.now) {
+		h.batchSize = min(max(h.batchSize*2, 1), c.set.Batch)
 	}
-	h.passed, h.passedAt = max(h.passed, d.ID), c.now
-	if c.other(d) {
+	h.lastSuccess, h.lastSuccessAt = max(h.lastSuccess, d.ID), c.now
+	if c.isWitness(d) {
 		s := h.suspect
 		h.suspect = nil
 		c.resolve(s)
 	}
 	if h.unproven {
 		h.unproven = false
-		c.tryOld()
+		c.retryOverdue()
 	}
 }
 
 // retryOverdue immediately retries the events that have been failing for AtLeast. Another stream has just succeeded, so
 // their next failure can be attributed to them.
-func (c *Core) tryOld() {
+func (c *Core) retryOverdue() {
 	for p, h := range c.cursor.Holds {
-		if !h.Parked() && c.old(h) {
+		if !h.Parked() && c.isOverdue(h) {
 			h.Next = c.now.UnixMilli()
 			c.cursor.Holds[p] = h
-			c.tryAt(c.now)
+			c.scheduleRetry(c.now)
 		}
 	}
 }
 
 // expireSuspect resolves the suspect if no other stream has provided evidence in time, and reports whether it did.
-func (c *Core) noneDue() bool {
+func (c *Core) expireSuspect() bool {
 	s := c.health.suspect
-	if s == nil || len(c.out) > 0 || s.until.After(c.now) {
+	if s == nil || len(c.inFlight) > 0 || s.until.After(c.now) {
 		return false
 	}
 	c.health.suspect = nil
@@ -285,14 +287,16 @@ func (c *Core) noneDue() bool {
 // failure, the sink may have been down until now. That proves nothing, so the event is retried after the next success.
 func (c *Core) resolve(s *suspect) {
 	if s.proven {
-		c.blame(s.place)
+		c.blame(s.key)
 		return
 	}
 	c.health.unproven = true
 }
 
 // isOverdue reports whether an event has been failing for at least Settings.AtLeast.
-func (c *Core) old(h Hold) bool { return c.now.UnixMilli()-h.Since >= c.set.AtLeast.Milliseconds() }
+func (c *Core) isOverdue(h Hold) bool {
+	return c.now.UnixMilli()-h.Since >= c.set.AtLeast.Milliseconds()
+}
 
 // blame attributes a failure to the event, and applies the error policy once its attempts are exhausted.
 func (c *Core) blame(p Place) {
@@ -302,11 +306,11 @@ func (c *Core) blame(p Place) {
 	}
 	h.Proven++
 	c.cursor.Holds[p] = h
-	switch old := c.old(h); {
+	switch old := c.isOverdue(h); {
 	case old && h.Proven >= c.set.Attempts:
 		c.giveUp(p, h)
 	case old:
-		c.postpone(p, max(soon, c.set.Every))
+		c.postpone(p, max(overdueRetryDelay, c.set.Every))
 	}
 }
 
@@ -318,17 +322,17 @@ func (c *Core) giveUp(p Place, h Hold) {
 		c.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Tries, h.Reason, thenResume))
 	case c.set.OnError == SkipEvent:
 		c.counts.Skipped++
-		c.behind(p)
+		c.skipHeld(p)
 	case c.set.OnError == ParkEvent && p.Alone == 0:
 		alone := Place{Topic: p.Topic, Key: p.Key, Alone: h.Revision}
-		if !c.room(alone) {
-			c.full(c.health.last)
+		if !c.canHold(alone) {
+			c.tooManyHolds(c.health.last)
 			return
 		}
 		h.Next = 0
 		c.cursor.Holds[alone] = h
 		c.counts.Parked++
-		c.behind(p)
+		c.skipHeld(p)
 		c.writes.must = true // store the hold before delivering later events
 	case c.set.OnError == WaitForIt:
 	default:
@@ -346,10 +350,10 @@ func (c *Core) park(p Place, h Hold) {
 // parkAt parks the delivery's event or stream at the sink's request.
 func (c *Core) parkAt(d *Delivery, f *Failure) {
 	if c.set.Strict {
-		c.parkInOrder(d, f)
+		c.parkStrict(d, f)
 		return
 	}
-	p := d.place()
+	p := d.holdKey()
 	if !c.holdAt(p, d.items[0], f) {
 		return
 	}
@@ -362,22 +366,22 @@ func (c *Core) parkAt(d *Delivery, f *Failure) {
 }
 
 // honorRetryAfter delays the next retry of an event for as long as the sink requested.
-func (c *Core) leaveAlone(p Place, after time.Duration) {
+func (c *Core) honorRetryAfter(p Place, after time.Duration) {
 	if h, held := c.cursor.Holds[p]; held && !h.Parked() && after > 0 {
 		c.postpone(p, after)
 	}
 }
 
 // holdKey returns the key of the hold to use if the delivery's first event fails.
-func (d *Delivery) place() Place {
+func (d *Delivery) holdKey() Place {
 	if d.replay != nil {
-		return d.replay.place
+		return d.replay.key
 	}
-	return d.items[0].stream.place
+	return d.items[0].stream.key
 }
 
 // skipHeld lets a held stream continue after the event that blocks it.
-func (c *Core) behind(p Place) {
+func (c *Core) skipHeld(p Place) {
 	c.endReplay(p)
 	h := c.cursor.Holds[p]
 	if c.writes.changed(c.now); p.Alone != 0 {
@@ -385,7 +389,7 @@ func (c *Core) behind(p Place) {
 		return
 	}
 	c.cursor.Holds[p] = Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, Next: c.now.UnixMilli()}
-	c.tryAt(c.now)
+	c.scheduleRetry(c.now)
 }
 
 // stop halts delivery until an operator resumes the lane. The reason must state the remedy.
@@ -396,9 +400,9 @@ const thenResume = "; fix the cause, then run `gesta subscriptions resume`"
 // widen increases concurrency after a period without failures.
 func (c *Core) widen() {
 	h := &c.health
-	if h.trouble || h.width >= c.set.Concurrency || h.wider.After(c.now) {
+	if h.sinkDown || h.concurrency >= c.set.Concurrency || h.widenAt.After(c.now) {
 		return
 	}
-	h.width = min(h.width*2, c.set.Concurrency)
-	h.wider = c.now.Add(widenAfter)
+	h.concurrency = min(h.concurrency*2, c.set.Concurrency)
+	h.widenAt = c.now.Add(widenAfter)
 }

@@ -17,14 +17,14 @@ import (
 
 // ListSubscriptions returns the lanes of all nodes. Lanes that no node reports are included with an explanation.
 func (s *Server) ListSubscriptions(ctx context.Context, q *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error) {
-	if err := s.known(ctx, q.GetName()); err != nil {
+	if err := s.checkExists(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
 	body, err := proto.Marshal(q)
 	if err != nil {
 		return nil, err
 	}
-	s.here.begun(ctx)
+	s.local.waitStarted(ctx)
 	list, err := s.list(ctx, q)
 	if err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (s *Server) ListSubscriptions(ctx context.Context, q *gestav1.ListSubscript
 
 // checkExists returns NotFound if the subscription does not exist. It refreshes the store first, so that it sees a
 // subscription that was just applied through another node.
-func (s *Server) known(ctx context.Context, name string) error {
+func (s *Server) checkExists(ctx context.Context, name string) error {
 	if _, declared := s.store.Resource(resource.KindSubscription, name); declared || name == "" {
 		return nil
 	}
@@ -65,7 +65,7 @@ func errNotDeclared(name string) error {
 }
 
 func (s *Server) list(ctx context.Context, q *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error) {
-	lanes, err := s.here.Lanes(ctx, q.GetName())
+	lanes, err := s.local.Lanes(ctx, q.GetName())
 	list := &gestav1.ListSubscriptionsResponse{}
 	for i := range lanes {
 		list.Lanes = append(list.Lanes, laneMessage(&lanes[i]))
@@ -84,8 +84,8 @@ func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse
 		there[place{l.GetSubscription(), l.GetShard(), l.GetLane()}] = true
 	}
 	declared, _, _ := s.store.Declared(resource.KindSubscription)
-	topics, _ := s.here.topics()
-	for _, sub := range s.here.subscriptions(declared) {
+	topics, _ := s.local.topics()
+	for _, sub := range s.local.subscriptions(declared) {
 		if name != "" && name != sub.name {
 			continue
 		}
@@ -96,7 +96,7 @@ func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse
 		for _, shard := range on {
 			for lane := range uint32(sub.lanes()) {
 				if !there[place{sub.name, shard, lane}] {
-					of := sub.in(int(lane))
+					of := sub.forLane(int(lane))
 					l := missingLane(&of, Starting, "status unavailable: the shard has no leader, or a node is unreachable")
 					l.Shard, l.Lane = shard, lane
 					list.Lanes = append(list.Lanes, l)
@@ -110,7 +110,7 @@ func missingLane(s *subscription, state, reason string) *gestav1.SubscriptionLan
 	if s.paused {
 		state = Paused
 	}
-	return &gestav1.SubscriptionLane{Subscription: s.name, State: state, Reason: reason, PolicyHeld: s.patient}
+	return &gestav1.SubscriptionLane{Subscription: s.name, State: state, Reason: reason, PolicyHeld: s.policySuspended}
 }
 
 func laneMessage(l *Status) *gestav1.SubscriptionLane {

@@ -23,20 +23,20 @@ type Log interface {
 // logCursor stores a checkpoint in the shard's log, as a stream of a system topic that is folded like an entity. Each
 // event holds a delta, and every snapshotInterval events a commit also holds the full checkpoint.
 type logCursor struct {
-	log      Log
-	key      string
-	revision uint64
-	last     Cursor
-	changes  int  // number of deltas since the last full checkpoint
-	here     bool // read the leader's local state without a barrier
+	log       Log
+	key       string
+	revision  uint64
+	last      Cursor
+	changes   int  // number of deltas since the last full checkpoint
+	noBarrier bool // read the leader's local state without a barrier
 }
 
 const (
 	cursorMoved = "cursor.moved"
 	cursorWhole = "cursor"
 	// cursorCarried is the type of an event that repeats a checkpoint, so that retention can delete earlier events.
-	cursorCarried = "cursor.carried"
-	wholeEvery    = 100
+	cursorCarried    = "cursor.carried"
+	snapshotInterval = 100
 	// loadBytes is the size of one read of a checkpoint stream.
 	loadBytes = 1 << 20
 )
@@ -45,7 +45,7 @@ func cursorKey(l Lane) string { return fmt.Sprintf("%s/%d", l.Subscription, l.Nu
 
 // load reads the checkpoint. found is false if there is none yet.
 func (k *logCursor) load(ctx context.Context) (at Cursor, found bool, err error) {
-	spec := event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(k.key), Bytes: loadBytes, Barrier: !k.here,
+	spec := event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(k.key), Bytes: loadBytes, Barrier: !k.noBarrier,
 		Accept: event.States{Type: cursorWhole, Versions: []uint32{1}}}
 	k.changes, at = 0, Cursor{}
 	for more := true; more; {
@@ -80,19 +80,19 @@ func (k *logCursor) write(ctx context.Context, c Cursor) error {
 	e := event.Event{ID: rand.Text(), Type: cursorMoved, ContentType: "application/json", Data: c.Changes(&k.last)}
 	expect := event.Expect{Kind: event.Exact, Revision: k.revision}
 	var whole *event.State
-	if k.revision == 0 || k.changes >= wholeEvery {
+	if k.revision == 0 || k.changes >= snapshotInterval {
 		whole = &event.State{Version: 1}
 		whole.Type, whole.ContentType, whole.Data = cursorWhole, "application/json", c.Encode()
 	}
 	commit := event.NewSystem(event.Cursors, k.key, expect, &e, whole)
 	commit.Frees = true // the write releases delivered events for deletion
-	began, doubt := time.Now(), false
+	began, inDoubt := time.Now(), false
 	for wait := shortWait; ; wait = min(2*wait, time.Second) {
 		_, err := k.log.Append(ctx, commit)
 		switch errs.CodeOf(err) {
 		case errs.UnknownOutcome, errs.Busy, errs.NoSpace, errs.Unavailable:
-			doubt = doubt || errs.CodeOf(err) == errs.UnknownOutcome
-			if !doubt && time.Since(began) > writeAfter || !sleep(ctx, wait) {
+			inDoubt = inDoubt || errs.CodeOf(err) == errs.UnknownOutcome
+			if !inDoubt && time.Since(began) > writeAfter || !sleep(ctx, wait) {
 				return err
 			}
 			continue

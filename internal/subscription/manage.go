@@ -16,23 +16,23 @@ import (
 
 // Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero.
 func (m *Subscriptions) Replay(ctx context.Context, name string, at Place) error {
-	return m.at(ctx, name, at, func(c *Core) error { return c.Replay(time.Now(), at) })
+	return m.applyToHold(ctx, name, at, func(c *Core) error { return c.Replay(time.Now(), at) })
 }
 
 // Skip skips the failing event of a stream, provided that it has the given revision.
 func (m *Subscriptions) Skip(ctx context.Context, name string, at Place, revision uint64) error {
-	return m.at(ctx, name, at, func(c *Core) error { return c.Skip(time.Now(), at, revision) })
+	return m.applyToHold(ctx, name, at, func(c *Core) error { return c.Skip(time.Now(), at, revision) })
 }
 
 // SkipFailing skips whichever event is failing in the lane.
 func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint32) error {
-	missing, skipped := m.none(name, nil), false
-	for _, r := range inLane(m.led(name, nil), &lane) {
-		if r.of.paused {
+	missing, skipped := m.checkLeads(name, nil), false
+	for _, r := range inLane(m.localLanes(name, nil), &lane) {
+		if r.sub.paused {
 			missing = errs.New(errs.NotFound, "lane %d of subscription %s is paused and has no failing event", lane, name)
 			continue
 		}
-		switch err := r.order(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) }); {
+		switch err := r.execute(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) }); {
 		case err == nil:
 			skipped = true
 		case errs.CodeOf(err) != errs.NotFound:
@@ -48,18 +48,18 @@ func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint3
 }
 
 // inLane filters all by lane number. A nil lane selects every lane.
-func inLane(all []*running, lane *uint32) []*running {
+func inLane(all []*laneRunner, lane *uint32) []*laneRunner {
 	if lane == nil {
 		return all
 	}
-	return slices.DeleteFunc(all, func(r *running) bool { return uint32(r.lane.Number) != *lane })
+	return slices.DeleteFunc(all, func(r *laneRunner) bool { return uint32(r.lane.Number) != *lane })
 }
 
 // applyToHold runs a command for one stream on every lane. The lanes that do not own the stream return NotFound.
-func (m *Subscriptions) at(ctx context.Context, name string, at Place, do func(*Core) error) error {
-	done, missing := at == (Place{}), m.none(name, nil)
-	for _, r := range m.led(name, nil) {
-		switch err := r.order(ctx, do); {
+func (m *Subscriptions) applyToHold(ctx context.Context, name string, at Place, do func(*Core) error) error {
+	done, missing := at == (Place{}), m.checkLeads(name, nil)
+	for _, r := range m.localLanes(name, nil) {
+		switch err := r.execute(ctx, do); {
 		case err == nil:
 			done = true
 		case errs.CodeOf(err) != errs.NotFound:
@@ -68,29 +68,29 @@ func (m *Subscriptions) at(ctx context.Context, name string, at Place, do func(*
 			missing = err
 		}
 	}
-	if done && len(m.led(name, nil)) > 0 {
+	if done && len(m.localLanes(name, nil)) > 0 {
 		return nil
 	}
 	return missing
 }
 
 // checkLeads returns NotFound if this node runs no lane of the subscription.
-func (m *Subscriptions) none(name string, shard *uint32) error {
-	if len(m.led(name, shard)) > 0 {
+func (m *Subscriptions) checkLeads(name string, shard *uint32) error {
+	if len(m.localLanes(name, shard)) > 0 {
 		return nil
 	}
 	return errs.New(errs.NotFound, "this node does not lead any shard that subscription %s reads", name)
 }
 
-func (r *running) order(ctx context.Context, do func(*Core) error) error {
+func (r *laneRunner) execute(ctx context.Context, do func(*Core) error) error {
 	w, why := r.state()
 	if w == nil {
 		return errIdle(r, why)
 	}
-	return w.order(ctx, do)
+	return w.execute(ctx, do)
 }
 
-func errIdle(r *running, why string) error {
+func errIdle(r *laneRunner, why string) error {
 	if why == "" {
 		return errs.New(errs.Unavailable, "subscription %s is starting on shard %d; retry shortly", r.name(), r.lane.Shard)
 	}
@@ -98,15 +98,15 @@ func errIdle(r *running, why string) error {
 }
 
 const (
-	firstLook = 5 * time.Millisecond
-	lastLook  = 200 * time.Millisecond
+	minPollInterval = 5 * time.Millisecond
+	maxPollInterval = 200 * time.Millisecond
 )
 
 // Wait blocks until all events up to the given positions have been delivered or filtered out. If upTo is empty, it
 // waits for the current end of each shard. It ignores shards that this node does not lead, and returns an error if an
 // event before a position is parked.
 func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.List) error {
-	for _, r := range m.led(name, nil) {
+	for _, r := range m.localLanes(name, nil) {
 		want := startIn(upTo, r.lane.Shard).Offset
 		if len(upTo) == 0 {
 			var err error
@@ -118,19 +118,19 @@ func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.Lis
 			return err
 		}
 	}
-	return m.none(name, nil)
+	return m.checkLeads(name, nil)
 }
 
 // has reports whether the lane still runs on this node.
-func (m *Subscriptions) has(r *running) bool {
+func (m *Subscriptions) has(r *laneRunner) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.lanes[laneOf{r.lane.Subscription, r.lane.Shard, r.lane.Number}] == r
+	return m.lanes[laneKey{r.lane.Subscription, r.lane.Shard, r.lane.Number}] == r
 }
 
 // waitFor blocks until a lane has completed all events up to an offset.
-func (m *Subscriptions) waitFor(ctx context.Context, r *running, want uint64) error {
-	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64) error {
+	for pause := minPollInterval; ; pause = min(2*pause, maxPollInterval) {
 		if !m.has(r) {
 			return errs.New(errs.NoLeader, "the leader of shard %d, which subscription %s reads, has changed; retry", r.lane.Shard, r.name())
 		}
@@ -139,7 +139,7 @@ func (m *Subscriptions) waitFor(ctx context.Context, r *running, want uint64) er
 			return err
 		}
 		if !sleep(ctx, pause) {
-			return errs.New(errs.Unavailable, "subscription %s has not caught up on shard %d: %s", now.Subscription, now.Shard, now.missing(want))
+			return errs.New(errs.Unavailable, "subscription %s has not caught up on shard %d: %s", now.Subscription, now.Shard, now.waitReason(want))
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 }
 
 // waitReason explains why the lane has not reached the offset.
-func (s *Status) missing(upTo uint64) string {
+func (s *Status) waitReason(upTo uint64) string {
 	for _, h := range s.Held {
 		if h.Offset <= upTo {
 			return fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.Place, h.Revision, h.Reason)

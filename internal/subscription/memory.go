@@ -13,7 +13,7 @@ type memory struct {
 	lanes atomic.Int64 // includes lanes that are about to start
 	held  atomic.Int64
 	// reserveMu serializes reservations, so that two lanes cannot claim the same free memory.
-	taking sync.Mutex
+	reserveMu sync.Mutex
 	// reading is a semaphore for lanes that read segment files, since each reader uses memory too.
 	reading chan struct{}
 	waiting atomic.Int64
@@ -21,27 +21,27 @@ type memory struct {
 
 const (
 	// defaultMemory is the budget if none is configured.
-	usualMemory = 64 << 20
+	defaultMemory = 64 << 20
 	// minShare is the smallest share of a lane, enough for a few dozen events. One event always fits.
-	leastWindow = 16 << 10
+	minShare = 16 << 10
 	// maxReaders exceeds the number of processors, because some readers wait for the disk.
-	readingAtOnce = 32
+	maxReaders = 32
 )
 
 func newMemory(total int64) *memory {
 	if total == 0 {
-		total = usualMemory
+		total = defaultMemory
 	}
-	return &memory{total: total, reading: make(chan struct{}, readingAtOnce)}
+	return &memory{total: total, reading: make(chan struct{}, maxReaders)}
 }
 
 // share returns a lane's guaranteed share. The other half of the budget is allocated on demand.
 func (m *memory) share() int {
-	return int(max(m.total/2/max(m.lanes.Load(), 1), leastWindow))
+	return int(max(m.total/2/max(m.lanes.Load(), 1), minShare))
 }
 
 // acquireReader waits for permission to read segment files. The returned function releases it and is idempotent.
-func (m *memory) turn(ctx context.Context) (end func(), err error) {
+func (m *memory) acquireReader(ctx context.Context) (end func(), err error) {
 	m.waiting.Add(1)
 	defer m.waiting.Add(-1)
 	select {
@@ -58,27 +58,27 @@ func (m *memory) turn(ctx context.Context) (end func(), err error) {
 }
 
 // hasWaiters reports whether a lane is blocked in acquireReader.
-func (m *memory) wanted() bool { return m.waiting.Load() > 0 }
+func (m *memory) hasWaiters() bool { return m.waiting.Load() > 0 }
 
 // memoryAccount tracks one lane's use of the node's budget.
-type holding struct {
-	all   *memory
-	most  int // the lane's maximum
-	bytes atomic.Int64
-	known int // the part of bytes that is in the core's window
+type memoryAccount struct {
+	budget *memory
+	limit  int // the lane's maximum
+	bytes  atomic.Int64
+	known  int // the part of bytes that is in the core's window
 }
 
-func (h *holding) begin(all *memory, most int) { h.all, h.most = all, most }
+func (h *memoryAccount) begin(all *memory, limit int) { h.budget, h.limit = all, limit }
 
-func (h *holding) end() { h.count(0) }
+func (h *memoryAccount) end() { h.count(0) }
 
-func (h *holding) add(bytes int) {
+func (h *memoryAccount) add(bytes int) {
 	h.bytes.Add(int64(bytes))
-	h.all.held.Add(int64(bytes))
+	h.budget.held.Add(int64(bytes))
 }
 
 // count updates the account with the current size of the core's window.
-func (h *holding) count(bytes int) {
+func (h *memoryAccount) count(bytes int) {
 	if bytes != h.known {
 		h.add(bytes - h.known)
 		h.known = bytes
@@ -86,10 +86,10 @@ func (h *holding) count(bytes int) {
 }
 
 // free returns how many more bytes the lane may reserve now.
-func (h *holding) free() int {
-	limit := h.most
-	if h.all.held.Load() >= h.all.total/2 {
-		limit = min(limit, h.all.share())
+func (h *memoryAccount) free() int {
+	limit := h.limit
+	if h.budget.held.Load() >= h.budget.total/2 {
+		limit = min(limit, h.budget.share())
 	}
 	held := int(h.bytes.Load())
 	if held == 0 {
@@ -99,9 +99,9 @@ func (h *holding) free() int {
 }
 
 // take reserves memory for as many of the events as fit, and for at least one.
-func (h *holding) take(events [][]byte) (n, bytes int) {
-	h.all.taking.Lock()
-	defer h.all.taking.Unlock()
+func (h *memoryAccount) take(events [][]byte) (n, bytes int) {
+	h.budget.reserveMu.Lock()
+	defer h.budget.reserveMu.Unlock()
 	for free := h.free(); n < len(events) && (n == 0 || bytes < free); n++ {
 		bytes += len(events[n])
 	}

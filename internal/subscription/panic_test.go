@@ -163,8 +163,8 @@ func TestPanicInAdministrativeCall(t *testing.T) {
 				t.Errorf("%s: Pause returned %v", at, err)
 			}
 			d.set()
-			if synctest.Wait(); len(m.led("", nil)) > 0 || b.stacks.Load() != 1 {
-				t.Errorf("%s: %d lanes after deletion, %d stacks logged", at, len(m.led("", nil)), b.stacks.Load())
+			if synctest.Wait(); len(m.localLanes("", nil)) > 0 || b.stacks.Load() != 1 {
+				t.Errorf("%s: %d lanes after deletion, %d stacks logged", at, len(m.localLanes("", nil)), b.stacks.Load())
 			}
 		})
 	}

@@ -18,21 +18,21 @@ func (m *Subscriptions) Pause(ctx context.Context, name string, lane *uint32) er
 	err := m.setPaused(ctx, name, lane, true)
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	for m.working(name, lane) && sleep(ctx, firstLook) { // the caller may restart the subscription immediately
+	for m.working(name, lane) && sleep(ctx, minPollInterval) { // the caller may restart the subscription immediately
 	}
 	return err
 }
 
 // working reports whether any selected lane has not yet applied a pause.
 func (m *Subscriptions) working(name string, lane *uint32) bool {
-	return slices.ContainsFunc(inLane(m.led(name, nil), lane), func(r *running) bool { return !r.of.paused })
+	return slices.ContainsFunc(inLane(m.localLanes(name, nil), lane), func(r *laneRunner) bool { return !r.sub.paused })
 }
 
 // Resume reverses Pause, and also continues a subscription that stopped after an error. A subscription that an operator
 // paused starts as soon as the pause is removed from the resource.
 func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) error {
 	err := m.resume(ctx, name, lane)
-	for errors.Is(err, errEnded) && sleep(ctx, firstLook) { // the resource change is replacing the worker
+	for errors.Is(err, errWorkerStopped) && sleep(ctx, minPollInterval) { // the resource change is replacing the worker
 		err = m.resume(ctx, name, lane)
 	}
 	return err
@@ -43,21 +43,21 @@ func (m *Subscriptions) resume(ctx context.Context, name string, lane *uint32) e
 	if failed != nil && name != "" {
 		return failed
 	}
-	for _, r := range inLane(m.led(name, nil), lane) { // includes new workers, which may have read the paused row
+	for _, r := range inLane(m.localLanes(name, nil), lane) { // includes new workers, which may have read the paused row
 		w, _ := r.state()
-		if failed == nil || !r.of.exact() {
+		if failed == nil || !r.sub.exact() {
 			r.supervisor.Resume()
 		}
-		if w == nil || failed != nil && r.of.exact() {
+		if w == nil || failed != nil && r.sub.exact() {
 			continue
 		}
 		resume := func(c *Core) error {
 			c.Resume(time.Now())
 			return nil
 		}
-		err := w.order(ctx, resume)
-		if errors.Is(err, errMeanwhile) { // the worker reloaded the row, which may have cleared the stop
-			err = w.order(ctx, resume)
+		err := w.execute(ctx, resume)
+		if errors.Is(err, errCheckpointMoved) { // the worker reloaded the row, which may have cleared the stop
+			err = w.execute(ctx, resume)
 		}
 		if err != nil {
 			return err
@@ -66,18 +66,18 @@ func (m *Subscriptions) resume(ctx context.Context, name string, lane *uint32) e
 	if failed != nil {
 		return failed
 	}
-	return m.none(name, nil)
+	return m.checkLeads(name, nil)
 }
 
 // setPaused updates the pause flag in the checkpoint rows of as many lanes as possible, and returns the first error.
 func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32, paused bool) (failed error) {
 	ctx, cancel := context.WithTimeout(ctx, pauseTimeout)
 	defer cancel()
-	for _, r := range inLane(m.led(name, nil), lane) {
-		if !r.of.exact() {
+	for _, r := range inLane(m.localLanes(name, nil), lane) {
+		if !r.sub.exact() {
 			continue
 		}
-		err := m.withLedger(r, func(ledger Ledger) error { return ledger.Pause(ctx, r.lane, paused) })
+		err := m.withTxSink(r, func(ledger Ledger) error { return ledger.Pause(ctx, r.lane, paused) })
 		if err != nil && failed == nil {
 			what := "resumed"
 			if paused {
@@ -91,9 +91,9 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 }
 
 // withTxSink opens the lane's TxSink outside of its worker and calls f with it. A panic stops the lane.
-func (m *Subscriptions) withLedger(r *running, f func(Ledger) error) error {
+func (m *Subscriptions) withTxSink(r *laneRunner, f func(Ledger) error) error {
 	return r.supervisor.Guard(func() error {
-		w, leave, err := m.idle(r)
+		w, leave, err := m.idleWorker(r)
 		if err != nil {
 			return err
 		}
@@ -103,9 +103,9 @@ func (m *Subscriptions) withLedger(r *running, f func(Ledger) error) error {
 }
 
 // idleWorker returns a worker that is not running, for reading or changing a lane's checkpoint.
-func (m *Subscriptions) idle(r *running) (w *worker, leave func(), err error) {
-	of := r.declared()
-	src, err := m.reads(&of, r.lane)
+func (m *Subscriptions) idleWorker(r *laneRunner) (w *worker, leave func(), err error) {
+	of := r.definition()
+	src, err := m.newSource(&of, r.lane)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -114,7 +114,7 @@ func (m *Subscriptions) idle(r *running) (w *worker, leave func(), err error) {
 		if to, err = m.open(&of); err != nil {
 			return nil, nil, err
 		}
-		src.Ledger, src.Copied = to.Ledger, !r.far
+		src.Ledger, src.Copied = to.Ledger, !r.remote
 	}
 	return newWorker(src, of.settings(), r.log, m, m.o.Logger), to.close, nil
 }

@@ -7,8 +7,8 @@ func (c *Core) pick() []*item {
 	if c.set.Strict {
 		return c.pickFirst()
 	}
-	if c.health.size == 1 && c.health.doubts() {
-		return c.pickOther()
+	if c.health.batchSize == 1 && c.health.probing() {
+		return c.pickProbe()
 	}
 	var picked []*item
 	bytes := 0
@@ -19,7 +19,7 @@ func (c *Core) pick() []*item {
 		if bytes += len(it.event.Recorded); len(picked) > 0 && bytes > c.set.BatchBytes {
 			break
 		}
-		if picked = append(picked, it); len(picked) == c.health.size {
+		if picked = append(picked, it); len(picked) == c.health.batchSize {
 			break
 		}
 	}
@@ -29,7 +29,7 @@ func (c *Core) pick() []*item {
 // due reports whether an event can be sent now, together with the earlier events of its stream that this scan selected.
 func (c *Core) due(it *item) bool {
 	s := it.stream
-	return it.state == waiting && !s.held && s.out == 0
+	return it.state == waiting && !s.held && s.inFlight == 0
 }
 
 func (c *Core) pickFirst() []*item {
@@ -43,7 +43,7 @@ func (c *Core) pickFirst() []*item {
 
 // pickProbe selects one event from the stream that failed least recently, to provide evidence about a failure. While
 // there is a suspect, only streams that have not failed since their last success qualify.
-func (c *Core) pickOther() []*item {
+func (c *Core) pickProbe() []*item {
 	var best *item
 	for _, it := range c.window {
 		s := it.stream

@@ -70,23 +70,23 @@ func Behind(live, rebuilt []byte) (events uint64, err error) {
 const rebuildSuffix = "@rebuild"
 
 // rebuildTarget reports whether name is that of a rebuild, and returns the name of the live subscription.
-func rebuilds(name string) (live string, is bool) { return strings.CutSuffix(name, rebuildSuffix) }
+func rebuildTarget(name string) (live string, is bool) { return strings.CutSuffix(name, rebuildSuffix) }
 
 // rebuildable checks whether the subscription's table can be rebuilt, and counts the events that the lanes on this node
 // would have to process.
 func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events uint64, notes []string, err error) {
-	for i, r := range m.led(name, nil) {
+	for i, r := range m.localLanes(name, nil) {
 		newest, err := m.newest(ctx, r)
 		if err != nil {
 			return 0, nil, err
 		}
 		if r.lane.Number == 0 {
-			events += newest - min(r.of.start(r.lane).Offset, newest)
+			events += newest - min(r.sub.start(r.lane).Offset, newest)
 		}
 		if i > 0 {
 			continue
 		}
-		err = m.withLedger(r, func(ledger Ledger) (err error) {
+		err = m.withTxSink(r, func(ledger Ledger) (err error) {
 			of, can := ledger.(Rebuilder)
 			if !can {
 				return errs.New(errs.Invalid, "subscription %s does not write to a table; use `gesta subscriptions restart` to redeliver events", name)
@@ -104,20 +104,20 @@ func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events ui
 			return 0, nil, err
 		}
 	}
-	return events, notes, m.none(name, nil)
+	return events, notes, m.checkLeads(name, nil)
 }
 
 // abandonRebuild drops a rebuild's shadow table.
 func (m *Subscriptions) abandonRebuild(ctx context.Context, name string) error {
-	all := m.led(name, nil)
+	all := m.localLanes(name, nil)
 	if len(all) == 0 {
-		return m.none(name, nil)
+		return m.checkLeads(name, nil)
 	}
-	return m.withLedger(all[0], func(ledger Ledger) error { return ledger.(Rebuilder).Abandon(ctx, all[0].of.id) })
+	return m.withTxSink(all[0], func(ledger Ledger) error { return ledger.(Rebuilder).Abandon(ctx, all[0].sub.id) })
 }
 
 // validateRebuild performs the checks for a rebuild that need no database access.
-func mayRebuild(live *resource.Resource, all []resource.Resource) error {
+func validateRebuild(live *resource.Resource, all []resource.Resource) error {
 	refuse := func(format string, args ...any) error {
 		return errs.New(errs.Invalid, "subscription "+live.Name+" "+format, args...)
 	}
@@ -126,12 +126,12 @@ func mayRebuild(live *resource.Resource, all []resource.Resource) error {
 		return err
 	}
 	of := subscription{spec: spec}
-	switch _, is := rebuilds(live.Name); {
+	switch _, is := rebuildTarget(live.Name); {
 	case is:
 		return refuse("is itself a rebuild")
 	case !of.exact():
 		return refuse("does not write to a table; use `gesta subscriptions restart` to redeliver events")
-	case of.counts():
+	case of.hasStatements():
 		return refuse("uses custom statements and cannot be rebuilt; create another subscription that writes " +
 			"to new tables, or pause this one, empty its tables and restart it with --emptied")
 	case live.Paused || len(live.PausedLanes) > 0:
@@ -141,7 +141,7 @@ func mayRebuild(live *resource.Resource, all []resource.Resource) error {
 	}
 	for i := range all {
 		other, err := all[i].Subscription()
-		if _, rebuild := rebuilds(all[i].Name); err != nil || rebuild || all[i].Name == live.Name {
+		if _, rebuild := rebuildTarget(all[i].Name); err != nil || rebuild || all[i].Name == live.Name {
 			continue
 		}
 		if sameTable(spec.To, other.To) {
@@ -182,7 +182,7 @@ const (
 )
 
 // startReplacing runs replace concurrently with a worker. The returned function stops it.
-func (m *Subscriptions) startReplacing(ctx context.Context, r *running, w *worker) (end func()) {
+func (m *Subscriptions) startReplacing(ctx context.Context, r *laneRunner, w *worker) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
 	done.Go(func() {
@@ -196,7 +196,7 @@ func (m *Subscriptions) startReplacing(ctx context.Context, r *running, w *worke
 }
 
 // replace repeatedly tries to switch from the live table to the rebuilt one.
-func (m *Subscriptions) replace(ctx context.Context, r *running, w *worker) {
+func (m *Subscriptions) replace(ctx context.Context, r *laneRunner, w *worker) {
 	for pause := rebuildInterval; sleep(ctx, pause); {
 		err := m.tryReplace(ctx, r, w)
 		if errs.Escalate(ctx, err) {
@@ -212,25 +212,25 @@ func (m *Subscriptions) replace(ctx context.Context, r *running, w *worker) {
 	}
 }
 
-func (m *Subscriptions) tryReplace(ctx context.Context, r *running, w *worker) error {
-	name, _ := rebuilds(r.name())
+func (m *Subscriptions) tryReplace(ctx context.Context, r *laneRunner, w *worker) error {
+	name, _ := rebuildTarget(r.name())
 	live, declared := m.o.Store.Resource(resource.KindSubscription, name)
-	mine, there := m.o.Store.Resource(resource.KindSubscription, r.name())
+	rebuild, there := m.o.Store.Resource(resource.KindSubscription, r.name())
 	table := w.src.Ledger.(Rebuilder)
 	switch {
-	case !there || mine.ID != r.of.id: // the lane is about to stop
+	case !there || rebuild.ID != r.sub.id: // the lane is about to stop
 		return nil
-	case !declared || len(mine.Versions) > 1 || !bytes.Equal(mine.Version().Spec, live.Version().Spec) || r.of.outdated(&mine):
-		return m.redeclare(context.WithoutCancel(ctx), table, &mine, &live, declared)
+	case !declared || len(rebuild.Versions) > 1 || !bytes.Equal(rebuild.Version().Spec, live.Version().Spec) || r.sub.outdated(&rebuild):
+		return m.restartRebuild(context.WithoutCancel(ctx), table, &rebuild, &live, declared)
 	case live.Paused || len(live.PausedLanes) > 0:
 		return errs.New(errs.Conflict, "subscription %s is paused: resume it", name)
 	}
 	// Flush the checkpoint, because progress over filtered events is otherwise only in memory.
 	asked, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
-	err := w.order(asked, func(c *Core) error {
+	err := w.execute(asked, func(c *Core) error {
 		if c.health.stopped != "" {
-			return errUndecided
+			return errNeedsResume
 		}
 		c.writes.must = true
 		return nil
@@ -238,12 +238,12 @@ func (m *Subscriptions) tryReplace(ctx context.Context, r *running, w *worker) e
 	if err != nil || r.lane.Number > 0 {
 		return nil // the lane's status reports any error
 	}
-	done, err := table.Replace(ctx, Replacement{Live: live.ID, Rebuilt: mine.ID, Lanes: r.of.lanes()})
+	done, err := table.Replace(ctx, Replacement{Live: live.ID, Rebuilt: rebuild.ID, Lanes: r.sub.lanes()})
 	if err != nil || !done {
 		return err
 	}
 	m.o.Logger.Info("switched to the rebuilt table", "subscription", name)
-	return withdrawRebuild(ctx, m.o.Store, &mine)
+	return withdrawRebuild(ctx, m.o.Store, &rebuild)
 }
 
 // outdated reports whether the schemas of the subscription's topics have changed since the resource was applied.
@@ -253,11 +253,11 @@ func (s *subscription) outdated(r *resource.Resource) bool {
 
 // restartRebuild abandons a rebuild whose live subscription or schemas have changed. It starts a new rebuild if the
 // live subscription still exists.
-func (m *Subscriptions) redeclare(ctx context.Context, table Rebuilder, mine, live *resource.Resource, again bool) error {
-	if err := table.Abandon(ctx, mine.ID); err != nil {
+func (m *Subscriptions) restartRebuild(ctx context.Context, table Rebuilder, rebuild, live *resource.Resource, again bool) error {
+	if err := table.Abandon(ctx, rebuild.ID); err != nil {
 		return err
 	}
-	if err := withdrawRebuild(ctx, m.o.Store, mine); err != nil || !again {
+	if err := withdrawRebuild(ctx, m.o.Store, rebuild); err != nil || !again {
 		return err
 	}
 	_, _, err := m.o.Store.Declare(ctx, rebuildOf(live))
@@ -266,13 +266,13 @@ func (m *Subscriptions) redeclare(ctx context.Context, table Rebuilder, mine, li
 
 // withdrawRebuild deletes a rebuild unless it is already gone. Successive rebuilds share a name, so the deletion is
 // conditional on the ID.
-func withdrawRebuild(ctx context.Context, s Store, mine *resource.Resource) error {
+func withdrawRebuild(ctx context.Context, s Store, rebuild *resource.Resource) error {
 	for {
-		_, change, _ := s.Declared(mine.Kind)
-		if now, there := s.Resource(mine.Kind, mine.Name); !there || now.ID != mine.ID {
+		_, change, _ := s.Declared(rebuild.Kind)
+		if now, there := s.Resource(rebuild.Kind, rebuild.Name); !there || now.ID != rebuild.ID {
 			return nil
 		}
-		err := s.Withdraw(ctx, mine.Kind, mine.Name, &change)
+		err := s.Withdraw(ctx, rebuild.Kind, rebuild.Name, &change)
 		if code := errs.CodeOf(err); code == errs.NotFound {
 			return nil
 		} else if code != errs.Conflict {

@@ -319,24 +319,24 @@ func TestRebuildOfWhatIsDeclaredAnew(t *testing.T) {
 	})
 }
 
-// readBy is a Reading that changes nothing. Since a change it is another one.
-type readBy struct {
+// applySchemas is a Reading that changes nothing. Since a change it is another one.
+type applySchemas struct {
 	change func() uint64
 	since  atomic.Uint64
 }
 
-func (r *readBy) Change() uint64                                         { return r.change() }
-func (r *readBy) Mark(func(string) bool) uint64                          { return r.since.Load() }
-func (r *readBy) Since(_ func(string) bool, change uint64) bool          { return r.since.Load() > change }
-func (r *readBy) Names(_ []byte, types [][]byte) [][]byte                { return types }
-func (r *readBy) Is(*eventwire.View, [][]byte) bool                      { return true }
-func (r *readBy) Latest(event []byte, _ *eventwire.View) ([]byte, error) { return event, nil }
-func (r *readBy) Data(*eventwire.View) []byte                            { return nil }
+func (r *applySchemas) Change() uint64                                         { return r.change() }
+func (r *applySchemas) Mark(func(string) bool) uint64                          { return r.since.Load() }
+func (r *applySchemas) Since(_ func(string) bool, change uint64) bool          { return r.since.Load() > change }
+func (r *applySchemas) Names(_ []byte, types [][]byte) [][]byte                { return types }
+func (r *applySchemas) Is(*eventwire.View, [][]byte) bool                      { return true }
+func (r *applySchemas) Latest(event []byte, _ *eventwire.View) ([]byte, error) { return event, nil }
+func (r *applySchemas) Data(*eventwire.View) []byte                            { return nil }
 
 // A table never gets rows of which some were made by an older migration than the others.
 func TestRebuildBeginsAgainWhenEventsAreReadOtherwise(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		by := &readBy{}
+		by := &applySchemas{}
 		s, store, db, log := rebuilding(t, func(o *Options) {
 			by.change = func() uint64 { _, change, _ := o.Store.Declared(""); return change }
 			o.Reading = func() event.Reading { return by }
@@ -394,7 +394,7 @@ func TestMayRebuild(t *testing.T) {
 		{live: hook("orders@rebuild", 1, false, orderTable), says: "itself a rebuild"},
 		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{shared}, says: "payments"},
 	} {
-		err := mayRebuild(&c.live, append(c.others, c.live))
+		err := validateRebuild(&c.live, append(c.others, c.live))
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", c.live.Name, err)
 		}

@@ -16,9 +16,9 @@ const (
 )
 
 type replay struct {
-	place Place
+	key   Place
 	queue []*item
-	read  step
+	read  ioState
 	upTo  uint64 // the offset limit of the last read
 	more  bool   // the last read did not return all events
 }
@@ -38,18 +38,18 @@ func (c *Core) replaysDue() (reads []StreamRead) {
 		c.beginReplays()
 	}
 	for _, r := range c.replays {
-		if r.read != wanted {
+		if r.read != ioNeeded {
 			continue
 		}
-		r.read, r.upTo = asked, c.cursor.Position.Offset
-		reads = append(reads, StreamRead{Place: r.place, Revision: c.cursor.Holds[r.place].Revision, UpTo: r.upTo, Epoch: c.epoch})
+		r.read, r.upTo = ioPending, c.cursor.Position.Offset
+		reads = append(reads, StreamRead{Place: r.key, Revision: c.cursor.Holds[r.key].Revision, UpTo: r.upTo, Epoch: c.epoch})
 	}
 	return reads
 }
 
 func (c *Core) replayOf(p Place) *replay {
 	for _, r := range c.replays {
-		if r.place == p {
+		if r.key == p {
 			return r
 		}
 	}
@@ -57,30 +57,30 @@ func (c *Core) replayOf(p Place) *replay {
 }
 
 func (c *Core) endReplay(p Place) {
-	c.replays = slices.DeleteFunc(c.replays, func(r *replay) bool { return r.place == p })
+	c.replays = slices.DeleteFunc(c.replays, func(r *replay) bool { return r.key == p })
 }
 
 // beginReplays starts the replays that are due and computes when the next one is. A hold cannot be replayed until the
 // position has passed it.
 func (c *Core) beginReplays() {
 	c.nextTry = farFuture
-	for _, p := range slices.SortedFunc(maps.Keys(c.cursor.Holds), comparePlaces) {
+	for _, p := range slices.SortedFunc(maps.Keys(c.cursor.Holds), compareHoldKeys) {
 		h := c.cursor.Holds[p]
 		at := time.UnixMilli(h.Next)
 		switch {
 		case h.Parked() || c.replayOf(p) != nil:
 		case at.After(c.now):
-			c.tryAt(at)
+			c.scheduleRetry(at)
 		case h.Offset > c.cursor.Position.Offset || len(c.replays) == maxReplays:
-			c.tryAt(c.now)
+			c.scheduleRetry(c.now)
 		default:
-			c.replays = append(c.replays, &replay{place: p})
+			c.replays = append(c.replays, &replay{key: p})
 		}
 	}
 }
 
 // scheduleRetry ensures that the holds are checked no later than the given time.
-func (c *Core) tryAt(at time.Time) {
+func (c *Core) scheduleRetry(at time.Time) {
 	if at.Before(c.nextTry) {
 		c.nextTry = at
 	}
@@ -93,13 +93,13 @@ func (c *Core) Replayed(now time.Time, ask StreamRead, events []Event, more bool
 	if ask.Epoch != c.epoch || r == nil {
 		return
 	}
-	r.read, r.more = have, more
+	r.read, r.more = ioDone, more
 	s := c.stream(ask.Place.Stream())
 	for _, e := range events {
 		r.queue = append(r.queue, &item{event: e, stream: s})
 	}
 	if len(r.queue) == 0 {
-		c.readUp(r)
+		c.continueReplay(r)
 	}
 }
 
@@ -116,27 +116,27 @@ func (c *Core) postpone(p Place, after time.Duration) {
 	h := c.cursor.Holds[p]
 	h.Next = c.now.Add(after).UnixMilli()
 	c.cursor.Holds[p] = h
-	c.tryAt(time.UnixMilli(h.Next))
+	c.scheduleRetry(time.UnixMilli(h.Next))
 }
 
 // continueReplay handles a replay whose queue is empty. It requests the events that the position has passed in the
 // meantime, or releases the hold if the stream has caught up.
-func (c *Core) readUp(r *replay) {
-	if r.more || r.place.Alone == 0 && r.upTo < c.cursor.Position.Offset {
-		r.read = wanted
+func (c *Core) continueReplay(r *replay) {
+	if r.more || r.key.Alone == 0 && r.upTo < c.cursor.Position.Offset {
+		r.read = ioNeeded
 		return
 	}
-	c.free(r.place)
+	c.free(r.key)
 }
 
 // pickReplay selects the next batch from the replays. An event that has failed before is sent on its own.
 func (c *Core) pickReplay() ([]*item, *replay) {
 	for _, r := range c.replays {
-		if len(r.queue) == 0 || r.queue[0].state == out || r.queue[0].stream.out > 0 {
+		if len(r.queue) == 0 || r.queue[0].state == inFlight || r.queue[0].stream.inFlight > 0 {
 			continue
 		}
-		n := min(len(r.queue), c.health.size)
-		if c.cursor.Holds[r.place].Tries > 0 || c.set.Strict {
+		n := min(len(r.queue), c.health.batchSize)
+		if c.cursor.Holds[r.key].Tries > 0 || c.set.Strict {
 			n = 1
 		}
 		return r.queue[:n:n], r
@@ -148,13 +148,13 @@ func (c *Core) pickReplay() ([]*item, *replay) {
 func (c *Core) replayed(d *Delivery) {
 	r, last := d.replay, d.items[len(d.items)-1]
 	r.queue = r.queue[len(d.items):]
-	c.cursor.advance(r.place, last)
-	if c.writes.changed(c.now); r.place.Alone != 0 {
-		c.free(r.place)
+	c.cursor.advance(r.key, last)
+	if c.writes.changed(c.now); r.key.Alone != 0 {
+		c.free(r.key)
 		return
 	}
 	if len(r.queue) == 0 {
-		c.readUp(r)
+		c.continueReplay(r)
 	}
 }
 

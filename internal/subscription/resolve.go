@@ -43,7 +43,7 @@ func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (pos
 }
 
 // startPosition returns the starting position of a lane that has no checkpoint.
-func beginning(ctx context.Context, log Log, src *Source) (position.Position, error) {
+func startPosition(ctx context.Context, log Log, src *Source) (position.Position, error) {
 	if src.Start.Offset > 0 {
 		return src.Start, nil
 	}

@@ -24,7 +24,7 @@ type Restarting struct {
 // Restart moves a subscription to another position, from which events are redelivered. It returns the number of events
 // after that position. A paused subscription is moved too, and remains paused.
 func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32, to Restarting) (events uint64, err error) {
-	for _, r := range inLane(m.led(name, shard), to.Lane) {
+	for _, r := range inLane(m.localLanes(name, shard), to.Lane) {
 		var n uint64
 		err := r.supervisor.Guard(func() (err error) {
 			n, err = m.restart(ctx, r, to)
@@ -38,14 +38,14 @@ func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32,
 		}
 		events += n
 	}
-	return events, m.none(name, shard)
+	return events, m.checkLeads(name, shard)
 }
 
-func (m *Subscriptions) restart(ctx context.Context, r *running, to Restarting) (events uint64, err error) {
+func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to Restarting) (events uint64, err error) {
 	w, why := r.state()
-	order := func(do func(*Core) error) error { return w.order(ctx, do) }
-	if w == nil && (r.of.paused || r.supervisor.Err() != nil) {
-		idle, leave, err := m.idle(r)
+	order := func(do func(*Core) error) error { return w.execute(ctx, do) }
+	if w == nil && (r.sub.paused || r.supervisor.Err() != nil) {
+		idle, leave, err := m.idleWorker(r)
 		if err != nil {
 			return 0, err
 		}
@@ -53,7 +53,7 @@ func (m *Subscriptions) restart(ctx context.Context, r *running, to Restarting) 
 		w, order = idle, func(do func(*Core) error) error {
 			err := idle.runOnce(ctx, do)
 			if err == nil {
-				r.rest.set(idle.core.cursor.clone(), true)
+				r.idleLag.set(idle.core.cursor.clone(), true)
 			}
 			return err
 		}
@@ -69,16 +69,16 @@ func (m *Subscriptions) restart(ctx context.Context, r *running, to Restarting) 
 	if err != nil {
 		return 0, err
 	}
-	if !to.Dry || r.of.counts() {
+	if !to.Dry || r.sub.hasStatements() {
 		err = order(func(c *Core) error { return r.restartCore(c, at, to) })
 	}
 	return newest - min(at.Offset, newest), err
 }
 
 // restartCore restarts a lane's core, unless that would apply custom statements twice.
-func (r *running) restartCore(c *Core, at position.Position, to Restarting) error {
-	emptied := to.Emptied && r.of.paused
-	if r.of.counts() && at.Offset < c.cursor.Reached && !emptied {
+func (r *laneRunner) restartCore(c *Core, at position.Position, to Restarting) error {
+	emptied := to.Emptied && r.sub.paused
+	if r.sub.hasStatements() && at.Offset < c.cursor.Reached && !emptied {
 		return errs.New(errs.Invalid, "subscription %s uses custom statements, which would be applied twice; pause it, "+
 			"empty its tables, restart it with --emptied, and resume it", r.name()).With("field", "emptied")
 	}
@@ -103,7 +103,7 @@ func (w *worker) runOnce(ctx context.Context, do func(*Core) error) error {
 		return err
 	}
 	if next := w.core.cursor; w.src.Ledger == nil {
-		err = w.kept.write(ctx, next)
+		err = w.logCursor.write(ctx, next)
 	} else if err = w.src.Ledger.Commit(ctx, w.src.Lane, row, next.Encode(), nil); err == nil && w.src.Copied {
 		err = w.writeCopy(ctx, next)
 	}

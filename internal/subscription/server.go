@@ -41,47 +41,47 @@ type Answer struct {
 // the other nodes for theirs.
 type Server struct {
 	gestav1.UnimplementedSubscriptionsServer
-	here   *Subscriptions
+	local  *Subscriptions
 	store  Store
 	others func(ctx context.Context, method string, body []byte) []Answer
 }
 
 // NewServer returns a Server. others must send a request to all other nodes, which handle it with AnswerPeer.
 func NewServer(here *Subscriptions, s Store, others func(ctx context.Context, method string, body []byte) []Answer) *Server {
-	return &Server{here: here, store: s, others: others}
+	return &Server{local: here, store: s, others: others}
 }
 
 const (
 	// methodWaitApplied is the peer method that waits until a node runs the current resource version.
-	methodTaken = "subscriptions.taken"
+	methodWaitApplied = "subscriptions.taken"
 	// waitAppliedTimeout limits how long an apply waits for that. A worker may be unable to stop until its sink
 	// responds.
-	takenWait = 3 * time.Second
+	waitAppliedTimeout = 3 * time.Second
 )
 
 // Taken waits until subscriptions and other resource-driven workers run the current resource version on all nodes, so
 // that events appended afterwards are not delivered under an old definition. It gives up after a few seconds.
 func (s *Server) Taken(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, takenWait)
+	ctx, cancel := context.WithTimeout(ctx, waitAppliedTimeout)
 	defer cancel()
 	var others sync.WaitGroup
-	others.Go(func() { s.others(ctx, methodTaken, nil) })
-	s.here.allTaken(ctx)
+	others.Go(func() { s.others(ctx, methodWaitApplied, nil) })
+	s.local.waitAllApplied(ctx)
 	others.Wait()
 }
 
 // waitAllApplied is like waitApplied, but also waits for the other resource-driven workers.
-func (m *Subscriptions) allTaken(ctx context.Context) {
-	m.taken(ctx)
+func (m *Subscriptions) waitAllApplied(ctx context.Context) {
+	m.waitApplied(ctx)
 	if m.o.Beside != nil {
 		m.o.Beside(ctx)
 	}
 }
 
 // handleWaitApplied serves methodWaitApplied.
-func (s *Server) answerTaken(ctx context.Context) error {
+func (s *Server) handleWaitApplied(ctx context.Context) error {
 	err := s.store.Refresh(ctx)
-	s.here.allTaken(ctx)
+	s.local.waitAllApplied(ctx)
 	return err
 }
 
@@ -89,29 +89,29 @@ func (s *Server) answerTaken(ctx context.Context) error {
 // not belong to this package.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	if strings.Contains(method, gestav1.Subscriptions_ServiceDesc.ServiceName) {
-		s.here.begun(ctx)
+		s.local.waitStarted(ctx)
 	}
 	switch method {
 	case gestav1.Subscriptions_ListSubscriptions_FullMethodName:
-		answer, err = answerPeer(ctx, s, body, s.list)
+		answer, err = handlePeer(ctx, s, body, s.list)
 	case gestav1.Subscriptions_PauseSubscription_FullMethodName:
-		answer, err = answerPeer(ctx, s, body, s.pause)
+		answer, err = handlePeer(ctx, s, body, s.pause)
 	case gestav1.Subscriptions_RestartSubscription_FullMethodName:
-		answer, err = answerPeer(ctx, s, body, s.restart)
+		answer, err = handlePeer(ctx, s, body, s.restart)
 	case gestav1.Subscriptions_RebuildSubscription_FullMethodName:
-		answer, err = answerPeer(ctx, s, body, s.rebuildable)
+		answer, err = handlePeer(ctx, s, body, s.rebuildable)
 	case gestav1.Subscriptions_ReplaySubscription_FullMethodName:
-		answer, err = answerPeer(ctx, s, body, s.replay)
+		answer, err = handlePeer(ctx, s, body, s.replay)
 	case gestav1.Subscriptions_SkipEvent_FullMethodName:
-		answer, err = answerPeer(ctx, s, body, s.skip)
+		answer, err = handlePeer(ctx, s, body, s.skip)
 	case gestav1.Subscriptions_WaitForSubscription_FullMethodName:
-		answer, err = answerPeer(ctx, s, body, s.wait)
-	case methodTaken:
-		err = s.answerTaken(ctx)
-	case methodPlace:
-		answer, err = s.here.answerPlace(ctx, body)
+		answer, err = handlePeer(ctx, s, body, s.wait)
+	case methodWaitApplied:
+		err = s.handleWaitApplied(ctx)
+	case methodCheckpoint:
+		answer, err = s.local.handleCheckpoint(ctx, body)
 	case consumersMethod:
-		answer, err = s.here.answerConsumers(ctx, body)
+		answer, err = s.local.handleConsumers(ctx, body)
 	default:
 		return nil, false, nil
 	}
@@ -131,12 +131,12 @@ func (s *Server) RestartSubscription(ctx context.Context, q *gestav1.RestartSubs
 			return a, err
 		}
 	}
-	all, err := everywhere(ctx, s, gestav1.Subscriptions_RestartSubscription_FullMethodName, q, s.restart)
+	all, err := broadcast(ctx, s, gestav1.Subscriptions_RestartSubscription_FullMethodName, q, s.restart)
 	sum := &gestav1.RestartSubscriptionResponse{}
 	for _, a := range all {
 		sum.Events += a.GetEvents()
 	}
-	return sum, s.unlessIdle(q.GetName(), err)
+	return sum, s.ignoreIfIdle(q.GetName(), err)
 }
 
 func (s *Server) restart(ctx context.Context, q *gestav1.RestartSubscriptionRequest) (*gestav1.RestartSubscriptionResponse, error) {
@@ -144,7 +144,7 @@ func (s *Server) restart(ctx context.Context, q *gestav1.RestartSubscriptionRequ
 	if err != nil {
 		return nil, err
 	}
-	n, err := s.here.Restart(ctx, q.GetName(), q.Shard, Restarting{From: from, Dry: q.GetDryRun(), Emptied: q.GetEmptied(), Lane: q.Lane})
+	n, err := s.local.Restart(ctx, q.GetName(), q.Shard, Restarting{From: from, Dry: q.GetDryRun(), Emptied: q.GetEmptied(), Lane: q.Lane})
 	return &gestav1.RestartSubscriptionResponse{Events: n}, err
 }
 
@@ -161,10 +161,10 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 		return nil, errs.New(errs.NotFound, "subscription %s not found", q.GetName())
 	}
 	declared, _, _ := s.store.Declared(resource.KindSubscription)
-	if err := mayRebuild(&live, declared); err != nil {
+	if err := validateRebuild(&live, declared); err != nil {
 		return nil, err
 	}
-	all, err := everywhere(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)
+	all, err := broadcast(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)
 	sum := &gestav1.RebuildSubscriptionResponse{Rebuild: live.Name + rebuildSuffix}
 	for _, a := range all {
 		sum.Events, sum.Notes = sum.Events+a.GetEvents(), a.GetNotes()
@@ -177,34 +177,34 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 
 func (s *Server) cancelRebuild(ctx context.Context, q *gestav1.RebuildSubscriptionRequest) (*gestav1.RebuildSubscriptionResponse, error) {
 	none := &gestav1.RebuildSubscriptionResponse{}
-	mine, under := s.store.Resource(resource.KindSubscription, q.GetName()+rebuildSuffix)
+	rebuild, under := s.store.Resource(resource.KindSubscription, q.GetName()+rebuildSuffix)
 	if !under {
 		return none, errs.New(errs.NotFound, "no rebuild is in progress for subscription %s", q.GetName())
 	}
-	_, err := everywhere(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)
+	_, err := broadcast(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)
 	if err != nil && errs.CodeOf(err) != errs.NotFound {
 		return none, err
 	}
-	return none, withdrawRebuild(ctx, s.store, &mine)
+	return none, withdrawRebuild(ctx, s.store, &rebuild)
 }
 
 // rebuildable handles a rebuild request for the lanes on this node. It does not modify resources.
 func (s *Server) rebuildable(ctx context.Context, q *gestav1.RebuildSubscriptionRequest) (*gestav1.RebuildSubscriptionResponse, error) {
 	if q.GetCancel() {
-		return &gestav1.RebuildSubscriptionResponse{}, s.here.abandonRebuild(ctx, q.GetName()+rebuildSuffix)
+		return &gestav1.RebuildSubscriptionResponse{}, s.local.abandonRebuild(ctx, q.GetName()+rebuildSuffix)
 	}
-	events, notes, err := s.here.rebuildable(ctx, q.GetName())
+	events, notes, err := s.local.rebuildable(ctx, q.GetName())
 	return &gestav1.RebuildSubscriptionResponse{Events: events, Notes: notes}, err
 }
 
 // ReplaySubscription retries blocked events on all nodes.
 func (s *Server) ReplaySubscription(ctx context.Context, q *gestav1.ReplaySubscriptionRequest) (*gestav1.ReplaySubscriptionResponse, error) {
-	_, err := everywhere(ctx, s, gestav1.Subscriptions_ReplaySubscription_FullMethodName, q, s.replay)
+	_, err := broadcast(ctx, s, gestav1.Subscriptions_ReplaySubscription_FullMethodName, q, s.replay)
 	return &gestav1.ReplaySubscriptionResponse{}, err
 }
 
 func (s *Server) replay(ctx context.Context, q *gestav1.ReplaySubscriptionRequest) (*gestav1.ReplaySubscriptionResponse, error) {
-	return &gestav1.ReplaySubscriptionResponse{}, s.here.Replay(ctx, q.GetName(), Place{Topic: q.GetTopic(), Key: q.GetKey()})
+	return &gestav1.ReplaySubscriptionResponse{}, s.local.Replay(ctx, q.GetName(), Place{Topic: q.GetTopic(), Key: q.GetKey()})
 }
 
 // SkipEvent skips a failing event on the node whose lane it blocks.
@@ -215,15 +215,15 @@ func (s *Server) SkipEvent(ctx context.Context, q *gestav1.SkipEventRequest) (*g
 	if err := s.hasLane(ctx, q.GetName(), q.Lane); err != nil {
 		return nil, err
 	}
-	_, err := everywhere(ctx, s, gestav1.Subscriptions_SkipEvent_FullMethodName, q, s.skip)
+	_, err := broadcast(ctx, s, gestav1.Subscriptions_SkipEvent_FullMethodName, q, s.skip)
 	return &gestav1.SkipEventResponse{}, err
 }
 
 func (s *Server) skip(ctx context.Context, q *gestav1.SkipEventRequest) (*gestav1.SkipEventResponse, error) {
 	if q.Lane != nil {
-		return &gestav1.SkipEventResponse{}, s.here.SkipFailing(ctx, q.GetName(), q.GetLane())
+		return &gestav1.SkipEventResponse{}, s.local.SkipFailing(ctx, q.GetName(), q.GetLane())
 	}
-	return &gestav1.SkipEventResponse{}, s.here.Skip(ctx, q.GetName(), Place{Topic: q.GetTopic(), Key: q.GetKey()}, q.GetRevision())
+	return &gestav1.SkipEventResponse{}, s.local.Skip(ctx, q.GetName(), Place{Topic: q.GetTopic(), Key: q.GetKey()}, q.GetRevision())
 }
 
 // WaitForSubscription waits until the subscription has caught up on all nodes. It keeps waiting while a shard has no
@@ -232,9 +232,9 @@ func (s *Server) WaitForSubscription(ctx context.Context, q *gestav1.WaitForSubs
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	for pause := firstLook; ; pause = min(2*pause, lastLook) {
-		_, err := everywhere(ctx, s, gestav1.Subscriptions_WaitForSubscription_FullMethodName, q, s.wait)
-		err = s.unlessIdle(q.GetName(), err)
+	for pause := minPollInterval; ; pause = min(2*pause, maxPollInterval) {
+		_, err := broadcast(ctx, s, gestav1.Subscriptions_WaitForSubscription_FullMethodName, q, s.wait)
+		err = s.ignoreIfIdle(q.GetName(), err)
 		switch errs.CodeOf(err) {
 		case errs.NoLeader, errs.Unavailable, errs.UnknownOutcome:
 			if sleep(ctx, pause) {
@@ -253,5 +253,5 @@ func (s *Server) wait(ctx context.Context, q *gestav1.WaitForSubscriptionRequest
 			return nil, errs.New(errs.Invalid, "cannot parse the position (%w); use one returned by an append or a read", err).With("field", "position")
 		}
 	}
-	return &gestav1.WaitForSubscriptionResponse{}, s.here.Wait(ctx, q.GetName(), upTo)
+	return &gestav1.WaitForSubscriptionResponse{}, s.local.Wait(ctx, q.GetName(), upTo)
 }

@@ -12,24 +12,24 @@ import (
 // then applies it to transactional sinks and stopped lanes. A pause from any other cause, such as a forced recovery, is
 // not written to sinks.
 func (s *Server) PauseSubscription(ctx context.Context, q *gestav1.PauseSubscriptionRequest) (*gestav1.PauseSubscriptionResponse, error) {
-	if err := s.declarePause(ctx, q); err != nil {
+	if err := s.storePause(ctx, q); err != nil {
 		return nil, err
 	}
-	_, err := everywhere(ctx, s, gestav1.Subscriptions_PauseSubscription_FullMethodName, q, s.pause)
+	_, err := broadcast(ctx, s, gestav1.Subscriptions_PauseSubscription_FullMethodName, q, s.pause)
 	if q.GetPaused() && errs.CodeOf(err) == errs.NotFound {
 		err = nil // no lane is running, so the pause is already in effect
 	}
-	return &gestav1.PauseSubscriptionResponse{}, s.unlessIdle(q.GetName(), err)
+	return &gestav1.PauseSubscriptionResponse{}, s.ignoreIfIdle(q.GetName(), err)
 }
 
 // storePause stores the requested pause state in the meta group.
-func (s *Server) declarePause(ctx context.Context, q *gestav1.PauseSubscriptionRequest) error {
+func (s *Server) storePause(ctx context.Context, q *gestav1.PauseSubscriptionRequest) error {
 	lanes, err := s.lanesOf(ctx, q.GetName(), q.Lane)
 	if err != nil {
 		return err
 	}
-	patiently := q.WithPolicy != nil && !q.GetWithPolicy() // takes effect whenever the subscription resumes
-	if r, known := s.store.Resource(resource.KindSubscription, q.GetName()); known && !q.GetPaused() && !patiently {
+	suspendPolicy := q.WithPolicy != nil && !q.GetWithPolicy() // takes effect whenever the subscription resumes
+	if r, known := s.store.Resource(resource.KindSubscription, q.GetName()); known && !q.GetPaused() && !suspendPolicy {
 		if spec, err := r.Subscription(); err == nil && spec.Disabled {
 			return errDisabled(q.GetName())
 		}
@@ -55,11 +55,11 @@ func (s *Server) lanesOf(ctx context.Context, name string, lane *uint32) (int, e
 	if lane == nil {
 		return 0, nil
 	}
-	if err := s.known(ctx, name); err != nil {
+	if err := s.checkExists(ctx, name); err != nil {
 		return 0, err
 	}
 	declared, _, _ := s.store.Declared(resource.KindSubscription)
-	for _, sub := range s.here.subscriptions(declared) {
+	for _, sub := range s.local.subscriptions(declared) {
 		if sub.name != name {
 			continue
 		}
@@ -78,7 +78,7 @@ func (s *Server) hasLane(ctx context.Context, name string, lane *uint32) error {
 
 func (s *Server) pause(ctx context.Context, q *gestav1.PauseSubscriptionRequest) (*gestav1.PauseSubscriptionResponse, error) {
 	if q.GetPaused() {
-		return &gestav1.PauseSubscriptionResponse{}, s.here.Pause(ctx, q.GetName(), q.Lane)
+		return &gestav1.PauseSubscriptionResponse{}, s.local.Pause(ctx, q.GetName(), q.Lane)
 	}
-	return &gestav1.PauseSubscriptionResponse{}, s.here.Resume(ctx, q.GetName(), q.Lane)
+	return &gestav1.PauseSubscriptionResponse{}, s.local.Resume(ctx, q.GetName(), q.Lane)
 }

@@ -102,7 +102,7 @@ func (w *world) grow(n int) {
 // selects leaves out some events, as a filter does.
 func selects(e *Event) bool { return e.View.Offset%7 != 3 }
 
-func (w *world) say(format string, args ...any) {
+func (w *world) logger(format string, args ...any) {
 	if *seed != 0 {
 		w.t.Logf("%s "+format, append([]any{w.now.Format("04:05.000")}, args...)...)
 	}
@@ -119,7 +119,7 @@ func (w *world) step() {
 		w.begin()
 	case w.chance(80):
 		w.outage = !w.outage
-		w.say("outage %v", w.outage)
+		w.logger("outage %v", w.outage)
 	case w.chance(100):
 		w.person(s)
 	case len(w.late) > 0 && w.r.IntN(10) == 0:
@@ -144,7 +144,7 @@ func (w *world) begin() {
 	i := w.r.IntN(2)
 	s := &seat{number: i, core: NewCore(w.set)}
 	w.workers[i] = s
-	w.say("worker %d begins", i)
+	w.logger("worker %d begins", i)
 	w.work(s)
 }
 
@@ -192,7 +192,7 @@ func (w *world) work(s *seat) {
 			s.ops = append(s.ops, func() { w.load(s) })
 		}
 		for _, d := range k.Deliver {
-			w.say("%d sends%s", s.number, offsets(d))
+			w.logger("%d sends%s", s.number, offsets(d))
 			s.ops = append(s.ops, func() { w.deliver(s, d) })
 		}
 		for _, ask := range k.Streams {
@@ -264,7 +264,7 @@ func (w *world) write(s *seat, k *Write) {
 		w.version++
 		s.version = w.version
 		w.kept = k.Cursor
-		w.say("%d writes %s", s.number, k.Cursor.Encode())
+		w.logger("%d writes %s", s.number, k.Cursor.Encode())
 		s.core.Written(w.now, k, nil)
 	}
 }
@@ -280,7 +280,7 @@ func (w *world) deliver(s *seat, d *Delivery) {
 		return
 	}
 	if err := w.refusal(d); err != nil {
-		w.say("%d is refused%s: %v", s.number, offsets(d), err)
+		w.logger("%d is refused%s: %v", s.number, offsets(d), err)
 		s.core.Delivered(w.now, d.ID, err)
 		return
 	}
@@ -316,7 +316,7 @@ func (w *world) commit(d *Delivery) error {
 		return err
 	}
 	w.row = Row{Counter: w.row.Counter + 1, Cursor: d.Next}
-	w.say("row%s %s", offsets(d), d.Next)
+	w.logger("row%s %s", offsets(d), d.Next)
 	for _, e := range d.Events {
 		w.effect(&e)
 	}
@@ -403,14 +403,14 @@ func (w *world) person(s *seat) {
 	}
 	switch w.r.IntN(3) {
 	case 0:
-		w.say("replays all")
+		w.logger("replays all")
 		if err := s.core.Replay(w.now, Place{}); err != nil {
 			w.t.Fatal(err)
 		}
 	case 1:
 		if !w.set.Exact && !w.restarted {
 			w.restarted = true
-			w.say("restarts")
+			w.logger("restarts")
 			s.core.Restart(w.now, position.Position{Shard: 1, History: simHistory})
 		}
 	case 2:

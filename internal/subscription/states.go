@@ -18,7 +18,7 @@ import (
 type StateOf func(ctx context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error)
 
 // storedSnapshot is the StateOf for sinks that accept snapshots exactly as stored.
-func asCarried(_ context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error) {
+func storedSnapshot(_ context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error) {
 	if carried == nil {
 		return nil, errs.New(errs.Invalid, "revision %d of %s/%s was appended without a snapshot", revision, kind, key)
 	}
@@ -27,9 +27,9 @@ func asCarried(_ context.Context, kind, key string, revision uint64, carried *ev
 
 const (
 	// stateConcurrency limits how many states a delivery computes at once, because commands share the same handlers.
-	statesAtOnce = 32
+	stateConcurrency = 32
 	// maxStateBytes limits the total size of a delivery's states. A larger delivery is split.
-	mostStates = 16 << 20
+	maxStateBytes = 16 << 20
 )
 
 // StateData returns the state for use in expressions. It is nil only if State is nil, as after a deletion.
@@ -49,8 +49,8 @@ func (w *worker) addStates(ctx context.Context, events []Event) error {
 		return nil
 	}
 	size := 0
-	for chunk := range slices.Chunk(events, statesAtOnce) {
-		if size > mostStates {
+	for chunk := range slices.Chunk(events, stateConcurrency) {
+		if size > maxStateBytes {
 			return &Failure{Fault: FaultSize, Words: "the entity states are too large for one delivery"}
 		}
 		if len(chunk) == 1 {

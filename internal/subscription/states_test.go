@@ -68,25 +68,25 @@ func TestStates(t *testing.T) {
 // TestLargeStates sends fewer events at a time when their states are large.
 func TestLargeStates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, hook, most := newMemLog(), &memHook{}, 0
+		log, hook, limit := newMemLog(), &memHook{}, 0
 		log.append("orders", "a", "Paid", 200)
 		large := jsonState(strings.Repeat(" ", 1<<20) + "1")
 		fold := func(context.Context, string, string, uint64, *event.State) (*event.State, error) { return large, nil }
-		_, stop := start(t, ordersOf(Source{Sink: countBatches{hook, &most}, State: fold}), log)
+		_, stop := start(t, ordersOf(Source{Sink: countBatches{hook, &limit}, State: fold}), log)
 		defer stop()
 		<-time.After(time.Hour)
-		if len(hook.got) != 200 || most > 32 {
-			t.Fatalf("%d events, up to %d at once", len(hook.got), most)
+		if len(hook.got) != 200 || limit > 32 {
+			t.Fatalf("%d events, up to %d at once", len(hook.got), limit)
 		}
 	})
 }
 
 type countBatches struct {
 	*memHook
-	most *int
+	limit *int
 }
 
 func (c countBatches) Deliver(ctx context.Context, events []Event) error {
-	*c.most = max(*c.most, len(events))
+	*c.limit = max(*c.limit, len(events))
 	return c.memHook.Deliver(ctx, events)
 }

@@ -65,7 +65,7 @@ func (s *Status) Undelivered() time.Time {
 	oldest := s.Oldest
 	for _, h := range s.Held {
 		if h.Recorded != 0 {
-			oldest = sooner(oldest, time.Unix(0, h.Recorded))
+			oldest = earliest(oldest, time.Unix(0, h.Recorded))
 		}
 	}
 	return oldest
@@ -79,8 +79,8 @@ type Held struct {
 
 // Status returns the part of the lane's status that the core knows.
 func (c *Core) Status(now time.Time) Status {
-	s := Status{State: Running, Counts: c.counts, Rate: c.pace.on(now), loaded: c.load == have}
-	if s.stand(&c.cursor); !s.loaded && c.loads > 0 {
+	s := Status{State: Running, Counts: c.counts, Rate: c.rate.valueAt(now), loaded: c.load == ioDone}
+	if s.setProgress(&c.cursor); !s.loaded && c.loads > 0 {
 		last := c.cursor.clone()
 		s.last = &last
 	}
@@ -91,16 +91,16 @@ func (c *Core) Status(now time.Time) Status {
 	switch {
 	case h.stopped != "":
 		s.State, s.Reason = Stopped, h.stopped
-	case h.trouble, h.tries > 0, h.stuck(now):
-		s.State, s.Reason = Retrying, c.waitsFor()
-	case c.load != have:
+	case h.sinkDown, h.tries > 0, h.stuck(now):
+		s.State, s.Reason = Retrying, c.stallReason()
+	case c.load != ioDone:
 		s.State, s.Reason = Starting, s.LastError
 	case h.unproven:
-		s.State, s.Reason = Retrying, c.unproven()
+		s.State, s.Reason = Retrying, c.unprovenReason()
 	default:
 		if stale := c.writes.stale(now); stale != "" {
 			s.State, s.Reason = Retrying, stale
-		} else if since := c.oldestOut(); !since.IsZero() && now.Sub(since) >= slowAnswer && !c.set.Shared { // slow consumers are normal
+		} else if since := c.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.set.Shared { // slow consumers are normal
 			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
 		}
 	}
@@ -111,37 +111,37 @@ func (c *Core) Status(now time.Time) Status {
 }
 
 // setProgress copies the position and holds from a checkpoint.
-func (s *Status) stand(at *Cursor) {
+func (s *Status) setProgress(at *Cursor) {
 	s.Position, s.Reached, s.Held = at.Position, at.Reached, nil
-	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), comparePlaces) {
+	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), compareHoldKeys) {
 		s.Held = append(s.Held, Held{p, at.Holds[p]})
 	}
 }
 
 // oldestInFlight returns the start time of the oldest in-flight delivery, or zero if there is none.
-func (c *Core) oldestOut() (at time.Time) {
-	for _, d := range c.out {
-		at = sooner(at, d.at)
+func (c *Core) oldestInFlight() (at time.Time) {
+	for _, d := range c.inFlight {
+		at = earliest(at, d.at)
 	}
 	return at
 }
 
-func (c *Core) waitsFor() string {
+func (c *Core) stallReason() string {
 	h := &c.health
 	text := fmt.Sprintf("delivery is stalled: %s", h.last)
 	if h.revision > 0 && h.last.Fault != FaultReceiver && h.last.Fault != FaultPassing {
-		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, c.skips(h.at, h.revision))
+		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, c.skipCommand(h.at, h.revision))
 	}
 	return text
 }
 
-func (c *Core) unproven() string {
+func (c *Core) unprovenReason() string {
 	return fmt.Sprintf("revision %d of %s is failing, and no other stream has events to show whether the event or the sink is the cause; retrying; skip it with %s",
-		c.health.revision, c.health.at, c.skips(c.health.at, c.health.revision))
+		c.health.revision, c.health.at, c.skipCommand(c.health.at, c.health.revision))
 }
 
 // skipCommand returns the CLI command that skips an event.
-func (c *Core) skips(at Place, revision uint64) string {
+func (c *Core) skipCommand(at Place, revision uint64) string {
 	stream := at.Stream().String()
 	if strings.ContainsFunc(stream, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-:@", r)
@@ -153,23 +153,23 @@ func (c *Core) skips(at Place, revision uint64) string {
 
 // Lanes returns the status of the subscription's lanes on this node. An empty name selects all subscriptions.
 func (m *Subscriptions) Lanes(ctx context.Context, name string) ([]Status, error) {
-	led := m.led(name, nil)
+	led := m.localLanes(name, nil)
 	all := m.statuses(ctx, led)
 	for i := range all {
 		if name != "" {
-			sayGone(ctx, led[i].log, all[i].Held)
+			annotateDeleted(ctx, led[i].log, all[i].Held)
 		}
 	}
 	return all, ctx.Err()
 }
 
 // statusConcurrency is how many lanes are queried at once, so that an unresponsive lane does not delay the others.
-const askedAtOnce = 64
+const statusConcurrency = 64
 
-func (m *Subscriptions) statuses(ctx context.Context, lanes []*running) []Status {
+func (m *Subscriptions) statuses(ctx context.Context, lanes []*laneRunner) []Status {
 	all := make([]Status, len(lanes))
 	var asked sync.WaitGroup
-	room := make(chan struct{}, askedAtOnce)
+	room := make(chan struct{}, statusConcurrency)
 	for i, r := range lanes {
 		room <- struct{}{}
 		asked.Go(func() {
@@ -183,7 +183,7 @@ func (m *Subscriptions) statuses(ctx context.Context, lanes []*running) []Status
 }
 
 // localLanes returns the subscription's lanes on this node, sorted. An empty name or a nil shard selects all.
-func (m *Subscriptions) led(name string, shard *uint32) (all []*running) {
+func (m *Subscriptions) localLanes(name string, shard *uint32) (all []*laneRunner) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.lanes {
@@ -191,31 +191,31 @@ func (m *Subscriptions) led(name string, shard *uint32) (all []*running) {
 			all = append(all, r)
 		}
 	}
-	slices.SortFunc(all, func(a, b *running) int {
+	slices.SortFunc(all, func(a, b *laneRunner) int {
 		return cmp.Or(cmp.Compare(a.name(), b.name()), cmp.Compare(a.lane.Shard, b.lane.Shard), a.lane.Number-b.lane.Number)
 	})
 	return all
 }
 
-func (r *running) name() string {
+func (r *laneRunner) name() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.of.name
+	return r.sub.name
 }
 
 // state returns the lane's worker, or the reason why it has none.
-func (r *running) state() (w *worker, why string) {
-	if cause := r.supervisor.Err(); cause != nil && !r.of.paused {
+func (r *laneRunner) state() (w *worker, why string) {
+	if cause := r.supervisor.Err(); cause != nil && !r.sub.paused {
 		return nil, fmt.Sprintf("stopped by an internal error (%s); no event was parked or skipped, and the stack is in the "+
 			"node's log. Report the bug, then retry with `gesta subscriptions resume %s`", cause, r.name())
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.worker, r.why
+	return r.worker, r.reason
 }
 
 // status returns a lane's current status, whether or not it has a worker.
-func (m *Subscriptions) status(ctx context.Context, r *running) Status {
+func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
 	s := Status{State: Starting}
@@ -226,13 +226,13 @@ func (m *Subscriptions) status(ctx context.Context, r *running) Status {
 	w, why := r.state()
 	if w != nil {
 		s = w.status(ctx, head)
-		s.Unanswered = w.src.unanswered()
+		s.Unanswered = w.src.filterErrors()
 	}
 	if s.last != nil {
-		r.rest.set(*s.last, true)
+		r.idleLag.set(*s.last, true)
 	}
 	if !s.loaded {
-		lost = errors.Join(lost, r.supervisor.Guard(func() error { return m.atRest(ctx, r, &s) }))
+		lost = errors.Join(lost, r.supervisor.Guard(func() error { return m.idleStatus(ctx, r, &s) }))
 	}
 	cause := r.supervisor.Err()
 	if cause != nil {
@@ -240,9 +240,9 @@ func (m *Subscriptions) status(ctx context.Context, r *running) Status {
 		s.LastError = cause.Error()
 	}
 	s.Subscription, s.Shard, s.Lane, s.Head = r.name(), r.lane.Shard, r.lane.Number, r.head.Load()
-	s.PolicyHeld = r.of.patient
+	s.PolicyHeld = r.sub.policySuspended
 	switch {
-	case why == Paused && r.of.spec.Disabled:
+	case why == Paused && r.sub.spec.Disabled:
 		s.State, s.Reason = Paused, errDisabled(s.Subscription).Error()
 	case why == Paused:
 		s.State, s.Reason = Paused, "paused by an operator; resume it with `gesta subscriptions resume`"
@@ -253,8 +253,8 @@ func (m *Subscriptions) status(ctx context.Context, r *running) Status {
 	case lost != nil && s.Reason == "":
 		s.Reason = "the log is unavailable: " + lost.Error()
 	case s.State == Running && s.Reason == "" && w != nil:
-		if shared, is := w.src.Sink.(*share); is {
-			s.Reason = shared.waitsFor(time.Now())
+		if shared, is := w.src.Sink.(*groupSink); is {
+			s.Reason = shared.stallReason(time.Now())
 		}
 	}
 	return s
@@ -262,10 +262,10 @@ func (m *Subscriptions) status(ctx context.Context, r *running) Status {
 
 // newest returns the offset of the shard's newest user event. If the shard may be led by another node, it asks the
 // leader.
-func (m *Subscriptions) newest(ctx context.Context, r *running) (uint64, error) {
-	if !r.far {
+func (m *Subscriptions) newest(ctx context.Context, r *laneRunner) (uint64, error) {
+	if !r.remote {
 		newest, _ := m.o.Shard(r.lane.Shard)
 		return newest, nil
 	}
-	return firstOf(ctx, r.log, event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.End}, Backwards: true})
+	return firstOffset(ctx, r.log, event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.End}, Backwards: true})
 }

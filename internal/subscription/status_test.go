@@ -113,18 +113,18 @@ func newMemTable() *memTable { return &memTable{counts: map[string]int{}} }
 // fragileTable is a Ledger whose connection can break.
 type fragileTable struct {
 	memTable
-	away atomic.Bool
+	unreachable atomic.Bool
 }
 
 func (f *fragileTable) Load(ctx context.Context, lane Lane) (Row, error) {
-	if f.away.Load() {
+	if f.unreachable.Load() {
 		return Row{}, &Failure{Fault: FaultReceiver, Words: "connection refused"}
 	}
 	return f.memTable.Load(ctx, lane)
 }
 
 func (f *fragileTable) Commit(ctx context.Context, lane Lane, known Row, next []byte, events []Event) error {
-	if f.away.Load() {
+	if f.unreachable.Load() {
 		return ErrUnknown
 	}
 	return f.memTable.Commit(ctx, lane, known, next, events)
@@ -139,14 +139,14 @@ func TestLagWithoutReceiver(t *testing.T) {
 		m, stop := observe(t, d, log, receivers)
 		log.append("orders", "a", "Paid", 100)
 		<-time.After(time.Minute)
-		broken.away.Store(true)
+		broken.unreachable.Store(true)
 		due := time.Now()
 		log.append("orders", "a", "Paid", 1)
 		for range 2 {
 			<-time.After(time.Hour)
 			s := one(t, m)
-			away := s.State == Retrying && strings.Contains(s.Reason, "connection refused")
-			if !away || s.Lag() == 0 || s.Lag() > 3 || !s.Oldest.Equal(due) {
+			unreachable := s.State == Retrying && strings.Contains(s.Reason, "connection refused")
+			if !unreachable || s.Lag() == 0 || s.Lag() > 3 || !s.Oldest.Equal(due) {
 				t.Errorf("%+v, lag %d, due since %v", s, s.Lag(), due)
 			}
 			stop()
@@ -376,12 +376,12 @@ func TestSummaries(t *testing.T) {
 }
 
 func TestPace(t *testing.T) {
-	p, now := pace{}, time.Now()
+	p, now := rateMeter{}, time.Now()
 	for range 600 {
 		now = now.Add(100 * time.Millisecond)
 		p.add(now, 10)
 	}
-	if busy, later := p.on(now), p.on(now.Add(time.Minute)); busy < 95 || busy > 105 || later > 1 {
+	if busy, later := p.valueAt(now), p.valueAt(now.Add(time.Minute)); busy < 95 || busy > 105 || later > 1 {
 		t.Errorf("%v events per second, a minute later %v", busy, later)
 	}
 }
@@ -390,14 +390,14 @@ func TestPace(t *testing.T) {
 func TestOrderOfNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := &fragileTable{memTable: memTable{counts: map[string]int{}}}
-		table.away.Store(true)
+		table.unreachable.Store(true)
 		w, stop := start(t, ordersOf(Source{Ledger: table}), newMemLog())
 		defer stop()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		done := false
-		err := w.order(ctx, func(c *Core) error { done = true; c.Restart(time.Now(), position.Position{}); return nil })
-		table.away.Store(false)
+		err := w.execute(ctx, func(c *Core) error { done = true; c.Restart(time.Now(), position.Position{}); return nil })
+		table.unreachable.Store(false)
 		<-time.After(time.Hour)
 		if errs.CodeOf(err) != errs.Unavailable || done {
 			t.Errorf("it was done: %v; the caller heard %v", done, err)

@@ -78,31 +78,31 @@ type Subscriptions struct {
 	memory *memory
 
 	mu    sync.Mutex
-	lanes map[laneOf]*running
+	lanes map[laneKey]*laneRunner
 	hubs  map[string]*hub // consumer groups, by subscription ID
 	// totals holds the counters of every subscription that has had a worker on this node, by ID.
 	totals map[string]*totals
 	// declared is the set of subscription IDs as of declaredVersion, the newest resource version seen.
-	declared   map[string]bool
-	declaredBy uint64
-	uptake     resource.Uptake // resource versions applied by the active supervise calls
+	declared        map[string]bool
+	declaredVersion uint64
+	applied         resource.Uptake // resource versions applied by the active supervise calls
 
-	noted noted
+	flushLimiter flushLimiter
 }
 
 // laneKey identifies a lane by subscription ID, shard and number.
-type laneOf struct {
+type laneKey struct {
 	id    string
 	shard uint32
 	lane  int
 }
 
 // laneRunner is a lane that runs on this node.
-type running struct {
-	of     subscription
+type laneRunner struct {
+	sub    subscription
 	lane   Lane
 	log    Log
-	far    bool // the shard may be led by another node
+	remote bool // the shard may be led by another node
 	cancel context.CancelFunc
 	done   chan struct{}
 
@@ -110,37 +110,37 @@ type running struct {
 
 	mu     sync.Mutex
 	worker *worker // nil if no worker is running
-	why    string  // why there is no worker
+	reason string  // why there is no worker
 
-	head atomic.Uint64 // last known end of the shard
-	rest rest
+	head    atomic.Uint64 // last known end of the shard
+	idleLag idleLag
 }
 
 // NewSubscriptions returns a Subscriptions with no lanes. Call Lead and Follow to run them.
 func NewSubscriptions(o Options) *Subscriptions {
 	return &Subscriptions{
-		o: o, memory: newMemory(o.Memory), lanes: map[laneOf]*running{}, hubs: map[string]*hub{}, totals: map[string]*totals{},
+		o: o, memory: newMemory(o.Memory), lanes: map[laneKey]*laneRunner{}, hubs: map[string]*hub{}, totals: map[string]*totals{},
 	}
 }
 
 // Lead runs the lanes of a shard on its leader until ctx is done.
 func (m *Subscriptions) Lead(ctx context.Context, shard uint32, log Log) {
-	m.keep(ctx, func() map[uint32]Log { return map[uint32]Log{shard: log} }, func(s *subscription) bool { return s.spec.To.SQLite == nil })
+	m.supervise(ctx, func() map[uint32]Log { return map[uint32]Log{shard: log} }, func(s *subscription) bool { return s.spec.To.SQLite == nil })
 }
 
 // Follow runs the subscriptions that write to this node's SQLite files until ctx is done. It reads all shards,
 // regardless of which nodes lead them.
 func (m *Subscriptions) Follow(ctx context.Context, shards func() map[uint32]Log) {
-	m.keep(ctx, shards, func(s *subscription) bool { return s.spec.To.SQLite != nil && m.o.Mine(s.spec.To.SQLite.NodeID) })
+	m.supervise(ctx, shards, func(s *subscription) bool { return s.spec.To.SQLite != nil && m.o.Mine(s.spec.To.SQLite.NodeID) })
 }
 
 // shardPollInterval is how often supervise checks for new shards.
-const lookAgain = time.Second
+const shardPollInterval = time.Second
 
 // supervise keeps the lanes of the selected subscriptions and shards in line with the resources until ctx is done.
-func (m *Subscriptions) keep(ctx context.Context, shards func() map[uint32]Log, which func(*subscription) bool) {
-	here := map[laneOf]*running{}
-	took, end := m.uptake.Begin()
+func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]Log, which func(*subscription) bool) {
+	here := map[laneKey]*laneRunner{}
+	took, end := m.applied.Begin()
 	defer func() {
 		end()
 		for _, r := range here {
@@ -152,7 +152,7 @@ func (m *Subscriptions) keep(ctx context.Context, shards func() map[uint32]Log, 
 	}()
 	var all []subscription
 	for known := (<-chan struct{})(make(chan struct{})); ctx.Err() == nil; {
-		declared, change, changed, reading := m.declaredNow()
+		declared, change, changed, reading := m.currentResources()
 		if changed != known {
 			all = slices.DeleteFunc(m.subscriptions(declared), func(s subscription) bool { return !which(&s) })
 			for i := range all {
@@ -161,18 +161,18 @@ func (m *Subscriptions) keep(ctx context.Context, shards func() map[uint32]Log, 
 				}
 			}
 			known = changed
-			m.forgetGone(declared, change)
+			m.pruneDeleted(declared, change)
 		}
-		topics, laid := m.topics()
+		topics, topicsChanged := m.topics()
 		of := shards()
 		m.reconcile(ctx, here, lanesOf(all, topics, of), of)
 		took(change)
-		other(ctx, changed, laid, func() bool { return len(shards()) != len(of) })
+		waitForChange(ctx, changed, topicsChanged, func() bool { return len(shards()) != len(of) })
 	}
 }
 
 // currentResources returns the subscription resources and a schema view of the same resource version.
-func (m *Subscriptions) declaredNow() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.Reading) {
+func (m *Subscriptions) currentResources() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.Reading) {
 	for {
 		all, change, changed = m.o.Declared(resource.KindSubscription)
 		if m.o.Reading == nil {
@@ -186,28 +186,28 @@ func (m *Subscriptions) declaredNow() (all []resource.Resource, change uint64, c
 
 // waitStarted briefly waits until this node runs the current resource version, because a client may query a
 // subscription immediately after applying it.
-func (m *Subscriptions) begun(ctx context.Context) {
+func (m *Subscriptions) waitStarted(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	m.taken(ctx)
+	m.waitApplied(ctx)
 }
 
 // waitApplied waits until this node runs the current resource version and no earlier one.
-func (m *Subscriptions) taken(ctx context.Context) {
+func (m *Subscriptions) waitApplied(ctx context.Context) {
 	_, change, _ := m.o.Declared(resource.KindSubscription)
-	m.uptake.Wait(ctx, change)
+	m.applied.Wait(ctx, change)
 }
 
 // waitForChange blocks until the resources, the topics or the number of shards change, or ctx is done.
-func other(ctx context.Context, declared, laid <-chan struct{}, more func() bool) {
-	look := time.NewTicker(lookAgain)
-	defer look.Stop()
+func waitForChange(ctx context.Context, declared, topicsChanged <-chan struct{}, more func() bool) {
+	ticks := time.NewTicker(shardPollInterval)
+	defer ticks.Stop()
 	for !more() {
 		select {
-		case <-look.C:
+		case <-ticks.C:
 		case <-declared:
 			return
-		case <-laid:
+		case <-topicsChanged:
 			return
 		case <-ctx.Done():
 			return
@@ -217,21 +217,21 @@ func other(ctx context.Context, declared, laid <-chan struct{}, more func() bool
 
 // reconcile stops the lanes that are obsolete or have changed, and then starts the missing ones. A changed lane resumes
 // from its checkpoint.
-func (m *Subscriptions) reconcile(ctx context.Context, here map[laneOf]*running, want map[laneOf]subscription, shards map[uint32]Log) {
-	ended := map[laneOf]*running{}
-	var noting sync.WaitGroup
+func (m *Subscriptions) reconcile(ctx context.Context, here map[laneKey]*laneRunner, want map[laneKey]subscription, shards map[uint32]Log) {
+	ended := map[laneKey]*laneRunner{}
+	var flushes sync.WaitGroup
 	for at, r := range here {
 		s, ok := want[at]
-		if ok && (s.change != r.of.change || s.mark != r.of.mark || s.paused && !r.of.paused && !r.of.exact()) {
-			noting.Go(func() {
-				_ = r.supervisor.Guard(func() error { r.notePlace(ctx); return nil })
+		if ok && (s.change != r.sub.change || s.mark != r.sub.mark || s.paused && !r.sub.paused && !r.sub.exact()) {
+			flushes.Go(func() {
+				_ = r.supervisor.Guard(func() error { r.flushCheckpoint(ctx); return nil })
 			})
 		}
-		if !ok || !s.same(&r.of) {
+		if !ok || !s.same(&r.sub) {
 			ended[at] = r
 		}
 	}
-	noting.Wait()
+	flushes.Wait()
 	for _, r := range ended {
 		r.cancel()
 	}
@@ -239,7 +239,7 @@ func (m *Subscriptions) reconcile(ctx context.Context, here map[laneOf]*running,
 		m.forget(at, r)
 		delete(here, at)
 	}
-	m.expect(here, want)
+	m.reserveShares(here, want)
 	for at, s := range want {
 		if r := here[at]; r != nil {
 			r.rename(s)
@@ -247,7 +247,7 @@ func (m *Subscriptions) reconcile(ctx context.Context, here map[laneOf]*running,
 		}
 		r := m.start(ctx, at, s, shards[at.shard])
 		if before := ended[at]; before != nil && s.paused {
-			r.rest.set(before.last())
+			r.idleLag.set(before.last())
 		}
 		here[at] = r
 	}
@@ -255,7 +255,7 @@ func (m *Subscriptions) reconcile(ctx context.Context, here map[laneOf]*running,
 
 // reserveShares registers all new lanes with the memory budget before any of them starts. Otherwise, the first would
 // receive the shares of all.
-func (m *Subscriptions) expect(here map[laneOf]*running, want map[laneOf]subscription) {
+func (m *Subscriptions) reserveShares(here map[laneKey]*laneRunner, want map[laneKey]subscription) {
 	for at, s := range want {
 		if here[at] == nil && !s.paused {
 			m.memory.lanes.Add(1)
@@ -265,7 +265,7 @@ func (m *Subscriptions) expect(here map[laneOf]*running, want map[laneOf]subscri
 
 // flushCheckpoint writes the lane's checkpoint if that is possible quickly. A new definition must not see events that
 // the old one filtered out, and a paused lane has no worker that remembers its progress.
-func (r *running) notePlace(ctx context.Context) {
+func (r *laneRunner) flushCheckpoint(ctx context.Context) {
 	w, _ := r.state()
 	if w == nil {
 		return
@@ -273,27 +273,27 @@ func (r *running) notePlace(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*statusWait)
 	defer cancel()
 	w.status(ctx, math.MaxUint64) // makes the reader report its position
-	_ = w.order(ctx, func(c *Core) error {
-		c.writes.must = c.writes.must || !c.undecided()
+	_ = w.execute(ctx, func(c *Core) error {
+		c.writes.must = c.writes.must || !c.needsResume()
 		return nil
 	}) // on failure, some events may be delivered again
 }
 
 // definition returns the lane's subscription, with its current name.
-func (r *running) declared() subscription {
+func (r *laneRunner) definition() subscription {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.of
+	return r.sub
 }
 
-func (r *running) rename(s subscription) {
+func (r *laneRunner) rename(s subscription) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.of.name = s.name
+	r.sub.name = s.name
 }
 
 // forget waits for a lane to stop and unregisters it.
-func (m *Subscriptions) forget(at laneOf, r *running) {
+func (m *Subscriptions) forget(at laneKey, r *laneRunner) {
 	<-r.done
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -302,13 +302,13 @@ func (m *Subscriptions) forget(at laneOf, r *running) {
 	}
 }
 
-func (m *Subscriptions) start(ctx context.Context, at laneOf, s subscription, log Log) *running {
-	r := &running{of: s, lane: Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}, log: log, far: s.spec.To.SQLite != nil, done: make(chan struct{})}
-	say := m.o.Logger.With("subscription", s.name, "shard", at.shard, "lane", at.lane)
-	r.supervisor = errs.NewSupervisor(say)
+func (m *Subscriptions) start(ctx context.Context, at laneKey, s subscription, log Log) *laneRunner {
+	r := &laneRunner{sub: s, lane: Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}, log: log, remote: s.spec.To.SQLite != nil, done: make(chan struct{})}
+	logger := m.o.Logger.With("subscription", s.name, "shard", at.shard, "lane", at.lane)
+	r.supervisor = errs.NewSupervisor(logger)
 	ctx, r.cancel = context.WithCancel(ctx)
 	if s.paused {
-		r.why = Paused
+		r.reason = Paused
 	}
 	m.mu.Lock()
 	m.lanes[at] = r
@@ -320,26 +320,26 @@ func (m *Subscriptions) start(ctx context.Context, at laneOf, s subscription, lo
 	go func() {
 		defer close(r.done)
 		defer m.memory.lanes.Add(-1)
-		r.supervisor.Run(ctx, func(ctx context.Context) { m.run(ctx, r, say) })
+		r.supervisor.Run(ctx, func(ctx context.Context) { m.run(ctx, r, logger) })
 	}()
 	return r
 }
 
 // run runs a lane until ctx is done or a panic stops it. If the lane fails to start, run retries with backoff.
-func (m *Subscriptions) run(ctx context.Context, r *running, say *slog.Logger) {
+func (m *Subscriptions) run(ctx context.Context, r *laneRunner, logger *slog.Logger) {
 	defer func() {
 		if r.supervisor.Err() != nil { // the status now comes from the stored checkpoint
 			r.set(nil, "")
-			r.rest.set(Cursor{}, false)
+			r.idleLag.set(Cursor{}, false)
 		}
 	}()
 	defer errs.Contain(ctx)
 	for wait := firstWait; ; wait = min(2*wait, maxWait) {
-		err := m.once(ctx, r, say)
+		err := m.runWorker(ctx, r, logger)
 		if errs.Escalate(ctx, err) || ctx.Err() != nil {
 			return
 		}
-		say.Error("subscription failed; retrying", "error", err, "in", wait.String())
+		logger.Error("subscription failed; retrying", "error", err, "in", wait.String())
 		r.set(nil, err.Error())
 		if !sleep(ctx, wait) {
 			return
@@ -347,31 +347,31 @@ func (m *Subscriptions) run(ctx context.Context, r *running, say *slog.Logger) {
 	}
 }
 
-func (m *Subscriptions) once(ctx context.Context, r *running, say *slog.Logger) error {
-	of := r.declared()
+func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *slog.Logger) error {
+	of := r.definition()
 	src, set, err := m.source(&of, r.lane)
 	if err != nil {
 		return err
 	}
 	defer Receiver{src.Sink, src.Ledger}.close()
-	w := newWorker(src, set, r.log, m, say)
+	w := newWorker(src, set, r.log, m, logger)
 	r.set(w, "")
-	if _, is := rebuilds(of.name); is {
+	if _, is := rebuildTarget(of.name); is {
 		defer m.startReplacing(ctx, r, w)()
 	}
 	w.run(ctx)
 	return nil
 }
 
-func (r *running) set(w *worker, why string) {
+func (r *laneRunner) set(w *worker, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.worker, r.why = w, why
+	r.worker, r.reason = w, why
 }
 
 // source returns a lane's Source, with its sink opened, and its delivery settings.
 func (m *Subscriptions) source(s *subscription, lane Lane) (src Source, set Settings, err error) {
-	if src, err = m.reads(s, lane); err != nil {
+	if src, err = m.newSource(s, lane); err != nil {
 		return src, set, err
 	}
 	if s.spec.To.Entity != nil {
@@ -379,7 +379,7 @@ func (m *Subscriptions) source(s *subscription, lane Lane) (src Source, set Sett
 		return src, s.settings(), err
 	}
 	if s.spec.To.Kind() == "" {
-		src.Sink = &share{hub: m.hubOf(s.id), ending: make(chan struct{})}
+		src.Sink = &groupSink{hub: m.hubOf(s.id), ending: make(chan struct{})}
 		return src, s.settings(), nil
 	}
 	receiver, err := m.open(s)
@@ -399,7 +399,7 @@ func (m *Subscriptions) open(s *subscription) (Receiver, error) {
 		return Receiver{}, errs.New(errs.Unsupported, "this build does not support sink type %q", s.spec.To.Kind())
 	}
 	to, err := open(s.spec)
-	if _, is := rebuilds(s.name); is && err == nil {
+	if _, is := rebuildTarget(s.name); is && err == nil {
 		to.Ledger.(Rebuilder).Shadow(s.id)
 	}
 	return to, err
@@ -407,13 +407,13 @@ func (m *Subscriptions) open(s *subscription) (Receiver, error) {
 
 const (
 	// While appends are queued, a delivery waits for busyWait up to maxBusyWaits times. The limit prevents starvation.
-	busyWait  = 5 * time.Millisecond
-	busyTimes = 10
+	busyWait     = 5 * time.Millisecond
+	maxBusyWaits = 10
 )
 
 // Take implements Throttle. It briefly delays a delivery while appends are queued on the shard.
 func (m *Subscriptions) Take(ctx context.Context, shard uint32) error {
-	for range busyTimes {
+	for range maxBusyWaits {
 		if _, busy := m.o.Shard(shard); !busy {
 			return nil
 		}

@@ -24,9 +24,9 @@ type Summary struct {
 
 // Summaries returns summaries for the first limit subscriptions by name, so that all nodes choose the same ones. The
 // first element aggregates all other subscriptions.
-func (m *Subscriptions) Summaries(ctx context.Context, most int) []*Summary {
-	named := m.firstNames(most)
-	lanes := m.led("", nil)
+func (m *Subscriptions) Summaries(ctx context.Context, limit int) []*Summary {
+	named := m.firstNames(limit)
+	lanes := m.localLanes("", nil)
 	all := []*Summary{{Subscription: Others, States: map[string]int{}}}
 	counted := map[string]bool{}
 	for i, s := range m.statuses(ctx, lanes) {
@@ -38,7 +38,7 @@ func (m *Subscriptions) Summaries(ctx context.Context, most int) []*Summary {
 			}
 		}
 		sum.add(&s)
-		if id := lanes[i].of.id; !counted[id] {
+		if id := lanes[i].sub.id; !counted[id] {
 			counted[id] = true
 			sum.count(m.totalsOf(id))
 		}
@@ -46,19 +46,19 @@ func (m *Subscriptions) Summaries(ctx context.Context, most int) []*Summary {
 	return all
 }
 
-func (m *Subscriptions) firstNames(most int) (names []string) {
+func (m *Subscriptions) firstNames(limit int) (names []string) {
 	declared, _, _ := m.o.Declared("subscription")
 	for i := range declared {
 		names = append(names, declared[i].Name)
 	}
 	slices.Sort(names)
-	return names[:min(len(names), most)]
+	return names[:min(len(names), limit)]
 }
 
 func (s *Summary) add(lane *Status) {
 	s.States[lane.State]++
 	s.Lag += lane.Lag()
-	s.Oldest, s.Undelivered = sooner(s.Oldest, lane.Oldest), sooner(s.Undelivered, lane.Undelivered())
+	s.Oldest, s.Undelivered = earliest(s.Oldest, lane.Oldest), earliest(s.Undelivered, lane.Undelivered())
 	for _, h := range lane.Held {
 		if h.Parked() {
 			s.Parked++
@@ -71,5 +71,5 @@ func (s *Summary) count(t *totals) {
 	s.Attempts += t.attempts.Load()
 	s.Failures += t.failures.Load()
 	s.Skipped += t.skipped.Load()
-	s.Unanswered += t.unanswered.Load()
+	s.Unanswered += t.filterErrors.Load()
 }

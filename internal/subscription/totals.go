@@ -4,18 +4,18 @@ import "sync/atomic"
 
 // totals holds a subscription's counters on this node. They outlive workers, so they never decrease.
 type totals struct {
-	delivered, attempts, failures, skipped, unanswered atomic.Uint64
+	delivered, attempts, failures, skipped, filterErrors atomic.Uint64
 }
 
 // counted holds the counts that a worker has already added to the totals.
 type counted struct {
 	Counts
-	unanswered uint64
+	filterErrors uint64
 }
 
 // count adds the worker's activity since the last call to the totals.
 func (w *worker) count() {
-	now := counted{w.core.counts, w.src.unanswered().Count}
+	now := counted{w.core.counts, w.src.filterErrors().Count}
 	t, before := w.src.totals, w.counted
 	if t == nil || now == before {
 		return
@@ -24,7 +24,7 @@ func (w *worker) count() {
 	t.attempts.Add(now.Attempts - before.Attempts)
 	t.failures.Add(now.Failures - before.Failures)
 	t.skipped.Add(now.Skipped - before.Skipped)
-	t.unanswered.Add(now.unanswered - before.unanswered)
+	t.filterErrors.Add(now.filterErrors - before.filterErrors)
 	w.counted = now
 }
 

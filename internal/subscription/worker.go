@@ -35,40 +35,40 @@ type Source struct {
 	// Cluster is the value for Event.Cluster.
 	Cluster string
 
-	json   func(*eventwire.View) []byte // Options.JSON, or the converter of the schema view
-	latest *latest                      // nil if events are delivered as stored
-	totals *totals                      // the subscription's counters; may be nil
-	memory *memory                      // the node's budget; if nil, the worker gets its own
+	json     func(*eventwire.View) []byte // Options.JSON, or the converter of the schema view
+	migrator *migrator                    // nil if events are delivered as stored
+	totals   *totals                      // the subscription's counters; may be nil
+	memory   *memory                      // the node's budget; if nil, the worker gets its own
 }
 
 // worker runs the Core of one lane and performs its I/O, for one term of the shard's leader.
 type worker struct {
-	src   Source
-	log   Log
-	core  *Core
-	kept  logCursor
-	turns Turns
-	say   *slog.Logger
+	src       Source
+	log       Log
+	core      *Core
+	logCursor logCursor
+	throttle  Turns
+	logger    *slog.Logger
 
 	supervised context.Context // set by run; identifies the lane to errs.Contain
 
-	in     chan func()
-	done   chan struct{}
-	group  sync.WaitGroup
-	orders []*order
+	in       chan func()
+	done     chan struct{}
+	group    sync.WaitGroup
+	commands []*command
 	// follower reads the log for the current epoch until stopReading is called.
-	epoch    uint64
-	follower *follower
-	reading  context.CancelFunc
-	sharing  context.Context // context of the current epoch's consumer group deliveries
-	takeBack context.CancelFunc
-	looking  []chan<- Status // pending status requests
-	copies   copies
-	counted  counted // counts already added to the subscription's totals
-	held     holding
-	hands    hands
-	looked   time.Time // time of the last checkTrimmed
-	looks    bool
+	epoch         uint64
+	follower      *follower
+	stopReading   context.CancelFunc
+	groupCtx      context.Context // context of the current epoch's consumer group deliveries
+	cancelGroup   context.CancelFunc
+	statusWaiters []chan<- Status // pending status requests
+	copies        checkpointCopy
+	counted       counted // counts already added to the subscription's totals
+	account       memoryAccount
+	pool          deliveryPool
+	trimCheckedAt time.Time // time of the last checkTrimmed
+	checkingTrim  bool
 }
 
 // Throttle gives appends priority over deliveries.
@@ -78,7 +78,7 @@ type Turns interface {
 }
 
 // command is an operator request that is queued for a lane's core.
-type order struct {
+type command struct {
 	do    func(*Core) error
 	got   chan error
 	began bool
@@ -87,24 +87,24 @@ type order struct {
 
 const (
 	// shutdownWait limits how long a stopping worker waits for in-flight work in order to avoid redelivery.
-	lastWait = 500 * time.Millisecond
+	shutdownWait = 500 * time.Millisecond
 	// statusWait limits how long a status request waits for the log reader.
 	statusWait = time.Second
 	// replayBytes and replayEvents limit one read of a held stream. With many lanes, the effective limit is lower.
 	replayBytes, replayEvents = 1 << 20, 1000
 )
 
-func newWorker(src Source, set Settings, log Log, turns Turns, say *slog.Logger) *worker {
+func newWorker(src Source, set Settings, log Log, throttle Turns, logger *slog.Logger) *worker {
 	set.Exact = src.Ledger != nil
 	if src.memory == nil {
 		src.memory = newMemory(0)
 	}
-	if s, shared := src.Sink.(*share); shared {
+	if s, shared := src.Sink.(*groupSink); shared {
 		s.log = log
 	}
 	return &worker{
-		src: src, log: log, core: NewCore(set), kept: logCursor{log: log, key: cursorKey(src.Lane)}, turns: turns, say: say,
-		in: make(chan func()), done: make(chan struct{}), reading: func() {}, takeBack: func() {},
+		src: src, log: log, core: NewCore(set), logCursor: logCursor{log: log, key: cursorKey(src.Lane)}, throttle: throttle, logger: logger,
+		in: make(chan func()), done: make(chan struct{}), stopReading: func() {}, cancelGroup: func() {},
 	}
 }
 
@@ -114,15 +114,15 @@ func newWorker(src Source, set Settings, log Log, turns Turns, say *slog.Logger)
 func (w *worker) run(ctx context.Context) {
 	w.supervised = ctx
 	hard, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	w.held.begin(w.src.memory, w.core.set.WindowBytes)
+	w.account.begin(w.src.memory, w.core.set.WindowBytes)
 	defer func() {
 		cancel()
 		w.count()
 		close(w.done)
-		w.hands.rest()
-		w.turnAway()
+		w.pool.stop()
+		w.rejectCommands()
 		w.group.Wait()
-		w.held.end()
+		w.account.end()
 	}()
 	defer errs.Contain(ctx)
 	timer := time.NewTimer(0)
@@ -145,7 +145,7 @@ func (w *worker) run(ctx context.Context) {
 
 // step starts the actions that the core requests, and returns the time at which to call it again.
 func (w *worker) step(ctx context.Context) time.Time {
-	w.takeOrders()
+	w.processCommands()
 	w.count()
 	for {
 		k := w.core.Next(time.Now())
@@ -154,12 +154,12 @@ func (w *worker) step(ctx context.Context) time.Time {
 			w.spawn(func() { w.load(ctx) })
 		}
 		for _, d := range k.Deliver {
-			life, end := context.WithCancel(w.lifeOf(ctx))
-			d.end = end
-			w.hands.give(w, errand{life, d})
+			deliveryCtx, end := context.WithCancel(w.deliveryContext(ctx))
+			d.cancel = end
+			w.pool.submit(w, deliveryTask{deliveryCtx, d})
 		}
 		for _, d := range k.End {
-			d.end()
+			d.cancel()
 		}
 		for _, ask := range k.Streams {
 			w.spawn(func() { w.replay(ctx, ask) })
@@ -168,17 +168,17 @@ func (w *worker) step(ctx context.Context) time.Time {
 			w.spawn(func() { w.write(ctx, k.Write) })
 		}
 		if !k.Load && len(k.Deliver)+len(k.Streams) == 0 && k.Write == nil {
-			w.takeOrders()
-			return sooner(sooner(k.Wake, w.copyCursor(ctx)), w.lookBehind(ctx))
+			w.processCommands()
+			return earliest(earliest(k.Wake, w.copyCursor(ctx)), w.checkTrimmed(ctx))
 		}
 	}
 }
 
 // deliveryContext returns the parent context for a delivery. Consumer group deliveries are canceled with their epoch,
 // so that they cannot overlap with those of the next one.
-func (w *worker) lifeOf(ctx context.Context) context.Context {
-	if _, shared := w.src.Sink.(*share); shared {
-		return w.sharing
+func (w *worker) deliveryContext(ctx context.Context) context.Context {
+	if _, shared := w.src.Sink.(*groupSink); shared {
+		return w.groupCtx
 	}
 	return ctx
 }
@@ -206,7 +206,7 @@ func (w *worker) load(ctx context.Context) {
 	if errs.Escalate(ctx, err) {
 		return
 	}
-	_, end, headErr := w.log.Head(ctx, []byte(event.Cursors), []byte(w.kept.key))
+	_, end, headErr := w.log.Head(ctx, []byte(event.Cursors), []byte(w.logCursor.key))
 	if headErr != nil || err != nil && !row.Lost {
 		err = errors.Join(err, headErr)
 		w.post(func() { w.core.LoadFailed(time.Now(), err) })
@@ -219,7 +219,7 @@ func (w *worker) load(ctx context.Context) {
 	w.post(func() {
 		w.core.Loaded(time.Now(), at, row, end.History)
 		if row.Lost {
-			w.core.Stop(failure(err))
+			w.core.Stop(asFailure(err))
 		}
 	})
 }
@@ -227,9 +227,9 @@ func (w *worker) load(ctx context.Context) {
 // loadCursor reads the checkpoint from the sink or the log. A lane without one starts at its configured position.
 func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error) {
 	if w.src.Ledger == nil {
-		at, found, err := w.kept.load(ctx)
+		at, found, err := w.logCursor.load(ctx)
 		if err == nil && !found {
-			at.Position, err = beginning(ctx, w.log, &w.src)
+			at.Position, err = startPosition(ctx, w.log, &w.src)
 		}
 		return at, row, err
 	}
@@ -239,7 +239,7 @@ func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error)
 			return at, row, broken
 		}
 	} else if err == nil {
-		at, err = w.withoutRow(ctx)
+		at, err = w.startWithoutRow(ctx)
 	}
 	var f *Failure
 	row.Lost = errors.As(err, &f) && f.Fault == FaultStop
@@ -248,15 +248,15 @@ func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error)
 
 // deliver passes events to the sink and returns the result.
 func (w *worker) deliver(ctx context.Context, d *Delivery) error {
-	defer d.end()
-	if err := w.turns.Take(ctx, w.src.Lane.Shard); err != nil {
+	defer d.cancel()
+	if err := w.throttle.Take(ctx, w.src.Lane.Shard); err != nil {
 		return err
 	}
-	events, err := left(ctx, w.log, d.Events, w.src.Ledger != nil)
+	events, err := dropDeleted(ctx, w.log, d.Events, w.src.Ledger != nil)
 	if err != nil {
 		return err
 	}
-	if err := readable(events); err != nil {
+	if err := checkMigrated(events); err != nil {
 		return err
 	}
 	if err := w.addStates(ctx, events); err != nil {
@@ -276,21 +276,21 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 }
 
 func (w *worker) write(ctx context.Context, k *Write) {
-	err := w.kept.write(ctx, k.Cursor)
+	err := w.logCursor.write(ctx, k.Cursor)
 	w.post(func() { w.core.Written(time.Now(), k, err) })
 }
 
 // read starts a new follower when the epoch changes, and signals it when the window has room.
 func (w *worker) read(ctx context.Context) {
-	w.held.count(w.core.bytes)
+	w.account.count(w.core.bytes)
 	at, epoch, ok := w.core.From()
 	if ok && epoch != w.epoch {
-		w.reading()
-		w.takeBack()
-		w.sharing, w.takeBack = context.WithCancel(ctx)
+		w.stopReading()
+		w.cancelGroup()
+		w.groupCtx, w.cancelGroup = context.WithCancel(ctx)
 		ctx, cancel := context.WithCancel(ctx)
 		f := &follower{w: w, epoch: epoch, at: at, room: make(chan struct{}, 1)}
-		w.epoch, w.reading, w.follower = epoch, cancel, f
+		w.epoch, w.stopReading, w.follower = epoch, cancel, f
 		w.spawn(func() { f.run(ctx) })
 	}
 	if ok && w.core.Wants() {
@@ -302,7 +302,7 @@ func (w *worker) read(ctx context.Context) {
 }
 
 // onRead passes the follower's events to the core.
-func (w *worker) took(epoch uint64, events []Event, upTo position.Position, live bool) {
+func (w *worker) onRead(epoch uint64, events []Event, upTo position.Position, live bool) {
 	if w.core.Read(time.Now(), epoch, events, upTo); live {
 		w.answerStatus()
 	}
@@ -313,9 +313,9 @@ func (w *worker) took(epoch uint64, events []Event, upTo position.Position, live
 func (w *worker) status(ctx context.Context, head uint64) Status {
 	got := make(chan Status, 1)
 	w.post(func() {
-		w.looking = append(w.looking, got)
-		if at, _, ok := w.core.From(); ok && at.Offset < head && w.core.Wants() && w.held.free() > 0 && w.follower != nil {
-			w.follower.look()
+		w.statusWaiters = append(w.statusWaiters, got)
+		if at, _, ok := w.core.From(); ok && at.Offset < head && w.core.Wants() && w.account.free() > 0 && w.follower != nil {
+			w.follower.requestProgress()
 		} else {
 			w.answerStatus()
 		}
@@ -339,10 +339,10 @@ func (w *worker) status(ctx context.Context, head uint64) Status {
 
 func (w *worker) answerStatus() {
 	w.count()
-	for _, got := range w.looking {
+	for _, got := range w.statusWaiters {
 		got <- w.core.Status(time.Now())
 	}
-	w.looking = nil
+	w.statusWaiters = nil
 }
 
 // replay reads a held stream and passes the result to the core.
@@ -365,17 +365,17 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead) (events []Event
 	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(ask.Place.Topic), []byte(ask.Place.Key)
 	spec.KeyPrefix, spec.Stale = nil, true
 	spec.From = event.Point{Kind: event.Number, Number: ask.Revision}
-	endTurn, err := w.held.all.turn(ctx)
+	releaseReader, err := w.account.budget.acquireReader(ctx)
 	if err != nil {
 		return nil, false, err
 	}
-	defer endTurn()
+	defer releaseReader()
 	r, err := w.log.Read(ctx, spec)
 	if err != nil {
 		return nil, false, err
 	}
 	defer r.Close()
-	most := min(replayBytes, w.held.all.share()/maxReplays)
+	limit := min(replayBytes, w.account.budget.share()/maxReplays)
 	beyond := func(v *eventwire.View) bool {
 		return v.Offset > ask.UpTo || ask.Place.Alone != 0 && v.Revision > ask.Revision
 	}
@@ -397,7 +397,7 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead) (events []Event
 		for _, e := range some {
 			size += len(e.Recorded)
 		}
-		if events = append(events, some...); !over && (size >= most || len(events) >= replayEvents) {
+		if events = append(events, some...); !over && (size >= limit || len(events) >= replayEvents) {
 			return events, true, nil
 		}
 	}
@@ -406,24 +406,24 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead) (events []Event
 
 // finish waits briefly for in-flight work and writes the checkpoint while that is still possible.
 func (w *worker) finish(ctx context.Context) {
-	w.reading()
-	if s, shared := w.src.Sink.(*share); shared {
+	w.stopReading()
+	if s, shared := w.src.Sink.(*groupSink); shared {
 		s.End()
 	}
-	w.awaitAnswers()
-	w.lastCopy(ctx)
+	w.drainInFlight()
+	w.finalCopy(ctx)
 	if k := w.core.Last(time.Now()); k != nil {
-		ctx, cancel := context.WithTimeout(ctx, lastWait)
+		ctx, cancel := context.WithTimeout(ctx, shutdownWait)
 		defer cancel()
-		if err := w.kept.write(ctx, k.Cursor); err != nil {
-			w.say.Info("failed to write the checkpoint at shutdown; some events will be redelivered", "error", err)
+		if err := w.logCursor.write(ctx, k.Cursor); err != nil {
+			w.logger.Info("failed to write the checkpoint at shutdown; some events will be redelivered", "error", err)
 		}
 	}
 }
 
 // drainInFlight waits up to shutdownWait for in-flight deliveries and writes.
-func (w *worker) awaitAnswers() {
-	timer := time.NewTimer(lastWait)
+func (w *worker) drainInFlight() {
+	timer := time.NewTimer(shutdownWait)
 	defer timer.Stop()
 	for w.core.Busy() || w.copies.writing {
 		select {
@@ -436,14 +436,14 @@ func (w *worker) awaitAnswers() {
 }
 
 // execute runs an operator command on the core and waits until its effect is stored in the checkpoint.
-func (w *worker) order(ctx context.Context, do func(*Core) error) error {
-	o := &order{do: do, got: make(chan error, 1)}
-	w.post(func() { w.orders = append(w.orders, o) })
+func (w *worker) execute(ctx context.Context, do func(*Core) error) error {
+	o := &command{do: do, got: make(chan error, 1)}
+	w.post(func() { w.commands = append(w.commands, o) })
 	select {
 	case err := <-o.got:
 		return err
 	case <-w.done:
-		return errEnded
+		return errWorkerStopped
 	case <-ctx.Done():
 		w.post(func() { w.withdraw(o, ctx.Err()) })
 	}
@@ -451,18 +451,18 @@ func (w *worker) order(ctx context.Context, do func(*Core) error) error {
 	case err := <-o.got:
 		return err
 	case <-w.done:
-		return errEnded
+		return errWorkerStopped
 	}
 }
 
 // withdraw cancels a command whose caller has stopped waiting. A command that has not started is dropped, so that it
 // cannot take effect unexpectedly later.
-func (w *worker) withdraw(o *order, why error) {
-	i := slices.Index(w.orders, o)
+func (w *worker) withdraw(o *command, why error) {
+	i := slices.Index(w.commands, o)
 	if i < 0 {
 		return // already answered
 	}
-	w.orders = slices.Delete(w.orders, i, i+1)
+	w.commands = slices.Delete(w.commands, i, i+1)
 	if o.began {
 		o.got <- errs.New(errs.UnknownOutcome, "the request was canceled (%w) but may have taken effect; check `gesta subscriptions describe`", why)
 		return
@@ -471,14 +471,14 @@ func (w *worker) withdraw(o *order, why error) {
 		"`gesta subscriptions describe` and retry", why)
 }
 
-var errEnded = errs.New(errs.Unavailable, "the shard's leader changed; retry")
+var errWorkerStopped = errs.New(errs.Unavailable, "the shard's leader changed; retry")
 
-var errMeanwhile = errs.New(errs.Unavailable, "another worker moved the checkpoint concurrently; check the status and retry")
+var errCheckpointMoved = errs.New(errs.Unavailable, "another worker moved the checkpoint concurrently; check the status and retry")
 
 // processCommands starts the queued commands and responds to those that have settled.
-func (w *worker) takeOrders() {
-	left := w.orders[:0]
-	for _, o := range w.orders {
+func (w *worker) processCommands() {
+	left := w.commands[:0]
+	for _, o := range w.commands {
 		if !o.began && w.core.Ready() {
 			o.began, o.loads = true, w.core.Loads()
 			if err := o.do(w.core); err != nil {
@@ -488,19 +488,19 @@ func (w *worker) takeOrders() {
 		}
 		switch {
 		case o.began && o.loads != w.core.Loads():
-			o.got <- errMeanwhile
+			o.got <- errCheckpointMoved
 		case o.began && w.core.Settled():
 			o.got <- nil
 		default:
 			left = append(left, o)
 		}
 	}
-	w.orders = left
+	w.commands = left
 }
 
-func (w *worker) turnAway() {
-	for _, o := range w.orders {
-		o.got <- errEnded
+func (w *worker) rejectCommands() {
+	for _, o := range w.commands {
+		o.got <- errWorkerStopped
 	}
-	w.orders = nil
+	w.commands = nil
 }

@@ -109,7 +109,7 @@ func startBy(t *testing.T, src Source, set Settings, log Log) (*worker, func()) 
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() {
-		s := errs.NewSupervisor(w.say)
+		s := errs.NewSupervisor(w.logger)
 		s.Run(ctx, w.run)
 		done <- s.Err()
 	}()
@@ -185,7 +185,7 @@ func TestSinkGoesOn(t *testing.T) {
 		if log.writes != 2 || len(hook.got) != 15 {
 			t.Fatalf("%d writes, %d events", log.writes, len(hook.got))
 		}
-		err := w.order(t.Context(), func(c *Core) error { c.Restart(time.Now(), position.Position{}); return nil })
+		err := w.execute(t.Context(), func(c *Core) error { c.Restart(time.Now(), position.Position{}); return nil })
 		if err != nil {
 			t.Fatal(err)
 		}

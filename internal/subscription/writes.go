@@ -18,15 +18,15 @@ const (
 // writes decides when the checkpoint is written.
 type writes struct {
 	pending
-	since time.Time // time of the first unwritten change
-	at    uint64    // the last position written
-	out   uint64    // ID of the write in flight, or 0
-	taken pending   // the changes that this write covers
+	since    time.Time // time of the first unwritten change
+	at       uint64    // the last position written
+	inFlight uint64    // ID of the write in flight, or 0
+	taken    pending   // the changes that this write covers
 
-	failing int
-	refused time.Time // time of the first consecutive failure; err is the most recent one
-	why     error
-	retry   time.Time
+	failing      int
+	failingSince time.Time // time of the first consecutive failure; err is the most recent one
+	err          error
+	retry        time.Time
 }
 
 // pending summarizes the changes that no write covers yet.
@@ -58,29 +58,29 @@ const staleAfter = time.Minute
 
 // stale returns a status message if checkpoint writes have been failing for staleAfter, and "" otherwise.
 func (w *writes) stale(now time.Time) string {
-	if w.failing == 0 || now.Sub(w.refused) < staleAfter {
+	if w.failing == 0 || now.Sub(w.failingSince) < staleAfter {
 		return ""
 	}
 	return fmt.Sprintf("checkpoint writes have been failing since %s (%v); events delivered since then will be redelivered after a failover",
-		w.refused.UTC().Format(time.RFC3339), w.why)
+		w.failingSince.UTC().Format(time.RFC3339), w.err)
 }
 
 // settled reports whether all mandatory writes have completed.
-func (w *writes) settled() bool { return !w.must && !(w.out != 0 && w.taken.must) }
+func (w *writes) settled() bool { return !w.must && !(w.inFlight != 0 && w.taken.must) }
 
 func (w *writes) due(now time.Time, position uint64) bool {
-	return w.out == 0 && !w.retry.After(now) &&
+	return w.inFlight == 0 && !w.retry.After(now) &&
 		(w.must || w.handled >= writeEvents || w.dirty && !now.Before(w.since.Add(writeAfter)) || position-w.at >= writeOffsets)
 }
 
 func (w *writes) begin(id uint64) {
-	w.out, w.taken, w.pending = id, w.pending, pending{}
+	w.inFlight, w.taken, w.pending = id, w.pending, pending{}
 }
 
 // end records the result of a write. The changes of a failed write become pending again.
 func (w *writes) end(now time.Time, position uint64, held bool) {
 	taken := w.taken
-	if w.out, w.taken = 0, (pending{}); held {
+	if w.inFlight, w.taken = 0, (pending{}); held {
 		w.at = position
 		return
 	}
@@ -102,7 +102,7 @@ func (c *Core) write() *Write {
 
 // Written records the result of a Write. err is ErrMoved if another worker has written the checkpoint.
 func (c *Core) Written(now time.Time, w *Write, err error) {
-	if c.now = now; w.ID != c.writes.out {
+	if c.now = now; w.ID != c.writes.inFlight {
 		return
 	}
 	if c.writes.end(now, w.Cursor.Position.Offset, err == nil); err == nil {
@@ -114,9 +114,9 @@ func (c *Core) Written(now time.Time, w *Write, err error) {
 		return
 	}
 	if c.writes.failing == 0 {
-		c.writes.refused = now
+		c.writes.failingSince = now
 	}
 	c.writes.failing++
-	c.writes.why = err
+	c.writes.err = err
 	c.writes.retry = now.Add(min(shortWait<<min(c.writes.failing, 10), maxWait))
 }

@@ -76,7 +76,7 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 			f.Reason = reason
 			return f
 		}
-		if err := o.execute(ctx, c); err != nil && !known(err) {
+		if err := o.execute(ctx, c); err != nil && !isDuplicate(err) {
 			return subscription.EntityFailure(err)
 		}
 	}
@@ -85,7 +85,7 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 
 // isDuplicate reports whether err means that the command ID was already used for a different command. That happens if
 // the event was delivered under an earlier definition.
-func known(err error) bool {
+func isDuplicate(err error) bool {
 	e := errs.As(err)
 	return e.Code == errs.Invalid && e.Details["field"] == "id"
 }

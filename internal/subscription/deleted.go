@@ -16,34 +16,34 @@ import (
 // afterwards, because deletion guarantees that they are no longer served.
 
 // recheckAfter is how long after it was read an event may be delivered without checking that it still exists.
-const onItsWay = time.Second
+const recheckAfter = time.Second
 
 // dropDeleted returns the events that have not been deleted since they were read. It returns an error if retention has
 // trimmed one of them, because a lane must not skip those silently.
-func left(ctx context.Context, log Log, events []Event, table bool) ([]Event, error) {
+func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Event, error) {
 	now := time.Now()
-	waited := func(e Event) bool { return now.Sub(e.read) > onItsWay }
+	waited := func(e Event) bool { return now.Sub(e.readAt) > recheckAfter }
 	if !slices.ContainsFunc(events, waited) {
 		return events, nil
 	}
-	newest, err := offsetOf(ctx, log, event.ReadSpec{
+	newest, err := firstLocalOffset(ctx, log, event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: event.Point{Kind: event.End}, Backwards: true,
 	})
 	if err != nil || newest == 0 {
-		return events, unknown(err)
+		return events, existenceUnknown(err)
 	}
 	var some []Event
 	for i := range events {
 		e := &events[i]
 		if there := e.View.Offset; waited(*e) && there < newest {
-			there, err = offsetOf(ctx, log, event.ReadSpec{
+			there, err = firstLocalOffset(ctx, log, event.ReadSpec{
 				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
 			})
 			if err != nil {
-				return nil, unknown(err)
+				return nil, existenceUnknown(err)
 			}
 			if there != e.View.Offset {
-				if err := overdue(ctx, log, e, table); err != nil {
+				if err := checkEventTrimmed(ctx, log, e, table); err != nil {
 					return nil, err
 				}
 				continue
@@ -55,44 +55,44 @@ func left(ctx context.Context, log Log, events []Event, table bool) ([]Event, er
 }
 
 // checkEventTrimmed returns an error if a missing event was trimmed by retention.
-func overdue(ctx context.Context, log Log, e *Event, table bool) error {
+func checkEventTrimmed(ctx context.Context, log Log, e *Event, table bool) error {
 	_, at, err := log.Head(ctx, e.View.Topic, e.View.Key)
 	if err == nil {
 		at.Offset = e.View.Offset - 1
-		err = keptFrom(ctx, log, &event.ReadSpec{Scope: event.ScopeTopic, Topic: e.View.Topic}, at)
+		err = checkRetained(ctx, log, &event.ReadSpec{Scope: event.ScopeTopic, Topic: e.View.Topic}, at)
 	}
 	if errs.CodeOf(err) == errs.Trimmed {
-		return missed(at.Offset, err, table)
+		return trimmedFailure(at.Offset, err, table)
 	}
-	return unknown(err)
+	return existenceUnknown(err)
 }
 
 // removalDelay is the time after a tombstone within which the stream's events are deleted.
-const goneWithin = 5 * time.Second
+const removalDelay = 5 * time.Second
 
 // unparkDeleted schedules a retry of the parked holds of a deleted stream. The failing events will be gone by then, and
 // the sink must receive the tombstone.
-func (c *Core) release(stream Place) {
+func (c *Core) unparkDeleted(stream Place) {
 	for p, h := range c.cursor.Holds {
 		if p.Stream() == stream && h.Parked() {
-			h.Tries, h.Since, h.Next = 0, 0, c.now.Add(goneWithin).UnixMilli()
+			h.Tries, h.Since, h.Next = 0, 0, c.now.Add(removalDelay).UnixMilli()
 			c.cursor.Holds[p] = h
-			c.tryAt(c.now.Add(goneWithin))
+			c.scheduleRetry(c.now.Add(removalDelay))
 			c.writes.changed(c.now)
-			c.health.unquote()
+			c.health.redactLast()
 		}
 	}
 }
 
 // redactLast discards the sink's message for the last failure, because it may quote deleted data.
-func (h *health) unquote() {
+func (h *health) redactLast() {
 	if h.last != nil {
 		kept := *h.last
 		kept.Words, h.last = "", &kept
 	}
 }
 
-func unknown(err error) error {
+func existenceUnknown(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -100,13 +100,13 @@ func unknown(err error) error {
 }
 
 // firstLocalOffset returns the offset of a read's first event, or 0 if there is none. The result may be stale.
-func offsetOf(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) {
+func firstLocalOffset(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) {
 	spec.Stale = true
-	return firstOf(ctx, log, spec)
+	return firstOffset(ctx, log, spec)
 }
 
 // firstOffset is like firstLocalOffset, but sees all committed events.
-func firstOf(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) {
+func firstOffset(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) {
 	spec.Limit = 1
 	r, err := log.Read(ctx, spec)
 	if err != nil {
@@ -130,16 +130,16 @@ func firstOf(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) 
 }
 
 // giveRemaining is like give, but drops events that were deleted while they were queued.
-func (h *hub) giveLeft(ctx context.Context, consumer string, most int, lease time.Duration) []*attempt {
+func (h *hub) giveRemaining(ctx context.Context, consumer string, limit int, lease time.Duration) []*attempt {
 	for {
-		given := h.give(consumer, most, lease)
+		given := h.give(consumer, limit, lease)
 		var names []string
 		var verdicts []error
 		taken := slices.DeleteFunc(slices.Clone(given), func(t *attempt) bool {
 			if t.lane == nil || t.lane.log == nil {
 				return false
 			}
-			some, err := left(ctx, t.lane.log, []Event{t.event}, false)
+			some, err := dropDeleted(ctx, t.lane.log, []Event{t.event}, false)
 			if err == nil && len(some) > 0 {
 				return false
 			}

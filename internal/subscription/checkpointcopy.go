@@ -7,7 +7,7 @@ import (
 
 // checkpointCopy tracks the log's copy of a TxSink checkpoint. The checkpoint itself is stored in the sink. The copy
 // proves that it existed, and tells retention which events may be deleted.
-type copies struct {
+type checkpointCopy struct {
 	counts  Counts // counters at the time of the last copy
 	at      time.Time
 	writing bool
@@ -16,7 +16,7 @@ type copies struct {
 // startWithoutRow returns the starting point of a lane whose sink has no checkpoint. If the log has a copy, the
 // checkpoint was lost. The exception is a lane that has never delivered an event: its copy is the position from which
 // events have been retained for it.
-func (w *worker) withoutRow(ctx context.Context) (at Cursor, err error) {
+func (w *worker) startWithoutRow(ctx context.Context) (at Cursor, err error) {
 	k := logCursor{log: w.log, key: cursorKey(w.src.Lane)}
 	copied, found, err := k.load(ctx)
 	if err != nil || found && copied.Reached == 0 {
@@ -27,7 +27,7 @@ func (w *worker) withoutRow(ctx context.Context) (at Cursor, err error) {
 		lost = &Failure{Fault: FaultStop, Words: "the sink has no checkpoint for this subscription, which was at " +
 			copied.Position.String() + "; the database may have been replaced or restored. Resuming restarts it from its configured starting point"}
 	}
-	if at.Position, err = beginning(ctx, w.log, &w.src); err != nil {
+	if at.Position, err = startPosition(ctx, w.log, &w.src); err != nil {
 		return at, err
 	}
 	return at, lost
@@ -64,14 +64,14 @@ func (w *worker) copyCursor(ctx context.Context) time.Time {
 
 // finalCopy writes the copy when the worker stops. If the subscription is then paused, its status is based on this
 // copy.
-func (w *worker) lastCopy(ctx context.Context) {
+func (w *worker) finalCopy(ctx context.Context) {
 	if !w.copyDue() && !w.copies.writing { // a write that is still in flight is about to be canceled
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, lastWait)
+	ctx, cancel := context.WithTimeout(ctx, shutdownWait)
 	defer cancel()
 	if err := w.writeCopy(ctx, w.core.cursor.clone()); err != nil {
-		w.say.Info("failed to write the checkpoint copy at shutdown; the copy is slightly out of date", "error", err)
+		w.logger.Info("failed to write the checkpoint copy at shutdown; the copy is slightly out of date", "error", err)
 	}
 }
 
@@ -84,7 +84,7 @@ func (w *worker) writeCopy(ctx context.Context, at Cursor) error {
 }
 
 // earliest returns the earlier of two times. The zero time means never.
-func sooner(a, b time.Time) time.Time {
+func earliest(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
 	}

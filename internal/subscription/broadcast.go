@@ -23,20 +23,20 @@ type message[T any] interface {
 }
 
 // namedRequest is a request about one subscription, or about all of them if the name is empty.
-type ofOne interface {
+type namedRequest interface {
 	proto.Message
 	GetName() string
 }
 
-func answerPeer[Q any, PQ interface {
+func handlePeer[Q any, PQ interface {
 	*Q
-	ofOne
+	namedRequest
 }, A proto.Message](ctx context.Context, s *Server, body []byte, serve func(context.Context, PQ) (A, error)) ([]byte, error) {
 	q := PQ(new(Q))
 	if err := proto.Unmarshal(body, q); err != nil {
 		return nil, errs.New(errs.Invalid, "malformed peer request: %w", err)
 	}
-	led := s.here.shardsOf(q.GetName())
+	led := s.local.shardsOf(q.GetName())
 	a, err := serve(ctx, q)
 	if err != nil {
 		return nil, err
@@ -72,13 +72,13 @@ func cutShards(b []byte) (shards []uint32, rest []byte, err error) {
 // error. A node that leads none of the subscription's shards responds with NotFound, which is an error only if all
 // nodes do. An unreachable node matters only if no other node covers its shards. A shard that no node covers results in
 // NoLeader.
-func everywhere[A any, PA message[A], Q ofOne](ctx context.Context, s *Server, method string, q Q, serve func(context.Context, Q) (PA, error)) (all []PA, err error) {
+func broadcast[A any, PA message[A], Q namedRequest](ctx context.Context, s *Server, method string, q Q, serve func(context.Context, Q) (PA, error)) (all []PA, err error) {
 	body, err := proto.Marshal(q)
 	if err != nil {
 		return nil, err
 	}
-	s.here.begun(ctx)
-	led := s.here.shardsOf(q.GetName())
+	s.local.waitStarted(ctx)
+	led := s.local.shardsOf(q.GetName())
 	here, missing := serve(ctx, q)
 	switch {
 	case missing == nil:
@@ -86,13 +86,13 @@ func everywhere[A any, PA message[A], Q ofOne](ctx context.Context, s *Server, m
 	case errs.CodeOf(missing) != errs.NotFound:
 		err = missing
 	}
-	var away error
+	var unreachable error
 	for _, o := range s.others(ctx, method, body) {
 		switch errs.CodeOf(o.Err) {
 		case errs.NotFound:
 			continue
 		case errs.Unavailable, errs.UnknownOutcome:
-			away = cmp.Or(away, o.Err)
+			unreachable = cmp.Or(unreachable, o.Err)
 			continue
 		}
 		a := PA(new(A))
@@ -100,10 +100,10 @@ func everywhere[A any, PA message[A], Q ofOne](ctx context.Context, s *Server, m
 		err, all = cmp.Or(err, failed), append(all, a)
 	}
 	if err == nil {
-		err = s.passedOver(q, led)
+		err = s.checkCoverage(q, led)
 	}
-	if away != nil && (errs.CodeOf(err) == errs.NoLeader || q.GetName() == "") {
-		err = away
+	if unreachable != nil && (errs.CodeOf(err) == errs.NoLeader || q.GetName() == "") {
+		err = unreachable
 	}
 	if err == nil && len(all) == 0 {
 		err = missing
@@ -128,7 +128,7 @@ func (o *Answer) unmarshal(into proto.Message, led *[]uint32) error {
 }
 
 // checkCoverage returns an error if the subscription reads a shard that no response covers.
-func (s *Server) passedOver(q ofOne, led []uint32) error {
+func (s *Server) checkCoverage(q namedRequest, led []uint32) error {
 	var only *uint32
 	if r, is := any(q).(*gestav1.RestartSubscriptionRequest); is {
 		only = r.Shard
@@ -144,7 +144,7 @@ func (s *Server) passedOver(q ofOne, led []uint32) error {
 
 // shardsRead returns the shards that hold the subscription's topics, or nil if the subscription does not exist.
 func (s *Server) shardsRead(name string) []uint32 {
-	topics, _ := s.here.topics()
+	topics, _ := s.local.topics()
 	r, declared := s.store.Resource(resource.KindSubscription, name)
 	if !declared {
 		return nil
@@ -157,7 +157,7 @@ func (s *Server) shardsRead(name string) []uint32 {
 }
 
 // ignoreIfIdle suppresses NotFound for a subscription that has no lanes because none of its topics exists yet.
-func (s *Server) unlessIdle(name string, err error) error {
+func (s *Server) ignoreIfIdle(name string, err error) error {
 	_, declared := s.store.Resource(resource.KindSubscription, name)
 	if errs.CodeOf(err) == errs.NotFound && declared && len(s.shardsRead(name)) == 0 {
 		return nil
@@ -170,7 +170,7 @@ func (m *Subscriptions) shardsOf(name string) (shards []uint32) {
 	if name == "" {
 		return nil
 	}
-	for _, r := range m.led(name, nil) {
+	for _, r := range m.localLanes(name, nil) {
 		if !slices.Contains(shards, r.lane.Shard) {
 			shards = append(shards, r.lane.Shard)
 		}

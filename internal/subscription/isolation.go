@@ -7,8 +7,8 @@ import "slices"
 // event, and does not count as a failed attempt for any other event.
 
 // isolation tracks the events that must be delivered in isolation, and how many of them are available.
-type alone struct {
-	events map[place]bool
+type isolation struct {
+	events map[eventRef]bool
 	due    int
 	// busy contains the consumers that hold an isolated event. waiting is the consumer that is draining its other
 	// events in order to take the next one.
@@ -19,62 +19,62 @@ type alone struct {
 }
 
 // eventRef identifies an event for the lifetime of its lane's worker.
-type place struct {
-	lane   *share
+type eventRef struct {
+	lane   *groupSink
 	offset uint64
 }
 
 // maxIsolated limits the size of the set. Events that are parked are never offered again, so their entries would
 // otherwise accumulate.
-const mostAlone = 4 * mostAtOnce
+const maxIsolated = 4 * maxInFlight
 
-func newAlone() alone { return alone{events: map[place]bool{}, busy: map[string]bool{}} }
+func newIsolation() isolation { return isolation{events: map[eventRef]bool{}, busy: map[string]bool{}} }
 
-func (t *attempt) place() place { return place{t.lane, t.event.View.Offset} }
+func (t *attempt) ref() eventRef { return eventRef{t.lane, t.event.View.Offset} }
 
 // offered records that an attempt has become available. dequeued records that it no longer is.
-func (a *alone) offered(t *attempt) {
-	if t.suspect = a.events[t.place()]; t.suspect {
+func (a *isolation) offered(t *attempt) {
+	if t.suspect = a.events[t.ref()]; t.suspect {
 		a.due++
 	}
 }
 
-func (a *alone) gone(t *attempt) {
+func (a *isolation) dequeued(t *attempt) {
 	if t.suspect {
 		a.due--
 	}
 }
 
-func (a *alone) add(t *attempt) {
-	if len(a.events) >= mostAlone {
+func (a *isolation) add(t *attempt) {
+	if len(a.events) >= maxIsolated {
 		clear(a.events)
 	}
-	a.events[t.place()] = true
+	a.events[t.ref()] = true
 }
 
 // forget clears the suspicion on an event whose consumer survived to return a verdict.
-func (a *alone) forget(t *attempt) { delete(a.events, t.place()) }
+func (a *isolation) forget(t *attempt) { delete(a.events, t.ref()) }
 
-func (a *alone) ended(t *attempt) {
+func (a *isolation) ended(t *attempt) {
 	a.changed = a.changed || a.busy[t.consumer] || a.due > 0
 	delete(a.busy, t.consumer)
 }
 
 // choose removes up to limit attempts that the consumer may take from the queue, and returns them.
-func (a *attempts) choose(consumer string, most int) (taken []*attempt) {
-	first, others := a.forOne(consumer)
+func (a *attempts) choose(consumer string, limit int) (taken []*attempt) {
+	first, others := a.nextIsolated(consumer)
 	var f frame
 	switch {
-	case first != nil && most > 0:
-		a.alone.busy[consumer] = true
-		a.alone.gone(first)
+	case first != nil && limit > 0:
+		a.isolation.busy[consumer] = true
+		a.isolation.dequeued(first)
 		a.due = slices.DeleteFunc(a.due, func(t *attempt) bool { return t == first })
 		return []*attempt{first}
 	case !others:
 		return nil
-	case a.alone.due == 0:
+	case a.isolation.due == 0:
 		n := 0
-		for n < min(most, len(a.due)) && f.fits(a.due[n]) {
+		for n < min(limit, len(a.due)) && f.fits(a.due[n]) {
 			n++
 		}
 		taken = slices.Clone(a.due[:n])
@@ -83,7 +83,7 @@ func (a *attempts) choose(consumer string, most int) (taken []*attempt) {
 		return taken
 	}
 	a.due = slices.DeleteFunc(a.due, func(t *attempt) bool {
-		take := len(taken) < most && !t.suspect && f.fits(t)
+		take := len(taken) < limit && !t.suspect && f.fits(t)
 		if take {
 			taken = append(taken, t)
 		}
@@ -108,24 +108,24 @@ func (f *frame) fits(t *attempt) bool {
 
 // nextIsolated returns the event that the consumer must take in isolation. If there is none, it reports whether the
 // consumer may take other events.
-func (a *attempts) forOne(consumer string) (first *attempt, others bool) {
-	if a.alone.busy[consumer] {
+func (a *attempts) nextIsolated(consumer string) (first *attempt, others bool) {
+	if a.isolation.busy[consumer] {
 		return nil, false
 	}
 	switch {
-	case a.alone.due == 0:
+	case a.isolation.due == 0:
 		return nil, true
-	case a.has[consumer] == 0:
-		a.alone.waiting = ""
+	case a.perConsumer[consumer] == 0:
+		a.isolation.waiting = ""
 		return a.due[slices.IndexFunc(a.due, func(t *attempt) bool { return t.suspect })], false
-	case a.has[a.alone.waiting] == 0: // no consumer is draining, or the draining one has left
-		a.alone.waiting = consumer
+	case a.perConsumer[a.isolation.waiting] == 0: // no consumer is draining, or the draining one has left
+		a.isolation.waiting = consumer
 	}
-	return nil, a.alone.waiting != consumer
+	return nil, a.isolation.waiting != consumer
 }
 
 // isDue reports whether an event is available to the consumer.
 func (a *attempts) isDue(consumer string) bool {
-	first, others := a.forOne(consumer)
+	first, others := a.nextIsolated(consumer)
 	return first != nil || others && slices.ContainsFunc(a.due, func(t *attempt) bool { return !t.suspect })
 }

@@ -15,20 +15,20 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// laid are the topics that there are, and their shards.
-type laid struct {
+// topicsChanged are the topics that there are, and their shards.
+type topicsChanged struct {
 	mu      sync.Mutex
 	all     map[string][]uint32
 	changed chan struct{}
 }
 
-func (l *laid) list() (map[string][]uint32, <-chan struct{}) {
+func (l *topicsChanged) list() (map[string][]uint32, <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.all, l.changed
 }
 
-func (l *laid) set(all map[string][]uint32) {
+func (l *topicsChanged) set(all map[string][]uint32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.all = all; l.changed != nil {
@@ -38,7 +38,7 @@ func (l *laid) set(all map[string][]uint32) {
 }
 
 // placed serves subscriptions of a store whose topics are laid out; shards are led when the test says so.
-func placed(t *testing.T, store *memStore, topics *laid) (*Server, func(shard uint32) (end func())) {
+func placed(t *testing.T, store *memStore, topics *topicsChanged) (*Server, func(shard uint32) (end func())) {
 	hook := func(*resource.Subscription) (Receiver, error) { return Receiver{Sink: &memHook{}}, nil }
 	m := NewSubscriptions(Options{
 		Declared: store.Declared, Topics: topics.list, Logger: slog.New(slog.DiscardHandler), Factories: map[string]Factory{"http": hook},
@@ -73,7 +73,7 @@ func (s *Server) shards(t *testing.T, name string) (states map[uint32]string) {
 // comes later that its pattern matches; and that a subscription without topics is listed, and has nothing to do.
 func TestLanesWhereTopicsAre(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &laid{}
+		store, topics := newMemStore(), &topicsChanged{}
 		topics.set(map[string][]uint32{"orders": {1}, "paid": {2, 3}})
 		s, lead := placed(t, store, topics)
 		declare(store, "mails", mails)
@@ -102,7 +102,7 @@ func TestLanesWhereTopicsAre(t *testing.T) {
 // TestShardWithoutLeader holds that a shard which nobody leads is listed, waited for, and not passed over.
 func TestShardWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &laid{}
+		store, topics := newMemStore(), &topicsChanged{}
 		topics.set(map[string][]uint32{"orders": {1, 2}})
 		s, lead := placed(t, store, topics)
 		declare(store, "mails", mails)
@@ -130,7 +130,7 @@ func TestShardWithoutLeader(t *testing.T) {
 // TestNodeAway holds that a node which is away matters only for shards that nobody else answers for.
 func TestNodeAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &laid{}
+		store, topics := newMemStore(), &topicsChanged{}
 		topics.set(map[string][]uint32{"orders": {1, 2}})
 		s, lead := placed(t, store, topics)
 		s.others = func(context.Context, string, []byte) []Answer {
@@ -164,7 +164,7 @@ func TestNodeAway(t *testing.T) {
 // TestLagOfAWiderScope holds that what was there before a subscription wanted it counts for nothing, also while it is paused.
 func TestLagOfAWiderScope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &laid{}
+		store, topics := newMemStore(), &topicsChanged{}
 		topics.set(map[string][]uint32{"orders": {1}, "sent": {2}})
 		log := newMemLog()
 		m := NewSubscriptions(Options{
@@ -203,7 +203,7 @@ func TestLagOfAWiderScope(t *testing.T) {
 // in a shard that it reads already, and in another.
 func TestWiderScope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics, sink, table := newMemStore(), &laid{}, &pickySink{}, &laneTables{}
+		store, topics, sink, table := newMemStore(), &topicsChanged{}, &pickySink{}, &laneTables{}
 		topics.set(map[string][]uint32{"orders": {1}, "paid": {1}, "sent": {2}})
 		m := NewSubscriptions(Options{
 			Declared: store.Declared, Topics: topics.list, Logger: slog.New(slog.DiscardHandler),

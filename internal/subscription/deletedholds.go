@@ -12,14 +12,14 @@ import (
 )
 
 // maxDeletedChecks is the maximum number of holds per lane that annotateDeleted checks. Each check costs a read.
-const mostSought = 100
+const maxDeletedChecks = 100
 
 // annotateDeleted extends the reason of each hold whose event is no longer in the log, because it was deleted or
 // outlasted the retention hold.
-func sayGone(ctx context.Context, log Log, all []Held) {
-	for i := range all[:min(len(all), mostSought)] {
+func annotateDeleted(ctx context.Context, log Log, all []Held) {
+	for i := range all[:min(len(all), maxDeletedChecks)] {
 		h := &all[i]
-		next, err := firstFrom(ctx, log, h)
+		next, err := firstRevisionFrom(ctx, log, h)
 		switch {
 		case err != nil || next == h.Revision:
 		case next == 0:
@@ -31,7 +31,7 @@ func sayGone(ctx context.Context, log Log, all []Held) {
 }
 
 // firstRevisionFrom returns the stream's first remaining revision at or after the held one, or 0 if there is none.
-func firstFrom(ctx context.Context, log Log, h *Held) (uint64, error) {
+func firstRevisionFrom(ctx context.Context, log Log, h *Held) (uint64, error) {
 	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(h.Topic), Key: []byte(h.Key),
 		From: event.Point{Kind: event.Number, Number: h.Revision}, Limit: 1, Stale: true})
 	if code := errs.CodeOf(err); code == errs.NotFound {

@@ -6,7 +6,7 @@ import (
 )
 
 // inDoubt is a delivery to a TxSink whose commit was not acknowledged. Reloading the row reveals the outcome.
-type doubt struct {
+type inDoubt struct {
 	delivery *Delivery
 	err      error
 }
@@ -19,6 +19,6 @@ func (r *Row) same(now *Row) bool {
 
 // failure returns the failure for a transaction that did not commit. The event may be the cause, for example if it
 // terminates the database session every time.
-func (d *doubt) failure() *Failure {
+func (d *inDoubt) failure() *Failure {
 	return &Failure{Lost: true, Code: "no answer", Words: strings.TrimPrefix(d.err.Error(), ErrUnknown.Error()+": ")}
 }

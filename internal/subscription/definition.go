@@ -24,16 +24,16 @@ type subscription struct {
 	// scopes partition the subscription's topics. If it is nil, a single scope contains all of them.
 	scopes []resource.Scope
 	// paused stops all delivery. pausedLanes lists individually paused lanes, until forLane folds it into paused.
-	paused      bool
-	pausedLanes []int
-	patient     bool // on_error is suspended, so failures are retried indefinitely
+	paused          bool
+	pausedLanes     []int
+	policySuspended bool // on_error is suspended, so failures are retried indefinitely
 	// reading is the schema view used to read events, and mark identifies its version for the subscription's topics.
 	reading event.Reading
 	mark    uint64
 }
 
 // forLane returns a copy of the subscription with the pause state of one lane.
-func (s subscription) in(lane int) subscription {
+func (s subscription) forLane(lane int) subscription {
 	s.paused = s.paused || s.spec.Disabled || slices.Contains(s.pausedLanes, lane)
 	s.pausedLanes = nil
 	return s
@@ -41,7 +41,7 @@ func (s subscription) in(lane int) subscription {
 
 // same reports whether a worker that was started for s can continue to run for o.
 func (s *subscription) same(o *subscription) bool {
-	return s.change == o.change && s.mark == o.mark && s.paused == o.paused && s.patient == o.patient
+	return s.change == o.change && s.mark == o.mark && s.paused == o.paused && s.policySuspended == o.policySuspended
 }
 
 // lanes returns the number of lanes per shard: the configured number for each scope.
@@ -64,7 +64,7 @@ func (s *subscription) topics(l Lane) func(topic string) bool {
 }
 
 // parseScopes parses the starting positions of the resource's scopes.
-func (s *subscription) begin(r *resource.Resource) error {
+func (s *subscription) parseScopes(r *resource.Resource) error {
 	s.scopes = r.Scopes
 	all := r.Scopes
 	if all == nil {
@@ -85,7 +85,7 @@ func (s *subscription) begin(r *resource.Resource) error {
 
 // hasStatements reports whether the sink runs custom SQL statements. They may not be idempotent, so a rewind could
 // apply an event twice.
-func (s *subscription) counts() bool {
+func (s *subscription) hasStatements() bool {
 	t := s.spec.To.Rows()
 	return t != nil && len(t.Statements) > 0
 }
@@ -105,10 +105,10 @@ func (s *subscription) refills() bool {
 func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []subscription) {
 	for i := range declared {
 		r := &declared[i]
-		s := subscription{name: r.Name, id: r.ID, change: r.Version().Change, declared: r.Version().Time, paused: r.Paused, pausedLanes: r.PausedLanes, patient: r.Patient}
+		s := subscription{name: r.Name, id: r.ID, change: r.Version().Change, declared: r.Version().Time, paused: r.Paused, pausedLanes: r.PausedLanes, policySuspended: r.Patient}
 		var err error
 		if s.spec, err = r.Subscription(); err == nil {
-			err = s.begin(r)
+			err = s.parseScopes(r)
 		}
 		if err != nil {
 			m.o.Logger.Error("ignoring a subscription with an unreadable definition", "subscription", r.Name, "error", err)
@@ -120,13 +120,13 @@ func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []subsc
 }
 
 // defaultBatch is the number of events per transaction or delivery, unless the sink specifies another.
-const usualBatch = 1000
+const defaultBatch = 1000
 
 // settings returns the delivery settings, taking a suspended error policy into account.
 func (s *subscription) settings() Settings {
 	set := settingsOf(s.spec)
 	set.Name = s.name
-	if s.patient {
+	if s.policySuspended {
 		set.OnError = WaitForIt
 	}
 	return set
@@ -135,7 +135,7 @@ func (s *subscription) settings() Settings {
 // settingsOf returns the delivery settings that a subscription's definition specifies.
 func settingsOf(s *resource.Subscription) Settings {
 	set := Settings{
-		Strict: s.Order == resource.Strict, Concurrency: max(s.Concurrency, 1), Batch: usualBatch, BatchBytes: 4 << 20,
+		Strict: s.Order == resource.Strict, Concurrency: max(s.Concurrency, 1), Batch: defaultBatch, BatchBytes: 4 << 20,
 		Attempts: 5, AtLeast: time.Minute, WindowBytes: 4 << 20, Window: 8192,
 	}
 	if s.Retry != nil {
@@ -157,12 +157,12 @@ func settingsOf(s *resource.Subscription) Settings {
 }
 
 // newSource returns a Source that selects the lane's events. Its sink is not set.
-func (m *Subscriptions) reads(s *subscription, lane Lane) (src Source, err error) {
+func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err error) {
 	src = Source{Lane: lane, Start: s.start(lane), Refill: s.refills(), json: m.o.JSON, totals: m.totalsOf(s.id), memory: m.memory}
 	if m.o.Cluster != nil {
 		src.Cluster = m.o.Cluster()
 	}
-	spec := event.ReadSpec{Scope: event.ScopeAll, Types: texts(s.spec.Types), Tags: texts(s.spec.Tags), KeyPrefix: []byte(s.spec.KeyPrefix)}
+	spec := event.ReadSpec{Scope: event.ScopeAll, Types: toBytes(s.spec.Types), Tags: toBytes(s.spec.Tags), KeyPrefix: []byte(s.spec.KeyPrefix)}
 	patterns := s.spec.Patterns()
 	one := len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil && s.scopes == nil
 	if one {
@@ -171,10 +171,10 @@ func (m *Subscriptions) reads(s *subscription, lane Lane) (src Source, err error
 	if s.spec.Lanes > 1 {
 		src.Keep = func(v *eventwire.View) bool { return LaneOf(v.Key, s.spec.Lanes) == lane.Number%s.spec.Lanes }
 	}
-	s.readBy(&src, &spec)
+	s.applySchemas(&src, &spec)
 	// these two sinks accept only commands and known event types
 	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil
-	where := &condition{topics: s.topics(lane), all: one, keep: src.Keep, latest: src.latest, removals: spec.Removals}
+	where := &condition{topics: s.topics(lane), all: one, keep: src.Keep, migrator: src.migrator, removals: spec.Removals}
 	if s.spec.Where != "" {
 		if where.where, err = m.o.Compile(string(s.spec.Where)); err != nil {
 			return src, err
@@ -187,19 +187,19 @@ func (m *Subscriptions) reads(s *subscription, lane Lane) (src Source, err error
 		src.State = m.o.State
 	}
 	if s.spec.To.ChiefOfState != nil {
-		src.State = asCarried
+		src.State = storedSnapshot
 	}
 	src.Spec = spec
 	return src, nil
 }
 
 // applySchemas configures the read to decode and migrate events with the registered schemas.
-func (s *subscription) readBy(src *Source, spec *event.ReadSpec) {
+func (s *subscription) applySchemas(src *Source, spec *event.ReadSpec) {
 	if s.mark == 0 {
 		return
 	}
 	if src.json = s.reading.Data; s.spec.Schema != resource.Stored {
-		src.latest = &latest{s.reading, spec.Types}
+		src.migrator = &migrator{s.reading, spec.Types}
 		spec.Types = s.reading.Names(spec.Topic, spec.Types)
 	}
 }
@@ -214,7 +214,7 @@ func startIn(from position.List, shard uint32) position.Position {
 	return position.Position{}
 }
 
-func texts(all []string) (out [][]byte) {
+func toBytes(all []string) (out [][]byte) {
 	for _, t := range all {
 		out = append(out, []byte(t))
 	}

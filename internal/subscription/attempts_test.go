@@ -35,7 +35,7 @@ func (c *crowd) deliver(s *seat, d *Delivery) {
 	a.offer(d.Events[0], nil, func(err error) { s.core.Delivered(c.now, d.ID, err) })
 	var take func()
 	take = func() {
-		a.lapse(c.now)
+		a.expireLeases(c.now)
 		for _, t := range a.take(string(rune('x'+c.r.IntN(3))), 1+c.r.IntN(3), c.now.Add(30*time.Second)) {
 			s.ops = append(s.ops, func() { c.finish(a, t) })
 		}
@@ -68,11 +68,11 @@ func TestRestartTakesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, h := newMemLog(), &hub{attempts: newAttempts("0-x-")}
 		log.append("orders", "a", "Paid", 1)
-		w, stop := start(t, ordersOf(Source{Sink: &share{hub: h, ending: make(chan struct{})}}), log)
+		w, stop := start(t, ordersOf(Source{Sink: &groupSink{hub: h, ending: make(chan struct{})}}), log)
 		defer stop()
 		synctest.Wait()
 		before := h.give("c", 5, time.Minute)
-		err := w.order(t.Context(), func(c *Core) error { c.Restart(time.Now(), position.Position{}); return nil })
+		err := w.execute(t.Context(), func(c *Core) error { c.Restart(time.Now(), position.Position{}); return nil })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -122,7 +122,7 @@ func TestManyConsumers(t *testing.T) {
 					got := c.take(1)
 					if len(got) == 0 {
 						select {
-						case <-c.news:
+						case <-c.available:
 						case <-ctx.Done():
 						}
 						continue
@@ -215,7 +215,7 @@ func TestGivenUpInOrder(t *testing.T) {
 // TestDeletedWithConsumers holds that nothing is kept of a subscription that is deleted, and that its consumers learn of it.
 func TestDeletedWithConsumers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &laid{}
+		store, topics := newMemStore(), &topicsChanged{}
 		topics.set(map[string][]uint32{"orders": {1}})
 		s, lead := placed(t, store, topics)
 		declare(store, "mails", `{"topic":"orders"}`)
@@ -225,8 +225,8 @@ func TestDeletedWithConsumers(t *testing.T) {
 		ended := make(chan error)
 		go func() { ended <- s.ServeConsumer(frames) }()
 		synctest.Wait()
-		if len(s.here.hubs) != 1 {
-			t.Fatalf("%d hubs", len(s.here.hubs))
+		if len(s.local.hubs) != 1 {
+			t.Fatalf("%d hubs", len(s.local.hubs))
 		}
 		if err := store.Withdraw(t.Context(), "subscription", "mails", nil); err != nil {
 			t.Fatal(err)
@@ -235,7 +235,7 @@ func TestDeletedWithConsumers(t *testing.T) {
 			t.Errorf("the consumer heard %v", err)
 		}
 		<-time.After(time.Minute)
-		if hubs, totals := len(s.here.hubs), len(s.here.totals); hubs+totals != 0 {
+		if hubs, totals := len(s.local.hubs), len(s.local.totals); hubs+totals != 0 {
 			t.Errorf("%d hubs and %d totals are left", hubs, totals)
 		}
 	})
@@ -367,11 +367,11 @@ func TestShortLeaseBesideALongOne(t *testing.T) {
 		var lost error
 		h.due[0].ended = func(err error) { lost = err }
 		h.give("short", 1, streamLease)
-		<-time.After(streamLease + 2*lapseEvery)
+		<-time.After(streamLease + 2*expiryInterval)
 		synctest.Wait()
 		if lost == nil {
 			t.Error("the events of a node that died are still not free")
 		}
-		h.left("long", false)
+		h.disconnect("long", false)
 	})
 }

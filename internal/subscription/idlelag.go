@@ -15,7 +15,7 @@ import (
 
 // idleLag holds a lane's progress while no worker has its checkpoint, because the lane is paused or its sink is
 // unavailable. It lets the status report a growing lag for such a lane too.
-type rest struct {
+type idleLag struct {
 	mu     sync.Mutex
 	known  bool
 	cursor Cursor
@@ -31,7 +31,7 @@ type peeker interface {
 }
 
 // set records the last worker's checkpoint, if it had one.
-func (r *rest) set(at Cursor, known bool) {
+func (r *idleLag) set(at Cursor, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.cursor, r.known = at, known
@@ -39,28 +39,28 @@ func (r *rest) set(at Cursor, known bool) {
 }
 
 // last returns the checkpoint of a lane that has stopped.
-func (r *running) last() (at Cursor, known bool) {
+func (r *laneRunner) last() (at Cursor, known bool) {
 	if w, _ := r.state(); w != nil {
 		return w.core.cursor, w.core.loads > 0
 	}
-	r.rest.mu.Lock()
-	defer r.rest.mu.Unlock()
-	return r.rest.cursor, r.rest.known
+	r.idleLag.mu.Lock()
+	defer r.idleLag.mu.Unlock()
+	return r.idleLag.cursor, r.idleLag.known
 }
 
 // idleStatus fills in the progress of a lane whose checkpoint no worker has loaded.
-func (m *Subscriptions) atRest(ctx context.Context, r *running, s *Status) error {
-	at := &r.rest
+func (m *Subscriptions) idleStatus(ctx context.Context, r *laneRunner, s *Status) error {
+	at := &r.idleLag
 	at.mu.Lock()
 	defer at.mu.Unlock()
 	if !at.known {
-		c, _, err := m.kept(ctx, r)
+		c, _, err := m.storedCursor(ctx, r)
 		if err != nil {
 			return err
 		}
 		at.known, at.cursor = true, c
 	}
-	s.stand(&at.cursor)
+	s.setProgress(&at.cursor)
 	var err error
 	if at.oldest.IsZero() {
 		err = m.findOldest(ctx, r)
@@ -70,21 +70,21 @@ func (m *Subscriptions) atRest(ctx context.Context, r *running, s *Status) error
 }
 
 // storedCursor reads a lane's checkpoint without side effects. If there is none, it returns the starting position.
-func (m *Subscriptions) kept(ctx context.Context, r *running) (at Cursor, found bool, err error) {
+func (m *Subscriptions) storedCursor(ctx context.Context, r *laneRunner) (at Cursor, found bool, err error) {
 	defer errs.Recover(&err)
-	at = Cursor{Position: r.of.start(r.lane)}
-	if !r.far {
+	at = Cursor{Position: r.sub.start(r.lane)}
+	if !r.remote {
 		k := logCursor{log: r.log, key: cursorKey(r.lane)}
 		if c, found, err := k.load(ctx); found || err != nil {
 			return c, found, err
 		}
 		return at, false, nil
 	}
-	open := m.o.Factories[r.of.spec.To.Kind()]
+	open := m.o.Factories[r.sub.spec.To.Kind()]
 	if open == nil {
 		return at, false, nil
 	}
-	receiver, err := open(r.of.spec)
+	receiver, err := open(r.sub.spec)
 	if err != nil {
 		return at, false, err
 	}
@@ -102,10 +102,10 @@ func (m *Subscriptions) kept(ctx context.Context, r *running) (at Cursor, found 
 
 // findOldest searches for the first event after the checkpoint that the lane would deliver. It resumes where the
 // previous search ended.
-func (m *Subscriptions) findOldest(ctx context.Context, r *running) error {
-	at := &r.rest
+func (m *Subscriptions) findOldest(ctx context.Context, r *laneRunner) error {
+	at := &r.idleLag
 	if at.reads == nil {
-		src, err := m.reads(&r.of, r.lane)
+		src, err := m.newSource(&r.sub, r.lane)
 		if err != nil {
 			return err
 		}
@@ -126,7 +126,7 @@ func (m *Subscriptions) findOldest(ctx context.Context, r *running) error {
 			return nil // the next status request continues the search
 		}
 		if err == nil {
-			err = at.look(b.Events)
+			err = at.scan(b.Events)
 		}
 		if err != nil {
 			return err
@@ -139,7 +139,7 @@ func (m *Subscriptions) findOldest(ctx context.Context, r *running) error {
 }
 
 // scan records the time of the first pending event. It ignores events that are held or already complete.
-func (r *rest) look(recorded [][]byte) error {
+func (r *idleLag) scan(recorded [][]byte) error {
 	for _, e := range recorded {
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(e, &v); err != nil {

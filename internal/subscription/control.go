@@ -9,10 +9,10 @@ import (
 
 // Ready reports whether the core can accept an operator command: the checkpoint is loaded, and no transaction that
 // would move it is in flight.
-func (c *Core) Ready() bool { return c.load == have && !(c.set.Exact && len(c.out) > 0) }
+func (c *Core) Ready() bool { return c.load == ioDone && !(c.set.Exact && len(c.inFlight) > 0) }
 
 // Settled reports whether the effects of all operator commands have been stored in the checkpoint.
-func (c *Core) Settled() bool { return c.load == have && len(c.skipping) == 0 && c.writes.settled() }
+func (c *Core) Settled() bool { return c.load == ioDone && len(c.skipping) == 0 && c.writes.settled() }
 
 // Loads returns how often the checkpoint has been loaded. A command that is not settled before the next load may be
 // lost.
@@ -35,8 +35,8 @@ func (c *Core) Restart(now time.Time, at position.Position) {
 
 // Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero.
 func (c *Core) Replay(now time.Time, p Place) error {
-	if c.now = now; c.undecided() {
-		return errUndecided
+	if c.now = now; c.needsResume() {
+		return errNeedsResume
 	}
 	found := false
 	for q, h := range c.cursor.Holds {
@@ -49,7 +49,7 @@ func (c *Core) Replay(now time.Time, p Place) error {
 	if !found && p != (Place{}) {
 		return errs.New(errs.NotFound, "no parked event at %s; see `gesta subscriptions describe`", p)
 	}
-	c.tryAt(now)
+	c.scheduleRetry(now)
 	c.resume()
 	c.writes.must = c.writes.must || found
 	return nil
@@ -57,8 +57,8 @@ func (c *Core) Replay(now time.Time, p Place) error {
 
 // Skip skips one failing event. The revision must match, so that only the event that the operator saw is skipped.
 func (c *Core) Skip(now time.Time, p Place, revision uint64) error {
-	if c.now = now; c.undecided() {
-		return errUndecided
+	if c.now = now; c.needsResume() {
+		return errNeedsResume
 	}
 	h, held := c.cursor.Holds[p]
 	if !held && p.Alone == 0 {
@@ -68,7 +68,7 @@ func (c *Core) Skip(now time.Time, p Place, revision uint64) error {
 	switch {
 	case held && h.Revision == revision:
 		c.counts.Skipped++
-		c.behind(p)
+		c.skipHeld(p)
 	case held:
 		return errs.New(errs.Conflict, "%s is blocked at revision %d, not %d; see `gesta subscriptions describe`",
 			p.Stream(), h.Revision, revision)
@@ -87,13 +87,13 @@ func (c *Core) skipWaiting(p Place, revision uint64) bool {
 		return false
 	}
 	for _, it := range c.window {
-		if it.stream.place != p || it.event.View.Revision != revision || it.state == done {
+		if it.stream.key != p || it.event.View.Revision != revision || it.state == done {
 			continue
 		}
-		if it.state == out {
-			c.skipOut(it)
+		if it.state == inFlight {
+			c.skipInFlight(it)
 		} else {
-			c.finish(it)
+			c.skipItem(it)
 		}
 		return true
 	}
@@ -102,9 +102,9 @@ func (c *Core) skipWaiting(p Place, revision uint64) bool {
 
 // needsResume reports whether the checkpoint row is lost or paused. Either state requires an explicit decision, which
 // another command must not make as a side effect.
-func (c *Core) undecided() bool { return c.known.Lost || c.known.Paused }
+func (c *Core) needsResume() bool { return c.known.Lost || c.known.Paused }
 
-var errUndecided = errs.New(errs.Conflict, "the subscription is stopped for another reason; check `gesta subscriptions describe` and resume it first")
+var errNeedsResume = errs.New(errs.Conflict, "the subscription is stopped for another reason; check `gesta subscriptions describe` and resume it first")
 
 // Resume continues after a stop. If a TxSink's table was lost or replaced, the checkpoint is written first to record
 // that the operator has accepted the current table.
@@ -116,7 +116,7 @@ func (c *Core) Resume(now time.Time) {
 
 func (c *Core) resume() {
 	h := &c.health
-	h.stopped, h.until, h.rounds, h.tries = "", time.Time{}, 0, 0
+	h.stopped, h.until, h.backoffs, h.tries = "", time.Time{}, 0, 0
 }
 
 // Stop halts delivery until an operator resumes the lane.
@@ -126,12 +126,12 @@ func (c *Core) Stop(f *Failure) {
 }
 
 // Busy reports whether a delivery or a checkpoint write is in flight.
-func (c *Core) Busy() bool { return len(c.out) > 0 || c.writes.out != 0 }
+func (c *Core) Busy() bool { return len(c.inFlight) > 0 || c.writes.inFlight != 0 }
 
 // Last returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is in
 // flight.
 func (c *Core) Last(now time.Time) *Write {
-	if c.now = now; c.set.Exact || c.load != have || c.writes.out != 0 || !c.writes.dirty && !c.writes.must {
+	if c.now = now; c.set.Exact || c.load != ioDone || c.writes.inFlight != 0 || !c.writes.dirty && !c.writes.must {
 		return nil
 	}
 	return &Write{Cursor: c.cursor.clone()}

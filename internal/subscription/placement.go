@@ -11,9 +11,9 @@ import (
 // A subscription has lanes only on the shards that hold its topics.
 
 // topicShards maps each topic to its shards. A nil map means that every topic is on every shard.
-type places map[string][]uint32
+type topicShards map[string][]uint32
 
-func (m *Subscriptions) topics() (places, <-chan struct{}) {
+func (m *Subscriptions) topics() (topicShards, <-chan struct{}) {
 	if m.o.Topics == nil {
 		return nil, nil
 	}
@@ -21,7 +21,7 @@ func (m *Subscriptions) topics() (places, <-chan struct{}) {
 }
 
 // shardsOf returns the sorted shards that hold the subscription's topics.
-func (p places) shardsOf(s *resource.Subscription) []uint32 {
+func (p topicShards) shardsOf(s *resource.Subscription) []uint32 {
 	on := map[uint32]bool{}
 	add := func(topic string) {
 		for _, shard := range p[topic] {
@@ -46,8 +46,8 @@ func (p places) shardsOf(s *resource.Subscription) []uint32 {
 }
 
 // lanesOf returns the lanes that the subscriptions need on the given shards.
-func lanesOf(all []subscription, topics places, shards map[uint32]Log) map[laneOf]subscription {
-	want := map[laneOf]subscription{}
+func lanesOf(all []subscription, topics topicShards, shards map[uint32]Log) map[laneKey]subscription {
+	want := map[laneKey]subscription{}
 	for _, s := range all {
 		on := slices.Collect(maps.Keys(shards))
 		if topics != nil {
@@ -58,7 +58,7 @@ func lanesOf(all []subscription, topics places, shards map[uint32]Log) map[laneO
 				continue
 			}
 			for lane := range s.lanes() {
-				want[laneOf{s.id, shard, lane}] = s.in(lane)
+				want[laneKey{s.id, shard, lane}] = s.forLane(lane)
 			}
 		}
 	}

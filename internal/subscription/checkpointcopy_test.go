@@ -12,7 +12,7 @@ import (
 type slowLog struct{ *memLog }
 
 func (l slowLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
-	if !sleep(ctx, lastWait/5) {
+	if !sleep(ctx, shutdownWait/5) {
 		return event.Outcome{}, ctx.Err()
 	}
 	return l.memLog.Append(ctx, c)

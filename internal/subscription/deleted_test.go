@@ -85,7 +85,7 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		defer stop()
 		one := usual
 		one.Batch, one.Shared = 1, true
-		_, end := startBy(t, ordersOf(Source{Sink: &share{hub: h, ending: make(chan struct{})}}), one, log)
+		_, end := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h, ending: make(chan struct{})}}), one, log)
 		defer end()
 		<-time.After(time.Minute)
 		log.remove(2)
@@ -98,7 +98,7 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		var taken []string
 		for range 4 {
 			synctest.Wait()
-			for _, a := range h.giveLeft(t.Context(), "program", 1, time.Minute) {
+			for _, a := range h.giveRemaining(t.Context(), "program", 1, time.Minute) {
 				taken = append(taken, string(a.event.View.Key))
 			}
 		}
@@ -126,8 +126,8 @@ func TestRemovedPassesConditions(t *testing.T) {
 	}
 	for _, wants := range []bool{true, false} {
 		is := &condition{all: true, where: noAnswer{}, removals: wants}
-		if got, err := is.Match(recorded, &v); got != wants || err != nil || is.unanswered.Count != 0 {
-			t.Errorf("wanted %v: %v, %v, %+v", wants, got, err, is.unanswered)
+		if got, err := is.Match(recorded, &v); got != wants || err != nil || is.filterErrors.Count != 0 {
+			t.Errorf("wanted %v: %v, %v, %+v", wants, got, err, is.filterErrors)
 		}
 	}
 }

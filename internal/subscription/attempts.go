@@ -21,7 +21,7 @@ type attempt struct {
 	name     string // unique ID, assigned when a consumer takes the event
 	consumer string
 	until    time.Time // when the lease expires
-	lane     *share
+	lane     *groupSink
 	suspect  bool      // the event must be delivered in isolation
 	since    time.Time // when a consumer took the event
 }
@@ -29,63 +29,63 @@ type attempt struct {
 // attempts tracks the attempts of one subscription on one node. Like Core, it is a state machine without a clock and is
 // not safe for concurrent use.
 type attempts struct {
-	prefix string // prefix of attempt names, which identifies the owning node
-	number uint64
-	due    []*attempt // offered but not yet taken, in order
-	out    map[string]*attempt
-	has    map[string]int // number of attempts in flight per consumer
-	alone  alone
+	prefix      string // prefix of attempt names, which identifies the owning node
+	number      uint64
+	due         []*attempt // offered but not yet taken, in order
+	inFlight    map[string]*attempt
+	perConsumer map[string]int // number of attempts in flight per consumer
+	isolation   isolation
 }
 
 func newAttempts(prefix string) attempts {
-	return attempts{prefix: prefix, out: map[string]*attempt{}, has: map[string]int{}, alone: newAlone()}
+	return attempts{prefix: prefix, inFlight: map[string]*attempt{}, perConsumer: map[string]int{}, isolation: newIsolation()}
 }
 
 // offer makes an event available to consumers.
-func (a *attempts) offer(e Event, lane *share, ended func(error)) *attempt {
+func (a *attempts) offer(e Event, lane *groupSink, ended func(error)) *attempt {
 	a.number++
 	t := &attempt{event: e, lane: lane, ended: ended, number: a.number}
-	a.alone.offered(t)
+	a.isolation.offered(t)
 	a.due = append(a.due, t)
 	return t
 }
 
 // take leases up to limit available events to a consumer until the given time.
-func (a *attempts) take(consumer string, most int, until time.Time) []*attempt {
-	taken := a.choose(consumer, most)
+func (a *attempts) take(consumer string, limit int, until time.Time) []*attempt {
+	taken := a.choose(consumer, limit)
 	n := len(taken)
 	for _, t := range taken {
 		t.name, t.consumer, t.until = fmt.Sprintf("%s%d", a.prefix, t.number), consumer, until
-		a.out[t.name] = t
+		a.inFlight[t.name] = t
 	}
 	if n > 0 {
-		a.has[consumer] += n
+		a.perConsumer[consumer] += n
 	}
 	return taken
 }
 
 // settle ends an attempt with its consumer's verdict. It reports whether the attempt was still in flight.
 func (a *attempts) settle(name string, verdict error) bool {
-	t := a.out[name]
+	t := a.inFlight[name]
 	if t != nil {
-		a.alone.forget(t)
+		a.isolation.forget(t)
 		a.end(t, verdict)
 	}
 	return t != nil
 }
 
 func (a *attempts) end(t *attempt, err error) {
-	delete(a.out, t.name)
-	a.alone.ended(t)
-	if a.has[t.consumer]--; a.has[t.consumer] == 0 {
-		delete(a.has, t.consumer)
+	delete(a.inFlight, t.name)
+	a.isolation.ended(t)
+	if a.perConsumer[t.consumer]--; a.perConsumer[t.consumer] == 0 {
+		delete(a.perConsumer, t.consumer)
 	}
 	t.ended(err)
 }
 
 // extend sets a new lease expiry. It reports whether the attempt was still in flight.
 func (a *attempts) extend(name string, until time.Time) bool {
-	t := a.out[name]
+	t := a.inFlight[name]
 	if t != nil {
 		t.until = until
 	}
@@ -94,35 +94,35 @@ func (a *attempts) extend(name string, until time.Time) bool {
 
 // withdraw cancels an attempt whose result is no longer needed.
 func (a *attempts) withdraw(t *attempt) {
-	if a.out[t.name] == t {
+	if a.inFlight[t.name] == t {
 		a.end(t, nil)
 		return
 	}
 	if i := slices.Index(a.due, t); i >= 0 {
 		a.due = slices.Delete(a.due, i, i+1)
-		a.alone.gone(t)
+		a.isolation.dequeued(t)
 	}
 }
 
 // leave reclaims all of a consumer's events. If the consumer was lost while it held a single event, that event may have
 // crashed it.
 func (a *attempts) leave(consumer string, lost bool) {
-	a.takeBack(func(t *attempt) bool { return t.consumer == consumer }, lost)
+	a.reclaim(func(t *attempt) bool { return t.consumer == consumer }, lost)
 }
 
 // expireLeases reclaims the attempts whose leases have expired. It returns the next expiry, or zero if no attempt is in
 // flight.
-func (a *attempts) lapse(now time.Time) (next time.Time) {
-	a.takeBack(func(t *attempt) bool { return !t.until.After(now) }, true)
-	for _, t := range a.out {
-		next = sooner(next, t.until)
+func (a *attempts) expireLeases(now time.Time) (next time.Time) {
+	a.reclaim(func(t *attempt) bool { return !t.until.After(now) }, true)
+	for _, t := range a.inFlight {
+		next = earliest(next, t.until)
 	}
 	return next
 }
 
-func (a *attempts) takeBack(which func(*attempt) bool, lost bool) {
+func (a *attempts) reclaim(which func(*attempt) bool, lost bool) {
 	var back []*attempt
-	for _, t := range a.out {
+	for _, t := range a.inFlight {
 		if which(t) {
 			back = append(back, t)
 		}
@@ -130,12 +130,12 @@ func (a *attempts) takeBack(which func(*attempt) bool, lost bool) {
 	slices.SortFunc(back, func(t, u *attempt) int { return cmp.Compare(t.number, u.number) })
 	alone := map[string]bool{}
 	for _, t := range back {
-		alone[t.consumer] = a.has[t.consumer] == 1
+		alone[t.consumer] = a.perConsumer[t.consumer] == 1
 	}
 	for _, t := range back {
 		f := &Failure{Fault: FaultPassing, Lost: true, Words: "the consumer disconnected"}
 		if lost && !alone[t.consumer] {
-			a.alone.add(t)
+			a.isolation.add(t)
 		}
 		if lost && alone[t.consumer] {
 			f = &Failure{Lost: true, Code: "no answer", Words: "the consumer's connection was lost, or it did not acknowledge in time"}

@@ -29,8 +29,8 @@ type Event struct {
 	// Failures is how often the event has already failed on its own.
 	Failures int
 
-	unread error     // set if the event could not be migrated
-	read   time.Time // when the event was read from the log
+	migrateErr error     // set if the event could not be migrated
+	readAt     time.Time // when the event was read from the log
 }
 
 // Sink is an at-least-once destination. It does not store the checkpoint, so it may receive an event more than once.

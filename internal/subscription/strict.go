@@ -12,9 +12,9 @@ import (
 // error policy counts the sink's rejections instead.
 
 // failedStrict handles a rejected event in strict order. The lane retries it until the error policy applies.
-func (c *Core) refusedInOrder(d *Delivery, f *Failure) {
+func (c *Core) failedStrict(d *Delivery, f *Failure) {
 	if d.isLate() {
-		c.refusedLate(d, f)
+		c.parkAgain(d, f)
 		return
 	}
 	h := &c.health
@@ -22,10 +22,10 @@ func (c *Core) refusedInOrder(d *Delivery, f *Failure) {
 	if h.tries == 1 {
 		h.since = c.now
 	}
-	if h.tries >= c.set.Attempts && c.now.Sub(h.since) >= c.set.AtLeast && c.passOver(d.items[0], f) {
+	if h.tries >= c.set.Attempts && c.now.Sub(h.since) >= c.set.AtLeast && c.giveUpStrict(d.items[0], f) {
 		return
 	}
-	wait := c.set.pause(h.tries)
+	wait := c.set.retryDelay(h.tries)
 	if c.set.Every == 0 {
 		wait = min(wait, maxWait)
 	}
@@ -34,24 +34,24 @@ func (c *Core) refusedInOrder(d *Delivery, f *Failure) {
 
 // giveUpStrict applies the error policy to an event whose attempts are exhausted. It reports whether the lane continues
 // past the event.
-func (c *Core) passOver(it *item, f *Failure) bool {
+func (c *Core) giveUpStrict(it *item, f *Failure) bool {
 	switch c.set.OnError {
 	case SkipEvent:
-		c.finish(it)
+		c.skipItem(it)
 		return true
 	case ParkEvent:
-		return c.leaveBehind(it, f)
+		return c.parkSingle(it, f)
 	case StopAll:
-		c.stop(fmt.Sprintf("revision %d of %s failed (attempts: %d): %s%s", it.event.View.Revision, it.stream.place, c.health.tries, f, thenResume))
+		c.stop(fmt.Sprintf("revision %d of %s failed (attempts: %d): %s%s", it.event.View.Revision, it.stream.key, c.health.tries, f, thenResume))
 	}
 	return false
 }
 
 // parkSingle parks one event, so that an operator can inspect and replay it, and continues past it.
-func (c *Core) leaveBehind(it *item, f *Failure) bool {
-	at := Place{Topic: it.stream.place.Topic, Key: it.stream.place.Key, Alone: it.event.View.Revision}
-	if !c.room(at) {
-		c.full(f)
+func (c *Core) parkSingle(it *item, f *Failure) bool {
+	at := Place{Topic: it.stream.key.Topic, Key: it.stream.key.Key, Alone: it.event.View.Revision}
+	if !c.canHold(at) {
+		c.tooManyHolds(f)
 		return false
 	}
 	tries := max(c.health.tries, 1)
@@ -60,22 +60,22 @@ func (c *Core) leaveBehind(it *item, f *Failure) bool {
 		since = c.health.since
 	}
 	c.cursor.Holds[at] = Hold{
-		Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Tries: tries, Since: since.UnixMilli(), Reason: short(f.Kept()),
+		Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Tries: tries, Since: since.UnixMilli(), Reason: truncateReason(f.Kept()),
 	}
 	c.counts.Parked++
 	c.writes.must = true // store the hold before delivering later events
-	c.pass(it)
+	c.passItem(it)
 	return true
 }
 
 // isLate reports whether d replays an individually parked event.
-func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.place.Alone != 0 }
+func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.key.Alone != 0 }
 
 // parkAgain parks an event whose replay failed. Other events do not wait for it.
-func (c *Core) refusedLate(d *Delivery, f *Failure) {
-	p := d.replay.place
+func (c *Core) parkAgain(d *Delivery, f *Failure) {
+	p := d.replay.key
 	h := c.cursor.Holds[p]
-	h.Tries, h.Next, h.Reason = h.Tries+1, 0, short(f.Kept())
+	h.Tries, h.Next, h.Reason = h.Tries+1, 0, truncateReason(f.Kept())
 	if h.Since == 0 {
 		h.Since = c.now.UnixMilli()
 	}
@@ -86,51 +86,51 @@ func (c *Core) refusedLate(d *Delivery, f *Failure) {
 
 // parkStrict handles a permanent failure in strict order. Unless the error policy skips or parks the event, the lane
 // stops for an operator.
-func (c *Core) parkInOrder(d *Delivery, f *Failure) {
+func (c *Core) parkStrict(d *Delivery, f *Failure) {
 	it := d.items[0]
 	switch {
 	case d.isLate():
-		c.refusedLate(d, f)
+		c.parkAgain(d, f)
 	case c.set.OnError == SkipEvent || c.set.OnError == ParkEvent:
-		c.passOver(it, f)
+		c.giveUpStrict(it, f)
 	default:
 		c.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
-			"skip it with %s", it.event.View.Revision, it.stream.place, f.Kept(), c.skips(it.stream.place, it.event.View.Revision)))
+			"skip it with %s", it.event.View.Revision, it.stream.key, f.Kept(), c.skipCommand(it.stream.key, it.event.View.Revision)))
 	}
 }
 
 // skipItem skips an event in the window.
-func (c *Core) finish(it *item) {
+func (c *Core) skipItem(it *item) {
 	c.counts.Skipped++
-	c.pass(it)
+	c.passItem(it)
 }
 
 // passItem marks an event in the window as complete without delivering it.
-func (c *Core) pass(it *item) {
+func (c *Core) passItem(it *item) {
 	it.state = done
 	if !c.set.Exact { // for a TxSink, Reached counts only committed events
 		c.cursor.Reached = max(c.cursor.Reached, it.offset())
 	}
 	c.health.tries = 0
 	c.writes.changed(c.now)
-	c.lift()
+	c.advancePosition()
 }
 
 // SkipFailing skips the failing event. If a retry is in flight, it is canceled first.
 func (c *Core) SkipFailing(now time.Time) error {
-	if c.now = now; c.undecided() {
-		return errUndecided
+	if c.now = now; c.needsResume() {
+		return errNeedsResume
 	}
 	it := c.failing()
 	switch {
-	case it != nil && it.state == out:
-		c.skipOut(it)
+	case it != nil && it.state == inFlight:
+		c.skipInFlight(it)
 	case it != nil:
-		c.finish(it)
+		c.skipItem(it)
 	case len(c.cursor.Holds) == 1 && !c.set.Strict:
 		for p := range c.cursor.Holds {
 			c.counts.Skipped++
-			c.behind(p)
+			c.skipHeld(p)
 		}
 	case len(c.cursor.Holds) > 1 && !c.set.Strict:
 		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", len(c.cursor.Holds))
@@ -144,7 +144,7 @@ func (c *Core) SkipFailing(now time.Time) error {
 
 // slowResponse is how long the sink may take to respond before SkipFailing treats the event as failing and the status
 // reports the delay.
-const slowAnswer = 10 * time.Second
+const slowResponse = 10 * time.Second
 
 // failing returns the event that blocks the lane because it failed or has had no response for too long, or nil.
 func (c *Core) failing() *item {
@@ -152,7 +152,7 @@ func (c *Core) failing() *item {
 		if it.state == done || it.stream.held {
 			continue
 		}
-		if c.health.isAt(it) || it.state == out && c.set.Strict && c.outSince(it) >= slowAnswer {
+		if c.health.isLastFailure(it) || it.state == inFlight && c.set.Strict && c.inFlightFor(it) >= slowResponse {
 			return it
 		}
 		if c.set.Strict {
@@ -163,13 +163,13 @@ func (c *Core) failing() *item {
 }
 
 // isLastFailure reports whether it is the event that failed most recently.
-func (h *health) isAt(it *item) bool {
-	return h.revision != 0 && it.event.View.Revision == h.revision && it.stream.place == h.at
+func (h *health) isLastFailure(it *item) bool {
+	return h.revision != 0 && it.event.View.Revision == h.revision && it.stream.key == h.at
 }
 
 // inFlightFor returns how long an event has been in flight.
-func (c *Core) outSince(it *item) time.Duration {
-	for _, d := range c.out {
+func (c *Core) inFlightFor(it *item) time.Duration {
+	for _, d := range c.inFlight {
 		if slices.Contains(d.items, it) {
 			return c.now.Sub(d.at)
 		}
@@ -178,8 +178,8 @@ func (c *Core) outSince(it *item) time.Duration {
 }
 
 // skipInFlight cancels an event's delivery. The event then counts as complete regardless of the result.
-func (c *Core) skipOut(it *item) {
-	for _, d := range c.out {
+func (c *Core) skipInFlight(it *item) {
+	for _, d := range c.inFlight {
 		if len(d.items) == 1 && d.items[0] == it && !d.skipped {
 			d.skipped = true
 			c.skipping = append(c.skipping, d)

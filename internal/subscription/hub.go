@@ -12,48 +12,48 @@ type hub struct {
 	mu sync.Mutex
 	attempts
 	offered chan struct{} // closed when an event becomes available; nil if there are no waiters
-	clock   *time.Timer   // lease expiry timer; nil if no attempt is in flight
-	looks   time.Time     // when the timer fires
+	timer   *time.Timer   // lease expiry timer; nil if no attempt is in flight
+	timerAt time.Time     // when the timer fires
 	// requests is the number of consumer requests in progress, and lastRequest is when the last one finished.
-	asking  int
-	askedAt time.Time
+	requests    int
+	lastRequest time.Time
 }
 
 // consumerIdleTimeout is how long after its last request a polling consumer still counts as connected.
-const missedAfter = 10 * time.Second
+const consumerIdleTimeout = 10 * time.Second
 
 // trackRequest records the start of a consumer request. Call the returned function when the request finishes.
-func (h *hub) asked() func() {
+func (h *hub) trackRequest() func() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.asking++
+	h.requests++
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.asking--
-		h.askedAt = time.Now()
+		h.requests--
+		h.lastRequest = time.Now()
 	}
 }
 
 // hasConsumers reports whether any consumer is connected.
-func (h *hub) attended(now time.Time) bool {
+func (h *hub) hasConsumers(now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.asking > 0 || len(h.out) > 0 || now.Sub(h.askedAt) < missedAfter
+	return h.requests > 0 || len(h.inFlight) > 0 || now.Sub(h.lastRequest) < consumerIdleTimeout
 }
 
 // expiryInterval limits how often the hub scans for expired leases.
-const lapseEvery = 100 * time.Millisecond
+const expiryInterval = 100 * time.Millisecond
 
 // deliver offers one event of a lane and waits for the result.
-func (h *hub) deliver(ctx context.Context, e Event, lane *share) error {
+func (h *hub) deliver(ctx context.Context, e Event, lane *groupSink) error {
 	got := make(chan error, 1)
 	t := h.put(e, lane, func(err error) { got <- err })
 	select {
 	case err := <-got:
 		return err
 	case <-lane.ending:
-		if h.unwanted(t) {
+		if h.withdrawIfQueued(t) {
 			return &Failure{Fault: FaultPassing, Words: "the worker stopped before a consumer received the event"}
 		}
 	case <-ctx.Done():
@@ -69,7 +69,7 @@ func (h *hub) deliver(ctx context.Context, e Event, lane *share) error {
 	return ctx.Err()
 }
 
-func (h *hub) put(e Event, lane *share, ended func(error)) *attempt {
+func (h *hub) put(e Event, lane *groupSink, ended func(error)) *attempt {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := h.offer(e, lane, ended)
@@ -83,18 +83,18 @@ func (h *hub) wake() {
 		close(h.offered)
 		h.offered = nil
 	}
-	h.alone.changed = false
+	h.isolation.changed = false
 }
 
 // wakeIfChanged calls wake if the end of an attempt has made a consumer eligible for more events.
-func (h *hub) wakeSome() {
-	if h.alone.changed {
+func (h *hub) wakeIfChanged() {
+	if h.isolation.changed {
 		h.wake()
 	}
 }
 
 // withdrawIfQueued withdraws an attempt unless a consumer has taken it, and reports whether it did.
-func (h *hub) unwanted(t *attempt) bool {
+func (h *hub) withdrawIfQueued(t *attempt) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if t.name != "" {
@@ -105,44 +105,44 @@ func (h *hub) unwanted(t *attempt) bool {
 }
 
 // give leases up to limit events to a consumer.
-func (h *hub) give(consumer string, most int, lease time.Duration) []*attempt {
+func (h *hub) give(consumer string, limit int, lease time.Duration) []*attempt {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := time.Now()
-	taken := h.take(consumer, most, now.Add(lease))
+	taken := h.take(consumer, limit, now.Add(lease))
 	for _, t := range taken {
 		t.since = now
 	}
 	if len(taken) > 0 {
-		h.lookBy(now, now.Add(lease))
+		h.scheduleExpiry(now, now.Add(lease))
 	}
 	return taken
 }
 
 // scheduleExpiry makes the timer fire in time for a lease that expires at end.
-func (h *hub) lookBy(now, end time.Time) {
+func (h *hub) scheduleExpiry(now, end time.Time) {
 	switch {
-	case h.clock == nil:
-		h.looks = sooner(end, now.Add(lapseEvery))
-		h.clock = time.AfterFunc(h.looks.Sub(now), h.look)
-	case end.Before(h.looks):
-		h.looks = end
-		h.clock.Reset(end.Sub(now))
+	case h.timer == nil:
+		h.timerAt = earliest(end, now.Add(expiryInterval))
+		h.timer = time.AfterFunc(h.timerAt.Sub(now), h.onExpiry)
+	case end.Before(h.timerAt):
+		h.timerAt = end
+		h.timer.Reset(end.Sub(now))
 	}
 }
 
 // onExpiry reclaims expired leases and rearms the timer.
-func (h *hub) look() {
+func (h *hub) onExpiry() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	defer h.wakeSome()
+	defer h.wakeIfChanged()
 	now := time.Now()
-	if next := h.lapse(now); next.IsZero() {
-		h.clock = nil
+	if next := h.expireLeases(now); next.IsZero() {
+		h.timer = nil
 	} else {
-		wait := max(next.Sub(now), lapseEvery)
-		h.looks = now.Add(wait)
-		h.clock.Reset(wait)
+		wait := max(next.Sub(now), expiryInterval)
+		h.timerAt = now.Add(wait)
+		h.timer.Reset(wait)
 	}
 }
 
@@ -172,7 +172,7 @@ func (h *hub) wait(ctx context.Context, consumer string) {
 func (h *hub) each(names []string, do func(i int) bool) (late []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	defer h.wakeSome()
+	defer h.wakeIfChanged()
 	for i, name := range names {
 		if !do(i) {
 			late = append(late, name)
@@ -181,15 +181,15 @@ func (h *hub) each(names []string, do func(i int) bool) (late []string) {
 	return late
 }
 
-func (h *hub) left(consumer string, lost bool) {
+func (h *hub) disconnect(consumer string, lost bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	defer h.wakeSome()
+	defer h.wakeIfChanged()
 	h.leave(consumer, lost)
 }
 
 // groupSink is the Sink through which one lane delivers to a consumer group.
-type share struct {
+type groupSink struct {
 	*hub
 	ending chan struct{}
 	once   sync.Once
@@ -197,35 +197,35 @@ type share struct {
 }
 
 // Deliver offers the delivery's only event to the consumers and waits for the result.
-func (s *share) Deliver(ctx context.Context, events []Event) error {
+func (s *groupSink) Deliver(ctx context.Context, events []Event) error {
 	return s.deliver(ctx, events[0], s)
 }
 
 // slowAckThreshold is how long an event may remain unacknowledged before the status reports it.
-const slowAfter = time.Minute
+const slowAckThreshold = time.Minute
 
 // stallReason explains why the lane's events are not being acknowledged. It returns "" if the lane is not stalled.
-func (s *share) waitsFor(now time.Time) string {
-	if !s.attended(now) {
+func (s *groupSink) stallReason(now time.Time) string {
+	if !s.hasConsumers(now) {
 		return "no consumer is connected"
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out, first := 0, now
-	for _, t := range s.out {
+	for _, t := range s.inFlight {
 		if t.lane == s {
 			out++
-			first = sooner(first, t.since)
+			first = earliest(first, t.since)
 		}
 	}
-	if now.Sub(first) < slowAfter {
+	if now.Sub(first) < slowAckThreshold {
 		return ""
 	}
 	return fmt.Sprintf("%d events are unacknowledged, the oldest since %s", out, first.UTC().Format(time.RFC3339))
 }
 
 // End withdraws the events that no consumer has taken. The worker calls it before it stops.
-func (s *share) End() { s.once.Do(func() { close(s.ending) }) }
+func (s *groupSink) End() { s.once.Do(func() { close(s.ending) }) }
 
 // Close does nothing, because the hub outlives the worker.
-func (s *share) Close() {}
+func (s *groupSink) Close() {}

@@ -18,14 +18,14 @@ func TestGoneWhileWaiting(t *testing.T) {
 			log.append("orders", "a", "Paid", 1)
 		}
 		h := &hub{attempts: newAttempts("")}
-		w, stop := startBy(t, ordersOf(Source{Sink: &share{hub: h, ending: make(chan struct{})}}), one, log)
+		w, stop := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h, ending: make(chan struct{})}}), one, log)
 		defer stop()
 		<-time.After(time.Hour)
 		if s := w.status(t.Context(), 3); s.State == Stopped {
 			t.Fatalf("%+v", s)
 		}
 		log.trim(3)
-		<-time.After(2 * lookEvery)
+		<-time.After(2 * trimCheckInterval)
 		synctest.Wait()
 		if s := w.status(t.Context(), 3); s.State != Stopped || !strings.Contains(s.Reason, "from offset 1 up to offset 3") || strings.Contains(s.Reason, "resume") {
 			t.Errorf("%+v", s)
@@ -40,11 +40,11 @@ func TestGoneOnTheWay(t *testing.T) {
 	log.append("orders", "b", "Paid", 1)
 	events := slices.Clone(log.events)
 	log.remove(2)
-	if some, err := left(t.Context(), log, events, false); len(some) != 1 || err != nil {
+	if some, err := dropDeleted(t.Context(), log, events, false); len(some) != 1 || err != nil {
 		t.Errorf("%+v, %v", some, err)
 	}
 	log.trim(2)
-	some, err := left(t.Context(), log, events, false)
+	some, err := dropDeleted(t.Context(), log, events, false)
 	if f := new(Failure); !errors.As(err, &f) || f.Fault != FaultStop {
 		t.Errorf("%+v, %v", some, err)
 	}

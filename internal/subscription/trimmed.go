@@ -11,29 +11,29 @@ import (
 )
 
 // trimCheckInterval is how often a stalled lane checks that its pending events are still in the log.
-const lookEvery = time.Minute
+const trimCheckInterval = time.Minute
 
 // checkTrimmed stops the lane if retention has deleted events that are buffered in its window. The next leader could
 // not deliver them, and later events may have been deleted too. It returns the time at which to call it again.
-func (w *worker) lookBehind(ctx context.Context) time.Time {
+func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 	c := w.core
-	if w.looks || len(c.window) == 0 || c.load != have || c.health.stopped != "" {
+	if w.checkingTrim || len(c.window) == 0 || c.load != ioDone || c.health.stopped != "" {
 		return time.Time{}
 	}
-	now, since := time.Now(), c.window[0].event.read
-	if w.looked.After(since) {
-		since = w.looked
+	now, since := time.Now(), c.window[0].event.readAt
+	if w.trimCheckedAt.After(since) {
+		since = w.trimCheckedAt
 	}
-	if next := since.Add(lookEvery); next.After(now) {
+	if next := since.Add(trimCheckInterval); next.After(now) {
 		return next
 	}
-	w.looked, w.looks = now, true
+	w.trimCheckedAt, w.checkingTrim = now, true
 	at, epoch := c.cursor.Position, c.epoch
 	w.spawn(func() {
-		err := keptFrom(ctx, w.log, &w.src.Spec, at)
+		err := checkRetained(ctx, w.log, &w.src.Spec, at)
 		w.post(func() {
-			if w.looks = false; errs.CodeOf(err) == errs.Trimmed && c.epoch == epoch && c.cursor.Position == at {
-				c.Stop(missed(at.Offset, err, w.src.Ledger != nil))
+			if w.checkingTrim = false; errs.CodeOf(err) == errs.Trimmed && c.epoch == epoch && c.cursor.Position == at {
+				c.Stop(trimmedFailure(at.Offset, err, w.src.Ledger != nil))
 			}
 		})
 	})
@@ -42,17 +42,17 @@ func (w *worker) lookBehind(ctx context.Context) time.Time {
 
 // checkRetained returns a Trimmed error if retention has deleted events that follow position at and are in the scope
 // and topic of the read.
-func keptFrom(ctx context.Context, log Log, of *event.ReadSpec, at position.Position) error {
-	_, err := offsetOf(ctx, log, event.ReadSpec{Scope: of.Scope, Topic: of.Topic, From: event.Point{Kind: event.AtPosition, Position: at}})
+func checkRetained(ctx context.Context, log Log, of *event.ReadSpec, at position.Position) error {
+	_, err := firstLocalOffset(ctx, log, event.ReadSpec{Scope: of.Scope, Topic: of.Topic, From: event.Point{Kind: event.AtPosition, Position: at}})
 	return err
 }
 
 // trimmedPrefix is the prefix of the stop reason of a lane that has missed events.
-const missedSome = "trimmed: undelivered events were deleted"
+const trimmedPrefix = "trimmed: undelivered events were deleted"
 
 // trimmedFailure returns the failure for a subscription that lagged for longer than its retention hold. The message
 // identifies the lost events and explains how to continue.
-func missed(after uint64, err error, table bool) *Failure {
+func trimmedFailure(after uint64, err error, table bool) *Failure {
 	first := "the first retained event"
 	if offset := errs.As(err).Details["first_offset"]; offset != "" {
 		first = "offset " + offset
@@ -62,5 +62,5 @@ func missed(after uint64, err error, table bool) *Failure {
 		how = "`gesta subscriptions rebuild NAME` rebuilds the table from the retained events, and " + how + " and keeps the existing rows"
 	}
 	return &Failure{Fault: FaultStop, Words: fmt.Sprintf(
-		"%s, from offset %d up to %s, because the subscription lagged for longer than its retention hold; %s", missedSome, after+1, first, how)}
+		"%s, from offset %d up to %s, because the subscription lagged for longer than its retention hold; %s", trimmedPrefix, after+1, first, how)}
 }

@@ -26,7 +26,7 @@ type Nodes interface {
 
 // consumerRequest is sent by a consumer's node to the nodes that lead shards. Its field names are part of the peer
 // protocol.
-type question struct {
+type consumerRequest struct {
 	Do           string
 	Subscription string        // the subscription's ID
 	Consumer     string        `json:",omitempty"`
@@ -64,9 +64,9 @@ func (m *Subscriptions) nodes() []uint64 {
 	return append([]uint64{m.o.Nodes.Self()}, m.o.Nodes.Others()...)
 }
 
-func (m *Subscriptions) ask(ctx context.Context, node uint64, q *question) (*gestav1.ConsumeResponse, error) {
+func (m *Subscriptions) callNode(ctx context.Context, node uint64, q *consumerRequest) (*gestav1.ConsumeResponse, error) {
 	if node == m.self() {
-		return m.answer(ctx, q)
+		return m.serveConsumerRequest(ctx, q)
 	}
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -81,29 +81,29 @@ func (m *Subscriptions) ask(ctx context.Context, node uint64, q *question) (*ges
 }
 
 // handleConsumers serves a consumerRequest from another node.
-func (m *Subscriptions) answerConsumers(ctx context.Context, body []byte) ([]byte, error) {
-	var q question
+func (m *Subscriptions) handleConsumers(ctx context.Context, body []byte) ([]byte, error) {
+	var q consumerRequest
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, errs.New(errs.Invalid, "malformed peer request for a consumer group: %w", err)
 	}
-	a, err := m.answer(ctx, &q)
+	a, err := m.serveConsumerRequest(ctx, &q)
 	if err != nil {
 		return nil, err
 	}
 	return proto.Marshal(a)
 }
 
-func (m *Subscriptions) answer(ctx context.Context, q *question) (*gestav1.ConsumeResponse, error) {
+func (m *Subscriptions) serveConsumerRequest(ctx context.Context, q *consumerRequest) (*gestav1.ConsumeResponse, error) {
 	if !m.isDeclared(q.Subscription) {
 		return nil, errs.New(errs.NotFound, "subscription not found on this node")
 	}
 	h, a := m.hubOf(q.Subscription), &gestav1.ConsumeResponse{}
 	if q.Do != doLeave {
-		defer h.asked()()
+		defer h.trackRequest()()
 	}
 	switch q.Do {
 	case doTake:
-		for _, t := range h.giveLeft(ctx, q.Consumer, q.Most, q.Lease) {
+		for _, t := range h.giveRemaining(ctx, q.Consumer, q.Most, q.Lease) {
 			d, err := t.message()
 			if err != nil {
 				return nil, err
@@ -124,7 +124,7 @@ func (m *Subscriptions) answer(ctx context.Context, q *question) (*gestav1.Consu
 		until := time.Now().Add(q.Lease)
 		a.Late = h.each(q.Attempts, func(i int) bool { return h.extend(q.Attempts[i], until) })
 	case doLeave:
-		h.left(q.Consumer, q.Lost)
+		h.disconnect(q.Consumer, q.Lost)
 	default:
 		return nil, errs.New(errs.Unsupported, "this node does not support consumer operation %s; it may run an older version", q.Do)
 	}
@@ -151,27 +151,27 @@ func (m *Subscriptions) isDeclared(id string) bool {
 
 // pruneDeleted drops the hubs and totals of deleted subscriptions. change is the resource version of all. Shards
 // observe versions at different times, so calls with an older version are ignored.
-func (m *Subscriptions) forgetGone(all []resource.Resource, change uint64) {
+func (m *Subscriptions) pruneDeleted(all []resource.Resource, change uint64) {
 	ids := make(map[string]bool, len(all))
 	for i := range all {
 		ids[all[i].ID] = true
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if change < m.declaredBy {
+	if change < m.declaredVersion {
 		return
 	}
-	m.declared, m.declaredBy = ids, change
+	m.declared, m.declaredVersion = ids, change
 	gone := func(id string) bool { return !ids[id] }
 	maps.DeleteFunc(m.hubs, func(id string, _ *hub) bool { return gone(id) })
 	maps.DeleteFunc(m.totals, func(id string, _ *totals) bool { return gone(id) })
 }
 
 // attemptOwner returns the node that issued an attempt name.
-func homeOf(name string) (uint64, bool) {
+func attemptOwner(name string) (uint64, bool) {
 	first, _, ok := strings.Cut(name, "-")
-	home, err := strconv.ParseUint(first, 16, 64)
-	return home, ok && err == nil
+	owner, err := strconv.ParseUint(first, 16, 64)
+	return owner, ok && err == nil
 }
 
 func (t *attempt) message() (*gestav1.Delivery, error) {

@@ -12,13 +12,13 @@ import (
 
 const (
 	// maxInFlight is the maximum number of unacknowledged events per consumer.
-	mostAtOnce = 1000
+	maxInFlight = 1000
 	// maxPullWait is the maximum time that Pull waits for events.
-	longestPull = time.Minute
+	maxPullWait = time.Minute
 )
 
 // consumerGroup returns the ID and the acknowledgment timeout of the named consumer group.
-func (s *Server) shared(name string) (id string, ackTimeout time.Duration, err error) {
+func (s *Server) consumerGroup(name string) (id string, ackTimeout time.Duration, err error) {
 	r, known := s.store.Resource(resource.KindSubscription, name)
 	if !known {
 		return "", 0, errNotDeclared(name)
@@ -33,9 +33,9 @@ func (s *Server) shared(name string) (id string, ackTimeout time.Duration, err e
 	return r.ID, time.Duration(spec.To.Consumers.AckTimeout), nil
 }
 
-func checkMost(n uint32) error {
-	if n > mostAtOnce {
-		return errs.New(errs.TooLarge, "max is %d; a consumer can have at most %d events in flight", n, mostAtOnce).With("field", "max")
+func checkMaxInFlight(n uint32) error {
+	if n > maxInFlight {
+		return errs.New(errs.TooLarge, "max is %d; a consumer can have at most %d events in flight", n, maxInFlight).With("field", "max")
 	}
 	return nil
 }
@@ -43,16 +43,16 @@ func checkMost(n uint32) error {
 // Pull returns events to a consumer that polls instead of keeping a stream open.
 func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.PullResponse, error) {
 	wait := q.GetWait().AsDuration()
-	if wait < 0 || wait > longestPull {
-		return nil, errs.New(errs.Invalid, "wait is %v; it must be between 0 and %v", wait, longestPull).With("field", "wait")
+	if wait < 0 || wait > maxPullWait {
+		return nil, errs.New(errs.Invalid, "wait is %v; it must be between 0 and %v", wait, maxPullWait).With("field", "wait")
 	}
-	id, lease, err := s.shared(q.GetName())
-	if err := errors.Join(err, checkMost(q.GetMax())); err != nil {
+	id, lease, err := s.consumerGroup(q.GetName())
+	if err := errors.Join(err, checkMaxInFlight(q.GetMax())); err != nil {
 		return nil, err
 	}
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := s.here.newConsumer(waiting, id, lease)
+	c := s.local.newConsumer(waiting, id, lease)
 	late := time.NewTimer(wait)
 	defer late.Stop()
 	for {
@@ -60,7 +60,7 @@ func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.Pul
 			return &gestav1.PullResponse{Deliveries: got}, nil
 		}
 		select {
-		case <-c.news:
+		case <-c.available:
 		case <-late.C:
 			return &gestav1.PullResponse{}, nil
 		case <-ctx.Done():
@@ -74,7 +74,7 @@ func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.Pul
 
 // Settle applies a consumer's verdicts: acknowledge, retry or park.
 func (s *Server) Settle(ctx context.Context, q *gestav1.SettleRequest) (*gestav1.SettleResponse, error) {
-	id, _, err := s.shared(q.GetName())
+	id, _, err := s.consumerGroup(q.GetName())
 	if err != nil {
 		return nil, err
 	}
@@ -82,17 +82,17 @@ func (s *Server) Settle(ctx context.Context, q *gestav1.SettleRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
-	late, err := s.here.settle(ctx, id, verdicts)
+	late, err := s.local.settle(ctx, id, verdicts)
 	return &gestav1.SettleResponse{Late: late}, err
 }
 
 // Extend renews the leases of attempts for a full acknowledgment timeout.
 func (s *Server) Extend(ctx context.Context, q *gestav1.ExtendRequest) (*gestav1.ExtendResponse, error) {
-	id, lease, err := s.shared(q.GetName())
+	id, lease, err := s.consumerGroup(q.GetName())
 	if err != nil {
 		return nil, err
 	}
-	late, err := s.here.extend(ctx, id, q.GetAttempts(), lease)
+	late, err := s.local.extend(ctx, id, q.GetAttempts(), lease)
 	return &gestav1.ExtendResponse{Late: late}, err
 }
 
