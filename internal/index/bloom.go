@@ -3,22 +3,22 @@ package index
 import "encoding/binary"
 
 const (
-	// filterBits is how many bits of filter a stream gets: about one in a hundred of the absent passes.
+	// filterBits is the number of filter bits per stream. It gives a false positive rate of about 1%.
 	filterBits = 10
-	// filterBlock is a filter's unit in bytes: a cache line, the only one that a look-up touches.
+	// filterBlock is the size of a filter block in bytes. A lookup touches only this one cache line.
 	filterBlock = 64
-	// filterProbes is how many bits of its block a stream sets.
+	// filterProbes is the number of bits that a stream sets in its block.
 	filterProbes = 6
-	// filterPiece is how much of a filter shares a key.
+	// filterPiece is the number of filter bytes stored under one key.
 	filterPiece = 32 << 10
 )
 
-// bloom is a blocked Bloom filter over the hashes of streams.
+// bloom is a blocked Bloom filter over stream hashes.
 type bloom []uint64
 
 const blockWords = filterBlock / 8
 
-// filterBlocks is how many blocks a filter over n streams has.
+// filterBlocks returns the number of blocks in a filter for n streams.
 func filterBlocks(n int) uint32 {
 	return uint32((n*filterBits + filterBlock*8 - 1) / (filterBlock * 8))
 }
@@ -31,7 +31,7 @@ func (b bloom) block(hash uint64) []uint64 {
 	return b[at : at+blockWords : at+blockWords]
 }
 
-// spread makes the probes' bits from a hash; they are independent of the bits that choose the block.
+// spread derives the probe bits from a hash. They are independent of the bits that select the block.
 func spread(hash uint64) uint64 { return hash * 0x9e3779b97f4a7c15 }
 
 func (b bloom) add(hash uint64) {
@@ -41,7 +41,7 @@ func (b bloom) add(hash uint64) {
 	}
 }
 
-// has tells false when the hash was never added; an empty filter knows nothing.
+// has reports whether hash may have been added. It returns true for a filter without blocks.
 func (b bloom) has(hash uint64) bool {
 	if len(b) == 0 {
 		return true
@@ -62,7 +62,7 @@ func (b bloom) appendBytes(dst []byte) []byte {
 	return dst
 }
 
-// load copies a piece of the filter's bytes to its place.
+// load copies one stored piece of the filter into place, starting at word at.
 func (b bloom) load(at int, piece []byte) error {
 	if len(piece)%8 != 0 || at+len(piece)/8 > len(b) {
 		return errShort

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Built tells of a table that was written.
+// Built describes a table that was written.
 type Built struct {
 	SegmentMark
 	Bytes int64
@@ -22,10 +22,10 @@ type Built struct {
 
 const writes = vfs.DiskWriteCategory("gesta-index")
 
-// Build sorts the frozen table of a segment and writes it to a file: whole and synced, or not there. The same events give the same
-// bytes. It runs beside readers and beside Add to later segments.
+// Build sorts a segment's frozen table and atomically writes it to a synced file. The same events always produce the
+// same bytes. Build may run concurrently with readers and with Add on later segments.
 //
-// It fails with Internal when the segment has no table, with NoSpace, and otherwise as the file system does.
+// It returns errs.Internal if the segment has no in-memory table, errs.NoSpace, or a file system error.
 func (ix *Index) Build(segment uint64, file string) (Built, error) {
 	began := time.Now()
 	t := ix.view.Load().table(segment)
@@ -49,7 +49,7 @@ func (ix *Index) buildFrom(t *table, file string, began time.Time) (Built, error
 	return built, nil
 }
 
-// writeTable writes beside the file, syncs, and renames: a crash leaves the old state or the new one.
+// writeTable writes a temporary file, syncs it and renames it, so a crash leaves either the old or the new state.
 func (ix *Index) writeTable(file string, b *builder) (int64, error) {
 	tmp := file + ".tmp"
 	f, err := ix.fs.Create(tmp, writes)
@@ -90,7 +90,7 @@ func syncDir(fs vfs.FS, dir string) error {
 	return err
 }
 
-// builder turns a frozen table into keys and values, in order.
+// builder converts a frozen table into sorted keys and values.
 type builder struct {
 	ix      *Index
 	t       *table
@@ -99,10 +99,10 @@ type builder struct {
 	key     []byte
 	value   []byte
 	spots   []spot
-	topics  []uint32   // in the order of their names
-	lists   [][]uint32 // rows of the topics and terms with runs, by number
+	topics  []uint32   // sorted by name
+	lists   [][]uint32 // rows of the topics and terms that are stored as runs, by number
 	offsets []uint64
-	long    []uint32 // streams whose postings have keys of their own, by number
+	long    []uint32 // streams whose postings have separate keys, by number
 }
 
 func (b *builder) write(w *sstable.Writer) error {
@@ -135,7 +135,7 @@ func (b *builder) describe(ids []keyed) {
 	for i := range b.topics {
 		b.topics[i] = uint32(i)
 	}
-	// Stream keys begin with the topic's length.
+	// Sort by length first, because stream keys start with the topic's length.
 	slices.SortFunc(b.topics, func(x, y uint32) int { return compareNames(b.t.topics[x].name, b.t.topics[y].name) })
 	for _, topic := range b.topics {
 		b.lists = append(b.lists, b.t.topics[topic].rows)
@@ -166,9 +166,9 @@ func (b *builder) mark() error {
 	return b.put(b.key, b.layout.append(b.value[:0]))
 }
 
-// topicNames numbers the topics in the order of compareNames and files them by name.
+// topicNames writes one key per topic. Topics are numbered in compareNames order, but their keys sort by name.
 func (b *builder) topicNames() error {
-	byName := make([]uint32, len(b.topics)) // numbers, in plain order of the names
+	byName := make([]uint32, len(b.topics)) // topic numbers in lexical order of their names
 	for i := range byName {
 		byName[i] = uint32(i)
 	}
@@ -187,7 +187,7 @@ func (b *builder) topicNames() error {
 	return nil
 }
 
-// streams writes the blocks. A block never spans topics.
+// streams writes the stream blocks. A block never spans topics.
 func (b *builder) streams() error {
 	sorted := b.sortedStreams()
 	var block blockWriter
@@ -226,7 +226,7 @@ func (b *builder) entry(i uint32, s *streamRow, inline *[]byte) streamEntry {
 	return e
 }
 
-// collect gathers a stream's spots, oldest first.
+// collect loads a stream's postings into b.postingBuf, oldest first.
 func (b *builder) collect(s *streamRow) {
 	b.spots = b.spots[:0]
 	for i := s.first; i != none; {

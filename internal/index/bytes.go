@@ -6,11 +6,11 @@ import (
 	"math/bits"
 )
 
-// errShort is a value that ends early or holds an impossible number. Values are under Pebble's checksums, so this is a bug or
-// damage that no checksum saw; either way the index is to be built again.
+// errMalformed means that a value is truncated or contains an impossible number. Pebble checksums all values, so the
+// cause is a bug or corruption that the checksum missed. Either way the index must be rebuilt.
 var errShort = errors.New("malformed index value")
 
-// input reads the parts of a value; after the first failure all reads give zero.
+// input decodes the fields of a value. After the first failure, all reads return zero.
 type input struct {
 	b   []byte
 	bad bool
@@ -64,8 +64,8 @@ func (in *input) err() error {
 	return nil
 }
 
-// appendColumn encodes numbers as the least of them and what each is above it, all in the same width (1 byte for the width, 0 when
-// all are equal), so that they are read without branches.
+// appendColumn encodes numbers with frame-of-reference encoding: a width byte (0 if all are equal), the minimum, and
+// each number's difference from the minimum in that width. The fixed width allows decoding without branches.
 func appendColumn(dst []byte, values []uint64) []byte {
 	least, most := ^uint64(0), uint64(0)
 	for _, v := range values {
@@ -84,7 +84,7 @@ func appendColumn(dst []byte, values []uint64) []byte {
 	return dst
 }
 
-// column decodes as many numbers as dst has room for.
+// column decodes len(dst) numbers into dst.
 func (in *input) column(dst []uint64) {
 	width, least := uint64(in.byte()), in.uvarint()
 	b := in.bytes(width * uint64(len(dst)))

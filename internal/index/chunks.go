@@ -7,7 +7,7 @@ const (
 	chunkLen  = 1 << chunkBits
 )
 
-// chunks is a list that grows without moving what it holds: no pauses for copies, no garbage.
+// chunks is a list that grows without moving its elements, which avoids copy pauses and garbage.
 type chunks[T any] struct {
 	list [][]T
 	n    uint32
@@ -27,8 +27,8 @@ func (c *chunks[T]) push(v T) uint32 {
 	return i
 }
 
-// slots is a hash table of positions in a list: open addressing over words of 32 bits of hash and the position plus one, so that
-// a miss touches one cache line and no list.
+// slots is an open-addressing hash table of positions in a list. Each word holds 32 hash bits and the position plus
+// one, so a miss touches one cache line and never the list.
 type slots struct {
 	words []uint64
 	n     int
@@ -41,7 +41,7 @@ func newSlots(expected int) slots {
 
 func word(hash uint64, i uint32) uint64 { return hash&^0xffffffff | uint64(i+1) }
 
-// put files position i under hash. hashOf is asked for the hashes of the others when the table has to grow.
+// put inserts position i under hash. hashOf returns the hashes of existing positions when the table grows.
 func (s *slots) put(hash uint64, i uint32, hashOf func(uint32) uint64) {
 	if s.n >= len(s.words)/8*7 {
 		s.grow(hashOf)

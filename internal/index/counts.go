@@ -2,9 +2,9 @@ package index
 
 import "sort"
 
-// Counts tells how many events were recorded from each of some times on and before the next one: of a topic, or of all when that is
-// empty. Times ascend, in nanoseconds since 1970 UTC; there is one count fewer than times. Segments between two times cost one key,
-// those in which a time falls a few more; no event is read.
+// Counts returns the number of events recorded in each interval [times[i], times[i+1]), for one topic or, if topic is
+// empty, for all. The times are ascending Unix nanoseconds. A segment that lies within one interval costs one key
+// lookup, and a segment that contains a boundary a few more. No event is read.
 func (ix *Index) Counts(topic []byte, times []int64) ([]uint64, error) {
 	if len(times) < 2 {
 		return nil, nil
@@ -41,19 +41,20 @@ func (ix *Index) Counts(topic []byte, times []int64) ([]uint64, error) {
 	return counts, nil
 }
 
-// counter goes through the segments with the times: before is how many events were recorded before each, but for those in segments
-// that end before the first time.
+// counter holds the state of Counts as it walks the segments. before[i] is the number of events recorded before
+// times[i], excluding segments that end before times[0].
 type counter struct {
 	ix      *Index
 	topic   []byte
 	times   []int64
-	next    int // the first time that no segment so far reaches
+	next    int // the first time that no visited segment reaches
 	before  []uint64
-	sum     uint64 // events in the segments so far
-	growing bool   // the last table has set the rest
+	sum     uint64 // events in the visited segments
+	growing bool   // the last table has already filled the rest of before
 }
 
-// between reports whether a merged table is counted as a whole: it has the total of the topic, and no time falls into its segments.
+// between reports whether a merged table can be counted as a whole: it has the topic's total, and no interval boundary
+// falls within its segments.
 func (k *counter) between(m *merged) bool {
 	return len(k.topic) > 0 && m.covers[0].LastTime >= k.times[0] && m.lastTime() < k.times[k.next]
 }
@@ -76,7 +77,7 @@ func (k *counter) table(t *table) {
 	k.growing = !t.frozen.Load()
 }
 
-// before counts the events of a topic, or all, that were recorded before a time.
+// before counts the events recorded before a time, for one topic or all.
 func (t *table) before(topic []byte, at int64) uint64 {
 	defer t.runlock(t.rlock())
 	if len(topic) == 0 {
@@ -123,8 +124,8 @@ func (k *counter) segment(s *segment) error {
 	return nil
 }
 
-// firstAt finds the first event recorded at or after a time, from an offset on; the segment's last is late enough. What is asked for
-// in turn is mostly near, so it takes steps that double, and then halves.
+// firstAt returns the offset of the first event, at or after from, that was recorded at or after t. The segment's last
+// event must qualify. Consecutive targets are usually close together, so it uses an exponential search.
 func (c *cursor) firstAt(s *segment, from uint64, t int64) (uint64, error) {
 	lo, hi := from, s.LastOffset
 	for step := uint64(1); lo < hi; step *= 2 {
@@ -141,7 +142,7 @@ func (c *cursor) firstAt(s *segment, from uint64, t int64) (uint64, error) {
 	return c.search(s, lo, hi, t)
 }
 
-// search finds the same by halves: every event below lo is too early, the first one from hi on is not.
+// search is the binary search for firstAt. Every event below lo is too early, and the first at or after hi is not.
 func (c *cursor) search(s *segment, lo, hi uint64, t int64) (uint64, error) {
 	for lo < hi {
 		middle := lo + (hi-lo)/2
@@ -159,7 +160,7 @@ func (c *cursor) search(s *segment, lo, hi uint64, t int64) (uint64, error) {
 	return p.offset, err
 }
 
-// rank counts the events of a list, or all of a segment, before an offset.
+// rank counts the events before an offset, in one list or in the whole segment.
 func (k *counter) rank(c *cursor, s *segment, number uint32, offset uint64) (uint64, error) {
 	if len(k.topic) > 0 {
 		return c.rankRuns(s, number, offset)
@@ -190,7 +191,7 @@ func (c *cursor) rankRuns(s *segment, number uint32, offset uint64) (uint64, err
 	return n, nil
 }
 
-// rankAll counts in a segment from which events were dropped, place by place.
+// rankAll counts by scanning the locations, for a segment from which events were removed.
 func (c *cursor) rankAll(s *segment, offset uint64) (n uint64, err error) {
 	for at := s.FirstOffset; ; {
 		p, err := c.firstFrom(s, at)

@@ -7,10 +7,11 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// idleCursors is how many cursors are kept for the next look-up.
+// idleCursors is the number of cursors that are pooled for reuse.
 const idleCursors = 32
 
-// cursor reads ingested tables: an iterator, which costs more to make than to move, and room to decode in.
+// cursor reads ingested tables. It holds decoding buffers and a Pebble iterator, which is more expensive to create than
+// to move.
 type cursor struct {
 	ix      *Index
 	it      *pebble.Iterator
@@ -22,7 +23,7 @@ type cursor struct {
 	group   placeGroup
 }
 
-// cursor gives an idle cursor that sees all that is ingested now, or a new one.
+// cursor returns a pooled or new cursor that sees all currently ingested tables.
 func (ix *Index) cursor() (*cursor, error) {
 	version := ix.version.Load()
 	for {
@@ -42,9 +43,9 @@ func (ix *Index) cursor() (*cursor, error) {
 	}
 }
 
-func (c *cursor) close() { _ = c.it.Close() } // an error was returned by the move that met it
+func (c *cursor) close() { _ = c.it.Close() } // the operation that hit an error has already returned it
 
-// release gives a cursor back; one that met an error is not used again.
+// release returns the cursor to the pool, or closes it if it has failed.
 func (c *cursor) release() {
 	if c.it.Error() != nil {
 		c.close()
@@ -68,7 +69,7 @@ func (ix *Index) closeCursors() {
 	}
 }
 
-// value reads where the iterator stands, when its key has the prefix.
+// value returns the value at the iterator's position if its key has the prefix.
 func (c *cursor) value(prefix []byte) ([]byte, bool, error) {
 	if !c.it.Valid() {
 		return nil, false, c.failed(c.it.Error())
@@ -89,13 +90,13 @@ func (c *cursor) get(key []byte) ([]byte, bool, error) {
 	return v, ok && len(c.it.Key()) == len(key), err
 }
 
-// atOrBefore reads the last key up to key that shares its first n bytes.
+// atOrBefore returns the value of the last key that is at most key and shares its first n bytes.
 func (c *cursor) atOrBefore(key []byte, n int) ([]byte, bool, error) {
 	c.it.SeekLT(append(key, 0))
 	return c.value(key[:n])
 }
 
-// stream finds what a segment knows of a stream. The entry is valid until the cursor moves.
+// stream returns a segment's entry for a stream. The entry is valid until the cursor moves.
 func (c *cursor) stream(s *segment, topic, key []byte) (*streamEntry, bool, error) {
 	c.key = appendStreamKey(c.key[:0], s.Segment, topic, key)
 	c.it.SeekGE(c.key)
@@ -111,7 +112,7 @@ func (c *cursor) stream(s *segment, topic, key []byte) (*streamEntry, bool, erro
 	return &c.block.entry, true, nil
 }
 
-// eachStream calls f with every stream of a segment until f returns false. What it is given is valid during the call.
+// eachStream calls f for every stream of a segment until f returns false. The arguments are valid during the call.
 func (c *cursor) eachStream(s *segment, f func(topic, key []byte, head Head) bool) error {
 	prefix := appendKey(nil, s.Segment, kindStream)
 	for ok := c.it.SeekGE(prefix); ok; ok = c.it.Next() {
@@ -135,7 +136,7 @@ func (c *cursor) eachStream(s *segment, f func(topic, key []byte, head Head) boo
 	return c.failed(c.it.Error())
 }
 
-// ids appends the offsets that a segment has filed under an id's hash.
+// ids appends the offsets that a segment stores under an ID hash.
 func (c *cursor) ids(s *segment, hash uint64, dst []uint64) ([]uint64, error) {
 	if s.ids == 0 {
 		return dst, nil
@@ -149,7 +150,7 @@ func (c *cursor) ids(s *segment, hash uint64, dst []uint64) ([]uint64, error) {
 	return dst, c.failed(err)
 }
 
-// hashes reads the known part of all id hashes of a segment, in order; the rest of their bits is zero.
+// hashes returns the stored prefixes of all ID hashes in a segment, in order. The remaining bits are zero.
 func (c *cursor) hashes(s *segment) ([]uint64, error) {
 	all := make([]uint64, 0, s.ids)
 	prefix := appendKey(nil, s.Segment, kindID)

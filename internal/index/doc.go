@@ -1,24 +1,31 @@
-// Package index finds events: by stream and revision, by topic, by type and tag, by offset, by recorded time and by id; and the
-// states that commits carry, by stream and revision. It counts events over time. It is derived from one shard's log and holds nothing
-// that the log does not: delete its folder and it is built again.
+// Package index implements the secondary index of one shard's log. It locates events by stream and revision, topic,
+// type, tag, offset, recorded time and ID, locates snapshots by stream and revision, and counts events over time. The
+// index is derived data: if its directory is deleted, the shard rebuilds it from the log.
 //
-// # What it promises
+// Each unsealed log segment has an active table in memory (table.go). When the segment is sealed, the table is written
+// to an SSTable (build.go) and ingested into Pebble (ingest.go). In the background, merged tables summarize the streams
+// of many segments (merge.go). Start with index.go and view.go. DESIGN.md describes the format, crash safety and
+// performance.
 //
-//   - Every event added is found by every way, in the order of the log, whether its segment is still in memory or was
-//     ingested, also while it moves from the one to the other: a reader may cross the change at any point.
-//   - ActiveHead and ActiveIDs read memory only. SealedHead and SealedIDs may read the disk; an id or a stream that was
-//     never seen costs about a microsecond and no disk.
-//   - What a look-up costs does not grow with the log, nor depend on what was asked for before, as long as Merge is called.
-//   - What it keeps in memory has a budget that does not depend on the number of streams or of ingested events; the tables of
-//     unsealed segments come on top (see Options).
-//   - Ingested tells the truth after any crash: a segment is in whole, or not at all.
-//   - Equal segments give equal tables, byte for byte.
+// # Guarantees
 //
-// # What it does not know
+//   - Every added event is found by every kind of lookup, in log order, whether its segment is active, ingested or
+//     moving
+//     from one to the other. A reader may span that move at any point.
+//   - ActiveHead and ActiveIDs read only memory. SealedHead and SealedIDs may read the disk, but an unknown ID or
+//     stream
+//     costs about a microsecond and no disk access.
+//   - As long as Merge is called, the cost of a lookup neither grows with the log nor depends on earlier lookups.
+//   - Memory use has a budget that is independent of the number of streams and ingested events. The active tables are
+//     in
+//     addition to it (see Options).
+//   - Ingested is accurate after any crash: a segment is ingested completely or not at all.
+//   - Equal segments produce byte-identical tables.
 //
-// Entries, records and their checksums: a Loc is handed back as it was given. Ids are known by their hash alone, so what
-// SealedIDs and ActiveIDs return are candidates, to be compared with the record; so is what Find finds by types and tags. Nothing
-// is known of commits, windows in time, leadership or durability: only what is committed and applied is added.
+// # Scope
 //
-// DESIGN.md beside this file has the format in byte tables, the crash argument, and what was measured.
+// The index does not interpret entries, records or checksums; it returns each Loc as it was given. It stores only
+// hashes of IDs, types and tags, so SealedIDs, ActiveIDs and Find return candidates that the caller must check against
+// the record. It knows nothing about commits, time windows, leadership or durability. The caller adds only committed
+// and applied events.
 package index

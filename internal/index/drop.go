@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Drop takes the segments before the first from everybody at once: front is the offset of the first event that is left. A stream of which nothing is left is
-// one without events from then on. What was dropped is freed by Free.
+// Drop immediately hides the segments before first from all readers. front is the offset of the first retained event. A
+// stream with no retained events reads as empty from then on. Free releases the disk space.
 func (ix *Index) Drop(first, front uint64) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -27,7 +27,8 @@ func (ix *Index) Drop(first, front uint64) {
 	ix.generation.Add(1)
 }
 
-// Free gives back the disk space of what was dropped. Nobody reads the index, merges or ingests meanwhile, and Settle has returned: the caller sees to that.
+// Free releases the disk space of dropped segments. The caller must ensure that Settle has returned and that no read,
+// merge or ingestion runs concurrently.
 func (ix *Index) Free() error {
 	v := ix.view.Load()
 	if v.first == 0 || ix.damaged.Load() {

@@ -7,41 +7,41 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Draft is the table of a segment in the making that is compacted: it gets what is left of its events.
+// Draft is the new table for a segment that is being compacted. It receives the retained events.
 type Draft struct {
 	ix    *Index
 	t     *table
 	began time.Time
 }
 
-// Draft begins one. It is used by one goroutine, and readers know nothing of it.
+// Draft starts a new table for a segment. It is not safe for concurrent use and is invisible to readers.
 func (ix *Index) Draft(segment uint64) *Draft {
 	events, streams := 0, 0
-	if s := ix.sealed(segment); s != nil { // there is no more than before
+	if s := ix.sealed(segment); s != nil { // compaction cannot increase the counts
 		events, streams = int(s.ids), int(s.streams)
 	}
 	return &Draft{ix: ix, t: newTable(segment, events, streams), began: time.Now()}
 }
 
-// Add, AddCommand and AddState do what those of the Index do.
+// Add is like Index.Add.
 func (d *Draft) Add(events []Event) { d.t.add(events) }
 
-// AddCommand files a command's id.
+// AddCommand indexes a command ID.
 func (d *Draft) AddCommand(hash, offset uint64) { d.t.addCommand(hash, offset) }
 
-// AddState files a carried state.
+// AddState indexes a snapshot.
 func (d *Draft) AddState(topic, key []byte, revision uint64, loc Loc) {
 	d.t.addState(topic, key, revision, loc)
 }
 
-// Write writes the table to a file, whole and synced, or not at all.
+// Write atomically writes the table to a synced file.
 func (d *Draft) Write(file string, past Past) (Built, error) {
 	d.t.past = past
 	d.t.freeze()
 	return d.ix.buildFrom(d.t, file, d.began)
 }
 
-// ReadMark reads what the table in a file says of its segment, and holds every block against its checksum.
+// ReadMark verifies all block checksums of a table file and returns its segment mark.
 func ReadMark(fsys vfs.FS, segment uint64, file string) (SegmentMark, error) {
 	if fsys == nil {
 		fsys = vfs.Default
@@ -57,13 +57,13 @@ func ReadMark(fsys vfs.FS, segment uint64, file string) (SegmentMark, error) {
 	return s.SegmentMark, nil
 }
 
-// Replacement is a table that was verified and may take the place of the one that its segment has.
+// Replacement is a verified table that can replace a segment's current one.
 type Replacement struct {
 	of   *segment
 	file string
 }
 
-// Verify reads the table in a file whole. Errors: as those of Ingest.
+// Verify reads and verifies a whole table file. It returns the same errors as Ingest.
 func (ix *Index) Verify(segment uint64, file string) (*Replacement, error) {
 	s, err := ix.verify(segment, file)
 	if err != nil {
@@ -72,8 +72,9 @@ func (ix *Index) Verify(segment uint64, file string) (*Replacement, error) {
 	return &Replacement{of: s, file: file}, nil
 }
 
-// Exchange puts a compacted segment's table in the place of the one before. Its streams end where they did, so what is cached of them stays, and so do the merged
-// tables over it. Nobody reads the index, merges or ingests meanwhile, and Settle has returned: the caller sees to that.
+// Exchange replaces a segment's table after compaction. Compaction preserves stream heads, so cached heads and merged
+// tables remain valid. The caller must ensure that Settle has returned and that no read, merge or ingestion runs
+// concurrently.
 func (ix *Index) Exchange(r *Replacement) error {
 	ix.taking.Lock()
 	defer ix.taking.Unlock()

@@ -1,33 +1,35 @@
 package index
 
-// Query says which events are looked for. What is left out excludes nothing.
+// Query selects events. An empty field matches all events.
 type Query struct {
-	// Topic, and with HasKey the stream of Key in it, or with KeyPrefix those of its streams whose key begins so.
+	// Topic selects a topic. With HasKey, Key selects one of its streams. KeyPrefix selects the streams whose keys
+	// start with it.
 	Topic, Key, KeyPrefix []byte
 	HasKey                bool
-	// Types: an event has one of them. Tags: it carries all of them.
+	// An event must have one of Types and all of Tags.
 	Types, Tags [][]byte
-	// OrType: events of this type are looked for as well, whatever Types and Tags are.
+	// OrType is a type that matches regardless of Types and Tags.
 	OrType []byte
 }
 
-// Finder walks the events that may answer a query. Every event that does is among them; others may be, so each is to be compared
-// with its record: types and tags are known by their hashes, and where a list would cost more than it saves it is not used. As an
-// Iter it holds nothing between two calls, and goes on after its end when there is more.
+// Finder iterates over the candidates for a query. It returns every matching event but may also return others, so the
+// caller must check each against its record: types and tags are indexed by hash, and a list that would cost more than
+// it saves is not used. Like an Iter, a Finder holds no resources between calls and can continue after its end when
+// events are added.
 type Finder struct {
 	ix          *Index
 	q           Query
 	types, tags []uint64
-	or          []uint64 // that of OrType
+	or          []uint64 // the hash of OrType
 	in          locator
 	backwards   bool
 	at, whole   uint64
 	plan        plan
-	of          *segment // whose plan it is
+	of          *segment // the segment that plan is for
 }
 
-// Find begins to look from an offset on; backwards at the offset or the last one before it. The query's slices must not change
-// while the Finder is used.
+// Find returns a Finder that starts at offset from or, backward, at the last offset at or before it. The query's slices
+// must not change while the Finder is in use.
 func (ix *Index) Find(q Query, from uint64, backwards bool) *Finder {
 	f := &Finder{ix: ix, q: q, at: from, backwards: backwards}
 	if q.HasKey {
@@ -45,16 +47,18 @@ func (ix *Index) Find(q Query, from uint64, backwards bool) *Finder {
 	return f
 }
 
-// At is the offset to look at next: everything before it was found (backwards: behind it; 0 at the end).
+// At returns the next offset to examine. All earlier candidates (backward: all later ones) have been returned. It is 0
+// at the end of a backward search.
 func (f *Finder) At() uint64 { return f.at }
 
-// Whole is, after a call of Next that found nothing, the offset up to which every event may be meant, from where the Finder stood on: to
-// list them would only be slower than reading them one after the other. 0 when there is no such part. Backwards they are listed.
+// Whole returns, after a call to Next that found nothing, the end of a range that the caller must scan itself. The
+// range starts at the Finder's previous position, and every event in it is a candidate, so listing them would be slower
+// than reading them in order. It returns 0 if there is no such range. A backward search always lists the events.
 func (f *Finder) Whole() uint64 { return f.whole }
 
-// Next fills dst with what it finds next, and returns how many that are; none after a part of the log in which there is nothing, and
-// then more tells whether there is more of the log. A failure to read is Corrupt, or as the file system has it; calling again then
-// begins where the last successful call ended.
+// Next fills dst with the next candidates and returns their number. n can be 0 for a part of the log without
+// candidates; more reports whether the log continues. A read failure is errs.Corrupt or a file system error, and the
+// next call resumes where the last successful one ended.
 func (f *Finder) Next(dst []Posting) (n int, more bool, err error) {
 	f.whole = 0
 	v := f.ix.view.Load()
@@ -70,7 +74,7 @@ func (f *Finder) Next(dst []Posting) (n int, more bool, err error) {
 	return n, err == nil, err
 }
 
-// unit gives the segment that holds what comes next.
+// nextSegment returns the segment that contains the next offset to examine.
 func (f *Finder) unit(v *view) unit {
 	if f.backwards && f.at == 0 {
 		return unit{}
@@ -95,14 +99,14 @@ func (u unit) mark() SegmentMark {
 	return u.table.summary()
 }
 
-// past moves behind a segment.
+// skipSegment advances past a segment.
 func (f *Finder) past(m SegmentMark) {
 	if f.at = m.LastOffset + 1; f.backwards {
 		f.at = m.FirstOffset - 1
 	}
 }
 
-// pass moves behind an event.
+// skipEvent advances past an event.
 func (f *Finder) pass(offset uint64) {
 	if f.at = offset + 1; f.backwards {
 		f.at = offset - 1
@@ -110,7 +114,7 @@ func (f *Finder) pass(offset uint64) {
 }
 
 func (f *Finder) inTable(t *table, dst []Posting) (int, error) {
-	m := t.summary() // before the plan, so that it lists everything up to there
+	m := t.summary() // read first, so that the plan covers everything up to it
 	list := f.tablePlan(t, m).source()
 	if f.skip(list, m) {
 		return 0, nil
@@ -137,7 +141,8 @@ func (f *Finder) inTable(t *table, dst []Posting) (int, error) {
 	return n, nil
 }
 
-// skip leaves a segment of which everything may be meant to the caller.
+// deferToScan reports whether the rest of the segment consists only of candidates, and if so leaves it to the caller;
+// see Whole.
 func (f *Finder) skip(list source, m SegmentMark) bool {
 	if r, ok := list.(run); !ok || f.backwards || r.last() != m.LastOffset || r.first > f.at {
 		return false
@@ -147,7 +152,7 @@ func (f *Finder) skip(list source, m SegmentMark) bool {
 	return true
 }
 
-// take removes the offset that comes first from a run.
+// take removes and returns the run's next offset in the given direction.
 func (r *run) take(backwards bool) (offset uint64) {
 	r.n--
 	if backwards {

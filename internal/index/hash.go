@@ -6,7 +6,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// The first byte under a hash says what is hashed, so that an event id and a command id never meet by their bytes.
+// The first hashed byte is a domain tag, so that an event ID and a command ID with the same bytes have different
+// hashes.
 const (
 	hashEvent   = 'e'
 	hashCommand = 'c'
@@ -15,20 +16,20 @@ const (
 	hashTag     = 'g'
 )
 
-// IDHash is the hash under which an event's id is known, in the scope of its stream.
+// IDHash returns the hash of an event ID, scoped to its stream.
 func IDHash(topic, key, id []byte) uint64 { return hash(hashEvent, topic, key, id) }
 
-// CommandHash is the hash under which a command's id is known, in the scope of its stream.
+// CommandHash returns the hash of a command ID, scoped to its stream.
 func CommandHash(topic, key, id []byte) uint64 { return hash(hashCommand, topic, key, id) }
 
 func streamHash(topic, key []byte) uint64 { return hash(hashStream, topic, key, nil) }
 
-// termHash is cheap: every event has a type.
+// termHash hashes a type or tag. It must be fast, because it runs for every event.
 func termHash(kind byte, b []byte) uint64 {
 	return (xxhash.Sum64(b) ^ uint64(kind)) * 0x9e3779b97f4a7c15
 }
 
-// hash covers the parts with their lengths, so that moving a byte from one part to the next changes it.
+// hash hashes the parts with their lengths, so that moving a byte from one part to the next changes the result.
 func hash(kind byte, a, b, c []byte) uint64 {
 	var room [512]byte
 	buf := append(room[:0], kind)

@@ -10,22 +10,24 @@ import (
 const (
 	headParts = 32
 	headPage  = 16 << 10
-	// headFixed is an entry without topic and key: lengths, mark, revision, offset.
+	// headFixed is the size of an entry without topic and key: their lengths, the use bit, the revision and the offset.
 	headFixed = 1 + 2 + 1 + 8 + 8
 )
 
-// heads caches where streams end in the ingested segments; revision 0 says that a stream has no events there. An entry is its
-// bytes in a page and a word in a table, about 30 bytes beside topic and key, without pointers for the garbage collector to
-// follow. When the budget is used up, the oldest page is emptied; what was used since it was written is kept, up to half a page.
+// headCache caches the heads of streams in the ingested segments. Revision 0 means that a stream has no events there.
+// An entry consists of bytes in a page and a word in a hash table, about 30 bytes plus topic and key, with no pointers
+// for the garbage collector to scan. When the budget is exhausted, the oldest page is evicted, except for up to half a
+// page of entries that were used since they were written.
 //
-// As long as the cache holds every stream that was ever ingested, what it lacks does not exist: new streams cost no look-up in the
-// segments.
+// While the cache holds every ingested stream, a miss proves that the stream does not exist, so new streams need no
+// segment lookup.
 type heads struct {
-	// partial is set while some ingested stream may never have been put.
+	// partial is set while an ingested stream may never have been inserted.
 	partial atomic.Bool
-	doubts  atomic.Uint64 // how often that was said
+	doubts  atomic.Uint64 // number of calls to markPartial
 	doubtMu sync.Mutex
-	// generation rises when a segment was ingested: what was found in older ones must not be put any more.
+	// generation increases when a segment is ingested. Heads that were looked up before must not be inserted
+	// afterwards.
 	generation atomic.Uint64
 	parts      [headParts]headPart
 }
@@ -33,12 +35,12 @@ type heads struct {
 type headPart struct {
 	mu     sync.Mutex
 	budget int
-	words  []uint64 // 32 bits of hash, page and offset in it (both from 0), plus one
+	words  []uint64 // 32 hash bits, then the entry's page and offset plus one
 	n      int
 	pages  [][]byte
-	oldest int // page to empty next; the one before it is being filled
+	oldest int // the next page to evict; the one before it is being filled
 	filled bool
-	lost   bool // an entry was dropped, or did not fit
+	lost   bool // an entry was evicted or did not fit
 
 	hits, misses uint64
 }
@@ -54,7 +56,7 @@ func newHeads(budget int64) *heads {
 
 func (h *heads) part(hash uint64) *headPart { return &h.parts[hash%headParts] }
 
-// get gives what is known of a stream; false when nothing is.
+// get returns a stream's cached head, or false if the cache cannot answer.
 func (h *heads) get(hash uint64, topic, key []byte) (Head, bool) {
 	p := h.part(hash)
 	p.mu.Lock()
@@ -72,7 +74,7 @@ func (h *heads) get(hash uint64, topic, key []byte) (Head, bool) {
 	return head, true
 }
 
-// put remembers a head that was looked up in generation; a newer one is never replaced by an older.
+// put inserts a head that was looked up in the given generation. It never replaces a newer head.
 func (h *heads) put(hash uint64, topic, key []byte, head Head, generation uint64) {
 	p := h.part(hash)
 	p.mu.Lock()
@@ -87,7 +89,7 @@ func (h *heads) put(hash uint64, topic, key []byte, head Head, generation uint64
 	p.raise(e, head)
 }
 
-// raise writes a head into an entry, unless that has a newer one.
+// raise stores a head in an entry, unless the entry has a newer one.
 func (p *headPart) raise(e []byte, head Head) {
 	if e != nil && binary.LittleEndian.Uint64(e[4:]) <= head.Revision {
 		binary.LittleEndian.PutUint64(e[4:], head.Revision)
@@ -95,7 +97,7 @@ func (p *headPart) raise(e []byte, head Head) {
 	}
 }
 
-// spare tells whether an entry of this size fits without another being dropped.
+// hasRoom reports whether an entry of this size fits without an eviction.
 func (p *headPart) spare(size int) bool {
 	need := 0
 	if p.n >= len(p.words)/8*7 {
@@ -107,8 +109,9 @@ func (p *headPart) spare(size int) bool {
 	return !p.filled && size <= headPage/4 && p.bytes()+need <= p.budget
 }
 
-// fill puts a head where there is room to spare; false when there is none, or when there were doubts since. It needs no generation: as
-// long as there is room, nothing was ever dropped, so a newer head is there and stays.
+// fill inserts a head without evicting another. It returns false if there is no room or if markPartial was called since
+// epoch was read. It needs no generation: while there is room nothing has been evicted, so any newer head is still in
+// the cache.
 func (h *heads) fill(topic, key []byte, head Head, doubts uint64) bool {
 	hash := streamHash(topic, key)
 	p := h.part(hash)
@@ -128,7 +131,7 @@ func (h *heads) fill(topic, key []byte, head Head, doubts uint64) bool {
 	return true
 }
 
-// complete says that every ingested stream was put since doubts was read.
+// markComplete records that every ingested stream is cached, unless markPartial was called since epoch was read.
 func (h *heads) complete(doubts uint64) {
 	h.doubtMu.Lock()
 	defer h.doubtMu.Unlock()
@@ -137,7 +140,7 @@ func (h *heads) complete(doubts uint64) {
 	}
 }
 
-// doubt says that streams may come that are not put.
+// markPartial records that some ingested streams may not be cached.
 func (h *heads) doubt() {
 	h.doubtMu.Lock()
 	defer h.doubtMu.Unlock()
@@ -145,7 +148,7 @@ func (h *heads) doubt() {
 	h.doubts.Add(1)
 }
 
-// clear forgets everything; what is not in the cache is then unknown.
+// clear empties the cache. A miss then no longer proves absence.
 func (h *heads) clear() {
 	h.doubt()
 	for i := range h.parts {
@@ -156,7 +159,7 @@ func (h *heads) clear() {
 	}
 }
 
-// measure fills in what the cache takes now, and its counters.
+// measure adds the cache's memory use and counters to m.
 func (h *heads) measure(m *Metrics) {
 	for i := range h.parts {
 		p := &h.parts[i]
@@ -170,7 +173,8 @@ func (h *heads) measure(m *Metrics) {
 
 func (p *headPart) bytes() int { return len(p.words)*8 + len(p.pages)*headPage }
 
-// print32 is the part of a hash that a word keeps; it chooses the slot, too, so that words can be moved without their entries.
+// fingerprint32 returns the hash bits that a word stores. They also select the slot, so words can be moved without
+// reading their entries.
 func print32(hash uint64) uint64 { return hash >> 32 }
 
 func (p *headPart) find(hash uint64, topic, key []byte) []byte {
@@ -208,7 +212,7 @@ func headLen(e []byte) int {
 
 func (p *headPart) entry(at uint32) []byte { return p.pages[at/headPage][at%headPage:] }
 
-// insert makes an entry for a stream that is known not to have one; nil when it does not fit the budget at all.
+// insert creates an entry for a stream that has none. It returns nil if the entry cannot fit in the budget at all.
 func (p *headPart) insert(hash uint64, topic, key []byte) []byte {
 	size := headFixed + len(topic) + len(key)
 	if size > headPage/4 || p.budget < 4*headPage {
@@ -258,7 +262,7 @@ func (p *headPart) grow() {
 	p.words = words
 }
 
-// unlink takes a word out and closes the gap behind it.
+// unlink deletes a word from the hash table and shifts later words back to close the gap.
 func (p *headPart) unlink(at uint64) {
 	mask := uint64(len(p.words) - 1)
 	for next := (at + 1) & mask; p.words[next] != 0; next = (next + 1) & mask {
@@ -272,7 +276,7 @@ func (p *headPart) unlink(at uint64) {
 	p.n--
 }
 
-// filling is the page that entries go to; -1 before the first.
+// filling returns the page that receives new entries, or -1 if there is none yet.
 func (p *headPart) filling() int {
 	if !p.filled {
 		return len(p.pages) - 1
@@ -293,7 +297,7 @@ func (p *headPart) append(size int) uint32 {
 	return uint32(f*headPage + at)
 }
 
-// room makes sure that an entry of this size fits the page being filled.
+// ensureRoom adds or evicts pages until an entry of this size fits in the page being filled.
 func (p *headPart) room(size int) {
 	for !p.fits(size) {
 		if !p.filled && p.bytes()+headPage <= p.budget {
@@ -305,7 +309,7 @@ func (p *headPart) room(size int) {
 	}
 }
 
-// reclaim empties the oldest page and makes it the one being filled.
+// reclaim evicts the oldest page and makes it the page being filled.
 func (p *headPart) reclaim() {
 	page := p.oldest
 	kept := make([]byte, 0, headPage/2)

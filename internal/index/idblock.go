@@ -6,20 +6,19 @@ import (
 )
 
 const (
-	// idsPerKey is about how many ids share a key, the bucket of their highest bits.
+	// idsPerKey is the approximate number of IDs in a bucket, which is one key. The high hash bits select the bucket.
 	idsPerKey = 96
-	// printBytes is how much of the hash after the bucket's bits is kept: with them, at least 36 bits tell ids apart, 43 in a
-	// segment of usual size.
+	// printBytes is the size of an ID's fingerprint: the hash bits that follow the bucket bits. Together they have at
+	// least 36 bits, and 43 in a segment of typical size.
 	printBytes = 4
-	// minBucketBits makes the known part of a hash as long as the id window's.
+	// minBucketBits ensures that a table stores at least as many hash bits as the ID window needs.
 	minBucketBits = windowBits + 24 - 8*printBytes
 )
 
-// bucketBits is how many of the hash's highest bits name the bucket when there are n ids; at least as many as the id window needs
-// beside the print.
+// bucketBits returns the number of high hash bits that select the bucket in a segment with n IDs.
 func bucketBits(n int) uint8 { return uint8(min(max(bits.Len(uint(n/idsPerKey)), minBucketBits), 16)) }
 
-// widthOf is how many bytes hold any number up to most.
+// widthOf returns the number of bytes needed for values up to highest.
 func widthOf(most uint64) uint8 { return uint8(max(1, (bits.Len64(most)+7)/8)) }
 
 func bucketOf(hash uint64, bucketBits uint8) uint16 { return uint16(hash >> (64 - bucketBits)) }
@@ -33,7 +32,7 @@ func appendID(dst []byte, e keyed, base uint64, bits, width uint8) []byte {
 	return append(dst, offset[:width]...)
 }
 
-// readIDs calls f with the print and the offset of each id of a bucket, in the order of the prints.
+// readIDs calls f with the fingerprint and offset of each ID in a bucket, in fingerprint order.
 func readIDs(value []byte, base uint64, width uint8, f func(print uint32, offset uint64)) error {
 	step := printBytes + int(width)
 	if len(value)%step != 0 {
@@ -51,7 +50,7 @@ func idOffset(entry []byte, width uint8) uint64 {
 	return binary.LittleEndian.Uint64(offset[:])
 }
 
-// findIDs appends the offsets of a bucket's ids with this print.
+// findIDs appends the offsets of the bucket's IDs that have the given fingerprint.
 func findIDs(dst []uint64, value []byte, base uint64, width uint8, print uint32) ([]uint64, error) {
 	step := printBytes + int(width)
 	if len(value)%step != 0 {

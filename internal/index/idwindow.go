@@ -8,28 +8,29 @@ import (
 const (
 	windowBits  = 12
 	windowParts = 1 << windowBits
-	// windowSlots is how many spans of segments the window can tell apart: what fits the low byte of an entry.
+	// windowSlots is the number of spans that the window can distinguish in the low byte of a word.
 	windowSlots = 256
-	// windowShare is the part of the window that a span covers at least, unless it has many segments.
+	// A span grows until it covers 1/windowShare of the window, unless it has too many segments.
 	windowShare = windowSlots / 4
-	// windowMany is how many segments a span has at most, or one in windowPart of all when that is more: an id that is there is looked for in each of them. Where
-	// there are windowSpans already, only events count, so that spans never run out.
+	// A span has at most maxSpanSegments segments, or 1/spanSegmentDivisor of all segments if that is more, because a
+	// hit searches each of them. Once there are windowSpans spans, only the event count limits a span, so the slots
+	// never run out.
 	windowMany  = 64
 	windowPart  = 32
 	windowSpans = windowSlots/2 - 16
 )
 
-// idWindow tells in which of the newest segments an id may be. It keeps 36 bits of the hash of every id in the window, and one
-// byte that names a span of neighbouring segments: 4 bytes for an id, and no look-up in Pebble for one that was never seen
-// but once in several thousand times.
+// idWindow maps an ID to the recent segments that may contain it. For each ID in the deduplication window it stores 36
+// hash bits and one byte that identifies a span of adjacent segments. That takes 4 bytes per ID, and only one in
+// several thousand unknown IDs causes a Pebble lookup.
 //
-// The highest bits choose a part. A part is a sorted list of words: 24 more bits of the hash, and the slot of the span. A look-up
-// guesses the place in the list and walks from there, some ten steps.
+// The high hash bits select a part. A part is a sorted list of words, each with 24 more hash bits and the span's slot.
+// A lookup interpolates the position in the list and scans about ten words from there.
 type idWindow struct {
 	window uint64
 	parts  [windowParts]idPart
 
-	mu    sync.RWMutex // spans; held for writing by the only writer, who may read without
+	mu    sync.RWMutex // guards spans; the single writer may read without it
 	spans [windowSlots]span
 	order []uint8 // slots in use, oldest span first
 }
@@ -39,18 +40,18 @@ type idPart struct {
 	words []uint32
 }
 
-// span is some neighbouring segments.
+// span is a range of adjacent segments.
 type span struct {
 	segments []*segment
 	events   uint64
-	last     uint64 // offset
+	last     uint64 // last offset
 }
 
 func newIDWindow(events uint64) *idWindow { return &idWindow{window: events} }
 
 func wordOf(hash uint64, slot uint8) uint32 { return uint32(hash<<windowBits>>40)<<8 | uint32(slot) }
 
-// candidates appends the segments that may hold an id, oldest first. A miss touches two cache lines.
+// candidates appends the segments that may contain an ID, oldest first. A miss touches two cache lines.
 func (w *idWindow) candidates(hash uint64, dst []*segment) []*segment {
 	var room [8]uint8
 	slots := w.parts[hash>>(64-windowBits)].slots(wordOf(hash, 0), room[:0])
@@ -85,15 +86,15 @@ func (p *idPart) slots(word uint32, dst []uint8) []uint8 {
 	return dst
 }
 
-// hashed is a segment and the sorted hashes of its ids.
+// segmentHashes is a segment with the sorted hashes of its IDs.
 type hashed struct {
 	segment *segment
 	hashes  []uint64
 }
 
-// add puts the ids of segments in, and drops on the way what has left the window. It goes through the whole window, so several
-// segments at once are cheaper than one after the other. Segments come in order; one that comes again has no ids that it did
-// not have.
+// add inserts the IDs of segments and removes those that have left the window. It rewrites the whole window, so adding
+// several segments at once is cheaper than adding them one by one. Segments must be added in order. A segment that is
+// added again must have no new IDs.
 func (w *idWindow) add(all ...hashed) {
 	all = slices.DeleteFunc(all, func(h hashed) bool { return w.replace(h.segment) })
 	if len(all) == 0 {
@@ -115,7 +116,7 @@ func (w *idWindow) add(all ...hashed) {
 	}
 }
 
-// cut takes a part's hashes off the front, as words.
+// takePart removes the hashes of one part from the front of h and appends them to dst as words.
 func (h *hashed) cut(dst []uint32, part int, slot uint8) []uint32 {
 	n := 0
 	for n < len(h.hashes) && int(h.hashes[n]>>(64-windowBits)) == part {
@@ -140,7 +141,7 @@ func (w *idWindow) replace(s *segment) bool {
 	return false
 }
 
-// join finds the slot for a segment: the newest span's, as long as it is small.
+// join assigns a segment to the newest span if that is still small, or else to a new one, and returns the slot.
 func (w *idWindow) join(s *segment) uint8 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -157,7 +158,7 @@ func (w *idWindow) join(s *segment) uint8 {
 	return slot
 }
 
-// most is how many segments a span takes in.
+// maxSegments returns the maximum number of segments in a span.
 func (w *idWindow) most() int {
 	all := 0
 	for _, slot := range w.order {
@@ -173,7 +174,7 @@ func (w *idWindow) free() uint8 {
 	return w.order[len(w.order)-1] + 1
 }
 
-// retire gives the slots whose events have all left the window.
+// retire frees the spans whose events have all left the window and returns their slots, or nil if there are none.
 func (w *idWindow) retire(newest *segment) *[windowSlots]bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -189,7 +190,7 @@ func (w *idWindow) retire(newest *segment) *[windowSlots]bool {
 	return dead
 }
 
-// merge adds sorted words to the part and takes those of dead slots out.
+// merge adds sorted words to the part and removes the words of retired slots.
 func (p *idPart) merge(more []uint32, dead *[windowSlots]bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -202,7 +203,8 @@ func (p *idPart) merge(more []uint32, dead *[windowSlots]bool) {
 	p.words = mergeWords(p.words, more)
 }
 
-// mergeWords merges a sorted list into another, from the back. What lies between two new words is moved at once: mostly few come to many.
+// mergeWords merges the sorted list more into words, from the back. It moves the range between two new words with one
+// copy, because more is usually much shorter.
 func mergeWords(words, more []uint32) []uint32 {
 	end := len(words)
 	words = append(words, more...)
@@ -215,7 +217,7 @@ func mergeWords(words, more []uint32) []uint32 {
 	return words
 }
 
-// bytes is what the window takes now.
+// bytes returns the window's memory use.
 func (w *idWindow) bytes() (n int64) {
 	for i := range w.parts {
 		p := &w.parts[i]

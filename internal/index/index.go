@@ -9,30 +9,30 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Loc is where an event's record is.
+// Loc is the location of an event's record in the log.
 type Loc struct {
 	Entry uint64 // Raft index of the entry
-	Off   uint32 // of the record in the entry's data, in bytes
-	Size  uint32 // of the record's payload, in bytes
+	Off   uint32 // byte offset of the record in the entry's data
+	Size  uint32 // size of the record's payload in bytes
 }
 
-// Event is what the index is told of an event. The slices are copied.
+// Event holds the indexed fields of an event. The index copies the slices.
 type Event struct {
 	Offset, Revision uint64
-	Topic, Key, Type []byte   // the topic up to 255 bytes, the key up to 64 KiB
-	Tags             []uint64 // TagHash of each
+	Topic, Key, Type []byte   // at most 255 bytes for the topic and 64 KiB for the key
+	Tags             []uint64 // the TagHash of each tag
 	ID               uint64   // IDHash
 	Loc              Loc
-	Time             int64 // recorded, in nanoseconds since 1970 UTC
+	Time             int64 // recorded time in Unix nanoseconds
 }
 
-// Head is where a stream ends.
+// Head identifies the last event of a stream.
 type Head struct {
 	Revision, Offset uint64
-	Time             int64 // as Event.Time; zero from ActiveHead and SealedHead, which do not look it up
+	Time             int64 // like Event.Time; ActiveHead and SealedHead leave it zero
 }
 
-// StreamHead is a stream of a known topic and where it ends.
+// StreamHead is the key and head of a stream in a known topic.
 type StreamHead struct {
 	Key []byte
 	Head
@@ -44,42 +44,43 @@ type Posting struct {
 	Loc              Loc
 }
 
-// Options say where the index lives and what it may take.
+// Options specifies the index's location and memory budgets.
 type Options struct {
-	// Dir is the folder; it is created, and emptied when what it holds cannot be used.
+	// Dir is the index directory. Open creates it, and empties it if its contents are unusable.
 	Dir string
-	// FS is where Dir and the files given to Build and Ingest are; nil means the real file system.
+	// FS holds Dir and the files passed to Build and Ingest. If it is nil, the real file system is used.
 	FS vfs.FS
-	// BlockCacheBytes bounds the cache of blocks of ingested tables.
+	// BlockCacheBytes limits the block cache for ingested tables.
 	BlockCacheBytes int64
-	// HeadsCacheBytes bounds the cache of the heads of streams in ingested segments. Half as much again may go to the filters
-	// over the newest segments, which are not merged yet.
+	// HeadsCacheBytes limits the cache of stream heads in ingested segments. The Bloom filters of unmerged segments may
+	// use an additional half of it.
 	HeadsCacheBytes int64
-	// IDWindow is for how many of the newest events ids are found by SealedIDs; about 4.5 bytes of memory each. 0 means 10
-	// million.
+	// IDWindow is the number of recent events whose IDs SealedIDs finds, at about 4.5 bytes of memory each. The default
+	// is 10 million.
 	IDWindow uint64
-	// ReadOnly leaves the folder as it is: damage fails Open instead of emptying it, and nothing can be ingested.
+	// ReadOnly prevents changes to the directory. Open fails on corruption instead of emptying it, and nothing can be
+	// ingested.
 	ReadOnly bool
-	// Listener hears what happens; nil means nobody does.
+	// Listener, if not nil, receives notifications.
 	Listener *Listener
 }
 
-// Listener is told what the index does. Every field may be nil; none may block.
+// Listener receives notifications from the index. Any field may be nil. The functions must not block.
 type Listener struct {
-	// Discarded: the folder was not usable and was emptied.
+	// Discarded is called when an unusable directory is emptied.
 	Discarded func(dir string, reason error)
-	// Damaged: the folder is not to be trusted any more, and is emptied at the next Open.
+	// Damaged is called when corruption is found. The next Open empties the directory.
 	Damaged func(dir string, reason error)
-	// Built: a table was written.
+	// Built is called after a table is written.
 	Built func(Built, time.Duration)
-	// Ingested: a table was taken in.
+	// Ingested is called after a table is ingested.
 	Ingested func(SegmentMark, time.Duration)
 }
 
 const defaultIDWindow = 10_000_000
 
-// Index is one shard's index. Begin, Add, AddCommand and Reset belong to one goroutine, Build and Ingest to one (another) at a
-// time; everything else may be called from any.
+// Index is the index of one shard. Begin, Add, AddCommand and Reset must be called from one goroutine. Build and Ingest
+// may be called from another, one at a time. All other methods are safe for concurrent use.
 type Index struct {
 	o     Options
 	fs    vfs.FS
@@ -89,33 +90,34 @@ type Index struct {
 	heads *heads
 	ids   *idWindow
 
-	mu         sync.Mutex // orders changes of the view
+	mu         sync.Mutex // serializes changes to view
 	view       atomic.Pointer[view]
 	generation atomic.Uint64
-	current    *table // the owner's
+	current    *table // used only by the goroutine that calls Add
 
 	cursors chan *cursor
-	version atomic.Uint64 // of what is ingested; cursors of an older one are made anew
-	saved   uint64        // the version of which the marks are in a file; see saveMarks
-	taking  sync.Mutex    // held while Pebble has a table that the view does not have yet
+	version atomic.Uint64 // increases when the ingested tables change; older cursors are discarded
+	saved   uint64        // the version that the marks file reflects; see saveMarks
+	taking  sync.Mutex    // held while Pebble has a table that the view lacks
 	warm    warmer
-	fitting sync.Mutex // orders changes of what filters are in memory
+	fitting sync.Mutex // serializes loading and unloading filters
 	damaged atomic.Bool
-	width   int // how many tables are merged into one
+	width   int // number of tables per merge
 }
 
-// FS is where the index is.
+// FS returns the index's file system.
 func (ix *Index) FS() vfs.FS { return ix.fs }
 
-// Front is the first segment that is left; 0 when none was dropped.
+// Front returns the first retained segment, or 0 if none was dropped.
 func (ix *Index) Front() uint64 { return ix.view.Load().first }
 
-// Generation changes just before a table in memory is dropped: what SealedHead and SealedIDs said before may then lack what
-// ActiveHead and ActiveIDs no longer say. To use both, read it before the former and again after the latter: it must not have changed.
+// Generation returns a counter that changes just before an active table is dropped. Earlier results of SealedHead and
+// SealedIDs may then lack events that ActiveHead and ActiveIDs no longer return. To combine the two, read Generation
+// before the sealed lookup and after the active one, and retry if it changed.
 func (ix *Index) Generation() uint64 { return ix.generation.Load() }
 
-// Begin starts the table of a segment, named by its first entry: events added later go to it, and the table before it is
-// frozen. Beginning a segment again goes on with its table.
+// Begin starts the active table for a segment, which is identified by its first entry, and freezes the previous table.
+// Later calls to Add go to the new table. Calling Begin again for the same segment continues its table.
 func (ix *Index) Begin(segment uint64) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -133,24 +135,25 @@ func (ix *Index) Begin(segment uint64) {
 	ix.view.Store(v.with(ix.current))
 }
 
-// Add takes committed events of the segment begun last, in the order of their offsets. Readers see all of them or none.
+// Add indexes committed events of the current segment, in offset order. Readers see all of them or none.
 func (ix *Index) Add(events []Event) {
 	if len(events) > 0 {
 		ix.current.add(events)
 	}
 }
 
-// AddCommand files a command's id under the offset of its commit's first event; Locate of that leads to the entry. It comes after
-// the Add of that commit. The place of the command's own record is not kept: the entry is read whole.
+// AddCommand indexes a command ID under the offset of its commit's first event, from which Locate finds the entry. Call
+// it after Add for that commit. The location of the command's own record is not stored, because the whole entry is
+// read.
 func (ix *Index) AddCommand(hash uint64, _ Loc, offset uint64) { ix.current.addCommand(hash, offset) }
 
-// ActiveHead gives a stream's head when the stream has events in a segment that is still in memory. Time is not filled.
+// ActiveHead returns a stream's head if the stream has events in an active table. It leaves Time zero.
 func (ix *Index) ActiveHead(topic, key []byte) (Head, bool) {
 	return ix.view.Load().head(streamHash(topic, key), topic, key)
 }
 
-// ActiveIDs appends the offsets of events (or commands) in memory with this id hash that dst does not hold yet. They are
-// candidates: the ids themselves may differ.
+// ActiveIDs appends the offsets of events or commands in active tables that have this ID hash and are not in dst yet.
+// They are only candidates, because different IDs can have the same hash.
 func (ix *Index) ActiveIDs(hash uint64, dst []uint64) []uint64 {
 	for _, t := range ix.view.Load().active {
 		if n := len(dst); n == 0 {
@@ -175,7 +178,7 @@ next:
 	return dst
 }
 
-// Last gives the newest event's offset and recorded time; zero without events.
+// Last returns the offset and recorded time of the newest event, or zeros if there is none.
 func (ix *Index) Last() (offset uint64, time int64) {
 	v := ix.view.Load()
 	for i := len(v.active) - 1; i >= 0; i-- {
@@ -191,10 +194,10 @@ func (ix *Index) Last() (offset uint64, time int64) {
 	return 0, 0
 }
 
-// AddRemoval notes that an entry of the segment begun last is a removal.
+// AddRemoval records that an entry of the current segment is a removal record.
 func (ix *Index) AddRemoval(entry uint64) { ix.SetPast(Past{Removal: entry}) }
 
-// ActiveRemoval is the newest removal in the segments that are in memory; 0 when there is none.
+// ActiveRemoval returns the entry of the newest removal record in the active tables, or 0 if there is none.
 func (ix *Index) ActiveRemoval() (entry uint64) {
 	for _, t := range ix.view.Load().active {
 		entry = max(entry, t.summary().Removal)
@@ -202,7 +205,7 @@ func (ix *Index) ActiveRemoval() (entry uint64) {
 	return entry
 }
 
-// SetPast notes what was removed from the segment begun last, or by it.
+// SetPast records the compaction and removal metadata of the current segment.
 func (ix *Index) SetPast(p Past) {
 	t := ix.current
 	t.mu.Lock()

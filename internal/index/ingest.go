@@ -17,18 +17,20 @@ import (
 )
 
 const (
-	// incoming is the second name under which a table is handed to Pebble, which takes it away.
+	// incoming is the name of the link through which a table is passed to Pebble, which then removes it.
 	incoming = "incoming.sst"
-	// spareBytes must be free on the disk: Pebble does not survive a manifest that is cut short.
+	// minFreeBytes is the free disk space that is required, because Pebble cannot recover from a truncated manifest.
 	spareBytes = 8 << 20
 )
 
-// Ingest verifies the table in a file (every checksum), takes it in atomically and durably, in place of what the segment had, and
-// then drops the segment's table from memory. The file stays as it is; on one file system it is shared, not copied.
+// Ingest verifies all checksums of a table file and ingests it atomically and durably, replacing any earlier table of
+// the segment. It then drops the segment's active table. The file is left in place; within one file system it is
+// hard-linked rather than copied.
 //
-// It fails with Corrupt when the file is damaged or another segment's, and with NotFound when there is none: then build it again.
-// With NoSpace it may be tried again when there is space. With Unavailable the folder is damaged, and is emptied at the next Open.
-// After any failure the table stays in memory, and reading goes on.
+// Ingest returns errs.Corrupt if the file is corrupt or belongs to another segment, and errs.NotFound if it is missing;
+// rebuild it in both cases. After errs.NoSpace, retry when there is space. errs.Unavailable means that the index
+// directory is corrupt and will be emptied by the next Open. After any failure, the active table remains and reads
+// continue to work.
 func (ix *Index) Ingest(segment uint64, file string) error {
 	began := time.Now()
 	<-ix.warm.ids
@@ -50,7 +52,7 @@ func (ix *Index) Ingest(segment uint64, file string) error {
 	return nil
 }
 
-// coded gives an error of writing its code.
+// wrapNoSpace converts ENOSPC to errs.NoSpace.
 func coded(err error) error {
 	if errors.Is(err, syscall.ENOSPC) {
 		return errs.New(errs.NoSpace, "%w; free disk space and retry", err)
@@ -58,10 +60,10 @@ func coded(err error) error {
 	return err
 }
 
-// Ingested lists the segments that are in, oldest first. The list is shared, and not to be changed.
+// Ingested returns the ingested segments, oldest first. The slice is shared and must not be modified.
 func (ix *Index) Ingested() []SegmentMark { return ix.view.Load().marks() }
 
-// Mark tells about an ingested segment; false when it is not in.
+// Mark returns the mark of an ingested segment, or false if the segment is not ingested.
 func (ix *Index) Mark(segment uint64) (SegmentMark, bool) {
 	s := ix.sealed(segment)
 	if s == nil {
@@ -70,7 +72,7 @@ func (ix *Index) Mark(segment uint64) (SegmentMark, bool) {
 	return s.SegmentMark, true
 }
 
-// Newest is the newest segment that is in; 0 without any.
+// Newest returns the newest ingested segment, or 0 if there is none.
 func (ix *Index) Newest() uint64 {
 	all := ix.view.Load().sealed
 	if len(all) == 0 {
@@ -79,7 +81,7 @@ func (ix *Index) Newest() uint64 {
 	return all[len(all)-1].Segment
 }
 
-// verify reads a table's every block, and its mark.
+// verify checks every block of a table file and reads its mark.
 func (ix *Index) verify(number uint64, file string) (*segment, error) {
 	f, err := ix.fs.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -102,7 +104,7 @@ func readMark(number uint64, f vfs.File) (*segment, error) {
 	}
 	r, err := sstable.NewReader(context.Background(), readable, readerOptions())
 	if err != nil {
-		return nil, err // and the file is closed
+		return nil, err // NewReader has closed the file
 	}
 	defer r.Close()
 	if err := r.ValidateBlockChecksums(); err != nil {
@@ -125,7 +127,7 @@ func readMark(number uint64, f vfs.File) (*segment, error) {
 	return s, s.decode(number, v)
 }
 
-// take hands the table to Pebble under a second name.
+// ingestFile links the table file under a temporary name and passes that to Pebble.
 func (ix *Index) take(s *segment, file string) error {
 	if ix.damaged.Load() {
 		return errs.New(errs.Unavailable, "index in %s is corrupt; restart the server to rebuild it from the log", ix.o.Dir)
@@ -159,11 +161,11 @@ func (ix *Index) sealed(number uint64) *segment {
 	return all[i]
 }
 
-// publish lets readers see an ingested segment, and then drops its table. While both are there, the table hides the segment from
-// readers, and is what the caches are brought up to date from.
+// publish makes an ingested segment visible and then drops its active table. While both exist, the table shadows the
+// segment for readers and is used to update the caches.
 //
-// The order matters: heads found in older segments are refused from the moment the cache's generation rises, so that none of them
-// can replace what is put after that.
+// The order matters. Once the head cache's generation increases, heads that were looked up in older segments are
+// rejected, so they cannot replace the heads that are inserted next.
 func (ix *Index) publish(s *segment) error {
 	t := ix.view.Load().table(s.Segment)
 	if t == nil {
@@ -181,8 +183,8 @@ func (ix *Index) publish(s *segment) error {
 		t.freeze()
 		ix.keepHeads(t, generation)
 	}
-	// It rises before the table goes: who finds it unchanged after looking has looked while the table was there, and from the moment
-	// it rises SealedHead and SealedIDs know all that the table does.
+	// Increase the generation before dropping the table. A reader that finds it unchanged after its lookups saw the
+	// table, and from now on SealedHead and SealedIDs cover all of the table's events.
 	ix.generation.Add(1)
 	if t != nil {
 		ix.change(func(v *view) *view { return v.without(s.Segment) })
@@ -196,7 +198,7 @@ func (ix *Index) change(f func(*view) *view) {
 	ix.mu.Unlock()
 }
 
-// learn brings the id window and the filters up to an ingested segment.
+// updateCaches adds an ingested segment to the ID window and the filters.
 func (ix *Index) learn(s *segment) error {
 	c, err := ix.cursor()
 	if err != nil {
@@ -211,7 +213,7 @@ func (ix *Index) learn(s *segment) error {
 	return ix.fitFilters()
 }
 
-// keepHeads moves the heads of a table's streams to the cache: they are the ones most likely to be asked for.
+// cacheHeads copies the heads of a table's streams to the head cache, since they are the most likely to be requested.
 func (ix *Index) keepHeads(t *table, generation uint64) {
 	for i := range t.streams.len() {
 		s := t.streams.at(i)

@@ -1,44 +1,46 @@
 package index
 
-// Iter walks the events of a stream or a topic, some at a time. It holds no lock and no resource between two calls of Next, so it
-// may live long; it is not for concurrent use. Events added meanwhile are found, too: a forwards Iter that has ended may be asked
-// again. The ingestion of a segment it stands in does not disturb it.
+// Iter iterates over the events of a stream or a topic in batches. It holds no lock or resource between calls to Next,
+// so it can be long-lived, but it is not safe for concurrent use. It also returns events that are added later, so a
+// forward Iter can be called again after it has reached the end. It is unaffected by the ingestion of its current
+// segment.
 type Iter struct {
 	ix      *Index
 	q       streamQuery
 	stream  bool
-	from    uint64 // next revision or offset to deliver, or the next to be there
-	segment uint64 // the segment it stands in
+	from    uint64 // the lowest (backward: highest) revision or offset still to return
+	segment uint64 // the current segment
 	in      locator
 	sought  bool
-	ended   bool // backwards only
+	ended   bool // only for backward iteration
 }
 
-// streamQuery names a stream, or with the topic alone a topic.
+// streamQuery identifies a stream, or a topic if it has no key.
 type streamQuery struct {
 	hash       uint64
 	topic, key []byte
 	backwards  bool
 }
 
-// Stream walks a stream from a revision on. Backwards it begins at the revision or the last one before it; ^uint64(0) is the end.
-// The slices must not change while the Iter is used.
+// Stream iterates over a stream from a revision. A backward iteration starts at the last revision at or before from,
+// and ^uint64(0) means the end. The slices must not change while the Iter is in use.
 func (ix *Index) Stream(topic, key []byte, from uint64, backwards bool) *Iter {
 	q := streamQuery{hash: streamHash(topic, key), topic: topic, key: key, backwards: backwards}
 	return &Iter{ix: ix, q: q, stream: true, from: from, in: locator{ix: ix, hash: q.hash, topic: topic, key: key}}
 }
 
-// Topic walks a topic from an offset on. Backwards it begins at the offset or the last one before it; ^uint64(0) is the end.
-// The slice must not change while the Iter is used.
+// Topic iterates over a topic from an offset. A backward iteration starts at the last offset at or before from, and
+// ^uint64(0) means the end. The slice must not change while the Iter is in use.
 func (ix *Index) Topic(topic []byte, from uint64, backwards bool) *Iter {
 	return &Iter{ix: ix, q: streamQuery{topic: topic, backwards: backwards}, from: from}
 }
 
-// Close is there for the day when an Iter holds something.
+// Close does nothing, because an Iter currently holds no resources.
 func (it *Iter) Close() {}
 
-// Next fills dst with the next postings and returns how many; 0 at the end. Fewer than asked for does not mean the end. A failure
-// to read is Corrupt, or as the file system has it; calling again then begins where the last successful call ended.
+// Next fills dst with the next postings and returns their number, or 0 at the end. A short result does not imply the
+// end. A read failure is errs.Corrupt or a file system error, and the next call resumes where the last successful one
+// ended.
 func (it *Iter) Next(dst []Posting) (int, error) {
 	if it.ended || len(dst) == 0 {
 		return 0, nil
@@ -56,7 +58,7 @@ func (it *Iter) Next(dst []Posting) (int, error) {
 	return it.up(v, dst)
 }
 
-// unit gives the next segment to look into.
+// nextSegment returns the next segment to search.
 func (it *Iter) unit(v *view, number uint64) (unit, error) {
 	if it.stream {
 		return it.in.unit(v, number, it.q.backwards)
@@ -116,7 +118,7 @@ func (it *Iter) placeOf(p *Posting) uint64 {
 	return p.Offset
 }
 
-// fill takes postings from one segment.
+// fill reads postings from one segment.
 func (it *Iter) fill(u unit, dst []Posting) (int, error) {
 	switch {
 	case u.table != nil && it.stream:
@@ -137,7 +139,7 @@ func (it *Iter) fill(u unit, dst []Posting) (int, error) {
 	return c.topicPostings(u.sealed, &it.q, it.from, dst)
 }
 
-// seek finds the segment to begin in.
+// seek finds the starting segment.
 func (it *Iter) seek(v *view) error {
 	switch {
 	case !it.stream:
@@ -160,7 +162,8 @@ func (it *Iter) seekOffset(v *view) {
 	}
 }
 
-// seekRevision goes back from the newest segment to the one that holds the revision: readers mostly begin near the end.
+// seekRevision searches backward from the newest segment for the one with the revision, because most reads start near
+// the end.
 func (it *Iter) seekRevision(v *view) error {
 	back := &Iter{ix: it.ix, q: it.q, stream: true, from: it.from - 1, segment: ^uint64(0), sought: true, in: it.in.anew()}
 	back.q.backwards = true
@@ -172,7 +175,7 @@ func (it *Iter) seekRevision(v *view) error {
 	return err
 }
 
-// streamPostings takes a stream's postings from a segment.
+// streamPostings reads a stream's postings from a segment.
 func (c *cursor) streamPostings(s *segment, q *streamQuery, from uint64, dst []Posting) (int, error) {
 	e, ok, err := c.stream(s, q.topic, q.key)
 	if !ok || (!q.backwards && e.lastRevision < from) {
@@ -183,7 +186,7 @@ func (c *cursor) streamPostings(s *segment, q *streamQuery, from uint64, dst []P
 		err = c.external(s, e, from, q.backwards)
 	} else {
 		c.spots, err = e.spots(c.spots)
-		reverse(c.spots) // oldest first, as the external ones
+		reverse(c.spots) // oldest first, like external postings
 	}
 	if err != nil {
 		return 0, c.failed(err)
@@ -197,7 +200,7 @@ func reverse(s []spot) {
 	}
 }
 
-// external reads the key that holds the first posting to deliver, and its only.
+// external loads only the key that contains the first posting to return.
 func (c *cursor) external(s *segment, e *streamEntry, from uint64, backwards bool) error {
 	number, gaps := e.number, e.gaps
 	c.key = appendNumbered(c.key[:0], s.Segment, kindPosting, number, from)
@@ -223,7 +226,7 @@ func (c *cursor) external(s *segment, e *streamEntry, from uint64, backwards boo
 	return err
 }
 
-// between cuts spots to those from a revision on, or up to it.
+// between returns the postings at or after a revision or, backward, at or before it.
 func between(spots []spot, from uint64, backwards bool) []spot {
 	lo, hi := 0, len(spots)
 	for lo < hi {
@@ -240,7 +243,7 @@ func between(spots []spot, from uint64, backwards bool) []spot {
 	return spots[lo:]
 }
 
-// locate turns spots into postings, in the direction asked for.
+// locate resolves relative postings to record locations, in the requested direction.
 func (c *cursor) locate(s *segment, spots []spot, backwards bool, dst []Posting) (int, error) {
 	n := min(len(spots), len(dst))
 	for i := range n {
@@ -261,7 +264,7 @@ func (c *cursor) locate(s *segment, spots []spot, backwards bool, dst []Posting)
 	return n, nil
 }
 
-// topicPostings takes a topic's postings from a segment.
+// topicPostings reads a topic's postings from a segment.
 func (c *cursor) topicPostings(s *segment, q *streamQuery, from uint64, dst []Posting) (int, error) {
 	t, ok, err := c.topic(s, q.topic)
 	if !ok {
@@ -283,7 +286,7 @@ func (c *cursor) topicPostings(s *segment, q *streamQuery, from uint64, dst []Po
 	return n, err
 }
 
-// readRuns reads the key that holds the first posting to deliver.
+// readRuns loads the key that contains the first posting to return.
 func (c *cursor) readRuns(s *segment, number uint32, from uint64, backwards bool) error {
 	c.runs = c.runs[:0]
 	c.key = appendNumbered(c.key[:0], s.Segment, kindRun, number, from)
@@ -311,7 +314,7 @@ func (c *cursor) readRuns(s *segment, number uint32, from uint64, backwards bool
 	return err
 }
 
-// fromRun appends a run's postings to the n that dst holds.
+// fromRun adds a run's postings to dst after the first n, and returns the new count.
 func (c *cursor) fromRun(s *segment, r run, from uint64, backwards bool, dst []Posting, n int) (int, error) {
 	first, last := r.first, r.first+r.n-1
 	if backwards {

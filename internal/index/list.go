@@ -6,7 +6,7 @@ import (
 	"sort"
 )
 
-// topicEntry is what a segment knows of a topic.
+// topicEntry is a segment's entry for a topic.
 type topicEntry struct {
 	number          uint32
 	events, streams uint64
@@ -23,7 +23,7 @@ func (c *cursor) topic(s *segment, topic []byte) (topicEntry, bool, error) {
 	return e, true, c.failed(in.err())
 }
 
-// TopicEvents counts a topic's events. It asks every segment that is not merged: some microseconds for each.
+// TopicEvents counts a topic's events. Each unmerged segment costs a few microseconds.
 func (ix *Index) TopicEvents(topic []byte) (uint64, error) {
 	v := ix.view.Load()
 	var n uint64
@@ -57,8 +57,8 @@ func (ix *Index) TopicEvents(topic []byte) (uint64, error) {
 	return n, nil
 }
 
-// Streams lists a topic's streams in the order of their keys: those that begin with prefix and, when hasAfter is set, come after
-// a key; at most limit, and whether there are more. It asks every segment that may have the topic.
+// Streams returns up to limit streams of a topic in key order, and whether there are more. It includes only keys that
+// start with prefix and, if hasAfter is set, sort after after. It searches every segment that may contain the topic.
 func (ix *Index) Streams(topic, prefix, after []byte, hasAfter bool, limit int) ([]StreamHead, bool, error) {
 	if limit <= 0 {
 		return nil, false, nil
@@ -90,7 +90,7 @@ func (q *listQuery) wants(key []byte) bool {
 	return bytes.HasPrefix(key, q.prefix) && (!q.hasAfter || bytes.Compare(key, q.after) > 0)
 }
 
-// start is the least key that could be wanted.
+// start returns the lowest key that can match.
 func (q *listQuery) start() []byte {
 	if q.hasAfter && bytes.Compare(q.after, q.prefix) >= 0 {
 		return append(slices.Clone(q.after), 0)
@@ -98,7 +98,8 @@ func (q *listQuery) start() []byte {
 	return q.prefix
 }
 
-// list merges the lists of all segments, each cut to the limit: the least keys of all are among the least of each.
+// list merges the lists of all segments. Each can be cut to the limit, because the lowest keys overall are among the
+// lowest keys of each.
 func (ix *Index) list(q *listQuery) ([]StreamHead, error) {
 	v := ix.view.Load()
 	var all []StreamHead
@@ -115,7 +116,7 @@ func (ix *Index) list(q *listQuery) ([]StreamHead, error) {
 	defer c.release()
 	for u := v.withTopic(q.topic, 0, false); !u.none(); u = v.withTopic(q.topic, u.number()+1, false) {
 		if u.sealed == nil {
-			continue // it was asked first
+			continue // active tables were listed above
 		}
 		some, err := c.list(u.sealed, q)
 		if err != nil {
@@ -126,7 +127,7 @@ func (ix *Index) list(q *listQuery) ([]StreamHead, error) {
 	return all, nil
 }
 
-// merge joins two sorted lists, keeps the newer head of a stream in both, and cuts to the limit.
+// merge merges two sorted lists up to the limit. For a stream in both, it keeps the newer head.
 func (q *listQuery) merge(a, b []StreamHead) []StreamHead {
 	if len(a) == 0 || len(b) == 0 {
 		return append(a, b...)
@@ -158,7 +159,7 @@ func (q *listQuery) merge(a, b []StreamHead) []StreamHead {
 	return out
 }
 
-// list gives a segment's wanted streams.
+// list returns a segment's matching streams.
 func (c *cursor) list(s *segment, q *listQuery) ([]StreamHead, error) {
 	var out []StreamHead
 	err := c.walk(s, q, func(e *streamEntry) bool {
@@ -169,7 +170,7 @@ func (c *cursor) list(s *segment, q *listQuery) ([]StreamHead, error) {
 	return out, err
 }
 
-// walk calls f with a segment's wanted streams, in the order of their keys, until f returns false. f must not move the cursor.
+// walk calls f for a segment's matching streams in key order, until f returns false. f must not move the cursor.
 func (c *cursor) walk(s *segment, q *listQuery, f func(*streamEntry) bool) error {
 	prefix := appendStreamKey(nil, s.Segment, q.topic, nil)
 	for ok := c.it.SeekGE(appendStreamKey(nil, s.Segment, q.topic, q.start())); ok; ok = c.it.Next() {
@@ -194,10 +195,10 @@ func (c *cursor) walk(s *segment, q *listQuery, f func(*streamEntry) bool) error
 	return c.failed(c.it.Error())
 }
 
-// listSlice is how many streams are looked at under one lock.
+// listSlice is the number of streams examined per lock acquisition.
 const listSlice = 1024
 
-// list gives a table's wanted streams, sorted. It keeps twice the limit at most.
+// list returns a table's matching streams in key order. It holds at most twice the limit in memory.
 func (t *table) list(q *listQuery) []StreamHead {
 	l := tableList{q: q}
 	for at, more := uint32(0), true; more; at += listSlice {
@@ -222,11 +223,11 @@ func (t *table) listSome(l *tableList, at uint32) bool {
 	return true
 }
 
-// tableList gathers the least keys of a table, which has them in no order.
+// tableList collects the lowest keys of a table, whose streams are unordered.
 type tableList struct {
 	q     *listQuery
 	out   []StreamHead
-	bound []byte // once there are enough: the greatest key that may still matter
+	bound []byte // the highest key that can still be included, once the limit is reached
 }
 
 func (l *tableList) offer(key []byte, h Head) {

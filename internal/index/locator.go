@@ -2,26 +2,27 @@ package index
 
 import "sort"
 
-// locator finds the segments that may hold a stream. In those under a merged table it knows which do, by one look-up
-// for all of them.
+// locator finds the segments that may contain a stream. For the segments under a merged table, one lookup gives the
+// exact set.
 type locator struct {
 	ix         *Index
 	hash       uint64
 	topic, key []byte
-	states     bool // only those streams matter that have carried states
+	states     bool // ignore the stream unless it has snapshots
 
-	id streamID // zero until it is needed
-	of *merged  // whose answer is kept
+	id streamID // computed on first use
+	of *merged  // the table that mergedStream was read from
 	mergedStream
 }
 
-// anew is the same for another who asks.
+// fresh returns a copy without the cached result, for use by another iterator.
 func (h locator) anew() locator {
 	h.of, h.mergedStream = nil, mergedStream{}
 	return h
 }
 
-// unit returns the first segment at or after a number that may hold the stream; backwards the last one at or before it.
+// nextSegment returns the first segment at or after number that may contain the stream or, backward, the last one at or
+// before it.
 func (h *locator) unit(v *view, number uint64, backwards bool) (unit, error) {
 	s, err := h.sealed(v, number, backwards)
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment >= number })
@@ -31,7 +32,7 @@ func (h *locator) unit(v *view, number uint64, backwards bool) (unit, error) {
 	return pick(s, at(v.active, j), backwards), err
 }
 
-// sealed does the same among the ingested segments, without those that have a table in memory.
+// sealed is like nextSegment for the ingested segments that have no active table.
 func (h *locator) sealed(v *view, number uint64, backwards bool) (*segment, error) {
 	i, step := sort.Search(len(v.sealed), func(i int) bool { return v.sealed[i].Segment >= number }), 1
 	if backwards {
@@ -57,8 +58,8 @@ func (h *locator) sealed(v *view, number uint64, backwards bool) (*segment, erro
 	return nil, nil
 }
 
-// under looks into the merged table that covers a segment: for the next one that holds the stream, or else, without ok,
-// where the table ends.
+// nextInMerged consults the merged table that covers segment i. It returns the next segment that contains the stream
+// or, with ok false, the first segment beyond the table.
 func (h *locator) under(v *view, i int, backwards bool) (next int, ok bool, err error) {
 	first, m := -v.lost, v.merged[0]
 	for k := 1; i >= first+len(m.covers); k++ {

@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// mapFile maps a file into memory, so that what is in the page cache is read without a system call; nil where that
-// cannot be.
+// mapFile maps a file into memory, so that cached pages are read without a system call. It returns nil if the file
+// cannot be mapped.
 func mapFile(f vfs.File, size int64) []byte {
 	fd := f.Fd()
 	if fd == vfs.InvalidFd || int64(int(size)) != size {

@@ -3,35 +3,38 @@ package index
 import "encoding/binary"
 
 const (
-	// markVersion is the version of a table's layout. A table of another version is built again.
+	// markVersion is the version of the table format. A table of another version is rebuilt.
 	markVersion = 4
-	// compactedMark is the same with more in the mark, where the segment was compacted or has removals: older versions build such a table again.
+	// compactedMark is the version for segments that were compacted or contain removal records. Its mark has more
+	// fields. Older releases rebuild such a table.
 	compactedMark = 5
 )
 
-// SegmentMark says what an ingested segment holds. Without events the offsets and times are zero.
+// SegmentMark summarizes an ingested segment. The offsets and times are zero if it has no events.
 type SegmentMark struct {
-	// Segment is the segment's first entry.
+	// Segment is the index of the segment's first entry.
 	Segment                 uint64
 	FirstOffset, LastOffset uint64
-	// Events is LastOffset - FirstOffset + 1 unless some were dropped from the segment.
+	// Events is LastOffset - FirstOffset + 1, unless events were removed from the segment.
 	Events uint64
-	// FirstTime and LastTime are recorded times in nanoseconds since 1970 UTC.
+	// FirstTime and LastTime are recorded times in Unix nanoseconds.
 	FirstTime, LastTime int64
 	Past
 }
 
-// Past is what a segment's mark says of what was removed, from it or by it.
+// Past is the part of a segment's mark that describes its compaction and its removal records.
 type Past struct {
-	// Generation is that of the segment's file when it was compacted, and then EndOffset and EndTime are those of the newest event that it ever had.
+	// Generation is the generation of the segment file if it was compacted. EndOffset and EndTime then describe the
+	// newest event that the segment ever contained.
 	Generation uint64
 	EndOffset  uint64
 	EndTime    int64
-	// Removal is the entry of the newest removal in the segment; 0: there is none.
+	// Removal is the entry of the segment's newest removal record, or 0 if there is none.
 	Removal uint64
 }
 
-// End gives offset and recorded time of the newest event that the segment ever had; zero without any.
+// End returns the offset and recorded time of the newest event that the segment ever contained, or zeros if there was
+// none.
 func (m *SegmentMark) End() (offset uint64, time int64) {
 	if m.Generation > 0 {
 		return m.EndOffset, m.EndTime
@@ -39,16 +42,16 @@ func (m *SegmentMark) End() (offset uint64, time int64) {
 	return m.LastOffset, m.LastTime
 }
 
-// layout is what is needed to read a table.
+// layout holds the parameters that are needed to read a table.
 type layout struct {
 	SegmentMark
 	idBits, idWidth uint8
 	ids             uint64
 	streams         uint64
 	filterBlocks    uint32
-	states          uint64 // carried states
+	states          uint64 // number of snapshots
 	terms           uint64
-	untold          uint64 // from how many offsets before the end on events have no terms; 0: all have
+	untold          uint64 // number of trailing offsets whose terms are not indexed
 }
 
 func (l *layout) append(dst []byte) []byte {

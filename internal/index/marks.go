@@ -10,21 +10,21 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// The file repeats the marks of the ingested tables, so that an index opens without a look into each. It is written when the index is closed and now and then
-// before; of tables that it does not know, or that are others by now, the marks are read.
+// The marks file caches the marks of the ingested tables, so that Open does not have to read each table. It is written
+// on Close and periodically. Open reads the marks of tables that are missing from the file or have been replaced.
 const (
 	marksName  = "marks"
 	marksMagic = "gstamks1"
-	// marksAfter is for how many changes the file is written anew.
+	// marksSaveChanges is the number of changes after which the file is rewritten.
 	marksAfter = 256
 )
 
-// tableID names a table that was ingested: Pebble gives no number twice.
+// tableID identifies an ingested table. Pebble never reuses a file number.
 type tableID struct{ number, size uint64 }
 
 func idOf(t *pebble.SSTableInfo) tableID { return tableID{uint64(t.FileNum), t.Size} }
 
-// ingestedTables calls f with every table that Pebble has, in the order of the segments.
+// ingestedTables calls f for every table in Pebble, in segment order.
 func (ix *Index) ingestedTables(f func(id tableID, segment uint64) error) error {
 	levels, err := ix.db.SSTables()
 	if err != nil {
@@ -44,7 +44,8 @@ func (ix *Index) ingestedTables(f func(id tableID, segment uint64) error) error 
 	return nil
 }
 
-// saveMarks writes the file if so much has changed since it was written last. Without it the next start takes longer.
+// saveMarks writes the marks file if there have been at least after changes since the last write. A failure only slows
+// the next start.
 func (ix *Index) saveMarks(after uint64) {
 	version := ix.version.Load()
 	if ix.o.ReadOnly || ix.damaged.Load() || version-ix.saved < after {
@@ -81,7 +82,7 @@ func (ix *Index) writeMarks(b []byte) error {
 	return ix.fs.Rename(path+".tmp", path)
 }
 
-// savedMarks reads the file; what is wrong with it does not matter.
+// savedMarks reads the marks file. It ignores errors, because the file is only a cache.
 func (ix *Index) savedMarks() map[tableID]*segment {
 	all := map[tableID]*segment{}
 	b, err := readAll(ix.fs, ix.fs.PathJoin(ix.o.Dir, marksName))
@@ -99,7 +100,8 @@ func (ix *Index) savedMarks() map[tableID]*segment {
 	return all
 }
 
-// dropMarks removes the file where there are no tables: a folder that was emptied in part begins to number them anew.
+// dropMarks removes the marks file from an index without tables. If the directory was partly emptied, Pebble restarts
+// its file numbers.
 func (ix *Index) dropMarks() error {
 	err := ix.fs.Remove(ix.fs.PathJoin(ix.o.Dir, marksName))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -11,27 +11,28 @@ import (
 )
 
 const (
-	// mergeWidth is how many tables of similar size are merged into one. So there are at most 3 of each size, and what
-	// a segment holds is written log₄ n times in a log of n segments.
+	// mergeWidth is the number of tables of similar size that are merged into one. There are therefore at most 3 of
+	// each size, and a segment's data is written log₄ n times in a log of n segments.
 	mergeWidth = 4
-	// mergeAtOnce bounds how many are, where an index without merged tables catches up: each is read through a buffer.
+	// maxMergeInputs limits the inputs of one merge when an index without merged tables catches up, because each needs
+	// a read buffer.
 	mergeAtOnce = 16
 	mergedExt   = ".merged"
 	mergedTmp   = mergedExt + ".tmp"
 )
 
-// mergeJob is what to merge: segments that are in no merged table yet, or merged tables.
+// mergeJob describes the inputs of a merge: either unmerged segments or merged tables.
 type mergeJob struct {
-	from     int // of the first segment among the ingested ones
+	from     int // position of the first segment in view.sealed
 	segments []*segment
-	at       int // of the first table among the merged ones
+	at       int // position of the first table in view.merged
 	tables   []*merged
-	lost     int // of the first one's segments
+	lost     int // dropped segments under the first table
 	front    uint64
 }
 
-// toMerge returns the next job; false when there is none. Segments come first: until they are merged, each has to be
-// asked.
+// toMerge returns the next merge job, or false if there is none. Unmerged segments have priority, because lookups must
+// check each of them.
 func (v *view) toMerge(width int) (mergeJob, bool) {
 	next := v.sealed[v.covered:]
 	inMemory := func(s *segment) bool { return v.table(s.Segment) != nil }
@@ -54,8 +55,8 @@ func (v *view) toMerge(width int) (mergeJob, bool) {
 	return mergeJob{}, false
 }
 
-// similar returns the first tables as far as their sizes are similar. When most streams are in each of them, a table
-// over many segments is hardly larger than one over a few.
+// similar returns the leading tables that have similar sizes. It goes by size rather than segment count: if most
+// streams occur in every segment, a table over many segments is barely larger than one over a few.
 func similar(tables []*merged) []*merged {
 	least, most := tables[0].size, tables[0].size
 	for i, m := range tables {
@@ -66,11 +67,11 @@ func similar(tables []*merged) []*merged {
 	return tables
 }
 
-// Merge merges some tables into a larger one, and reports whether there was anything to do: then there may be more. It
-// runs beside everything else, one at a time; it ends early when stop is closed. Without it the index answers the same,
-// the slower the longer the log is.
+// Merge performs one merge and reports whether it found work, in which case there may be more. It may run concurrently
+// with other methods, but not with itself, and returns early when stop is closed. Merging does not affect results, but
+// without it lookups get slower as the log grows.
 //
-// It fails with NoSpace when the disk has no room for it, and with Corrupt when what it reads is damaged.
+// It returns errs.NoSpace if the disk is too full and errs.Corrupt if an input is corrupt.
 func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 	ix.saveMarks(marksAfter)
 	if ix.dropWorn() {
@@ -99,13 +100,13 @@ func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 		return true, errors.Join(m.file.Close(), ix.fs.Remove(path))
 	}
 	for _, old := range job.tables {
-		_ = ix.fs.Remove(old.path) // whoever reads it has it open; if it stays, the next Open removes it
+		_ = ix.fs.Remove(old.path) // readers have it open; if this fails, the next Open removes it
 	}
 	return true, ix.fitFilters()
 }
 
-// dropWorn gives up the merged tables from the first on of which half of the segments were compacted since: by now they name many segments in which a stream
-// no longer is. They are made anew.
+// dropOutdated discards the first merged table in which half of the segments have since been compacted, and all later
+// ones. Such a table points to many segments that no longer contain the stream. Later merges rebuild them.
 func (ix *Index) dropWorn() bool {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -113,7 +114,7 @@ func (ix *Index) dropWorn() bool {
 	for i, worn := range v.worn {
 		if worn > 0 && 2*worn >= v.under(i) {
 			for _, m := range v.merged[i:] {
-				_ = ix.fs.Remove(m.path) // as of those that were merged further
+				_ = ix.fs.Remove(m.path) // best effort, as in Merge
 			}
 			ix.view.Store(v.changed(v.sealed, v.active, v.merged[:i:i]))
 			return true
@@ -122,7 +123,7 @@ func (ix *Index) dropWorn() bool {
 	return false
 }
 
-// checkSpace refuses to fill the disk.
+// checkSpace returns an error if the merge could fill the disk.
 func (ix *Index) checkSpace(job mergeJob) error {
 	need := uint64(spareBytes)
 	for _, m := range job.tables {
@@ -140,7 +141,7 @@ func (ix *Index) checkSpace(job mergeJob) error {
 	return nil
 }
 
-// install puts a merged table in the place of what it was made of, unless that has been replaced meanwhile.
+// install replaces a merge's inputs with its result. It returns false if the inputs have changed in the meantime.
 func (ix *Index) install(m *merged, job mergeJob) bool {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -157,9 +158,8 @@ func (ix *Index) install(m *merged, job mergeJob) bool {
 	return true
 }
 
-// findMerged opens the merged tables that cover the ingested segments from the first on, the widest of each, and
-// removes the others: what was merged further before a crash, what never got whole, and what belongs to segments that
-// are no longer the same.
+// findMerged opens the widest merged tables that cover the ingested segments from the first on. It removes the others:
+// inputs of a merge that completed before a crash, incomplete files, and tables over segments that have changed.
 func (ix *Index) findMerged(sealed []*segment) ([]*merged, error) {
 	names, err := ix.fs.List(ix.o.Dir)
 	if err != nil {

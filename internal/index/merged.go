@@ -12,20 +12,20 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// merged is a table over the streams of some neighbouring ingested segments: where each ends there, and which of the
-// segments hold it. So a stream is looked for in a few tables however many segments there are, and what a look-up costs
-// does not depend on what is cached. It is immutable; DESIGN.md has its format.
+// mergedTable summarizes the streams of adjacent ingested segments: each stream's head and the segments that contain
+// it. A lookup therefore checks only a few tables, regardless of the number of segments and of the cache state. A
+// merged table is immutable. DESIGN.md describes its format.
 type merged struct {
 	path string
 	file vfs.File
 	size int64
 	mergedMark
-	data    []byte // the file, mapped; nil where that cannot be
+	data    []byte // the memory-mapped file; nil if it cannot be mapped
 	buffers sync.Pool
 }
 
-// streamID is what a merged table knows a stream by, instead of its names: 128 bits of SHA-256, so that not even
-// somebody who wants to finds two streams with one.
+// streamID identifies a stream in a merged table in place of its topic and key. It is 128 bits of SHA-256, so that even
+// an attacker cannot construct a collision.
 type streamID struct{ hi, lo uint64 }
 
 func identify(topic, key []byte) streamID {
@@ -36,12 +36,12 @@ func identify(topic, key []byte) streamID {
 
 func (id streamID) less(o streamID) bool { return id.hi < o.hi || id.hi == o.hi && id.lo < o.lo }
 
-// mergedStream is what a merged table says of a stream.
+// mergedStream is a merged table's entry for a stream.
 type mergedStream struct {
 	id     streamID
-	head   Head     // revision 0: it has no events there
-	states bool     // it has carried states there
-	in     []uint32 // the segments that hold events or states of it, ascending, counted from the table's first
+	head   Head     // revision 0 if it has no events in these segments
+	states bool     // it has snapshots in these segments
+	in     []uint32 // segments with its events or snapshots, ascending, relative to the table's first
 }
 
 func (h *mergedStream) append(dst []byte) []byte {
@@ -67,7 +67,7 @@ func readID(b []byte) streamID {
 	return streamID{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}
 }
 
-// decode reads what follows the id and the length.
+// decode decodes the part of an entry that follows the ID and the length.
 func (h *mergedStream) decode(body []byte) error {
 	in := input{b: body}
 	tag := in.uvarint()
@@ -79,16 +79,16 @@ func (h *mergedStream) decode(body []byte) error {
 	return in.err()
 }
 
-// A line is what a look-up reads first: a Bloom filter over the streams of one bucket, and where the bucket is. The
-// highest bits of the id choose it.
+// A line is the cache-line-sized record that a lookup reads first. It holds the location of one bucket and a Bloom
+// filter over the bucket's streams. The high bits of the stream ID select the line.
 const (
 	lineBytes   = 64
-	lineStreams = 38 // on average
-	lineFilter  = 12 // the filter is from here to the checksum, 10 bits for a stream
+	lineStreams = 38 // average streams per line
+	lineFilter  = 12 // offset of the filter, which extends to the checksum; 10 bits per stream
 	lineSum     = lineBytes - 4
 	lineBits    = (lineSum - lineFilter) * 8
 	lineProbes  = 6
-	// bucketBits is how many bits of a line's first word say where the bucket begins; the others are its length.
+	// bucketAt is the number of bits in a line's first word that hold the bucket's offset. The others hold its length.
 	bucketAt = 40
 )
 
@@ -96,7 +96,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func lineOf(id streamID, lines uint32) uint32 { return uint32((id.hi >> 32) * uint64(lines) >> 32) }
 
-// probes calls f with the bits of the filter that stand for a stream, until f returns false.
+// probes calls f with each of the stream's filter bits, and reports whether f returned true for all.
 func (id streamID) probes(f func(at uint64) bool) bool {
 	for i := range lineProbes {
 		if !f(lineFilter*8 + (id.lo>>(9*i)&511)*lineBits>>9) {
@@ -114,11 +114,11 @@ func lineSound(line []byte) bool {
 	return crc32.Checksum(line[:lineSum], castagnoli) == binary.LittleEndian.Uint32(line[lineSum:])
 }
 
-// readBuffers is what a look-up reads into where the file is not mapped.
+// readBuffers holds the buffers for a lookup in a file that is not mapped.
 type readBuffers struct{ line, bucket []byte }
 
-// find looks for a stream: one line, and its bucket if the stream is likely there. The file stays readable as long as
-// anybody holds the table, though another may have replaced it.
+// find looks up a stream by reading one line and, if the filter matches, its bucket. The file remains readable as long
+// as the table is referenced, even after it has been replaced.
 func (m *merged) find(id streamID, h *mergedStream) (ok bool, err error) {
 	if m.lines == 0 {
 		return false, nil
@@ -156,7 +156,7 @@ func (m *merged) find(id streamID, h *mergedStream) (ok bool, err error) {
 	return h.find(id, bucket)
 }
 
-// find looks for a stream in a bucket.
+// find looks up a stream in a bucket.
 func (h *mergedStream) find(id streamID, bucket []byte) (bool, error) {
 	in := input{b: bucket}
 	for len(in.b) > idBytes {
@@ -170,7 +170,7 @@ func (h *mergedStream) find(id streamID, bucket []byte) (bool, error) {
 	return false, in.err()
 }
 
-// read returns a part of the file, in buf unless the file is mapped.
+// read returns a part of the file. It uses buf unless the file is mapped.
 func (m *merged) read(at int64, n int, buf *[]byte) ([]byte, error) {
 	if m.data != nil {
 		return m.data[at : at+int64(n)], nil
@@ -180,7 +180,7 @@ func (m *merged) read(at int64, n int, buf *[]byte) ([]byte, error) {
 	return *buf, err
 }
 
-// unreadable makes an error of a mapped page that the disk does not give.
+// recoverFault converts a fault on a mapped page, caused by an I/O error, into an error.
 func unreadable(err *error) {
 	switch r := recover().(type) {
 	case nil:
@@ -191,7 +191,7 @@ func unreadable(err *error) {
 	}
 }
 
-// bucketIn returns where a line's bucket is.
+// bucketIn returns the offset and length of a line's bucket.
 func bucketIn(line []byte) (at int64, n int) {
 	w := binary.LittleEndian.Uint64(line)
 	return int64(w & (1<<bucketAt - 1)), int(w >> bucketAt)

@@ -10,20 +10,20 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// mergedMark stands at the end of a merged table: what it covers, and where its parts are.
+// mergedMark is the footer of a merged table. It lists the covered segments and locates the table's parts.
 type mergedMark struct {
 	covers  []SegmentMark
 	streams uint64
 	lines   uint32
-	linesAt int64             // the buckets are before
-	topics  map[string]uint64 // events of each
+	linesAt int64             // offset of the lines, which follow the buckets
+	topics  map[string]uint64 // events per topic
 }
 
-// mergedMagic ends the file; its last digit is the version. A table of another version is merged again.
+// mergedMagic ends the file, and its last digit is the version. A table of another version is rebuilt.
 const (
 	mergedMagic = "gstamrg1"
 	markTail    = 4 + 4 + len(mergedMagic) // length and checksum of the mark
-	// compactedMagic ends one over segments of which some were compacted: the mark says by what each was.
+	// compactedMagic ends a table that covers compacted segments. Its mark includes each segment's generation.
 	compactedMagic = "gstamrg2"
 )
 
@@ -75,7 +75,7 @@ func (m *mergedMark) decode(b []byte, magic string) error {
 
 var errNotMerged = errors.New("merged table is incomplete or has an unsupported version")
 
-// openMerged opens a merged table and reads its mark; the rest is verified as it is read.
+// openMerged opens a merged table and reads its mark. The rest is verified when it is read.
 func openMerged(fs vfs.FS, path string) (*merged, error) {
 	f, err := fs.Open(path, vfs.RandomReadsOption)
 	if err != nil {
@@ -88,7 +88,7 @@ func openMerged(fs vfs.FS, path string) (*merged, error) {
 	if m.data = mapFile(f, m.size); m.data != nil {
 		runtime.AddCleanup(m, unmapFile, m.data)
 	}
-	_ = f.Prefetch(m.linesAt, m.lineBytes()) // what every look-up reads; without it the first ones wait for the disk
+	_ = f.Prefetch(m.linesAt, m.lineBytes()) // every lookup reads a line; keep the first ones from waiting for the disk
 	return m, nil
 }
 
@@ -126,7 +126,7 @@ func (m *merged) readMark() error {
 
 func (m *mergedMark) last() *SegmentMark { return &m.covers[len(m.covers)-1] }
 
-// lastTime is when the newest event was recorded; segments without events have no times.
+// lastTime returns the recorded time of the newest event. Segments without events have no times.
 func (m *mergedMark) lastTime() (t int64) {
 	for i := range m.covers {
 		t = max(t, m.covers[i].LastTime)
@@ -134,7 +134,7 @@ func (m *mergedMark) lastTime() (t int64) {
 	return t
 }
 
-// before is how many of the segments under the table come before one.
+// before returns the number of covered segments that precede segment.
 func (m *mergedMark) before(segment uint64) int {
 	n := slices.IndexFunc(m.covers, func(s SegmentMark) bool { return s.Segment >= segment })
 	if n < 0 {
@@ -143,21 +143,22 @@ func (m *mergedMark) before(segment uint64) int {
 	return n
 }
 
-// matches reports whether these segments begin with those that the table was made of, but for the first ones, which were dropped since. Some may have been
-// compacted.
+// matches reports whether sealed starts with the segments that the table was built from, ignoring the first dropped
+// ones. Segments may have been compacted since.
 func (m *merged) matches(sealed []*segment, lost int) bool {
 	same := func(c SegmentMark, s *segment) bool {
 		if c.Generation != s.Generation {
 			return c.Segment == s.Segment
 		}
-		c.Past = s.Past // the rest of which it does not keep
+		c.Past = s.Past // the table stores only the generation
 		return c == s.SegmentMark
 	}
 	covers := m.covers[lost:]
 	return len(covers) > 0 && len(covers) <= len(sealed) && slices.EqualFunc(covers, sealed[:len(covers)], same)
 }
 
-// outdated counts the segments that were compacted since the table was made. These are the last ones under it, all that are left.
+// outdated counts the segments that were compacted after the table was built. under lists the table's retained
+// segments, which are its last ones.
 func (m *merged) outdated(under []*segment) (n int) {
 	covers := m.covers[len(m.covers)-len(under):]
 	for i, s := range under {

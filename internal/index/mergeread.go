@@ -9,13 +9,13 @@ import (
 	"slices"
 )
 
-// mergeSource walks the streams of a table that is merged, in the order of their ids.
+// mergeSource iterates over the streams of one merge input in ID order.
 type mergeSource struct {
-	place uint32 // of its first segment in the table that is written
-	lost  uint32 // how many of its segments were dropped, before the offset front
+	place uint32 // position of its first segment in the output table
+	lost  uint32 // number of its segments that were dropped; they end before offset front
 	front uint64
 	in    input
-	more  func() ([]byte, error) // the next part; nil when there was but one
+	more  func() ([]byte, error) // returns the next chunk; nil if there is only one
 	at    mergedStream
 	ended bool
 }
@@ -53,7 +53,7 @@ func (s *mergeSource) read() error {
 	return s.at.decode(body)
 }
 
-// forget takes out what the first segments of a table had of a stream; false when nothing is left of it.
+// forget removes the first dropped segments from a stream's entry. It returns false if no segment remains.
 func (h *mergedStream) forget(lost uint32, front uint64) bool {
 	n := 0
 	for _, i := range h.in {
@@ -68,7 +68,7 @@ func (h *mergedStream) forget(lost uint32, front uint64) bool {
 	return n > 0
 }
 
-// join returns the next stream, as all tables together have it; false at the end.
+// join combines the entries of all inputs for the next stream into h. It returns false at the end.
 func join(from []*mergeSource, h *mergedStream) (bool, error) {
 	var least *mergeSource
 	for _, s := range from {
@@ -98,7 +98,7 @@ func join(from []*mergeSource, h *mergedStream) (bool, error) {
 	return true, nil
 }
 
-// buckets returns a merged table's buckets one after the other, each held against its checksum.
+// buckets returns an iterator over a merged table's buckets that verifies each checksum.
 func (m *merged) buckets() func() ([]byte, error) {
 	lines := bufio.NewReaderSize(io.NewSectionReader(m.file, m.linesAt, m.lineBytes()), mergeBuffer/8)
 	all := bufio.NewReaderSize(io.NewSectionReader(m.file, 0, m.linesAt), mergeBuffer)
@@ -123,7 +123,7 @@ func (m *merged) buckets() func() ([]byte, error) {
 	}
 }
 
-// notEOF tells a failure of the disk from an end that comes too early.
+// notEOF returns err if it is an I/O error, and nil if it only means that the file ended.
 func notEOF(err error) error {
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		return nil
@@ -131,10 +131,10 @@ func notEOF(err error) error {
 	return err
 }
 
-// held is a stream of a segment before it is sorted. Revision 0 stands for carried states.
+// unsortedStream is a segment's stream before sorting. Revision 0 denotes snapshots.
 type held struct{ lo, revision, offset uint64 }
 
-// sortedByID reads the streams of a segment, sorts them by their ids, and adds up its topics.
+// sortedByID returns a segment's encoded streams in ID order and adds its event counts to topics.
 func (c *cursor) sortedByID(s *segment, topics map[string]uint64) ([]byte, error) {
 	if err := c.eachTopic(s, func(name []byte, events uint64) { topics[string(name)] += events }); err != nil {
 		return nil, err
@@ -175,7 +175,7 @@ func (c *cursor) sortedByID(s *segment, topics map[string]uint64) ([]byte, error
 	return out, nil
 }
 
-// eachTopic calls f with a segment's topics.
+// eachTopic calls f for each topic of a segment.
 func (c *cursor) eachTopic(s *segment, f func(name []byte, events uint64)) error {
 	prefix := appendKey(nil, s.Segment, kindTopic)
 	for ok := c.it.SeekGE(prefix); ok; ok = c.it.Next() {
@@ -193,7 +193,7 @@ func (c *cursor) eachTopic(s *segment, f func(name []byte, events uint64)) error
 	return c.failed(c.it.Error())
 }
 
-// eachState calls f with the streams that have carried states in a segment, perhaps several times.
+// eachState calls f for each stream that has snapshots in a segment, possibly more than once.
 func (c *cursor) eachState(s *segment, f func(topic, key []byte)) error {
 	if s.states == 0 {
 		return nil

@@ -13,11 +13,12 @@ import (
 
 const (
 	mergeBuffer = 256 << 10
-	// syncEvery spreads what a large table writes over time, so that the log's own syncs do not wait for all of it.
+	// syncIntervalBytes spreads the writeback of a large table over time, so that the log's fsyncs do not wait for all
+	// of it.
 	syncEvery = 1 << 20
-	// stopEvery is how many streams are merged between two looks at whether to stop.
+	// stopCheckInterval is the number of streams that are merged between checks of the stop channel.
 	stopEvery = 4096
-	// mergedStreamBytes is about what a stream takes in a merged table.
+	// mergedStreamBytes is the approximate size of a stream in a merged table.
 	mergedStreamBytes = 32
 )
 
@@ -32,7 +33,7 @@ func (w *mergeWriter) stopped() error {
 	}
 }
 
-// writeMerged writes beside the file, syncs, and renames: a crash leaves the old state or the new one.
+// writeMerged writes a temporary file, syncs it and renames it, so a crash leaves either the old or the new state.
 func (ix *Index) writeMerged(stop <-chan struct{}, path string, job mergeJob) error {
 	tmp := path + ".tmp"
 	f, err := ix.fs.Create(tmp, writes)
@@ -55,8 +56,8 @@ func (ix *Index) writeMerged(stop <-chan struct{}, path string, job mergeJob) er
 	return syncDir(ix.fs, ix.o.Dir)
 }
 
-// mergeWriter writes a merged table: the streams in the order of their ids, then the lines, whose number depends on how
-// many streams there are, then the mark. It holds none of them in memory.
+// mergeWriter writes a merged table: the streams in ID order, then the lines, whose number depends on the stream count,
+// then the mark. It does not hold the streams or lines in memory.
 type mergeWriter struct {
 	ix   *Index
 	stop <-chan struct{}
@@ -85,7 +86,7 @@ func (w *mergeWriter) write(job mergeJob) error {
 	return w.buf.Flush()
 }
 
-// sources returns what is merged, oldest first, and adds up the topics.
+// sources returns the merge inputs, oldest first, and sums their topic counts.
 func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 	w.mark.topics = map[string]uint64{}
 	var from []*mergeSource
@@ -124,7 +125,8 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 	return from, nil
 }
 
-// addTopics adds up the topics of a merged table; anew, when it has lost segments or some were compacted since.
+// addTopics adds a merged table's topic counts. With recount set it reads them from the segments, which is necessary
+// after some were dropped or compacted.
 func (w *mergeWriter) addTopics(c *cursor, m *merged, left []*segment, anew bool) error {
 	if !anew {
 		for name, n := range m.topics {
@@ -170,7 +172,7 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 	}
 }
 
-// lines reads back what was written, which is in the page cache, and writes the line of each bucket.
+// lines rereads the streams, which are in the page cache, and writes the line for each bucket.
 func (w *mergeWriter) lines() error {
 	f, err := w.ix.fs.Open(w.path)
 	if err != nil {
@@ -205,7 +207,7 @@ func (w *mergeWriter) lines() error {
 	return nil
 }
 
-// readBucket reads the streams of a line, and puts them into its filter.
+// readBucket reads the streams of one line and adds them to its filter.
 func readBucket(in *bufio.Reader, bucket []byte, line, lines uint32, filter *[lineBytes]byte) ([]byte, error) {
 	for {
 		head, err := in.Peek(idBytes + binary.MaxVarintLen32)

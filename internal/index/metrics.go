@@ -1,22 +1,22 @@
 package index
 
-// Metrics is what the index holds and takes now.
+// Metrics describes the index's current size and activity.
 type Metrics struct {
-	// Segments are ingested; Tables are in memory.
+	// Segments counts the ingested segments and Tables the active tables.
 	Segments, Tables int
-	// ActiveEvents and ActiveStreams are in memory.
+	// ActiveEvents and ActiveStreams count the contents of the active tables.
 	ActiveEvents, ActiveStreams uint64
-	// DiskBytes is what the ingested tables take.
+	// DiskBytes is the disk usage of the ingested and merged tables.
 	DiskBytes int64
-	// HeadsBytes, FilterBytes, IDWindowBytes and BlockCacheBytes are memory in use.
+	// HeadsBytes, FilterBytes, IDWindowBytes and BlockCacheBytes are the current memory usage.
 	HeadsBytes, FilterBytes, IDWindowBytes, BlockCacheBytes int64
-	// HeadHits and HeadMisses count look-ups of SealedHead since the start.
+	// HeadHits and HeadMisses count the head cache lookups by SealedHead since Open.
 	HeadHits, HeadMisses uint64
-	// BlockHits and BlockMisses count blocks of tables that were looked for in the block cache since the start.
+	// BlockHits and BlockMisses count the block cache lookups since Open.
 	BlockHits, BlockMisses uint64
 }
 
-// Metrics reads all counters.
+// Metrics returns the current metrics.
 func (ix *Index) Metrics() Metrics {
 	v := ix.view.Load()
 	blocks := ix.cache.Metrics()
@@ -35,7 +35,7 @@ func (ix *Index) Metrics() Metrics {
 	return m
 }
 
-// Bytes is what the ingested tables take on disk.
+// Bytes returns the disk usage of the ingested and merged tables.
 func (ix *Index) Bytes() int64 {
 	n := int64(ix.db.Metrics().Total().TablesSize)
 	for _, m := range ix.view.Load().merged {

@@ -2,8 +2,8 @@ package index
 
 import "sort"
 
-// LocateNear tells where the first event at or after an offset is, or backwards the last one at or before it: segments that were compacted lack some. It
-// fails with NotFound when there is none.
+// LocateNear returns the location of the first event at or after an offset or, backward, the last one at or before it.
+// Use it when compaction may have removed the event. It returns errs.NotFound if there is no such event.
 func (ix *Index) LocateNear(offset uint64, backwards bool) (Loc, error) {
 	v := ix.view.Load()
 	u := v.holding(offset)
@@ -62,7 +62,7 @@ func (t *table) near(offset uint64, backwards bool) (place, bool) {
 	defer t.runlock(t.rlock())
 	n, i := t.rows.len(), t.atOffset(offset)
 	if backwards && (i == n || t.base+uint64(t.rows.at(i).offset) > offset) {
-		i-- // below zero when there is none
+		i-- // wraps around if there is none
 	}
 	if i >= n {
 		return place{}, false

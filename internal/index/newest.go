@@ -2,7 +2,8 @@ package index
 
 import "slices"
 
-// NewestBut gives the offset of the newest event, up to one, that is in none of some topics; 0 when there is none. It reads no segment before the one that has it.
+// NewestBut returns the offset of the newest event, at or before last, that is in none of the given topics, or 0 if
+// there is none. It reads no segment before the one that contains that event.
 func (ix *Index) NewestBut(topics []string, last uint64) (uint64, error) {
 	for v := ix.view.Load(); last > 0; {
 		u := v.holding(last)
@@ -19,9 +20,10 @@ func (ix *Index) NewestBut(topics []string, last uint64) (uint64, error) {
 	return 0, nil
 }
 
-// newestBut does it in one segment; less than its first offset when there is none.
+// newestBut implements NewestBut for one segment. The result is below the segment's first offset if there is no such
+// event.
 func (ix *Index) newestBut(u unit, topics []string, last uint64) (uint64, error) {
-	newest := make([]uint64, len(topics)) // of each, up to last
+	newest := make([]uint64, len(topics)) // per topic, the newest offset up to last
 	next := func(i int) error {
 		it := Iter{ix: ix, q: streamQuery{topic: []byte(topics[i]), backwards: true}, from: last}
 		var one [1]Posting

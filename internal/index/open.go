@@ -14,20 +14,21 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// format is the pinned version of Pebble's files. It only ever goes up; the index is built again rather than migrated.
+// format is the pinned Pebble format version. It only increases, and the index is rebuilt rather than migrated.
 const format = pebble.FormatTableFormatV6
 
-// discard is a file that says: what is here is damaged, begin anew at the next start.
+// discardFile is the name of a marker file that makes the next Open discard a corrupt index.
 const discard = "DISCARD"
 
 const (
 	tableBlock  = 8 << 10
 	openTables  = 512
-	memoryTable = 256 << 10 // nothing is ever written but by ingestion
+	memoryTable = 256 << 10 // minimal, because all data arrives by ingestion
 )
 
-// Open opens the index, or begins an empty one. It does not fail on damage: the folder is emptied and the listener told, since
-// the log has everything. It fails when the folder cannot be used at all: Unavailable when another process has it open.
+// Open opens the index or creates an empty one. Corruption is not an error: Open empties the directory and notifies the
+// listener, because the index can be rebuilt from the log. It fails only if the directory is unusable, for example with
+// errs.Unavailable if another process has it open.
 func Open(o Options) (*Index, error) {
 	ix := &Index{o: o, fs: o.FS, width: mergeWidth, cursors: make(chan *cursor, idleCursors)}
 	if ix.fs == nil {
@@ -70,7 +71,7 @@ func (ix *Index) open() error {
 	return nil
 }
 
-// openDB takes the lock first, so that a folder in use is never taken for a damaged one.
+// openDB acquires the lock first, so that a directory in use is never mistaken for a corrupt one.
 func (ix *Index) openDB() error {
 	if !ix.o.ReadOnly {
 		if err := ix.fs.MkdirAll(ix.o.Dir, 0o755); err != nil {
@@ -102,7 +103,7 @@ func (ix *Index) pebbleOptions(cache *pebble.Cache) *pebble.Options {
 		FS: ix.fs, Cache: cache, FormatMajorVersion: format, DisableWAL: true, ReadOnly: ix.o.ReadOnly,
 		MemTableSize: memoryTable, MaxOpenFiles: openTables,
 		DisableAutomaticCompactions: true,
-		DisableTableStats:           true, // compactions want them, and every table is opened for them after a start
+		DisableTableStats:           true, // only compactions need them, and they open every table at startup
 		Logger:                      pebbleLog{ix},
 		EventListener:               &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) { ix.damage(i.Details) }},
 	}
@@ -110,7 +111,7 @@ func (ix *Index) pebbleOptions(cache *pebble.Cache) *pebble.Options {
 	return o
 }
 
-// tableOptions are those of every table; the same ones give the same bytes.
+// tableOptions returns the options for all tables. Fixed options keep the output deterministic.
 func tableOptions() sstable.WriterOptions {
 	o := &pebble.Options{FormatMajorVersion: format}
 	for i := range o.Levels {
@@ -126,7 +127,7 @@ func readerOptions() sstable.ReaderOptions {
 	return o.MakeReaderOptions()
 }
 
-// findSegments finds the mark of every ingested segment.
+// findSegments loads the mark of every ingested segment.
 func (ix *Index) findSegments() ([]*segment, error) {
 	it, err := ix.db.NewIterWithContext(context.Background(), nil)
 	if err != nil {
@@ -149,7 +150,7 @@ func (ix *Index) findSegments() ([]*segment, error) {
 			if err := s.decode(number, v); err != nil {
 				return err
 			}
-			ix.version.Add(1) // so that the marks are saved again
+			ix.version.Add(1) // make saveMarks rewrite the file
 		}
 		sealed = append(sealed, s)
 		return nil
@@ -160,7 +161,7 @@ func (ix *Index) findSegments() ([]*segment, error) {
 	return sealed, err
 }
 
-// startOver empties the folder. The mark that says so is removed last, so a crash in between ends in the same place.
+// startOver empties the directory and opens a new index.
 func (ix *Index) startOver(reason error) error {
 	if l := ix.o.Listener; l != nil && l.Discarded != nil {
 		l.Discarded(ix.o.Dir, reason)
@@ -176,7 +177,8 @@ var (
 	errInUse   = errors.New("cannot acquire lock")
 )
 
-// discardable tells damage from what emptying the folder would not mend.
+// discardable reports whether err indicates corruption, as opposed to a problem that emptying the directory would not
+// fix.
 func discardable(err error) bool {
 	for _, other := range []error{errInUse, fs.ErrPermission, syscall.ENOSPC, syscall.EIO, syscall.EMFILE, syscall.EROFS} {
 		if errors.Is(err, other) {
@@ -186,7 +188,7 @@ func discardable(err error) bool {
 	return true
 }
 
-// Remove removes the folder of an index that is not open. FS is that of Options.
+// Remove removes the directory of an index that is not open. fs has the same meaning as Options.FS.
 func Remove(fs vfs.FS, dir string) error {
 	if fs == nil {
 		fs = vfs.Default
@@ -204,7 +206,7 @@ func openFailed(dir string, err error) error {
 	return errs.New(errs.Internal, "cannot open index directory %s: %w", dir, err)
 }
 
-// failed gives an error of reading its code. Damage makes the next start begin anew.
+// failed classifies a read error. Corruption also makes the next Open discard the index.
 func (ix *Index) failed(err error) error {
 	if err == nil {
 		return nil
@@ -216,7 +218,7 @@ func (ix *Index) failed(err error) error {
 	return errs.New(errs.Corrupt, "index in %s is corrupt; restart the server to rebuild it from the log: %w", ix.o.Dir, err).With("file", ix.o.Dir)
 }
 
-// damage remembers, also on disk, that the folder is not to be trusted any more.
+// markCorrupt records, in memory and on disk, that the index can no longer be trusted.
 func (ix *Index) damage(reason error) {
 	if ix.damaged.Swap(true) {
 		return
@@ -231,11 +233,12 @@ func (ix *Index) damage(reason error) {
 
 func (ix *Index) markDamaged() {
 	if f, err := ix.fs.Create(ix.fs.PathJoin(ix.o.Dir, discard), writes); err == nil {
-		_ = errors.Join(f.Sync(), f.Close(), syncDir(ix.fs, ix.o.Dir)) // if it is lost, the damage is met again
+		// if the marker is lost, the corruption is detected again
+		_ = errors.Join(f.Sync(), f.Close(), syncDir(ix.fs, ix.o.Dir))
 	}
 }
 
-// Reset forgets everything, in memory and on disk, and begins anew.
+// Reset deletes all data, in memory and on disk, and starts an empty index.
 func (ix *Index) Reset() error {
 	if err := ix.Close(); err != nil {
 		return err
@@ -248,7 +251,7 @@ func (ix *Index) Reset() error {
 	return ix.open()
 }
 
-// Close ends the index; no call may be under way.
+// Close closes the index. No other call may be in progress.
 func (ix *Index) Close() error {
 	ix.warm.close()
 	ix.saveMarks(1)

@@ -5,17 +5,17 @@ import (
 	"sort"
 )
 
-// placesPerChunk is how many events are in a chunk, which says where their records are.
+// locationsPerChunk is the number of events in a chunk of record locations.
 const placesPerChunk = 128
 
-// place is where one event's record is, and when it was recorded. Offsets and entries are absolute here.
+// location is an event's record location and recorded time. Its offset and entry are absolute.
 type place struct {
 	offset uint64
 	loc    Loc
 	time   int64
 }
 
-// appendPlaces encodes a chunk. The first offset stands beside it; segment is the first entry of the segment.
+// appendLocations encodes a chunk. The first offset is stored outside it. segment is the segment's first entry.
 func appendPlaces(dst []byte, segment uint64, p []place) []byte {
 	n := len(p)
 	dst = binary.AppendUvarint(dst, uint64(n))
@@ -46,7 +46,7 @@ func appendPlaces(dst []byte, segment uint64, p []place) []byte {
 	return appendColumn(dst, all)
 }
 
-// leap is what stands between an event's record and the one before it in the same entry, or before the first of an entry.
+// leap returns the gap between an event's record and the previous one in the same entry, or the start of the entry.
 func leap(p []place, i int) uint64 {
 	if i == 0 || p[i].loc.Entry != p[i-1].loc.Entry {
 		return uint64(p[i].loc.Off)
@@ -54,7 +54,7 @@ func leap(p []place, i int) uint64 {
 	return uint64(p[i].loc.Off - p[i-1].loc.Off - p[i-1].loc.Size)
 }
 
-// placeChunk is a decoded chunk.
+// locationChunk is a decoded chunk.
 type placeChunk struct {
 	p []place
 }
@@ -105,7 +105,7 @@ func (c *placeChunk) records(in *input, all []uint64) {
 	}
 }
 
-// from finds the first event at or after an offset.
+// from returns the first event at or after an offset.
 func (c *placeChunk) from(offset uint64) (place, bool) {
 	if len(c.p) == 0 || offset > c.p[len(c.p)-1].offset {
 		return place{}, false
@@ -124,7 +124,7 @@ func (c *placeChunk) find(offset uint64) (place, bool) {
 	return p, ok && p.offset == offset
 }
 
-// column is an encoded one, read at its places.
+// column gives random access to an encoded column; see appendColumn.
 type column struct {
 	least uint64
 	width uint64
@@ -151,7 +151,7 @@ func (c *column) at(i uint64) uint64 {
 	return v + c.least
 }
 
-// sum adds up the numbers from lo to below hi.
+// sum returns the sum of the values in [lo, hi).
 func (c *column) sum(lo, hi uint64) (v uint64) {
 	switch c.width {
 	case 0:
@@ -168,7 +168,7 @@ func (c *column) sum(lo, hi uint64) (v uint64) {
 	return v
 }
 
-// zeros gives where the zeros in front of a place begin.
+// zeros returns the start of the run of zeros that ends just before position i.
 func (c *column) zeros(i uint64) uint64 {
 	switch {
 	case c.width == 0 && c.least == 0:
@@ -182,7 +182,7 @@ func (c *column) zeros(i uint64) uint64 {
 	return i
 }
 
-// locIn finds one event of a chunk without decoding the others.
+// locIn returns the location of one event in a chunk without decoding the others.
 func locIn(chunk []byte, segment, first, offset uint64) (Loc, bool, error) {
 	in := input{b: chunk}
 	n := in.uvarint()
@@ -208,7 +208,7 @@ func locIn(chunk []byte, segment, first, offset uint64) (Loc, bool, error) {
 	if at != offset {
 		return Loc{}, false, nil
 	}
-	begin := entries.zeros(i) // the first of the same entry
+	begin := entries.zeros(i) // the first event of the same entry
 	off := leaps.sum(begin, i+1) + sizes.sum(begin, i)
 	return Loc{Entry: segment + entry + entries.sum(0, i), Off: uint32(off), Size: uint32(sizes.at(i))}, true, nil
 }

@@ -5,10 +5,12 @@ import (
 	"encoding/binary"
 )
 
-// chunksPerKey is how many chunks of places share a key: who looks for one event in a thousand goes from key to key.
+// chunksPerKey is the number of location chunks under one key. A reader that wants one event in a thousand then moves
+// from one key to the next.
 const chunksPerKey = 8
 
-// appendGroup encodes the places that share a key. The first offset stands in the key; room is used for the chunks.
+// appendGroup encodes the locations under one key. The first offset is part of the key. scratch is a buffer for the
+// chunks.
 func appendGroup(dst, room []byte, segment uint64, p []place) (group, used []byte) {
 	first, last := p[0].offset, p[len(p)-1].offset
 	dst = binary.AppendUvarint(dst, last-first)
@@ -24,18 +26,19 @@ func appendGroup(dst, room []byte, segment uint64, p []place) (group, used []byt
 	return append(dst, room...), room
 }
 
-// placeGroup is the places of one key, of which a cursor keeps one chunk. It is decoded when more than one of its events is asked for.
+// locationGroup caches one chunk of one key for a cursor. The chunk is decoded only when a second event is requested
+// from it.
 type placeGroup struct {
-	of          *segment // whose places these are; nil: nobody's
-	first, last uint64   // of the key
-	from, to    uint64   // of the chunk: no other of the key holds these offsets
+	of          *segment // the segment of these locations; nil if none is loaded
+	first, last uint64   // offset range of the key
+	from, to    uint64   // offset range of the chunk; the key's other chunks are outside it
 	value       []byte
 	places      placeChunk
 	decoded     bool
-	touched     bool // one event was asked for
+	touched     bool // one event has been requested
 }
 
-// load takes the chunk that begins at an offset or last before it.
+// load selects the last chunk that starts at or before offset.
 func (g *placeGroup) load(s *segment, first uint64, value []byte, offset uint64) error {
 	in := input{b: value}
 	*g = placeGroup{first: first, last: first + in.uvarint(), value: g.value, places: g.places}
@@ -65,7 +68,7 @@ func (g *placeGroup) load(s *segment, first uint64, value []byte, offset uint64)
 	return in.err()
 }
 
-// holds tells whether an offset lies within the chunk's range.
+// holds reports whether offset is in the chunk's range.
 func (g *placeGroup) holds(s *segment, offset uint64) bool {
 	return g.of == s && g.from <= offset && offset <= g.to
 }
@@ -81,7 +84,7 @@ func (g *placeGroup) decode() error {
 	return nil
 }
 
-// find gives the place of an event.
+// find returns an event's location.
 func (g *placeGroup) find(offset uint64) (place, bool, error) {
 	if err := g.decode(); err != nil {
 		return place{}, false, err
@@ -90,7 +93,8 @@ func (g *placeGroup) find(offset uint64) (place, bool, error) {
 	return p, ok, nil
 }
 
-// loc gives where an event is: the first time in a chunk by adding up what stands before it there, and then from the decoded chunk.
+// loc returns an event's record location. The first call for a chunk sums the preceding deltas, and later calls decode
+// the chunk.
 func (g *placeGroup) loc(offset uint64) (Loc, bool, error) {
 	if !g.decoded && !g.touched {
 		g.touched = true
@@ -100,7 +104,7 @@ func (g *placeGroup) loc(offset uint64) (Loc, bool, error) {
 	return p.loc, ok, err
 }
 
-// place finds where an event is, and when it was recorded.
+// location returns an event's record location and recorded time.
 func (c *cursor) place(s *segment, offset uint64) (place, bool, error) {
 	if ok, err := c.seekGroup(s, offset); !ok || !c.group.holds(s, offset) {
 		return place{}, false, err
@@ -109,7 +113,7 @@ func (c *cursor) place(s *segment, offset uint64) (place, bool, error) {
 	return p, ok, c.failed(err)
 }
 
-// loc finds where an event is.
+// loc returns an event's record location.
 func (c *cursor) loc(s *segment, offset uint64) (Loc, bool, error) {
 	if ok, err := c.seekGroup(s, offset); !ok || !c.group.holds(s, offset) {
 		return Loc{}, false, err
@@ -118,8 +122,8 @@ func (c *cursor) loc(s *segment, offset uint64) (Loc, bool, error) {
 	return loc, ok, c.failed(err)
 }
 
-// seekGroup loads the places that begin at an offset or last before it. What is asked for mostly stands under the same key or the
-// next one.
+// seekGroup loads the last chunk that starts at or before offset. That is usually under the current key or the next
+// one.
 func (c *cursor) seekGroup(s *segment, offset uint64) (bool, error) {
 	if c.group.holds(s, offset) {
 		return true, nil
@@ -137,8 +141,8 @@ func (c *cursor) seekGroup(s *segment, offset uint64) (bool, error) {
 	return true, c.failed(c.group.load(s, tail64(c.it.Key()), v, offset))
 }
 
-// nearGroup looks under the key of the group, or the next one, if the iterator still stands there; false when the offset is not in
-// its range.
+// nearGroup tries the group's key or the next one, if the iterator is still positioned there. It returns false if
+// offset is not in range.
 func (c *cursor) nearGroup(s *segment, offset uint64) (bool, error) {
 	c.key = appendOffsetKey(c.key[:0], s.Segment, c.group.first)
 	if !c.it.Valid() || !bytes.Equal(c.it.Key(), c.key) || offset > c.group.last && !c.it.Next() {
@@ -154,7 +158,7 @@ func (c *cursor) nearGroup(s *segment, offset uint64) (bool, error) {
 	return c.group.holds(s, offset), nil
 }
 
-// firstFrom finds the first event at or after an offset, which is not past the segment's last.
+// firstFrom returns the first event at or after offset, which must not exceed the segment's last offset.
 func (c *cursor) firstFrom(s *segment, offset uint64) (place, error) {
 	for {
 		ok, err := c.seekGroup(s, offset)

@@ -7,14 +7,15 @@ import (
 )
 
 const (
-	// notLonger is how many times as long as the rarest list another may be and still be worth going through: to look into it for an
-	// event costs about a microsecond, as reading the record does.
+	// maxListRatio is how many times longer than the shortest list another list can be and still be worth intersecting.
+	// Checking a list for an event takes about a microsecond, the same as reading the record.
 	notLonger = 16
-	// prefixEvents is how many events of streams with a key prefix are gathered in a segment.
+	// prefixEvents limits the events that are collected in one segment for a key prefix.
 	prefixEvents = 16 << 10
 )
 
-// plan is the lists that a segment has for a query, rarest first. Without any, its every event may be meant.
+// plan holds the offset lists that apply to a query in one segment, shortest first. Without lists, every event in the
+// segment is a candidate.
 type plan struct {
 	all   run
 	lists []counted
@@ -27,14 +28,14 @@ type counted struct {
 	list source
 }
 
-// need adds a list. One without events says that nothing in the segment is meant.
+// require adds a list that all matches must be in. An empty list means that the segment has no matches.
 func (p *plan) need(n uint64, list source) {
 	if p.none = p.none || n == 0; !p.none {
 		p.lists = append(p.lists, counted{n, list})
 	}
 }
 
-// rarest is how many events the shortest list has.
+// rarest returns the length of the shortest list.
 func (p *plan) rarest() uint64 {
 	n := p.all.n
 	for _, l := range p.lists {
@@ -43,7 +44,8 @@ func (p *plan) rarest() uint64 {
 	return n
 }
 
-// source joins the lists that are worth it. When most events of the segment are meant, it is all of them.
+// source returns the intersection of the useful lists. If most of the segment's events are candidates, it returns all
+// of them.
 func (p *plan) source() source {
 	if p.found != nil {
 		return p.found
@@ -77,7 +79,8 @@ func (f *Finder) segmentPlan(c *cursor, s *segment) (plan, error) {
 	return p, f.planNames(c, &p, s)
 }
 
-// planFilter needs what the query says of types and tags; need adds the list of what has any of some.
+// planFilter adds the query's type and tag conditions to p. require adds the list of events that have any of the given
+// terms.
 func (f *Finder) planFilter(p *plan, need func(p *plan, hashes []uint64) error) error {
 	if f.or == nil {
 		return f.planAll(p, need)
@@ -90,7 +93,7 @@ func (f *Finder) planFilter(p *plan, need func(p *plan, hashes []uint64) error) 
 	return nil
 }
 
-// planAll needs any of the types, and each of the tags.
+// planAll requires any of the types and each of the tags.
 func (f *Finder) planAll(p *plan, need func(p *plan, hashes []uint64) error) error {
 	err := need(p, f.types)
 	for i := 0; i < len(f.tags) && !p.none && err == nil; i++ {
@@ -99,7 +102,7 @@ func (f *Finder) planAll(p *plan, need func(p *plan, hashes []uint64) error) err
 	return err
 }
 
-// either needs what any of some plans finds.
+// either requires the union of the given plans.
 func (p *plan) either(plans ...*plan) {
 	var any union
 	n := uint64(0)
@@ -112,7 +115,7 @@ func (p *plan) either(plans ...*plan) {
 	p.need(n, any.alone())
 }
 
-// planTerms needs any of some types or tags.
+// planTerms requires any of the given types or tags.
 func (c *cursor) planTerms(p *plan, s *segment, hashes []uint64, untold run) error {
 	if len(hashes) == 0 {
 		return nil
@@ -152,7 +155,7 @@ func (u union) alone() source {
 	return u
 }
 
-// planNames needs a topic, a stream of it, or its streams with a prefix.
+// planNames requires the query's topic, stream or key prefix.
 func (f *Finder) planNames(c *cursor, p *plan, s *segment) error {
 	switch {
 	case f.q.HasKey:
@@ -188,14 +191,15 @@ func (f *Finder) planStream(c *cursor, p *plan, s *segment) error {
 		return nil
 	}
 	if e.count > notLonger*p.rarest() || e.count > p.all.n/2 {
-		return nil // it would not be used
+		return nil // the list would not be used
 	}
 	list, err := c.offsetsOf(s, *e, nil)
 	p.need(uint64(len(list)), list)
 	return err
 }
 
-// offsetsOf appends all events of a stream in a segment, oldest first. The cursor moves when they have keys of their own.
+// offsetsOf appends the offsets of a stream's events in a segment, oldest first. It moves the cursor if the postings
+// are external.
 func (c *cursor) offsetsOf(s *segment, e streamEntry, dst runList) (runList, error) {
 	c.spots = c.spots[:0]
 	if !e.external {
@@ -226,7 +230,8 @@ func (c *cursor) appendSpots(s *segment, dst runList) runList {
 	return dst
 }
 
-// prefixed gathers the events of a topic's streams whose key begins with a prefix, up to a limit; whole is false when there are more.
+// prefixed collects the events of the topic's streams whose keys start with prefix. whole is false if there are more
+// than limit.
 func (c *cursor) prefixed(s *segment, topic, prefix []byte, limit uint64) (list runList, whole bool, err error) {
 	var long []streamEntry
 	var bad error
@@ -261,7 +266,7 @@ func (f *Finder) tablePlan(t *table, m SegmentMark) *plan {
 	if until := t.terms.until; until != 0 && until <= m.LastOffset {
 		untold = run{until, m.LastOffset + 1 - until}
 	}
-	_ = f.planFilter(p, func(p *plan, hashes []uint64) error { // in memory nothing fails
+	_ = f.planFilter(p, func(p *plan, hashes []uint64) error { // cannot fail for an in-memory table
 		t.planTerms(p, hashes, untold)
 		return nil
 	})
@@ -299,7 +304,7 @@ func (t *table) planTerms(p *plan, hashes []uint64, untold run) {
 	p.need(n, any.alone())
 }
 
-// planStream lists a stream's rows when they are few enough to be of use.
+// planStream adds a stream's rows if there are few enough to be useful.
 func (t *table) planStream(p *plan, f *Finder) {
 	i, ok := t.findStream(f.in.hash, f.q.Topic, f.q.Key)
 	if !ok {
@@ -317,7 +322,7 @@ func (t *table) planStream(p *plan, f *Finder) {
 	p.need(uint64(len(rows)), rowList{t, rows})
 }
 
-// wanted gives the posting at an offset, unless its names are not those asked for.
+// wanted returns the posting at offset if its topic and key match the query.
 func (t *table) wanted(offset uint64, q *Query) (Posting, bool) {
 	defer t.runlock(t.rlock())
 	i := t.atOffset(offset)

@@ -6,8 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// noCompactions never lets Pebble compact: tables of two segments never overlap, so there is nothing to gain. It also spares the
-// goroutine that would look for work ten times a second.
+// noCompactions prevents all Pebble compactions, which are useless because the tables never overlap. It also avoids the
+// default scheduler's goroutine, which polls ten times per second.
 type noCompactions struct{}
 
 func (noCompactions) Register(int, pebble.DBForCompaction) {}
@@ -17,20 +17,20 @@ func (noCompactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	return false, nil
 }
 
-// pebbleLog drops what Pebble says: what matters comes back as an error.
+// pebbleLog discards Pebble's log output. Relevant problems are also returned as errors.
 type pebbleLog struct{ ix *Index }
 
 func (pebbleLog) Infof(string, ...interface{})  {}
 func (pebbleLog) Errorf(string, ...interface{}) {}
 
-// Fatalf is called when Pebble no longer knows what its manifest holds, and would have the process end. The index is derived: it
-// goes on with what it has, takes nothing in any more, and begins anew at the next start.
+// Fatalf is called when Pebble no longer knows the state of its manifest and would exit the process. The index is
+// derived data, so it keeps serving reads, rejects further ingestion, and is rebuilt at the next start.
 func (l pebbleLog) Fatalf(format string, args ...interface{}) {
 	l.ix.damage(fmt.Errorf(format, args...))
 }
 
-// guarded runs what writes the manifest. Pebble panics when a folder cannot be synced, since it then knows nothing of the disk; here
-// that is an error, after which nothing is taken in any more.
+// guarded runs an operation that writes the manifest. Pebble panics if it cannot sync a directory. guarded converts
+// that to an error and marks the index as corrupt, so nothing more is ingested.
 func (ix *Index) guarded(f func() error) (err error) {
 	defer func() {
 		switch r := recover().(type) {

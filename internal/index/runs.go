@@ -2,10 +2,10 @@ package index
 
 import "encoding/binary"
 
-// runsPerKey is how many runs of neighbouring offsets of a topic or term share a key.
+// runsPerKey is the number of runs of a topic or term under one key.
 const runsPerKey = 256
 
-// run is n neighbouring offsets.
+// run is a range of n consecutive offsets.
 type run struct{ first, n uint64 }
 
 func events(runs []run) (n uint64) {
@@ -15,7 +15,8 @@ func events(runs []run) (n uint64) {
 	return n
 }
 
-// appendRuns encodes some of a list's runs; the first offset stands in the key, before is how many events the runs before them have.
+// appendRuns encodes some runs of a list. The first offset is part of the key. before is the number of events in
+// earlier runs.
 func appendRuns(dst []byte, before uint64, runs []run) []byte {
 	dst = binary.AppendUvarint(dst, before)
 	for i, r := range runs {
@@ -47,7 +48,7 @@ func readRuns(dst []run, first uint64, value []byte) ([]run, error) {
 	return dst, nil
 }
 
-// extend adds an offset to the last run, or begins a new one.
+// extend adds an offset to the last run or starts a new one.
 func extend(runs []run, offset uint64) []run {
 	if n := len(runs); n > 0 && runs[n-1].first+runs[n-1].n == offset {
 		runs[n-1].n++

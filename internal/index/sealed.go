@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// SealedHead gives a stream's head in the ingested segments, from the cache or from disk; false when it has no events there.
-// Time is not filled. A failure to read is Corrupt, or as the file system has it.
+// SealedHead returns a stream's head in the ingested segments, from the cache or the disk, or false if it has no events
+// there. It leaves Time zero. A read failure is errs.Corrupt or a file system error.
 func (ix *Index) SealedHead(topic, key []byte) (Head, bool, error) {
 	hash, v := streamHash(topic, key), ix.view.Load()
 	h, ok := ix.heads.get(hash, topic, key)
@@ -21,13 +21,13 @@ func (ix *Index) SealedHead(topic, key []byte) (Head, bool, error) {
 		}
 		ix.heads.put(hash, topic, key, h, generation)
 	}
-	if h.Offset < v.front { // the stream was dropped as a whole
+	if h.Offset < v.front { // the whole stream was dropped
 		return Head{}, false, nil
 	}
 	return h, h.Revision > 0, nil
 }
 
-// coldHead asks the newest segments first, and then the merged tables.
+// coldHead searches the unmerged segments and then the merged tables, newest first.
 func (ix *Index) coldHead(v *view, hash uint64, topic, key []byte) (Head, error) {
 	var c *cursor
 	for _, s := range slices.Backward(v.sealed[v.covered:]) {
@@ -62,8 +62,8 @@ func (ix *Index) coldHead(v *view, hash uint64, topic, key []byte) (Head, error)
 	return Head{}, nil
 }
 
-// SealedIDs appends the offsets of events (or commands) with this id hash in the ingested segments of the id window. They are
-// candidates: the ids themselves may differ, and a few may have left the window already.
+// SealedIDs appends the offsets of events or commands with this ID hash in the ingested segments of the ID window. They
+// are only candidates: the IDs may differ, and a few may already have left the window.
 func (ix *Index) SealedIDs(hash uint64, dst []uint64) ([]uint64, error) {
 	<-ix.warm.ids
 	if ix.warm.err != nil {
@@ -92,8 +92,8 @@ func (ix *Index) idsIn(in []*segment, hash uint64, dst []uint64) ([]uint64, erro
 	return slices.DeleteFunc(dst, func(offset uint64) bool { return offset < front }), nil
 }
 
-// FindIDs appends the offsets of a stream's events (or commands) with this id hash wherever they are, also outside the id window. It
-// asks every segment that holds the stream: some microseconds for each.
+// FindIDs appends the offsets of a stream's events or commands with this ID hash, including those outside the ID
+// window. It takes a few microseconds for each segment that contains the stream.
 func (ix *Index) FindIDs(topic, key []byte, hash uint64, dst []uint64) ([]uint64, error) {
 	v := ix.view.Load()
 	in := &locator{ix: ix, hash: streamHash(topic, key), topic: topic, key: key}
@@ -114,7 +114,7 @@ func (ix *Index) FindIDs(topic, key []byte, hash uint64, dst []uint64) ([]uint64
 	return dst, nil
 }
 
-// Head gives where a stream ends; false when it has no events.
+// Head returns a stream's head, or false if it has no events.
 func (ix *Index) Head(topic, key []byte) (Head, bool, error) {
 	for {
 		generation := ix.Generation()
@@ -125,7 +125,7 @@ func (ix *Index) Head(topic, key []byte) (Head, bool, error) {
 				return Head{}, false, err
 			}
 			if generation != ix.Generation() {
-				continue // a table was dropped between the two
+				continue // an active table was dropped between the two lookups
 			}
 		}
 		if !ok {
@@ -142,7 +142,7 @@ func (ix *Index) timeOf(offset uint64) (int64, error) {
 	return p.time, err
 }
 
-// Locate tells where the event at an offset is. It fails with NotFound when there is no such event.
+// Locate returns the location of the event at an offset, or errs.NotFound.
 func (ix *Index) Locate(offset uint64) (Loc, error) {
 	u := ix.view.Load().holding(offset)
 	if u.sealed == nil {
@@ -188,8 +188,8 @@ func absent(offset uint64) error {
 	return errs.New(errs.NotFound, "no event at offset %d", offset)
 }
 
-// AtTime gives the offset of the first event recorded at or after a time (in nanoseconds since 1970 UTC); one past the last
-// offset when there is none.
+// AtTime returns the offset of the first event recorded at or after t, in Unix nanoseconds. If there is none, it
+// returns the last offset plus one.
 func (ix *Index) AtTime(t int64) (uint64, error) {
 	v := ix.view.Load()
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].LastTime >= t })
@@ -208,7 +208,7 @@ func (ix *Index) AtTime(t int64) (uint64, error) {
 	return last + 1, nil
 }
 
-// timeIn searches a segment whose last event is late enough, by halves over the offsets.
+// timeIn binary-searches a segment whose last event was recorded at or after t.
 func (ix *Index) timeIn(s *segment, t int64) (uint64, error) {
 	c, err := ix.cursor()
 	if err != nil {

@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// keyed is something to sort: a stream with the first bytes in which it differs from its neighbours, so that few comparisons
-// touch a key; or an id's hash with the offset filed under it.
+// keyed is a sort item. For a stream, key is the first 8 bytes after the common prefix, so few comparisons read the
+// full key. For an ID, key is its hash and value its offset.
 type keyed struct{ key, value uint64 }
 
-// sortedStreams gives the streams by topic, in the order of topics, and key.
+// sortedStreams returns the streams sorted by topic, in the order of b.topics, and then by key.
 func (b *builder) sortedStreams() []uint32 {
 	t := b.t
 	of := make([][]keyed, len(t.topics))
@@ -59,11 +59,12 @@ func (t *table) sortKeys(keys []keyed) []keyed {
 const (
 	digitBits = 11
 	digits    = 1 << digitBits
-	// fewKeys is below which comparing is faster than counting.
+	// minRadixKeys is the size below which a comparison sort is faster than a radix sort.
 	fewKeys = 1024
 )
 
-// radixSort orders by key and keeps the order of equals, in as many passes as there are digits that differ. It returns keys or a list of the same length.
+// radixSort sorts stably by key, with one pass for each digit that varies. It returns keys or another slice of the same
+// length.
 func radixSort(keys []keyed) []keyed {
 	if len(keys) < fewKeys {
 		slices.SortStableFunc(keys, func(x, y keyed) int { return compare(x.key, y.key) })
@@ -105,7 +106,7 @@ func prefix64(b []byte) uint64 {
 	return binary.BigEndian.Uint64(p[:])
 }
 
-// ids gives the table's ids, sorted by hash.
+// ids returns the table's IDs, sorted by hash.
 func (b *builder) ids() []keyed {
 	t := b.t
 	all := make([]keyed, 0, t.rows.len()+t.commands.len())

@@ -2,16 +2,16 @@ package index
 
 import "sort"
 
-// source gives a list of offsets in one segment as runs, in either direction.
+// offsetSource is a list of offsets in one segment that is read as runs, in either direction.
 type source interface {
-	// seek gives the first run at or after an offset, cut to begin there; backwards the last run at or before it, cut to end there.
-	// A run without events says that there is none.
+	// seek returns the first run at or after from, clipped to start there. Backward, it returns the last run at or
+	// before from, clipped to end there. An empty run means that there is none.
 	seek(c *cursor, from uint64, backwards bool) (run, error)
 }
 
 func (r run) last() uint64 { return r.first + r.n - 1 }
 
-// cut gives the part of a run that a seek wants.
+// clip returns the part of r at or after from or, backward, at or before it.
 func (r run) cut(from uint64, backwards bool) run {
 	switch {
 	case r.n == 0 || backwards && r.first > from || !backwards && r.last() < from:
@@ -23,12 +23,12 @@ func (r run) cut(from uint64, backwards bool) run {
 	return run{first, r.last() - first + 1}
 }
 
-// seek makes a run a source: of a whole segment, or of the part of it that has no terms.
+// seek makes a single run an offsetSource. It represents a whole segment, or the part whose terms are not indexed.
 func (r run) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 	return r.cut(from, backwards), nil
 }
 
-// runList is a source in memory.
+// runList is an in-memory offsetSource.
 type runList []run
 
 func (l runList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
@@ -42,7 +42,7 @@ func (l runList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 	return l[i].cut(from, backwards), nil
 }
 
-// storedRuns is a source that reads a key of runs at a time.
+// storedRuns is an offsetSource that loads one key of runs at a time.
 type storedRuns struct {
 	s      *segment
 	number uint32
@@ -59,7 +59,7 @@ func (l *storedRuns) seek(c *cursor, from uint64, backwards bool) (run, error) {
 	return l.loaded.seek(c, from, backwards)
 }
 
-// rowList is a source that lists rows of a table, as they were when it was made.
+// rowList is an offsetSource over rows of an active table, as of the time it was created.
 type rowList struct {
 	t    *table
 	rows []uint32
@@ -78,7 +78,7 @@ func (l rowList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 	return run{offset(i), 1}, nil
 }
 
-// union is a source of what is in any of some.
+// union is the offsetSource of offsets that are in any of its elements.
 type union []source
 
 func (u union) seek(c *cursor, from uint64, backwards bool) (run, error) {
@@ -95,7 +95,8 @@ func (u union) seek(c *cursor, from uint64, backwards bool) (run, error) {
 	return best, nil
 }
 
-// intersection is a source of what is in all of some; the first is the rarest, and leads.
+// intersection is the offsetSource of offsets that are in all of its elements. The first is the shortest and drives the
+// search.
 type intersection []source
 
 func (x intersection) seek(c *cursor, from uint64, backwards bool) (run, error) {

@@ -6,16 +6,16 @@ import (
 	"slices"
 )
 
-// AddState files the state that a commit carries for a stream, under the revision it holds for: it is in the segment begun last, at
-// loc. A stream's states are added in the order of their revisions; one of the same revision replaces the one before. The stream
-// need not have events in the segment.
+// AddState indexes a stream's snapshot at a revision. Its record is at loc in the current segment. A stream's snapshots
+// must be added in revision order, and one with the same revision replaces the previous one. The stream need not have
+// events in the segment.
 func (ix *Index) AddState(topic, key []byte, revision uint64, loc Loc) {
 	ix.current.addState(topic, key, revision, loc)
 }
 
-// State finds the newest state of a stream that holds for a revision up to atMost (^uint64(0): the newest of all); false when there
-// is none. It reads memory, and then one key of each segment that may hold the stream, newest first, until it is found. A failure to
-// read is Corrupt, or as the file system has it.
+// State returns a stream's newest snapshot at or before revision atMost (^uint64(0) for the latest), or false if there
+// is none. It searches the active tables and then reads one key from each segment that may contain the stream, newest
+// first, until it finds one. A read failure is errs.Corrupt or a file system error.
 func (ix *Index) State(topic, key []byte, atMost uint64) (revision uint64, loc Loc, ok bool, err error) {
 	in := &locator{ix: ix, hash: streamHash(topic, key), topic: topic, key: key, states: true}
 	v := ix.view.Load()
@@ -47,7 +47,7 @@ func (ix *Index) stateIn(s *segment, topic, key []byte, atMost uint64) (uint64, 
 	return c.state(s, topic, key, atMost)
 }
 
-// state finds a segment's newest state of a stream up to a revision.
+// state returns a stream's newest snapshot in a segment at or before revision atMost.
 func (c *cursor) state(s *segment, topic, key []byte, atMost uint64) (uint64, Loc, bool, error) {
 	c.key = appendStateKey(c.key[:0], s.Segment, topic, key, atMost)
 	v, ok, err := c.atOrBefore(c.key, len(c.key)-8)
@@ -59,21 +59,23 @@ func (c *cursor) state(s *segment, topic, key []byte, atMost uint64) (uint64, Lo
 	return tail64(c.it.Key()), loc, !in.bad, c.failed(in.err())
 }
 
-// appendStateKey has the lengths of topic and key in front of them, so that no stream's states stand among another's.
+// appendStateKey appends a snapshot key. The topic and key are length-prefixed, so the snapshots of different streams
+// never interleave.
 func appendStateKey(dst []byte, segment uint64, topic, key []byte, revision uint64) []byte {
 	dst = append(append(appendKey(dst, segment, kindState), byte(len(topic))), topic...)
 	dst = append(binary.BigEndian.AppendUint16(dst, uint16(len(key))), key...)
 	return binary.BigEndian.AppendUint64(dst, revision)
 }
 
-// cutState gives the stream of such a key.
+// cutState returns the stream of a snapshot key.
 func cutState(stateKey []byte) (topic, key []byte) {
 	rest := stateKey[keyHead:]
 	topic, rest = rest[1:1+rest[0]], rest[1+rest[0]:]
 	return topic, rest[2 : 2+binary.BigEndian.Uint16(rest)]
 }
 
-// states is where a table keeps the carried states: 24 bytes for each, and 35 and the names for a stream that has some.
+// states holds the snapshots of an active table. It takes 24 bytes per snapshot, and 35 bytes plus topic and key per
+// stream.
 type states struct {
 	rows    chunks[stateRow]
 	streams chunks[stateStream]
@@ -82,13 +84,13 @@ type states struct {
 
 type stateRow struct {
 	revision         uint64
-	entry, off, size uint32 // as of a row
-	before           uint32 // the stream's state before this one
+	entry, off, size uint32 // as in row
+	before           uint32 // the stream's previous snapshot
 }
 
 type stateStream struct {
 	hash     uint64
-	names    uint32 // topic and key, in the arena
+	names    uint32 // position of topic and key in the arena
 	keyLen   uint16
 	topicLen uint8
 	last     uint32
@@ -145,7 +147,7 @@ func (t *table) stateNames(s *stateStream) (topic, key []byte) {
 	return both[:n:n], both[n:]
 }
 
-// state walks back from a stream's newest state: what is asked for is mostly that.
+// state searches backward from a stream's newest snapshot, which is usually the one requested.
 func (t *table) state(hash uint64, topic, key []byte, atMost uint64) (uint64, Loc, bool) {
 	defer t.runlock(t.rlock())
 	s := t.findState(hash, topic, key)
@@ -162,7 +164,7 @@ func (t *table) state(hash uint64, topic, key []byte, atMost uint64) (uint64, Lo
 	return 0, Loc{}, false
 }
 
-// states writes a key for each carried state.
+// states writes one key per snapshot.
 func (b *builder) states() error {
 	s := &b.t.states
 	sorted := make([]uint32, s.streams.len())

@@ -6,11 +6,11 @@ import (
 )
 
 const (
-	// blockBytes is about how long a block of streams grows: a look-up reads half of one on average.
+	// blockBytes is the approximate size of a stream block. A lookup scans half a block on average.
 	blockBytes = 768
-	// maxInline is how many postings of a stream stand in its block; more go to keys of their own.
+	// maxInline is the most postings that a stream stores in its block. Longer streams use separate keys.
 	maxInline = 64
-	// postingsPerKey is how many postings of a long stream share a key.
+	// postingsPerKey is the number of postings of a long stream under one key.
 	postingsPerKey = 512
 )
 
@@ -21,18 +21,18 @@ const (
 	flagBits     = 2
 )
 
-// streamEntry is what a segment knows of a stream.
+// streamEntry is a segment's entry for a stream.
 type streamEntry struct {
 	count        uint64
-	gaps         bool // revisions are not contiguous here
-	external     bool // postings have keys of their own, under number
+	gaps         bool // the revisions in this segment are not contiguous
+	external     bool // the postings have separate keys, under number
 	lastRevision uint64
-	lastOffset   uint64 // after the segment's first offset
+	lastOffset   uint64 // relative to the segment's first offset
 	number       uint32
 	inline       []byte // postings before the last one, newest first
 }
 
-// blockWriter puts streams, in the order of their keys, into a block.
+// blockWriter encodes streams into a block. They must be added in key order.
 type blockWriter struct {
 	buf  []byte
 	last []byte
@@ -75,7 +75,7 @@ func commonPrefix(a, b []byte) int {
 	return n
 }
 
-// blockReader walks a block. key and entry are valid until the next call.
+// blockReader iterates over a block. key and entry are valid until the next call.
 type blockReader struct {
 	in    input
 	key   []byte
@@ -108,7 +108,7 @@ func (r *blockReader) next() bool {
 	return !r.in.bad
 }
 
-// find walks to a key. The block is the one that would hold it.
+// find advances to key and reports whether the block contains it.
 func (r *blockReader) find(key []byte) bool {
 	for r.next() {
 		if c := bytes.Compare(r.key, key); c >= 0 {
@@ -118,10 +118,10 @@ func (r *blockReader) find(key []byte) bool {
 	return false
 }
 
-// spot is a posting within a segment; its offset counts from the segment's first.
+// relPosting is a posting whose offset is relative to the segment's first offset.
 type spot struct{ offset, revision uint64 }
 
-// appendInline encodes what precedes the last of a stream's spots (given oldest first), newest first.
+// appendInline encodes all of a stream's postings except the last, newest first. The input is oldest first.
 func appendInline(dst []byte, spots []spot, gaps bool) []byte {
 	for i := len(spots) - 2; i >= 0; i-- {
 		dst = binary.AppendUvarint(dst, spots[i+1].offset-spots[i].offset)
@@ -132,7 +132,7 @@ func appendInline(dst []byte, spots []spot, gaps bool) []byte {
 	return dst
 }
 
-// spots appends an entry's inline postings, newest first.
+// inlinePostings appends the entry's inline postings, newest first.
 func (e *streamEntry) spots(dst []spot) ([]spot, error) {
 	in := input{b: e.inline}
 	at := spot{offset: e.lastOffset, revision: e.lastRevision}
@@ -152,7 +152,7 @@ func (e *streamEntry) spots(dst []spot) ([]spot, error) {
 	return dst, in.err()
 }
 
-// appendPostings encodes some of a long stream's spots, oldest first; the first one's revision stands in the key.
+// appendPostings encodes some postings of a long stream, oldest first. The first revision is part of the key.
 func appendPostings(dst []byte, spots []spot, gaps bool) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(spots)))
 	dst = binary.AppendUvarint(dst, spots[0].offset)

@@ -1,6 +1,7 @@
 package index
 
-// EachStream calls f with every stream of an ingested segment, and where it ends there, until f returns false. What it is given is valid during the call.
+// EachStream calls f with every stream of an ingested segment and its head in that segment, until f returns false. The
+// arguments are valid during the call.
 func (ix *Index) EachStream(segment uint64, f func(topic, key []byte, head Head) bool) error {
 	s := ix.sealed(segment)
 	if s == nil {
@@ -14,7 +15,7 @@ func (ix *Index) EachStream(segment uint64, f func(topic, key []byte, head Head)
 	return c.eachStream(s, f)
 }
 
-// EachTopic calls f with every topic of an ingested segment, and how many events it has there.
+// EachTopic calls f with every topic of an ingested segment and its number of events there.
 func (ix *Index) EachTopic(segment uint64, f func(topic []byte, events uint64)) error {
 	s := ix.sealed(segment)
 	if s == nil {

@@ -6,21 +6,22 @@ import (
 	"sync/atomic"
 )
 
-// table is the index of one unsealed segment, in memory: about 70 bytes for an event, and 60 and its key for a stream.
+// table is the active table: the in-memory index of one unsealed segment. It takes about 70 bytes per event, and 60
+// bytes plus the key per stream.
 //
-// One goroutine adds; readers run beside it under the lock, which the writer holds for the length of an Add, so that a commit
-// is seen whole or not at all. A frozen table no longer changes and is read without the lock.
+// There is one writer, which holds the lock for a whole Add, so readers see a commit completely or not at all. A frozen
+// table no longer changes and is read without the lock.
 type table struct {
 	segment uint64
 	frozen  atomic.Bool
 	mu      sync.RWMutex
 
-	base     uint64 // offset of the first event; 0 while there is none
+	base     uint64 // offset of the first event; 0 while the table is empty
 	rows     chunks[row]
 	streams  chunks[streamRow]
 	commands chunks[commandRow]
 	byStream slots
-	byID     slots // rows, and commands from commandBit on
+	byID     slots // positions in rows, or in commands if commandBit is set
 	keys     arena
 	states   states
 	terms    terms
@@ -29,33 +30,33 @@ type table struct {
 	past     Past
 }
 
-// none stands for no row.
+// none is the row number that means "no row".
 const none = ^uint32(0)
 
-// commandBit marks a position in byID as one of a command.
+// commandBit marks a position in byID as a command.
 const commandBit = 1 << 31
 
-// row is one event. Numbers that are small within a segment are kept relative to its start.
+// row is one event. To save memory, its numbers are relative to the start of the segment.
 type row struct {
 	time       int64
 	hash       uint64
-	entry      uint32 // after the segment's first entry
+	entry      uint32 // relative to the segment's first entry
 	off, size  uint32
-	offset     uint32 // after the table's base
-	revision   uint32 // after the stream's first revision
-	prev, next uint32 // the rows of the same stream around this one
+	offset     uint32 // relative to the table's base
+	revision   uint32 // relative to the stream's first revision
+	prev, next uint32 // the adjacent rows of the same stream
 	stream     uint32
 }
 
 type streamRow struct {
 	hash               uint64
 	firstRevision      uint64
-	key                uint32 // in the arena
+	key                uint32 // position in the arena
 	topic              uint32
-	first, last, count uint32 // rows
-	offset, revision   uint32 // of the last row, as there
+	first, last, count uint32 // the stream's rows
+	offset, revision   uint32 // copied from the last row
 	keyLen             uint16
-	gaps               bool // the revisions here are not contiguous
+	gaps               bool // the revisions in this table are not contiguous
 }
 
 type commandRow struct{ hash, offset uint64 }
@@ -66,7 +67,8 @@ type topicRow struct {
 	streams uint32
 }
 
-// newTable makes a table with room for as many events and streams as the one before it had, since tables resemble each other.
+// newTable returns a table that is sized for the given counts. Callers pass those of the previous table, which is
+// usually similar.
 func newTable(segment uint64, events, streams int) *table {
 	return &table{
 		segment: segment, byStream: newSlots(streams), byID: newSlots(events),
@@ -74,7 +76,7 @@ func newTable(segment uint64, events, streams int) *table {
 	}
 }
 
-// rlock takes the lock for reading where it is needed, and gives the release.
+// rlock acquires the read lock unless the table is frozen. Pass the result to runlock.
 func (t *table) rlock() bool {
 	if t.frozen.Load() {
 		return false
@@ -123,7 +125,7 @@ func (t *table) addOne(e *Event) {
 	t.addTerms(e, i)
 }
 
-// chain makes row i the newest of its stream.
+// chain appends row i to its stream's linked list.
 func (t *table) chain(s *streamRow, i uint32, e *Event) {
 	if s.last == none {
 		s.first = i
@@ -193,10 +195,10 @@ func (t *table) isStream(i uint32, topic, key []byte) bool {
 
 func (t *table) key(s *streamRow) []byte { return t.keys.at(s.key, int(s.keyLen)) }
 
-// arena holds short byte strings in pieces that never move.
+// arena stores short byte strings in pieces that never move.
 type arena struct{ pieces [][]byte }
 
-// pieceBits bounds what one string may take: 64 KiB, far above the longest key.
+// pieceBits limits a piece, and therefore a string, to 64 KiB, far more than the longest key.
 const pieceBits = 16
 
 func (a *arena) add(b []byte) uint32 {

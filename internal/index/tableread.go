@@ -11,12 +11,12 @@ func (t *table) head(hash uint64, topic, key []byte) (Head, bool) {
 	return t.headOf(t.streams.at(si)), true
 }
 
-// headOf is without the time, which stands in a row that is likely in no cache of the processor.
+// headOf returns a stream's head without its time, which is in a row that is probably not in the CPU cache.
 func (t *table) headOf(s *streamRow) Head {
 	return Head{Revision: s.firstRevision + uint64(s.revision), Offset: t.base + uint64(s.offset)}
 }
 
-// ids appends the offsets filed under an id's hash.
+// ids appends the offsets stored under an ID hash.
 func (t *table) ids(hash uint64, dst []uint64) []uint64 {
 	defer t.runlock(t.rlock())
 	mask := uint64(len(t.byID.words) - 1)
@@ -45,7 +45,8 @@ func (t *table) posting(r *row) Posting {
 	return Posting{Offset: t.base + uint64(r.offset), Revision: s.firstRevision + uint64(r.revision), Loc: t.loc(r)}
 }
 
-// atOffset gives the first row with this offset or a later one; rows.len() when there is none. Without gaps it guesses right.
+// atOffset returns the first row at or after offset, or rows.len() if there is none. It needs no search if the offsets
+// have no gaps.
 func (t *table) atOffset(offset uint64) uint32 {
 	if offset <= t.base {
 		return 0
@@ -67,7 +68,7 @@ func (t *table) place(offset uint64) (place, bool) {
 	return place{offset: offset, loc: t.loc(r), time: r.time}, true
 }
 
-// atTime gives the offset of the first event recorded at or after t.
+// atTime returns the offset of the first event recorded at or after the given time.
 func (t *table) atTime(at int64) (uint64, bool) {
 	defer t.runlock(t.rlock())
 	n := int(t.rows.len())
@@ -78,7 +79,7 @@ func (t *table) atTime(at int64) (uint64, bool) {
 	return t.base + uint64(t.rows.at(uint32(i)).offset), true
 }
 
-// streamRows fills dst with a stream's postings from a revision on, forwards or backwards.
+// streamRows fills dst with a stream's postings, starting at revision from, in the query's direction.
 func (t *table) streamRows(q *streamQuery, from uint64, dst []Posting) int {
 	defer t.runlock(t.rlock())
 	si, ok := t.findStream(q.hash, q.topic, q.key)
@@ -98,7 +99,7 @@ func (t *table) streamRows(q *streamQuery, from uint64, dst []Posting) int {
 	return n
 }
 
-// startRow finds the first row to deliver, walking from whichever end of the stream is nearer.
+// startRow returns the first row to return. It walks from the nearer end of the stream.
 func (t *table) startRow(s *streamRow, from uint64, backwards bool) uint32 {
 	last := s.firstRevision + uint64(s.revision)
 	if from < s.firstRevision {
@@ -140,7 +141,7 @@ func (t *table) walkDown(i, want uint32, backwards bool) uint32 {
 	return i
 }
 
-// topicRows fills dst with a topic's postings from an offset on, forwards or backwards.
+// topicRows fills dst with a topic's postings, starting at offset from, in either direction.
 func (t *table) topicRows(topic []byte, from uint64, backwards bool, dst []Posting) int {
 	defer t.runlock(t.rlock())
 	ti, ok := t.byTopic[string(topic)]
@@ -173,7 +174,7 @@ func (t *table) topicEvents(topic []byte) uint64 {
 	return 0
 }
 
-// summary is what is said of the segment as a whole.
+// summary returns the segment mark for the table's current contents.
 func (t *table) summary() SegmentMark {
 	defer t.runlock(t.rlock())
 	m := SegmentMark{Segment: t.segment, Events: uint64(t.rows.len()), Past: t.past}

@@ -2,17 +2,17 @@ package index
 
 import "encoding/binary"
 
-// termEntry is what a segment knows of a term.
+// termEntry is a segment's entry for a term, which is a type or a tag.
 type termEntry struct {
 	count    uint64
-	external bool   // its runs have keys of their own, under number
-	number   uint32 // among topics and terms
-	offsets  []byte // else: the events, counted from the segment's first offset
+	external bool   // its runs have separate keys, under number
+	number   uint32 // shares the numbering of topics
+	offsets  []byte // if not external: offsets relative to the segment's first
 }
 
 const termExternal = 1
 
-// append encodes an entry; step is its hash less the one before in the block.
+// append encodes the entry. step is the difference between its hash and the previous hash in the block.
 func (e *termEntry) append(dst []byte, step uint64, offsets []uint64) []byte {
 	dst = binary.AppendUvarint(dst, step)
 	tag := e.count << 1
@@ -28,7 +28,7 @@ func (e *termEntry) append(dst []byte, step uint64, offsets []uint64) []byte {
 	return dst
 }
 
-// findTerm walks a block to a hash.
+// findTerm searches a block for a hash.
 func findTerm(block []byte, hash uint64) (termEntry, bool, error) {
 	in := input{b: block}
 	for at := uint64(0); len(in.b) > 0; {
@@ -53,7 +53,7 @@ func findTerm(block []byte, hash uint64) (termEntry, bool, error) {
 	return termEntry{}, false, nil
 }
 
-// runs gives an entry's own offsets as runs, after base.
+// runs returns the entry's inline offsets as runs, with base added.
 func (e *termEntry) runs(base uint64) ([]run, error) {
 	in, runs := input{b: e.offsets}, make([]run, 0, e.count)
 	for at := base; e.count > uint64(len(runs)) && !in.bad; {
@@ -67,7 +67,7 @@ func appendTermKey(dst []byte, segment, hash uint64) []byte {
 	return binary.BigEndian.AppendUint64(appendKey(dst, segment, kindTerm), hash)
 }
 
-// term finds what a segment knows of a type or tag. The entry is valid until the cursor moves.
+// term returns a segment's entry for a type or tag. The entry is valid until the cursor moves.
 func (c *cursor) term(s *segment, hash uint64) (termEntry, bool, error) {
 	if s.terms == 0 {
 		return termEntry{}, false, nil

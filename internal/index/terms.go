@@ -1,32 +1,33 @@
 package index
 
-// TypeHash is the hash under which events of a type are found.
+// TypeHash returns the hash under which an event type is indexed.
 func TypeHash(typ []byte) uint64 { return termHash(hashType, typ) }
 
-// TagHash is the hash under which events that carry a tag are found.
+// TagHash returns the hash under which a tag is indexed.
 func TagHash(tag []byte) uint64 { return termHash(hashTag, tag) }
 
 const (
-	// termBytes bounds what the terms of one table take, as counted by the costs below: an event may carry many tags that no other
-	// carries, and a segment holds many events. From the event that passes it, a segment's events have no terms.
+	// termBytes limits the memory for one table's terms, as estimated with the costs below. A limit is needed because
+	// each event can have many unique tags. Terms are not indexed from the event that would exceed it to the end of the
+	// segment.
 	termBytes = 32 << 20
-	// termCost is a term without its postings: the row, its word in the hash table, and room for both to grow.
+	// termCost is the cost of a term without postings: its row, its hash table word, and growth headroom for both.
 	termCost = 72
-	// postingCost is an event in a term's list, with room for the list to grow.
+	// postingCost is the cost of one event in a term's list, including growth headroom.
 	postingCost = 8
 )
 
-// terms is where a table keeps which events have a type or carry a tag, each known by its hash.
+// terms maps the hashes of types and tags to their events in an active table.
 type terms struct {
 	rows   chunks[termRow]
 	by     slots
 	budget int
 	used   int
-	// until is the first offset that has no terms any more; 0 while all have.
+	// until is the first offset whose terms are not indexed, or 0 if all are.
 	until uint64
 }
 
-// termRow is a term. Most tags are carried by one event, so that one needs no list.
+// termRow is one term. Most tags occur on a single event, which is stored inline.
 type termRow struct {
 	hash uint64
 	one  [1]uint32
@@ -40,8 +41,8 @@ func (r *termRow) rows() []uint32 {
 	return r.one[:]
 }
 
-// addTerms files row i under its type and tags. What decides that there is no more room is the log's content alone, so that equal
-// segments give equal tables.
+// addTerms indexes row i under its type and tags. The budget check depends only on the log's content, so equal segments
+// produce equal tables.
 func (t *table) addTerms(e *Event, i uint32) {
 	s := &t.terms
 	if s.until != 0 {
@@ -69,7 +70,7 @@ func (s *terms) file(hash uint64, i uint32) {
 	}
 	rows := r.rows()
 	if rows[len(rows)-1] == i {
-		return // the tag comes twice
+		return // duplicate tag
 	}
 	r.more = append(rows, i)
 	s.used += postingCost
@@ -90,7 +91,7 @@ func (s *terms) find(hash uint64) *termRow {
 	return nil
 }
 
-// sortedTerms gives the terms in the order of their hashes.
+// sortedTerms returns the terms in hash order.
 func (b *builder) sortedTerms() []keyed {
 	s := &b.t.terms
 	all := make([]keyed, s.rows.len())
@@ -100,7 +101,7 @@ func (b *builder) sortedTerms() []keyed {
 	return radixSort(all)
 }
 
-// terms writes the blocks, and numbers the terms with lists of their own after the topics.
+// terms writes the term blocks. Terms with external lists are numbered after the topics.
 func (b *builder) terms() error {
 	sorted := b.sortedTerms()
 	for at := 0; at < len(sorted); {

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// VerifyTable holds every block of an index table against its checksum: one beside a segment, or one in an index's folder. FS is where
-// the file is; nil means the real file system. Damage is Corrupt and names the file.
+// VerifyTable verifies all block checksums of an index table, either next to a segment or in the index directory. If fs
+// is nil, the real file system is used. Corruption is reported as errs.Corrupt with the file name.
 func VerifyTable(fs vfs.FS, file string) error {
 	if fs == nil {
 		fs = vfs.Default
@@ -48,7 +48,8 @@ func verifyMerged(fs vfs.FS, file string) error {
 	}
 }
 
-// verifyBlocks closes the file. What reads tables may panic over what no checksum covers.
+// verifyBlocks verifies and closes f. It recovers from panics, which Pebble's reader can raise for bytes that no
+// checksum covers.
 func verifyBlocks(f vfs.File) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -61,7 +62,7 @@ func verifyBlocks(f vfs.File) (err error) {
 	}
 	r, err := sstable.NewReader(context.Background(), readable, readerOptions())
 	if err != nil {
-		return err // and the file is closed
+		return err // NewReader has closed the file
 	}
 	defer r.Close()
 	return r.ValidateBlockChecksums()

@@ -7,29 +7,29 @@ import (
 	"sync/atomic"
 )
 
-// segment is an ingested table.
+// segment is the in-memory metadata of an ingested table.
 type segment struct {
 	layout
 	filter atomic.Pointer[bloom]
 }
 
-// has tells false when the segment cannot hold a stream with this hash.
+// has reports whether the segment may contain a stream with this hash.
 func (s *segment) has(hash uint64) bool {
 	f := s.filter.Load()
 	return f == nil || f.has(hash)
 }
 
-// view is an immutable picture of what there is to read, oldest first.
+// view is an immutable snapshot of the readable tables. All its lists are ordered oldest first.
 type view struct {
 	sealed   []*segment           // every ingested segment
-	marks    func() []SegmentMark // theirs: made when somebody asks
-	readable []*segment           // those with events and without a table in active; a segment is in both for a moment
+	marks    func() []SegmentMark // the marks of sealed, computed on demand
+	readable []*segment           // sealed segments with events and no active table; a segment briefly has both
 	active   []*table
-	merged   []*merged // over the first of the ingested segments, each over the next few
-	worn     []int     // of each, how many of its segments were compacted since: it finds streams, but does not count them
-	covered  int       // how many that are; none of them has a table in active
-	// lost is how many segments under the first merged table were dropped. first is the first segment that is left, when some were, and front the offset
-	// of its first event: nothing before is given to anybody.
+	merged   []*merged // cover a prefix of sealed, in consecutive ranges
+	worn     []int     // per merged table, segments compacted since; if any, its topic counts are wrong
+	covered  int       // number of segments under merged tables; none has an active table
+	// dropped is the number of dropped segments under the first merged table. After a Drop, first is the first retained
+	// segment and front the offset of its first event. Nothing earlier is returned to readers.
 	lost         int
 	first, front uint64
 }
@@ -64,14 +64,14 @@ func marksOf(all []*segment) []SegmentMark {
 	return marks
 }
 
-// changed is a view with other tables; what was dropped stays so.
+// changed returns a view with the given tables and the same drop boundary.
 func (v *view) changed(sealed []*segment, active []*table, merged []*merged) *view {
 	next := newView(sealed, active, merged)
 	next.first, next.front = v.first, v.front
 	return next
 }
 
-// under is how many of the ingested segments a merged table covers.
+// under returns the number of ingested segments that merged table i covers.
 func (v *view) under(i int) int {
 	if i == 0 {
 		return len(v.merged[0].covers) - v.lost
@@ -79,7 +79,7 @@ func (v *view) under(i int) int {
 	return len(v.merged[i].covers)
 }
 
-// mergedFrom returns the merged table that begins with a segment and can count; nil when none does.
+// mergedFrom returns the merged table that starts at segment if its counts are accurate, or nil.
 func (v *view) mergedFrom(segment uint64) *merged {
 	for i, m := range v.merged {
 		if m.covers[0].Segment == segment && v.worn[i] == 0 {
@@ -89,7 +89,7 @@ func (v *view) mergedFrom(segment uint64) *merged {
 	return nil
 }
 
-// mergedBefore returns the merged tables that stay when a segment changes.
+// mergedBefore returns the merged tables that remain valid when segment changes.
 func (v *view) mergedBefore(segment uint64) []*merged {
 	i := slices.IndexFunc(v.merged, func(m *merged) bool { return m.last().Segment >= segment })
 	if i < 0 {
@@ -107,12 +107,12 @@ func (v *view) table(segment uint64) *table {
 	return nil
 }
 
-// with adds a table, in place of one of the same segment.
+// with returns a view with table t, which replaces any table of the same segment.
 func (v *view) with(t *table) *view {
 	active := slices.DeleteFunc(slices.Clone(v.active), func(o *table) bool { return o.segment == t.segment })
 	active = append(active, t)
 	slices.SortFunc(active, func(a, b *table) int { return compare(a.segment, b.segment) })
-	if n := len(v.sealed); n == 0 || v.sealed[n-1].Segment < t.segment { // appends wait for it
+	if n := len(v.sealed); n == 0 || v.sealed[n-1].Segment < t.segment { // fast path: appends are waiting
 		next := *v
 		next.active = active
 		return &next
@@ -120,10 +120,10 @@ func (v *view) with(t *table) *view {
 	return v.changed(v.sealed, active, v.mergedBefore(t.segment))
 }
 
-// ingested adds a segment, in place of one of the same number.
+// ingested returns a view with segment s, which replaces any segment of the same number.
 func (v *view) ingested(s *segment) *view {
 	if s.Segment < v.first {
-		return v // it was dropped meanwhile
+		return v // dropped concurrently
 	}
 	sealed := slices.DeleteFunc(slices.Clone(v.sealed), func(o *segment) bool { return o.Segment == s.Segment })
 	sealed = append(sealed, s)
@@ -131,7 +131,7 @@ func (v *view) ingested(s *segment) *view {
 	return v.changed(sealed, v.active, v.mergedBefore(s.Segment))
 }
 
-// exchanged puts a segment in the place of one with the same streams, or fewer.
+// exchanged returns a view in which s replaces a segment that had the same streams or more.
 func (v *view) exchanged(s *segment) *view {
 	sealed := slices.Clone(v.sealed)
 	if i := slices.IndexFunc(sealed, func(o *segment) bool { return o.Segment == s.Segment }); i >= 0 {
@@ -163,7 +163,7 @@ func (v *view) head(hash uint64, topic, key []byte) (Head, bool) {
 	return Head{}, false
 }
 
-// unit is a segment to read from: ingested, or in memory.
+// segmentRef refers to a readable segment: either an ingested one or an active table.
 type unit struct {
 	sealed *segment
 	table  *table
@@ -188,22 +188,22 @@ func pick(s *segment, t *table, backwards bool) unit {
 	return unit{table: t}
 }
 
-// from gives the first unit at or after a segment.
+// from returns the first readable segment at or after segment.
 func (v *view) from(segment uint64) unit {
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].Segment >= segment })
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment >= segment })
 	return pick(at(v.readable, i), at(v.active, j), false)
 }
 
-// upTo gives the last unit at or before a segment.
+// upTo returns the last readable segment at or before segment.
 func (v *view) upTo(segment uint64) unit {
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].Segment > segment })
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment > segment })
 	return pick(at(v.readable, i-1), at(v.active, j-1), true)
 }
 
-// withTopic gives the first unit from a segment on, or backwards the last one up to it, that may have events of a topic: merged tables know which topics
-// are in none of their segments.
+// withTopic returns the first segment at or after segment (backward: the last at or before it) that may contain a
+// topic. It skips merged tables that have no events of the topic.
 func (v *view) withTopic(topic []byte, segment uint64, backwards bool) unit {
 	for {
 		u := v.from(segment)
@@ -225,7 +225,7 @@ func (v *view) withTopic(topic []byte, segment uint64, backwards bool) unit {
 	}
 }
 
-// mergedOver gives the merged table that covers an ingested segment; nil when none does yet.
+// mergedOver returns the merged table that covers an ingested segment, or nil if there is none yet.
 func (v *view) mergedOver(segment uint64) *merged {
 	i := sort.Search(len(v.merged), func(i int) bool { return v.merged[i].last().Segment >= segment })
 	return at(v.merged, i)
@@ -238,7 +238,7 @@ func at[T any](list []*T, i int) *T {
 	return list[i]
 }
 
-// holding gives the unit that holds an offset, or would.
+// holding returns the segment that contains, or would contain, an offset.
 func (v *view) holding(offset uint64) unit {
 	for j := len(v.active) - 1; j >= 0; j-- {
 		if m := v.active[j].summary(); m.Events > 0 && m.FirstOffset <= offset {

@@ -7,18 +7,18 @@ import (
 	"sync/atomic"
 )
 
-// warmTogether is about how many ids are gathered before they go through the window: 12 MB for a moment.
+// warmBatchIDs is the approximate number of IDs that are added to the window at once. They briefly take 12 MB.
 const warmTogether = 1_500_000
 
-// warmer fills the id window, and then the filters, after a start. Until the window is full, SealedIDs waits.
+// warmer loads the ID window and then the filters after Open. SealedIDs waits until the window is loaded.
 type warmer struct {
 	stop atomic.Bool
-	ids  chan struct{} // closed when the window is full, or err is set
+	ids  chan struct{} // closed when the window is loaded or err is set
 	err  error
 	done chan struct{}
 
 	once  *sync.Once
-	heads chan struct{} // closed when the heads are in the cache, as far as they fit
+	heads chan struct{} // closed when the head cache is loaded
 }
 
 func (w *warmer) close() {
@@ -28,10 +28,11 @@ func (w *warmer) close() {
 	<-w.heads
 }
 
-// Settle waits until the index has read what it reads by itself after a start. Exchange and Free want it: what is read there would be gone, or another's.
+// Settle waits for the background loading that follows Open. Exchange and Free require it, because they remove or
+// replace the tables being read.
 func (ix *Index) Settle() {
 	<-ix.warm.done
-	ix.wantHeads() // it does not begin later either
+	ix.wantHeads() // start it now, so that it cannot start later
 	<-ix.warm.heads
 }
 
@@ -50,12 +51,12 @@ func (ix *Index) warmUp(sealed []*segment) {
 		w.err = ix.warmIDs(sealed)
 		close(w.ids)
 		if w.err == nil {
-			_ = ix.fitFilters() // without a filter a look-up is slower, not wrong, and meets the same error
+			_ = ix.fitFilters() // a missing filter only slows lookups, which report the same error
 		}
 	}()
 }
 
-// warmIDs reads the ids of the newest segments, as many as the window covers.
+// warmIDs loads the IDs of the segments that the window covers.
 func (ix *Index) warmIDs(sealed []*segment) error {
 	c, err := ix.cursor()
 	if err != nil {
@@ -86,7 +87,7 @@ func (ix *Index) warmIDs(sealed []*segment) error {
 	return nil
 }
 
-// fitFilters keeps the filters of the segments that are not merged in memory, of the newest first, as far as the budget goes.
+// fitFilters keeps the filters of unmerged segments in memory, newest first, within the budget, and unloads the others.
 func (ix *Index) fitFilters() error {
 	ix.fitting.Lock()
 	defer ix.fitting.Unlock()
@@ -130,21 +131,22 @@ func (ix *Index) filterBytes() (n int64) {
 	return n
 }
 
-// wantHeads fills the cache of heads from the segments that are there, newest first. It begins when a head is asked for and missed: an
-// idle server has no use for it.
+// wantHeads starts loading the head cache from the ingested segments, newest first. It is called on the first cache
+// miss, because an idle server does not need the cache.
 func (ix *Index) wantHeads() {
 	w := &ix.warm
 	w.once.Do(func() {
 		go func() {
 			defer close(w.heads)
 			<-w.done
-			_ = ix.warmHeads() // without it look-ups are slower, not wrong, and meet the same error
+			_ = ix.warmHeads() // a cold cache only slows lookups, which report the same error
 		}()
 	})
 }
 
-// warmHeads makes the cache complete if all heads fit. Segments may have come since the start that no table in memory has told the cache
-// of: another replica's. One that comes meanwhile is a doubt, and ends this.
+// warmHeads loads all heads and marks the cache complete if they fit. Segments from another replica can be ingested
+// without an active table, so their heads are not cached. One that arrives during the pass calls markPartial, which
+// aborts it.
 func (ix *Index) warmHeads() error {
 	c, err := ix.cursor()
 	if err != nil {
