@@ -197,19 +197,19 @@ func BenchmarkActiveHeadAbsent(b *testing.B) {
 func BenchmarkActiveIDsAbsent(b *testing.B) {
 	f := sharedIndex(b, benchStreams)
 	r := rand.New(rand.NewPCG(3, 4))
-	var room [4]uint64
+	var scratch [4]uint64
 	for range b.N {
-		f.ix.ActiveIDs(r.Uint64(), room[:0])
+		f.ix.ActiveIDs(r.Uint64(), scratch[:0])
 	}
 }
 
 func BenchmarkSealedIDsAbsent(b *testing.B) {
 	f := sharedIndex(b, benchStreams)
 	r := rand.New(rand.NewPCG(3, 4))
-	var room [4]uint64
+	var scratch [4]uint64
 	found := 0
 	for range b.N {
-		got, err := f.ix.SealedIDs(r.Uint64(), room[:0])
+		got, err := f.ix.SealedIDs(r.Uint64(), scratch[:0])
 		ok(b, err)
 		found += len(got)
 	}
@@ -258,12 +258,12 @@ func BenchmarkStream10(b *testing.B) {
 	streams := *benchSegments * benchEvents / 10
 	f := sharedIndex(b, streams)
 	r := rand.New(rand.NewPCG(3, 4))
-	var room [64]Posting
+	var scratch [64]Posting
 	n := 0
 	for range b.N {
 		it := f.ix.Stream(benchTopic, streamKey(r.IntN(streams)), 0, false)
 		for {
-			got, err := it.Next(room[:])
+			got, err := it.Next(scratch[:])
 			ok(b, err)
 			if n += got; got == 0 {
 				break
@@ -284,10 +284,10 @@ func BenchmarkLocate(b *testing.B) {
 
 func BenchmarkTopicEvent(b *testing.B) {
 	f := sharedIndex(b, benchStreams)
-	var room [256]Posting
+	var scratch [256]Posting
 	it := f.ix.Topic(benchTopic, 0, false)
 	for n := 0; n < b.N; {
-		got, err := it.Next(room[:])
+		got, err := it.Next(scratch[:])
 		ok(b, err)
 		if n += got; got == 0 {
 			it = f.ix.Topic(benchTopic, 0, false)

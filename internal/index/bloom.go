@@ -65,7 +65,7 @@ func (b bloom) appendBytes(dst []byte) []byte {
 // load copies one stored piece of the filter into place, starting at word at.
 func (b bloom) load(at int, piece []byte) error {
 	if len(piece)%8 != 0 || at+len(piece)/8 > len(b) {
-		return errShort
+		return errMalformed
 	}
 	for i := 0; i < len(piece); i += 8 {
 		b[at+i/8] = binary.LittleEndian.Uint64(piece[i:])

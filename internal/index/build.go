@@ -20,7 +20,7 @@ type Built struct {
 	Bytes int64
 }
 
-const writes = vfs.DiskWriteCategory("gesta-index")
+const writeCategory = vfs.DiskWriteCategory("gesta-index")
 
 // Build sorts a segment's frozen table and atomically writes it to a synced file. The same events always produce the
 // same bytes. Build may run concurrently with readers and with Add on later segments.
@@ -40,7 +40,7 @@ func (ix *Index) buildFrom(t *table, file string, began time.Time) (Built, error
 	b := &builder{t: t, ix: ix}
 	size, err := ix.writeTable(file, b)
 	if err != nil {
-		return Built{}, coded(fmt.Errorf("write index table %s: %w", file, err))
+		return Built{}, wrapNoSpace(fmt.Errorf("write index table %s: %w", file, err))
 	}
 	built := Built{SegmentMark: b.layout.SegmentMark, Bytes: size}
 	if l := ix.o.Listener; l != nil && l.Built != nil {
@@ -52,7 +52,7 @@ func (ix *Index) buildFrom(t *table, file string, began time.Time) (Built, error
 // writeTable writes a temporary file, syncs it and renames it, so a crash leaves either the old or the new state.
 func (ix *Index) writeTable(file string, b *builder) (int64, error) {
 	tmp := file + ".tmp"
-	f, err := ix.fs.Create(tmp, writes)
+	f, err := ix.fs.Create(tmp, writeCategory)
 	if err != nil {
 		return 0, err
 	}
@@ -92,17 +92,17 @@ func syncDir(fs vfs.FS, dir string) error {
 
 // builder converts a frozen table into sorted keys and values.
 type builder struct {
-	ix      *Index
-	t       *table
-	w       *sstable.Writer
-	layout  layout
-	key     []byte
-	value   []byte
-	spots   []spot
-	topics  []uint32   // sorted by name
-	lists   [][]uint32 // rows of the topics and terms that are stored as runs, by number
-	offsets []uint64
-	long    []uint32 // streams whose postings have separate keys, by number
+	ix         *Index
+	t          *table
+	w          *sstable.Writer
+	layout     layout
+	key        []byte
+	value      []byte
+	postingBuf []relPosting
+	topics     []uint32   // sorted by name
+	lists      [][]uint32 // rows of the topics and terms that are stored as runs, by number
+	offsets    []uint64
+	long       []uint32 // streams whose postings have separate keys, by number
 }
 
 func (b *builder) write(w *sstable.Writer) error {
@@ -110,7 +110,7 @@ func (b *builder) write(w *sstable.Writer) error {
 	ids := b.ids()
 	b.describe(ids)
 	for _, step := range []func() error{
-		b.mark, b.topicNames, b.terms, b.streams, b.states, b.postings, b.runs, b.places,
+		b.mark, b.topicNames, b.terms, b.streams, b.states, b.postings, b.runs, b.locations,
 		func() error { return b.buckets(ids) },
 		b.filter,
 	} {
@@ -126,11 +126,11 @@ func (b *builder) describe(ids []keyed) {
 		SegmentMark: b.t.summary(), ids: uint64(len(ids)), streams: uint64(b.t.streams.len()),
 		filterBlocks: filterBlocks(int(b.t.streams.len() + b.t.states.streams.len())), states: uint64(b.t.states.rows.len()), idBits: bucketBits(len(ids)), idWidth: 1,
 	}
-	var most uint64
+	var highest uint64
 	for _, e := range ids {
-		most = max(most, e.value-b.t.base)
+		highest = max(highest, e.value-b.t.base)
 	}
-	b.layout.idWidth = widthOf(most)
+	b.layout.idWidth = widthOf(highest)
 	b.topics = make([]uint32, len(b.t.topics))
 	for i := range b.topics {
 		b.topics[i] = uint32(i)
@@ -142,7 +142,7 @@ func (b *builder) describe(ids []keyed) {
 	}
 	b.layout.terms = uint64(b.t.terms.rows.len())
 	if until := b.t.terms.until; until != 0 {
-		b.layout.untold = b.layout.LastOffset + 1 - until
+		b.layout.unindexed = b.layout.LastOffset + 1 - until
 	}
 }
 
@@ -220,7 +220,7 @@ func (b *builder) entry(i uint32, s *streamRow, inline *[]byte) streamEntry {
 		b.long = append(b.long, i)
 	case s.count > 1:
 		b.collect(s)
-		*inline = appendInline((*inline)[:0], b.spots, s.gaps)
+		*inline = appendInline((*inline)[:0], b.postingBuf, s.gaps)
 		e.inline = *inline
 	}
 	return e
@@ -228,10 +228,10 @@ func (b *builder) entry(i uint32, s *streamRow, inline *[]byte) streamEntry {
 
 // collect loads a stream's postings into b.postingBuf, oldest first.
 func (b *builder) collect(s *streamRow) {
-	b.spots = b.spots[:0]
+	b.postingBuf = b.postingBuf[:0]
 	for i := s.first; i != none; {
 		r := b.t.rows.at(i)
-		b.spots = append(b.spots, spot{offset: uint64(r.offset), revision: s.firstRevision + uint64(r.revision)})
+		b.postingBuf = append(b.postingBuf, relPosting{offset: uint64(r.offset), revision: s.firstRevision + uint64(r.revision)})
 		i = r.next
 	}
 }
@@ -240,7 +240,7 @@ func (b *builder) postings() error {
 	for number, i := range b.long {
 		s := b.t.streams.at(i)
 		b.collect(s)
-		for rest := b.spots; len(rest) > 0; {
+		for rest := b.postingBuf; len(rest) > 0; {
 			n := min(len(rest), postingsPerKey)
 			b.key = appendNumbered(b.key[:0], b.t.segment, kindPosting, uint32(number), rest[0].revision)
 			b.value = appendPostings(b.value[:0], rest[:n], s.gaps)
@@ -275,15 +275,15 @@ func (b *builder) runs() error {
 	return nil
 }
 
-func (b *builder) places() error {
-	var room [placesPerChunk * chunksPerKey]place
+func (b *builder) locations() error {
+	var scratch [locationsPerChunk * chunksPerKey]location
 	var chunks []byte
 	n := b.t.rows.len()
 	for at := uint32(0); at < n; {
-		chunk := room[:0]
-		for ; at < n && len(chunk) < len(room); at++ {
+		chunk := scratch[:0]
+		for ; at < n && len(chunk) < len(scratch); at++ {
 			r := b.t.rows.at(at)
-			chunk = append(chunk, place{offset: b.t.base + uint64(r.offset), loc: b.t.loc(r), time: r.time})
+			chunk = append(chunk, location{offset: b.t.base + uint64(r.offset), loc: b.t.loc(r), time: r.time})
 		}
 		b.key = appendOffsetKey(b.key[:0], b.t.segment, chunk[0].offset)
 		b.value, chunks = appendGroup(b.value[:0], chunks, b.t.segment, chunk)

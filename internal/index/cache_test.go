@@ -13,7 +13,7 @@ import (
 // TestHeadsBudget puts ten times what fits: the cache stays within its budget, says nothing wrong, and keeps what is used.
 func TestHeadsBudget(t *testing.T) {
 	const budget = 2 << 20
-	h := newHeads(budget)
+	h := newHeadCache(budget)
 	random := rand.New(rand.NewPCG(1, 1))
 	truth := map[string]Head{}
 	hits := 0
@@ -48,7 +48,7 @@ func TestHeadsBudget(t *testing.T) {
 
 // TestHeadsComplete holds that nothing is known of absent streams once one was dropped, and everything before.
 func TestHeadsComplete(t *testing.T) {
-	h := newHeads(2 << 20)
+	h := newHeadCache(2 << 20)
 	absent := func(i int) bool {
 		key := fmt.Appendf(nil, "absent-%d", i)
 		head, known := h.get(streamHash(benchTopic, key), benchTopic, key)
@@ -86,7 +86,7 @@ func TestIDWindow(t *testing.T) {
 			hashes[j] = random.Uint64()
 		}
 		slices.Sort(hashes)
-		w.add(hashed{s, hashes})
+		w.add(segmentHashes{s, hashes})
 		segments, ids = append(segments, s), append(ids, hashes)
 	}
 	for i := len(segments) - window/each; i < len(segments); i++ {
@@ -124,9 +124,9 @@ func TestCachesBounded(t *testing.T) {
 		ok(t, err)
 		ok(t, ix.Ingest(first, file(i)))
 	}
-	var room [100]Posting
+	var scratch [100]Posting
 	it := ix.Topic(benchTopic, 0, false)
-	for n, err := it.Next(room[:]); n > 0; n, err = it.Next(room[:]) {
+	for n, err := it.Next(scratch[:]); n > 0; n, err = it.Next(scratch[:]) {
 		ok(t, err)
 	}
 	m := ix.Metrics()

@@ -55,7 +55,7 @@ type counter struct {
 
 // between reports whether a merged table can be counted as a whole: it has the topic's total, and no interval boundary
 // falls within its segments.
-func (k *counter) between(m *merged) bool {
+func (k *counter) between(m *mergedTable) bool {
 	return len(k.topic) > 0 && m.covers[0].LastTime >= k.times[0] && m.lastTime() < k.times[k.next]
 }
 
@@ -198,11 +198,11 @@ func (c *cursor) rankAll(s *segment, offset uint64) (n uint64, err error) {
 		if err != nil || p.offset >= offset {
 			return n, err
 		}
-		places := c.group.places.p
-		i := sort.Search(len(places), func(i int) bool { return places[i].offset >= offset })
-		j := sort.Search(len(places), func(i int) bool { return places[i].offset >= p.offset })
+		locations := c.group.locations.p
+		i := sort.Search(len(locations), func(i int) bool { return locations[i].offset >= offset })
+		j := sort.Search(len(locations), func(i int) bool { return locations[i].offset >= p.offset })
 		n += uint64(i - j)
-		if at = places[len(places)-1].offset + 1; i < len(places) || at > s.LastOffset {
+		if at = locations[len(locations)-1].offset + 1; i < len(locations) || at > s.LastOffset {
 			return n, nil
 		}
 	}

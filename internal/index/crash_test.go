@@ -355,8 +355,8 @@ func (s *small) damage(t *testing.T, origin *vfs.MemFS, name string, good []byte
 // readable tells whether no reading fails.
 func (s *small) readable(ix *Index) bool {
 	it := ix.Topic(benchTopic, 0, false)
-	var room [100]Posting
-	for n, err := it.Next(room[:]); n > 0 || err != nil; n, err = it.Next(room[:]) {
+	var scratch [100]Posting
+	for n, err := it.Next(scratch[:]); n > 0 || err != nil; n, err = it.Next(scratch[:]) {
 		if err != nil {
 			return errs.CodeOf(err) != errs.Corrupt
 		}
@@ -392,7 +392,7 @@ func contents(t testing.TB, fs vfs.FS, name string) []byte {
 
 func write(t testing.TB, fs vfs.FS, name string, b []byte) {
 	t.Helper()
-	f, err := fs.Create(name, writes)
+	f, err := fs.Create(name, writeCategory)
 	ok(t, err)
 	_, err = f.Write(b)
 	ok(t, err)

@@ -13,14 +13,14 @@ const idleCursors = 32
 // cursor reads ingested tables. It holds decoding buffers and a Pebble iterator, which is more expensive to create than
 // to move.
 type cursor struct {
-	ix      *Index
-	it      *pebble.Iterator
-	version uint64
-	key     []byte
-	block   blockReader
-	spots   []spot
-	runs    []run
-	group   placeGroup
+	ix         *Index
+	it         *pebble.Iterator
+	version    uint64
+	key        []byte
+	block      blockReader
+	postingBuf []relPosting
+	runs       []run
+	group      locationGroup
 }
 
 // cursor returns a pooled or new cursor that sees all currently ingested tables.
@@ -116,8 +116,8 @@ func (c *cursor) stream(s *segment, topic, key []byte) (*streamEntry, bool, erro
 func (c *cursor) eachStream(s *segment, f func(topic, key []byte, head Head) bool) error {
 	prefix := appendKey(nil, s.Segment, kindStream)
 	for ok := c.it.SeekGE(prefix); ok; ok = c.it.Next() {
-		block, mine, err := c.value(prefix)
-		if err != nil || !mine {
+		block, inRange, err := c.value(prefix)
+		if err != nil || !inRange {
 			return err
 		}
 		rest := c.it.Key()[keyHead:]
@@ -155,8 +155,8 @@ func (c *cursor) hashes(s *segment) ([]uint64, error) {
 	all := make([]uint64, 0, s.ids)
 	prefix := appendKey(nil, s.Segment, kindID)
 	for ok := c.it.SeekGE(prefix); ok; ok = c.it.Next() {
-		v, mine, err := c.value(prefix)
-		if err != nil || !mine {
+		v, inRange, err := c.value(prefix)
+		if err != nil || !inRange {
 			return all, err
 		}
 		key := c.it.Key()
@@ -177,11 +177,11 @@ func (c *cursor) filter(s *segment) (bloom, error) {
 	prefix := appendKey(nil, s.Segment, kindFilter)
 	at := 0
 	for ok := c.it.SeekGE(prefix); ok; ok = c.it.Next() {
-		v, mine, err := c.value(prefix)
+		v, inRange, err := c.value(prefix)
 		if err != nil {
 			return nil, err
 		}
-		if !mine {
+		if !inRange {
 			break
 		}
 		if err := f.load(at, v); err != nil {
@@ -190,7 +190,7 @@ func (c *cursor) filter(s *segment) (bloom, error) {
 		at += len(v) / 8
 	}
 	if at != len(f) {
-		return nil, c.failed(errShort)
+		return nil, c.failed(errMalformed)
 	}
 	return f, c.failed(c.it.Error())
 }

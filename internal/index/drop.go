@@ -31,13 +31,13 @@ func (ix *Index) Drop(first, front uint64) {
 // merge or ingestion runs concurrently.
 func (ix *Index) Free() error {
 	v := ix.view.Load()
-	if v.first == 0 || ix.damaged.Load() {
+	if v.first == 0 || ix.corrupt.Load() {
 		return nil
 	}
 	span := pebble.KeyRange{Start: appendKey(nil, 0, 0), End: appendKey(nil, v.first, 0)}
 	ix.version.Add(1)
 	if err := ix.guarded(func() error { return ix.db.Excise(context.Background(), span) }); err != nil {
-		return coded(err)
+		return wrapNoSpace(err)
 	}
 	names, err := ix.fs.List(ix.o.Dir)
 	if err != nil {
@@ -45,7 +45,7 @@ func (ix *Index) Free() error {
 	}
 	for _, name := range names {
 		path := ix.fs.PathJoin(ix.o.Dir, name)
-		used := slices.ContainsFunc(v.merged, func(m *merged) bool { return m.path == path })
+		used := slices.ContainsFunc(v.merged, func(m *mergedTable) bool { return m.path == path })
 		if !strings.HasSuffix(name, mergedExt) || used {
 			continue
 		}

@@ -76,10 +76,10 @@ func (ix *Index) Verify(segment uint64, file string) (*Replacement, error) {
 // tables remain valid. The caller must ensure that Settle has returned and that no read, merge or ingestion runs
 // concurrently.
 func (ix *Index) Exchange(r *Replacement) error {
-	ix.taking.Lock()
-	defer ix.taking.Unlock()
-	if err := ix.take(r.of, r.file); err != nil {
-		return coded(fmt.Errorf("ingest index table %s: %w", r.file, err))
+	ix.ingestMu.Lock()
+	defer ix.ingestMu.Unlock()
+	if err := ix.ingestFile(r.of, r.file); err != nil {
+		return wrapNoSpace(fmt.Errorf("ingest index table %s: %w", r.file, err))
 	}
 	ix.version.Add(1)
 	ix.change(func(v *view) *view { return v.exchanged(r.of) })

@@ -62,7 +62,7 @@ func (f *Finder) Whole() uint64 { return f.whole }
 func (f *Finder) Next(dst []Posting) (n int, more bool, err error) {
 	f.whole = 0
 	v := f.ix.view.Load()
-	u := f.unit(v)
+	u := f.nextSegment(v)
 	switch {
 	case u.none():
 		return 0, false, nil
@@ -75,9 +75,9 @@ func (f *Finder) Next(dst []Posting) (n int, more bool, err error) {
 }
 
 // nextSegment returns the segment that contains the next offset to examine.
-func (f *Finder) unit(v *view) unit {
+func (f *Finder) nextSegment(v *view) segmentRef {
 	if f.backwards && f.at == 0 {
-		return unit{}
+		return segmentRef{}
 	}
 	u := v.holding(f.at)
 	if f.backwards {
@@ -92,7 +92,7 @@ func (f *Finder) unit(v *view) unit {
 	return u
 }
 
-func (u unit) mark() SegmentMark {
+func (u segmentRef) mark() SegmentMark {
 	if u.sealed != nil {
 		return u.sealed.SegmentMark
 	}
@@ -100,14 +100,14 @@ func (u unit) mark() SegmentMark {
 }
 
 // skipSegment advances past a segment.
-func (f *Finder) past(m SegmentMark) {
+func (f *Finder) skipSegment(m SegmentMark) {
 	if f.at = m.LastOffset + 1; f.backwards {
 		f.at = m.FirstOffset - 1
 	}
 }
 
 // skipEvent advances past an event.
-func (f *Finder) pass(offset uint64) {
+func (f *Finder) skipEvent(offset uint64) {
 	if f.at = offset + 1; f.backwards {
 		f.at = offset - 1
 	}
@@ -116,7 +116,7 @@ func (f *Finder) pass(offset uint64) {
 func (f *Finder) inTable(t *table, dst []Posting) (int, error) {
 	m := t.summary() // read first, so that the plan covers everything up to it
 	list := f.tablePlan(t, m).source()
-	if f.skip(list, m) {
+	if f.deferToScan(list, m) {
 		return 0, nil
 	}
 	n := 0
@@ -126,12 +126,12 @@ func (f *Finder) inTable(t *table, dst []Posting) (int, error) {
 			return 0, err
 		}
 		if r.n == 0 || r.first > m.LastOffset {
-			f.past(m)
+			f.skipSegment(m)
 			return n, nil
 		}
 		for r.n > 0 && n < len(dst) {
 			offset := r.take(f.backwards)
-			f.pass(offset)
+			f.skipEvent(offset)
 			if p, ok := t.wanted(offset, &f.q); ok {
 				dst[n] = p
 				n++
@@ -143,12 +143,12 @@ func (f *Finder) inTable(t *table, dst []Posting) (int, error) {
 
 // deferToScan reports whether the rest of the segment consists only of candidates, and if so leaves it to the caller;
 // see Whole.
-func (f *Finder) skip(list source, m SegmentMark) bool {
+func (f *Finder) deferToScan(list offsetSource, m SegmentMark) bool {
 	if r, ok := list.(run); !ok || f.backwards || r.last() != m.LastOffset || r.first > f.at {
 		return false
 	}
 	f.whole = m.LastOffset
-	f.past(m)
+	f.skipSegment(m)
 	return true
 }
 
@@ -175,18 +175,18 @@ func (f *Finder) inSegment(s *segment, dst []Posting) (int, error) {
 		f.of = s
 	}
 	at, list, n := f.at, f.plan.source(), 0
-	if f.skip(list, s.SegmentMark) {
+	if f.deferToScan(list, s.SegmentMark) {
 		return 0, nil
 	}
 	for n < len(dst) {
 		r, err := list.seek(c, f.at, f.backwards)
 		if err == nil && r.n == 0 {
-			f.past(s.SegmentMark)
+			f.skipSegment(s.SegmentMark)
 			return n, nil
 		}
 		for err == nil && r.n > 0 && n < len(dst) {
 			offset := r.take(f.backwards)
-			f.pass(offset)
+			f.skipEvent(offset)
 			var loc Loc
 			var ok bool
 			if loc, ok, err = c.loc(s, offset); ok {

@@ -56,17 +56,17 @@ func (m *model) checkFind(t *rapid.T) {
 	for _, backwards := range []bool{false, true} {
 		what := fmt.Sprintf("%+v from %d, backwards %v", q, from, backwards)
 		f := m.ix.Find(q, from, backwards)
-		room := make([]Posting, rapid.SampledFrom([]int{1, 3, 64, 1000}).Draw(t, "find room"))
+		scratch := make([]Posting, rapid.SampledFrom([]int{1, 3, 64, 1000}).Draw(t, "find room"))
 		found := map[uint64]bool{}
 		for at := from; ; {
-			n, more, err := f.Next(room)
+			n, more, err := f.Next(scratch)
 			m.no(err)
 			for i := range m.events {
 				if o := m.events[i].Offset; f.Whole() > 0 && o >= at && o <= f.Whole() {
 					found[o] = true
 				}
 			}
-			for _, p := range room[:n] {
+			for _, p := range scratch[:n] {
 				i, ok := slices.BinarySearchFunc(m.events, p.Offset, func(e Event, at uint64) int { return compare(e.Offset, at) })
 				if !ok || m.events[i].Loc != p.Loc || !backwards && p.Offset < at || backwards && p.Offset > at {
 					t.Fatalf("%s: found %+v behind %d", what, p, at)
@@ -150,12 +150,12 @@ func TestHostileTags(t *testing.T) {
 			ok(t, ix.Ingest(1, "1.idx"))
 		}
 		f, found := ix.Find(Query{Tags: [][]byte{tag}}, 10_000, true), map[uint64]bool{}
-		room := make([]Posting, 1000)
+		scratch := make([]Posting, 1000)
 		for more := true; more; {
 			var n int
-			n, more, err = f.Next(room)
+			n, more, err = f.Next(scratch)
 			ok(t, err)
-			for _, p := range room[:n] {
+			for _, p := range scratch[:n] {
 				found[p.Offset] = true
 			}
 		}
@@ -171,9 +171,9 @@ func TestHostileTags(t *testing.T) {
 // TestSize holds what a table takes on disk for an event of 256 bytes, which is about 340 in the log.
 func TestSize(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		tags int // of each event; the first is its own, the others are of one in 50
-		most int64
+		name    string
+		tags    int // of each event; the first is its own, the others are of one in 50
+		highest int64
 	}{{"types", 0, 24}, {"types and a tag of one", 1, 36}, {"types and three tags", 3, 40}} {
 		h, fs := newHistory(benchStreams), vfs.NewMem()
 		ix, err := Open(Options{Dir: "index", FS: fs, BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20})
@@ -195,8 +195,8 @@ func TestSize(t *testing.T) {
 		}
 		built, err := ix.Build(1, "1.idx")
 		ok(t, err)
-		if t.Logf("%s: %.1f bytes for an event", c.name, float64(built.Bytes)/events); built.Bytes > c.most*events {
-			t.Errorf("%s: %d bytes for an event, more than %d", c.name, built.Bytes/events, c.most)
+		if t.Logf("%s: %.1f bytes for an event", c.name, float64(built.Bytes)/events); built.Bytes > c.highest*events {
+			t.Errorf("%s: %d bytes for an event, more than %d", c.name, built.Bytes/events, c.highest)
 		}
 		ok(t, ix.Close())
 	}

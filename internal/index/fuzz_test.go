@@ -9,23 +9,23 @@ import (
 func FuzzDecoders(f *testing.F) {
 	f.Add([]byte{})
 	f.Add((&layout{SegmentMark: SegmentMark{FirstOffset: 1, LastOffset: 300, Events: 300}, idBits: 4, idWidth: 2}).append(nil))
-	f.Add(appendPlaces(nil, 1, []place{{offset: 1, loc: Loc{1, 20, 256}, time: 5}, {offset: 2, loc: Loc{1, 300, 256}, time: 5}}))
+	f.Add(appendLocations(nil, 1, []location{{offset: 1, loc: Loc{1, 20, 256}, time: 5}, {offset: 2, loc: Loc{1, 300, 256}, time: 5}}))
 	f.Add(appendRuns(nil, 0, []run{{1, 2}, {9, 1}}))
-	f.Add(appendPostings(nil, []spot{{1, 1}, {5, 3}}, true))
+	f.Add(appendPostings(nil, []relPosting{{1, 1}, {5, 3}}, true))
 	var w blockWriter
-	w.add([]byte("key"), &streamEntry{count: 2, lastRevision: 2, lastOffset: 9, inline: appendInline(nil, []spot{{3, 1}, {9, 2}}, false)})
+	w.add([]byte("key"), &streamEntry{count: 2, lastRevision: 2, lastOffset: 9, inline: appendInline(nil, []relPosting{{3, 1}, {9, 2}}, false)})
 	w.add([]byte("keys"), &streamEntry{count: 99, external: true, lastRevision: 99, lastOffset: 100})
 	f.Add(w.buf)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var l layout
 		_ = l.decode(1, b)
-		var c placeChunk
+		var c locationChunk
 		if c.decode(1, 1, b) == nil {
 			c.find(1)
 			c.from(5)
 		}
 		_, _, _ = locIn(b, 1, 1, 5)
-		var g placeGroup
+		var g locationGroup
 		if g.load(&segment{}, 1, b, 9) == nil {
 			_, _, _ = g.loc(5)
 			_, _, _ = g.find(7)
@@ -34,8 +34,8 @@ func FuzzDecoders(f *testing.F) {
 			t.Fatalf("%d runs of %d bytes", len(runs), len(b))
 		}
 		for _, gaps := range []bool{false, true} {
-			if spots, err := readPostings(nil, b, 1, gaps); err == nil && len(spots) > len(b) {
-				t.Fatalf("%d postings of %d bytes", len(spots), len(b))
+			if postings, err := readPostings(nil, b, 1, gaps); err == nil && len(postings) > len(b) {
+				t.Fatalf("%d postings of %d bytes", len(postings), len(b))
 			}
 		}
 		if e, ok, err := findTerm(b, 5); ok && err == nil && !e.external {
@@ -47,7 +47,7 @@ func FuzzDecoders(f *testing.F) {
 		var r blockReader
 		for r.reset(b); r.next(); {
 			if e := r.entry; !e.external {
-				_, _ = e.spots(nil)
+				_, _ = e.inlinePostings(nil)
 			}
 		}
 		r.reset(b)
@@ -62,11 +62,11 @@ func FuzzStreamBlock(f *testing.F) {
 		if slices.Compare(a, b) >= 0 || revision < 3 || offset < 10 || offset > 1<<62 || revision > 1<<62 {
 			t.Skip()
 		}
-		spots := []spot{{offset - 7, revision - 2}, {offset, revision}}
+		postings := []relPosting{{offset - 7, revision - 2}, {offset, revision}}
 		if !gaps {
-			spots[0].revision = revision - 1
+			postings[0].revision = revision - 1
 		}
-		in := streamEntry{count: 2, gaps: gaps, lastRevision: revision, lastOffset: offset, inline: appendInline(nil, spots, gaps)}
+		in := streamEntry{count: 2, gaps: gaps, lastRevision: revision, lastOffset: offset, inline: appendInline(nil, postings, gaps)}
 		var w blockWriter
 		w.add(a, &streamEntry{count: 1, lastRevision: 1})
 		w.add(b, &in)
@@ -75,10 +75,10 @@ func FuzzStreamBlock(f *testing.F) {
 		if !r.find(b) {
 			t.Fatalf("%q is lost", b)
 		}
-		got, err := r.entry.spots(nil)
+		got, err := r.entry.inlinePostings(nil)
 		slices.Reverse(got)
-		if err != nil || !slices.Equal(got, spots) {
-			t.Fatalf("%v %v, want %v", got, err, spots)
+		if err != nil || !slices.Equal(got, postings) {
+			t.Fatalf("%v %v, want %v", got, err, postings)
 		}
 	})
 }

@@ -31,8 +31,8 @@ func termHash(kind byte, b []byte) uint64 {
 
 // hash hashes the parts with their lengths, so that moving a byte from one part to the next changes the result.
 func hash(kind byte, a, b, c []byte) uint64 {
-	var room [512]byte
-	buf := append(room[:0], kind)
+	var scratch [512]byte
+	buf := append(scratch[:0], kind)
 	buf = binary.LittleEndian.AppendUint32(buf, uint32(len(a)))
 	buf = append(buf, a...)
 	buf = binary.LittleEndian.AppendUint32(buf, uint32(len(b)))

@@ -19,7 +19,7 @@ const (
 func bucketBits(n int) uint8 { return uint8(min(max(bits.Len(uint(n/idsPerKey)), minBucketBits), 16)) }
 
 // widthOf returns the number of bytes needed for values up to highest.
-func widthOf(most uint64) uint8 { return uint8(max(1, (bits.Len64(most)+7)/8)) }
+func widthOf(highest uint64) uint8 { return uint8(max(1, (bits.Len64(highest)+7)/8)) }
 
 func bucketOf(hash uint64, bucketBits uint8) uint16 { return uint16(hash >> (64 - bucketBits)) }
 
@@ -36,7 +36,7 @@ func appendID(dst []byte, e keyed, base uint64, bits, width uint8) []byte {
 func readIDs(value []byte, base uint64, width uint8, f func(print uint32, offset uint64)) error {
 	step := printBytes + int(width)
 	if len(value)%step != 0 {
-		return errShort
+		return errMalformed
 	}
 	for ; len(value) > 0; value = value[step:] {
 		f(binary.BigEndian.Uint32(value), base+idOffset(value, width))
@@ -54,7 +54,7 @@ func idOffset(entry []byte, width uint8) uint64 {
 func findIDs(dst []uint64, value []byte, base uint64, width uint8, print uint32) ([]uint64, error) {
 	step := printBytes + int(width)
 	if len(value)%step != 0 {
-		return dst, errShort
+		return dst, errMalformed
 	}
 	for ; len(value) > 0; value = value[step:] {
 		if p := binary.BigEndian.Uint32(value); p == print {

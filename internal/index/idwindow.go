@@ -15,9 +15,9 @@ const (
 	// A span has at most maxSpanSegments segments, or 1/spanSegmentDivisor of all segments if that is more, because a
 	// hit searches each of them. Once there are windowSpans spans, only the event count limits a span, so the slots
 	// never run out.
-	windowMany  = 64
-	windowPart  = 32
-	windowSpans = windowSlots/2 - 16
+	maxSpanSegments    = 64
+	spanSegmentDivisor = 32
+	windowSpans        = windowSlots/2 - 16
 )
 
 // idWindow maps an ID to the recent segments that may contain it. For each ID in the deduplication window it stores 36
@@ -53,8 +53,8 @@ func wordOf(hash uint64, slot uint8) uint32 { return uint32(hash<<windowBits>>40
 
 // candidates appends the segments that may contain an ID, oldest first. A miss touches two cache lines.
 func (w *idWindow) candidates(hash uint64, dst []*segment) []*segment {
-	var room [8]uint8
-	slots := w.parts[hash>>(64-windowBits)].slots(wordOf(hash, 0), room[:0])
+	var scratch [8]uint8
+	slots := w.parts[hash>>(64-windowBits)].slots(wordOf(hash, 0), scratch[:0])
 	if len(slots) == 0 {
 		return dst
 	}
@@ -87,7 +87,7 @@ func (p *idPart) slots(word uint32, dst []uint8) []uint8 {
 }
 
 // segmentHashes is a segment with the sorted hashes of its IDs.
-type hashed struct {
+type segmentHashes struct {
 	segment *segment
 	hashes  []uint64
 }
@@ -95,8 +95,8 @@ type hashed struct {
 // add inserts the IDs of segments and removes those that have left the window. It rewrites the whole window, so adding
 // several segments at once is cheaper than adding them one by one. Segments must be added in order. A segment that is
 // added again must have no new IDs.
-func (w *idWindow) add(all ...hashed) {
-	all = slices.DeleteFunc(all, func(h hashed) bool { return w.replace(h.segment) })
+func (w *idWindow) add(all ...segmentHashes) {
+	all = slices.DeleteFunc(all, func(h segmentHashes) bool { return w.replace(h.segment) })
 	if len(all) == 0 {
 		return
 	}
@@ -109,7 +109,7 @@ func (w *idWindow) add(all ...hashed) {
 	for part := range w.parts {
 		words = words[:0]
 		for i := range all {
-			more = all[i].cut(more[:0], part, slots[i])
+			more = all[i].takePart(more[:0], part, slots[i])
 			words = mergeWords(words, more)
 		}
 		w.parts[part].merge(words, dead)
@@ -117,7 +117,7 @@ func (w *idWindow) add(all ...hashed) {
 }
 
 // takePart removes the hashes of one part from the front of h and appends them to dst as words.
-func (h *hashed) cut(dst []uint32, part int, slot uint8) []uint32 {
+func (h *segmentHashes) takePart(dst []uint32, part int, slot uint8) []uint32 {
 	n := 0
 	for n < len(h.hashes) && int(h.hashes[n]>>(64-windowBits)) == part {
 		dst = append(dst, wordOf(h.hashes[n], slot))
@@ -146,7 +146,7 @@ func (w *idWindow) join(s *segment) uint8 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if n := len(w.order); n > 0 {
-		if last := &w.spans[w.order[n-1]]; last.events+s.Events <= w.window/windowShare && (n >= windowSpans || len(last.segments) < w.most()) {
+		if last := &w.spans[w.order[n-1]]; last.events+s.Events <= w.window/windowShare && (n >= windowSpans || len(last.segments) < w.maxSegments()) {
 			last.segments = append(last.segments, s)
 			last.events, last.last = last.events+s.Events, max(last.last, s.LastOffset)
 			return w.order[n-1]
@@ -159,12 +159,12 @@ func (w *idWindow) join(s *segment) uint8 {
 }
 
 // maxSegments returns the maximum number of segments in a span.
-func (w *idWindow) most() int {
+func (w *idWindow) maxSegments() int {
 	all := 0
 	for _, slot := range w.order {
 		all += len(w.spans[slot].segments)
 	}
-	return max(windowMany, all/windowPart)
+	return max(maxSpanSegments, all/spanSegmentDivisor)
 }
 
 func (w *idWindow) free() uint8 {

@@ -87,7 +87,7 @@ type Index struct {
 	db    *pebble.DB
 	cache *pebble.Cache
 	lock  *pebble.Lock
-	heads *heads
+	heads *headCache
 	ids   *idWindow
 
 	mu         sync.Mutex // serializes changes to view
@@ -95,14 +95,14 @@ type Index struct {
 	generation atomic.Uint64
 	current    *table // used only by the goroutine that calls Add
 
-	cursors chan *cursor
-	version atomic.Uint64 // increases when the ingested tables change; older cursors are discarded
-	saved   uint64        // the version that the marks file reflects; see saveMarks
-	taking  sync.Mutex    // held while Pebble has a table that the view lacks
-	warm    warmer
-	fitting sync.Mutex // serializes loading and unloading filters
-	damaged atomic.Bool
-	width   int // number of tables per merge
+	cursors  chan *cursor
+	version  atomic.Uint64 // increases when the ingested tables change; older cursors are discarded
+	saved    uint64        // the version that the marks file reflects; see saveMarks
+	ingestMu sync.Mutex    // held while Pebble has a table that the view lacks
+	warm     warmer
+	filterMu sync.Mutex // serializes loading and unloading filters
+	corrupt  atomic.Bool
+	width    int // number of tables per merge
 }
 
 // FS returns the index's file system.

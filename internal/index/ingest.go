@@ -20,7 +20,7 @@ const (
 	// incoming is the name of the link through which a table is passed to Pebble, which then removes it.
 	incoming = "incoming.sst"
 	// minFreeBytes is the free disk space that is required, because Pebble cannot recover from a truncated manifest.
-	spareBytes = 8 << 20
+	minFreeBytes = 8 << 20
 )
 
 // Ingest verifies all checksums of a table file and ingests it atomically and durably, replacing any earlier table of
@@ -38,10 +38,10 @@ func (ix *Index) Ingest(segment uint64, file string) error {
 	if err != nil {
 		return err
 	}
-	ix.taking.Lock()
-	defer ix.taking.Unlock()
-	if err := ix.take(s, file); err != nil {
-		return coded(fmt.Errorf("ingest index table %s: %w", file, err))
+	ix.ingestMu.Lock()
+	defer ix.ingestMu.Unlock()
+	if err := ix.ingestFile(s, file); err != nil {
+		return wrapNoSpace(fmt.Errorf("ingest index table %s: %w", file, err))
 	}
 	if err := ix.publish(s); err != nil {
 		return err
@@ -53,7 +53,7 @@ func (ix *Index) Ingest(segment uint64, file string) error {
 }
 
 // wrapNoSpace converts ENOSPC to errs.NoSpace.
-func coded(err error) error {
+func wrapNoSpace(err error) error {
 	if errors.Is(err, syscall.ENOSPC) {
 		return errs.New(errs.NoSpace, "%w; free disk space and retry", err)
 	}
@@ -128,12 +128,12 @@ func readMark(number uint64, f vfs.File) (*segment, error) {
 }
 
 // ingestFile links the table file under a temporary name and passes that to Pebble.
-func (ix *Index) take(s *segment, file string) error {
-	if ix.damaged.Load() {
+func (ix *Index) ingestFile(s *segment, file string) error {
+	if ix.corrupt.Load() {
 		return errs.New(errs.Unavailable, "index in %s is corrupt; restart the server to rebuild it from the log", ix.o.Dir)
 	}
-	if du, err := ix.fs.GetDiskUsage(ix.o.Dir); err == nil && du.AvailBytes < spareBytes {
-		return errs.New(errs.NoSpace, "only %d bytes are free on the disk of %s, but %d are required; free space and retry", du.AvailBytes, ix.o.Dir, spareBytes)
+	if du, err := ix.fs.GetDiskUsage(ix.o.Dir); err == nil && du.AvailBytes < minFreeBytes {
+		return errs.New(errs.NoSpace, "only %d bytes are free on the disk of %s, but %d are required; free space and retry", du.AvailBytes, ix.o.Dir, minFreeBytes)
 	}
 	tmp := ix.fs.PathJoin(ix.o.Dir, incoming)
 	if err := ix.fs.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -169,19 +169,19 @@ func (ix *Index) sealed(number uint64) *segment {
 func (ix *Index) publish(s *segment) error {
 	t := ix.view.Load().table(s.Segment)
 	if t == nil {
-		ix.heads.doubt()
+		ix.heads.markPartial()
 	}
 	ix.version.Add(1)
 	ix.change(func(v *view) *view { return v.ingested(s) })
 	generation := ix.heads.generation.Add(1)
-	if err := ix.learn(s); err != nil {
+	if err := ix.updateCaches(s); err != nil {
 		return err
 	}
 	if t == nil {
 		ix.heads.clear()
 	} else {
 		t.freeze()
-		ix.keepHeads(t, generation)
+		ix.cacheHeads(t, generation)
 	}
 	// Increase the generation before dropping the table. A reader that finds it unchanged after its lookups saw the
 	// table, and from now on SealedHead and SealedIDs cover all of the table's events.
@@ -199,7 +199,7 @@ func (ix *Index) change(f func(*view) *view) {
 }
 
 // updateCaches adds an ingested segment to the ID window and the filters.
-func (ix *Index) learn(s *segment) error {
+func (ix *Index) updateCaches(s *segment) error {
 	c, err := ix.cursor()
 	if err != nil {
 		return err
@@ -209,12 +209,12 @@ func (ix *Index) learn(s *segment) error {
 	if err != nil {
 		return err
 	}
-	ix.ids.add(hashed{s, hashes})
+	ix.ids.add(segmentHashes{s, hashes})
 	return ix.fitFilters()
 }
 
 // cacheHeads copies the heads of a table's streams to the head cache, since they are the most likely to be requested.
-func (ix *Index) keepHeads(t *table, generation uint64) {
+func (ix *Index) cacheHeads(t *table, generation uint64) {
 	for i := range t.streams.len() {
 		s := t.streams.at(i)
 		ix.heads.put(s.hash, []byte(t.topics[s.topic].name), t.key(s), t.headOf(s), generation)

@@ -53,22 +53,22 @@ func (it *Iter) Next(dst []Posting) (int, error) {
 		it.sought = true
 	}
 	if it.q.backwards {
-		return it.down(v, dst)
+		return it.nextBackward(v, dst)
 	}
-	return it.up(v, dst)
+	return it.nextForward(v, dst)
 }
 
 // nextSegment returns the next segment to search.
-func (it *Iter) unit(v *view, number uint64) (unit, error) {
+func (it *Iter) nextSegment(v *view, number uint64) (segmentRef, error) {
 	if it.stream {
-		return it.in.unit(v, number, it.q.backwards)
+		return it.in.nextSegment(v, number, it.q.backwards)
 	}
 	return v.withTopic(it.q.topic, number, it.q.backwards), nil
 }
 
-func (it *Iter) up(v *view, dst []Posting) (int, error) {
+func (it *Iter) nextForward(v *view, dst []Posting) (int, error) {
 	for number := it.segment; ; number = it.segment + 1 {
-		u, err := it.unit(v, number)
+		u, err := it.nextSegment(v, number)
 		if err != nil || u.none() {
 			return 0, err
 		}
@@ -78,15 +78,15 @@ func (it *Iter) up(v *view, dst []Posting) (int, error) {
 		}
 		it.segment = u.number()
 		if n > 0 {
-			it.from = it.placeOf(&dst[n-1]) + 1
+			it.from = it.positionOf(&dst[n-1]) + 1
 			return n, nil
 		}
 	}
 }
 
-func (it *Iter) down(v *view, dst []Posting) (int, error) {
+func (it *Iter) nextBackward(v *view, dst []Posting) (int, error) {
 	for number := it.segment; ; number = it.segment - 1 {
-		u, err := it.unit(v, number)
+		u, err := it.nextSegment(v, number)
 		if err != nil {
 			return 0, err
 		}
@@ -99,7 +99,7 @@ func (it *Iter) down(v *view, dst []Posting) (int, error) {
 		}
 		it.segment = u.number()
 		if n > 0 {
-			it.from = it.placeOf(&dst[n-1]) - 1
+			it.from = it.positionOf(&dst[n-1]) - 1
 			it.ended = it.from == 0
 			return n, nil
 		}
@@ -111,7 +111,7 @@ func (it *Iter) down(v *view, dst []Posting) (int, error) {
 	return 0, nil
 }
 
-func (it *Iter) placeOf(p *Posting) uint64 {
+func (it *Iter) positionOf(p *Posting) uint64 {
 	if it.stream {
 		return p.Revision
 	}
@@ -119,7 +119,7 @@ func (it *Iter) placeOf(p *Posting) uint64 {
 }
 
 // fill reads postings from one segment.
-func (it *Iter) fill(u unit, dst []Posting) (int, error) {
+func (it *Iter) fill(u segmentRef, dst []Posting) (int, error) {
 	switch {
 	case u.table != nil && it.stream:
 		return u.table.streamRows(&it.q, it.from, dst), nil
@@ -165,7 +165,7 @@ func (it *Iter) seekOffset(v *view) {
 // seekRevision searches backward from the newest segment for the one with the revision, because most reads start near
 // the end.
 func (it *Iter) seekRevision(v *view) error {
-	back := &Iter{ix: it.ix, q: it.q, stream: true, from: it.from - 1, segment: ^uint64(0), sought: true, in: it.in.anew()}
+	back := &Iter{ix: it.ix, q: it.q, stream: true, from: it.from - 1, segment: ^uint64(0), sought: true, in: it.in.fresh()}
 	back.q.backwards = true
 	var one [1]Posting
 	n, err := back.Next(one[:])
@@ -181,20 +181,20 @@ func (c *cursor) streamPostings(s *segment, q *streamQuery, from uint64, dst []P
 	if !ok || (!q.backwards && e.lastRevision < from) {
 		return 0, err
 	}
-	c.spots = c.spots[:0]
+	c.postingBuf = c.postingBuf[:0]
 	if e.external {
 		err = c.external(s, e, from, q.backwards)
 	} else {
-		c.spots, err = e.spots(c.spots)
-		reverse(c.spots) // oldest first, like external postings
+		c.postingBuf, err = e.inlinePostings(c.postingBuf)
+		reverse(c.postingBuf) // oldest first, like external postings
 	}
 	if err != nil {
 		return 0, c.failed(err)
 	}
-	return c.locate(s, between(c.spots, from, q.backwards), q.backwards, dst)
+	return c.locate(s, between(c.postingBuf, from, q.backwards), q.backwards, dst)
 }
 
-func reverse(s []spot) {
+func reverse(s []relPosting) {
 	for i, j := 0, len(s)-1; i < j; i, j = i+1, j-1 {
 		s[i], s[j] = s[j], s[i]
 	}
@@ -209,47 +209,47 @@ func (c *cursor) external(s *segment, e *streamEntry, from uint64, backwards boo
 		return err
 	}
 	if ok {
-		if c.spots, err = readPostings(c.spots, v, tail64(c.it.Key()), gaps); err != nil {
+		if c.postingBuf, err = readPostings(c.postingBuf, v, tail64(c.it.Key()), gaps); err != nil {
 			return err
 		}
-		if backwards || c.spots[len(c.spots)-1].revision >= from {
+		if backwards || c.postingBuf[len(c.postingBuf)-1].revision >= from {
 			return nil
 		}
-		c.spots = c.spots[:0]
+		c.postingBuf = c.postingBuf[:0]
 	} else if backwards {
 		return nil
 	}
 	c.it.SeekGE(c.key)
 	if v, ok, err = c.value(c.key[:keyHead+4]); ok {
-		c.spots, err = readPostings(c.spots, v, tail64(c.it.Key()), gaps)
+		c.postingBuf, err = readPostings(c.postingBuf, v, tail64(c.it.Key()), gaps)
 	}
 	return err
 }
 
 // between returns the postings at or after a revision or, backward, at or before it.
-func between(spots []spot, from uint64, backwards bool) []spot {
-	lo, hi := 0, len(spots)
+func between(postings []relPosting, from uint64, backwards bool) []relPosting {
+	lo, hi := 0, len(postings)
 	for lo < hi {
 		m := (lo + hi) / 2
-		if spots[m].revision < from || backwards && spots[m].revision == from {
+		if postings[m].revision < from || backwards && postings[m].revision == from {
 			lo = m + 1
 		} else {
 			hi = m
 		}
 	}
 	if backwards {
-		return spots[:lo]
+		return postings[:lo]
 	}
-	return spots[lo:]
+	return postings[lo:]
 }
 
 // locate resolves relative postings to record locations, in the requested direction.
-func (c *cursor) locate(s *segment, spots []spot, backwards bool, dst []Posting) (int, error) {
-	n := min(len(spots), len(dst))
+func (c *cursor) locate(s *segment, postings []relPosting, backwards bool, dst []Posting) (int, error) {
+	n := min(len(postings), len(dst))
 	for i := range n {
-		sp := spots[i]
+		sp := postings[i]
 		if backwards {
-			sp = spots[len(spots)-1-i]
+			sp = postings[len(postings)-1-i]
 		}
 		offset := s.FirstOffset + sp.offset
 		loc, ok, err := c.loc(s, offset)
@@ -257,7 +257,7 @@ func (c *cursor) locate(s *segment, spots []spot, backwards bool, dst []Posting)
 			return 0, err
 		}
 		if !ok {
-			return 0, c.failed(errShort)
+			return 0, c.failed(errMalformed)
 		}
 		dst[i] = Posting{Offset: offset, Revision: sp.revision, Loc: loc}
 	}
@@ -335,7 +335,7 @@ func (c *cursor) fromRun(s *segment, r run, from uint64, backwards bool, dst []P
 			return 0, err
 		}
 		if !ok {
-			return 0, c.failed(errShort)
+			return 0, c.failed(errMalformed)
 		}
 		dst[n] = Posting{Offset: offset, Loc: loc}
 		n++

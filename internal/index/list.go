@@ -32,7 +32,7 @@ func (ix *Index) TopicEvents(topic []byte) (uint64, error) {
 	}
 	apart, from := v.sealed[v.covered:], 0
 	for i, m := range v.merged {
-		if i == 0 && v.lost > 0 || v.worn[i] > 0 {
+		if i == 0 && v.dropped > 0 || v.outdated[i] > 0 {
 			apart = slices.Concat(v.sealed[from:from+v.under(i)], apart)
 		} else {
 			n += m.topics[string(topic)]
@@ -174,8 +174,8 @@ func (c *cursor) list(s *segment, q *listQuery) ([]StreamHead, error) {
 func (c *cursor) walk(s *segment, q *listQuery, f func(*streamEntry) bool) error {
 	prefix := appendStreamKey(nil, s.Segment, q.topic, nil)
 	for ok := c.it.SeekGE(appendStreamKey(nil, s.Segment, q.topic, q.start())); ok; ok = c.it.Next() {
-		block, mine, err := c.value(prefix)
-		if err != nil || !mine {
+		block, inRange, err := c.value(prefix)
+		if err != nil || !inRange {
 			return err
 		}
 		c.block.reset(block)
@@ -189,7 +189,7 @@ func (c *cursor) walk(s *segment, q *listQuery, f func(*streamEntry) bool) error
 			}
 		}
 		if c.block.in.bad {
-			return c.failed(errShort)
+			return c.failed(errMalformed)
 		}
 	}
 	return c.failed(c.it.Error())

@@ -10,20 +10,20 @@ type locator struct {
 	topic, key []byte
 	states     bool // ignore the stream unless it has snapshots
 
-	id streamID // computed on first use
-	of *merged  // the table that mergedStream was read from
+	id streamID     // computed on first use
+	of *mergedTable // the table that mergedStream was read from
 	mergedStream
 }
 
 // fresh returns a copy without the cached result, for use by another iterator.
-func (h locator) anew() locator {
+func (h locator) fresh() locator {
 	h.of, h.mergedStream = nil, mergedStream{}
 	return h
 }
 
 // nextSegment returns the first segment at or after number that may contain the stream or, backward, the last one at or
 // before it.
-func (h *locator) unit(v *view, number uint64, backwards bool) (unit, error) {
+func (h *locator) nextSegment(v *view, number uint64, backwards bool) (segmentRef, error) {
 	s, err := h.sealed(v, number, backwards)
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment >= number })
 	if backwards && (j == len(v.active) || v.active[j].segment > number) {
@@ -42,7 +42,7 @@ func (h *locator) sealed(v *view, number uint64, backwards bool) (*segment, erro
 	}
 	for i >= 0 && i < len(v.sealed) {
 		if i < v.covered {
-			at, ok, err := h.under(v, i, backwards)
+			at, ok, err := h.nextInMerged(v, i, backwards)
 			if err != nil {
 				return nil, err
 			}
@@ -60,8 +60,8 @@ func (h *locator) sealed(v *view, number uint64, backwards bool) (*segment, erro
 
 // nextInMerged consults the merged table that covers segment i. It returns the next segment that contains the stream
 // or, with ok false, the first segment beyond the table.
-func (h *locator) under(v *view, i int, backwards bool) (next int, ok bool, err error) {
-	first, m := -v.lost, v.merged[0]
+func (h *locator) nextInMerged(v *view, i int, backwards bool) (next int, ok bool, err error) {
+	first, m := -v.dropped, v.merged[0]
 	for k := 1; i >= first+len(m.covers); k++ {
 		first, m = first+len(m.covers), v.merged[k]
 	}
@@ -81,7 +81,7 @@ func (h *locator) under(v *view, i int, backwards bool) (next int, ok bool, err 
 	return first + len(m.covers), false, nil
 }
 
-func (h *locator) load(m *merged) error {
+func (h *locator) load(m *mergedTable) error {
 	if h.of == m {
 		return nil
 	}

@@ -67,7 +67,7 @@ func TestIDWindowOfManySegments(t *testing.T) {
 	w, random := newIDWindow(window), rand.New(rand.NewPCG(1, 1))
 	offset := uint64(0)
 	add := func(segments, events int) (first []uint64, all []*segment) {
-		var some []hashed
+		var some []segmentHashes
 		for range segments {
 			s := &segment{}
 			s.Segment, s.FirstOffset, s.Events = offset+1, offset+1, uint64(events)
@@ -78,23 +78,23 @@ func TestIDWindowOfManySegments(t *testing.T) {
 				hashes[i] = random.Uint64()
 			}
 			slices.Sort(hashes)
-			some, first, all = append(some, hashed{s, hashes}), append(first, hashes[0]), append(all, s)
+			some, first, all = append(some, segmentHashes{s, hashes}), append(first, hashes[0]), append(all, s)
 		}
 		for group := range slices.Chunk(some, 100) {
 			w.add(group...)
 		}
 		return first, all
 	}
-	found := func(ids []uint64, in []*segment, most int) {
+	found := func(ids []uint64, in []*segment, highest int) {
 		t.Helper()
 		for i, id := range ids {
-			if all := w.candidates(id, nil); !slices.Contains(all, in[i]) || len(all) > most {
+			if all := w.candidates(id, nil); !slices.Contains(all, in[i]) || len(all) > highest {
 				t.Fatalf("id %d is looked for in %d segments, or not in its own", i, len(all))
 			}
 		}
 	}
 	ids, in := add(small, 1)
-	found(ids, in, small/windowPart+windowMany)
+	found(ids, in, small/spanSegmentDivisor+maxSpanSegments)
 	ids, in = add(large, each)
-	found(ids[large-window/each:], in[large-window/each:], 2*windowMany)
+	found(ids[large-window/each:], in[large-window/each:], 2*maxSpanSegments)
 }

@@ -51,7 +51,7 @@ type layout struct {
 	filterBlocks    uint32
 	states          uint64 // number of snapshots
 	terms           uint64
-	untold          uint64 // number of trailing offsets whose terms are not indexed
+	unindexed       uint64 // number of trailing offsets whose terms are not indexed
 }
 
 func (l *layout) append(dst []byte) []byte {
@@ -62,7 +62,7 @@ func (l *layout) append(dst []byte) []byte {
 	dst = append(dst, version)
 	for _, v := range []uint64{
 		l.FirstOffset, l.LastOffset, l.Events, uint64(l.FirstTime), uint64(l.LastTime), l.ids, l.streams,
-		uint64(l.filterBlocks), uint64(l.idBits), uint64(l.idWidth), l.states, l.terms, l.untold,
+		uint64(l.filterBlocks), uint64(l.idBits), uint64(l.idWidth), l.states, l.terms, l.unindexed,
 	} {
 		dst = binary.AppendUvarint(dst, v)
 	}
@@ -78,7 +78,7 @@ func (l *layout) decode(segment uint64, value []byte) error {
 	in := input{b: value}
 	version := in.byte()
 	if version != markVersion && version != compactedMark {
-		return errShort
+		return errMalformed
 	}
 	*l = layout{SegmentMark: SegmentMark{Segment: segment}}
 	l.FirstOffset, l.LastOffset, l.Events = in.uvarint(), in.uvarint(), in.uvarint()
@@ -86,12 +86,12 @@ func (l *layout) decode(segment uint64, value []byte) error {
 	l.ids, l.streams = in.uvarint(), in.uvarint()
 	l.filterBlocks = uint32(in.uvarint())
 	l.idBits, l.idWidth = uint8(in.uvarint()), uint8(in.uvarint())
-	l.states, l.terms, l.untold = in.uvarint(), in.uvarint(), in.uvarint()
+	l.states, l.terms, l.unindexed = in.uvarint(), in.uvarint(), in.uvarint()
 	if version == compactedMark {
 		l.Past = Past{Generation: in.uvarint(), EndOffset: in.uvarint(), EndTime: int64(in.uvarint()), Removal: in.uvarint()}
 	}
 	if l.idBits > 16 || l.idWidth > 8 {
-		return errShort
+		return errMalformed
 	}
 	return in.err()
 }

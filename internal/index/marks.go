@@ -16,7 +16,7 @@ const (
 	marksName  = "marks"
 	marksMagic = "gstamks1"
 	// marksSaveChanges is the number of changes after which the file is rewritten.
-	marksAfter = 256
+	marksSaveChanges = 256
 )
 
 // tableID identifies an ingested table. Pebble never reuses a file number.
@@ -34,7 +34,7 @@ func (ix *Index) ingestedTables(f func(id tableID, segment uint64) error) error 
 		for i := range level {
 			key := level[i].Smallest.UserKey
 			if len(key) != keyHead || key[8] != kindMark {
-				return errShort
+				return errMalformed
 			}
 			if err := f(idOf(&level[i]), head64(key)); err != nil {
 				return err
@@ -48,11 +48,11 @@ func (ix *Index) ingestedTables(f func(id tableID, segment uint64) error) error 
 // the next start.
 func (ix *Index) saveMarks(after uint64) {
 	version := ix.version.Load()
-	if ix.o.ReadOnly || ix.damaged.Load() || version-ix.saved < after {
+	if ix.o.ReadOnly || ix.corrupt.Load() || version-ix.saved < after {
 		return
 	}
-	ix.taking.Lock()
-	defer ix.taking.Unlock()
+	ix.ingestMu.Lock()
+	defer ix.ingestMu.Unlock()
 	b := []byte(marksMagic)
 	err := ix.ingestedTables(func(id tableID, segment uint64) error {
 		if s := ix.sealed(segment); s != nil {
@@ -71,7 +71,7 @@ func (ix *Index) saveMarks(after uint64) {
 
 func (ix *Index) writeMarks(b []byte) error {
 	path := ix.fs.PathJoin(ix.o.Dir, marksName)
-	f, err := ix.fs.Create(path+".tmp", writes)
+	f, err := ix.fs.Create(path+".tmp", writeCategory)
 	if err != nil {
 		return err
 	}

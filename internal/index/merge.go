@@ -16,9 +16,9 @@ const (
 	mergeWidth = 4
 	// maxMergeInputs limits the inputs of one merge when an index without merged tables catches up, because each needs
 	// a read buffer.
-	mergeAtOnce = 16
-	mergedExt   = ".merged"
-	mergedTmp   = mergedExt + ".tmp"
+	maxMergeInputs = 16
+	mergedExt      = ".merged"
+	mergedTmp      = mergedExt + ".tmp"
 )
 
 // mergeJob describes the inputs of a merge: either unmerged segments or merged tables.
@@ -26,8 +26,8 @@ type mergeJob struct {
 	from     int // position of the first segment in view.sealed
 	segments []*segment
 	at       int // position of the first table in view.merged
-	tables   []*merged
-	lost     int // dropped segments under the first table
+	tables   []*mergedTable
+	dropped  int // dropped segments under the first table
 	front    uint64
 }
 
@@ -39,7 +39,7 @@ func (v *view) toMerge(width int) (mergeJob, bool) {
 	if len(next) >= width && !slices.ContainsFunc(next[:width], inMemory) {
 		return mergeJob{from: v.covered, segments: next[:width], at: len(v.merged)}, true
 	}
-	job := mergeJob{lost: v.lost, front: v.front}
+	job := mergeJob{dropped: v.dropped, front: v.front}
 	for ; job.at < len(v.merged); job.at++ {
 		if job.tables = similar(v.merged[job.at:]); len(job.tables) >= width {
 			n := 0
@@ -50,17 +50,17 @@ func (v *view) toMerge(width int) (mergeJob, bool) {
 			return job, true
 		}
 		job.from += v.under(job.at)
-		job.lost = 0
+		job.dropped = 0
 	}
 	return mergeJob{}, false
 }
 
 // similar returns the leading tables that have similar sizes. It goes by size rather than segment count: if most
 // streams occur in every segment, a table over many segments is barely larger than one over a few.
-func similar(tables []*merged) []*merged {
-	least, most := tables[0].size, tables[0].size
+func similar(tables []*mergedTable) []*mergedTable {
+	lowest, highest := tables[0].size, tables[0].size
 	for i, m := range tables {
-		if least, most = min(m.size, least), max(m.size, most); most > 2*least || i == mergeAtOnce {
+		if lowest, highest = min(m.size, lowest), max(m.size, highest); highest > 2*lowest || i == maxMergeInputs {
 			return tables[:i]
 		}
 	}
@@ -73,14 +73,14 @@ func similar(tables []*merged) []*merged {
 //
 // It returns errs.NoSpace if the disk is too full and errs.Corrupt if an input is corrupt.
 func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
-	ix.saveMarks(marksAfter)
-	if ix.dropWorn() {
+	ix.saveMarks(marksSaveChanges)
+	if ix.dropOutdated() {
 		if err := ix.fitFilters(); err != nil {
 			return false, err
 		}
 	}
 	job, ok := ix.view.Load().toMerge(ix.width)
-	if !ok || ix.damaged.Load() {
+	if !ok || ix.corrupt.Load() {
 		return false, nil
 	}
 	path := ix.fs.PathJoin(ix.o.Dir, fmt.Sprintf("%020d-%d%s", job.segments[0].Segment, len(job.segments), mergedExt))
@@ -90,7 +90,7 @@ func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 	if err := ix.writeMerged(stop, path, job); errors.Is(err, errStopped) {
 		return false, nil
 	} else if err != nil {
-		return false, coded(fmt.Errorf("merge index tables into %s: %w", path, err))
+		return false, wrapNoSpace(fmt.Errorf("merge index tables into %s: %w", path, err))
 	}
 	m, err := openMerged(ix.fs, path)
 	if err != nil {
@@ -107,12 +107,12 @@ func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 
 // dropOutdated discards the first merged table in which half of the segments have since been compacted, and all later
 // ones. Such a table points to many segments that no longer contain the stream. Later merges rebuild them.
-func (ix *Index) dropWorn() bool {
+func (ix *Index) dropOutdated() bool {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	v := ix.view.Load()
-	for i, worn := range v.worn {
-		if worn > 0 && 2*worn >= v.under(i) {
+	for i, outdated := range v.outdated {
+		if outdated > 0 && 2*outdated >= v.under(i) {
 			for _, m := range v.merged[i:] {
 				_ = ix.fs.Remove(m.path) // best effort, as in Merge
 			}
@@ -125,7 +125,7 @@ func (ix *Index) dropWorn() bool {
 
 // checkSpace returns an error if the merge could fill the disk.
 func (ix *Index) checkSpace(job mergeJob) error {
-	need := uint64(spareBytes)
+	need := uint64(minFreeBytes)
 	for _, m := range job.tables {
 		need += uint64(m.size)
 	}
@@ -142,7 +142,7 @@ func (ix *Index) checkSpace(job mergeJob) error {
 }
 
 // install replaces a merge's inputs with its result. It returns false if the inputs have changed in the meantime.
-func (ix *Index) install(m *merged, job mergeJob) bool {
+func (ix *Index) install(m *mergedTable, job mergeJob) bool {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	v := ix.view.Load()
@@ -154,18 +154,18 @@ func (ix *Index) install(m *merged, job mergeJob) bool {
 	if len(job.tables) == 0 && v.covered != job.from {
 		return false
 	}
-	ix.view.Store(v.changed(v.sealed, v.active, slices.Concat(v.merged[:job.at], []*merged{m}, v.merged[end:])))
+	ix.view.Store(v.changed(v.sealed, v.active, slices.Concat(v.merged[:job.at], []*mergedTable{m}, v.merged[end:])))
 	return true
 }
 
 // findMerged opens the widest merged tables that cover the ingested segments from the first on. It removes the others:
 // inputs of a merge that completed before a crash, incomplete files, and tables over segments that have changed.
-func (ix *Index) findMerged(sealed []*segment) ([]*merged, error) {
+func (ix *Index) findMerged(sealed []*segment) ([]*mergedTable, error) {
 	names, err := ix.fs.List(ix.o.Dir)
 	if err != nil {
 		return nil, err
 	}
-	var all, found []*merged
+	var all, found []*mergedTable
 	var useless []string
 	for _, name := range names {
 		path := ix.fs.PathJoin(ix.o.Dir, name)
@@ -184,21 +184,21 @@ func (ix *Index) findMerged(sealed []*segment) ([]*merged, error) {
 		}
 	}
 	for rest := sealed; len(rest) > 0; {
-		var best *merged
-		most := 0
+		var best *mergedTable
+		highest := 0
 		for _, m := range all {
-			lost := 0
+			dropped := 0
 			if len(found) == 0 {
-				lost = m.before(rest[0].Segment)
+				dropped = m.before(rest[0].Segment)
 			}
-			if m.matches(rest, lost) && len(m.covers)-lost > most {
-				best, most = m, len(m.covers)-lost
+			if m.matches(rest, dropped) && len(m.covers)-dropped > highest {
+				best, highest = m, len(m.covers)-dropped
 			}
 		}
 		if best == nil {
 			break
 		}
-		found, rest = append(found, best), rest[most:]
+		found, rest = append(found, best), rest[highest:]
 	}
 	for _, m := range all {
 		if !slices.Contains(found, m) {

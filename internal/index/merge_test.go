@@ -86,9 +86,9 @@ func TestCostStaysSmall(t *testing.T) {
 		if reads > 12*asked || opens > 0 {
 			t.Errorf("%d segments: %d new streams took %d reads and %d opens", segments, asked, reads, opens)
 		}
-		var room [4]Posting
+		var scratch [4]Posting
 		_, opens = g.cost(func() {
-			_, err := g.ix.Stream(benchTopic, []byte("new"), 0, false).Next(room[:])
+			_, err := g.ix.Stream(benchTopic, []byte("new"), 0, false).Next(scratch[:])
 			ok(t, err)
 			_, err = g.ix.FindIDs(benchTopic, []byte("new"), 1, nil)
 			ok(t, err)
@@ -113,7 +113,7 @@ func TestMergeOnDisk(t *testing.T) {
 	ix, err := Open(o)
 	ok(t, err)
 	ix.width = 2
-	var old []*merged
+	var old []*mergedTable
 	for i := range s.firsts {
 		s.add(ix, i)
 		path := filepath.Join(dir, file(i))

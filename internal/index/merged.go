@@ -15,7 +15,7 @@ import (
 // mergedTable summarizes the streams of adjacent ingested segments: each stream's head and the segments that contain
 // it. A lookup therefore checks only a few tables, regardless of the number of segments and of the cache state. A
 // merged table is immutable. DESIGN.md describes its format.
-type merged struct {
+type mergedTable struct {
 	path string
 	file vfs.File
 	size int64
@@ -110,7 +110,7 @@ func lineHas(line []byte, id streamID) bool {
 	return id.probes(func(at uint64) bool { return line[at/8]>>(at%8)&1 != 0 })
 }
 
-func lineSound(line []byte) bool {
+func lineIntact(line []byte) bool {
 	return crc32.Checksum(line[:lineSum], castagnoli) == binary.LittleEndian.Uint32(line[lineSum:])
 }
 
@@ -119,7 +119,7 @@ type readBuffers struct{ line, bucket []byte }
 
 // find looks up a stream by reading one line and, if the filter matches, its bucket. The file remains readable as long
 // as the table is referenced, even after it has been replaced.
-func (m *merged) find(id streamID, h *mergedStream) (ok bool, err error) {
+func (m *mergedTable) find(id streamID, h *mergedStream) (ok bool, err error) {
 	if m.lines == 0 {
 		return false, nil
 	}
@@ -130,28 +130,28 @@ func (m *merged) find(id streamID, h *mergedStream) (ok bool, err error) {
 	defer m.buffers.Put(r)
 	if m.data != nil {
 		defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-		defer unreadable(&err)
+		defer recoverFault(&err)
 	}
 	line, err := m.read(m.linesAt+int64(lineOf(id, m.lines))*lineBytes, lineBytes, &r.line)
 	if err != nil {
 		return false, err
 	}
-	if !lineSound(line) {
-		return false, errShort
+	if !lineIntact(line) {
+		return false, errMalformed
 	}
 	if !lineHas(line, id) {
 		return false, nil
 	}
 	at, n := bucketIn(line)
 	if at+int64(n) > m.linesAt {
-		return false, errShort
+		return false, errMalformed
 	}
 	bucket, err := m.read(at, n, &r.bucket)
 	if err != nil {
 		return false, err
 	}
 	if crc32.Checksum(bucket, castagnoli) != binary.LittleEndian.Uint32(line[8:]) {
-		return false, errShort
+		return false, errMalformed
 	}
 	return h.find(id, bucket)
 }
@@ -171,7 +171,7 @@ func (h *mergedStream) find(id streamID, bucket []byte) (bool, error) {
 }
 
 // read returns a part of the file. It uses buf unless the file is mapped.
-func (m *merged) read(at int64, n int, buf *[]byte) ([]byte, error) {
+func (m *mergedTable) read(at int64, n int, buf *[]byte) ([]byte, error) {
 	if m.data != nil {
 		return m.data[at : at+int64(n)], nil
 	}
@@ -181,7 +181,7 @@ func (m *merged) read(at int64, n int, buf *[]byte) ([]byte, error) {
 }
 
 // recoverFault converts a fault on a mapped page, caused by an I/O error, into an error.
-func unreadable(err *error) {
+func recoverFault(err *error) {
 	switch r := recover().(type) {
 	case nil:
 	case interface{ Addr() uintptr }:
@@ -197,4 +197,4 @@ func bucketIn(line []byte) (at int64, n int) {
 	return int64(w & (1<<bucketAt - 1)), int(w >> bucketAt)
 }
 
-func (m *merged) lineBytes() int64 { return int64(m.lines) * lineBytes }
+func (m *mergedTable) lineBytes() int64 { return int64(m.lines) * lineBytes }

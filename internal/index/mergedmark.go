@@ -76,12 +76,12 @@ func (m *mergedMark) decode(b []byte, magic string) error {
 var errNotMerged = errors.New("merged table is incomplete or has an unsupported version")
 
 // openMerged opens a merged table and reads its mark. The rest is verified when it is read.
-func openMerged(fs vfs.FS, path string) (*merged, error) {
+func openMerged(fs vfs.FS, path string) (*mergedTable, error) {
 	f, err := fs.Open(path, vfs.RandomReadsOption)
 	if err != nil {
 		return nil, err
 	}
-	m := &merged{path: path, file: f}
+	m := &mergedTable{path: path, file: f}
 	if err := m.readMark(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -92,7 +92,7 @@ func openMerged(fs vfs.FS, path string) (*merged, error) {
 	return m, nil
 }
 
-func (m *merged) readMark() error {
+func (m *mergedTable) readMark() error {
 	info, err := m.file.Stat()
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (m *mergedMark) before(segment uint64) int {
 
 // matches reports whether sealed starts with the segments that the table was built from, ignoring the first dropped
 // ones. Segments may have been compacted since.
-func (m *merged) matches(sealed []*segment, lost int) bool {
+func (m *mergedTable) matches(sealed []*segment, dropped int) bool {
 	same := func(c SegmentMark, s *segment) bool {
 		if c.Generation != s.Generation {
 			return c.Segment == s.Segment
@@ -153,13 +153,13 @@ func (m *merged) matches(sealed []*segment, lost int) bool {
 		c.Past = s.Past // the table stores only the generation
 		return c == s.SegmentMark
 	}
-	covers := m.covers[lost:]
+	covers := m.covers[dropped:]
 	return len(covers) > 0 && len(covers) <= len(sealed) && slices.EqualFunc(covers, sealed[:len(covers)], same)
 }
 
 // outdated counts the segments that were compacted after the table was built. under lists the table's retained
 // segments, which are its last ones.
-func (m *merged) outdated(under []*segment) (n int) {
+func (m *mergedTable) outdated(under []*segment) (n int) {
 	covers := m.covers[len(m.covers)-len(under):]
 	for i, s := range under {
 		if covers[i].Generation != s.Generation {

@@ -11,18 +11,18 @@ import (
 
 // mergeSource iterates over the streams of one merge input in ID order.
 type mergeSource struct {
-	place uint32 // position of its first segment in the output table
-	lost  uint32 // number of its segments that were dropped; they end before offset front
-	front uint64
-	in    input
-	more  func() ([]byte, error) // returns the next chunk; nil if there is only one
-	at    mergedStream
-	ended bool
+	base    uint32 // position of its first segment in the output table
+	dropped uint32 // number of its segments that were dropped; they end before offset front
+	front   uint64
+	in      input
+	more    func() ([]byte, error) // returns the next chunk; nil if there is only one
+	at      mergedStream
+	ended   bool
 }
 
 func (s *mergeSource) next() error {
 	for {
-		if err := s.read(); err != nil || s.ended || s.lost == 0 || s.at.forget(s.lost, s.front) {
+		if err := s.read(); err != nil || s.ended || s.dropped == 0 || s.at.forget(s.dropped, s.front) {
 			return err
 		}
 	}
@@ -47,18 +47,18 @@ func (s *mergeSource) read() error {
 	id := s.in.bytes(idBytes)
 	body := s.in.bytes(s.in.uvarint())
 	if s.in.bad {
-		return errShort
+		return errMalformed
 	}
 	s.at.id = readID(id)
 	return s.at.decode(body)
 }
 
 // forget removes the first dropped segments from a stream's entry. It returns false if no segment remains.
-func (h *mergedStream) forget(lost uint32, front uint64) bool {
+func (h *mergedStream) forget(dropped uint32, front uint64) bool {
 	n := 0
 	for _, i := range h.in {
-		if i >= lost {
-			h.in[n] = i - lost
+		if i >= dropped {
+			h.in[n] = i - dropped
 			n++
 		}
 	}
@@ -70,16 +70,16 @@ func (h *mergedStream) forget(lost uint32, front uint64) bool {
 
 // join combines the entries of all inputs for the next stream into h. It returns false at the end.
 func join(from []*mergeSource, h *mergedStream) (bool, error) {
-	var least *mergeSource
+	var lowest *mergeSource
 	for _, s := range from {
-		if !s.ended && (least == nil || s.at.id.less(least.at.id)) {
-			least = s
+		if !s.ended && (lowest == nil || s.at.id.less(lowest.at.id)) {
+			lowest = s
 		}
 	}
-	if least == nil {
+	if lowest == nil {
 		return false, nil
 	}
-	*h = mergedStream{id: least.at.id, in: h.in[:0]}
+	*h = mergedStream{id: lowest.at.id, in: h.in[:0]}
 	for _, s := range from {
 		if s.ended || s.at.id != h.id {
 			continue
@@ -89,7 +89,7 @@ func join(from []*mergeSource, h *mergedStream) (bool, error) {
 		}
 		h.states = h.states || s.at.states
 		for _, i := range s.at.in {
-			h.in = append(h.in, s.place+i)
+			h.in = append(h.in, s.base+i)
 		}
 		if err := s.next(); err != nil {
 			return false, err
@@ -99,7 +99,7 @@ func join(from []*mergeSource, h *mergedStream) (bool, error) {
 }
 
 // buckets returns an iterator over a merged table's buckets that verifies each checksum.
-func (m *merged) buckets() func() ([]byte, error) {
+func (m *mergedTable) buckets() func() ([]byte, error) {
 	lines := bufio.NewReaderSize(io.NewSectionReader(m.file, m.linesAt, m.lineBytes()), mergeBuffer/8)
 	all := bufio.NewReaderSize(io.NewSectionReader(m.file, 0, m.linesAt), mergeBuffer)
 	var line [lineBytes]byte
@@ -109,15 +109,15 @@ func (m *merged) buckets() func() ([]byte, error) {
 			return nil, err
 		}
 		_, n := bucketIn(line[:])
-		if !lineSound(line[:]) || int64(n) > m.linesAt {
-			return nil, errShort
+		if !lineIntact(line[:]) || int64(n) > m.linesAt {
+			return nil, errMalformed
 		}
 		bucket = slices.Grow(bucket[:0], n)[:n]
 		if _, err := io.ReadFull(all, bucket); err != nil {
-			return nil, cmp.Or(notEOF(err), errShort)
+			return nil, cmp.Or(notEOF(err), errMalformed)
 		}
 		if crc32.Checksum(bucket, castagnoli) != binary.LittleEndian.Uint32(line[8:]) {
-			return nil, errShort
+			return nil, errMalformed
 		}
 		return bucket, nil
 	}
@@ -132,18 +132,18 @@ func notEOF(err error) error {
 }
 
 // unsortedStream is a segment's stream before sorting. Revision 0 denotes snapshots.
-type held struct{ lo, revision, offset uint64 }
+type unsortedStream struct{ lo, revision, offset uint64 }
 
 // sortedByID returns a segment's encoded streams in ID order and adds its event counts to topics.
 func (c *cursor) sortedByID(s *segment, topics map[string]uint64) ([]byte, error) {
 	if err := c.eachTopic(s, func(name []byte, events uint64) { topics[string(name)] += events }); err != nil {
 		return nil, err
 	}
-	order, all := make([]keyed, 0, s.streams), make([]held, 0, s.streams)
+	order, all := make([]keyed, 0, s.streams), make([]unsortedStream, 0, s.streams)
 	add := func(topic, key []byte, h Head) bool {
 		id := identify(topic, key)
 		order = append(order, keyed{id.hi, uint64(len(all))})
-		all = append(all, held{id.lo, h.Revision, h.Offset})
+		all = append(all, unsortedStream{id.lo, h.Revision, h.Offset})
 		return true
 	}
 	if err := c.eachStream(s, add); err != nil {
@@ -179,15 +179,15 @@ func (c *cursor) sortedByID(s *segment, topics map[string]uint64) ([]byte, error
 func (c *cursor) eachTopic(s *segment, f func(name []byte, events uint64)) error {
 	prefix := appendKey(nil, s.Segment, kindTopic)
 	for ok := c.it.SeekGE(prefix); ok; ok = c.it.Next() {
-		v, mine, err := c.value(prefix)
-		if err != nil || !mine {
+		v, inRange, err := c.value(prefix)
+		if err != nil || !inRange {
 			return err
 		}
 		in := input{b: v}
 		in.uvarint()
 		f(c.it.Key()[keyHead:], in.uvarint())
 		if in.bad {
-			return c.failed(errShort)
+			return c.failed(errMalformed)
 		}
 	}
 	return c.failed(c.it.Error())
@@ -200,7 +200,7 @@ func (c *cursor) eachState(s *segment, f func(topic, key []byte)) error {
 	}
 	prefix := appendKey(nil, s.Segment, kindState)
 	for ok := c.it.SeekGE(prefix); ok; ok = c.it.Next() {
-		if _, mine, err := c.value(prefix); err != nil || !mine {
+		if _, inRange, err := c.value(prefix); err != nil || !inRange {
 			return err
 		}
 		f(cutState(c.it.Key()))

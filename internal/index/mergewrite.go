@@ -15,9 +15,9 @@ const (
 	mergeBuffer = 256 << 10
 	// syncIntervalBytes spreads the writeback of a large table over time, so that the log's fsyncs do not wait for all
 	// of it.
-	syncEvery = 1 << 20
+	syncIntervalBytes = 1 << 20
 	// stopCheckInterval is the number of streams that are merged between checks of the stop channel.
-	stopEvery = 4096
+	stopCheckInterval = 4096
 	// mergedStreamBytes is the approximate size of a stream in a merged table.
 	mergedStreamBytes = 32
 )
@@ -36,11 +36,11 @@ func (w *mergeWriter) stopped() error {
 // writeMerged writes a temporary file, syncs it and renames it, so a crash leaves either the old or the new state.
 func (ix *Index) writeMerged(stop <-chan struct{}, path string, job mergeJob) error {
 	tmp := path + ".tmp"
-	f, err := ix.fs.Create(tmp, writes)
+	f, err := ix.fs.Create(tmp, writeCategory)
 	if err != nil {
 		return err
 	}
-	out := vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: syncEvery})
+	out := vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: syncIntervalBytes})
 	w := &mergeWriter{ix: ix, stop: stop, path: tmp, buf: bufio.NewWriterSize(out, mergeBuffer)}
 	err = w.write(job)
 	if err == nil {
@@ -90,23 +90,23 @@ func (w *mergeWriter) write(job mergeJob) error {
 func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 	w.mark.topics = map[string]uint64{}
 	var from []*mergeSource
-	place := uint32(0)
+	base := uint32(0)
 	c, err := w.ix.cursor()
 	if err != nil {
 		return nil, err
 	}
 	defer c.release()
 	for i, m := range job.tables {
-		lost := 0
+		dropped := 0
 		if i == 0 {
-			lost = job.lost
+			dropped = job.dropped
 		}
-		under := job.segments[place:][:len(m.covers)-lost]
-		if err := w.addTopics(c, m, under, lost > 0 || m.outdated(under) > 0); err != nil {
+		under := job.segments[base:][:len(m.covers)-dropped]
+		if err := w.addTopics(c, m, under, dropped > 0 || m.outdated(under) > 0); err != nil {
 			return nil, err
 		}
-		from = append(from, &mergeSource{place: place, lost: uint32(lost), front: job.front, more: m.buckets()})
-		place += uint32(len(m.covers) - lost)
+		from = append(from, &mergeSource{base: base, dropped: uint32(dropped), front: job.front, more: m.buckets()})
+		base += uint32(len(m.covers) - dropped)
 	}
 	if len(job.tables) > 0 {
 		return from, nil
@@ -119,16 +119,16 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 		if err != nil {
 			return nil, err
 		}
-		from = append(from, &mergeSource{place: place, in: input{b: b}})
-		place++
+		from = append(from, &mergeSource{base: base, in: input{b: b}})
+		base++
 	}
 	return from, nil
 }
 
 // addTopics adds a merged table's topic counts. With recount set it reads them from the segments, which is necessary
 // after some were dropped or compacted.
-func (w *mergeWriter) addTopics(c *cursor, m *merged, left []*segment, anew bool) error {
-	if !anew {
+func (w *mergeWriter) addTopics(c *cursor, m *mergedTable, left []*segment, recount bool) error {
+	if !recount {
 		for name, n := range m.topics {
 			w.mark.topics[name] += n
 		}
@@ -151,7 +151,7 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 	var h mergedStream
 	var raw []byte
 	for {
-		if w.mark.streams%stopEvery == 0 {
+		if w.mark.streams%stopCheckInterval == 0 {
 			if err := w.stopped(); err != nil {
 				return err
 			}
@@ -184,7 +184,7 @@ func (w *mergeWriter) lines() error {
 	var bucket []byte
 	at := int64(0)
 	for i := range w.mark.lines {
-		if i%stopEvery == 0 {
+		if i%stopCheckInterval == 0 {
 			if err := w.stopped(); err != nil {
 				return err
 			}

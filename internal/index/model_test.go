@@ -315,14 +315,14 @@ func until(all []Posting, from uint64, by func(Posting) uint64) (out []Posting) 
 func (m *model) compare(t *rapid.T, what string, it *Iter, want []Posting) {
 	defer it.Close()
 	var got []Posting
-	room := make([]Posting, rapid.SampledFrom([]int{1, 3, 64, 1000}).Draw(t, "room"))
+	scratch := make([]Posting, rapid.SampledFrom([]int{1, 3, 64, 1000}).Draw(t, "room"))
 	for {
-		n, err := it.Next(room)
+		n, err := it.Next(scratch)
 		m.no(err)
 		if n == 0 {
 			break
 		}
-		got = append(got, room[:n]...)
+		got = append(got, scratch[:n]...)
 	}
 	if !slices.Equal(got, want) {
 		t.Fatalf("%s: got %d postings %v, want %d %v", what, len(got), got, len(want), want)

@@ -24,20 +24,20 @@ func (ix *Index) LocateNear(offset uint64, backwards bool) (Loc, error) {
 		}
 		u = v.upTo(u.number() - 1)
 	}
-	return Loc{}, absent(offset)
+	return Loc{}, errNoEvent(offset)
 }
 
-func (ix *Index) near(u unit, offset uint64, backwards bool) (place, bool, error) {
+func (ix *Index) near(u segmentRef, offset uint64, backwards bool) (location, bool, error) {
 	if u.table != nil {
 		p, ok := u.table.near(offset, backwards)
 		return p, ok, nil
 	}
 	if m := u.mark(); m.Events == 0 || !backwards && m.LastOffset < offset || backwards && m.FirstOffset > offset {
-		return place{}, false, nil
+		return location{}, false, nil
 	}
 	c, err := ix.cursor()
 	if err != nil {
-		return place{}, false, err
+		return location{}, false, err
 	}
 	defer c.release()
 	if !backwards {
@@ -45,28 +45,28 @@ func (ix *Index) near(u unit, offset uint64, backwards bool) (place, bool, error
 		return p, err == nil, err
 	}
 	if ok, err := c.seekGroup(u.sealed, offset); !ok || err != nil {
-		return place{}, false, err
+		return location{}, false, err
 	}
 	if err := c.group.decode(); err != nil {
-		return place{}, false, c.failed(err)
+		return location{}, false, c.failed(err)
 	}
-	places := c.group.places.p
-	i := sort.Search(len(places), func(i int) bool { return places[i].offset > offset })
+	locations := c.group.locations.p
+	i := sort.Search(len(locations), func(i int) bool { return locations[i].offset > offset })
 	if i == 0 {
-		return place{}, false, nil
+		return location{}, false, nil
 	}
-	return places[i-1], true, nil
+	return locations[i-1], true, nil
 }
 
-func (t *table) near(offset uint64, backwards bool) (place, bool) {
+func (t *table) near(offset uint64, backwards bool) (location, bool) {
 	defer t.runlock(t.rlock())
 	n, i := t.rows.len(), t.atOffset(offset)
 	if backwards && (i == n || t.base+uint64(t.rows.at(i).offset) > offset) {
 		i-- // wraps around if there is none
 	}
 	if i >= n {
-		return place{}, false
+		return location{}, false
 	}
 	r := t.rows.at(i)
-	return place{offset: t.base + uint64(r.offset), loc: t.loc(r), time: r.time}, true
+	return location{offset: t.base + uint64(r.offset), loc: t.loc(r), time: r.time}, true
 }

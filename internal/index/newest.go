@@ -22,7 +22,7 @@ func (ix *Index) NewestBut(topics []string, last uint64) (uint64, error) {
 
 // newestBut implements NewestBut for one segment. The result is below the segment's first offset if there is no such
 // event.
-func (ix *Index) newestBut(u unit, topics []string, last uint64) (uint64, error) {
+func (ix *Index) newestBut(u segmentRef, topics []string, last uint64) (uint64, error) {
 	newest := make([]uint64, len(topics)) // per topic, the newest offset up to last
 	next := func(i int) error {
 		it := Iter{ix: ix, q: streamQuery{topic: []byte(topics[i]), backwards: true}, from: last}

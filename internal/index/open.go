@@ -18,7 +18,7 @@ import (
 const format = pebble.FormatTableFormatV6
 
 // discardFile is the name of a marker file that makes the next Open discard a corrupt index.
-const discard = "DISCARD"
+const discardFile = "DISCARD"
 
 const (
 	tableBlock  = 8 << 10
@@ -48,13 +48,13 @@ func Open(o Options) (*Index, error) {
 }
 
 func (ix *Index) open() error {
-	if _, err := ix.fs.Stat(ix.fs.PathJoin(ix.o.Dir, discard)); err == nil {
+	if _, err := ix.fs.Stat(ix.fs.PathJoin(ix.o.Dir, discardFile)); err == nil {
 		return errDiscard
 	}
 	if err := ix.openDB(); err != nil {
 		return err
 	}
-	ix.heads, ix.ids = newHeads(ix.o.HeadsCacheBytes), newIDWindow(ix.o.IDWindow)
+	ix.heads, ix.ids = newHeadCache(ix.o.HeadsCacheBytes), newIDWindow(ix.o.IDWindow)
 	sealed, err := ix.findSegments()
 	if err != nil {
 		_ = ix.closeDB()
@@ -105,7 +105,7 @@ func (ix *Index) pebbleOptions(cache *pebble.Cache) *pebble.Options {
 		DisableAutomaticCompactions: true,
 		DisableTableStats:           true, // only compactions need them, and they open every table at startup
 		Logger:                      pebbleLog{ix},
-		EventListener:               &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) { ix.damage(i.Details) }},
+		EventListener:               &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) { ix.markCorrupt(i.Details) }},
 	}
 	o.Experimental.CompactionScheduler = noCompactions{}
 	return o
@@ -141,7 +141,7 @@ func (ix *Index) findSegments() ([]*segment, error) {
 		if s == nil || s.Segment != number {
 			s = &segment{}
 			if !it.SeekGE(appendKey(nil, number, kindMark)) {
-				return errors.Join(it.Error(), errShort)
+				return errors.Join(it.Error(), errMalformed)
 			}
 			v, err := it.ValueAndErr()
 			if err != nil {
@@ -211,28 +211,28 @@ func (ix *Index) failed(err error) error {
 	if err == nil {
 		return nil
 	}
-	if !errors.Is(err, errShort) && !pebble.IsCorruptionError(err) {
+	if !errors.Is(err, errMalformed) && !pebble.IsCorruptionError(err) {
 		return fmt.Errorf("read index: %w", err)
 	}
-	ix.damage(err)
+	ix.markCorrupt(err)
 	return errs.New(errs.Corrupt, "index in %s is corrupt; restart the server to rebuild it from the log: %w", ix.o.Dir, err).With("file", ix.o.Dir)
 }
 
 // markCorrupt records, in memory and on disk, that the index can no longer be trusted.
-func (ix *Index) damage(reason error) {
-	if ix.damaged.Swap(true) {
+func (ix *Index) markCorrupt(reason error) {
+	if ix.corrupt.Swap(true) {
 		return
 	}
 	if !ix.o.ReadOnly {
-		ix.markDamaged()
+		ix.writeDiscardFile()
 	}
 	if l := ix.o.Listener; l != nil && l.Damaged != nil {
 		l.Damaged(ix.o.Dir, reason)
 	}
 }
 
-func (ix *Index) markDamaged() {
-	if f, err := ix.fs.Create(ix.fs.PathJoin(ix.o.Dir, discard), writes); err == nil {
+func (ix *Index) writeDiscardFile() {
+	if f, err := ix.fs.Create(ix.fs.PathJoin(ix.o.Dir, discardFile), writeCategory); err == nil {
 		// if the marker is lost, the corruption is detected again
 		_ = errors.Join(f.Sync(), f.Close(), syncDir(ix.fs, ix.o.Dir))
 	}

@@ -9,7 +9,7 @@ import (
 const (
 	// maxListRatio is how many times longer than the shortest list another list can be and still be worth intersecting.
 	// Checking a list for an event takes about a microsecond, the same as reading the record.
-	notLonger = 16
+	maxListRatio = 16
 	// prefixEvents limits the events that are collected in one segment for a key prefix.
 	prefixEvents = 16 << 10
 )
@@ -20,16 +20,16 @@ type plan struct {
 	all   run
 	lists []counted
 	none  bool
-	found source
+	found offsetSource
 }
 
 type counted struct {
 	n    uint64
-	list source
+	list offsetSource
 }
 
 // require adds a list that all matches must be in. An empty list means that the segment has no matches.
-func (p *plan) need(n uint64, list source) {
+func (p *plan) require(n uint64, list offsetSource) {
 	if p.none = p.none || n == 0; !p.none {
 		p.lists = append(p.lists, counted{n, list})
 	}
@@ -46,7 +46,7 @@ func (p *plan) rarest() uint64 {
 
 // source returns the intersection of the useful lists. If most of the segment's events are candidates, it returns all
 // of them.
-func (p *plan) source() source {
+func (p *plan) source() offsetSource {
 	if p.found != nil {
 		return p.found
 	}
@@ -58,7 +58,7 @@ func (p *plan) source() source {
 	case len(p.lists) > 0 && p.lists[0].n <= p.all.n/2:
 		var all intersection
 		for _, l := range p.lists {
-			if l.n <= notLonger*p.lists[0].n {
+			if l.n <= maxListRatio*p.lists[0].n {
 				all = append(all, l.list)
 			}
 		}
@@ -71,8 +71,8 @@ func (p *plan) source() source {
 
 func (f *Finder) segmentPlan(c *cursor, s *segment) (plan, error) {
 	p := plan{all: run{s.FirstOffset, s.LastOffset + 1 - s.FirstOffset}}
-	untold := run{s.LastOffset + 1 - s.untold, s.untold}
-	err := f.planFilter(&p, func(p *plan, hashes []uint64) error { return c.planTerms(p, s, hashes, untold) })
+	unindexed := run{s.LastOffset + 1 - s.unindexed, s.unindexed}
+	err := f.planFilter(&p, func(p *plan, hashes []uint64) error { return c.planTerms(p, s, hashes, unindexed) })
 	if p.none || err != nil {
 		return p, err
 	}
@@ -81,12 +81,12 @@ func (f *Finder) segmentPlan(c *cursor, s *segment) (plan, error) {
 
 // planFilter adds the query's type and tag conditions to p. require adds the list of events that have any of the given
 // terms.
-func (f *Finder) planFilter(p *plan, need func(p *plan, hashes []uint64) error) error {
+func (f *Finder) planFilter(p *plan, require func(p *plan, hashes []uint64) error) error {
 	if f.or == nil {
-		return f.planAll(p, need)
+		return f.planAll(p, require)
 	}
 	filter, or := plan{all: p.all}, plan{all: p.all}
-	if err := cmp.Or(f.planAll(&filter, need), need(&or, f.or)); err != nil {
+	if err := cmp.Or(f.planAll(&filter, require), require(&or, f.or)); err != nil {
 		return err
 	}
 	p.either(&filter, &or)
@@ -94,10 +94,10 @@ func (f *Finder) planFilter(p *plan, need func(p *plan, hashes []uint64) error) 
 }
 
 // planAll requires any of the types and each of the tags.
-func (f *Finder) planAll(p *plan, need func(p *plan, hashes []uint64) error) error {
-	err := need(p, f.types)
+func (f *Finder) planAll(p *plan, require func(p *plan, hashes []uint64) error) error {
+	err := require(p, f.types)
 	for i := 0; i < len(f.tags) && !p.none && err == nil; i++ {
-		err = need(p, f.tags[i:i+1])
+		err = require(p, f.tags[i:i+1])
 	}
 	return err
 }
@@ -112,18 +112,18 @@ func (p *plan) either(plans ...*plan) {
 			any = append(any, one.source())
 		}
 	}
-	p.need(n, any.alone())
+	p.require(n, any.alone())
 }
 
 // planTerms requires any of the given types or tags.
-func (c *cursor) planTerms(p *plan, s *segment, hashes []uint64, untold run) error {
+func (c *cursor) planTerms(p *plan, s *segment, hashes []uint64, unindexed run) error {
 	if len(hashes) == 0 {
 		return nil
 	}
 	var any union
-	n := untold.n
+	n := unindexed.n
 	if n > 0 {
-		any = append(any, untold)
+		any = append(any, unindexed)
 	}
 	for _, hash := range hashes {
 		e, ok, err := c.term(s, hash)
@@ -133,7 +133,7 @@ func (c *cursor) planTerms(p *plan, s *segment, hashes []uint64, untold run) err
 		if !ok {
 			continue
 		}
-		var list source = &storedRuns{s: s, number: e.number}
+		var list offsetSource = &storedRuns{s: s, number: e.number}
 		if !e.external {
 			runs, err := e.runs(s.FirstOffset)
 			if err != nil {
@@ -144,11 +144,11 @@ func (c *cursor) planTerms(p *plan, s *segment, hashes []uint64, untold run) err
 		n += e.count
 		any = append(any, list)
 	}
-	p.need(n, any.alone())
+	p.require(n, any.alone())
 	return nil
 }
 
-func (u union) alone() source {
+func (u union) alone() offsetSource {
 	if len(u) == 1 {
 		return u[0]
 	}
@@ -167,12 +167,12 @@ func (f *Finder) planNames(c *cursor, p *plan, s *segment) error {
 	if err != nil {
 		return err
 	}
-	if p.need(t.events, &storedRuns{s: s, number: t.number}); p.none || len(f.q.KeyPrefix) == 0 {
+	if p.require(t.events, &storedRuns{s: s, number: t.number}); p.none || len(f.q.KeyPrefix) == 0 {
 		return nil
 	}
 	list, whole, err := c.prefixed(s, f.q.Topic, f.q.KeyPrefix, min(prefixEvents, p.rarest()))
 	if whole && err == nil {
-		p.need(uint64(len(list)), list)
+		p.require(uint64(len(list)), list)
 	}
 	return err
 }
@@ -190,41 +190,41 @@ func (f *Finder) planStream(c *cursor, p *plan, s *segment) error {
 		p.none = true
 		return nil
 	}
-	if e.count > notLonger*p.rarest() || e.count > p.all.n/2 {
+	if e.count > maxListRatio*p.rarest() || e.count > p.all.n/2 {
 		return nil // the list would not be used
 	}
 	list, err := c.offsetsOf(s, *e, nil)
-	p.need(uint64(len(list)), list)
+	p.require(uint64(len(list)), list)
 	return err
 }
 
 // offsetsOf appends the offsets of a stream's events in a segment, oldest first. It moves the cursor if the postings
 // are external.
 func (c *cursor) offsetsOf(s *segment, e streamEntry, dst runList) (runList, error) {
-	c.spots = c.spots[:0]
+	c.postingBuf = c.postingBuf[:0]
 	if !e.external {
 		var err error
-		c.spots, err = e.spots(c.spots)
-		reverse(c.spots)
-		return c.appendSpots(s, dst), c.failed(err)
+		c.postingBuf, err = e.inlinePostings(c.postingBuf)
+		reverse(c.postingBuf)
+		return c.appendOffsets(s, dst), c.failed(err)
 	}
 	prefix := appendNumbered(nil, s.Segment, kindPosting, e.number, 0)
 	prefix = prefix[:len(prefix)-8]
 	for ok := c.it.SeekGE(prefix); ok; ok = c.it.Next() {
-		v, mine, err := c.value(prefix)
-		if err != nil || !mine {
+		v, inRange, err := c.value(prefix)
+		if err != nil || !inRange {
 			return dst, err
 		}
-		if c.spots, err = readPostings(c.spots[:0], v, tail64(c.it.Key()), e.gaps); err != nil {
+		if c.postingBuf, err = readPostings(c.postingBuf[:0], v, tail64(c.it.Key()), e.gaps); err != nil {
 			return dst, c.failed(err)
 		}
-		dst = c.appendSpots(s, dst)
+		dst = c.appendOffsets(s, dst)
 	}
 	return dst, c.failed(c.it.Error())
 }
 
-func (c *cursor) appendSpots(s *segment, dst runList) runList {
-	for _, sp := range c.spots {
+func (c *cursor) appendOffsets(s *segment, dst runList) runList {
+	for _, sp := range c.postingBuf {
 		dst = append(dst, run{s.FirstOffset + sp.offset, 1})
 	}
 	return dst
@@ -262,12 +262,12 @@ func (c *cursor) prefixed(s *segment, topic, prefix []byte, limit uint64) (list 
 func (f *Finder) tablePlan(t *table, m SegmentMark) *plan {
 	defer t.runlock(t.rlock())
 	p := &plan{all: run{m.FirstOffset, m.LastOffset + 1 - m.FirstOffset}}
-	var untold run
+	var unindexed run
 	if until := t.terms.until; until != 0 && until <= m.LastOffset {
-		untold = run{until, m.LastOffset + 1 - until}
+		unindexed = run{until, m.LastOffset + 1 - until}
 	}
 	_ = f.planFilter(p, func(p *plan, hashes []uint64) error { // cannot fail for an in-memory table
-		t.planTerms(p, hashes, untold)
+		t.planTerms(p, hashes, unindexed)
 		return nil
 	})
 	if f.q.Topic == nil {
@@ -275,7 +275,7 @@ func (f *Finder) tablePlan(t *table, m SegmentMark) *plan {
 	}
 	if i, ok := t.byTopic[string(f.q.Topic)]; ok {
 		rows := t.topics[i].rows
-		p.need(uint64(len(rows)), rowList{t, rows})
+		p.require(uint64(len(rows)), rowList{t, rows})
 	} else {
 		p.none = true
 	}
@@ -285,14 +285,14 @@ func (f *Finder) tablePlan(t *table, m SegmentMark) *plan {
 	return p
 }
 
-func (t *table) planTerms(p *plan, hashes []uint64, untold run) {
+func (t *table) planTerms(p *plan, hashes []uint64, unindexed run) {
 	if len(hashes) == 0 {
 		return
 	}
 	var any union
-	n := untold.n
+	n := unindexed.n
 	if n > 0 {
-		any = append(any, untold)
+		any = append(any, unindexed)
 	}
 	for _, hash := range hashes {
 		if r := t.terms.find(hash); r != nil {
@@ -301,7 +301,7 @@ func (t *table) planTerms(p *plan, hashes []uint64, untold run) {
 			any = append(any, rowList{t, rows})
 		}
 	}
-	p.need(n, any.alone())
+	p.require(n, any.alone())
 }
 
 // planStream adds a stream's rows if there are few enough to be useful.
@@ -319,7 +319,7 @@ func (t *table) planStream(p *plan, f *Finder) {
 	for at := s.first; at != none; at = t.rows.at(at).next {
 		rows = append(rows, at)
 	}
-	p.need(uint64(len(rows)), rowList{t, rows})
+	p.require(uint64(len(rows)), rowList{t, rows})
 }
 
 // wanted returns the posting at offset if its topic and key match the query.

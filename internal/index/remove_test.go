@@ -162,8 +162,8 @@ func TestCompactedUnderMerged(t *testing.T) {
 			ix.Settle()
 			ok(t, ix.Exchange(r))
 			all -= 199
-			if v := ix.view.Load(); len(v.merged) != 2 || v.worn[1] != i+1 {
-				t.Fatalf("%d merged tables, worn: %v", len(v.merged), v.worn)
+			if v := ix.view.Load(); len(v.merged) != 2 || v.outdated[1] != i+1 {
+				t.Fatalf("%d merged tables, worn: %v", len(v.merged), v.outdated)
 			}
 		}
 		for range 2 {
@@ -174,8 +174,8 @@ func TestCompactedUnderMerged(t *testing.T) {
 			ix, err = Open(o)
 			ok(t, err)
 		}
-		if worn := ix.dropWorn(); worn != (i == 1) || len(ix.view.Load().merged) != merged {
-			t.Fatalf("%d merged tables are left, %v", len(ix.view.Load().merged), worn)
+		if outdated := ix.dropOutdated(); outdated != (i == 1) || len(ix.view.Load().merged) != merged {
+			t.Fatalf("%d merged tables are left, %v", len(ix.view.Load().merged), outdated)
 		}
 		ok(t, mergeAll(ix))
 	}

@@ -37,13 +37,13 @@ func readRuns(dst []run, first uint64, value []byte) ([]run, error) {
 		}
 		n := in.uvarint()
 		if in.bad || n == 0 {
-			return dst, errShort
+			return dst, errMalformed
 		}
 		dst = append(dst, run{first, n})
 		first += n
 	}
 	if len(dst) == 0 {
-		return dst, errShort
+		return dst, errMalformed
 	}
 	return dst, nil
 }

@@ -69,8 +69,8 @@ func (ix *Index) SealedIDs(hash uint64, dst []uint64) ([]uint64, error) {
 	if ix.warm.err != nil {
 		return dst, ix.warm.err
 	}
-	var room [8]*segment
-	in := ix.ids.candidates(hash, room[:0])
+	var scratch [8]*segment
+	in := ix.ids.candidates(hash, scratch[:0])
 	if len(in) == 0 {
 		return dst, nil
 	}
@@ -138,7 +138,7 @@ func (ix *Index) Head(topic, key []byte) (Head, bool, error) {
 }
 
 func (ix *Index) timeOf(offset uint64) (int64, error) {
-	p, err := ix.place(offset)
+	p, err := ix.location(offset)
 	return p.time, err
 }
 
@@ -146,7 +146,7 @@ func (ix *Index) timeOf(offset uint64) (int64, error) {
 func (ix *Index) Locate(offset uint64) (Loc, error) {
 	u := ix.view.Load().holding(offset)
 	if u.sealed == nil {
-		p, err := ix.place(offset)
+		p, err := ix.location(offset)
 		return p.loc, err
 	}
 	c, err := ix.cursor()
@@ -156,35 +156,35 @@ func (ix *Index) Locate(offset uint64) (Loc, error) {
 	defer c.release()
 	loc, ok, err := c.loc(u.sealed, offset)
 	if err == nil && !ok {
-		err = absent(offset)
+		err = errNoEvent(offset)
 	}
 	return loc, err
 }
 
-func (ix *Index) place(offset uint64) (place, error) {
+func (ix *Index) location(offset uint64) (location, error) {
 	u := ix.view.Load().holding(offset)
 	if u.table != nil {
-		if p, ok := u.table.place(offset); ok {
+		if p, ok := u.table.location(offset); ok {
 			return p, nil
 		}
-		return place{}, absent(offset)
+		return location{}, errNoEvent(offset)
 	}
 	if u.sealed == nil {
-		return place{}, absent(offset)
+		return location{}, errNoEvent(offset)
 	}
 	c, err := ix.cursor()
 	if err != nil {
-		return place{}, err
+		return location{}, err
 	}
 	defer c.release()
-	p, ok, err := c.place(u.sealed, offset)
+	p, ok, err := c.location(u.sealed, offset)
 	if err == nil && !ok {
-		err = absent(offset)
+		err = errNoEvent(offset)
 	}
 	return p, err
 }
 
-func absent(offset uint64) error {
+func errNoEvent(offset uint64) error {
 	return errs.New(errs.NotFound, "no event at offset %d", offset)
 }
 

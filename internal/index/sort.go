@@ -60,13 +60,13 @@ const (
 	digitBits = 11
 	digits    = 1 << digitBits
 	// minRadixKeys is the size below which a comparison sort is faster than a radix sort.
-	fewKeys = 1024
+	minRadixKeys = 1024
 )
 
 // radixSort sorts stably by key, with one pass for each digit that varies. It returns keys or another slice of the same
 // length.
 func radixSort(keys []keyed) []keyed {
-	if len(keys) < fewKeys {
+	if len(keys) < minRadixKeys {
 		slices.SortStableFunc(keys, func(x, y keyed) int { return compare(x.key, y.key) })
 		return keys
 	}

@@ -20,7 +20,7 @@ func (ix *Index) State(topic, key []byte, atMost uint64) (revision uint64, loc L
 	in := &locator{ix: ix, hash: streamHash(topic, key), topic: topic, key: key, states: true}
 	v := ix.view.Load()
 	for number := ^uint64(0); ; number-- {
-		u, err := in.unit(v, number, true)
+		u, err := in.nextSegment(v, number, true)
 		if err != nil || u.none() {
 			return 0, Loc{}, false, err
 		}

@@ -119,23 +119,23 @@ func (r *blockReader) find(key []byte) bool {
 }
 
 // relPosting is a posting whose offset is relative to the segment's first offset.
-type spot struct{ offset, revision uint64 }
+type relPosting struct{ offset, revision uint64 }
 
 // appendInline encodes all of a stream's postings except the last, newest first. The input is oldest first.
-func appendInline(dst []byte, spots []spot, gaps bool) []byte {
-	for i := len(spots) - 2; i >= 0; i-- {
-		dst = binary.AppendUvarint(dst, spots[i+1].offset-spots[i].offset)
+func appendInline(dst []byte, postings []relPosting, gaps bool) []byte {
+	for i := len(postings) - 2; i >= 0; i-- {
+		dst = binary.AppendUvarint(dst, postings[i+1].offset-postings[i].offset)
 		if gaps {
-			dst = binary.AppendUvarint(dst, spots[i+1].revision-spots[i].revision)
+			dst = binary.AppendUvarint(dst, postings[i+1].revision-postings[i].revision)
 		}
 	}
 	return dst
 }
 
 // inlinePostings appends the entry's inline postings, newest first.
-func (e *streamEntry) spots(dst []spot) ([]spot, error) {
+func (e *streamEntry) inlinePostings(dst []relPosting) ([]relPosting, error) {
 	in := input{b: e.inline}
-	at := spot{offset: e.lastOffset, revision: e.lastRevision}
+	at := relPosting{offset: e.lastOffset, revision: e.lastRevision}
 	dst = append(dst, at)
 	for range e.count - 1 {
 		at.offset -= in.uvarint()
@@ -153,22 +153,22 @@ func (e *streamEntry) spots(dst []spot) ([]spot, error) {
 }
 
 // appendPostings encodes some postings of a long stream, oldest first. The first revision is part of the key.
-func appendPostings(dst []byte, spots []spot, gaps bool) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(spots)))
-	dst = binary.AppendUvarint(dst, spots[0].offset)
-	for i := 1; i < len(spots); i++ {
-		dst = binary.AppendUvarint(dst, spots[i].offset-spots[i-1].offset)
+func appendPostings(dst []byte, postings []relPosting, gaps bool) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(postings)))
+	dst = binary.AppendUvarint(dst, postings[0].offset)
+	for i := 1; i < len(postings); i++ {
+		dst = binary.AppendUvarint(dst, postings[i].offset-postings[i-1].offset)
 		if gaps {
-			dst = binary.AppendUvarint(dst, spots[i].revision-spots[i-1].revision)
+			dst = binary.AppendUvarint(dst, postings[i].revision-postings[i-1].revision)
 		}
 	}
 	return dst
 }
 
-func readPostings(dst []spot, value []byte, first uint64, gaps bool) ([]spot, error) {
+func readPostings(dst []relPosting, value []byte, first uint64, gaps bool) ([]relPosting, error) {
 	in := input{b: value}
 	n := in.uvarint()
-	at := spot{revision: first, offset: in.uvarint()}
+	at := relPosting{revision: first, offset: in.uvarint()}
 	for i := range n {
 		if i > 0 {
 			at.offset += in.uvarint()

@@ -58,14 +58,14 @@ func (t *table) atOffset(offset uint64) uint32 {
 	return uint32(sort.Search(int(n), func(i int) bool { return t.base+uint64(t.rows.at(uint32(i)).offset) >= offset }))
 }
 
-func (t *table) place(offset uint64) (place, bool) {
+func (t *table) location(offset uint64) (location, bool) {
 	defer t.runlock(t.rlock())
 	i := t.atOffset(offset)
 	if i >= t.rows.len() || t.base+uint64(t.rows.at(i).offset) != offset {
-		return place{}, false
+		return location{}, false
 	}
 	r := t.rows.at(i)
-	return place{offset: offset, loc: t.loc(r), time: r.time}, true
+	return location{offset: offset, loc: t.loc(r), time: r.time}, true
 }
 
 // atTime returns the offset of the first event recorded at or after the given time.

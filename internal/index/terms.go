@@ -52,13 +52,13 @@ func (t *table) addTerms(e *Event, i uint32) {
 		s.until = e.Offset
 		return
 	}
-	s.file(TypeHash(e.Type), i)
+	s.add(TypeHash(e.Type), i)
 	for _, tag := range e.Tags {
-		s.file(tag, i)
+		s.add(tag, i)
 	}
 }
 
-func (s *terms) file(hash uint64, i uint32) {
+func (s *terms) add(hash uint64, i uint32) {
 	r := s.find(hash)
 	if r == nil {
 		if s.by.words == nil {

@@ -25,26 +25,26 @@ type view struct {
 	marks    func() []SegmentMark // the marks of sealed, computed on demand
 	readable []*segment           // sealed segments with events and no active table; a segment briefly has both
 	active   []*table
-	merged   []*merged // cover a prefix of sealed, in consecutive ranges
-	worn     []int     // per merged table, segments compacted since; if any, its topic counts are wrong
-	covered  int       // number of segments under merged tables; none has an active table
+	merged   []*mergedTable // cover a prefix of sealed, in consecutive ranges
+	outdated []int          // per merged table, segments compacted since; if any, its topic counts are wrong
+	covered  int            // number of segments under merged tables; none has an active table
 	// dropped is the number of dropped segments under the first merged table. After a Drop, first is the first retained
 	// segment and front the offset of its first event. Nothing earlier is returned to readers.
-	lost         int
+	dropped      int
 	first, front uint64
 }
 
-func newView(sealed []*segment, active []*table, merged []*merged) *view {
+func newView(sealed []*segment, active []*table, merged []*mergedTable) *view {
 	for len(merged) > 0 && (len(sealed) == 0 || merged[0].last().Segment < sealed[0].Segment) {
 		merged = merged[1:]
 	}
 	v := &view{sealed: sealed, active: active, merged: merged, marks: sync.OnceValue(func() []SegmentMark { return marksOf(sealed) })}
 	if len(merged) > 0 {
-		v.lost = merged[0].before(sealed[0].Segment)
+		v.dropped = merged[0].before(sealed[0].Segment)
 	}
 	for i, m := range merged {
 		n := v.under(i)
-		v.worn = append(v.worn, m.outdated(sealed[v.covered:v.covered+n]))
+		v.outdated = append(v.outdated, m.outdated(sealed[v.covered:v.covered+n]))
 		v.covered += n
 	}
 	v.readable = make([]*segment, 0, len(sealed))
@@ -65,7 +65,7 @@ func marksOf(all []*segment) []SegmentMark {
 }
 
 // changed returns a view with the given tables and the same drop boundary.
-func (v *view) changed(sealed []*segment, active []*table, merged []*merged) *view {
+func (v *view) changed(sealed []*segment, active []*table, merged []*mergedTable) *view {
 	next := newView(sealed, active, merged)
 	next.first, next.front = v.first, v.front
 	return next
@@ -74,15 +74,15 @@ func (v *view) changed(sealed []*segment, active []*table, merged []*merged) *vi
 // under returns the number of ingested segments that merged table i covers.
 func (v *view) under(i int) int {
 	if i == 0 {
-		return len(v.merged[0].covers) - v.lost
+		return len(v.merged[0].covers) - v.dropped
 	}
 	return len(v.merged[i].covers)
 }
 
 // mergedFrom returns the merged table that starts at segment if its counts are accurate, or nil.
-func (v *view) mergedFrom(segment uint64) *merged {
+func (v *view) mergedFrom(segment uint64) *mergedTable {
 	for i, m := range v.merged {
-		if m.covers[0].Segment == segment && v.worn[i] == 0 {
+		if m.covers[0].Segment == segment && v.outdated[i] == 0 {
 			return m
 		}
 	}
@@ -90,8 +90,8 @@ func (v *view) mergedFrom(segment uint64) *merged {
 }
 
 // mergedBefore returns the merged tables that remain valid when segment changes.
-func (v *view) mergedBefore(segment uint64) []*merged {
-	i := slices.IndexFunc(v.merged, func(m *merged) bool { return m.last().Segment >= segment })
+func (v *view) mergedBefore(segment uint64) []*mergedTable {
+	i := slices.IndexFunc(v.merged, func(m *mergedTable) bool { return m.last().Segment >= segment })
 	if i < 0 {
 		return v.merged
 	}
@@ -164,39 +164,39 @@ func (v *view) head(hash uint64, topic, key []byte) (Head, bool) {
 }
 
 // segmentRef refers to a readable segment: either an ingested one or an active table.
-type unit struct {
+type segmentRef struct {
 	sealed *segment
 	table  *table
 }
 
-func (u unit) none() bool { return u.sealed == nil && u.table == nil }
+func (u segmentRef) none() bool { return u.sealed == nil && u.table == nil }
 
-func (u unit) number() uint64 {
+func (u segmentRef) number() uint64 {
 	if u.sealed != nil {
 		return u.sealed.Segment
 	}
 	return u.table.segment
 }
 
-func pick(s *segment, t *table, backwards bool) unit {
+func pick(s *segment, t *table, backwards bool) segmentRef {
 	switch {
 	case s == nil:
-		return unit{table: t}
+		return segmentRef{table: t}
 	case t == nil || (s.Segment < t.segment) != backwards:
-		return unit{sealed: s}
+		return segmentRef{sealed: s}
 	}
-	return unit{table: t}
+	return segmentRef{table: t}
 }
 
 // from returns the first readable segment at or after segment.
-func (v *view) from(segment uint64) unit {
+func (v *view) from(segment uint64) segmentRef {
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].Segment >= segment })
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment >= segment })
 	return pick(at(v.readable, i), at(v.active, j), false)
 }
 
 // upTo returns the last readable segment at or before segment.
-func (v *view) upTo(segment uint64) unit {
+func (v *view) upTo(segment uint64) segmentRef {
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].Segment > segment })
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment > segment })
 	return pick(at(v.readable, i-1), at(v.active, j-1), true)
@@ -204,7 +204,7 @@ func (v *view) upTo(segment uint64) unit {
 
 // withTopic returns the first segment at or after segment (backward: the last at or before it) that may contain a
 // topic. It skips merged tables that have no events of the topic.
-func (v *view) withTopic(topic []byte, segment uint64, backwards bool) unit {
+func (v *view) withTopic(topic []byte, segment uint64, backwards bool) segmentRef {
 	for {
 		u := v.from(segment)
 		if backwards {
@@ -226,7 +226,7 @@ func (v *view) withTopic(topic []byte, segment uint64, backwards bool) unit {
 }
 
 // mergedOver returns the merged table that covers an ingested segment, or nil if there is none yet.
-func (v *view) mergedOver(segment uint64) *merged {
+func (v *view) mergedOver(segment uint64) *mergedTable {
 	i := sort.Search(len(v.merged), func(i int) bool { return v.merged[i].last().Segment >= segment })
 	return at(v.merged, i)
 }
@@ -239,12 +239,12 @@ func at[T any](list []*T, i int) *T {
 }
 
 // holding returns the segment that contains, or would contain, an offset.
-func (v *view) holding(offset uint64) unit {
+func (v *view) holding(offset uint64) segmentRef {
 	for j := len(v.active) - 1; j >= 0; j-- {
 		if m := v.active[j].summary(); m.Events > 0 && m.FirstOffset <= offset {
-			return unit{table: v.active[j]}
+			return segmentRef{table: v.active[j]}
 		}
 	}
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].FirstOffset > offset })
-	return unit{sealed: at(v.readable, i-1)}
+	return segmentRef{sealed: at(v.readable, i-1)}
 }

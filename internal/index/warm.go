@@ -8,7 +8,7 @@ import (
 )
 
 // warmBatchIDs is the approximate number of IDs that are added to the window at once. They briefly take 12 MB.
-const warmTogether = 1_500_000
+const warmBatchIDs = 1_500_000
 
 // warmer loads the ID window and then the filters after Open. SealedIDs waits until the window is loaded.
 type warmer struct {
@@ -64,7 +64,7 @@ func (ix *Index) warmIDs(sealed []*segment) error {
 	}
 	defer c.release()
 	newest := sealed[len(sealed)-1].LastOffset
-	var some []hashed
+	var some []segmentHashes
 	gathered := 0
 	for _, s := range sealed {
 		if ix.warm.stop.Load() {
@@ -77,8 +77,8 @@ func (ix *Index) warmIDs(sealed []*segment) error {
 		if err != nil {
 			return err
 		}
-		some, gathered = append(some, hashed{s, hashes}), gathered+len(hashes)
-		if gathered >= warmTogether {
+		some, gathered = append(some, segmentHashes{s, hashes}), gathered+len(hashes)
+		if gathered >= warmBatchIDs {
 			ix.ids.add(some...)
 			some, gathered = nil, 0
 		}
@@ -89,8 +89,8 @@ func (ix *Index) warmIDs(sealed []*segment) error {
 
 // fitFilters keeps the filters of unmerged segments in memory, newest first, within the budget, and unloads the others.
 func (ix *Index) fitFilters() error {
-	ix.fitting.Lock()
-	defer ix.fitting.Unlock()
+	ix.filterMu.Lock()
+	defer ix.filterMu.Unlock()
 	c, err := ix.cursor()
 	if err != nil {
 		return err
@@ -153,9 +153,9 @@ func (ix *Index) warmHeads() error {
 		return err
 	}
 	defer c.release()
-	doubts, fits := ix.heads.doubts.Load(), true
+	epoch, fits := ix.heads.epoch.Load(), true
 	fill := func(topic, key []byte, head Head) bool {
-		fits = ix.heads.fill(topic, key, head, doubts) && fits
+		fits = ix.heads.fill(topic, key, head, epoch) && fits
 		return !ix.warm.stop.Load()
 	}
 	for _, s := range slices.Backward(ix.view.Load().sealed) {
@@ -164,6 +164,6 @@ func (ix *Index) warmHeads() error {
 		}
 		runtime.Gosched()
 	}
-	ix.heads.complete(doubts)
+	ix.heads.markComplete(epoch)
 	return nil
 }

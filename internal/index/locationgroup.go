@@ -11,40 +11,40 @@ const chunksPerKey = 8
 
 // appendGroup encodes the locations under one key. The first offset is part of the key. scratch is a buffer for the
 // chunks.
-func appendGroup(dst, room []byte, segment uint64, p []place) (group, used []byte) {
+func appendGroup(dst, scratch []byte, segment uint64, p []location) (group, used []byte) {
 	first, last := p[0].offset, p[len(p)-1].offset
 	dst = binary.AppendUvarint(dst, last-first)
-	dst = binary.AppendUvarint(dst, uint64((len(p)+placesPerChunk-1)/placesPerChunk))
-	room = room[:0]
+	dst = binary.AppendUvarint(dst, uint64((len(p)+locationsPerChunk-1)/locationsPerChunk))
+	scratch = scratch[:0]
 	for at := first; len(p) > 0; {
-		n, start := min(len(p), placesPerChunk), len(room)
-		room = appendPlaces(room, segment, p[:n])
+		n, start := min(len(p), locationsPerChunk), len(scratch)
+		scratch = appendLocations(scratch, segment, p[:n])
 		dst = binary.AppendUvarint(dst, p[0].offset-at)
-		dst = binary.AppendUvarint(dst, uint64(len(room)-start))
+		dst = binary.AppendUvarint(dst, uint64(len(scratch)-start))
 		at, p = p[0].offset, p[n:]
 	}
-	return append(dst, room...), room
+	return append(dst, scratch...), scratch
 }
 
 // locationGroup caches one chunk of one key for a cursor. The chunk is decoded only when a second event is requested
 // from it.
-type placeGroup struct {
+type locationGroup struct {
 	of          *segment // the segment of these locations; nil if none is loaded
 	first, last uint64   // offset range of the key
 	from, to    uint64   // offset range of the chunk; the key's other chunks are outside it
 	value       []byte
-	places      placeChunk
+	locations   locationChunk
 	decoded     bool
 	touched     bool // one event has been requested
 }
 
 // load selects the last chunk that starts at or before offset.
-func (g *placeGroup) load(s *segment, first uint64, value []byte, offset uint64) error {
+func (g *locationGroup) load(s *segment, first uint64, value []byte, offset uint64) error {
 	in := input{b: value}
-	*g = placeGroup{first: first, last: first + in.uvarint(), value: g.value, places: g.places}
+	*g = locationGroup{first: first, last: first + in.uvarint(), value: g.value, locations: g.locations}
 	n := in.uvarint()
 	if n == 0 || n > chunksPerKey {
-		return errShort
+		return errMalformed
 	}
 	skip, size := uint64(0), uint64(0)
 	g.from, g.to = first, g.last
@@ -69,15 +69,15 @@ func (g *placeGroup) load(s *segment, first uint64, value []byte, offset uint64)
 }
 
 // holds reports whether offset is in the chunk's range.
-func (g *placeGroup) holds(s *segment, offset uint64) bool {
+func (g *locationGroup) holds(s *segment, offset uint64) bool {
 	return g.of == s && g.from <= offset && offset <= g.to
 }
 
-func (g *placeGroup) decode() error {
+func (g *locationGroup) decode() error {
 	if g.decoded {
 		return nil
 	}
-	if err := g.places.decode(g.of.Segment, g.from, g.value); err != nil {
+	if err := g.locations.decode(g.of.Segment, g.from, g.value); err != nil {
 		return err
 	}
 	g.decoded = true
@@ -85,17 +85,17 @@ func (g *placeGroup) decode() error {
 }
 
 // find returns an event's location.
-func (g *placeGroup) find(offset uint64) (place, bool, error) {
+func (g *locationGroup) find(offset uint64) (location, bool, error) {
 	if err := g.decode(); err != nil {
-		return place{}, false, err
+		return location{}, false, err
 	}
-	p, ok := g.places.find(offset)
+	p, ok := g.locations.find(offset)
 	return p, ok, nil
 }
 
 // loc returns an event's record location. The first call for a chunk sums the preceding deltas, and later calls decode
 // the chunk.
-func (g *placeGroup) loc(offset uint64) (Loc, bool, error) {
+func (g *locationGroup) loc(offset uint64) (Loc, bool, error) {
 	if !g.decoded && !g.touched {
 		g.touched = true
 		return locIn(g.value, g.of.Segment, g.from, offset)
@@ -105,9 +105,9 @@ func (g *placeGroup) loc(offset uint64) (Loc, bool, error) {
 }
 
 // location returns an event's record location and recorded time.
-func (c *cursor) place(s *segment, offset uint64) (place, bool, error) {
+func (c *cursor) location(s *segment, offset uint64) (location, bool, error) {
 	if ok, err := c.seekGroup(s, offset); !ok || !c.group.holds(s, offset) {
-		return place{}, false, err
+		return location{}, false, err
 	}
 	p, ok, err := c.group.find(offset)
 	return p, ok, c.failed(err)
@@ -159,19 +159,19 @@ func (c *cursor) nearGroup(s *segment, offset uint64) (bool, error) {
 }
 
 // firstFrom returns the first event at or after offset, which must not exceed the segment's last offset.
-func (c *cursor) firstFrom(s *segment, offset uint64) (place, error) {
+func (c *cursor) firstFrom(s *segment, offset uint64) (location, error) {
 	for {
 		ok, err := c.seekGroup(s, offset)
 		if err != nil {
-			return place{}, err
+			return location{}, err
 		}
 		if !ok {
 			break
 		}
 		if err := c.group.decode(); err != nil {
-			return place{}, c.failed(err)
+			return location{}, c.failed(err)
 		}
-		if p, ok := c.group.places.from(offset); ok {
+		if p, ok := c.group.locations.from(offset); ok {
 			return p, nil
 		}
 		if offset = c.group.to + 1; c.group.to >= c.group.last {
@@ -182,18 +182,18 @@ func (c *cursor) firstFrom(s *segment, offset uint64) (place, error) {
 	c.it.SeekGE(c.key)
 	v, ok, err := c.value(c.key[:keyHead])
 	if err == nil && !ok {
-		err = c.failed(errShort)
+		err = c.failed(errMalformed)
 	}
 	if err != nil {
-		return place{}, err
+		return location{}, err
 	}
 	first := tail64(c.it.Key())
 	if err := c.group.load(s, first, v, first); err != nil {
-		return place{}, c.failed(err)
+		return location{}, c.failed(err)
 	}
 	p, ok, err := c.group.find(first)
 	if err == nil && !ok {
-		err = errShort
+		err = errMalformed
 	}
 	return p, c.failed(err)
 }

@@ -6,23 +6,23 @@ import (
 )
 
 // locationsPerChunk is the number of events in a chunk of record locations.
-const placesPerChunk = 128
+const locationsPerChunk = 128
 
 // location is an event's record location and recorded time. Its offset and entry are absolute.
-type place struct {
+type location struct {
 	offset uint64
 	loc    Loc
 	time   int64
 }
 
 // appendLocations encodes a chunk. The first offset is stored outside it. segment is the segment's first entry.
-func appendPlaces(dst []byte, segment uint64, p []place) []byte {
+func appendLocations(dst []byte, segment uint64, p []location) []byte {
 	n := len(p)
 	dst = binary.AppendUvarint(dst, uint64(n))
 	dst = binary.AppendUvarint(dst, p[0].loc.Entry-segment)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(p[0].time))
-	var room [placesPerChunk]uint64
-	steps := room[:n-1]
+	var scratch [locationsPerChunk]uint64
+	steps := scratch[:n-1]
 	for i := range steps {
 		steps[i] = p[i+1].offset - p[i].offset
 	}
@@ -35,7 +35,7 @@ func appendPlaces(dst []byte, segment uint64, p []place) []byte {
 		steps[i] = uint64(p[i+1].time - p[i].time)
 	}
 	dst = appendColumn(dst, steps)
-	all := room[:n]
+	all := scratch[:n]
 	for i := range all {
 		all[i] = uint64(p[i].loc.Size)
 	}
@@ -47,7 +47,7 @@ func appendPlaces(dst []byte, segment uint64, p []place) []byte {
 }
 
 // leap returns the gap between an event's record and the previous one in the same entry, or the start of the entry.
-func leap(p []place, i int) uint64 {
+func leap(p []location, i int) uint64 {
 	if i == 0 || p[i].loc.Entry != p[i-1].loc.Entry {
 		return uint64(p[i].loc.Off)
 	}
@@ -55,23 +55,23 @@ func leap(p []place, i int) uint64 {
 }
 
 // locationChunk is a decoded chunk.
-type placeChunk struct {
-	p []place
+type locationChunk struct {
+	p []location
 }
 
-func (c *placeChunk) decode(segment, first uint64, value []byte) error {
+func (c *locationChunk) decode(segment, first uint64, value []byte) error {
 	in := input{b: value}
 	n := in.uvarint()
-	if n == 0 || n > placesPerChunk {
-		return errShort
+	if n == 0 || n > locationsPerChunk {
+		return errMalformed
 	}
-	if cap(c.p) < placesPerChunk {
-		c.p = make([]place, placesPerChunk)
+	if cap(c.p) < locationsPerChunk {
+		c.p = make([]location, locationsPerChunk)
 	}
 	c.p = c.p[:n]
-	c.p[0] = place{offset: first, loc: Loc{Entry: segment + in.uvarint()}, time: int64(in.uint64())}
-	var room [placesPerChunk]uint64
-	steps := room[:n-1]
+	c.p[0] = location{offset: first, loc: Loc{Entry: segment + in.uvarint()}, time: int64(in.uint64())}
+	var scratch [locationsPerChunk]uint64
+	steps := scratch[:n-1]
 	in.column(steps)
 	for i, d := range steps {
 		c.p[i+1].offset = c.p[i].offset + d
@@ -84,14 +84,14 @@ func (c *placeChunk) decode(segment, first uint64, value []byte) error {
 	for i, d := range steps {
 		c.p[i+1].time = c.p[i].time + int64(d)
 	}
-	c.records(&in, room[:n])
+	c.records(&in, scratch[:n])
 	if in.bad {
 		c.p = c.p[:0]
 	}
 	return in.err()
 }
 
-func (c *placeChunk) records(in *input, all []uint64) {
+func (c *locationChunk) records(in *input, all []uint64) {
 	in.column(all)
 	for i, size := range all {
 		c.p[i].loc.Size = uint32(size)
@@ -106,9 +106,9 @@ func (c *placeChunk) records(in *input, all []uint64) {
 }
 
 // from returns the first event at or after an offset.
-func (c *placeChunk) from(offset uint64) (place, bool) {
+func (c *locationChunk) from(offset uint64) (location, bool) {
 	if len(c.p) == 0 || offset > c.p[len(c.p)-1].offset {
-		return place{}, false
+		return location{}, false
 	}
 	if offset <= c.p[0].offset {
 		return c.p[0], true
@@ -119,20 +119,20 @@ func (c *placeChunk) from(offset uint64) (place, bool) {
 	return c.p[sort.Search(len(c.p), func(i int) bool { return c.p[i].offset >= offset })], true
 }
 
-func (c *placeChunk) find(offset uint64) (place, bool) {
+func (c *locationChunk) find(offset uint64) (location, bool) {
 	p, ok := c.from(offset)
 	return p, ok && p.offset == offset
 }
 
 // column gives random access to an encoded column; see appendColumn.
 type column struct {
-	least uint64
-	width uint64
-	b     []byte
+	lowest uint64
+	width  uint64
+	b      []byte
 }
 
 func (in *input) columnOf(n uint64) (c column) {
-	c.width, c.least = uint64(in.byte()), in.uvarint()
+	c.width, c.lowest = uint64(in.byte()), in.uvarint()
 	if c.b = in.bytes(c.width * n); c.width > 8 {
 		in.fail()
 	}
@@ -142,25 +142,25 @@ func (in *input) columnOf(n uint64) (c column) {
 func (c *column) at(i uint64) uint64 {
 	b := c.b[i*c.width:]
 	if len(b) >= 8 {
-		return binary.LittleEndian.Uint64(b)&(1<<(8*c.width)-1) + c.least
+		return binary.LittleEndian.Uint64(b)&(1<<(8*c.width)-1) + c.lowest
 	}
 	var v uint64
 	for k := range c.width {
 		v |= uint64(b[k]) << (8 * k)
 	}
-	return v + c.least
+	return v + c.lowest
 }
 
 // sum returns the sum of the values in [lo, hi).
 func (c *column) sum(lo, hi uint64) (v uint64) {
 	switch c.width {
 	case 0:
-		return (hi - lo) * c.least
+		return (hi - lo) * c.lowest
 	case 1:
 		for _, b := range c.b[lo:hi] {
 			v += uint64(b)
 		}
-		return v + (hi-lo)*c.least
+		return v + (hi-lo)*c.lowest
 	}
 	for i := lo; i < hi; i++ {
 		v += c.at(i)
@@ -171,9 +171,9 @@ func (c *column) sum(lo, hi uint64) (v uint64) {
 // zeros returns the start of the run of zeros that ends just before position i.
 func (c *column) zeros(i uint64) uint64 {
 	switch {
-	case c.width == 0 && c.least == 0:
+	case c.width == 0 && c.lowest == 0:
 		return 0
-	case c.least > 0:
+	case c.lowest > 0:
 		return i
 	}
 	for i > 0 && c.at(i-1) == 0 {
@@ -186,18 +186,18 @@ func (c *column) zeros(i uint64) uint64 {
 func locIn(chunk []byte, segment, first, offset uint64) (Loc, bool, error) {
 	in := input{b: chunk}
 	n := in.uvarint()
-	if n == 0 || n > placesPerChunk || offset < first {
-		return Loc{}, false, errShort
+	if n == 0 || n > locationsPerChunk || offset < first {
+		return Loc{}, false, errMalformed
 	}
 	entry := in.uvarint()
 	in.uint64()
 	steps, entries, _ := in.columnOf(n-1), in.columnOf(n-1), in.columnOf(n-1)
 	sizes, leaps := in.columnOf(n), in.columnOf(n)
 	if in.bad {
-		return Loc{}, false, errShort
+		return Loc{}, false, errMalformed
 	}
 	i, at := uint64(0), first
-	if steps.width == 0 && steps.least == 1 {
+	if steps.width == 0 && steps.lowest == 1 {
 		i = min(offset-first, n-1)
 		at += i
 	} else {

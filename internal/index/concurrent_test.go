@@ -99,14 +99,14 @@ func readStream(t *testing.T, ix *Index, known []Event, n int) {
 		from = want.Revision
 	}
 	it := ix.Stream(benchTopic, want.Key, from, backwards)
-	var room [3]Posting
+	var scratch [3]Posting
 	for next := from; next >= 1 && next <= want.Revision; {
-		got, err := it.Next(room[:])
+		got, err := it.Next(scratch[:])
 		if err != nil || got == 0 {
 			t.Errorf("stream: %d %v at revision %d of %d", got, err, next, want.Revision)
 			return
 		}
-		for _, p := range room[:got] {
+		for _, p := range scratch[:got] {
 			if p.Revision != next {
 				t.Errorf("stream: revision %d, want %d", p.Revision, next)
 				return
@@ -123,14 +123,14 @@ func readStream(t *testing.T, ix *Index, known []Event, n int) {
 func readTopic(t *testing.T, ix *Index, known []Event, n int) {
 	at := n * 31 % len(known)
 	it := ix.Topic(benchTopic, known[at].Offset, false)
-	var room [50]Posting
+	var scratch [50]Posting
 	for range 5 {
-		got, err := it.Next(room[:])
+		got, err := it.Next(scratch[:])
 		if err != nil || got == 0 && at < len(known) {
 			t.Errorf("topic: %d %v at %d of %d", got, err, at, len(known))
 			return
 		}
-		for _, p := range room[:got] {
+		for _, p := range scratch[:got] {
 			if at < len(known) && (p.Offset != known[at].Offset || p.Loc != known[at].Loc) {
 				t.Errorf("topic: %+v, want %+v", p, known[at])
 				return

@@ -3,7 +3,7 @@ package index
 import "sort"
 
 // offsetSource is a list of offsets in one segment that is read as runs, in either direction.
-type source interface {
+type offsetSource interface {
 	// seek returns the first run at or after from, clipped to start there. Backward, it returns the last run at or
 	// before from, clipped to end there. An empty run means that there is none.
 	seek(c *cursor, from uint64, backwards bool) (run, error)
@@ -12,7 +12,7 @@ type source interface {
 func (r run) last() uint64 { return r.first + r.n - 1 }
 
 // clip returns the part of r at or after from or, backward, at or before it.
-func (r run) cut(from uint64, backwards bool) run {
+func (r run) clip(from uint64, backwards bool) run {
 	switch {
 	case r.n == 0 || backwards && r.first > from || !backwards && r.last() < from:
 		return run{}
@@ -25,7 +25,7 @@ func (r run) cut(from uint64, backwards bool) run {
 
 // seek makes a single run an offsetSource. It represents a whole segment, or the part whose terms are not indexed.
 func (r run) seek(_ *cursor, from uint64, backwards bool) (run, error) {
-	return r.cut(from, backwards), nil
+	return r.clip(from, backwards), nil
 }
 
 // runList is an in-memory offsetSource.
@@ -39,7 +39,7 @@ func (l runList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 	if i < 0 || i == len(l) {
 		return run{}, nil
 	}
-	return l[i].cut(from, backwards), nil
+	return l[i].clip(from, backwards), nil
 }
 
 // storedRuns is an offsetSource that loads one key of runs at a time.
@@ -79,7 +79,7 @@ func (l rowList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 }
 
 // union is the offsetSource of offsets that are in any of its elements.
-type union []source
+type union []offsetSource
 
 func (u union) seek(c *cursor, from uint64, backwards bool) (run, error) {
 	var best run
@@ -97,7 +97,7 @@ func (u union) seek(c *cursor, from uint64, backwards bool) (run, error) {
 
 // intersection is the offsetSource of offsets that are in all of its elements. The first is the shortest and drives the
 // search.
-type intersection []source
+type intersection []offsetSource
 
 func (x intersection) seek(c *cursor, from uint64, backwards bool) (run, error) {
 next:

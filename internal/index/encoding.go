@@ -8,7 +8,7 @@ import (
 
 // errMalformed means that a value is truncated or contains an impossible number. Pebble checksums all values, so the
 // cause is a bug or corruption that the checksum missed. Either way the index must be rebuilt.
-var errShort = errors.New("malformed index value")
+var errMalformed = errors.New("malformed index value")
 
 // input decodes the fields of a value. After the first failure, all reads return zero.
 type input struct {
@@ -59,7 +59,7 @@ func (in *input) fail() { in.bad, in.b = true, nil }
 
 func (in *input) err() error {
 	if in.bad {
-		return errShort
+		return errMalformed
 	}
 	return nil
 }
@@ -67,18 +67,18 @@ func (in *input) err() error {
 // appendColumn encodes numbers with frame-of-reference encoding: a width byte (0 if all are equal), the minimum, and
 // each number's difference from the minimum in that width. The fixed width allows decoding without branches.
 func appendColumn(dst []byte, values []uint64) []byte {
-	least, most := ^uint64(0), uint64(0)
+	lowest, highest := ^uint64(0), uint64(0)
 	for _, v := range values {
-		least, most = min(least, v), max(most, v)
+		lowest, highest = min(lowest, v), max(highest, v)
 	}
 	width := 0
-	if most > least {
-		width = (bits.Len64(most-least) + 7) / 8
+	if highest > lowest {
+		width = (bits.Len64(highest-lowest) + 7) / 8
 	}
-	dst = binary.AppendUvarint(append(dst, byte(width)), least)
+	dst = binary.AppendUvarint(append(dst, byte(width)), lowest)
 	for _, v := range values {
 		var b [8]byte
-		binary.LittleEndian.PutUint64(b[:], v-least)
+		binary.LittleEndian.PutUint64(b[:], v-lowest)
 		dst = append(dst, b[:width]...)
 	}
 	return dst
@@ -86,7 +86,7 @@ func appendColumn(dst []byte, values []uint64) []byte {
 
 // column decodes len(dst) numbers into dst.
 func (in *input) column(dst []uint64) {
-	width, least := uint64(in.byte()), in.uvarint()
+	width, lowest := uint64(in.byte()), in.uvarint()
 	b := in.bytes(width * uint64(len(dst)))
 	if in.bad || width > 8 {
 		in.fail()
@@ -95,21 +95,21 @@ func (in *input) column(dst []uint64) {
 	switch width {
 	case 0:
 		for i := range dst {
-			dst[i] = least
+			dst[i] = lowest
 		}
 	case 1:
 		for i, v := range b {
-			dst[i] = least + uint64(v)
+			dst[i] = lowest + uint64(v)
 		}
 	case 2:
 		for i := range dst {
-			dst[i] = least + uint64(binary.LittleEndian.Uint16(b[2*i:]))
+			dst[i] = lowest + uint64(binary.LittleEndian.Uint16(b[2*i:]))
 		}
 	default:
 		for i := range dst {
 			var v [8]byte
 			copy(v[:], b[uint64(i)*width:uint64(i+1)*width])
-			dst[i] = least + binary.LittleEndian.Uint64(v[:])
+			dst[i] = lowest + binary.LittleEndian.Uint64(v[:])
 		}
 	}
 }

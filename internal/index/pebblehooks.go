@@ -26,7 +26,7 @@ func (pebbleLog) Errorf(string, ...interface{}) {}
 // Fatalf is called when Pebble no longer knows the state of its manifest and would exit the process. The index is
 // derived data, so it keeps serving reads, rejects further ingestion, and is rebuilt at the next start.
 func (l pebbleLog) Fatalf(format string, args ...interface{}) {
-	l.ix.damage(fmt.Errorf(format, args...))
+	l.ix.markCorrupt(fmt.Errorf(format, args...))
 }
 
 // guarded runs an operation that writes the manifest. Pebble panics if it cannot sync a directory. guarded converts
@@ -37,7 +37,7 @@ func (ix *Index) guarded(f func() error) (err error) {
 		case nil:
 		case error:
 			err = r
-			ix.damage(err)
+			ix.markCorrupt(err)
 		default:
 			panic(r)
 		}

@@ -21,11 +21,11 @@ const (
 //
 // While the cache holds every ingested stream, a miss proves that the stream does not exist, so new streams need no
 // segment lookup.
-type heads struct {
+type headCache struct {
 	// partial is set while an ingested stream may never have been inserted.
 	partial atomic.Bool
-	doubts  atomic.Uint64 // number of calls to markPartial
-	doubtMu sync.Mutex
+	epoch   atomic.Uint64 // number of calls to markPartial
+	epochMu sync.Mutex
 	// generation increases when a segment is ingested. Heads that were looked up before must not be inserted
 	// afterwards.
 	generation atomic.Uint64
@@ -33,20 +33,20 @@ type heads struct {
 }
 
 type headPart struct {
-	mu     sync.Mutex
-	budget int
-	words  []uint64 // 32 hash bits, then the entry's page and offset plus one
-	n      int
-	pages  [][]byte
-	oldest int // the next page to evict; the one before it is being filled
-	filled bool
-	lost   bool // an entry was evicted or did not fit
+	mu      sync.Mutex
+	budget  int
+	words   []uint64 // 32 hash bits, then the entry's page and offset plus one
+	n       int
+	pages   [][]byte
+	oldest  int // the next page to evict; the one before it is being filled
+	filled  bool
+	evicted bool // an entry was evicted or did not fit
 
 	hits, misses uint64
 }
 
-func newHeads(budget int64) *heads {
-	h := &heads{}
+func newHeadCache(budget int64) *headCache {
+	h := &headCache{}
 	for i := range h.parts {
 		h.parts[i].budget = int(budget) / headParts
 		h.parts[i].words = make([]uint64, 64)
@@ -54,15 +54,15 @@ func newHeads(budget int64) *heads {
 	return h
 }
 
-func (h *heads) part(hash uint64) *headPart { return &h.parts[hash%headParts] }
+func (h *headCache) part(hash uint64) *headPart { return &h.parts[hash%headParts] }
 
 // get returns a stream's cached head, or false if the cache cannot answer.
-func (h *heads) get(hash uint64, topic, key []byte) (Head, bool) {
+func (h *headCache) get(hash uint64, topic, key []byte) (Head, bool) {
 	p := h.part(hash)
 	p.mu.Lock()
 	e := p.find(hash, topic, key)
 	if e == nil {
-		known := !p.lost && !h.partial.Load()
+		known := !p.evicted && !h.partial.Load()
 		p.misses++
 		p.mu.Unlock()
 		return Head{}, known
@@ -75,7 +75,7 @@ func (h *heads) get(hash uint64, topic, key []byte) (Head, bool) {
 }
 
 // put inserts a head that was looked up in the given generation. It never replaces a newer head.
-func (h *heads) put(hash uint64, topic, key []byte, head Head, generation uint64) {
+func (h *headCache) put(hash uint64, topic, key []byte, head Head, generation uint64) {
 	p := h.part(hash)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,7 +98,7 @@ func (p *headPart) raise(e []byte, head Head) {
 }
 
 // hasRoom reports whether an entry of this size fits without an eviction.
-func (p *headPart) spare(size int) bool {
+func (p *headPart) hasRoom(size int) bool {
 	need := 0
 	if p.n >= len(p.words)/8*7 {
 		need += len(p.words) * 8
@@ -112,17 +112,17 @@ func (p *headPart) spare(size int) bool {
 // fill inserts a head without evicting another. It returns false if there is no room or if markPartial was called since
 // epoch was read. It needs no generation: while there is room nothing has been evicted, so any newer head is still in
 // the cache.
-func (h *heads) fill(topic, key []byte, head Head, doubts uint64) bool {
+func (h *headCache) fill(topic, key []byte, head Head, epoch uint64) bool {
 	hash := streamHash(topic, key)
 	p := h.part(hash)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if h.doubts.Load() != doubts {
+	if h.epoch.Load() != epoch {
 		return false
 	}
 	e := p.find(hash, topic, key)
 	if e == nil {
-		if p.lost = p.lost || !p.spare(headFixed+len(topic)+len(key)); p.lost {
+		if p.evicted = p.evicted || !p.hasRoom(headFixed+len(topic)+len(key)); p.evicted {
 			return false
 		}
 		e = p.insert(hash, topic, key)
@@ -132,25 +132,25 @@ func (h *heads) fill(topic, key []byte, head Head, doubts uint64) bool {
 }
 
 // markComplete records that every ingested stream is cached, unless markPartial was called since epoch was read.
-func (h *heads) complete(doubts uint64) {
-	h.doubtMu.Lock()
-	defer h.doubtMu.Unlock()
-	if h.doubts.Load() == doubts {
+func (h *headCache) markComplete(epoch uint64) {
+	h.epochMu.Lock()
+	defer h.epochMu.Unlock()
+	if h.epoch.Load() == epoch {
 		h.partial.Store(false)
 	}
 }
 
 // markPartial records that some ingested streams may not be cached.
-func (h *heads) doubt() {
-	h.doubtMu.Lock()
-	defer h.doubtMu.Unlock()
+func (h *headCache) markPartial() {
+	h.epochMu.Lock()
+	defer h.epochMu.Unlock()
 	h.partial.Store(true)
-	h.doubts.Add(1)
+	h.epoch.Add(1)
 }
 
 // clear empties the cache. A miss then no longer proves absence.
-func (h *heads) clear() {
-	h.doubt()
+func (h *headCache) clear() {
+	h.markPartial()
 	for i := range h.parts {
 		p := &h.parts[i]
 		p.mu.Lock()
@@ -160,7 +160,7 @@ func (h *heads) clear() {
 }
 
 // measure adds the cache's memory use and counters to m.
-func (h *heads) measure(m *Metrics) {
+func (h *headCache) measure(m *Metrics) {
 	for i := range h.parts {
 		p := &h.parts[i]
 		p.mu.Lock()
@@ -175,7 +175,7 @@ func (p *headPart) bytes() int { return len(p.words)*8 + len(p.pages)*headPage }
 
 // fingerprint32 returns the hash bits that a word stores. They also select the slot, so words can be moved without
 // reading their entries.
-func print32(hash uint64) uint64 { return hash >> 32 }
+func fingerprint32(hash uint64) uint64 { return hash >> 32 }
 
 func (p *headPart) find(hash uint64, topic, key []byte) []byte {
 	if at, ok := p.slot(hash, topic, key); ok {
@@ -186,9 +186,9 @@ func (p *headPart) find(hash uint64, topic, key []byte) []byte {
 
 func (p *headPart) slot(hash uint64, topic, key []byte) (uint64, bool) {
 	mask := uint64(len(p.words) - 1)
-	for at := print32(hash) & mask; p.words[at] != 0; at = (at + 1) & mask {
+	for at := fingerprint32(hash) & mask; p.words[at] != 0; at = (at + 1) & mask {
 		w := p.words[at]
-		if w>>32 == print32(hash) && isHead(p.entry(uint32(w)-1), topic, key) {
+		if w>>32 == fingerprint32(hash) && isHead(p.entry(uint32(w)-1), topic, key) {
 			return at, true
 		}
 	}
@@ -216,10 +216,10 @@ func (p *headPart) entry(at uint32) []byte { return p.pages[at/headPage][at%head
 func (p *headPart) insert(hash uint64, topic, key []byte) []byte {
 	size := headFixed + len(topic) + len(key)
 	if size > headPage/4 || p.budget < 4*headPage {
-		p.lost = true
+		p.evicted = true
 		return nil
 	}
-	p.room(size)
+	p.ensureRoom(size)
 	at := p.append(size)
 	e := p.entry(at)
 	e[0] = byte(len(topic))
@@ -239,7 +239,7 @@ func (p *headPart) link(hash uint64, at uint32) {
 			p.reclaim()
 		}
 	}
-	placeWord(p.words, print32(hash)<<32|uint64(at+1))
+	placeWord(p.words, fingerprint32(hash)<<32|uint64(at+1))
 	p.n++
 }
 
@@ -298,7 +298,7 @@ func (p *headPart) append(size int) uint32 {
 }
 
 // ensureRoom adds or evicts pages until an entry of this size fits in the page being filled.
-func (p *headPart) room(size int) {
+func (p *headPart) ensureRoom(size int) {
 	for !p.fits(size) {
 		if !p.filled && p.bytes()+headPage <= p.budget {
 			p.pages = append(p.pages, make([]byte, 0, headPage))
@@ -323,7 +323,7 @@ func (p *headPart) reclaim() {
 		if e[3] != 0 && len(kept)+len(e) <= cap(kept) {
 			kept = append(kept, e...)
 		} else {
-			p.lost = true
+			p.evicted = true
 		}
 	}
 	p.pages[page] = p.pages[page][:0]
