@@ -15,23 +15,24 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 )
 
-// Address is where a server is, and who comes.
+// Address holds a server's location, the credentials and the TLS settings.
 type Address struct {
 	User, Password string
 	Host, Port     string
-	// Database is the one that names without a database mean; empty: none.
+	// Database is the default database for unqualified names. It may be empty.
 	Database string
-	// TLS is nil for a connection in plain text. Preferred: so is one to a server without TLS.
+	// TLS is nil for a plaintext connection. Preferred allows falling back to plaintext if the server does not support
+	// TLS.
 	TLS       *tls.Config
 	Preferred bool
 }
 
 const usualPort = "3306"
 
-// parameters are those that an address can have.
+// parameters lists the supported query parameters of an address.
 var parameters = []string{"ssl-mode", "ssl-ca", "ssl-cert", "ssl-key"}
 
-// Parse reads an address. Errors repeat nothing of it that is secret.
+// Parse parses a mysql:// or mariadb:// URL. Its errors never include secrets.
 func Parse(address string) (*Address, error) {
 	u, err := url.Parse(address)
 	switch {
@@ -59,7 +60,7 @@ func Parse(address string) (*Address, error) {
 	return a, a.secure(given)
 }
 
-// secure makes the configuration of TLS.
+// configureTLS sets a.TLS from the ssl-* parameters.
 func (a *Address) secure(given url.Values) error {
 	config := &tls.Config{ServerName: a.Host, InsecureSkipVerify: true}
 	switch mode := strings.ToUpper(given.Get("ssl-mode")); mode {
@@ -95,7 +96,7 @@ func (a *Address) secure(given url.Values) error {
 	return nil
 }
 
-// signed holds a server's certificate against authorities, whatever host it names.
+// verifyChain verifies the server's certificate chain against roots, without checking the host name.
 func signed(s *tls.ConnectionState, by *x509.CertPool) error {
 	others := x509.NewCertPool()
 	for _, c := range s.PeerCertificates[1:] {
@@ -107,7 +108,7 @@ func signed(s *tls.ConnectionState, by *x509.CertPool) error {
 
 const connectTimeout = 10 * time.Second
 
-// Config is for the driver. Variables of the session can be added to its Params.
+// Config returns the driver configuration. Callers may add session variables to its Params.
 func (a *Address) Config() *driver.Config {
 	c := driver.NewConfig()
 	c.User, c.Passwd, c.DBName = a.User, a.Password, a.Database
@@ -116,6 +117,6 @@ func (a *Address) Config() *driver.Config {
 	c.TLS, c.AllowFallbackToPlaintext = a.TLS, a.Preferred
 	c.Timeout, c.Logger, c.MaxAllowedPacket = connectTimeout, &driver.NopLogger{}, 0
 	c.Params = map[string]string{"time_zone": "'+00:00'"}
-	_ = c.Apply(driver.Charset("utf8mb4", "")) // it has no error
+	_ = c.Apply(driver.Charset("utf8mb4", "")) // cannot fail
 	return c
 }

@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// silence is how long the other side may leave unanswered what was sent, or a probe while nothing is sent. Without such
-// a limit, who waits for a server that has vanished waits for a quarter of an hour. A server that is at work answers
-// probes, however long its work takes.
+// deadPeerTimeout is how long the server may leave data or keepalive probes unacknowledged. Without it, detecting a
+// vanished server takes about 15 minutes. A busy server still acknowledges probes, however long its query runs.
 const silence = 30 * time.Second
 
 func dial(ctx context.Context, network, address string) (net.Conn, error) {

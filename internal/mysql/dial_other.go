@@ -4,5 +4,5 @@ package mysql
 
 import "syscall"
 
-// limitSilence does nothing here: probes alone find out.
+// setUserTimeout does nothing on this platform, where only keepalive probes detect a dead peer.
 func limitSilence(_, _ string, _ syscall.RawConn) error { return nil }

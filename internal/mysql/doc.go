@@ -1,17 +1,17 @@
-// Package mysql is what everything that speaks to MySQL and MariaDB stands on: how a server is reached.
+// Package mysql parses addresses and configures connections for all code that talks to MySQL or MariaDB.
 //
 // # Addresses
 //
 //	mysql://user:password@host:3306/database?ssl-mode=VERIFY_IDENTITY&ssl-ca=/etc/ca.pem
 //
-// mariadb:// is the same. The parameters have the names and values that both products' own clients know:
+// The scheme mariadb:// is equivalent. The parameters have the same names and values as in the official clients:
 //
 //	ssl-mode           DISABLED, PREFERRED (the default), REQUIRED, VERIFY_CA or VERIFY_IDENTITY
-//	ssl-ca             a file with the authorities that may sign the server's certificate; without it, the system's
-//	ssl-cert, ssl-key  files with a certificate of one's own, and its key
+//	ssl-ca             a file with the CA certificates for verifying the server; defaults to the system roots
+//	ssl-cert, ssl-key  files with the client certificate and its key
 //
 // # Sessions
 //
-// Whatever the server's settings are, a session speaks utf8mb4 and has its times in UTC. A connection ends when the
-// server's side is silent for half a minute.
+// Every session uses utf8mb4 and UTC, regardless of the server's defaults. A connection is closed if the server is
+// unresponsive for 30 seconds.
 package mysql

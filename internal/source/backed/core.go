@@ -12,116 +12,118 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Core decides what the writer of one topic does in one term of its shard's leader. Next says what to do; the other methods say what
-// happened.
+// Core is the deterministic state machine that writes one Kafka-backed topic during one leader term. Next returns the
+// actions to perform, and the other methods report their results.
 type Core struct {
-	lanes map[string]*lane   // streams with appends, by key
-	under map[string]*Append // those that are being judged, written or awaited, by stream and event
-	all   int                // appends that have a caller
-	bytes int64              // of all appends
+	lanes map[string]*lane   // streams with pending appends, by key
+	under map[string]*Append // appends being validated, written or awaited, by event identity
+	all   int                // number of appends whose caller is still waiting
+	bytes int64              // total size of all appends
 	most  int64
 
 	judge []*Append
 	note  []*Append
-	ready []*Append // they were accepted, and are to be written, in this order
-	batch []*Append // they are being written
-	began time.Time // when that began
-	// Callers that have their answer mostly ask again. So the next transaction waits a little for as many as the last one had.
+	ready []*Append // validated appends, in the order in which they will be written
+	batch []*Append // appends in the current transaction
+	began time.Time // start time of the current transaction
+	// Callers usually append again as soon as they get a response. The next transaction therefore lingers briefly until
+	// it has as many appends as the last one.
 	last   int
 	gather time.Time
 
 	phase   phase
-	ticket  uint64 // counts how often the writing was taken over
+	ticket  uint64 // incremented on each attempt to acquire the writer
 	awaited []source.Mark
-	passed  map[source.Mark]int16 // the newest epoch of each writer, in each part, that the log has come past since it was taken over
+	passed  map[source.Mark]int16 // latest epoch read back per partition and producer since the attempt began
 	again   time.Time
 	wait    time.Duration
-	trouble error // why nothing can be written; nil: it can, or that was not tried
-	stopped error // why nothing may be judged; nil: it may
+	trouble error // latest error that blocks writing, or nil
+	stopped error // why appends are rejected, or nil
 
-	expiry time.Time // when the next caller has waited long enough; zero: none does
+	expiry time.Time // earliest caller deadline, or zero if there is none
 	done   []*event.Call
 }
 
 type phase uint8
 
 const (
-	idle    phase = iota // nobody here has the right to write
-	taking               // it is being taken over
-	marked               // the log does not have everything yet that was written before
-	working              // appends are judged and written
+	idle    phase = iota // this node does not hold the writer
+	taking               // the writer is being acquired
+	marked               // the log does not yet have all records of earlier writers
+	working              // appends are being validated and written
 )
 
-// state is where an append is.
+// state is the stage that an append has reached.
 type state uint8
 
 const (
 	queued state = iota
 	judging
-	noting // what the append leaves beside its event is being written to the log
+	noting // the append's reply and snapshots are being stored in the log
 	accepted
-	written // it is being written, or was, and is awaited in the log
+	written // sent to Kafka, or being sent, and not yet read back
 )
 
-// Append is one on its way.
+// Append is an append in progress.
 type Append struct {
-	// Call is what was asked for; nil when its caller has waited long enough.
+	// Call is the caller's request. It is nil once the caller's deadline has passed.
 	Call *event.Call
-	// Commit has one event of one stream.
+	// Commit contains exactly one event.
 	Commit *event.Commit
 
 	lane   *lane
-	name   string // of its stream and event
-	free   bool   // it expects nothing, so others of its stream may be under way
-	alone  bool   // it is written in a transaction of its own
-	unsure bool   // it may have been written by an earlier writer
-	came   bool   // the log has it
+	name   string // identity of the event; see eventIdentity
+	free   bool   // has no precondition, so it may be pipelined with others of its stream
+	alone  bool   // must be written in a transaction of its own
+	unsure bool   // may have been written by an earlier writer
+	came   bool   // has been read back into the log
 	state  state
 }
 
-// lane is the appends to one stream, in their order; the first ones are under way.
+// lane is the ordered queue of appends to one stream. The first busy entries are in flight.
 type lane struct {
 	key  string
 	all  []*Append
 	busy int
-	free bool // so are all that are under way
+	free bool // all appends in flight are unconditional
 }
 
-// Do is what is to be done now.
+// Actions lists the operations that the caller of Next must perform.
 type Do struct {
-	// Take, if it is not 0, has the writing taken over. Took answers, with the same number.
+	// Acquire, if not 0, asks for the writer to be acquired. Report the result to Acquired with the same number.
 	Take uint64
-	// Judge are appends that the log is to judge, in their order, without writing them. Judged answers each, with Ticket.
+	// Validate lists appends for the log to validate in order, without writing them. Report each result to Validated
+	// with Ticket.
 	Judge  []*Append
 	Ticket uint64
-	// Note are appends that were accepted and leave more than an event. The log is to have that before the event is written. Noted answers
-	// each, with Ticket.
+	// Note lists validated appends that carry a reply or snapshots, which must be stored in the log before the event is
+	// written to Kafka. Report each result to Noted with Ticket.
 	Note []*Append
-	// Write are appends to write in one transaction. Wrote answers.
+	// Write lists the appends to write in one transaction. Report the result to Wrote.
 	Write []*Append
-	// Done are calls that have their outcome.
+	// Done lists the calls that have an outcome.
 	Done []*event.Call
-	// Wake is when to ask again though nothing happens; the zero time: never.
+	// Wake is the time at which to call Next again even if nothing happens. It is zero if no timer is needed.
 	Wake time.Time
 }
 
 const (
 	firstWait, maxWait = 50 * time.Millisecond, 10 * time.Second
-	// mostRecords and mostBytes bound a transaction: others wait behind it.
+	// maxRecords and maxBytes limit the size of a transaction, because other appends wait for it.
 	mostRecords, mostBytes = 4096, 4 << 20
-	// mostGather bounds how long a transaction waits for more.
+	// maxLinger limits how long a transaction waits for more appends.
 	mostGather = 10 * time.Millisecond
 )
 
-// ErrUnknown says that a transaction may have been committed.
+// ErrUnknown indicates that a transaction may or may not have been committed.
 var ErrUnknown = errors.New("transaction outcome is unknown")
 
-// NewCore makes one that has nothing to do yet. At most so many bytes of appends wait in it.
+// NewCore returns an idle Core that queues at most limit bytes of appends.
 func NewCore(most int64) *Core {
 	return &Core{lanes: map[string]*lane{}, under: map[string]*Append{}, passed: map[source.Mark]int16{}, most: most}
 }
 
-// Add takes an append. One that the topic cannot take is done at once.
+// Add queues an append. If the topic cannot accept it, the call completes immediately with an error.
 func (c *Core) Add(call *event.Call) {
 	err := Check(call.Commit)
 	if c.bytes+int64(call.Commit.Bytes) > c.most && err == nil {
@@ -153,7 +155,8 @@ func (c *Core) Add(call *event.Call) {
 	}
 }
 
-// Stop has all appends refused that are not written yet, for something is missing of what they would be judged on; nil ends that.
+// Stop rejects all new appends and those not yet written, because the log lacks records needed to validate them.
+// Stop(nil) accepts appends again.
 func (c *Core) Stop(why error) {
 	if c.stopped = why; why == nil {
 		return
@@ -172,7 +175,7 @@ func (c *Core) refusal() error {
 	return errs.New(errs.Unavailable, "appends are rejected until an operator resumes the topic; nothing was written: %w", c.stopped)
 }
 
-// Check refuses what a topic cannot take whose truth is elsewhere: there is no place there for more than an event at a time.
+// Check returns an error if a commit is not supported on a Kafka-backed topic, which accepts only one event per append.
 func Check(c *event.Commit) error {
 	one := len(c.Streams) == 1 && len(c.Streams[0].Events) == 1
 	topic := c.Streams[0].Topic
@@ -187,12 +190,12 @@ func Check(c *event.Commit) error {
 	return nil
 }
 
-// nameOf names an event in its stream.
+// eventIdentity returns a string that identifies an event by its stream key, source and ID.
 func nameOf(key, e, id []byte) string {
 	return string(key) + "\x00" + string(event.SourceOf(e)) + "\x00" + string(id)
 }
 
-// advance has those appends of a stream judged that need not wait for another.
+// advance queues for validation the appends of a stream that do not have to wait for an earlier one.
 func (c *Core) advance(l *lane) {
 	for l.busy < len(l.all) {
 		a := l.all[l.busy]
@@ -207,7 +210,7 @@ func (c *Core) advance(l *lane) {
 	}
 }
 
-// Next says what to do now.
+// Next returns the actions to perform now.
 func (c *Core) Next(now time.Time) (do Do) {
 	c.expire(now)
 	switch {
@@ -231,7 +234,7 @@ func (c *Core) Next(now time.Time) (do Do) {
 	return do
 }
 
-// next begins a transaction, if none is under way.
+// nextTransaction returns the appends of the next transaction, or nil if one is in flight or more appends are expected.
 func (c *Core) next(now time.Time) []*Append {
 	if len(c.batch) > 0 || len(c.ready) == 0 || len(c.ready) < c.last && now.Before(c.gather) {
 		return nil
@@ -249,7 +252,7 @@ func (c *Core) next(now time.Time) []*Append {
 	return c.batch
 }
 
-// Took says what became of taking over the writing: it left marks, one in each part, or failed.
+// Acquired reports the result of acquiring the writer: one mark per partition, or an error.
 func (c *Core) Took(now time.Time, ticket uint64, marks []source.Mark, err error) {
 	if ticket != c.ticket || c.phase != taking {
 		return
@@ -263,14 +266,14 @@ func (c *Core) Took(now time.Time, ticket uint64, marks []source.Mark, err error
 	c.begin()
 }
 
-// rest leaves the other system alone for a while.
+// backOff records an error and delays the next attempt to acquire the writer.
 func (c *Core) rest(now time.Time, why error) {
 	c.trouble = why
 	c.wait = min(max(2*c.wait, firstWait), maxWait)
 	c.again = now.Add(c.wait)
 }
 
-// Passed says that the log has everything in front of marks. Others leave some too.
+// Passed reports that the log has all records before the given marks, which may also come from other producers.
 func (c *Core) Passed(marks []source.Mark) {
 	if c.phase != taking && c.phase != marked {
 		return
@@ -282,7 +285,7 @@ func (c *Core) Passed(marks []source.Mark) {
 	c.begin()
 }
 
-// begin judges what waits, once the log has all that earlier writers have written.
+// startIfCaughtUp starts validating the queued appends once the log has all records of earlier writers.
 func (c *Core) begin() {
 	if c.phase != marked {
 		return
@@ -295,7 +298,7 @@ func (c *Core) begin() {
 	c.phase, c.trouble, c.awaited = working, nil, nil
 	for _, l := range c.ordered() {
 		for _, a := range slices.Clone(l.all) {
-			if a.unsure = false; a.Call == nil { // it was not written, and nobody waits for it
+			if a.unsure = false; a.Call == nil { // it was not written, and its caller is gone
 				c.remove(a)
 			}
 		}
@@ -303,7 +306,8 @@ func (c *Core) begin() {
 	}
 }
 
-// giveUp ends the use of a writer. What is under way may have been written or not: the next one finds out.
+// abandonWriter discards the current writer. Appends in flight may or may not have been written; the next writer finds
+// out by catching up.
 func (c *Core) giveUp(now time.Time, why error) {
 	c.phase, c.judge, c.note, c.ready, c.batch = idle, nil, nil, nil, nil
 	c.rest(now, why)
@@ -317,15 +321,15 @@ func (c *Core) giveUp(now time.Time, why error) {
 	}
 }
 
-// Judged says what the log says of an append: an outcome when it has it, an error when it refuses it, or neither when it would accept it.
-// What was judged before the writing was taken over anew does not count.
+// Validated reports the log's verdict on an append: an outcome if the log already has it, an error if the log rejects
+// it, or neither if the log would accept it. Verdicts from before the writer was last acquired are ignored.
 func (c *Core) Judged(ticket uint64, a *Append, o event.Outcome, err error) {
 	if a.state != judging || ticket != c.ticket || c.phase != working {
 		return
 	}
 	switch {
 	case err != nil && a.came, o.Streams == nil && a.came:
-		a.state = written // it is asked again when there is a reason
+		a.state = written // validated again on the next relevant event
 	case err != nil:
 		c.finish(a, event.Outcome{}, err)
 	case o.Streams != nil:
@@ -342,7 +346,7 @@ func (c *Core) Judged(ticket uint64, a *Append, o event.Outcome, err error) {
 	}
 }
 
-// Noted says whether the log has what an append leaves beside its event.
+// Noted reports the result of storing an append's reply and snapshots in the log.
 func (c *Core) Noted(ticket uint64, a *Append, err error) {
 	switch {
 	case a.state != noting || ticket != c.ticket || c.phase != working:
@@ -356,7 +360,7 @@ func (c *Core) Noted(ticket uint64, a *Append, err error) {
 	}
 }
 
-// Wrote says what became of the transaction. Over: the writer can write nothing more.
+// Wrote reports the result of the current transaction. over means that the writer is no longer usable.
 func (c *Core) Wrote(now time.Time, err error, over bool) {
 	batch := c.batch
 	c.batch = nil
@@ -368,7 +372,7 @@ func (c *Core) Wrote(now time.Time, err error, over bool) {
 		c.giveUp(now, err)
 	case len(batch) == 1:
 		c.finish(batch[0], event.Outcome{}, err)
-	default: // one of them is to blame
+	default: // retry each append separately to find the one that failed
 		batch = slices.DeleteFunc(batch, func(a *Append) bool { return a.state != written })
 		for _, a := range batch {
 			a.alone, a.state = true, accepted
@@ -377,7 +381,8 @@ func (c *Core) Wrote(now time.Time, err error, over bool) {
 	}
 }
 
-// Came says that the log has an event, and where. Without an outcome, the log is asked.
+// ReadBack reports that an event is in the log. If the outcome is empty, the append is validated again to find its
+// revision.
 func (c *Core) Came(key, e, id []byte, o event.Outcome) {
 	a := c.awaits(key, e, id)
 	switch {
@@ -387,19 +392,19 @@ func (c *Core) Came(key, e, id []byte, o event.Outcome) {
 	case a.state == written:
 		a.state, a.came = judging, true
 		c.judge = append(c.judge, a)
-	default: // it is judged anew when the writing was taken over
+	default: // it is validated again once the writer has been reacquired
 		a.came = true
 	}
 }
 
-// Awaits reports whether there are appends to a stream.
+// Awaits reports whether a stream has pending appends.
 func (c *Core) Awaits(key []byte) bool { return c.lanes[string(key)] != nil }
 
-// awaits finds the append whose event it is, if that was written or may have been.
+// findWritten returns the append of an event if it was or may have been written, and nil otherwise.
 func (c *Core) awaits(key, e, id []byte) *Append {
 	l := c.lanes[string(key)]
 	if l == nil {
-		return nil // as for nearly all that others write
+		return nil // the usual case for records of other producers
 	}
 	name := nameOf(key, e, id)
 	if a := c.under[name]; a != nil && (a.state == written || a.came) {
@@ -413,7 +418,7 @@ func (c *Core) awaits(key, e, id []byte) *Append {
 	return nil
 }
 
-// finish answers an append, and lets the next ones of its stream go on.
+// finish completes an append and lets the next appends of its stream proceed.
 func (c *Core) finish(a *Append, o event.Outcome, err error) {
 	if call := a.Call; call != nil {
 		if o.Streams != nil {
@@ -435,12 +440,12 @@ func (c *Core) answer(call *event.Call, err error) {
 	c.done = append(c.done, call)
 }
 
-// ordered gives the lanes so that equal steps follow from equal states.
+// ordered returns the lanes sorted by key, which keeps the core deterministic.
 func (c *Core) ordered() []*lane {
 	return slices.SortedFunc(maps.Values(c.lanes), func(a, b *lane) int { return cmp.Compare(a.key, b.key) })
 }
 
-// remove forgets an append.
+// remove deletes an append from its lane.
 func (c *Core) remove(a *Append) {
 	l := a.lane
 	i := slices.Index(l.all, a)
@@ -464,7 +469,7 @@ func (c *Core) remove(a *Append) {
 	}
 }
 
-// expire answers those who have waited long enough.
+// expire completes the calls whose deadline has passed.
 func (c *Core) expire(now time.Time) {
 	if c.expiry.IsZero() || now.Before(c.expiry) {
 		return
@@ -486,7 +491,7 @@ func (c *Core) expire(now time.Time) {
 	}
 }
 
-// late ends the waiting for an append. What may be written stays under way.
+// timeOut fails the call of an append. An append that may have been written stays in flight.
 func (c *Core) late(a *Append) {
 	if a.state != written && !a.unsure && !a.came {
 		c.drop(a)
@@ -498,10 +503,10 @@ func (c *Core) late(a *Append) {
 	c.all--
 }
 
-// drop takes an append that was accepted out of those that are to be written.
+// drop removes a validated append from the ready queue.
 func (c *Core) drop(a *Append) {
 	if i := slices.Index(c.ready, a); i >= 0 {
-		c.ready = slices.Delete(slices.Clone(c.ready), i, i+1) // a transaction may have the rest of the list
+		c.ready = slices.Delete(slices.Clone(c.ready), i, i+1) // the current transaction may share the backing array
 	}
 }
 
@@ -515,7 +520,7 @@ func (c *Core) notYet() error {
 	return errs.New(errs.Busy, "deadline exceeded before the append was sent to Kafka; nothing was written: retry later")
 }
 
-// End answers all who wait: this node does not lead any more, or ends.
+// End fails all pending calls and resets the core. It is called when the node loses leadership or shuts down.
 func (c *Core) End() []*event.Call {
 	for _, l := range c.ordered() {
 		for _, a := range l.all {

@@ -1,25 +1,30 @@
-// Package backed appends to topics whose truth is in another system.
+// Package backed implements appends to Kafka-backed topics, for which Kafka is the source of truth.
 //
-// Every record over there is an event here, in that system's order, whoever wrote it; a source brings them in (package capture). An append
-// is judged by the log, written over there, and answered when it has come back. So conditions, ids and conflicts are the log's own, and a
-// conflict never reaches the other system.
+// Every Kafka record becomes an event, in Kafka's order and regardless of its producer; package source ingests them. An
+// append is validated against the log, written to Kafka, and acknowledged once it has been read back. Preconditions,
+// deduplication and conflicts are therefore handled by the log, and a conflicting append never reaches Kafka.
 //
-// # What it promises
+// # Guarantees
 //
-//   - Of two appends that expect the same revision one succeeds at most, unless somebody else writes the stream over there in that moment:
-//     then the record stands, and the outcome says that the append was overtaken. Conflict always means that nothing was written.
-//   - A repeat never writes twice, and gets the truth.
-//   - An answered append is in the log.
-//   - Who waits gets an answer at his deadline: that nothing was written, or that it is not known. What was written stays under way.
+//   - Of two appends that expect the same revision, at most one succeeds. If another producer writes to the stream at
+//     the same moment, the record is kept and the outcome is marked as overtaken. A conflict error always means that
+//     nothing was written.
+//   - A retry never writes twice, and it returns the actual outcome.
+//   - An acknowledged append is in the log.
+//   - A caller gets a response by its deadline: either nothing was written, or the outcome is unknown. An append that
+//     was sent to Kafka stays in flight.
 //
-// # Why that holds
+// # Design
 //
-// One writer at a time has the right to write for the topic: who takes it over leaves marks in all parts, and judges nothing before the log
-// has everything up to them, which only the shard's leader can write. Appends to one stream that expect something wait for each other. A
-// writer who got no answer is given up: the next one takes over, and what has not come by then was not written, and is judged anew. The
-// rules were found by visiting all states of small worlds; each is needed.
+// Only one writer at a time may write a topic. A new writer fences the previous one and leaves a mark in every
+// partition. It validates nothing until the log has all records before those marks, and only the shard's leader can
+// write them to the log. Conditional appends to the same stream are serialized. If a transaction's outcome is unknown,
+// the writer is replaced. Any record that has not been read back once the new writer has caught up was not written, and
+// its append is validated again. These rules were derived by exhaustively exploring the states of small models, and
+// each is necessary.
 //
-// A crash at any point loses callers alone: nothing is kept here that the log or the other system does not have.
+// A crash only disconnects callers, because all durable state is in the log or in Kafka.
 //
-// The Core is stepped: time, and what became of what it asked for, are its arguments. It does not know what the other system is.
+// Start reading at [Core], a state machine without I/O, a clock or any knowledge of Kafka. The worker performs its
+// actions, [Topics] routes appends to the workers, and package writer implements [Backend] for Kafka.
 package backed

@@ -6,7 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// left is what decisions have left beside events that are on their way, by the keys of their streams: there is one at a time for each.
+// attachments holds the replies and snapshots that entity decisions attached to events in flight, by stream key. Each
+// stream has at most one such event at a time.
 type left struct {
 	mu  sync.Mutex
 	all map[string]leftover
@@ -17,7 +18,7 @@ type leftover struct {
 	beside *event.Beside
 }
 
-// leave keeps what a commit has beside its event.
+// stash keeps the attachment of a commit's event until the event is read back.
 func (w *worker) leave(c *event.Commit, b *event.Beside) {
 	s := &c.Streams[0]
 	w.left.mu.Lock()
@@ -28,7 +29,7 @@ func (w *worker) leave(c *event.Commit, b *event.Beside) {
 	w.left.all[string(s.Key)] = leftover{nameOf(s.Key, s.Events[0].Bytes, s.Events[0].ID), b}
 }
 
-// join adds it to the events that have come back.
+// join adds the stashed attachments to the matching events that were read back from Kafka.
 func (l *left) join(c *event.Commit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -51,7 +52,7 @@ func (l *left) join(c *event.Commit) {
 	}
 }
 
-// forget drops what the log has with its event.
+// forget drops the attachments that have been committed with their events.
 func (l *left) forget(c *event.Commit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

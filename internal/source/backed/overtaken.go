@@ -9,18 +9,20 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// memory is what a shard has, for appends whose ids its index has forgotten. An append that stands where it was expected is found by its place
-// for ever; one that was overtaken is not, so the log keeps where it is.
+// streamReader reads a shard's streams, to look up appends whose IDs have left the deduplication window. An append at
+// its expected revision can always be found by that revision. An overtaken append cannot, so its outcome is stored in
+// the log.
 type memory interface {
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
 	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
 }
 
-// overtaken keeps where appends are that stand at another revision than expected.
+// overtaken stores and looks up the outcomes of appends that ended up at a different revision than expected, because
+// another producer's write was interleaved.
 type overtaken struct {
 	log    Log
-	memory memory // nil: the shard keeps nothing, as in simulations
-	asked  bool   // whether there are any
+	memory memory // nil if the log cannot be read, as in simulations
+	asked  bool   // whether the log has been checked for stored outcomes
 	some   bool
 }
 
@@ -29,7 +31,7 @@ func newOvertaken(log Log) overtaken {
 	return overtaken{log: log, memory: m}
 }
 
-// keep has the log keep an outcome before its caller hears of it.
+// complete finishes a call. If the append was overtaken, it first stores the outcome in the log.
 func (o *overtaken) keep(c *event.Call) {
 	if o.memory == nil || !c.Outcome.Overtaken || c.Outcome.Repeated || c.Err != nil {
 		c.Done(c)
@@ -46,7 +48,7 @@ func (o *overtaken) keep(c *event.Call) {
 	}}})
 }
 
-// recall looks for an append that the log has refused, or would accept.
+// lookUp replaces a validation result with the stored outcome if the append is a retry of an overtaken one.
 func (o *overtaken) recall(ctx context.Context, c *event.Call) {
 	if o.memory == nil || c.Outcome.Streams != nil || c.Err != nil && errs.CodeOf(c.Err) != errs.Conflict {
 		return
@@ -61,7 +63,7 @@ func (o *overtaken) recall(ctx context.Context, c *event.Call) {
 		o.asked, o.some = true, len(all) > 0
 	}
 	if !o.some {
-		return // as nearly always
+		return // the common case
 	}
 	spec := event.LoadSpec{Topic: []byte(event.Overtakings), Key: []byte(event.OvertakingKey(s)), After: math.MaxInt64, Bytes: 1}
 	l, err := o.memory.Load(ctx, spec)

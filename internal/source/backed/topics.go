@@ -14,51 +14,52 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Options is what Topics are made of.
+// Options holds the dependencies of Topics.
 type Options struct {
-	// Declared lists the resources of a kind; the channel is closed when any is another one.
+	// Declared lists the resources of a kind. The channel is closed when any resource changes.
 	Declared func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
-	// Backed are the names of all topics that have their truth elsewhere; nil: there are none. It is asked with every append.
+	// Backed returns the shard of each Kafka-backed topic, or nil if there are none. It is called for every append.
 	Backed func() map[string]uint32
-	// Open makes what they are declared to have; nil: this program has nothing of the kind.
+	// Open creates the backend of a topic. It is nil if this build does not support Kafka-backed topics.
 	Open   Factory
 	Limits *limits.Limits
 	Logger *slog.Logger
 }
 
-// Topics takes the appends to topics whose truth is elsewhere, for the shards that this node leads.
+// Topics handles appends to the Kafka-backed topics on the shards that this node leads.
 type Topics struct {
 	o     Options
 	mu    sync.Mutex
 	doors map[string]*door
 }
 
-// door is where the appends to one topic come in. It outlives the workers behind it.
+// inbox receives the appends to one topic. It outlives the topic's workers.
 type door struct {
 	mu      sync.Mutex
-	worker  *worker // nil: there is none at the moment
+	worker  *worker // nil if no worker is running
 	waiting []*event.Call
 	late    *time.Timer
-	stopped error // why nothing comes in
+	stopped error // why ingestion has stopped, or nil
 
 	supervisor atomic.Pointer[errs.Supervisor] // nil if the topic is not led here
 }
 
-// mayWait is how long an append waits for a worker: a leader has one a moment after it began to serve.
+// workerTimeout is how long an append waits for a worker. A new leader starts its workers shortly after it begins to
+// serve.
 const mayWait = time.Second
 
-// mostWaiting bounds how many do.
+// maxWaiting limits the number of appends that wait for a worker.
 const mostWaiting = 4096
 
-// New makes them; Lead has them work.
+// New returns a Topics. No worker runs until Lead is called.
 func New(o Options) *Topics { return &Topics{o: o, doors: map[string]*door{}} }
 
-// Take takes the calls for topics that have their truth elsewhere, and returns the others. What comes from beside the shard's leader is let
-// through: it brings in what stands there.
+// Take intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the shard's
+// leader are not intercepted, because they ingest the records that are already in Kafka.
 func (t *Topics) Take(calls []*event.Call) (rest []*event.Call) {
 	backed := t.o.Backed()
 	if len(backed) == 0 {
-		return calls // as nearly always
+		return calls // the common case
 	}
 	for i, c := range calls {
 		topic, is := of(c, backed)
@@ -79,13 +80,13 @@ func (t *Topics) Take(calls []*event.Call) (rest []*event.Call) {
 	return rest
 }
 
-// Has reports whether a topic has its truth elsewhere.
+// Has reports whether a topic is Kafka-backed.
 func (t *Topics) Has(topic string) bool {
 	_, is := t.o.Backed()[topic]
 	return is
 }
 
-// of finds the topic of a call that has its truth elsewhere.
+// backedTopicOf returns the Kafka-backed topic that a call appends to, if any.
 func of(c *event.Call, backed map[string]uint32) (string, bool) {
 	if c.Tenure != nil {
 		return "", false
@@ -135,7 +136,7 @@ func (d *door) takes(c *event.Call) bool {
 	return true
 }
 
-// giveBack answers those who have found no worker.
+// rejectWaiting fails the calls for which no worker started in time.
 func (d *door) giveBack() {
 	defer errs.Contain(context.Background())
 	d.mu.Lock()
@@ -148,7 +149,7 @@ func (d *door) giveBack() {
 	}
 }
 
-// open has a worker take what comes.
+// open routes waiting and future appends to w.
 func (d *door) open(w *worker) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -160,15 +161,15 @@ func (d *door) open(w *worker) {
 	d.waiting = nil
 }
 
-// close lets what comes wait for another worker.
+// close makes future appends wait for the next worker.
 func (d *door) close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.worker = nil
 }
 
-// Stopped implements source.Witness.
-// A panic in the topic's source stops the writer too: the appends in flight would never be read back.
+// Stopped implements source.Observer. A panic in the topic's source also stops the writer, because the appends in
+// flight would never be read back.
 func (d *door) Stopped(why error) {
 	if s := d.supervisor.Load(); s != nil {
 		s.Stop(why)
@@ -183,7 +184,7 @@ func (d *door) Stopped(why error) {
 	}
 }
 
-// Resume implements source.Witness.
+// Resume implements source.Observer.
 func (d *door) Resume() {
 	if s := d.supervisor.Load(); s != nil {
 		s.Resume()
@@ -198,7 +199,7 @@ func (d *door) panicked() error {
 	return nil
 }
 
-// Trouble implements source.Witness.
+// Trouble implements source.Observer.
 func (d *door) Trouble() error {
 	if cause := d.panicked(); cause != nil {
 		return cause
@@ -214,7 +215,7 @@ func (d *door) Trouble() error {
 	return nil
 }
 
-// Join implements source.Witness.
+// Join implements source.Observer.
 func (d *door) Join(c *event.Commit) {
 	d.mu.Lock()
 	w := d.worker
@@ -224,7 +225,7 @@ func (d *door) Join(c *event.Commit) {
 	}
 }
 
-// Wrote brings the worker what the log has of its topic.
+// Wrote implements source.Observer. It passes the commit to the topic's worker.
 func (d *door) Wrote(c *event.Commit, o event.Outcome, marks []source.Mark) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -234,10 +235,10 @@ func (d *door) Wrote(c *event.Commit, o event.Outcome, marks []source.Mark) {
 	}
 }
 
-// Witness is to hear what the log has of a topic.
+// Observer returns the observer that the topic's source must notify of its commits.
 func (t *Topics) Witness(topic string) source.Witness { return t.door(topic) }
 
-// running is a topic that is written here.
+// running is a topic whose worker has been started on this node.
 type running struct {
 	change uint64
 	paused bool
@@ -245,7 +246,7 @@ type running struct {
 	done   chan struct{}
 }
 
-// Lead writes the topics of a shard, beside its leader, until ctx ends.
+// Lead runs the workers of a shard's Kafka-backed topics on its leader until ctx is done.
 func (t *Topics) Lead(ctx context.Context, shard uint32, log Log) {
 	here := map[string]*running{}
 	defer func() {
@@ -263,7 +264,7 @@ func (t *Topics) Lead(ctx context.Context, shard uint32, log Log) {
 	}
 }
 
-// of are the topics of a shard that have their truth elsewhere.
+// topicsOn returns the Kafka-backed topics of a shard.
 func (t *Topics) of(declared []resource.Resource, shard uint32) map[string]*resource.Resource {
 	all, backed := map[string]*resource.Resource{}, t.o.Backed()
 	for i := range declared {
@@ -324,7 +325,8 @@ func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, say *sl
 	w.end(ctx, at.panicked())
 }
 
-// open makes what a topic is declared to have. What is not there says so to everybody who appends.
+// open creates a topic's backend. If that fails or the topic is paused, it returns a backend that reports the reason to
+// every appender.
 func (t *Topics) open(d *resource.Resource) (Truth, error) {
 	spec, err := d.Topic()
 	switch {
@@ -343,10 +345,10 @@ func (t *Topics) open(d *resource.Resource) (Truth, error) {
 	return truth, nil
 }
 
-// closed is a Truth that cannot be reached.
+// unavailable is a Backend that always fails.
 type closed struct{ why error }
 
-// Take says why.
+// Acquire returns the reason why the backend is unavailable.
 func (c closed) Take(context.Context) (Writer, []source.Mark, error) { return nil, nil, c.why }
 
 func errPaused(topic string) error {

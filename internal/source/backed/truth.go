@@ -8,35 +8,36 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Truth is the system that has the truth of a topic, for who writes to it.
+// Backend is the write side of the system that is a topic's source of truth.
 type Truth interface {
-	// Take takes the right to write over from whoever has it, and leaves a mark in every part: all that was written under it before lies in
-	// front of them, and nothing more is. The error passes, and is shown to people.
+	// Acquire fences the previous writer and leaves a mark in every partition. All records of previous writers precede
+	// the marks, and they can write no more. Errors are retried and shown to the operator.
 	Take(ctx context.Context) (Writer, []source.Mark, error)
 }
 
-// Writer has the right to write. It is used by one goroutine at a time.
+// Writer holds the exclusive right to write a topic. It is not safe for concurrent use.
 type Writer interface {
-	// Write writes the events of commits, one each, in one transaction and in their order. It waits for the answer, however long that takes.
-	// ErrUnknown: it may have been written. After any other error it was not, and the error is for the appends' callers.
+	// Write writes the event of each commit in order, in one transaction, and waits without a timeout for the result.
+	// ErrUnknown means that the transaction may have been committed. Any other error means that it was not, and is
+	// returned to the appenders.
 	Write(all []*event.Commit) error
-	// Over reports that it can write nothing more.
+	// Over reports whether the writer has become unusable.
 	Over() bool
 	Close()
 }
 
-// Factory makes what a topic is declared to have. It does not wait for the other system.
+// Factory creates the Backend for a topic without contacting Kafka.
 type Factory func(at Place, t *resource.KafkaTopic) (Truth, error)
 
-// Place is the topic that is written.
+// Target identifies the topic to write.
 type Place struct {
-	// ID names the right to write. No other topic has it, in any cluster.
+	// ID names the exclusive right to write the topic. It is unique across all topics and clusters.
 	ID    string
 	Topic string
 }
 
-// Log is a shard, beside its leader and for one term.
+// Log is the leader's view of a shard during one term.
 type Log interface {
-	// Submit queues commits in their order. The Done of each is called once.
+	// Submit queues commits in order. Each call's Done function is invoked exactly once.
 	Submit(calls []*event.Call)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// worker runs the core of one topic, for one term of the shard's leader.
+// worker performs the I/O for the Core of one topic during one leader term.
 type worker struct {
 	truth Truth
 	log   Log
@@ -21,17 +21,17 @@ type worker struct {
 	say   *slog.Logger
 
 	mail   mail
-	writer Writer // nil: there is none
-	failed int    // how often in a row that could not be changed, and what was said of it
+	writer Writer // nil if not acquired
+	failed int    // consecutive failures to acquire the writer
 	said   string
 	group  sync.WaitGroup
 	left   left
 
 	overtaken overtaken
-	stands    atomic.Pointer[error] // why appends wait
+	stands    atomic.Pointer[error] // why appends are blocked, or nil
 }
 
-// mail is what others leave for the loop.
+// mailbox carries appends, results and callbacks from other goroutines to the worker's loop.
 type mail struct {
 	mu     sync.Mutex
 	calls  []*event.Call
@@ -42,14 +42,14 @@ type mail struct {
 	wake   chan struct{}
 }
 
-// landed is a commit that the log has.
+// ingested is a commit that the topic's source has written to the log.
 type landed struct {
 	commit  *event.Commit
 	outcome event.Outcome
 	marks   []source.Mark
 }
 
-// judgement belongs to an append that the log judges.
+// request links a call to the log with the append and ticket that it was made for.
 type judgement struct {
 	of     *Append
 	ticket uint64
@@ -81,10 +81,10 @@ func (w *worker) wrote(l landed) {
 	w.mail.put(func() { w.mail.landed = append(w.mail.landed, l) })
 }
 
-// run works until ctx ends. A panic in any of the worker's goroutines cancels ctx.
+// run drives the core until ctx is done. A panic in any of the worker's goroutines cancels ctx.
 func (w *worker) run(ctx context.Context) {
 	defer func() {
-		w.group.Wait() // a transaction is never left in the midst
+		w.group.Wait() // never abandon a transaction midway
 		w.letGo(ctx)
 	}()
 	defer errs.Contain(ctx)
@@ -113,7 +113,7 @@ func (w *worker) spawn(ctx context.Context, f func()) {
 	})
 }
 
-// letGo closes the writer.
+// closeWriter closes the current writer, if any.
 func (w *worker) letGo(ctx context.Context) {
 	defer errs.Contain(ctx)
 	if writer := w.writer; writer != nil {
@@ -122,7 +122,7 @@ func (w *worker) letGo(ctx context.Context) {
 	}
 }
 
-// takeMail brings the core what happened.
+// processMailbox passes the queued callbacks, results and appends to the core.
 func (w *worker) takeMail(ctx context.Context) {
 	m := &w.mail
 	m.mu.Lock()
@@ -149,7 +149,8 @@ func (w *worker) takeMail(ctx context.Context) {
 	}
 }
 
-// show brings the core the events of a commit, behind the cursor that is its first stream, and then the marks.
+// report passes the commit's events and then its marks to the core. It skips the first stream, which holds the
+// checkpoint.
 func (l *landed) show(c *Core) {
 	for i := 1; i < len(l.commit.Streams); i++ {
 		s := &l.commit.Streams[i]
@@ -165,7 +166,7 @@ func (l *landed) show(c *Core) {
 	}
 }
 
-// place is where the j-th event of a stream of the commit stands; without an outcome where it is not known.
+// outcomeOf returns the outcome of event j in stream i of the commit, or an empty outcome if it is unknown.
 func (l *landed) place(i, j int) (o event.Outcome) {
 	if i >= len(l.outcome.Streams) {
 		return o
@@ -178,7 +179,7 @@ func (l *landed) place(i, j int) (o event.Outcome) {
 	return o
 }
 
-// step does what the core says, and gives the time at which it wants to be asked again.
+// step performs the core's next actions and returns the time of the next step, or zero if no timer is needed.
 func (w *worker) step(ctx context.Context) time.Time {
 	do := w.core.Next(time.Now())
 	if do.Take > 0 {
@@ -207,7 +208,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 	return do.Wake
 }
 
-// take takes the writing over, after the writer before was closed.
+// acquire closes the old writer and acquires a new one.
 func (w *worker) take(ctx context.Context, ticket uint64, old Writer) {
 	if old != nil {
 		old.Close()
@@ -223,10 +224,11 @@ func (w *worker) take(ctx context.Context, ticket uint64, old Writer) {
 	})
 }
 
-// patientFor is how many tries may fail before that is worth a line in the log: a topic that is just declared is made first.
+// warnAfter is the number of consecutive failures before a warning is logged. The first attempts are expected to fail
+// while a newly applied topic is being created.
 const patientFor = 5
 
-// warn logs why appends wait, once for each reason.
+// warn logs why appends are blocked, once per distinct error.
 func (w *worker) warn(err error) {
 	if err == nil {
 		w.failed, w.said = 0, ""
@@ -238,7 +240,7 @@ func (w *worker) warn(err error) {
 	}
 }
 
-// judge has the log judge appends.
+// validate submits appends to the log as dry runs.
 func (w *worker) judge(all []*Append, ticket uint64) {
 	calls := make([]*event.Call, len(all))
 	store := make([]event.Call, len(all))
@@ -253,7 +255,7 @@ func (w *worker) judged(c *event.Call) {
 	w.mail.put(func() { w.mail.judged = append(w.mail.judged, c) })
 }
 
-// note has the log keep what appends leave beside their events.
+// note stores the replies and snapshots of appends in the log.
 func (w *worker) note(all []*Append, ticket uint64) {
 	calls := make([]*event.Call, len(all))
 	for i, a := range all {
@@ -284,11 +286,10 @@ func (w *worker) write(ctx context.Context, writer Writer, all []*Append) {
 	w.post(func() { w.core.Wrote(time.Now(), err, over) })
 }
 
-// end answers those who wait when the worker has ended.
-// If a panic ended it, cause is that panic.
+// end fails the pending calls after the worker has stopped. If a panic stopped it, cause is that panic.
 func (w *worker) end(ctx context.Context, cause error) {
 	w.takeMail(context.WithoutCancel(ctx))
-	w.letGo(ctx) // one that was taken while the worker ended
+	w.letGo(ctx) // a writer may have been acquired during shutdown
 	for _, c := range w.core.End() {
 		switch code := errs.CodeOf(c.Err); {
 		case cause == nil:

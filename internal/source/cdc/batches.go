@@ -8,26 +8,26 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// What one commit of a reading has at most.
+// Limits for one commit of a snapshot.
 const (
 	ReadingEvents = 1000
 	ReadingBytes  = 1 << 20
 )
 
-// Bounds are what one commit of the log can have.
+// Bounds are the limits for the events of one commit.
 type Bounds struct {
 	Events, Bytes int
 }
 
-// BoundsOf leaves room for the cursor, which is in the same commit.
+// BoundsOf returns the bounds for a source. They leave room for the checkpoint, which is in the same commit.
 func BoundsOf(at source.Place) Bounds {
 	return Bounds{Events: at.Limits.CommitEvents - 1, Bytes: at.Limits.CommitBytes / 4 * 3}
 }
 
-// eventBytes is what an event takes beside its payload, key and names, at most.
+// eventBytes is an upper bound on the size of an event excluding its payload, key and names.
 const eventBytes = 128
 
-// SizeOf is what an event takes in a commit, at most.
+// SizeOf returns an upper bound on the size of an event in a commit.
 func SizeOf(e *source.Event) int {
 	size := eventBytes + len(e.Data) + len(e.Key) + len(e.Topic) + len(e.Type) + len(e.ID)
 	for k, v := range e.Metadata {
@@ -36,7 +36,7 @@ func SizeOf(e *source.Event) int {
 	return size
 }
 
-// SizesOf adds up what events take.
+// SizesOf returns the sum of SizeOf over all events.
 func SizesOf(all []source.Event) (size int) {
 	for i := range all {
 		size += SizeOf(&all[i])
@@ -44,7 +44,7 @@ func SizesOf(all []source.Event) (size int) {
 	return size
 }
 
-// MarkPart says of events that they are a part of a transaction, which is too large for one commit.
+// MarkPart adds metadata that labels events as one part of a transaction that is too large for a single commit.
 func MarkPart(events []source.Event, transaction string, number int, last bool) {
 	metadata := map[string]string{"transaction": transaction, "transaction_part": strconv.Itoa(number)}
 	if last {
@@ -60,14 +60,14 @@ func MarkPart(events []source.Event, transaction string, number int, last bool) 
 	}
 }
 
-// Patch is a change of a cursor, as a JSON merge patch.
+// Patch is a checkpoint update, as a JSON merge patch.
 type Patch map[string]any
 
-// Bytes writes it.
+// Bytes returns the patch as JSON.
 func (p Patch) Bytes() json.RawMessage {
 	b, err := json.Marshal(p)
 	if err != nil {
-		panic(err) // it is made of texts and numbers
+		panic(err) // unreachable: a patch contains only strings and numbers
 	}
 	return b
 }

@@ -2,24 +2,25 @@ package cdc
 
 import "bytes"
 
-// Relation is a table as the database's log describes it at one place, or as a reading found it. It is never changed: when the
-// table changes, another Relation comes.
+// Relation describes a table at one position in the database's log, or as seen by a snapshot. It is immutable; a schema
+// change produces a new Relation.
 type Relation struct {
-	ID            uint32 // the database's own number for the table, if it has one that lasts
+	ID            uint32 // the database's stable table ID, if it has one
 	Schema, Table string
-	// Identity is what old rows have, where that differs: PostgreSQL's d the key, i an index's columns, f all columns, n nothing.
+	// Identity is PostgreSQL's replica identity, which determines the columns of old rows: d for the primary key, i for
+	// an index, f for all columns and n for none.
 	Identity byte
 	Columns  []Column
 }
 
-// Column is one of a table's, in the order of a row's cells.
+// Column describes a table column. Columns are in the same order as a row's cells.
 type Column struct {
 	Name string
-	// Type is the database's own number for the type; that of a domain is its base type's.
+	// Type is the database's ID of the column type. For a domain, it is the ID of the base type.
 	Type uint32
-	// Element is the type of an array's elements, where the array's type does not say it.
+	// Element is the element type of an array, if Type does not imply it.
 	Element uint32
-	// Key says that the column belongs to what names a row.
+	// Key reports whether the column is part of the row key.
 	Key bool
 	// Excluded marks a column whose values must not be captured even if exclude_columns does not list its current name.
 	Excluded bool
@@ -28,39 +29,39 @@ type Column struct {
 // The kinds of cells.
 const (
 	Null      = 'n'
-	Unchanged = 'u' // a value that was not sent, since the change left it as it was
+	Unchanged = 'u' // the value was not sent, because the change did not modify it
 	Text      = 't'
 )
 
-// Cell is a value of a row in the database's text form.
+// Cell is one value of a row, in the database's text format.
 type Cell struct {
 	Kind byte
 	Text []byte
 }
 
-// What can happen to a row, or to a whole table.
+// The operations on a row or a table.
 const (
-	Read     = 'R' // found by a reading
+	Read     = 'R' // the row was read by a snapshot
 	Insert   = 'I'
 	Update   = 'U'
 	Delete   = 'D'
 	Truncate = 'T'
 )
 
-// Change is what happened to one row. Its cells are valid only until the next one is asked for.
+// Change is a change to one row. Its cells are valid only until the next change is read.
 type Change struct {
 	Op       byte
 	Relation *Relation
-	// Old and New have a cell for each column, or are nil: New of a deletion, Old where the server did not send it.
+	// Old and New have one cell per column. New is nil for a deletion, and Old is nil if the server did not send it.
 	Old, New []Cell
-	// OldIsKey says that Old has the identity's columns alone; the others are null there and mean nothing.
+	// OldIsKey reports that Old contains only the replica identity columns. Its other cells are meaningless nulls.
 	OldIsKey bool
-	// Refused says why a row has nothing but its key.
+	// Refused, if set, explains why only the row's key is available.
 	Refused string
 }
 
-// Complete takes values that were not sent from the old row, if that has them. In an old row that has its key alone,
-// the other cells are null and mean nothing: they count as not sent.
+// Complete fills the unsent values of the new row from the old row where possible. If the old row contains only its
+// key, its other cells are marked as unsent.
 func (c *Change) Complete() {
 	for i := range c.Old {
 		if c.OldIsKey && !c.Relation.Columns[i].Key {
@@ -72,7 +73,7 @@ func (c *Change) Complete() {
 	}
 }
 
-// MovesKey compares the keys: an old row also comes when its key stayed.
+// MovesKey reports whether an update changes the row's key. The presence of an old row alone does not imply that.
 func (c *Change) MovesKey() bool {
 	for i := range c.Old {
 		if c.Relation.Columns[i].Key && (c.Old[i].Kind != c.New[i].Kind || !bytes.Equal(c.Old[i].Text, c.New[i].Text)) {
@@ -82,7 +83,7 @@ func (c *Change) MovesKey() bool {
 	return false
 }
 
-// Lacks names the columns that were left out.
+// Lacks returns the names of the columns whose values were not sent.
 func (c *Change) Lacks() (names []string) {
 	for i := range c.New {
 		if c.New[i].Kind == Unchanged {
@@ -92,7 +93,7 @@ func (c *Change) Lacks() (names []string) {
 	return names
 }
 
-// Fill puts values into columns that were left out.
+// Fill sets the named columns of the new row. A nil value means NULL.
 func (c *Change) Fill(names []string, values [][]byte) {
 	for i, column := range c.Relation.Columns {
 		for n, name := range names {
@@ -106,12 +107,12 @@ func (c *Change) Fill(names []string, values [][]byte) {
 	}
 }
 
-// NameOf names a row among those of its table, by the texts of its key.
+// NameOf returns a string that identifies a row within its table, built from its key values.
 func (of *Relation) NameOf(row []Cell) string {
 	name := ""
 	for i := range of.Columns {
 		if of.Columns[i].Key {
-			name += string(row[i].Text) + "\x00" // which no text has
+			name += string(row[i].Text) + "\x00" // NUL does not occur in text values
 		}
 	}
 	return name

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// row is the event of one row: its key, and what is known of it before and after.
+// row returns the event for one row, with its key and the available before and after images.
 func (r *Events) row(t *Table, typ string, before, after []Cell, at Place) source.Event {
 	row := after
 	if row == nil {
@@ -61,7 +61,7 @@ func (t *Table) appendKey(to []byte, row []Cell) []byte {
 	return append(to, '}')
 }
 
-// appendRow writes the columns that were sent.
+// appendRow appends a JSON object of the columns that were sent and are not excluded.
 func (t *Table) appendRow(to []byte, row []Cell) []byte {
 	to = append(to, '{')
 	for i := range row {
@@ -98,7 +98,7 @@ func (c *column) appendMember(to []byte, cell *Cell) []byte {
 	return c.codec.Append(to, cell.Text)
 }
 
-// comma stands before all members but the first.
+// comma appends a comma, unless to ends with the start of an object or array.
 func comma(to []byte) []byte {
 	if last := to[len(to)-1]; last == '{' || last == '[' {
 		return to
@@ -106,7 +106,7 @@ func comma(to []byte) []byte {
 	return append(to, ',')
 }
 
-// key names the row's stream by the values that data.key has, without quotes.
+// key returns the row's stream key, which consists of the values in data.key without quotes.
 func (t *Table) key(row []Cell) string {
 	if len(t.keys) == 1 {
 		return t.prefix + t.columns[t.keys[0]].codec.Key(row[t.keys[0]].Text)
@@ -116,7 +116,7 @@ func (t *Table) key(row []Cell) string {
 		parts[k] = escapeKey(t.columns[i].codec.Key(row[i].Text))
 	}
 	if len(parts) == 0 {
-		return strings.TrimSuffix(t.prefix, "/") // a table without a key is one stream
+		return strings.TrimSuffix(t.prefix, "/") // a table without a key is a single stream
 	}
 	return t.prefix + strings.Join(parts, "/")
 }

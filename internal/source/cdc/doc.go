@@ -1,6 +1,8 @@
-// Package cdc makes events of what happens to rows, whatever database they are in: sources of databases stand on it.
+// Package cdc holds the database-independent parts of change data capture. The PostgreSQL and MySQL connectors are
+// built on it.
 //
-// A source reads changes, with values as texts, and says how these are written as JSON (Codec). Events gives the events that they become,
-// Outbox those of a table whose rows are events. Streams knows which rows the log has, so that those can go of which the database says nothing
-// more. Queue holds batches until the log takes them.
+// A connector decodes each row change into a [Change], whose values are text, and supplies a [Codec] that converts them
+// to JSON. [Events] translates changes into row events, and [Outbox] translates the rows of a transactional outbox.
+// [Streams] finds the rows that the log already has, so that deletions which the database does not report can be
+// generated. [Queue] buffers batches until the source's worker takes them.
 package cdc

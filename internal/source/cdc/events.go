@@ -9,71 +9,72 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// The types of events that changes of rows become.
+// The event types of row changes.
 const (
 	TypeRead      = "RowRead"
 	TypeInserted  = "RowInserted"
 	TypeUpdated   = "RowUpdated"
 	TypeDeleted   = "RowDeleted"
 	TypeTruncated = "TableTruncated"
-	TypeRefused   = "gesta.refused" // something happened that cannot be an event
+	TypeRefused   = "gesta.refused" // a change that could not be captured
 )
 
-// Database is what differs between those whose rows become events.
+// Database holds the settings and conventions that differ between databases.
 type Database struct {
-	// Tables are those that are captured, as they are declared, and Excluded the columns that stay out.
+	// Tables lists the captured tables and Excluded the excluded columns, as written in the source's definition.
 	Tables, Excluded []string
-	// Split parts a table's name into its schema and its own.
+	// Split splits a qualified name into its schema and table.
 	Split func(name string) (schema, table string)
-	// Folded: names are the same in capitals.
+	// Folded reports whether names are case-insensitive.
 	Folded bool
-	// Home is the schema that goes without saying in keys.
+	// Home is the default schema, which is omitted from stream keys.
 	Home string
-	// Codec says what becomes of a column's values.
+	// Codec returns the codec for a column's values.
 	Codec func(*Column) Codec
-	// NotUTF8 is why a row with text that is none cannot be an event.
+	// NotUTF8 is the reason given when a row is refused because it contains invalid UTF-8.
 	NotUTF8 string
 }
 
-// Codec turns the texts of a column into what events have.
+// Codec converts the text values of a column for use in events.
 type Codec interface {
-	// Append writes a value as JSON.
+	// Append appends a value as JSON.
 	Append(to, text []byte) []byte
-	// Key is how a value stands in the key of a stream.
+	// Key returns a value as it appears in a stream key.
 	Key(text []byte) string
-	// CanBe reports whether a part of a stream's key can be a value, where others would take a deletion by it for an error.
+	// CanBe reports whether part of a stream key is a valid value of the column. Consumers would fail on a generated
+	// deletion with an invalid key.
 	CanBe(text string) bool
-	// Payload gives a value as the data of an event.
+	// Payload returns a value as the payload of an outbox event.
 	Payload(text []byte) (data []byte, contentType string)
 }
 
-// Place is where in the database's log a change stands.
+// Position is the position of a change in the database's log.
 type Place interface {
 	String() string
-	// When is when it was committed; zero: unknown.
+	// When returns the commit time, or zero if it is unknown.
 	When() time.Time
 }
 
-// Translator makes events of changes, which it adds to others. Data and keys stay valid.
+// Translator converts a change into events and appends them to a slice. The events do not alias the change's cells.
 type Translator interface {
 	Append(to []source.Event, c *Change, at Place) []source.Event
 }
 
-// Events makes events of the changes of a source's tables. It is used by one goroutine.
+// Events translates changes to a source's tables into row events. It is not safe for concurrent use.
 type Events struct {
 	source *resource.Source
 	of     *Database
 	tables map[*Relation]*Table
-	data   []byte // of the event that is being made
-	kept   Memory // of events' data
+	data   []byte // scratch buffer for the current payload
+	kept   Memory // storage for finished payloads
 }
 
-// NewEvents makes it for one feed.
+// NewEvents returns an Events for one feed.
 func NewEvents(s *resource.Source, of *Database) *Events {
 	return &Events{source: s, of: of, tables: map[*Relation]*Table{}}
 }
 
-// Append adds the events of a change. It may alter the change's cells.
+// Append implements Translator. It may modify the change's cells.
 func (r *Events) Append(to []source.Event, c *Change, at Place) []source.Event {
 	t := r.Table(c.Relation)
 	if c.Op == Truncate {
@@ -99,25 +100,25 @@ func (r *Events) Append(to []source.Event, c *Change, at Place) []source.Event {
 	return append(to, r.row(t, TypeUpdated, c.Old, c.New, at))
 }
 
-// Table is what the events of a table have in common.
+// Table caches the information needed to build the events of one table.
 type Table struct {
 	name, topic string
-	prefix      string // of keys, where several tables share a topic
+	prefix      string // key prefix, if several tables share a topic
 	columns     []column
-	keys        []int  // the columns that name a row
-	refused     string // why its rows cannot be events
+	keys        []int  // indexes of the key columns
+	refused     string // why the table's rows cannot be captured, if so
 }
 
 type column struct {
-	member   []byte // its name, as a member of a JSON object
+	member   []byte // the quoted column name followed by a colon
 	codec    Codec
 	excluded bool
 }
 
-// maxRelations bounds what is remembered of tables that change again and again.
+// maxRelations limits the size of the table cache when schemas change repeatedly.
 const maxRelations = 10_000
 
-// Table gives what is known of a relation.
+// Table returns the cached Table for a relation, creating it if necessary.
 func (r *Events) Table(rel *Relation) *Table {
 	t := r.tables[rel]
 	if t != nil {
@@ -146,12 +147,12 @@ func (r *Events) Table(rel *Relation) *Table {
 	return t
 }
 
-// Excludes reports whether a column stays out.
+// Excludes reports whether exclude_columns lists a column.
 func (d *Database) Excludes(rel *Relation, column string) bool {
 	return slices.ContainsFunc(d.Excluded, func(name string) bool { return d.means(name, rel, column) })
 }
 
-// means reports whether a column is the one that a declaration names.
+// refersTo reports whether an entry of exclude_columns refers to the given column.
 func (d *Database) means(name string, rel *Relation, column string) bool {
 	at := max(strings.LastIndexByte(name, '.'), 0)
 	schema, table := d.Split(name[:at])
@@ -160,7 +161,8 @@ func (d *Database) means(name string, rel *Relation, column string) bool {
 
 func (d *Database) same(a, b string) bool { return a == b || d.Folded && strings.EqualFold(a, b) }
 
-// CheckExcluded holds the columns that stay out against the tables that are there: a misspelled name would keep nothing out.
+// CheckExcluded returns a note for each entry of exclude_columns that names a key column or no column at all. A
+// misspelled name would silently exclude nothing.
 func (d *Database) CheckExcluded(all []*Relation) (notes []string) {
 	for _, name := range d.Excluded {
 		note := "column " + name + " in exclude_columns does not exist; check whether a different column should be excluded"
@@ -181,12 +183,12 @@ func (d *Database) CheckExcluded(all []*Relation) (notes []string) {
 	return notes
 }
 
-// TopicOf is where the rows of a table go.
+// TopicOf returns the topic that receives a table's events.
 func TopicOf(s *resource.Source, rel *Relation) string {
 	return s.TopicOf(map[string]string{resource.NameSchema: rel.Schema, resource.NameTable: rel.Table})
 }
 
-// KeyPrefix names the table in keys of a topic that several tables share.
+// KeyPrefix returns the prefix that identifies a table in the keys of a topic shared by several tables.
 func (d *Database) KeyPrefix(s *resource.Source, rel *Relation) string {
 	switch {
 	case s.Single() == "" || len(d.Tables) == 1:
@@ -199,5 +201,5 @@ func (d *Database) KeyPrefix(s *resource.Source, rel *Relation) string {
 
 var keyEscapes = strings.NewReplacer("%", "%25", "/", "%2F")
 
-// escapeKey writes a part of a key whose parts have slashes between them.
+// escapeKey escapes one component of a slash-separated key.
 func escapeKey(part string) string { return keyEscapes.Replace(part) }

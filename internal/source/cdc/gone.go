@@ -12,16 +12,17 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Streams are those that the log has of a source's rows.
+// Streams queries the row streams that a source has written, in order to generate deletions.
 type Streams struct {
-	Events  *Events        // nil: rows have no streams of their own
-	Written source.Written // nil: nothing is known of the log
+	Events  *Events        // nil if rows do not have their own streams
+	Written source.Written // nil if the log cannot be queried
 	Queue   *Queue
 }
 
-// Emptied adds the deletions of the rows that a TRUNCATE takes away, since databases send none: the log says which rows there were. They
-// come before the event of the TRUNCATE and in its transaction, whose events so far are pending. Where that comes in parts and is cut off
-// between two, the TRUNCATE comes again, and deletes what is left.
+// DeleteTruncated generates a deletion for each row that a TRUNCATE removes. Databases do not report these rows, so
+// they are taken from the log and from pending, the transaction's events so far. The deletions precede the TRUNCATE
+// event in the same transaction. If that transaction is split and interrupted between two parts, the TRUNCATE is
+// replayed and deletes the remaining rows.
 func (s *Streams) Emptied(ctx context.Context, of *Relation, pending []source.Event, add func(*Change) error) error {
 	t := s.Keyed(of)
 	if t == nil {
@@ -52,7 +53,8 @@ func (s *Streams) Emptied(ctx context.Context, of *Relation, pending []source.Ev
 	return nil
 }
 
-// Keyed gives a table whose rows have streams of their own in a log that can be asked; otherwise nil.
+// Keyed returns the Table for a relation if its rows have their own streams and the log can be queried. Otherwise, it
+// returns nil.
 func (s *Streams) Keyed(of *Relation) *Table {
 	if s.Events == nil || s.Written == nil {
 		return nil
@@ -63,12 +65,12 @@ func (s *Streams) Keyed(of *Relation) *Table {
 	return nil
 }
 
-// InLog waits until the log has all that was given.
+// Flush waits until all queued batches are committed.
 func (s *Streams) InLog(ctx context.Context) error {
 	return s.Queue.Settle(ctx, source.Batch{Due: true, Moved: Patch{}.Bytes()})
 }
 
-// Have reports whether the log has rows of a table.
+// HasRows reports whether the log contains rows of a table.
 func (s *Streams) Have(ctx context.Context, of *Relation) (bool, error) {
 	t := s.Keyed(of)
 	if t == nil {
@@ -80,7 +82,7 @@ func (s *Streams) Have(ctx context.Context, of *Relation) (bool, error) {
 	return false, nil
 }
 
-// Old lists the rows that are there as far as the log knows, and have had no event since an offset.
+// Stale iterates over the rows that exist according to the log and have had no event since the given offset.
 func (s *Streams) Old(ctx context.Context, of *Relation, since uint64) iter.Seq2[source.Stream, error] {
 	t := s.Keyed(of)
 	return func(yield func(source.Stream, error) bool) {
@@ -95,12 +97,14 @@ func (s *Streams) Old(ctx context.Context, of *Relation, since uint64) iter.Seq2
 	}
 }
 
-// noRow reports whether a stream ends without a row. That of the empty key is also the table's own.
+// noRow reports whether a stream does not currently represent a row. The stream with the empty key also holds
+// table-level events.
 func noRow(s source.Stream) bool {
 	return s.Type == TypeDeleted || s.Key == "" && resource.NamesNoRow(s.Type)
 }
 
-// Drop deletes those rows: they went while nobody listened. One that comes back meanwhile stays.
+// DeleteStale generates deletions for the rows that Stale returns, which were deleted upstream while the source was not
+// capturing. Each deletion expects the stream's current revision, so a row that reappears concurrently is kept.
 func (s *Streams) Drop(ctx context.Context, of *Relation, since uint64, to Translator, at Place) error {
 	t, b := s.Keyed(of), source.Batch{}
 	for found, err := range s.Old(ctx, of, since) {
@@ -127,7 +131,7 @@ func (s *Streams) Drop(ctx context.Context, of *Relation, since uint64, to Trans
 	return err
 }
 
-// changed gives the rows that events are about, and whether they are there afterwards.
+// changed returns the keys of the table's rows in events, and for each whether the row exists afterwards.
 func (t *Table) changed(events []source.Event) map[string]bool {
 	rows := map[string]bool{}
 	for i := range events {
@@ -138,7 +142,7 @@ func (t *Table) changed(events []source.Event) map[string]bool {
 	return rows
 }
 
-// Gone adds the deletion of a row by the key of its stream.
+// EmitDelete passes to add a deletion of the row that has the given stream key.
 func (t *Table) Gone(of *Relation, key string, add func(*Change) error) error {
 	texts := t.KeyTexts(key)
 	if texts == nil {
@@ -154,7 +158,8 @@ func (t *Table) Gone(of *Relation, key string, add func(*Change) error) error {
 	return add(&Change{Op: Delete, Relation: of, Old: row, OldIsKey: true})
 }
 
-// KeyTexts takes the key of a row's stream apart; nil: it is none, or of the time when other columns named the rows.
+// KeyTexts splits a stream key into the values of the key columns. It returns nil if the key does not belong to a row
+// or was built from different key columns.
 func (t *Table) KeyTexts(key string) []string {
 	rest, ok := strings.CutPrefix(key, t.prefix)
 	if !ok {

@@ -2,7 +2,7 @@ package cdc
 
 import "bytes"
 
-// IsNumber reports whether JSON has the number too: it lacks NaN and Infinity.
+// IsNumber reports whether text is a valid JSON number, which excludes NaN and Infinity.
 func IsNumber(text []byte) bool {
 	text = bytes.TrimPrefix(text, []byte("-"))
 	whole := digits(text)
@@ -25,7 +25,7 @@ func IsNumber(text []byte) bool {
 	return len(text) > 0 && digits(text) == len(text)
 }
 
-// digits counts those that text begins with.
+// digits returns the number of leading digits in text.
 func digits(text []byte) (n int) {
 	for n < len(text) && text[n] >= '0' && text[n] <= '9' {
 		n++
@@ -33,7 +33,7 @@ func digits(text []byte) (n int) {
 	return n
 }
 
-// AppendString writes a text as JSON.
+// AppendString appends text as a JSON string.
 func AppendString(to, text []byte) []byte {
 	const hex = "0123456789abcdef"
 	to = append(to, '"')

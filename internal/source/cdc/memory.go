@@ -2,17 +2,18 @@ package cdc
 
 const (
 	memoryStep = 64 << 10
-	largeData  = memoryStep / 8 // gets memory of its own
+	largeData  = memoryStep / 8 // larger values get their own allocation
 	cellsStep  = 1024
 )
 
-// Memory holds what stays. What comes together shares it, so that a row or an event costs no allocation of its own.
+// Memory is an arena for long-lived data. Consecutive rows and events share blocks, which avoids an allocation for
+// each.
 type Memory struct {
-	bytes []byte // what is left
+	bytes []byte // the unused rest of the current block
 	cells []Cell
 }
 
-// Keep copies data to where it stays.
+// Keep returns a copy of data that is allocated in the arena.
 func (m *Memory) Keep(data []byte) []byte {
 	n := len(data)
 	if n > largeData {
@@ -27,7 +28,7 @@ func (m *Memory) Keep(data []byte) []byte {
 	return kept
 }
 
-// Row keeps the values of a row that a query has found, and counts their bytes.
+// Row copies the values of a query result row into the arena, and returns the cells and their total size.
 func (m *Memory) Row(values [][]byte) (row []Cell, size int) {
 	n := len(values)
 	if len(m.cells) < n {

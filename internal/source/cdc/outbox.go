@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// The columns of an outbox are named as Debezium's outbox router has them. All others become metadata.
+// The column names of an outbox table, which match those of Debezium's outbox event router. All other columns become
+// metadata.
 const (
 	outboxID      = "id"
 	outboxTopic   = "aggregatetype"
@@ -20,7 +21,7 @@ const (
 
 var outboxColumns = []string{outboxID, outboxTopic, outboxKey, outboxType, outboxPayload}
 
-// OutboxLacks names the columns that a table lacks to be an outbox.
+// OutboxLacks returns the required outbox columns that a table does not have.
 func OutboxLacks(of *Relation) (names []string) {
 	for _, name := range outboxColumns {
 		if !slices.ContainsFunc(of.Columns, func(c Column) bool { return c.Name == name }) {
@@ -30,8 +31,8 @@ func OutboxLacks(of *Relation) (names []string) {
 	return names
 }
 
-// Outbox makes events of a table's rows, which are events themselves. A row that is inserted is one, once; what becomes of it
-// later means nothing.
+// Outbox translates the rows of a transactional outbox into events. Each inserted row becomes exactly one event; later
+// updates and deletions are ignored.
 type Outbox struct {
 	Source *resource.Source
 	Of     *Database
@@ -79,7 +80,7 @@ func (o *Outbox) event(c *Change, at Place) source.Event {
 	return e
 }
 
-// problem says why a row cannot be an event.
+// problem returns why a row cannot become an event, or "" if it can.
 func (o *Outbox) problem(of *Relation, e *source.Event) string {
 	if missing := OutboxLacks(of); len(missing) > 0 {
 		return "the outbox table is missing columns: " + strings.Join(missing, ", ")
@@ -99,10 +100,10 @@ func (o *Outbox) problem(of *Relation, e *source.Event) string {
 	return ""
 }
 
-// maxTopic is how many bytes a topic's name can have.
+// maxTopic is the maximum length of a topic name in bytes.
 const maxTopic = 128
 
-// refuse says in the topic that is named like the table that a row is no event.
+// refuse returns a gesta.refused event for an invalid row, in the topic named after the outbox table.
 func (o *Outbox) refuse(of *Relation, e *source.Event, reason string, at Place) source.Event {
 	data := AppendString([]byte(`{"table":`), []byte(of.Schema+"."+of.Table))
 	if utf8.ValidString(e.ID) {

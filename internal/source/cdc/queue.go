@@ -9,25 +9,26 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// waitingBytes is how much may wait for the log. What the server sends beyond that waits there.
+// maxQueuedBytes limits the size of the queue. Beyond it, the connector stops reading and the backlog stays on the
+// server.
 const waitingBytes = 4 << 20
 
-// Queue holds batches between the goroutine that reads the stream and the one that writes to the log.
+// Queue passes batches from the goroutine that reads the replication stream to the one that writes to the log.
 type Queue struct {
 	mu      sync.Mutex
 	waiting []queued
 	bytes   int
 	number  uint64
-	places  []queuedPlace // of what was given and not confirmed
-	settled uint64        // the newest that was confirmed
-	step    time.Time     // when something was taken or confirmed last, or began to wait
+	places  []queuedPlace // positions of the unconfirmed batches
+	settled uint64        // number of the latest confirmed batch
+	step    time.Time     // time of the last take or confirmation, or when the backlog began
 	err     error
 	awaited []awaited
 
-	added, taken chan struct{} // each has a signal when something has changed
+	added, taken chan struct{} // signaled when a batch is added or taken
 }
 
-// awaited is a batch that somebody waits for until the log has it.
+// waiter is a caller that is waiting for a batch to be committed.
 type awaited struct {
 	number uint64
 	done   chan struct{}
@@ -43,7 +44,7 @@ type queuedPlace struct {
 	upTo   uint64
 }
 
-// NewQueue makes an empty one.
+// NewQueue returns an empty Queue.
 func NewQueue() *Queue {
 	return &Queue{added: make(chan struct{}, 1), taken: make(chan struct{}, 1)}
 }
@@ -55,7 +56,8 @@ func signal(c chan struct{}) {
 	}
 }
 
-// Put numbers a batch and adds it, when there is room.
+// Put numbers a batch and adds it to the queue, blocking while the queue is full. upTo is the upstream position that
+// may be confirmed once the batch is committed, or 0.
 func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, error) {
 	size := eventBytes
 	for i := range b.Events {
@@ -64,7 +66,7 @@ func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, e
 	for {
 		q.mu.Lock()
 		if len(q.waiting) == 0 || q.bytes+size <= waitingBytes {
-			signal(q.taken) // another one may have waited too
+			signal(q.taken) // wake any other blocked producer
 			break
 		}
 		q.mu.Unlock()
@@ -87,7 +89,7 @@ func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, e
 	return q.number, nil
 }
 
-// End lets take give an error when everything else is taken.
+// End makes Take return err once the queue is empty.
 func (q *Queue) End(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -95,7 +97,7 @@ func (q *Queue) End(err error) {
 	signal(q.added)
 }
 
-// Take waits for the next batch.
+// Take blocks until a batch is available and returns it.
 func (q *Queue) Take(ctx context.Context) (source.Batch, error) {
 	for {
 		if b, ok, err := q.first(); ok || err != nil {
@@ -124,7 +126,8 @@ func (q *Queue) first() (source.Batch, bool, error) {
 	return b.Batch, true, nil
 }
 
-// Confirm gives the place up to which nothing is missing once the log has a batch; 0: it knows of none.
+// Confirm records that all batches up to number are committed. It returns the upstream position that they cover, or 0
+// if none of them has one.
 func (q *Queue) Confirm(number uint64) (upTo uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -144,14 +147,14 @@ func (q *Queue) Confirm(number uint64) (upTo uint64) {
 	return upTo
 }
 
-// Stuck reports whether something waits for the log, and nothing has happened with it for so long.
+// Stuck reports whether there are unconfirmed batches and no progress has been made for the given duration.
 func (q *Queue) Stuck(after time.Duration) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.places) > 0 && time.Since(q.step) > after
 }
 
-// Settle adds a batch and waits until the log has it.
+// Settle adds a batch and waits until it is committed.
 func (q *Queue) Settle(ctx context.Context, b source.Batch) error {
 	number, err := q.Put(ctx, b, 0)
 	if err != nil {
@@ -165,7 +168,7 @@ func (q *Queue) Settle(ctx context.Context, b source.Batch) error {
 	}
 }
 
-// inLog is closed when the log has a batch.
+// committed returns a channel that is closed when the given batch is committed.
 func (q *Queue) inLog(number uint64) <-chan struct{} {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -178,7 +181,7 @@ func (q *Queue) inLog(number uint64) <-chan struct{} {
 	return done
 }
 
-// Newest is the number of the newest batch, or why there will be no more.
+// Newest returns the number of the latest batch, and the error passed to End, if any.
 func (q *Queue) Newest() (number uint64, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -6,25 +6,25 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// State is what a feed says of itself.
+// State holds a feed's status. It is safe for concurrent use.
 type State struct {
 	mu sync.Mutex
 	is source.FeedStatus
 }
 
-// Change changes it.
+// Change updates the status under the lock.
 func (s *State) Change(by func(*source.FeedStatus)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	by(&s.is)
 }
 
-// Phase says what the feed does.
+// Phase sets the feed's phase.
 func (s *State) Phase(name string) {
 	s.Change(func(is *source.FeedStatus) { is.Phase = name })
 }
 
-// Status may be asked at any time.
+// Status returns a copy of the status.
 func (s *State) Status() source.FeedStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,25 +15,25 @@ import (
 )
 
 const (
-	// mostTried is on how many of the newest events a mapping is tried.
+	// maxSampled is the number of recent events on which Check tests a mapping.
 	mostTried = 1000
-	// trialFor bounds how long that takes: the events that are wanted may be rare.
+	// sampleTimeout limits the duration of Check, because matching events may be rare.
 	trialFor = 3 * time.Second
-	// mostShown bounds how much of an event is shown.
+	// maxExampleBytes limits the length of the payload shown in an example.
 	mostShown = 100
 )
 
-// trial is what a mapping makes of events that there are.
+// dryRun collects the results of applying a mapping to existing events.
 type trial struct {
 	*mapping
 	read, made int
-	example    string   // the newest that it makes
-	unread     []string // why some shards were left out
+	example    string   // the result of the most recent event that produced one
+	unread     []string // errors of the shards that could not be read
 	failures
 }
 
-// Check tries the mapping on the newest events, and writes nothing. A shard that cannot be read now is no reason
-// against it.
+// Check tests the mapping on recent events without writing anything. A shard that is currently unreadable causes a
+// note, not an error.
 func (o *origin) Check(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, trialFor)
 	defer cancel()
@@ -94,7 +94,7 @@ func (t *trial) event(ctx context.Context, recorded []byte) error {
 	for _, f := range []*fault{&r.refused, &r.unanswered} {
 		f.why = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, f.why)
 	}
-	r.add(t.failures) // so that the reasons of the newest event stay
+	r.add(t.failures) // keeps the most recent event's reasons, since events are read backwards
 	t.failures = r.failures
 	return nil
 }

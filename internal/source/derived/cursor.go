@@ -11,15 +11,15 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// cursor is how far a derived topic came. Its JSON is what the log keeps.
+// cursor is the checkpoint of a derived topic. It is stored in the log as JSON.
 type cursor struct {
 	At map[part]place `json:"at,omitempty"`
-	// Refused counts the events of type gesta.refused, Unanswered those for which a condition had no answer.
+	// Refused counts gesta.refused events. Unanswered counts events skipped because an expression read a missing field.
 	Refused    uint64 `json:"refused,omitempty"`
 	Unanswered uint64 `json:"unanswered,omitempty"`
-	// Run counts how often everything was read anew: results get other ids each time.
+	// Run counts resyncs. The derived events of each run get different IDs.
 	Run int `json:"run,omitempty"`
-	// Resume is how a person wants it to go on after a gap.
+	// Resume is the recovery mode that an operator requested after a gap.
 	Resume string `json:"resume,omitempty"`
 }
 
@@ -33,8 +33,7 @@ func parseCursor(at source.Cursor) (c cursor, err error) {
 	return c, err
 }
 
-// part is what a scope has in a shard. As a text it is the shard's number, behind that of the scope and a slash
-// unless this is the first.
+// part identifies the input of one scope on one shard. Its text form is "SCOPE/SHARD", or only "SHARD" for scope 0.
 type part struct {
 	scope int
 	shard uint32
@@ -44,7 +43,7 @@ func comparePart(a, b part) int {
 	return cmp.Or(cmp.Compare(a.shard, b.shard), cmp.Compare(a.scope, b.scope))
 }
 
-// MarshalText writes what UnmarshalText reads.
+// MarshalText implements encoding.TextMarshaler.
 func (p part) MarshalText() ([]byte, error) {
 	var text []byte
 	if p.scope > 0 {
@@ -53,7 +52,7 @@ func (p part) MarshalText() ([]byte, error) {
 	return strconv.AppendUint(text, uint64(p.shard), 10), nil
 }
 
-// UnmarshalText reads a part.
+// UnmarshalText implements encoding.TextUnmarshaler.
 func (p *part) UnmarshalText(text []byte) (err error) {
 	scope, number, in := strings.Cut(string(text), "/")
 	if !in {
@@ -67,14 +66,14 @@ func (p *part) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// place is a position, behind which the results of one event may be written in part. As a text it is the position's
-// token, then a slash and their number.
+// progress is a position in a shard, plus the number of results of the next event that are already written. Its text
+// form is the position token, followed by a slash and that number if it is not zero.
 type place struct {
 	position.Position
 	done int
 }
 
-// MarshalText writes what UnmarshalText reads.
+// MarshalText implements encoding.TextMarshaler.
 func (p place) MarshalText() ([]byte, error) {
 	text := p.Position.Append(nil)
 	if p.done > 0 {
@@ -83,7 +82,7 @@ func (p place) MarshalText() ([]byte, error) {
 	return text, nil
 }
 
-// UnmarshalText reads a place.
+// UnmarshalText implements encoding.TextUnmarshaler.
 func (p *place) UnmarshalText(text []byte) (err error) {
 	token, done, in := strings.Cut(string(text), "/")
 	if p.Position, err = position.Parse(token); err == nil && in {
@@ -92,19 +91,19 @@ func (p *place) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// moved is a change of a cursor, as a merge patch. What is nil stays.
+// cursorPatch is a JSON merge patch for a cursor. Nil fields are left unchanged.
 type moved struct {
 	At         map[part]*place `json:"at,omitempty"`
 	Refused    *uint64         `json:"refused,omitempty"`
 	Unanswered *uint64         `json:"unanswered,omitempty"`
 	Run        int             `json:"run,omitempty"`
-	Resume     json.RawMessage `json:"resume,omitempty"` // null: it was done
+	Resume     json.RawMessage `json:"resume,omitempty"` // null clears a completed request
 }
 
 func (m moved) patch() json.RawMessage {
 	b, err := json.Marshal(m)
 	if err != nil {
-		panic(fmt.Sprintf("cannot encode checkpoint: %v", err)) // it has numbers and tokens alone
+		panic(fmt.Sprintf("cannot encode checkpoint: %v", err)) // unreachable: it contains only numbers and tokens
 	}
 	return b
 }

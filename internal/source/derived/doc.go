@@ -1,18 +1,20 @@
-// Package derived makes topics of other topics: a source whose other system is Gesta.
+// Package derived implements derived topics, which Gesta fills by filtering, splitting, mapping or rekeying the events
+// of other topics. It is a connector for package source whose upstream system is Gesta itself.
 //
-// # What it promises
+// # Guarantees
 //
-//   - Every event that the declaration wants has its results in the derived topic, exactly once: the cursor, a
-//     position in each shard that is read, is written in their commit.
-//   - The results of a stream come in its order. Those of a commit are in one commit, unless they are more than a
-//     commit takes, or one of them ends a stream that goes on.
-//   - A result has an id that comes from the place of its event, so that it is the same however often it is made.
-//   - What cannot be made becomes an event that says so, of type gesta.refused, and the others go on.
-//   - When a shard no longer has what follows the cursor, the topic stops and says what is missing.
+//   - The results of every selected event are written exactly once, because the checkpoint (a position in each input
+//     shard) is stored in the same commit.
+//   - The results of a stream keep its order. The results of one commit are written in one commit, unless they exceed
+//     the commit limits or one of them deletes a stream that has further results.
+//   - A result's ID is computed from the position of its input event, so it is the same on every attempt.
+//   - If the mapping fails for an event, an event of type gesta.refused records the error and processing continues.
+//   - If a shard no longer has the events after the checkpoint, the source stops and reports the gap.
 //
-// # How it is made
+// # Design
 //
-// A mapping says what becomes of an event. For each shard that is read a follower does so, and gathers results in
-// pieces, each of which is a commit; the feed hands them out. A derived topic that lies on several shards has a
-// worker in each, which reads everything and makes what lies in its own shard: so none has to ask another.
+// A mapping (mapping.go, derive.go) turns one input event into its results. One follower per input shard applies the
+// mapping and collects the results into chunks, and the feed returns each chunk as a batch. A derived topic that spans
+// several shards has a worker on each. Every worker reads all input and keeps only the results for its own shard, so
+// the workers need no coordination.
 package derived

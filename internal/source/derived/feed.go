@@ -15,45 +15,46 @@ import (
 )
 
 const (
-	// lookAgain is how long a shard that is new may wait, or a topic that was just made.
+	// discoverInterval is how often the feed checks for new input shards and topics.
 	lookAgain = time.Second
-	// dueOffsets is how far the cursor moves by events that lead to nothing before that is worth a write: about a
-	// segment.
+	// dueOffsets is how far the checkpoint may advance over events without results before it is written. It is roughly
+	// one segment.
 	dueOffsets = 100_000
-	// dueAfter is how long the cursor may stay behind by such events: whoever lets old events go asks it what is still wanted.
+	// dueAfter is how long the stored checkpoint may lag because of such events. Retention reads it to decide which
+	// events are still needed.
 	dueAfter = time.Hour
-	// retryAfter is how long a shard rests that could not be read.
+	// retryAfter is the delay before retrying a shard that could not be read.
 	retryAfter = time.Second
 )
 
-// feed reads all shards, each for itself.
+// feed reads all input shards concurrently.
 type feed struct {
 	*origin
 	got  chan *piece
-	ctx  context.Context // of the followers
+	ctx  context.Context // context of the followers
 	stop context.CancelFunc
 	done sync.WaitGroup
 
-	// These are Next's alone.
+	// These fields are used only by Next.
 	number    uint64
-	unwritten uint64 // offsets passed since the cursor was written
+	unwritten uint64 // offsets read since the checkpoint was last written
 	written   time.Time
 	first     *source.Batch
 
 	mu        sync.Mutex
 	cursor    cursor
 	followers map[part]*state
-	failed    failures // since it was opened, for the reasons
+	failed    failures // failures since the feed was opened, kept for their reasons
 }
 
-// state is what is known of a shard that is read.
+// followerState is the status of one input shard.
 type state struct {
-	since    time.Time // when it was read to its end; zero: it is not yet
-	recorded time.Time // when the newest event was written that was read
-	err      error     // why it cannot be read at the moment
+	since    time.Time // when the follower caught up, or zero if it has not
+	recorded time.Time // recorded time of the latest event read
+	err      error     // current read error, if any
 }
 
-// Next gives what is ready, of any shard.
+// Next returns the next chunk that is ready on any shard.
 func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 	if b := f.first; b != nil {
 		f.first = nil
@@ -82,7 +83,7 @@ func (f *feed) numbered(b source.Batch) source.Batch {
 	return b
 }
 
-// follow begins to read the shards that are new.
+// follow starts a follower for each input that does not have one yet.
 func (f *feed) follow() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -101,7 +102,7 @@ func (f *feed) follow() {
 	}
 }
 
-// begin is where a shard is read on. One that came after the source is read from its start.
+// startOf returns the position from which to read a part. A shard created after the source is read from its start.
 func (f *feed) begin(p part) place {
 	if at, known := f.cursor.At[p]; known {
 		return at
@@ -135,7 +136,7 @@ func (f *feed) run(r *follower, s *state) error {
 	return nil
 }
 
-// errAnew ends a reader after a while: the next one says how far the shard is, though nothing came that is wanted.
+// errRestart ends a reader periodically. The new reader reports the shard's current position even if no event matched.
 var errAnew = errors.New("restarting the shard reader")
 
 func (f *feed) read(r *follower) error {
@@ -152,7 +153,7 @@ func (f *feed) read(r *follower) error {
 	return err
 }
 
-// missing says that a shard has no longer what follows a position.
+// gapError returns the error for a shard that no longer has the events after a position.
 func (f *feed) missing(at position.Position, err error) error {
 	return &source.Gap{Words: fmt.Sprintf(
 		"shard %d no longer has the events after offset %d, the checkpoint of topic %s (%s); "+
@@ -160,7 +161,7 @@ func (f *feed) missing(at position.Position, err error) error {
 		at.Shard, at.Offset, f.mapping.topic, err, f.mapping.place.Name)}
 }
 
-// batch makes a commit of a piece, and notes how far that is.
+// batch converts a chunk into a batch and advances the cursor.
 func (f *feed) batch(p *piece) source.Batch {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -187,16 +188,16 @@ func (f *feed) batch(p *piece) source.Batch {
 	return f.numbered(b)
 }
 
-// Confirm needs nothing: nobody here forgets.
+// Confirm does nothing, because there is no upstream system to notify.
 func (f *feed) Confirm(uint64) {}
 
-// Close ends all reading.
+// Close stops all followers and waits for them.
 func (f *feed) Close() {
 	f.stop()
 	f.done.Wait()
 }
 
-// Status says how far every shard is read, and what could not be made.
+// Status reports the position in each shard and the mapping failures.
 func (f *feed) Status() source.FeedStatus {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -241,7 +242,7 @@ func (f *feed) failures(s source.FeedStatus) source.FeedStatus {
 	return s
 }
 
-// reason is the last one, as the end of a sentence.
+// reason formats the latest error as a suffix for a warning.
 func (f *fault) reason() string {
 	if f.why == "" {
 		return ""

@@ -14,37 +14,38 @@ import (
 )
 
 const (
-	// gatherEvents is how many results are enough for a commit. Those of further commits wait for the next one.
+	// targetEvents is the number of results at which a chunk is full. The results of later input commits go into the
+	// next chunk.
 	gatherEvents = 256
-	// eventRoom is what an event takes beside its payload, at a guess.
+	// eventOverhead estimates the size of an event excluding its payload.
 	eventRoom = 256
 )
 
-// follower reads a shard and makes the results of its events.
+// follower reads one input shard and applies the mapping to its events.
 type follower struct {
 	*mapping
 	part
 	has  func(scope int, topic string) bool
 	run  int
 	got  chan<- *piece
-	at   place  // up to where results were handed on
-	next *piece // what is gathered since
+	at   place  // position up to which results have been sent
+	next *piece // results collected since then
 }
 
-// piece is what becomes a commit.
+// chunk is a group of results that becomes one commit.
 type piece struct {
 	part
 	at place
 	results
 	bytes int
-	ended map[string]bool // streams whose deletion is in it
-	// recorded is when the newest event was written that was looked at. live: there were no more.
+	ended map[string]bool // streams that are deleted in this chunk
+	// recorded is the recorded time of the latest input event. live reports that the follower has caught up.
 	recorded time.Time
 	live     bool
 	err      error // if set, the follower has ended with this error and the other fields are unused
 }
 
-// read hands on pieces until an error, or the end of ctx.
+// read sends chunks until an error occurs or ctx is done.
 func (r *follower) read(ctx context.Context, log event.Reader) error {
 	for {
 		b, err := log.Next(ctx)
@@ -57,7 +58,7 @@ func (r *follower) read(ctx context.Context, log event.Reader) error {
 	}
 }
 
-// take makes the results of a batch, which has whole commits.
+// processBatch derives the results of a batch of complete commits.
 func (r *follower) take(ctx context.Context, b *event.Batch) error {
 	r.next = &piece{}
 	for _, recorded := range b.Events {
@@ -75,7 +76,7 @@ func (r *follower) take(ctx context.Context, b *event.Batch) error {
 	return r.hand(ctx)
 }
 
-// hand gives what is gathered to who writes it.
+// flush sends the current chunk to the feed and starts a new one.
 func (r *follower) hand(ctx context.Context) error {
 	p := r.next
 	p.part, r.at, r.next = r.part, p.at, &piece{at: p.at, recorded: p.recorded}
@@ -91,9 +92,9 @@ func (r *follower) give(ctx context.Context, p *piece) error {
 	}
 }
 
-// look makes the results of the event at a position.
+// processEvent derives the results of the event at the given position.
 func (r *follower) look(ctx context.Context, recorded []byte, v *eventwire.View, here position.Position) error {
-	// Commits that were written together have one time. What they lead to stays together, too.
+	// Commits that were written together share a recorded time. Keep their results together too.
 	if at := time.Unix(0, v.Recorded).UTC(); !at.Equal(r.next.recorded) {
 		if r.next.enough() {
 			if err := r.hand(ctx); err != nil {
@@ -112,11 +113,11 @@ func (r *follower) look(ctx context.Context, recorded []byte, v *eventwire.View,
 	return r.add(ctx, &made, here)
 }
 
-// add gathers the results of an event. Those that no commit takes at once are parted.
+// add appends the results of one event to the current chunk, splitting them if they do not fit in one commit.
 func (r *follower) add(ctx context.Context, made *results, here position.Position) error {
 	before := here
 	before.Offset--
-	done := 0 // of them, before the follower began
+	done := 0 // results already written before this follower started
 	if r.at.Offset == before.Offset {
 		done = r.at.done
 	}
@@ -134,9 +135,8 @@ func (r *follower) add(ctx context.Context, made *results, here position.Positio
 	return nil
 }
 
-// name begins the ids of the results of the event at a position. They differ from those of a source that was deleted,
-// of an earlier run, and of a topic
-// that was left out for a while.
+// idPrefix returns the ID prefix for the results of the event at a position. It differs from the prefixes used by a
+// deleted source, by an earlier run, and by an earlier scope of a topic that was temporarily excluded.
 func (r *follower) name(at position.Position) string {
 	id := r.place.ID[strings.LastIndexByte(r.place.ID, '_')+1:] + "-" + at.String()
 	if r.scope > 0 {
@@ -159,13 +159,13 @@ func (p *piece) add(e *source.Event) {
 	}
 }
 
-// takes reports whether a commit has room for one more event. A deletion is the last event of its stream in a commit.
+// hasRoom reports whether e can be added to the chunk. A tombstone must be the last event of its stream in a commit.
 func (p *piece) takes(e *source.Event, m *mapping) bool {
 	fits := len(p.events)+1 < m.limits.CommitEvents && p.bytes+sizeOf(e) < m.limits.CommitBytes
 	return len(p.events) == 0 || fits && !p.ended[e.Key]
 }
 
-// enough reports whether the piece should be written before another commit's results are added.
+// full reports whether the chunk should be written before the results of another commit are added.
 func (p *piece) enough() bool { return len(p.events) >= gatherEvents || len(p.ended) > 0 }
 
 func sizeOf(e *source.Event) int {

@@ -14,16 +14,16 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// results are what became of an event.
+// results holds the derived events and failures of one or more input events.
 type results struct {
 	events []source.Event
 	failures
 }
 
-// failures are what a person should know of a mapping.
+// failures counts the mapping problems that are reported to the operator.
 type failures struct {
-	// refused are the events that only say what could not be made, unanswered the conditions and lists that read a
-	// missing field: there is nothing to make then.
+	// refused counts gesta.refused events. unanswered counts events that were skipped because a where or split
+	// expression read a missing field.
 	refused, unanswered fault
 }
 
@@ -32,10 +32,10 @@ func (f *failures) add(more failures) {
 	f.unanswered.add(more.unanswered)
 }
 
-// fault counts events of which nothing was made for one reason.
+// failureCount counts the events that failed in one way.
 type fault struct {
 	events uint64
-	why    string // the last time
+	why    string // the most recent error
 }
 
 func (f *fault) add(more fault) {
@@ -44,7 +44,7 @@ func (f *fault) add(more fault) {
 	}
 }
 
-// making is the work on one event.
+// derivation is the state of mapping one input event.
 type making struct {
 	*mapping
 	results
@@ -57,7 +57,7 @@ type making struct {
 	panicked error // set if an expression, a migration or a schema check panicked
 }
 
-// derive makes the results of an event that is wanted. Their ids begin with id.
+// derive returns the results of a selected event. Their IDs start with id.
 func (m *mapping) derive(ctx context.Context, recorded []byte, v *eventwire.View, id string) (results, error) {
 	w := &making{mapping: m}
 	v.JSON = m.place.JSON
@@ -73,7 +73,7 @@ func (m *mapping) derive(ctx context.Context, recorded []byte, v *eventwire.View
 	case unread != nil:
 		w.refuseEvent(id, unread)
 	case w.of.Type == event.Tombstone && (m.split != nil || m.key != nil):
-		// A stream ends, and no stream here is that one alone.
+		// The input stream is deleted, but no derived stream corresponds to it one-to-one.
 	case m.split != nil:
 		if err := w.items(ctx, id); err != nil {
 			return results{}, err
@@ -111,7 +111,7 @@ func (w *making) items(ctx context.Context, id string) error {
 	return nil
 }
 
-// one makes an event of the event, or of an item.
+// deriveOne derives one event from the input event, or from one of its items.
 func (w *making) one(id string, item []byte) {
 	if wanted, err := w.wanted(); err != nil {
 		w.refuseEvent(id, err)
@@ -144,12 +144,12 @@ func (w *making) one(id string, item []byte) {
 	w.events = append(w.events, e)
 }
 
-// removes reports whether the event removes what its stream had.
+// removes reports whether the input event erases its stream's history.
 func (w *making) removes() bool {
 	return w.of.Type == event.Tombstone && w.of.Metadata[event.RemovesHistoryName] == "true"
 }
 
-// wanted asks the condition. It says nothing of what removes a stream.
+// matches evaluates the where condition. Events that erase a stream always match.
 func (w *making) wanted() (bool, error) {
 	if w.where == nil || w.removes() {
 		return true, nil
@@ -166,7 +166,8 @@ func (w *making) wanted() (bool, error) {
 	return false, nil
 }
 
-// unanswer counts an event about which nothing could be said, in the worker where it would lie with its own key.
+// countUnanswered counts an event for which x read a missing field. Only the worker that owns the event's original key
+// counts it.
 func (w *making) unanswer(x *filter.Value) {
 	if w.place.Has(w.topic, w.of.Key) {
 		w.unanswered.add(fault{1, x.Missing().Error()})
@@ -184,8 +185,7 @@ func (w *making) keyOf() (string, error) {
 	return key, err
 }
 
-// fill gives the event its type and payload. Without expressions for them they are those of the event that it comes
-// from.
+// fill sets the type and payload of e. Without an expression, each is copied from the input event.
 func (w *making) fill(e *source.Event, item []byte) (err error) {
 	if item != nil {
 		routing := w.scope.Usage
@@ -198,7 +198,7 @@ func (w *making) fill(e *source.Event, item []byte) (err error) {
 		}
 	}
 	switch {
-	case e.Type == event.Tombstone: // it has no payload
+	case e.Type == event.Tombstone: // tombstones have no payload
 	case w.data != nil:
 		data, err := w.data.Of(&w.scope)
 		if err == nil && data.Kind == filter.None {
@@ -214,7 +214,7 @@ func (w *making) fill(e *source.Event, item []byte) (err error) {
 	return nil
 }
 
-// metadata is that of the event that it comes from, and its id as the cause.
+// metadata returns the input event's metadata, with its ID added as the causation ID.
 func (w *making) metadata() map[string]string {
 	all := maps.Clone(w.of.Metadata)
 	if all == nil {
@@ -224,7 +224,7 @@ func (w *making) metadata() map[string]string {
 	return all
 }
 
-// check holds an event against the limits and rules for all events.
+// check encodes e if its schema requires that, and validates it against the event limits and its schema.
 func (w *making) check(e *source.Event) error {
 	if w.place.Encode != nil {
 		e.ContentType, e.Data = w.place.Encode(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)
@@ -235,10 +235,10 @@ func (w *making) check(e *source.Event) error {
 	}}}}}
 	_, err := event.New(&spec, w.limits, nil)
 	if err != nil && strings.HasPrefix(errs.As(err).Details["limit"], "metadata_") && len(e.Metadata) > len(w.of.Metadata) {
-		e.Metadata = w.of.Metadata // there is no room for the cause
+		e.Metadata = w.of.Metadata // no room for the causation ID
 		return w.check(e)
 	}
-	if err != nil { // there is one event, so it need not say which
+	if err != nil { // there is only one event, so drop the index from the message
 		return errs.New(errs.CodeOf(err), "%s", strings.TrimPrefix(err.Error(), "streams[0].events[0]."))
 	}
 	if w.place.Fits != nil {
@@ -247,17 +247,17 @@ func (w *making) check(e *source.Event) error {
 	return nil
 }
 
-// refuseEvent says that nothing can be made, in the stream with the key of the event.
+// refuseEvent records a failure in the derived stream that has the input event's key.
 func (w *making) refuseEvent(id string, err error) {
 	if errs.AsPanic(err) != nil || w.place.Has(w.topic, w.of.Key) {
 		w.refuse(id, w.of.Key, err)
 	}
 }
 
-// mostReason bounds what is stored of an error.
+// maxReasonBytes limits the length of a stored error message.
 const mostReason = 400
 
-// refuse says that an event cannot be made, in the stream in which it would be.
+// refuse adds a gesta.refused event to the stream that would have received the result.
 func (w *making) refuse(id, key string, err error) {
 	if errs.AsPanic(err) != nil { // a bug is not the event's fault, and must not be recorded as a refusal
 		w.panicked = err

@@ -14,25 +14,25 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// refused is the type of event that stands for what could not be made.
+// refused is the type of the event that records a mapping failure.
 const refused = "gesta.refused"
 
-// mapping says what becomes of an event. It is safe for concurrent use.
+// mapping is the compiled definition of a derived topic. It is safe for concurrent use.
 type mapping struct {
 	place  source.Place
 	topic  string
 	spec   *resource.EventsSource
 	limits *limits.Limits
 
-	types  [][]byte // those of spec
-	latest bool     // events are read in their newest form
+	types  [][]byte // spec.Types as byte slices
+	latest bool     // whether input events are migrated to their latest schema version
 
-	// What is not declared is nil.
+	// Each expression is nil if the definition omits it.
 	split, where, key, data *filter.Value
 	kind                    *filter.Name
 }
 
-// newMapping compiles a declaration. The error names the field that cannot mean anything.
+// newMapping compiles a definition. An error names the invalid field.
 func newMapping(at source.Place, s *resource.Source) (*mapping, error) {
 	m, err := compile(at, s)
 	if err != nil && s.Events.Split == "" && strings.Contains(err.Error(), "'item'") {
@@ -84,7 +84,7 @@ func texts(all []string) (out [][]byte) {
 	return out
 }
 
-// typed reports whether an event has a type that is wanted, or deletes its stream with all that this had.
+// matchesType reports whether an event has a selected type or erases its stream's history.
 func (m *mapping) typed(v *eventwire.View) bool {
 	switch {
 	case string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event):
@@ -95,8 +95,8 @@ func (m *mapping) typed(v *eventwire.View) bool {
 	return slices.ContainsFunc(m.types, func(t []byte) bool { return bytes.Equal(t, v.Type) })
 }
 
-// wants reports whether anything may become of an event. What only says that something could not be made is not made
-// into something else, unless its type is named.
+// selects reports whether an event may produce a result. gesta.refused events are skipped unless their type is listed
+// explicitly.
 func (m *mapping) wants(v *eventwire.View) bool {
 	if !m.spec.Reads(string(v.Topic)) || len(m.types) == 0 && string(v.Type) == refused {
 		return false
@@ -104,6 +104,6 @@ func (m *mapping) wants(v *eventwire.View) bool {
 	if len(m.types) > 0 && !m.typed(v) {
 		return false
 	}
-	// Where keys stay as they are, it is known already in which shard the results lie.
+	// If keys are unchanged, the shard of the results is already known.
 	return m.key != nil || m.place.Has(m.topic, string(v.Key))
 }

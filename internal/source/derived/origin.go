@@ -11,15 +11,15 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Log is what topics are derived from: the shards of the cluster, wherever they are led.
+// Log gives read access to all shards of the cluster, on whichever node they are led.
 type Log interface {
-	// Shards lists those that a topic lies on, or all of the cluster for an empty name. A topic that does not exist
-	// lies nowhere.
+	// Shards returns the shards that store a topic, or all shards if topic is empty. It returns none for an unknown
+	// topic.
 	Shards(topic string) []uint32
 	Read(ctx context.Context, shard uint32, spec event.ReadSpec) (event.Reader, error)
 }
 
-// New makes the sources that read a log.
+// New returns the factory for derived topics that read from log.
 func New(log Log) source.Factory {
 	return func(at source.Place, s *resource.Source) (source.Origin, error) {
 		m, err := newMapping(at, s)
@@ -43,19 +43,19 @@ func New(log Log) source.Factory {
 	}
 }
 
-// origin is the topics that one derived topic is made of.
+// connector reads the input topics of one derived topic.
 type origin struct {
 	log     Log
 	mapping *mapping
 	spec    *resource.EventsSource
 	scopes  []resource.Scope
-	from    []position.List // where each scope began in each shard that there was
+	from    []position.List // each scope's starting positions in the shards that existed at the time
 }
 
-// Remove has nothing to drop: reading leaves nothing behind.
+// Remove does nothing, because reading creates no upstream state.
 func (o *origin) Remove(context.Context, source.Cursor) error { return nil }
 
-// Open goes on from a cursor.
+// Open starts a feed at the given checkpoint.
 func (o *origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	c, err := parseCursor(at)
 	if err != nil {
@@ -72,7 +72,7 @@ func (o *origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 	return f, nil
 }
 
-// parts lists what is to be read.
+// parts returns every combination of scope and shard to read.
 func (o *origin) parts() (all []part) {
 	for i, scope := range o.scopes {
 		for _, shard := range o.shards(scope.Topics) {
@@ -82,7 +82,7 @@ func (o *origin) parts() (all []part) {
 	return all
 }
 
-// shards lists those in which topics can have events.
+// shards returns the shards that may hold events of the given topic patterns.
 func (o *origin) shards(topics []string) []uint32 {
 	if len(topics) == 0 {
 		return nil
@@ -91,7 +91,7 @@ func (o *origin) shards(topics []string) []uint32 {
 	return o.log.Shards(topic)
 }
 
-// single gives the topic that patterns are, when it is one.
+// single returns the topic name if patterns consists of exactly one literal name.
 func single(patterns []string) (topic string, is bool) {
 	if len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil {
 		return patterns[0], true
@@ -99,12 +99,12 @@ func single(patterns []string) (topic string, is bool) {
 	return "", false
 }
 
-// has reports whether a scope has a topic.
+// has reports whether a topic belongs to a scope.
 func (o *origin) has(scope int, topic string) bool {
 	return len(o.scopes) == 1 || resource.ScopeOf(o.scopes, topic) == scope
 }
 
-// read begins a read of a part behind a position; the zero one is before the first event.
+// read opens a reader for a part after the given position. The zero position means the start of the shard.
 func (o *origin) read(ctx context.Context, p part, at position.Position) (event.Reader, error) {
 	spec := o.reads(o.scopes[p.scope].Topics, p.shard)
 	spec.Follow, spec.Quiet = true, true
@@ -114,7 +114,7 @@ func (o *origin) read(ctx context.Context, p part, at position.Position) (event.
 	return o.log.Read(ctx, p.shard, spec)
 }
 
-// reads is what is read of a shard for some topics.
+// readSpec returns the specification for reading the given topics from a shard.
 func (o *origin) reads(topics []string, shard uint32) event.ReadSpec {
 	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: shard, Stale: true}
 	if topic, is := single(topics); is {
@@ -123,13 +123,13 @@ func (o *origin) reads(topics []string, shard uint32) event.ReadSpec {
 	if spec.Types = o.mapping.types; o.mapping.latest {
 		spec.Types = o.mapping.place.Reading.Names(spec.Topic, spec.Types)
 	}
-	if len(spec.Types) > 0 { // a stream that was deleted is no more, whatever types are wanted
+	if len(spec.Types) > 0 { // tombstones apply regardless of the selected types
 		spec.Types = append(slices.Clip(spec.Types), []byte(event.Tombstone))
 	}
 	return spec
 }
 
-// gone reports whether an error says that a shard has no longer what follows a position.
+// isGap reports whether err means that a shard no longer has the events after a position.
 func gone(err error) bool {
 	e := errs.As(err)
 	return err != nil && (e.Code == errs.Trimmed || e.Code == errs.Invalid && e.Details["field"] == "from")

@@ -10,14 +10,14 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// The values of cursor.Resume, which source.Resync and source.Accept set.
+// The values of cursor.Resume, as set by source.Resync and source.Accept.
 const (
 	resync = "resync"
 	accept = "accept"
 )
 
-// resume decides where the shards are read on when a person has said how. The first batch has it written before
-// anything is made.
+// resume repositions the cursor as an operator requested. The feed's first batch stores the new checkpoint before any
+// event is derived.
 func (f *feed) resume(ctx context.Context) error {
 	m := moved{At: map[part]*place{}, Resume: json.RawMessage("null")}
 	switch f.cursor.Resume {
@@ -45,8 +45,9 @@ func (f *feed) resume(ctx context.Context) error {
 	return nil
 }
 
-// kept is the place itself where a shard still has what follows it. Otherwise it is the end of what the shard has of
-// the place's history, or the shard's start when it has nothing of it: what follows there was never read.
+// resumePoint returns at if the shard still has the events after it. Otherwise, it returns the last offset that the
+// shard has of that position's history, or the start of the shard if it has none. The events after that point have
+// never been read.
 func (f *feed) kept(ctx context.Context, p part, at place) (place, error) {
 	log, err := f.origin.read(ctx, p, at.Position)
 	if err == nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// ReadUpTo is the offset up to which a derived topic has read a shard, by the cursor of one of its workers.
+// ReadUpTo returns the offset up to which a derived topic has read a shard, according to one worker's checkpoint.
 func ReadUpTo(at source.Cursor, r *resource.Resource, shard uint32) (uint64, error) {
 	c, err := parseCursor(at)
 	if err != nil {

@@ -11,34 +11,35 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// passed is what a batch has gone past.
+// consumed describes the records that a batch covers.
 type passed struct {
-	last  map[int32]*kgo.Record // of each partition, the newest record
+	last  map[int32]*kgo.Record // latest record of each partition
 	marks []source.Mark
 }
 
-// note takes the marks out of the control records, whose keys are a version and a type: 0 for a transaction that was aborted.
+// addControl records a mark if a control record ends an aborted transaction. The key of a control record is a version
+// followed by a type, and type 0 means abort.
 func (p *passed) note(r *kgo.Record) {
 	if len(r.Key) >= 4 && binary.BigEndian.Uint16(r.Key[2:]) == 0 {
 		p.marks = append(p.marks, source.Mark{Part: r.Partition, Writer: r.ProducerID, Epoch: r.ProducerEpoch})
 	}
 }
 
-// gathering is a batch that is being made.
+// batchBuilder is a batch under construction.
 type gathering struct {
 	*feed
 	source.Batch
 	passed
 	size  int
-	turns *turns         // nil: streams keep their order, and records of several need not
-	named map[named]bool // events whose ids producers gave
+	turns *turns         // nil if only the order within each stream matters
+	named map[named]bool // events whose IDs were assigned by their producers
 
-	// at is the place in the partition that the newest record was of.
+	// partition is the partition of the latest record, and at is the position in it.
 	partition int32
 	at        *place
 }
 
-// batch makes one of what came, as large as a commit may be.
+// batch builds a batch from the fetched records, up to the limits of a commit.
 func (f *feed) batch() (source.Batch, *passed, error) {
 	g := gathering{feed: f, passed: passed{last: map[int32]*kgo.Record{}}}
 	if f.origin.truth {
@@ -61,7 +62,7 @@ func (f *feed) batch() (source.Batch, *passed, error) {
 	return g.Batch, &g.passed, nil
 }
 
-// take adds a record. It reports false where the next batch begins with it.
+// take consumes a record. It returns false if the record must start the next batch.
 func (g *gathering) take(r *kgo.Record) (bool, error) {
 	if g.at == nil || r.Partition != g.partition {
 		g.partition, g.at = r.Partition, g.feed.at.Parts[r.Partition]
@@ -81,10 +82,10 @@ func (g *gathering) take(r *kgo.Record) (bool, error) {
 	return true, nil
 }
 
-// firstRoom is for how many events a batch has room at least.
+// minBatchCapacity is the minimum number of events to preallocate for a batch.
 const firstRoom = 16
 
-// add adds the event of a record, if there is room.
+// add appends the event for a record. It returns false if the event does not fit in this batch.
 func (g *gathering) add(r *kgo.Record) bool {
 	if len(g.Events) >= g.origin.events {
 		return false
@@ -98,17 +99,18 @@ func (g *gathering) add(r *kgo.Record) bool {
 	if len(g.Events) > 0 && (again || twice || g.size+size > g.origin.bytes) {
 		return false
 	}
-	if g.Events == nil { // most batches are about as large as the one before
+	if g.Events == nil { // most batches are about as large as the previous one
 		g.Events = make([]source.Event, 0, min(len(g.came), g.origin.events, 2*g.gave+firstRoom))
 	}
 	g.Events, g.size = append(g.Events, e), g.size+size
 	return true
 }
 
-// named is an event by the id that its producer gave it.
+// eventIdentity identifies an event by its producer-assigned ID.
 type named struct{ key, source, id string }
 
-// comesTwice reports whether a commit would have an id twice, which none may. Producers that try again write such records.
+// isDuplicate reports whether the batch already has an event with the same ID, which a commit does not allow. Producers
+// that retry can write such records.
 func (g *gathering) comesTwice(r *kgo.Record, e *source.Event) bool {
 	if !kafka.IsEvent(r) {
 		return false
@@ -124,8 +126,8 @@ func (g *gathering) comesTwice(r *kgo.Record, e *source.Event) bool {
 	return false
 }
 
-// turns holds the order of records for whom that matters: a commit has the events of each stream together, so one whose turn comes again begins
-// the next commit.
+// orderTracker preserves the order of records across streams. A commit groups events by stream, so a stream that
+// reappears after another one must start a new commit.
 type turns struct {
 	now string
 	had map[string]bool
@@ -144,7 +146,7 @@ func (t *turns) again(key string) bool {
 	return false
 }
 
-// recognise holds the newest record that was read before against the one that has its place now.
+// verifyLast checks that the last record read earlier is still the record at that offset.
 func (f *feed) recognise(at *place, r *kgo.Record) error {
 	if r.Offset != at.Last || sumOf(r) == at.Sum {
 		return nil
@@ -153,21 +155,21 @@ func (f *feed) recognise(at *place, r *kgo.Record) error {
 	return fmt.Errorf("partition %d has diverged: the record at offset %d differs from the one read earlier", r.Partition, r.Offset)
 }
 
-// moved is what changes in the cursor.
+// checkpointPatch returns the checkpoint update for the consumed records.
 func (f *feed) moved(over *passed) json.RawMessage {
 	parts := make(map[int32]*place, len(over.last))
 	for n, r := range over.last {
 		parts[n] = f.at.Parts[n]
 		parts[n].Sum = sumOf(r)
 	}
-	text, _ := json.Marshal(struct { // of numbers, which it can always write
+	text, _ := json.Marshal(struct { // cannot fail: it contains only numbers
 		Parts   map[int32]*place `json:"parts"`
 		LeftOut uint64           `json:"left_out,omitempty"`
 	}{parts, f.at.LeftOut})
 	return text
 }
 
-// eventBytes is what an event takes in a commit beside its payload, key and metadata.
+// eventBytes is the size of an event in a commit, excluding its payload, key and metadata.
 const eventBytes = 128
 
 func sizeOf(e *source.Event) int {

@@ -13,26 +13,26 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// brokers answer for one topic.
+// brokers is an admin client for one topic.
 type brokers struct {
 	*kadm.Client
 	topic string
 }
 
-// extent is what there is of a topic.
+// extent describes the current partitions and offsets of a topic.
 type extent struct {
-	id    string // empty: the brokers have none
+	id    string // empty if the brokers do not support topic IDs
 	spans map[int32]span
 }
 
-// span are the offsets of a partition: records from first on, none from end on.
+// span is the half-open offset range [first, end) of a partition.
 type span struct{ first, end int64 }
 
 func errNoTopic(name string) error {
 	return stop("Kafka topic %s not found or not authorized; create it, or grant READ and DESCRIBE on it", name)
 }
 
-// look asks for what there is.
+// fetchExtent returns the topic's current extent.
 func (b brokers) look(ctx context.Context) (x extent, err error) {
 	if x.id, x.spans, err = b.describe(ctx); err != nil {
 		return x, err
@@ -59,7 +59,7 @@ func (b brokers) look(ctx context.Context) (x extent, err error) {
 	return x, err
 }
 
-// describe gives a topic's id and its partitions.
+// describe returns the topic's ID and its partitions, without offsets.
 func (b brokers) describe(ctx context.Context) (id string, parts map[int32]span, err error) {
 	found, err := b.Metadata(ctx, b.topic)
 	if err != nil {
@@ -81,7 +81,7 @@ func (b brokers) describe(ctx context.Context) (id string, parts map[int32]span,
 	return id, parts, nil
 }
 
-// begin gives the places at which a new source reads on.
+// startPositions returns the positions at which a new source starts reading.
 func (b brokers) begin(ctx context.Context, from resource.KafkaFrom, x *extent) (map[int32]*place, error) {
 	at := map[int32]*place{}
 	for n, has := range x.spans {
@@ -120,8 +120,8 @@ func (b brokers) begin(ctx context.Context, from resource.KafkaFrom, x *extent) 
 	return at, err
 }
 
-// ends gives where the epochs end in which the newest records were written that the source has read: behind that nothing is left of them. It
-// knows nothing of partitions whose brokers have forgotten that.
+// epochEnds returns, for each partition, the end offset of the leader epoch of the last record read. No record of that
+// epoch remains at or after this offset. Partitions whose brokers no longer know the epoch are omitted.
 func (b brokers) ends(ctx context.Context, at *position, x *extent) (map[int32]int64, error) {
 	ask := kadm.OffsetForLeaderEpochRequest{}
 	for n, p := range at.Parts {

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Check implements source.Checker: it looks whether the source would work, and changes nothing.
+// Check implements source.Checker. It verifies that the source would work, without modifying anything.
 func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	if err = o.cluster.Reach(ctx); err == nil {
 		notes, err = o.suits(ctx)
@@ -25,7 +25,7 @@ func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	return notes, err
 }
 
-// suits looks at the topic, and at where the source would begin.
+// checkTopic verifies the topic, the permissions on it and the source's starting point.
 func (o *Origin) suits(ctx context.Context) ([]string, error) {
 	found, err := o.cluster.Topic(ctx, o.topic)
 	if err != nil {
@@ -50,10 +50,10 @@ func (o *Origin) suits(ctx context.Context) ([]string, error) {
 	return keeps(o.topic, found), err
 }
 
-// fewDays is for how long a source may well be paused, or its cluster away.
+// shortRetention is the retention below which Check warns. A source may plausibly be paused or down for this long.
 const fewDays = 3 * 24 * time.Hour
 
-// keeps says what Kafka may drop before it is read.
+// retentionNotes returns warnings about records that Kafka may delete before they are read.
 func keeps(topic string, found *kafka.Topic) (notes []string) {
 	policy := found.Settings["cleanup.policy"]
 	if strings.Contains(policy, "compact") {

@@ -1,17 +1,19 @@
-// Package kafka brings the records of a topic of Kafka into a topic here, each once, those of a key in their order.
+// Package kafka is the source connector that ingests a Kafka topic. Each record is ingested exactly once, and records
+// with the same key keep their order. Start reading at connector.go and feed.go.
 //
-// # What a record becomes
+// # Records and events
 //
-// One event in the stream that is named like the record's key; records without a key are one stream for each partition. A record that says in
-// its headers what event it is (CloudEvents, binary mode) is that event. Any other is a KafkaRecord, or a KafkaTombstone without a value, with
-// its bytes as they are. Headers, partition and offset are metadata.
+// Each record becomes one event in the stream named after the record's key. Records without a key go to one stream per
+// partition. A record with CloudEvents headers (binary mode) becomes the event that they describe. Any other record
+// becomes a KafkaRecord event with the unmodified value, or a KafkaTombstone event if the value is null. The headers,
+// partition and offset become metadata.
 //
-// # Places
+// # Checkpoints
 //
-// The cursor names the topic's id in Kafka, and for each partition the offset that comes next, the epoch of the leader who wrote the record
-// before, and a checksum of that record. So it is noticed when a topic was made anew under its name, when retention has passed the source, and
-// when a leader was elected who lacked records. Nobody but this package ever chooses where reading goes on: then it stops, or writes an event
-// that names what is missing.
+// The checkpoint holds the Kafka topic ID and, for each partition, the next offset together with the leader epoch and
+// checksum of the last record read. This detects a recreated topic, records deleted by retention before they were read,
+// and records lost in an unclean leader election. The client library never resets an offset on its own. On a gap, the
+// source either stops or writes an event that describes the missing records.
 //
-// A crash at any point does no harm: the cursor is written in the commit of the events, and reading begins behind it.
+// A crash is harmless, because the checkpoint is written in the same commit as the events and reading resumes after it.
 package kafka

@@ -5,7 +5,8 @@ import (
 	"errors"
 )
 
-// Drain implements capture.Drainer: it waits until everything was given that was committed in the topic when it was called.
+// Drain implements source.Drainer. It waits until the feed has returned every record that was committed before the
+// call.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	ends, err := f.brokers.ListCommittedOffsets(ctx, f.origin.topic)
 	if err == nil {
@@ -18,7 +19,7 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	for {
 		changed := f.state.wait()
 		left, newest, idles := f.state.progress(ends[f.origin.topic])
-		if !left || idles > before+1 { // compaction has taken what lies before an end, if nothing comes for a whole period
+		if !left || idles > before+1 { // if a whole poll interval was idle, compaction removed the remaining records
 			return newest, nil
 		}
 		select {

@@ -13,10 +13,10 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// typeRecord is the type of events of records that do not say what event they are.
+// typeRecord is the event type for records without CloudEvents headers.
 const typeRecord = "KafkaRecord"
 
-// The names of metadata that say where a record was, and what its other headers are.
+// The metadata keys for a record's position and trace context.
 const (
 	metaPartition = "kafka_partition"
 	metaOffset    = "kafka_offset"
@@ -28,14 +28,15 @@ const (
 	typeBytes = "application/octet-stream"
 )
 
-// maker makes events of records.
+// converter converts records into events.
 type maker struct {
-	into string // the topic here
-	from string // the topic's id in Kafka, or its name, for the ids of events
-	own  string // where events have been that come back: nothing is made of them; empty: of all
+	into string // the target topic in Gesta
+	from string // the Kafka topic's ID, or else its name; used in event IDs
+	own  string // records that passed through this topic are skipped; empty to skip none
 }
 
-// event makes the event of a record. It reports false for one that has been in the topic that the source writes to.
+// event converts a record. It returns false if the record originated in the source's target topic, which would create a
+// loop.
 func (m *maker) event(r *kgo.Record) (e source.Event, foreign bool) {
 	e.Topic, e.Key = m.into, kafka.Key(r.Key, r.Partition)
 	if said, is := stated(r); is {
@@ -49,7 +50,8 @@ func (m *maker) event(r *kgo.Record) (e source.Event, foreign bool) {
 	return e, true
 }
 
-// nameOf gives the id of an event that has none: the topic's, the partition and the offset. These are parts of it.
+// defaultID returns the ID for an event that has none, in the form TOPIC/PARTITION/OFFSET. The partition and offset
+// results are substrings of it.
 func (m *maker) nameOf(r *kgo.Record) (id, partition, offset string) {
 	var room [64]byte
 	text := strconv.AppendInt(append(append(room[:0], m.from...), '/'), int64(r.Partition), 10)
@@ -58,7 +60,8 @@ func (m *maker) nameOf(r *kgo.Record) (id, partition, offset string) {
 	return id, id[first:last], id[last+1:]
 }
 
-// stated is the event that a record says it is. Headers that only look like those of one are like any others.
+// cloudEvent returns the event that a record's CloudEvents headers describe. Malformed headers are treated as ordinary
+// headers.
 func stated(r *kgo.Record) (said eventwire.Recorded, is bool) {
 	if !kafka.IsEvent(r) {
 		return said, false
@@ -67,8 +70,8 @@ func stated(r *kgo.Record) (said eventwire.Recorded, is bool) {
 	return said, err == nil
 }
 
-// takeOver has the event as the record states it. One that was appended by way of Gesta comes back as it was; if it has metadata for its place in
-// Kafka, that is filled in.
+// fromCloudEvent fills e from a CloudEvents record. An event that was appended through Gesta is restored unchanged,
+// except that its partition and offset metadata are filled in if it has those keys.
 func (m *maker) takeOver(e *source.Event, said *eventwire.Recorded, r *kgo.Record) {
 	e.ID, e.Source, e.Type, e.SchemaVersion, e.ContentType = said.ID, said.Source, said.Type, said.SchemaVersion, said.ContentType
 	e.Data, e.Time, e.Metadata, e.Tags = said.Data, said.Time, said.Metadata, said.Tags
@@ -87,7 +90,7 @@ func (m *maker) takeOver(e *source.Event, said *eventwire.Recorded, r *kgo.Recor
 	m.place(e, r, kafka.IsAttribute)
 }
 
-// wrap makes an event of a record that does not say what it is.
+// wrap fills e from a record without CloudEvents headers.
 func (m *maker) wrap(e *source.Event, r *kgo.Record) {
 	e.Type, e.Data, e.Time = typeRecord, r.Value, timeOf(r)
 	declared := ""
@@ -111,17 +114,18 @@ func (m *maker) wrap(e *source.Event, r *kgo.Record) {
 	}
 }
 
-// mostMediaType is more than any media type has.
+// maxMediaType is longer than any real media type.
 const mostMediaType = 200
 
-// isMediaType reports whether a header's value can be an event's content type: printable, with a slash inside.
+// isMediaType reports whether a header value is usable as a content type: printable ASCII with an interior slash.
 func isMediaType(value []byte) bool {
 	slash := bytes.IndexByte(value, '/')
 	return slash > 0 && slash < len(value)-1 && len(value) <= mostMediaType &&
 		!bytes.ContainsFunc(value, func(c rune) bool { return c < ' ' || c > '~' })
 }
 
-// place says where the record was, and which headers it has beside those that the event has in another way.
+// addMetadata adds the record's partition and offset to e, along with the headers that are not already represented in
+// the event, as reported by taken.
 func (m *maker) place(e *source.Event, r *kgo.Record, taken func(*kgo.RecordHeader) bool) {
 	id, partition, offset := m.nameOf(r)
 	e.ID, e.Further = cmp.Or(e.ID, id), []source.Pair{{Name: metaOffset, Value: offset}, {Name: metaPartition, Value: partition}}
@@ -146,10 +150,11 @@ func (m *maker) place(e *source.Event, r *kgo.Record, taken func(*kgo.RecordHead
 	}
 }
 
-// The years that an event's time can have.
+// The range of valid years for an event's time.
 const firstYear, lastYear = 1, 9999
 
-// timeOf is a record's timestamp; the zero time where it has none, or one that is none, such as microseconds for milliseconds.
+// timeOf returns a record's timestamp. It returns the zero time if the timestamp is missing or out of range, for
+// example because it is in microseconds instead of milliseconds.
 func timeOf(r *kgo.Record) time.Time {
 	t := r.Timestamp.UTC()
 	if r.Timestamp.UnixMilli() < 0 || t.Year() < firstYear || t.Year() > lastYear {

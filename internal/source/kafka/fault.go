@@ -14,13 +14,13 @@ func stop(format string, args ...any) error {
 	return &source.Stop{Words: fmt.Sprintf(format, args...)}
 }
 
-// lasting are the brokers' answers that stay until a person does something.
+// permanentErrors are the broker errors that persist until an operator intervenes.
 var lasting = []*kerr.Error{
 	kerr.ClusterAuthorizationFailed, kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism,
 	kerr.IllegalSaslState, kerr.InvalidTopicException, kerr.SecurityDisabled,
 }
 
-// failure says what an error means: a gap, what needs a person, or what passes.
+// classify converts errors that need an operator into a *source.Stop. Gaps and transient errors are returned unchanged.
 func failure(err error) error {
 	var lost *source.Gap
 	var held *source.Stop

@@ -12,26 +12,26 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// feed reads the topic. All but Confirm and Status is used by one goroutine.
+// feed reads a Kafka topic. Except for Confirm, Status and Drain, its methods are called from one goroutine.
 type feed struct {
 	origin  *Origin
 	brokers brokers
 	reader  *kafka.Reader
 	make    maker
-	at      position // behind everything that was given
+	at      position // position after the last returned batch
 
-	first  *source.Batch // what the cursor lacks before anything is read
-	came   []*kgo.Record // and was not given yet
-	gave   int           // how many events the newest batch had
-	sure   bool          // what came is the topic's that the cursor names
-	looked time.Time     // when the brokers were asked last what there is
-	loose  bool          // the place has moved without any event since the log was given it
+	first  *source.Batch // checkpoint update to write before any record is read
+	came   []*kgo.Record // records fetched but not yet returned
+	gave   int           // number of events in the previous batch
+	sure   bool          // fetched records are known to come from the checkpoint's topic ID
+	looked time.Time     // time of the last metadata refresh
+	loose  bool          // the position advanced without events since the last written checkpoint
 	number uint64
-	ended  chan struct{} // closed with the feed
+	ended  chan struct{} // closed by Close
 	state  state
 }
 
-// open finds out whether the feed can begin or go on, and from where.
+// open determines whether and where the feed can start or resume, and starts reading.
 func (f *feed) open(ctx context.Context) error {
 	x, err := f.brokers.look(ctx)
 	if err != nil {
@@ -58,7 +58,8 @@ func (f *feed) open(ctx context.Context) error {
 	return f.read()
 }
 
-// goOn holds the cursor against what there is. It gives the events that say what is missing.
+// resume compares the checkpoint with the topic's current state. If records are missing, it returns a gap error or
+// events that describe the gaps, depending on on_gap.
 func (f *feed) goOn(ctx context.Context, x *extent) (events []source.Event, err error) {
 	if err = f.at.unknown(x); err != nil {
 		return nil, err
@@ -82,7 +83,8 @@ func (f *feed) goOn(ctx context.Context, x *extent) (events []source.Event, err 
 	return events, nil
 }
 
-// read begins to read at the places. It reads the newest record of each partition again, to see that it is still the same.
+// read starts a reader at the current positions. It rereads the last record of each partition to verify that it has not
+// changed.
 func (f *feed) read() (err error) {
 	if f.reader != nil {
 		f.reader.Close()
@@ -122,13 +124,13 @@ func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 		if idle {
 			f.state.idle()
 		}
-		if idle && f.loose { // or Kafka drops what lies behind the log's place, and it looks as if something were missing
+		if idle && f.loose { // otherwise retention could pass the stored checkpoint and cause a false gap
 			return f.give(&source.Batch{Due: true}, &passed{}), nil
 		}
 	}
 }
 
-// give numbers a batch.
+// emit assigns the next number to a batch and updates the feed's status.
 func (f *feed) give(b *source.Batch, over *passed) source.Batch {
 	f.number++
 	b.Number, f.loose = f.number, len(b.Events) == 0 && !b.Due
@@ -140,7 +142,7 @@ func (f *feed) give(b *source.Batch, over *passed) source.Batch {
 	return *b
 }
 
-// poll waits for records, or until it is time to ask what there is: then it was idle.
+// poll waits for records. It reports idle if none arrive before the next metadata refresh is due.
 func (f *feed) poll(ctx context.Context) (idle bool, err error) {
 	if time.Since(f.looked) >= f.origin.lookEvery {
 		if err = f.look(ctx); err != nil {
@@ -160,7 +162,8 @@ func (f *feed) poll(ctx context.Context) (idle bool, err error) {
 	return false, err
 }
 
-// noteLarge has the next feed pass over what cannot be read, or say so.
+// recordOversized remembers a record batch that is too large to read, so that the next feed skips it or reports the
+// gap.
 func (f *feed) noteLarge(err error) {
 	var large *kafka.TooLarge
 	if !errors.As(err, &large) {
@@ -171,10 +174,11 @@ func (f *feed) noteLarge(err error) {
 	}
 }
 
-// errAnew ends a feed; the next one says what is missing.
+// errRecreated ends a feed. The next feed reports the missing records.
 var errAnew = errors.New("the Kafka topic was recreated")
 
-// same reports an error unless the topic is still the one that the cursor names: the library learns by itself which topic has the name.
+// checkTopicID returns an error if the topic's ID no longer matches the checkpoint. The client library resolves topic
+// names on its own and would silently read a recreated topic.
 func (f *feed) same(ctx context.Context) error {
 	id, _, err := f.brokers.describe(ctx)
 	if err == nil && id != f.at.Topic {
@@ -183,7 +187,7 @@ func (f *feed) same(ctx context.Context) error {
 	return err
 }
 
-// look asks the brokers whether it is still the same topic, whether it has more partitions, and how far the source is behind.
+// refresh fetches the topic's metadata to detect a recreated topic or new partitions, and to measure the lag.
 func (f *feed) look(ctx context.Context) error {
 	x, err := f.brokers.look(ctx)
 	if err != nil {
@@ -199,7 +203,7 @@ func (f *feed) look(ctx context.Context) error {
 	return f.read()
 }
 
-// Confirm implements source.Feed. Kafka keeps what it keeps.
+// Confirm implements source.Feed. It only updates the status, because Kafka's retention does not depend on consumers.
 func (f *feed) Confirm(number uint64) { f.state.confirm(number) }
 
 // Status implements source.Feed.

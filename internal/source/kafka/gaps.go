@@ -11,14 +11,15 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// typeGap is the type of the event that stands for records which are missing. It is in the stream of the partition's records without a key.
+// typeGap is the type of the event that describes missing records. It is written to the partition's stream for records
+// without a key.
 const typeGap = "gesta.gap"
 
-// hole is what is missing of a partition.
+// hole is a range of missing records in a partition.
 type hole struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// From is the first offset that is missing, To the first behind it; 0: nobody knows how many there were.
+	// From is the first missing offset, and To is the offset after the last one. To is 0 if the end is unknown.
 	From   int64  `json:"from"`
 	To     int64  `json:"to,omitempty"`
 	Reason string `json:"reason"`
@@ -39,8 +40,8 @@ func (h *hole) String() string {
 	return which + ": " + h.Reason
 }
 
-// mend holds the places of a cursor against what there is. It gives what is missing, and moves each place to where reading can go on. found
-// are the holes that reading has found.
+// reconcile compares the checkpoint with the topic's current state. It returns the missing ranges and moves each
+// partition's position to where reading can continue. found holds the ranges that were detected while reading.
 func (p *position) mend(topic string, x *extent, ends map[int32]int64, found map[int32]hole) (holes []hole) {
 	anew := !p.of(x)
 	for _, n := range slices.Sorted(maps.Keys(p.Parts)) {
@@ -73,10 +74,12 @@ func (p *position) mend(topic string, x *extent, ends map[int32]int64, found map
 	return holes
 }
 
-// of reports whether the cursor is one of the topic that there is. Brokers without ids are believed.
+// sameTopic reports whether the checkpoint belongs to the current topic. It assumes so if the brokers have no topic
+// IDs.
 func (p *position) of(x *extent) bool { return p.Topic == "" || x.id == "" || p.Topic == x.id }
 
-// unknown names a partition that was read, and that the brokers do not have: some of them learn later than others. Nil: there is none.
+// checkPartitions returns an error if a previously read partition is missing from the brokers' metadata. This is
+// usually transient, because metadata propagates with a delay.
 func (p *position) unknown(x *extent) error {
 	for n := range p.Parts {
 		if _, there := x.spans[n]; !there && x.id != "" && p.of(x) {
@@ -86,7 +89,7 @@ func (p *position) unknown(x *extent) error {
 	return nil
 }
 
-// extend adds the partitions that there were not: they are read from their start.
+// extend adds new partitions, which are read from their start, and reports whether there were any.
 func (p *position) extend(x *extent) (added bool) {
 	for n := range x.spans {
 		if p.Parts[n] == nil {
@@ -96,7 +99,7 @@ func (p *position) extend(x *extent) (added bool) {
 	return added
 }
 
-// mostNamed is how many holes an error names.
+// maxListedHoles limits the number of ranges listed in an error message.
 const mostNamed = 5
 
 func gap(topic string, holes []hole) error {
@@ -110,8 +113,8 @@ func gap(topic string, holes []hole) error {
 	return &source.Gap{Words: fmt.Sprintf("records of topic %s are missing: %s", topic, strings.Join(named, "; "))}
 }
 
-// eventOf says in the log what is missing.
+// event returns the event that records the missing range in the log.
 func (h *hole) event(into string) source.Event {
-	data, _ := json.Marshal(h) // of texts and numbers, which it can always write
+	data, _ := json.Marshal(h) // cannot fail: it contains only strings and numbers
 	return source.Event{Topic: into, Key: kafka.Key(nil, h.Partition), Type: typeGap, Data: data}
 }

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// isJSON reports whether a value is one JSON document in UTF-8. It says what json.Valid and utf8.Valid say, several times as fast, since every
-// record that does not name its media type is asked.
+// isJSON reports whether b is a single JSON document in UTF-8. It is equivalent to json.Valid and utf8.Valid but
+// several times faster, which matters because it runs on every record without a content type.
 func isJSON(b []byte) bool {
 	i := skipBlanks(b, 0)
 	if i == len(b) || b[i] > '{' {
@@ -18,9 +18,10 @@ func isJSON(b []byte) bool {
 	return i > 0 && skipBlanks(b, i) == len(b) && utf8.Valid(b)
 }
 
-// The functions below get the place at which something begins, and give the one behind it; −1: it is no JSON.
+// Each skip function takes the index at which an element starts and returns the index after it, or -1 if the input is
+// not valid JSON.
 
-// deepest is how deep lists and objects may lie in each other, as in encoding/json.
+// maxDepth is the nesting limit for arrays and objects, the same as in encoding/json.
 const deepest = 10_000
 
 func skipValue(b []byte, i, depth int) int {
@@ -52,7 +53,7 @@ func skipBlanks(b []byte, i int) int {
 	return i
 }
 
-// skipMembers passes what stands in an object or a list.
+// skipMembers skips the contents of an object or array, including the closing bracket.
 func skipMembers(b []byte, i, depth int, end byte) int {
 	if i = skipBlanks(b, i); depth > deepest || i == len(b) {
 		return -1
@@ -79,7 +80,7 @@ func skipMembers(b []byte, i, depth int, end byte) int {
 	}
 }
 
-// skipName passes a member's name, and the colon behind it.
+// skipName skips a member name and the following colon.
 func skipName(b []byte, i int) int {
 	if i == len(b) || b[i] != '"' {
 		return -1
@@ -93,7 +94,7 @@ func skipName(b []byte, i int) int {
 	return i + 1
 }
 
-// Each byte of these words is the same.
+// Each of these words repeats one byte eight times.
 const (
 	ones   = 0x0101010101010101
 	highs  = 0x80 * ones
@@ -102,7 +103,8 @@ const (
 	blanks = ' ' * ones
 )
 
-// skipString passes a text whose quote is behind it, eight bytes at a time where none of them is special.
+// skipString skips a string, starting after its opening quote. It scans eight bytes at a time while none needs special
+// handling.
 func skipString(b []byte, i int) int {
 	for i < len(b) {
 		if i+8 <= len(b) {

@@ -12,34 +12,35 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// goOn is the value of OnGap that has a source go on behind what is missing.
+// onGapContinue is the OnGap value that makes a source continue after missing records.
 const goOn = "continue"
 
-// resumeAccept is the value of a cursor's resume by which a person says that nothing is missing.
+// resumeAccept is the checkpoint's resume value after an operator has accepted a gap.
 const resumeAccept = "accept"
 
-// lookEvery is how often the brokers are asked for new partitions, and how far the source is behind.
+// refreshInterval is how often the brokers are polled for new partitions and end offsets.
 const lookEvery = 10 * time.Second
 
-// Origin is a topic of Kafka that a source captures.
+// Connector ingests one Kafka topic.
 type Origin struct {
 	cluster *kafka.Cluster
-	topic   string // its name in Kafka
-	into    string // the topic here
-	own     string // where events have been that are left out
+	topic   string // the topic in Kafka
+	into    string // the target topic in Gesta
+	own     string // records that passed through this topic are skipped
 	from    resource.KafkaFrom
 	onGap   string
-	truth   bool // the topic in Kafka has the truth of the one here
-	events  int  // of a batch
+	truth   bool // the target topic is Kafka-backed
+	events  int  // maximum number of events in a batch
 	bytes   int
 
-	lookEvery time.Duration // a constant but for tests
+	lookEvery time.Duration // overridden only in tests
 
-	// found are the holes that only reading finds, by their partitions. One feed at a time uses them.
+	// found holds, by partition, the gaps that can only be detected while reading. Only one feed uses it at a time.
 	found map[int32]hole
 }
 
-// New makes the origin of a source, or the one that reads the truth of a topic: then nothing is left out, and a gap always stops.
+// New returns the connector for a Kafka source or a Kafka-backed topic. For a Kafka-backed topic, no record is skipped
+// and a gap always stops the source.
 func New(at source.Place, s *resource.Source, text func(resource.Text) (string, error)) (*Origin, error) {
 	of := s.Kafka
 	if at.Truth != nil {
@@ -55,7 +56,7 @@ func New(at source.Place, s *resource.Source, text func(resource.Text) (string, 
 	}
 	o := &Origin{
 		cluster: cluster, topic: of.Topic, into: s.Topic, from: from, onGap: of.OnGap, truth: at.Truth != nil,
-		// The cursor is in the same commit.
+		// Leave room for the checkpoint, which is in the same commit.
 		events: at.Limits.CommitEvents - 1, bytes: at.Limits.CommitBytes / 4 * 3, lookEvery: lookEvery, found: map[int32]hole{},
 	}
 	if !o.truth && at.Cluster != "" {
@@ -64,7 +65,7 @@ func New(at source.Place, s *resource.Source, text func(resource.Text) (string, 
 	return o, nil
 }
 
-// Open implements source.Origin.
+// Open implements source.Connector.
 func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err != nil {
@@ -84,5 +85,5 @@ func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 
 func (o *Origin) brokers(client *kgo.Client) brokers { return brokers{kadm.NewClient(client), o.topic} }
 
-// Remove implements source.Origin. Nothing was made in Kafka.
+// Remove implements source.Connector. The source creates nothing in Kafka.
 func (o *Origin) Remove(context.Context, source.Cursor) error { return nil }

@@ -14,30 +14,30 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// position is what the cursor says.
+// position is the checkpoint of a Kafka source. It is stored in the log as JSON.
 type position struct {
-	// Topic is the topic's id in Kafka; empty: the brokers have none.
+	// Topic is the Kafka topic ID, or empty if the brokers have no topic IDs.
 	Topic string `json:"topic,omitempty"`
-	// Parts are the partitions' places.
+	// Parts holds the position in each partition.
 	Parts map[int32]*place `json:"parts,omitempty"`
-	// LeftOut counts the records that have been in the source's own topic.
+	// LeftOut counts the records that were skipped because they originated in the target topic.
 	LeftOut uint64 `json:"left_out,omitempty"`
-	// Resume is how a person has the source go on after a gap.
+	// Resume is the recovery mode that an operator requested after a gap.
 	Resume string `json:"resume,omitempty"`
 }
 
-// place is where a partition is read on.
+// partitionPos is the read position in one partition.
 type place struct {
-	// Next is the offset that comes next.
+	// Next is the next offset to read.
 	Next int64 `json:"next"`
-	// Last is the offset of the newest record that was read, Epoch that of the leader who wrote it, and Sum its checksum. Without one, Last is
-	// −1.
+	// Last is the offset of the last record read, or -1 if there is none. Epoch is that record's leader epoch, and Sum
+	// is its checksum.
 	Last  int64  `json:"last"`
 	Epoch int32  `json:"epoch"`
 	Sum   uint32 `json:"sum"`
 }
 
-// placeAt is a place before which nothing was read.
+// positionAt returns a position at the given offset with no previously read record.
 func placeAt(next int64) *place { return &place{Next: next, Last: -1, Epoch: -1} }
 
 func readPosition(at source.Cursor) (p position, err error) {
@@ -52,10 +52,10 @@ func readPosition(at source.Cursor) (p position, err error) {
 	return p, nil
 }
 
-// begun reports whether the source has been at work.
+// started reports whether the source has a stored position.
 func (p *position) begun() bool { return len(p.Parts) > 0 }
 
-// patch is what has changed since was, as a JSON merge patch.
+// patch returns the changes since was, as a JSON merge patch.
 func (p *position) patch(was *position) json.RawMessage {
 	parts := map[int32]*place{}
 	for n, at := range p.Parts {
@@ -78,11 +78,11 @@ func (p *position) patch(was *position) json.RawMessage {
 	if was.Resume != "" {
 		all["resume"] = nil
 	}
-	text, _ := json.Marshal(all) // of numbers and texts, which it can always write
+	text, _ := json.Marshal(all) // cannot fail: it contains only numbers and strings
 	return text
 }
 
-// clone has places of its own.
+// clone returns a deep copy.
 func (p *position) clone() position {
 	c := *p
 	c.Parts = make(map[int32]*place, len(p.Parts))
@@ -93,20 +93,20 @@ func (p *position) clone() position {
 	return c
 }
 
-// pass notes that a record was read.
+// advance moves the position past a record.
 func (p *place) pass(r *kgo.Record) { p.Next, p.Last, p.Epoch = r.Offset+1, r.Offset, r.LeaderEpoch }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// sumOf is the checksum of what stays of a record for as long as it is there: compaction may write all else anew.
+// sumOf returns the checksum of a record's key and value. Compaction may rewrite its other fields.
 func sumOf(r *kgo.Record) uint32 {
 	return crc32.Update(crc32.Update(0, castagnoli, r.Key), castagnoli, r.Value)
 }
 
-// mostShown is of how many partitions the places are shown.
+// maxShown limits the number of partitions that String lists.
 const mostShown = 16
 
-// String is what `from` takes: partition:offset, with commas between them.
+// String returns comma-separated partition:offset pairs, the format that `from` accepts.
 func (p *position) String() string {
 	all := []string{}
 	for _, n := range slices.Sorted(maps.Keys(p.Parts)) {

@@ -9,20 +9,20 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// state is what a feed says of itself.
+// state is the progress of a feed, shared with Status and Drain.
 type state struct {
 	mu      sync.Mutex
-	at      position // next offsets alone
-	began   int64    // the sum of the offsets at which the feed began
+	at      position // only the next offsets are maintained
+	began   int64    // sum of the offsets at which the feed started
 	spans   map[int32]span
-	given   uint64 // the newest batch that the log is to have
-	logged  uint64 // the newest batch that it has
-	current bool   // it has had everything that there was
-	idles   int    // for how many periods nothing has come
+	given   uint64 // latest batch that must be committed
+	logged  uint64 // latest batch that is committed
+	current bool   // the feed has caught up at least once
+	idles   int    // number of poll intervals without records
 	changed chan struct{}
 }
 
-// wait gives a channel that is closed when the source has come further, or was idle.
+// wait returns a channel that is closed when the feed makes progress or completes an idle interval.
 func (s *state) wait() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -32,7 +32,7 @@ func (s *state) wait() <-chan struct{} {
 	return s.changed
 }
 
-// wake lets go of those who wait. The lock is held.
+// wake releases all waiters. The caller must hold s.mu.
 func (s *state) wake() {
 	if s.changed != nil {
 		close(s.changed)
@@ -40,7 +40,7 @@ func (s *state) wake() {
 	}
 }
 
-// idle says that nothing has come for a period.
+// idle records a poll interval without records.
 func (s *state) idle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -48,7 +48,8 @@ func (s *state) idle() {
 	s.wake()
 }
 
-// progress reports whether something is left in front of the ends, and gives the newest batch that the log is to have.
+// progress reports whether records remain before the given end offsets. It also returns the latest batch that must be
+// committed and the number of idle intervals.
 func (s *state) progress(ends map[int32]kadm.ListedOffset) (left bool, newest uint64, idles int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,28 +67,28 @@ func (s *state) begin(at *position, x *extent) {
 	s.began, _ = s.offsets()
 }
 
-// first is where a partition begins in Kafka.
+// first returns the earliest offset that Kafka has for a partition.
 func (s *state) first(partition int32) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.spans[partition].first
 }
 
-// see takes what there is now.
+// setExtent records the topic's current offsets.
 func (s *state) see(x *extent) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.spans = x.spans
 }
 
-// confirm says which batch the log has.
+// confirm records that a batch is committed.
 func (s *state) confirm(number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.logged = max(s.logged, number)
 }
 
-// pass says how far the source is with a batch. Number 0: the log need not have it.
+// advance records the position after a batch. number is 0 if the batch does not have to be committed.
 func (s *state) pass(at *position, over *passed, number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +103,7 @@ func (s *state) pass(at *position, over *passed, number uint64) {
 	s.wake()
 }
 
-// offsets sums up where the source is, and what there is.
+// offsets returns the sums of the next offsets and of the end offsets over all partitions.
 func (s *state) offsets() (next, end int64) {
 	for n, has := range s.spans {
 		if at := s.at.Parts[n]; at != nil {

@@ -13,15 +13,15 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Facts reads a topic that has the truth of one here. It adds to the source which does so what such a topic needs: that it is there, and keeps
-// everything.
+// Connector reads the Kafka topic behind a Kafka-backed topic. It wraps the Kafka source connector and additionally
+// ensures that the Kafka topic exists and retains all records.
 type Facts struct {
 	source.Origin
 	cluster *kafka.Cluster
 	of      *resource.KafkaTopic
 }
 
-// Read makes it around the source.
+// Read returns a Connector that wraps source.
 func Read(source source.Origin, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Facts, error) {
 	cluster, err := kafka.New(&of.KafkaCluster, text)
 	if err != nil {
@@ -30,8 +30,8 @@ func Read(source source.Origin, of *resource.KafkaTopic, text func(resource.Text
 	return &Facts{source, cluster, of}, nil
 }
 
-// Open implements source.Origin. Before anything was read, the topic is made as it must be; later it only must be so, since one that is made
-// anew would have another truth.
+// Open implements source.Connector. If nothing has been read yet, it creates or configures the Kafka topic. Later it
+// only verifies the configuration, because a recreated topic would have a different history.
 func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	look := f.look
 	if len(at) == 0 {
@@ -50,7 +50,7 @@ func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error)
 	return w, nil
 }
 
-// prepare makes the topic in Kafka, or has it keep everything where only limits are in the way.
+// prepare creates the Kafka topic, or removes its retention limits if they are the only problem.
 func (f *Facts) prepare(ctx context.Context) error {
 	found, err := f.cluster.Topic(ctx, f.of.Topic)
 	if err != nil {
@@ -68,11 +68,11 @@ func (f *Facts) prepare(ctx context.Context) error {
 	return stop(Keeps(f.of.Topic, found))
 }
 
-// look refuses to go on when records are to go from the topic.
+// verify returns a *source.Stop if the topic's configuration allows Kafka to delete records.
 func (f *Facts) look(ctx context.Context) error {
 	found, err := f.cluster.Topic(ctx, f.of.Topic)
 	if err != nil || found == nil {
-		return err // the source says what is missing
+		return err // the wrapped connector reports a missing topic
 	}
 	return stop(Keeps(f.of.Topic, found))
 }
@@ -84,7 +84,7 @@ func stop(err error) error {
 	return &source.Stop{Words: err.Error()}
 }
 
-// Check implements source.Checker. It changes nothing.
+// Check implements source.Checker. It does not modify the Kafka topic.
 func (f *Facts) Check(ctx context.Context) (notes []string, err error) {
 	found, err := f.cluster.Topic(ctx, f.of.Topic)
 	switch {
@@ -110,10 +110,10 @@ func (f *Facts) Check(ctx context.Context) (notes []string, err error) {
 	return notes, nil
 }
 
-// lookAgain is how often a topic is held against what it must be while it is read.
+// verifyInterval is how often the topic's configuration is verified while it is being read.
 const lookAgain = time.Hour
 
-// watched is a feed whose topic must go on to keep everything.
+// monitoredFeed is a feed that periodically verifies the topic's retention and reports blocking transactions.
 type watched struct {
 	source.Feed
 	facts  *Facts
@@ -124,7 +124,8 @@ type watched struct {
 	blocked []string
 }
 
-// watch looks for transactions of others that hold back what is behind them. One that is there twice is no usual one.
+// watch polls for open transactions of other producers, which block all later records. It reports a transaction that is
+// still open in two consecutive polls.
 func (w *watched) watch(ctx context.Context) {
 	defer errs.Contain(ctx)
 	before := map[kafka.Open]bool{}
@@ -137,7 +138,7 @@ func (w *watched) watch(ctx context.Context) {
 		}
 		open, err := w.facts.cluster.Blocked(ctx, w.facts.of.Topic)
 		if err != nil {
-			continue // who reads says so
+			continue // the feed itself reports connection errors
 		}
 		now, blocked := map[kafka.Open]bool{}, []string(nil)
 		for _, o := range open {

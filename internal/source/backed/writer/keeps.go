@@ -7,15 +7,16 @@ import (
 	"github.com/gesta-db/gesta/internal/kafka"
 )
 
-// The settings by which a topic keeps everything.
+// unlimitedRetention holds the settings with which a Kafka topic retains all records.
 var keepsAll = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
 
-// limited reports whether only limits are in the way.
+// limited reports whether retention limits are the topic's only unsuitable settings.
 func limited(t *kafka.Topic) bool {
 	return t.Settings["cleanup.policy"] == "delete" && (t.Settings["retention.ms"] != "-1" || t.Settings["retention.bytes"] != "-1")
 }
 
-// Keeps refuses a topic from which records go: revisions would be others then.
+// CheckRetention returns an error if Kafka may delete records from the topic, which would change the revisions of
+// events.
 func Keeps(name string, t *kafka.Topic) error {
 	if policy := t.Settings["cleanup.policy"]; strings.Contains(policy, "compact") {
 		return errs.New(errs.Conflict, "Kafka topic %s is compacted (cleanup.policy=%s), which would delete events and change revisions; use another topic, or copy this one with a source", name, policy).

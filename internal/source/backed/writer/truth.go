@@ -1,9 +1,11 @@
-// Package writer writes the appends to topics whose truth is in Kafka: each is one record, and the headers say what event it is and what it
-// expected.
+// Package writer connects Kafka-backed topics to Kafka. [Backend] writes each append as one record, whose headers hold
+// the event's attributes and expected revision. [Connector] reads the records back.
 //
-// The right to write is a transactional id. Who takes it aborts what its holder before had begun, and leaves an aborted transaction in every
-// partition as a mark. Partitions are chosen as the topic's other producers choose them, by the number that there was when the id was taken:
-// when there are more, it is taken anew, so that the log has what lies in the old ones before anything is judged.
+// The exclusive right to write is a Kafka transactional ID. Acquiring it aborts the previous holder's open transaction,
+// and the new holder leaves an aborted transaction in every partition as a mark. Keys are assigned to partitions with
+// the same partitioner as the topic's other producers, using the partition count at the time the ID was acquired. If
+// partitions are added, the ID is acquired again, so that the log has all records of the old partitions before any
+// append is validated.
 package writer
 
 import (
@@ -28,15 +30,15 @@ import (
 	"github.com/gesta-db/gesta/internal/source/backed"
 )
 
-// Truth is a topic of Kafka.
+// Backend implements backed.Backend for a Kafka topic.
 type Truth struct {
 	cluster *kafka.Cluster
 	at      backed.Place
 	of      *resource.KafkaTopic
-	by      string // how partitions are chosen; empty: that is not known yet
+	by      string // empty until it has been detected
 }
 
-// New makes it. It does not connect.
+// New returns a Backend. It does not connect to Kafka.
 func New(at backed.Place, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Truth, error) {
 	cluster, err := kafka.New(&of.KafkaCluster, text)
 	if err != nil {
@@ -45,7 +47,7 @@ func New(at backed.Place, of *resource.KafkaTopic, text func(resource.Text) (str
 	return &Truth{cluster: cluster, at: at, of: of, by: of.Partitioner}, nil
 }
 
-// Take implements backed.Truth.
+// Acquire implements backed.Backend.
 func (t *Truth) Take(ctx context.Context) (backed.Writer, []source.Mark, error) {
 	n, err := t.look(ctx)
 	if err != nil {
@@ -76,7 +78,7 @@ func (t *Truth) Take(ctx context.Context) (backed.Writer, []source.Mark, error) 
 	return w, marks, nil
 }
 
-// look counts the partitions of a topic that keeps everything.
+// inspect returns the topic's partition count and verifies that the topic retains all records.
 func (t *Truth) look(ctx context.Context) (int, error) {
 	found, err := t.cluster.Topic(ctx, t.of.Topic)
 	if err != nil {
@@ -88,23 +90,23 @@ func (t *Truth) look(ctx context.Context) (int, error) {
 	return found.Partitions, Keeps(t.of.Topic, found)
 }
 
-// betweenTransactions is how soon the next transaction is tried again that finds the one before still being ended.
+// transactionBackoff is the retry delay for a transaction that starts while the previous one is still completing.
 const betweenTransactions = 2 * time.Millisecond
 
-// lookEvery is how often the topic in Kafka is looked at while it is in use; tests look more often.
+// pollInterval is how often the Kafka topic is inspected while in use. Tests shorten it.
 var lookEvery = 10 * time.Second
 
-// writer has the id.
+// writer is the producer that holds the transactional ID.
 type writer struct {
 	*kafka.Producer
 	of         *Truth
 	partitions int
 	places     kgo.TopicPartitioner
-	changed    atomic.Bool // the topic is not as it was when the id was taken
+	changed    atomic.Bool // the topic has changed since the ID was acquired
 	cancel     context.CancelFunc
 }
 
-// watch looks for more partitions, and for settings by which records would go.
+// watch polls for added partitions and for settings that would let Kafka delete records.
 func (w *writer) watch(ctx context.Context) {
 	defer errs.Contain(ctx)
 	for ticks := time.NewTicker(lookEvery); ; {
@@ -139,7 +141,7 @@ func (w *writer) Write(all []*event.Commit) error {
 	}
 	switch {
 	case err == nil:
-		w.Settled() // what comes meanwhile is in the next transaction
+		w.Settled() // appends that arrive meanwhile join the next transaction
 		return nil
 	case errors.Is(err, kafka.ErrUnknown):
 		return fmt.Errorf("%w: %w", backed.ErrUnknown, err)
@@ -151,7 +153,8 @@ func (w *writer) Write(all []*event.Commit) error {
 	return errs.New(errs.Unavailable, "failed to write the event to Kafka; nothing was written: %w", err)
 }
 
-// brokersTake is a little less than what a topic takes at once by default. That counts after compression, so more is tried until it is refused.
+// defaultBatchLimit is slightly below Kafka's default limit for a record batch. The limit applies after compression, so
+// the writer sends larger batches until one is rejected.
 const brokersTake = 1_000_000
 
 func tooLarge(err error) bool {
@@ -170,7 +173,8 @@ func (w *writer) write(all []*event.Commit) error {
 	return w.Commit(records)
 }
 
-// record makes one of an event. What it expected stands in a header, so that whoever reads the topic can see whether it was overtaken.
+// record converts an event into a record. A header holds the expected revision, so that consumers can detect an
+// interleaved write.
 func (w *writer) record(r *kgo.Record, s *event.Append) error {
 	of := eventwire.Recorded{Topic: w.of.at.Topic, Key: string(s.Key)}
 	if err := eventwire.DecodeEvent(s.Events[0].Bytes, &of.Event); err != nil {
@@ -181,7 +185,7 @@ func (w *writer) record(r *kgo.Record, s *event.Append) error {
 		return err
 	}
 	if r.Topic, r.Value = w.of.of.Topic, of.Data; r.Value == nil && of.Type != event.Tombstone && of.Type != kafka.TombstoneType {
-		r.Value = []byte{} // null is a deletion to others
+		r.Value = []byte{} // other consumers treat a null value as a deletion
 	}
 	r.Headers = append(headers, kgo.RecordHeader{Key: "ce_" + kafka.ExpectsName, Value: []byte(expected(s.Expect))})
 	key, partition := kafka.Bytes(string(s.Key))
@@ -192,8 +196,9 @@ func (w *writer) record(r *kgo.Record, s *event.Append) error {
 	return nil
 }
 
-// headersOf says what event it is, and adds the headers that its metadata asks for. Attributes among these would make another event of it, which
-// nobody would know for the one that was appended.
+// headersOf returns the headers for the event's attributes, plus the headers listed in its metadata. It drops listed
+// headers that are CloudEvents attributes, because they would change the event's identity and the append would not be
+// recognized when it is read back.
 func headersOf(of *eventwire.Recorded) ([]kgo.RecordHeader, error) {
 	if _, taken := of.Metadata[kafka.ExpectsName]; taken {
 		return nil, fmt.Errorf("metadata key %s is reserved; remove it", kafka.ExpectsName)
@@ -207,7 +212,7 @@ func headersOf(of *eventwire.Recorded) ([]kgo.RecordHeader, error) {
 	return append(headers, slices.DeleteFunc(more, func(h kgo.RecordHeader) bool { return kafka.IsAttribute(&h) })...), err
 }
 
-// expected writes a condition.
+// expected formats an expected revision as a header value.
 func expected(e event.Expect) string {
 	switch e.Kind {
 	case event.None:
