@@ -27,7 +27,7 @@ type Address struct {
 	Preferred bool
 }
 
-const usualPort = "3306"
+const defaultPort = "3306"
 
 // parameters lists the supported query parameters of an address.
 var parameters = []string{"ssl-mode", "ssl-ca", "ssl-cert", "ssl-key"}
@@ -46,37 +46,37 @@ func Parse(address string) (*Address, error) {
 	a := &Address{User: u.User.Username(), Host: u.Hostname(), Port: u.Port(), Database: strings.TrimPrefix(u.Path, "/")}
 	a.Password, _ = u.User.Password()
 	if a.Port == "" {
-		a.Port = usualPort
+		a.Port = defaultPort
 	}
-	given, err := url.ParseQuery(u.RawQuery)
+	params, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
 		return nil, errors.New("malformed query parameters")
 	}
-	for name, values := range given {
+	for name, values := range params {
 		if !slices.Contains(parameters, name) || len(values) != 1 {
 			return nil, fmt.Errorf("unknown or repeated parameter %.60q; supported parameters: %s", name, strings.Join(parameters, ", "))
 		}
 	}
-	return a, a.secure(given)
+	return a, a.configureTLS(params)
 }
 
 // configureTLS sets a.TLS from the ssl-* parameters.
-func (a *Address) secure(given url.Values) error {
+func (a *Address) configureTLS(params url.Values) error {
 	config := &tls.Config{ServerName: a.Host, InsecureSkipVerify: true}
-	switch mode := strings.ToUpper(given.Get("ssl-mode")); mode {
+	switch mode := strings.ToUpper(params.Get("ssl-mode")); mode {
 	case "DISABLED":
 		return nil
 	case "", "PREFERRED":
 		a.Preferred = true
 	case "REQUIRED":
 	case "VERIFY_CA":
-		config.VerifyConnection = func(s tls.ConnectionState) error { return signed(&s, config.RootCAs) }
+		config.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(&s, config.RootCAs) }
 	case "VERIFY_IDENTITY":
 		config.InsecureSkipVerify = false
 	default:
 		return fmt.Errorf("invalid ssl-mode %.40q; use DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", mode)
 	}
-	if file := given.Get("ssl-ca"); file != "" {
+	if file := params.Get("ssl-ca"); file != "" {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return fmt.Errorf("cannot read ssl-ca: %w", err)
@@ -85,8 +85,8 @@ func (a *Address) secure(given url.Values) error {
 			return errors.New("ssl-ca contains no PEM certificate")
 		}
 	}
-	if own := given.Get("ssl-cert"); own != "" || given.Get("ssl-key") != "" {
-		pair, err := tls.LoadX509KeyPair(own, given.Get("ssl-key"))
+	if own := params.Get("ssl-cert"); own != "" || params.Get("ssl-key") != "" {
+		pair, err := tls.LoadX509KeyPair(own, params.Get("ssl-key"))
 		if err != nil {
 			return fmt.Errorf("cannot load ssl-cert and ssl-key: %w", err)
 		}
@@ -97,12 +97,12 @@ func (a *Address) secure(given url.Values) error {
 }
 
 // verifyChain verifies the server's certificate chain against roots, without checking the host name.
-func signed(s *tls.ConnectionState, by *x509.CertPool) error {
-	others := x509.NewCertPool()
+func verifyChain(s *tls.ConnectionState, roots *x509.CertPool) error {
+	intermediates := x509.NewCertPool()
 	for _, c := range s.PeerCertificates[1:] {
-		others.AddCert(c)
+		intermediates.AddCert(c)
 	}
-	_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: by, Intermediates: others})
+	_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
 	return err
 }
 

@@ -5,4 +5,4 @@ package mysql
 import "syscall"
 
 // setUserTimeout does nothing on this platform, where only keepalive probes detect a dead peer.
-func limitSilence(_, _ string, _ syscall.RawConn) error { return nil }
+func setUserTimeout(_, _ string, _ syscall.RawConn) error { return nil }

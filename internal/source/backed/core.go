@@ -15,30 +15,30 @@ import (
 // Core is the deterministic state machine that writes one Kafka-backed topic during one leader term. Next returns the
 // actions to perform, and the other methods report their results.
 type Core struct {
-	lanes map[string]*lane   // streams with pending appends, by key
-	under map[string]*Append // appends being validated, written or awaited, by event identity
-	all   int                // number of appends whose caller is still waiting
-	bytes int64              // total size of all appends
-	most  int64
+	lanes    map[string]*lane   // streams with pending appends, by key
+	inFlight map[string]*Append // appends being validated, written or awaited, by event identity
+	callers  int                // number of appends whose caller is still waiting
+	bytes    int64              // total size of all appends
+	limit    int64
 
-	judge []*Append
-	note  []*Append
-	ready []*Append // validated appends, in the order in which they will be written
-	batch []*Append // appends in the current transaction
-	began time.Time // start time of the current transaction
+	toValidate []*Append
+	toNote     []*Append
+	ready      []*Append // validated appends, in the order in which they will be written
+	batch      []*Append // appends in the current transaction
+	began      time.Time // start time of the current transaction
 	// Callers usually append again as soon as they get a response. The next transaction therefore lingers briefly until
 	// it has as many appends as the last one.
-	last   int
-	gather time.Time
+	last        int
+	lingerUntil time.Time
 
-	phase   phase
-	ticket  uint64 // incremented on each attempt to acquire the writer
-	awaited []source.Mark
-	passed  map[source.Mark]int16 // latest epoch read back per partition and producer since the attempt began
-	again   time.Time
-	wait    time.Duration
-	trouble error // latest error that blocks writing, or nil
-	stopped error // why appends are rejected, or nil
+	phase    phase
+	ticket   uint64 // incremented on each attempt to acquire the writer
+	awaited  []source.Mark
+	passed   map[source.Mark]int16 // latest epoch read back per partition and producer since the attempt began
+	retryAt  time.Time
+	wait     time.Duration
+	writeErr error // latest error that blocks writing, or nil
+	stopped  error // why appends are rejected, or nil
 
 	expiry time.Time // earliest caller deadline, or zero if there is none
 	done   []*event.Call
@@ -47,10 +47,10 @@ type Core struct {
 type phase uint8
 
 const (
-	idle    phase = iota // this node does not hold the writer
-	taking               // the writer is being acquired
-	marked               // the log does not yet have all records of earlier writers
-	working              // appends are being validated and written
+	idle       phase = iota // this node does not hold the writer
+	acquiring               // the writer is being acquired
+	catchingUp              // the log does not yet have all records of earlier writers
+	active                  // appends are being validated and written
 )
 
 // state is the stage that an append has reached.
@@ -58,7 +58,7 @@ type state uint8
 
 const (
 	queued state = iota
-	judging
+	validating
 	noting // the append's reply and snapshots are being stored in the log
 	accepted
 	written // sent to Kafka, or being sent, and not yet read back
@@ -71,21 +71,21 @@ type Append struct {
 	// Commit contains exactly one event.
 	Commit *event.Commit
 
-	lane   *lane
-	name   string // identity of the event; see eventIdentity
-	free   bool   // has no precondition, so it may be pipelined with others of its stream
-	alone  bool   // must be written in a transaction of its own
-	unsure bool   // may have been written by an earlier writer
-	came   bool   // has been read back into the log
-	state  state
+	lane          *lane
+	identity      string // identity of the event; see eventIdentity
+	unconditional bool   // has no precondition, so it may be pipelined with others of its stream
+	isolated      bool   // must be written in a transaction of its own
+	maybeWritten  bool   // may have been written by an earlier writer
+	readBack      bool   // has been read back into the log
+	state         state
 }
 
 // lane is the ordered queue of appends to one stream. The first busy entries are in flight.
 type lane struct {
-	key  string
-	all  []*Append
-	busy int
-	free bool // all appends in flight are unconditional
+	key           string
+	appends       []*Append
+	busy          int
+	unconditional bool // all appends in flight are unconditional
 }
 
 // Actions lists the operations that the caller of Next must perform.
@@ -110,47 +110,47 @@ type Do struct {
 const (
 	firstWait, maxWait = 50 * time.Millisecond, 10 * time.Second
 	// maxRecords and maxBytes limit the size of a transaction, because other appends wait for it.
-	mostRecords, mostBytes = 4096, 4 << 20
+	maxRecords, maxBytes = 4096, 4 << 20
 	// maxLinger limits how long a transaction waits for more appends.
-	mostGather = 10 * time.Millisecond
+	maxLinger = 10 * time.Millisecond
 )
 
 // ErrUnknown indicates that a transaction may or may not have been committed.
 var ErrUnknown = errors.New("transaction outcome is unknown")
 
 // NewCore returns an idle Core that queues at most limit bytes of appends.
-func NewCore(most int64) *Core {
-	return &Core{lanes: map[string]*lane{}, under: map[string]*Append{}, passed: map[source.Mark]int16{}, most: most}
+func NewCore(limit int64) *Core {
+	return &Core{lanes: map[string]*lane{}, inFlight: map[string]*Append{}, passed: map[source.Mark]int16{}, limit: limit}
 }
 
 // Add queues an append. If the topic cannot accept it, the call completes immediately with an error.
 func (c *Core) Add(call *event.Call) {
 	err := Check(call.Commit)
-	if c.bytes+int64(call.Commit.Bytes) > c.most && err == nil {
-		err = errs.New(errs.Busy, "%d MiB of appends are queued for topic %s; nothing was written: retry later", c.most>>20, call.Commit.Streams[0].Topic)
+	if c.bytes+int64(call.Commit.Bytes) > c.limit && err == nil {
+		err = errs.New(errs.Busy, "%d MiB of appends are queued for topic %s; nothing was written: retry later", c.limit>>20, call.Commit.Streams[0].Topic)
 	}
 	if err == nil && c.stopped != nil {
 		err = c.refusal()
 	}
 	if err != nil {
-		c.answer(call, err)
+		c.respond(call, err)
 		return
 	}
 	s := &call.Commit.Streams[0]
 	e := &s.Events[0]
-	a := &Append{Call: call, Commit: call.Commit, name: nameOf(s.Key, e.Bytes, e.ID), free: s.Expect.Kind == event.Any && string(e.Type) != event.Tombstone && !call.Commit.LeavesBeside()}
+	a := &Append{Call: call, Commit: call.Commit, identity: eventIdentity(s.Key, e.Bytes, e.ID), unconditional: s.Expect.Kind == event.Any && string(e.Type) != event.Tombstone && !call.Commit.LeavesBeside()}
 	l := c.lanes[string(s.Key)]
 	if l == nil {
-		l = &lane{key: string(s.Key), free: true}
+		l = &lane{key: string(s.Key), unconditional: true}
 		c.lanes[l.key] = l
 	}
-	a.lane, l.all = l, append(l.all, a)
-	c.all++
+	a.lane, l.appends = l, append(l.appends, a)
+	c.callers++
 	c.bytes += int64(call.Commit.Bytes)
 	if d := call.Deadline; !d.IsZero() && (c.expiry.IsZero() || d.Before(c.expiry)) {
 		c.expiry = d
 	}
-	if c.phase == working {
+	if c.phase == active {
 		c.advance(l)
 	}
 }
@@ -162,8 +162,8 @@ func (c *Core) Stop(why error) {
 		return
 	}
 	for _, l := range c.ordered() {
-		for _, a := range slices.Clone(l.all) {
-			if a.Call != nil && a.state != written && !a.unsure && !a.came {
+		for _, a := range slices.Clone(l.appends) {
+			if a.Call != nil && a.state != written && !a.maybeWritten && !a.readBack {
 				c.drop(a)
 				c.finish(a, event.Outcome{}, c.refusal())
 			}
@@ -191,22 +191,22 @@ func Check(c *event.Commit) error {
 }
 
 // eventIdentity returns a string that identifies an event by its stream key, source and ID.
-func nameOf(key, e, id []byte) string {
+func eventIdentity(key, e, id []byte) string {
 	return string(key) + "\x00" + string(event.SourceOf(e)) + "\x00" + string(id)
 }
 
 // advance queues for validation the appends of a stream that do not have to wait for an earlier one.
 func (c *Core) advance(l *lane) {
-	for l.busy < len(l.all) {
-		a := l.all[l.busy]
-		if l.busy > 0 && !(l.free && a.free) || c.under[a.name] != nil {
+	for l.busy < len(l.appends) {
+		a := l.appends[l.busy]
+		if l.busy > 0 && !(l.unconditional && a.unconditional) || c.inFlight[a.identity] != nil {
 			return
 		}
-		a.state = judging
-		c.under[a.name] = a
-		c.judge = append(c.judge, a)
+		a.state = validating
+		c.inFlight[a.identity] = a
+		c.toValidate = append(c.toValidate, a)
 		l.busy++
-		l.free = a.free
+		l.unconditional = a.unconditional
 	}
 }
 
@@ -214,17 +214,17 @@ func (c *Core) advance(l *lane) {
 func (c *Core) Next(now time.Time) (do Do) {
 	c.expire(now)
 	switch {
-	case c.phase == idle && c.all > 0 && !now.Before(c.again):
+	case c.phase == idle && c.callers > 0 && !now.Before(c.retryAt):
 		c.ticket++
-		c.phase, do.Take = taking, c.ticket
+		c.phase, do.Take = acquiring, c.ticket
 		clear(c.passed)
-	case c.phase == idle && c.all > 0:
-		do.Wake = c.again
-	case c.phase == working:
-		do.Judge, do.Ticket, c.judge = c.judge, c.ticket, nil
-		do.Note, c.note = c.note, nil
-		if do.Write = c.next(now); do.Write == nil && len(c.batch) == 0 && len(c.ready) > 0 {
-			do.Wake = c.gather
+	case c.phase == idle && c.callers > 0:
+		do.Wake = c.retryAt
+	case c.phase == active:
+		do.Judge, do.Ticket, c.toValidate = c.toValidate, c.ticket, nil
+		do.Note, c.toNote = c.toNote, nil
+		if do.Write = c.nextTransaction(now); do.Write == nil && len(c.batch) == 0 && len(c.ready) > 0 {
+			do.Wake = c.lingerUntil
 		}
 	}
 	if !c.expiry.IsZero() && (do.Wake.IsZero() || c.expiry.Before(do.Wake)) {
@@ -235,16 +235,16 @@ func (c *Core) Next(now time.Time) (do Do) {
 }
 
 // nextTransaction returns the appends of the next transaction, or nil if one is in flight or more appends are expected.
-func (c *Core) next(now time.Time) []*Append {
-	if len(c.batch) > 0 || len(c.ready) == 0 || len(c.ready) < c.last && now.Before(c.gather) {
+func (c *Core) nextTransaction(now time.Time) []*Append {
+	if len(c.batch) > 0 || len(c.ready) == 0 || len(c.ready) < c.last && now.Before(c.lingerUntil) {
 		return nil
 	}
 	n, size := 0, 0
-	for n < len(c.ready) && n < mostRecords && size < mostBytes && (n == 0 || !c.ready[n].alone) {
+	for n < len(c.ready) && n < maxRecords && size < maxBytes && (n == 0 || !c.ready[n].isolated) {
 		a := c.ready[n]
 		size += a.Commit.Bytes
 		a.state = written
-		if n++; a.alone {
+		if n++; a.isolated {
 			break
 		}
 	}
@@ -254,40 +254,40 @@ func (c *Core) next(now time.Time) []*Append {
 
 // Acquired reports the result of acquiring the writer: one mark per partition, or an error.
 func (c *Core) Took(now time.Time, ticket uint64, marks []source.Mark, err error) {
-	if ticket != c.ticket || c.phase != taking {
+	if ticket != c.ticket || c.phase != acquiring {
 		return
 	}
 	if err != nil {
 		c.phase = idle
-		c.rest(now, err)
+		c.backOff(now, err)
 		return
 	}
-	c.phase, c.awaited = marked, marks
-	c.begin()
+	c.phase, c.awaited = catchingUp, marks
+	c.startIfCaughtUp()
 }
 
 // backOff records an error and delays the next attempt to acquire the writer.
-func (c *Core) rest(now time.Time, why error) {
-	c.trouble = why
+func (c *Core) backOff(now time.Time, why error) {
+	c.writeErr = why
 	c.wait = min(max(2*c.wait, firstWait), maxWait)
-	c.again = now.Add(c.wait)
+	c.retryAt = now.Add(c.wait)
 }
 
 // Passed reports that the log has all records before the given marks, which may also come from other producers.
 func (c *Core) Passed(marks []source.Mark) {
-	if c.phase != taking && c.phase != marked {
+	if c.phase != acquiring && c.phase != catchingUp {
 		return
 	}
 	for _, m := range marks {
 		by := source.Mark{Part: m.Part, Writer: m.Writer}
 		c.passed[by] = max(c.passed[by], m.Epoch)
 	}
-	c.begin()
+	c.startIfCaughtUp()
 }
 
 // startIfCaughtUp starts validating the queued appends once the log has all records of earlier writers.
-func (c *Core) begin() {
-	if c.phase != marked {
+func (c *Core) startIfCaughtUp() {
+	if c.phase != catchingUp {
 		return
 	}
 	for _, m := range c.awaited {
@@ -295,10 +295,10 @@ func (c *Core) begin() {
 			return
 		}
 	}
-	c.phase, c.trouble, c.awaited = working, nil, nil
+	c.phase, c.writeErr, c.awaited = active, nil, nil
 	for _, l := range c.ordered() {
-		for _, a := range slices.Clone(l.all) {
-			if a.unsure = false; a.Call == nil { // it was not written, and its caller is gone
+		for _, a := range slices.Clone(l.appends) {
+			if a.maybeWritten = false; a.Call == nil { // it was not written, and its caller is gone
 				c.remove(a)
 			}
 		}
@@ -308,14 +308,14 @@ func (c *Core) begin() {
 
 // abandonWriter discards the current writer. Appends in flight may or may not have been written; the next writer finds
 // out by catching up.
-func (c *Core) giveUp(now time.Time, why error) {
-	c.phase, c.judge, c.note, c.ready, c.batch = idle, nil, nil, nil, nil
-	c.rest(now, why)
-	clear(c.under)
+func (c *Core) abandonWriter(now time.Time, why error) {
+	c.phase, c.toValidate, c.toNote, c.ready, c.batch = idle, nil, nil, nil, nil
+	c.backOff(now, why)
+	clear(c.inFlight)
 	for _, l := range c.lanes {
-		l.busy, l.free = 0, true
-		for _, a := range l.all {
-			a.unsure = a.unsure || a.state == written
+		l.busy, l.unconditional = 0, true
+		for _, a := range l.appends {
+			a.maybeWritten = a.maybeWritten || a.state == written
 			a.state = queued
 		}
 	}
@@ -324,22 +324,22 @@ func (c *Core) giveUp(now time.Time, why error) {
 // Validated reports the log's verdict on an append: an outcome if the log already has it, an error if the log rejects
 // it, or neither if the log would accept it. Verdicts from before the writer was last acquired are ignored.
 func (c *Core) Judged(ticket uint64, a *Append, o event.Outcome, err error) {
-	if a.state != judging || ticket != c.ticket || c.phase != working {
+	if a.state != validating || ticket != c.ticket || c.phase != active {
 		return
 	}
 	switch {
-	case err != nil && a.came, o.Streams == nil && a.came:
+	case err != nil && a.readBack, o.Streams == nil && a.readBack:
 		a.state = written // validated again on the next relevant event
 	case err != nil:
 		c.finish(a, event.Outcome{}, err)
 	case o.Streams != nil:
-		o.Repeated = !a.came
+		o.Repeated = !a.readBack
 		c.finish(a, o, nil)
 	case a.Call == nil:
 		c.remove(a)
 	case a.Commit.LeavesBeside():
 		a.state = noting
-		c.note = append(c.note, a)
+		c.toNote = append(c.toNote, a)
 	default:
 		a.state = accepted
 		c.ready = append(c.ready, a)
@@ -349,7 +349,7 @@ func (c *Core) Judged(ticket uint64, a *Append, o event.Outcome, err error) {
 // Noted reports the result of storing an append's reply and snapshots in the log.
 func (c *Core) Noted(ticket uint64, a *Append, err error) {
 	switch {
-	case a.state != noting || ticket != c.ticket || c.phase != working:
+	case a.state != noting || ticket != c.ticket || c.phase != active:
 	case err != nil:
 		c.finish(a, event.Outcome{}, errs.New(errs.Unavailable, "failed to store the command's reply and snapshots; the event was not written: %w", err))
 	case a.Call == nil:
@@ -367,15 +367,15 @@ func (c *Core) Wrote(now time.Time, err error, over bool) {
 	switch {
 	case err == nil && !over:
 		c.wait = 0
-		c.gather = now.Add(min(now.Sub(c.began), mostGather))
+		c.lingerUntil = now.Add(min(now.Sub(c.began), maxLinger))
 	case over || errors.Is(err, ErrUnknown):
-		c.giveUp(now, err)
+		c.abandonWriter(now, err)
 	case len(batch) == 1:
 		c.finish(batch[0], event.Outcome{}, err)
 	default: // retry each append separately to find the one that failed
 		batch = slices.DeleteFunc(batch, func(a *Append) bool { return a.state != written })
 		for _, a := range batch {
-			a.alone, a.state = true, accepted
+			a.isolated, a.state = true, accepted
 		}
 		c.ready = append(batch, c.ready...)
 	}
@@ -384,16 +384,16 @@ func (c *Core) Wrote(now time.Time, err error, over bool) {
 // ReadBack reports that an event is in the log. If the outcome is empty, the append is validated again to find its
 // revision.
 func (c *Core) Came(key, e, id []byte, o event.Outcome) {
-	a := c.awaits(key, e, id)
+	a := c.findWritten(key, e, id)
 	switch {
 	case a == nil:
 	case o.Streams != nil:
 		c.finish(a, o, nil)
 	case a.state == written:
-		a.state, a.came = judging, true
-		c.judge = append(c.judge, a)
+		a.state, a.readBack = validating, true
+		c.toValidate = append(c.toValidate, a)
 	default: // it is validated again once the writer has been reacquired
-		a.came = true
+		a.readBack = true
 	}
 }
 
@@ -401,17 +401,17 @@ func (c *Core) Came(key, e, id []byte, o event.Outcome) {
 func (c *Core) Awaits(key []byte) bool { return c.lanes[string(key)] != nil }
 
 // findWritten returns the append of an event if it was or may have been written, and nil otherwise.
-func (c *Core) awaits(key, e, id []byte) *Append {
+func (c *Core) findWritten(key, e, id []byte) *Append {
 	l := c.lanes[string(key)]
 	if l == nil {
 		return nil // the usual case for records of other producers
 	}
-	name := nameOf(key, e, id)
-	if a := c.under[name]; a != nil && (a.state == written || a.came) {
+	name := eventIdentity(key, e, id)
+	if a := c.inFlight[name]; a != nil && (a.state == written || a.readBack) {
 		return a
 	}
-	for _, a := range l.all {
-		if a.unsure && a.name == name {
+	for _, a := range l.appends {
+		if a.maybeWritten && a.identity == name {
 			return a
 		}
 	}
@@ -425,17 +425,17 @@ func (c *Core) finish(a *Append, o event.Outcome, err error) {
 			o.Overtaken = !a.Commit.Streams[0].Expect.Met(o.Streams[0].FirstRevision - 1)
 			call.Outcome = o
 		}
-		c.answer(call, err)
-		c.all--
+		c.respond(call, err)
+		c.callers--
 	}
 	a.Call = nil
 	c.remove(a)
-	if c.phase == working {
+	if c.phase == active {
 		c.advance(a.lane)
 	}
 }
 
-func (c *Core) answer(call *event.Call, err error) {
+func (c *Core) respond(call *event.Call, err error) {
 	call.Err = err
 	c.done = append(c.done, call)
 }
@@ -448,23 +448,23 @@ func (c *Core) ordered() []*lane {
 // remove deletes an append from its lane.
 func (c *Core) remove(a *Append) {
 	l := a.lane
-	i := slices.Index(l.all, a)
+	i := slices.Index(l.appends, a)
 	if i < 0 {
 		return
 	}
 	if i < l.busy {
 		l.busy--
 	}
-	l.all = slices.Delete(l.all, i, i+1)
+	l.appends = slices.Delete(l.appends, i, i+1)
 	c.bytes -= int64(a.Commit.Bytes)
 	a.state = queued
-	if c.under[a.name] == a {
-		delete(c.under, a.name)
+	if c.inFlight[a.identity] == a {
+		delete(c.inFlight, a.identity)
 	}
 	if l.busy == 0 {
-		l.free = true
+		l.unconditional = true
 	}
-	if len(l.all) == 0 {
+	if len(l.appends) == 0 {
 		delete(c.lanes, l.key)
 	}
 }
@@ -476,7 +476,7 @@ func (c *Core) expire(now time.Time) {
 	}
 	c.expiry = time.Time{}
 	for _, l := range c.ordered() {
-		for _, a := range slices.Clone(l.all) {
+		for _, a := range slices.Clone(l.appends) {
 			if a.Call == nil || a.Call.Deadline.IsZero() {
 				continue
 			}
@@ -486,21 +486,21 @@ func (c *Core) expire(now time.Time) {
 				}
 				continue
 			}
-			c.late(a)
+			c.timeOut(a)
 		}
 	}
 }
 
 // timeOut fails the call of an append. An append that may have been written stays in flight.
-func (c *Core) late(a *Append) {
-	if a.state != written && !a.unsure && !a.came {
+func (c *Core) timeOut(a *Append) {
+	if a.state != written && !a.maybeWritten && !a.readBack {
 		c.drop(a)
-		c.finish(a, event.Outcome{}, c.notYet())
+		c.finish(a, event.Outcome{}, c.timeoutError())
 		return
 	}
-	c.answer(a.Call, errs.New(errs.UnknownOutcome, "deadline exceeded before the append was read back from Kafka; it may have been written: retry with the same id"))
+	c.respond(a.Call, errs.New(errs.UnknownOutcome, "deadline exceeded before the append was read back from Kafka; it may have been written: retry with the same id"))
 	a.Call = nil
-	c.all--
+	c.callers--
 }
 
 // drop removes a validated append from the ready queue.
@@ -510,12 +510,12 @@ func (c *Core) drop(a *Append) {
 	}
 }
 
-func (c *Core) notYet() error {
-	if c.phase == marked {
+func (c *Core) timeoutError() error {
+	if c.phase == catchingUp {
 		return errs.New(errs.Unavailable, "the topic is still catching up with Kafka and does not accept appends yet; nothing was written: see the progress with `gesta topics describe`")
 	}
-	if c.trouble != nil {
-		return errs.New(errs.Unavailable, "deadline exceeded before the append was sent to Kafka; nothing was written: %w", c.trouble)
+	if c.writeErr != nil {
+		return errs.New(errs.Unavailable, "deadline exceeded before the append was sent to Kafka; nothing was written: %w", c.writeErr)
 	}
 	return errs.New(errs.Busy, "deadline exceeded before the append was sent to Kafka; nothing was written: retry later")
 }
@@ -523,17 +523,17 @@ func (c *Core) notYet() error {
 // End fails all pending calls and resets the core. It is called when the node loses leadership or shuts down.
 func (c *Core) End() []*event.Call {
 	for _, l := range c.ordered() {
-		for _, a := range l.all {
+		for _, a := range l.appends {
 			switch {
 			case a.Call == nil:
-			case a.state == written || a.unsure || a.came:
-				c.answer(a.Call, errs.New(errs.UnknownOutcome, "the leader changed before the append was read back from Kafka; it may have been written: retry with the same id"))
+			case a.state == written || a.maybeWritten || a.readBack:
+				c.respond(a.Call, errs.New(errs.UnknownOutcome, "the leader changed before the append was read back from Kafka; it may have been written: retry with the same id"))
 			default:
-				c.answer(a.Call, errs.New(errs.NoLeader, "the leader changed during the append; nothing was written: retry"))
+				c.respond(a.Call, errs.New(errs.NoLeader, "the leader changed during the append; nothing was written: retry"))
 			}
 		}
 	}
 	done := c.done
-	*c = *NewCore(c.most)
+	*c = *NewCore(c.limit)
 	return done
 }

@@ -201,7 +201,7 @@ func TestDeadlines(t *testing.T) {
 	do := r.next()
 	r.c.Took(r.now, do.Take, nil, errors.New("no broker"))
 	r.now = a.Deadline
-	if r.next(); errs.CodeOf(a.Err) != errs.Unavailable || !errors.Is(a.Err, r.c.trouble) {
+	if r.next(); errs.CodeOf(a.Err) != errs.Unavailable || !errors.Is(a.Err, r.c.writeErr) {
 		t.Errorf("%v", a.Err)
 	}
 	late := r.add("1", "late", none)
@@ -211,7 +211,7 @@ func TestDeadlines(t *testing.T) {
 	if r.next(); errs.CodeOf(late.Err) != errs.Unavailable || !strings.Contains(late.Err.Error(), "still catching up") {
 		t.Errorf("%v", late.Err)
 	}
-	r.c.giveUp(r.now, nil)
+	r.c.abandonWriter(r.now, nil)
 	b, c := r.add("1", "b", none), r.add("1", "b", none)
 	b.Deadline, c.Deadline = r.now.Add(time.Hour), r.now.Add(time.Hour)
 	do = r.accept(r.take())
@@ -267,7 +267,7 @@ func TestGathers(t *testing.T) {
 		r.came(a, 1)
 	}
 	r.add("3", "c", none)
-	if do = r.accept(r.next()); len(do.Write) > 0 || !do.Wake.Equal(r.now.Add(mostGather)) {
+	if do = r.accept(r.next()); len(do.Write) > 0 || !do.Wake.Equal(r.now.Add(maxLinger)) {
 		t.Fatalf("it does not wait: %+v", do)
 	}
 	r.add("4", "d", none)
@@ -278,7 +278,7 @@ func TestGathers(t *testing.T) {
 	r.c.Wrote(r.now, nil, false)
 	r.add("5", "e", none)
 	r.accept(r.next())
-	r.now = r.now.Add(mostGather)
+	r.now = r.now.Add(maxLinger)
 	if do = r.next(); names(do.Write) != "e" {
 		t.Errorf("it waits for too long: %+v", do)
 	}

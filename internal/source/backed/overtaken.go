@@ -12,7 +12,7 @@ import (
 // streamReader reads a shard's streams, to look up appends whose IDs have left the deduplication window. An append at
 // its expected revision can always be found by that revision. An overtaken append cannot, so its outcome is stored in
 // the log.
-type memory interface {
+type streamReader interface {
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
 	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
 }
@@ -20,24 +20,24 @@ type memory interface {
 // overtaken stores and looks up the outcomes of appends that ended up at a different revision than expected, because
 // another producer's write was interleaved.
 type overtaken struct {
-	log    Log
-	memory memory // nil if the log cannot be read, as in simulations
-	asked  bool   // whether the log has been checked for stored outcomes
-	some   bool
+	log     Log
+	reader  streamReader // nil if the log cannot be read, as in simulations
+	checked bool         // whether the log has been checked for stored outcomes
+	exist   bool
 }
 
 func newOvertaken(log Log) overtaken {
-	m, _ := log.(memory)
-	return overtaken{log: log, memory: m}
+	m, _ := log.(streamReader)
+	return overtaken{log: log, reader: m}
 }
 
 // complete finishes a call. If the append was overtaken, it first stores the outcome in the log.
-func (o *overtaken) keep(c *event.Call) {
-	if o.memory == nil || !c.Outcome.Overtaken || c.Outcome.Repeated || c.Err != nil {
+func (o *overtaken) complete(c *event.Call) {
+	if o.reader == nil || !c.Outcome.Overtaken || c.Outcome.Repeated || c.Err != nil {
 		c.Done(c)
 		return
 	}
-	o.asked, o.some = true, true
+	o.checked, o.exist = true, true
 	note := event.NewOvertaking(rand.Text(), &c.Commit.Streams[0], &c.Outcome)
 	o.log.Submit([]*event.Call{{Commit: note, Done: func(n *event.Call) {
 		if n.Err != nil {
@@ -49,30 +49,30 @@ func (o *overtaken) keep(c *event.Call) {
 }
 
 // lookUp replaces a validation result with the stored outcome if the append is a retry of an overtaken one.
-func (o *overtaken) recall(ctx context.Context, c *event.Call) {
-	if o.memory == nil || c.Outcome.Streams != nil || c.Err != nil && errs.CodeOf(c.Err) != errs.Conflict {
+func (o *overtaken) lookUp(ctx context.Context, c *event.Call) {
+	if o.reader == nil || c.Outcome.Streams != nil || c.Err != nil && errs.CodeOf(c.Err) != errs.Conflict {
 		return
 	}
 	s := &c.Commit.Streams[0]
-	if !o.asked {
-		all, _, err := o.memory.Streams([]byte(event.Overtakings), []byte(event.OvertakingsOf(s.Topic)), nil, false, 1)
+	if !o.checked {
+		all, _, err := o.reader.Streams([]byte(event.Overtakings), []byte(event.OvertakingsOf(s.Topic)), nil, false, 1)
 		if err != nil {
 			c.Err = err
 			return
 		}
-		o.asked, o.some = true, len(all) > 0
+		o.checked, o.exist = true, len(all) > 0
 	}
-	if !o.some {
+	if !o.exist {
 		return // the common case
 	}
 	spec := event.LoadSpec{Topic: []byte(event.Overtakings), Key: []byte(event.OvertakingKey(s)), After: math.MaxInt64, Bytes: 1}
-	l, err := o.memory.Load(ctx, spec)
+	l, err := o.reader.Load(ctx, spec)
 	if err == nil && l.Head.Revision == 0 {
 		return
 	}
 	if err == nil {
 		spec.After = l.Head.Revision - 1
-		l, err = o.memory.Load(ctx, spec)
+		l, err = o.reader.Load(ctx, spec)
 	}
 	if err == nil && len(l.Events) > 0 {
 		c.Outcome, err = event.ReadOvertaking(l.Events[0])

@@ -50,18 +50,18 @@ func TestOvertakenForEver(t *testing.T) {
 	first.Outcome.Overtaken, first.Outcome.Position = true, position.Position{Shard: 1, History: 2, Offset: 3}
 	log.fail = errors.New("no leader")
 	lost := *first
-	if o.keep(&lost); errs.CodeOf(lost.Err) != errs.UnknownOutcome || lost.Outcome.Streams != nil {
+	if o.complete(&lost); errs.CodeOf(lost.Err) != errs.UnknownOutcome || lost.Outcome.Streams != nil {
 		t.Errorf("%+v, %v", lost.Outcome, lost.Err)
 	}
 	log.fail = nil
-	o.keep(first)
+	o.complete(first)
 	o = newOvertaken(log)
 	again := &event.Call{Commit: appendOf("1", "a", none), Err: errs.New(errs.Conflict, "it is at 9")}
-	if o.recall(t.Context(), again); again.Err != nil || again.Outcome.Streams[0].FirstRevision != 7 || again.Outcome.Position != first.Outcome.Position {
+	if o.lookUp(t.Context(), again); again.Err != nil || again.Outcome.Streams[0].FirstRevision != 7 || again.Outcome.Position != first.Outcome.Position {
 		t.Errorf("%+v, %v", again.Outcome, again.Err)
 	}
 	other := &event.Call{Commit: appendOf("1", "b", none), Err: errs.New(errs.Conflict, "it is at 9")}
-	if o.recall(t.Context(), other); errs.CodeOf(other.Err) != errs.Conflict {
+	if o.lookUp(t.Context(), other); errs.CodeOf(other.Err) != errs.Conflict {
 		t.Errorf("another append: %v", other.Err)
 	}
 }

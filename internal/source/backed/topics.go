@@ -28,17 +28,17 @@ type Options struct {
 
 // Topics handles appends to the Kafka-backed topics on the shards that this node leads.
 type Topics struct {
-	o     Options
-	mu    sync.Mutex
-	doors map[string]*door
+	o       Options
+	mu      sync.Mutex
+	inboxes map[string]*inbox
 }
 
 // inbox receives the appends to one topic. It outlives the topic's workers.
-type door struct {
+type inbox struct {
 	mu      sync.Mutex
 	worker  *worker // nil if no worker is running
 	waiting []*event.Call
-	late    *time.Timer
+	timer   *time.Timer
 	stopped error // why ingestion has stopped, or nil
 
 	supervisor atomic.Pointer[errs.Supervisor] // nil if the topic is not led here
@@ -46,13 +46,13 @@ type door struct {
 
 // workerTimeout is how long an append waits for a worker. A new leader starts its workers shortly after it begins to
 // serve.
-const mayWait = time.Second
+const workerTimeout = time.Second
 
 // maxWaiting limits the number of appends that wait for a worker.
-const mostWaiting = 4096
+const maxWaiting = 4096
 
 // New returns a Topics. No worker runs until Lead is called.
-func New(o Options) *Topics { return &Topics{o: o, doors: map[string]*door{}} }
+func New(o Options) *Topics { return &Topics{o: o, inboxes: map[string]*inbox{}} }
 
 // Take intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the shard's
 // leader are not intercepted, because they ingest the records that are already in Kafka.
@@ -62,7 +62,7 @@ func (t *Topics) Take(calls []*event.Call) (rest []*event.Call) {
 		return calls // the common case
 	}
 	for i, c := range calls {
-		topic, is := of(c, backed)
+		topic, is := backedTopicOf(c, backed)
 		if !is {
 			if rest != nil {
 				rest = append(rest, c)
@@ -72,7 +72,7 @@ func (t *Topics) Take(calls []*event.Call) (rest []*event.Call) {
 		if rest == nil {
 			rest = append(make([]*event.Call, 0, len(calls)), calls[:i]...)
 		}
-		t.door(topic).add(c)
+		t.inbox(topic).add(c)
 	}
 	if rest == nil {
 		return calls
@@ -87,7 +87,7 @@ func (t *Topics) Has(topic string) bool {
 }
 
 // backedTopicOf returns the Kafka-backed topic that a call appends to, if any.
-func of(c *event.Call, backed map[string]uint32) (string, bool) {
+func backedTopicOf(c *event.Call, backed map[string]uint32) (string, bool) {
 	if c.Tenure != nil {
 		return "", false
 	}
@@ -99,58 +99,58 @@ func of(c *event.Call, backed map[string]uint32) (string, bool) {
 	return "", false
 }
 
-func (t *Topics) door(topic string) *door {
+func (t *Topics) inbox(topic string) *inbox {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	d := t.doors[topic]
+	d := t.inboxes[topic]
 	if d == nil {
-		d = &door{}
-		t.doors[topic] = d
+		d = &inbox{}
+		t.inboxes[topic] = d
 	}
 	return d
 }
 
-func (d *door) add(c *event.Call) {
+func (d *inbox) add(c *event.Call) {
 	if cause := d.panicked(); cause != nil {
 		c.Err = errStopped(cause)
 		c.Done(c)
-	} else if !d.takes(c) {
-		c.Err = errNotHere
+	} else if !d.enqueue(c) {
+		c.Err = errNotLeader
 		c.Done(c)
 	}
 }
 
-func (d *door) takes(c *event.Call) bool {
+func (d *inbox) enqueue(c *event.Call) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.worker != nil {
 		d.worker.add([]*event.Call{c})
 		return true
 	}
-	if len(d.waiting) >= mostWaiting {
+	if len(d.waiting) >= maxWaiting {
 		return false
 	}
-	if d.waiting = append(d.waiting, c); d.late == nil {
-		d.late = time.AfterFunc(mayWait, d.giveBack)
+	if d.waiting = append(d.waiting, c); d.timer == nil {
+		d.timer = time.AfterFunc(workerTimeout, d.rejectWaiting)
 	}
 	return true
 }
 
 // rejectWaiting fails the calls for which no worker started in time.
-func (d *door) giveBack() {
+func (d *inbox) rejectWaiting() {
 	defer errs.Contain(context.Background())
 	d.mu.Lock()
 	waiting := d.waiting
-	d.waiting, d.late = nil, nil
+	d.waiting, d.timer = nil, nil
 	d.mu.Unlock()
 	for _, c := range waiting {
-		c.Err = errNotHere
+		c.Err = errNotLeader
 		c.Done(c)
 	}
 }
 
 // open routes waiting and future appends to w.
-func (d *door) open(w *worker) {
+func (d *inbox) open(w *worker) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.worker = w
@@ -162,7 +162,7 @@ func (d *door) open(w *worker) {
 }
 
 // close makes future appends wait for the next worker.
-func (d *door) close() {
+func (d *inbox) close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.worker = nil
@@ -170,7 +170,7 @@ func (d *door) close() {
 
 // Stopped implements source.Observer. A panic in the topic's source also stops the writer, because the appends in
 // flight would never be read back.
-func (d *door) Stopped(why error) {
+func (d *inbox) Stopped(why error) {
 	if s := d.supervisor.Load(); s != nil {
 		s.Stop(why)
 	}
@@ -185,14 +185,14 @@ func (d *door) Stopped(why error) {
 }
 
 // Resume implements source.Observer.
-func (d *door) Resume() {
+func (d *inbox) Resume() {
 	if s := d.supervisor.Load(); s != nil {
 		s.Resume()
 	}
 }
 
 // panicked returns the panic that stopped the topic's writer, or nil.
-func (d *door) panicked() error {
+func (d *inbox) panicked() error {
 	if s := d.supervisor.Load(); s != nil {
 		return s.Err()
 	}
@@ -200,7 +200,7 @@ func (d *door) panicked() error {
 }
 
 // Trouble implements source.Observer.
-func (d *door) Trouble() error {
+func (d *inbox) Trouble() error {
 	if cause := d.panicked(); cause != nil {
 		return cause
 	}
@@ -209,34 +209,34 @@ func (d *door) Trouble() error {
 	if d.worker == nil {
 		return nil
 	}
-	if why := d.worker.stands.Load(); why != nil {
+	if why := d.worker.blocked.Load(); why != nil {
 		return *why
 	}
 	return nil
 }
 
 // Join implements source.Observer.
-func (d *door) Join(c *event.Commit) {
+func (d *inbox) Join(c *event.Commit) {
 	d.mu.Lock()
 	w := d.worker
 	d.mu.Unlock()
 	if w != nil {
-		w.left.join(c)
+		w.attachments.join(c)
 	}
 }
 
 // Wrote implements source.Observer. It passes the commit to the topic's worker.
-func (d *door) Wrote(c *event.Commit, o event.Outcome, marks []source.Mark) {
+func (d *inbox) Wrote(c *event.Commit, o event.Outcome, marks []source.Mark) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.worker != nil {
-		d.worker.left.forget(c)
-		d.worker.wrote(landed{c, o, marks})
+		d.worker.attachments.forget(c)
+		d.worker.wrote(ingested{c, o, marks})
 	}
 }
 
 // Observer returns the observer that the topic's source must notify of its commits.
-func (t *Topics) Witness(topic string) source.Witness { return t.door(topic) }
+func (t *Topics) Witness(topic string) source.Witness { return t.inbox(topic) }
 
 // running is a topic whose worker has been started on this node.
 type running struct {
@@ -256,7 +256,7 @@ func (t *Topics) Lead(ctx context.Context, shard uint32, log Log) {
 	}()
 	for ctx.Err() == nil {
 		declared, _, changed := t.o.Declared(resource.KindTopic)
-		t.reconcile(ctx, here, t.of(declared, shard), log)
+		t.reconcile(ctx, here, t.topicsOn(declared, shard), log)
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -265,7 +265,7 @@ func (t *Topics) Lead(ctx context.Context, shard uint32, log Log) {
 }
 
 // topicsOn returns the Kafka-backed topics of a shard.
-func (t *Topics) of(declared []resource.Resource, shard uint32) map[string]*resource.Resource {
+func (t *Topics) topicsOn(declared []resource.Resource, shard uint32) map[string]*resource.Resource {
 	all, backed := map[string]*resource.Resource{}, t.o.Backed()
 	for i := range declared {
 		if at, is := backed[declared[i].Name]; is && at == shard {
@@ -297,28 +297,28 @@ func (r *running) end() {
 func (t *Topics) start(ctx context.Context, d *resource.Resource, log Log) *running {
 	r := &running{change: d.Version().Change, paused: d.Paused, done: make(chan struct{})}
 	ctx, r.cancel = context.WithCancel(ctx)
-	say := t.o.Logger.With("topic", d.Name)
-	at, supervisor := t.door(d.Name), errs.NewSupervisor(say)
+	logger := t.o.Logger.With("topic", d.Name)
+	at, supervisor := t.inbox(d.Name), errs.NewSupervisor(logger)
 	at.supervisor.Store(supervisor)
 	go func() {
 		defer close(r.done)
 		defer at.supervisor.CompareAndSwap(supervisor, nil)
-		supervisor.Run(ctx, func(ctx context.Context) { t.run(ctx, d, log, say) })
+		supervisor.Run(ctx, func(ctx context.Context) { t.run(ctx, d, log, logger) })
 	}()
 	return r
 }
 
 // run runs a topic's worker until ctx is done or a panic stops it.
-func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, say *slog.Logger) {
-	truth, err := t.open(d)
+func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, logger *slog.Logger) {
+	backend, err := t.open(d)
 	if err != nil {
-		say.Error("failed to open Kafka-backed topic for writing", "error", err)
+		logger.Error("failed to open Kafka-backed topic for writing", "error", err)
 	}
-	w := newWorker(truth, log, t.o.Limits.UncommittedBytes, say)
+	w := newWorker(backend, log, t.o.Limits.UncommittedBytes, logger)
 	if d.Paused {
 		w.core.Stop(errPaused(d.Name))
 	}
-	at := t.door(d.Name)
+	at := t.inbox(d.Name)
 	at.open(w)
 	w.run(ctx)
 	at.close()
@@ -331,25 +331,25 @@ func (t *Topics) open(d *resource.Resource) (Truth, error) {
 	spec, err := d.Topic()
 	switch {
 	case err != nil:
-		return closed{err}, err
+		return unavailable{err}, err
 	case d.Paused:
-		return closed{errPaused(d.Name)}, nil
+		return unavailable{errPaused(d.Name)}, nil
 	case t.o.Open == nil:
 		err = errs.New(errs.Unsupported, "this build does not support Kafka-backed topics")
-		return closed{err}, err
+		return unavailable{err}, err
 	}
-	truth, err := t.o.Open(Place{ID: d.ID, Topic: d.Name}, spec.Kafka)
+	backend, err := t.o.Open(Place{ID: d.ID, Topic: d.Name}, spec.Kafka)
 	if err != nil {
-		return closed{err}, err
+		return unavailable{err}, err
 	}
-	return truth, nil
+	return backend, nil
 }
 
 // unavailable is a Backend that always fails.
-type closed struct{ why error }
+type unavailable struct{ why error }
 
 // Acquire returns the reason why the backend is unavailable.
-func (c closed) Take(context.Context) (Writer, []source.Mark, error) { return nil, nil, c.why }
+func (c unavailable) Take(context.Context) (Writer, []source.Mark, error) { return nil, nil, c.why }
 
 func errPaused(topic string) error {
 	return errs.New(errs.Unavailable, "topic %s is paused; resume it with `gesta sources resume %[1]s`", topic)

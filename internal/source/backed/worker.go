@@ -15,51 +15,51 @@ import (
 
 // worker performs the I/O for the Core of one topic during one leader term.
 type worker struct {
-	truth Truth
-	log   Log
-	core  *Core
-	say   *slog.Logger
+	backend Truth
+	log     Log
+	core    *Core
+	logger  *slog.Logger
 
-	mail   mail
-	writer Writer // nil if not acquired
-	failed int    // consecutive failures to acquire the writer
-	said   string
-	group  sync.WaitGroup
-	left   left
+	mailbox     mailbox
+	writer      Writer // nil if not acquired
+	failures    int    // consecutive failures to acquire the writer
+	lastWarning string
+	group       sync.WaitGroup
+	attachments attachments
 
 	overtaken overtaken
-	stands    atomic.Pointer[error] // why appends are blocked, or nil
+	blocked   atomic.Pointer[error] // why appends are blocked, or nil
 }
 
 // mailbox carries appends, results and callbacks from other goroutines to the worker's loop.
-type mail struct {
-	mu     sync.Mutex
-	calls  []*event.Call
-	judged []*event.Call
-	noted  []*event.Call
-	landed []landed
-	what   []func()
-	wake   chan struct{}
+type mailbox struct {
+	mu        sync.Mutex
+	calls     []*event.Call
+	validated []*event.Call
+	noted     []*event.Call
+	ingested  []ingested
+	callbacks []func()
+	wake      chan struct{}
 }
 
 // ingested is a commit that the topic's source has written to the log.
-type landed struct {
+type ingested struct {
 	commit  *event.Commit
 	outcome event.Outcome
 	marks   []source.Mark
 }
 
 // request links a call to the log with the append and ticket that it was made for.
-type judgement struct {
-	of     *Append
+type request struct {
+	append *Append
 	ticket uint64
 }
 
-func newWorker(truth Truth, log Log, most int64, say *slog.Logger) *worker {
-	return &worker{truth: truth, log: log, core: NewCore(most), say: say, overtaken: newOvertaken(log), mail: mail{wake: make(chan struct{}, 1)}}
+func newWorker(backend Truth, log Log, limit int64, logger *slog.Logger) *worker {
+	return &worker{backend: backend, log: log, core: NewCore(limit), logger: logger, overtaken: newOvertaken(log), mailbox: mailbox{wake: make(chan struct{}, 1)}}
 }
 
-func (m *mail) put(what func()) {
+func (m *mailbox) put(what func()) {
 	m.mu.Lock()
 	what()
 	m.mu.Unlock()
@@ -69,36 +69,38 @@ func (m *mail) put(what func()) {
 	}
 }
 
-func (w *worker) post(f func()) { w.mail.put(func() { w.mail.what = append(w.mail.what, f) }) }
+func (w *worker) post(f func()) {
+	w.mailbox.put(func() { w.mailbox.callbacks = append(w.mailbox.callbacks, f) })
+}
 
 func (w *worker) add(calls []*event.Call) {
-	w.mail.put(func() { w.mail.calls = append(w.mail.calls, calls...) })
+	w.mailbox.put(func() { w.mailbox.calls = append(w.mailbox.calls, calls...) })
 }
 
 func (w *worker) stop(why error) { w.post(func() { w.core.Stop(why) }) }
 
-func (w *worker) wrote(l landed) {
-	w.mail.put(func() { w.mail.landed = append(w.mail.landed, l) })
+func (w *worker) wrote(l ingested) {
+	w.mailbox.put(func() { w.mailbox.ingested = append(w.mailbox.ingested, l) })
 }
 
 // run drives the core until ctx is done. A panic in any of the worker's goroutines cancels ctx.
 func (w *worker) run(ctx context.Context) {
 	defer func() {
 		w.group.Wait() // never abandon a transaction midway
-		w.letGo(ctx)
+		w.closeWriter(ctx)
 	}()
 	defer errs.Contain(ctx)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		w.takeMail(ctx)
+		w.processMailbox(ctx)
 		if at := w.step(ctx); at.IsZero() {
 			timer.Stop()
 		} else {
 			timer.Reset(time.Until(at))
 		}
 		select {
-		case <-w.mail.wake:
+		case <-w.mailbox.wake:
 		case <-timer.C:
 		case <-ctx.Done():
 		}
@@ -114,7 +116,7 @@ func (w *worker) spawn(ctx context.Context, f func()) {
 }
 
 // closeWriter closes the current writer, if any.
-func (w *worker) letGo(ctx context.Context) {
+func (w *worker) closeWriter(ctx context.Context) {
 	defer errs.Contain(ctx)
 	if writer := w.writer; writer != nil {
 		w.writer = nil
@@ -123,26 +125,26 @@ func (w *worker) letGo(ctx context.Context) {
 }
 
 // processMailbox passes the queued callbacks, results and appends to the core.
-func (w *worker) takeMail(ctx context.Context) {
-	m := &w.mail
+func (w *worker) processMailbox(ctx context.Context) {
+	m := &w.mailbox
 	m.mu.Lock()
-	calls, judged, noted, came, what := m.calls, m.judged, m.noted, m.landed, m.what
-	m.calls, m.judged, m.noted, m.landed, m.what = nil, nil, nil, nil, nil
+	calls, judged, noted, came, what := m.calls, m.validated, m.noted, m.ingested, m.callbacks
+	m.calls, m.validated, m.noted, m.ingested, m.callbacks = nil, nil, nil, nil, nil
 	m.mu.Unlock()
 	for _, f := range what {
 		f()
 	}
 	for i := range came {
-		came[i].show(w.core)
+		came[i].report(w.core)
 	}
 	for _, c := range judged {
-		j := c.User.(judgement)
-		w.overtaken.recall(ctx, c)
-		w.core.Judged(j.ticket, j.of, c.Outcome, c.Err)
+		j := c.User.(request)
+		w.overtaken.lookUp(ctx, c)
+		w.core.Judged(j.ticket, j.append, c.Outcome, c.Err)
 	}
 	for _, c := range noted {
-		j := c.User.(judgement)
-		w.core.Noted(j.ticket, j.of, c.Err)
+		j := c.User.(request)
+		w.core.Noted(j.ticket, j.append, c.Err)
 	}
 	for _, c := range calls {
 		w.core.Add(c)
@@ -151,14 +153,14 @@ func (w *worker) takeMail(ctx context.Context) {
 
 // report passes the commit's events and then its marks to the core. It skips the first stream, which holds the
 // checkpoint.
-func (l *landed) show(c *Core) {
+func (l *ingested) report(c *Core) {
 	for i := 1; i < len(l.commit.Streams); i++ {
 		s := &l.commit.Streams[i]
 		if !c.Awaits(s.Key) {
 			continue
 		}
 		for j := range s.Events {
-			c.Came(s.Key, s.Events[j].Bytes, s.Events[j].ID, l.place(i, j))
+			c.Came(s.Key, s.Events[j].Bytes, s.Events[j].ID, l.outcomeOf(i, j))
 		}
 	}
 	if len(l.marks) > 0 {
@@ -167,7 +169,7 @@ func (l *landed) show(c *Core) {
 }
 
 // outcomeOf returns the outcome of event j in stream i of the commit, or an empty outcome if it is unknown.
-func (l *landed) place(i, j int) (o event.Outcome) {
+func (l *ingested) outcomeOf(i, j int) (o event.Outcome) {
 	if i >= len(l.outcome.Streams) {
 		return o
 	}
@@ -185,10 +187,10 @@ func (w *worker) step(ctx context.Context) time.Time {
 	if do.Take > 0 {
 		old := w.writer
 		w.writer = nil
-		w.spawn(ctx, func() { w.take(ctx, do.Take, old) })
+		w.spawn(ctx, func() { w.acquire(ctx, do.Take, old) })
 	}
 	if len(do.Judge) > 0 {
-		w.judge(do.Judge, do.Ticket)
+		w.validate(do.Judge, do.Ticket)
 	}
 	if len(do.Note) > 0 {
 		w.note(do.Note, do.Ticket)
@@ -198,22 +200,22 @@ func (w *worker) step(ctx context.Context) time.Time {
 		w.spawn(ctx, func() { w.write(ctx, writer, do.Write) })
 	}
 	for _, c := range do.Done {
-		w.overtaken.keep(c)
+		w.overtaken.complete(c)
 	}
-	if why := w.core.trouble; why == nil {
-		w.stands.Store(nil)
+	if why := w.core.writeErr; why == nil {
+		w.blocked.Store(nil)
 	} else {
-		w.stands.Store(&why)
+		w.blocked.Store(&why)
 	}
 	return do.Wake
 }
 
 // acquire closes the old writer and acquires a new one.
-func (w *worker) take(ctx context.Context, ticket uint64, old Writer) {
+func (w *worker) acquire(ctx context.Context, ticket uint64, old Writer) {
 	if old != nil {
 		old.Close()
 	}
-	writer, marks, err := w.truth.Take(ctx)
+	writer, marks, err := w.backend.Take(ctx)
 	if errs.Escalate(ctx, err) {
 		return
 	}
@@ -226,33 +228,33 @@ func (w *worker) take(ctx context.Context, ticket uint64, old Writer) {
 
 // warnAfter is the number of consecutive failures before a warning is logged. The first attempts are expected to fail
 // while a newly applied topic is being created.
-const patientFor = 5
+const warnAfter = 5
 
 // warn logs why appends are blocked, once per distinct error.
 func (w *worker) warn(err error) {
 	if err == nil {
-		w.failed, w.said = 0, ""
+		w.failures, w.lastWarning = 0, ""
 		return
 	}
-	if w.failed++; w.failed >= patientFor && w.said != err.Error() {
-		w.said = err.Error()
-		w.say.Warn("appends are blocked: failed to acquire the Kafka transactional ID", "error", err)
+	if w.failures++; w.failures >= warnAfter && w.lastWarning != err.Error() {
+		w.lastWarning = err.Error()
+		w.logger.Warn("appends are blocked: failed to acquire the Kafka transactional ID", "error", err)
 	}
 }
 
 // validate submits appends to the log as dry runs.
-func (w *worker) judge(all []*Append, ticket uint64) {
+func (w *worker) validate(all []*Append, ticket uint64) {
 	calls := make([]*event.Call, len(all))
 	store := make([]event.Call, len(all))
 	for i, a := range all {
-		store[i] = event.Call{Commit: a.Commit, Try: true, Done: w.judged, User: judgement{a, ticket}}
+		store[i] = event.Call{Commit: a.Commit, Try: true, Done: w.onValidated, User: request{a, ticket}}
 		calls[i] = &store[i]
 	}
 	w.log.Submit(calls)
 }
 
-func (w *worker) judged(c *event.Call) {
-	w.mail.put(func() { w.mail.judged = append(w.mail.judged, c) })
+func (w *worker) onValidated(c *event.Call) {
+	w.mailbox.put(func() { w.mailbox.validated = append(w.mailbox.validated, c) })
 }
 
 // note stores the replies and snapshots of appends in the log.
@@ -260,14 +262,14 @@ func (w *worker) note(all []*Append, ticket uint64) {
 	calls := make([]*event.Call, len(all))
 	for i, a := range all {
 		beside := a.Commit.TakeBeside()
-		w.leave(a.Commit, beside)
-		calls[i] = &event.Call{Commit: event.NewNote(rand.Text(), a.Commit, beside), Done: w.noted, User: judgement{a, ticket}}
+		w.stash(a.Commit, beside)
+		calls[i] = &event.Call{Commit: event.NewNote(rand.Text(), a.Commit, beside), Done: w.onNoted, User: request{a, ticket}}
 	}
 	w.log.Submit(calls)
 }
 
-func (w *worker) noted(c *event.Call) {
-	w.mail.put(func() { w.mail.noted = append(w.mail.noted, c) })
+func (w *worker) onNoted(c *event.Call) {
+	w.mailbox.put(func() { w.mailbox.noted = append(w.mailbox.noted, c) })
 }
 
 func (w *worker) write(ctx context.Context, writer Writer, all []*Append) {
@@ -281,15 +283,15 @@ func (w *worker) write(ctx context.Context, writer Writer, all []*Append) {
 	}
 	over := writer.Over()
 	if over {
-		w.say.Info("reacquiring the Kafka transactional ID", "error", err)
+		w.logger.Info("reacquiring the Kafka transactional ID", "error", err)
 	}
 	w.post(func() { w.core.Wrote(time.Now(), err, over) })
 }
 
 // end fails the pending calls after the worker has stopped. If a panic stopped it, cause is that panic.
 func (w *worker) end(ctx context.Context, cause error) {
-	w.takeMail(context.WithoutCancel(ctx))
-	w.letGo(ctx) // a writer may have been acquired during shutdown
+	w.processMailbox(context.WithoutCancel(ctx))
+	w.closeWriter(ctx) // a writer may have been acquired during shutdown
 	for _, c := range w.core.End() {
 		switch code := errs.CodeOf(c.Err); {
 		case cause == nil:
@@ -310,4 +312,4 @@ func errStopped(cause error) error {
 		"resume it with `gesta sources resume`", cause)
 }
 
-var errNotHere = errs.New(errs.NoLeader, "this node is not the leader of the topic's shard; nothing was written: retry")
+var errNotLeader = errs.New(errs.NoLeader, "this node is not the leader of the topic's shard; nothing was written: retry")

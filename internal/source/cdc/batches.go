@@ -51,11 +51,11 @@ func MarkPart(events []source.Event, transaction string, number int, last bool) 
 		metadata["transaction_end"] = "true"
 	}
 	for i := range events {
-		if of := &events[i]; of.Metadata == nil {
-			of.Metadata = metadata
+		if e := &events[i]; e.Metadata == nil {
+			e.Metadata = metadata
 		} else {
-			of.Metadata = maps.Clone(of.Metadata)
-			maps.Copy(of.Metadata, metadata)
+			e.Metadata = maps.Clone(e.Metadata)
+			maps.Copy(e.Metadata, metadata)
 		}
 	}
 }

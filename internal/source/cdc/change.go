@@ -108,10 +108,10 @@ func (c *Change) Fill(names []string, values [][]byte) {
 }
 
 // NameOf returns a string that identifies a row within its table, built from its key values.
-func (of *Relation) NameOf(row []Cell) string {
+func (rel *Relation) NameOf(row []Cell) string {
 	name := ""
-	for i := range of.Columns {
-		if of.Columns[i].Key {
+	for i := range rel.Columns {
+		if rel.Columns[i].Key {
 			name += string(row[i].Text) + "\x00" // NUL does not occur in text values
 		}
 	}

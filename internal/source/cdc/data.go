@@ -26,14 +26,14 @@ func (r *Events) row(t *Table, typ string, before, after []Cell, at Place) sourc
 	}
 	r.data = append(r.data, '}')
 	if !utf8.Valid(r.data) {
-		return r.refuse(t, row, r.of.NotUTF8, at)
+		return r.refuse(t, row, r.db.NotUTF8, at)
 	}
-	return source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.kept.Keep(r.data), Time: at.When()}
+	return source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.arena.Keep(r.data), Time: at.When()}
 }
 
 func (r *Events) truncated(t *Table, at Place) source.Event {
 	r.data = append(AppendString(append(r.data[:0], `{"table":`...), []byte(t.name)), '}')
-	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.kept.Keep(r.data), Time: at.When()}
+	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.arena.Keep(r.data), Time: at.When()}
 }
 
 // refuse returns the event that replaces a row which cannot be captured. It omits the key if row is nil or a key
@@ -49,7 +49,7 @@ func (r *Events) refuse(t *Table, row []Cell, reason string, at Place) source.Ev
 	}
 	r.data = AppendString(append(r.data, `,"place":`...), []byte(at.String()))
 	r.data = append(AppendString(append(r.data, `,"reason":`...), []byte(reason)), '}')
-	e.Data = r.kept.Keep(r.data)
+	e.Data = r.arena.Keep(r.data)
 	return e
 }
 

@@ -63,15 +63,15 @@ type Translator interface {
 // Events translates changes to a source's tables into row events. It is not safe for concurrent use.
 type Events struct {
 	source *resource.Source
-	of     *Database
+	db     *Database
 	tables map[*Relation]*Table
 	data   []byte // scratch buffer for the current payload
-	kept   Memory // storage for finished payloads
+	arena  Memory // storage for finished payloads
 }
 
 // NewEvents returns an Events for one feed.
-func NewEvents(s *resource.Source, of *Database) *Events {
-	return &Events{source: s, of: of, tables: map[*Relation]*Table{}}
+func NewEvents(s *resource.Source, db *Database) *Events {
+	return &Events{source: s, db: db, tables: map[*Relation]*Table{}}
 }
 
 // Append implements Translator. It may modify the change's cells.
@@ -130,12 +130,12 @@ func (r *Events) Table(rel *Relation) *Table {
 	t = &Table{
 		name:   rel.Schema + "." + rel.Table,
 		topic:  TopicOf(r.source, rel),
-		prefix: r.of.KeyPrefix(r.source, rel),
+		prefix: r.db.KeyPrefix(r.source, rel),
 	}
 	for i := range rel.Columns {
 		c := &rel.Columns[i]
-		excluded := c.Excluded || r.of.Excludes(rel, c.Name)
-		t.columns = append(t.columns, column{member: append(AppendString(nil, []byte(c.Name)), ':'), codec: r.of.Codec(c), excluded: excluded})
+		excluded := c.Excluded || r.db.Excludes(rel, c.Name)
+		t.columns = append(t.columns, column{member: append(AppendString(nil, []byte(c.Name)), ':'), codec: r.db.Codec(c), excluded: excluded})
 		if c.Key {
 			t.keys = append(t.keys, i)
 		}
@@ -149,11 +149,11 @@ func (r *Events) Table(rel *Relation) *Table {
 
 // Excludes reports whether exclude_columns lists a column.
 func (d *Database) Excludes(rel *Relation, column string) bool {
-	return slices.ContainsFunc(d.Excluded, func(name string) bool { return d.means(name, rel, column) })
+	return slices.ContainsFunc(d.Excluded, func(name string) bool { return d.refersTo(name, rel, column) })
 }
 
 // refersTo reports whether an entry of exclude_columns refers to the given column.
-func (d *Database) means(name string, rel *Relation, column string) bool {
+func (d *Database) refersTo(name string, rel *Relation, column string) bool {
 	at := max(strings.LastIndexByte(name, '.'), 0)
 	schema, table := d.Split(name[:at])
 	return d.same(schema, rel.Schema) && d.same(table, rel.Table) && d.same(name[at+1:], column)
@@ -168,7 +168,7 @@ func (d *Database) CheckExcluded(all []*Relation) (notes []string) {
 		note := "column " + name + " in exclude_columns does not exist; check whether a different column should be excluded"
 		for _, rel := range all {
 			for _, c := range rel.Columns {
-				if !d.means(name, rel, c.Name) {
+				if !d.refersTo(name, rel, c.Name) {
 					continue
 				}
 				if note = ""; c.Key {

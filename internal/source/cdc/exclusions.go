@@ -17,7 +17,7 @@ func (d *Database) ExcludedNames(schema, table string) (names []string) {
 	rel := &Relation{Schema: schema, Table: table}
 	for _, entry := range d.Excluded {
 		name := entry[strings.LastIndexByte(entry, '.')+1:]
-		if !d.means(entry, rel, name) {
+		if !d.refersTo(entry, rel, name) {
 			continue
 		}
 		if d.Folded {
@@ -31,13 +31,13 @@ func (d *Database) ExcludedNames(schema, table string) (names []string) {
 
 // WithExcluded returns the relation with Column.Excluded set as excluded reports for each column index. It returns a
 // copy if any flag changes, because relations are immutable.
-func (of *Relation) WithExcluded(excluded func(i int) bool) *Relation {
-	result := of
-	for i := range of.Columns {
-		if flag := excluded(i); flag != of.Columns[i].Excluded {
-			if result == of {
-				clone := *of
-				clone.Columns = slices.Clone(of.Columns)
+func (rel *Relation) WithExcluded(excluded func(i int) bool) *Relation {
+	result := rel
+	for i := range rel.Columns {
+		if flag := excluded(i); flag != rel.Columns[i].Excluded {
+			if result == rel {
+				clone := *rel
+				clone.Columns = slices.Clone(rel.Columns)
 				result = &clone
 			}
 			result.Columns[i].Excluded = flag
@@ -48,8 +48,8 @@ func (of *Relation) WithExcluded(excluded func(i int) bool) *Relation {
 
 // ResumeKey returns what a checkpoint may store of the last key that a snapshot has read. Checkpoints are written to
 // the log, so the result is nil if a key column is excluded; an interrupted snapshot of that table starts over.
-func (s *Streams) ResumeKey(of *Relation, key []string) []string {
-	if s.Events != nil && s.Events.Table(of).refused != "" {
+func (s *Streams) ResumeKey(rel *Relation, key []string) []string {
+	if s.Events != nil && s.Events.Table(rel).refused != "" {
 		return nil
 	}
 	return key

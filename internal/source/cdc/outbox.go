@@ -22,9 +22,9 @@ const (
 var outboxColumns = []string{outboxID, outboxTopic, outboxKey, outboxType, outboxPayload}
 
 // OutboxLacks returns the required outbox columns that a table does not have.
-func OutboxLacks(of *Relation) (names []string) {
+func OutboxLacks(rel *Relation) (names []string) {
 	for _, name := range outboxColumns {
-		if !slices.ContainsFunc(of.Columns, func(c Column) bool { return c.Name == name }) {
+		if !slices.ContainsFunc(rel.Columns, func(c Column) bool { return c.Name == name }) {
 			names = append(names, name)
 		}
 	}
@@ -81,8 +81,8 @@ func (o *Outbox) event(c *Change, at Place) source.Event {
 }
 
 // problem returns why a row cannot become an event, or "" if it can.
-func (o *Outbox) problem(of *Relation, e *source.Event) string {
-	if missing := OutboxLacks(of); len(missing) > 0 {
+func (o *Outbox) problem(rel *Relation, e *source.Event) string {
+	if missing := OutboxLacks(rel); len(missing) > 0 {
 		return "the outbox table is missing columns: " + strings.Join(missing, ", ")
 	}
 	valid := utf8.ValidString(e.Key) && utf8.ValidString(e.Type) && utf8.ValidString(e.ID) && (e.ContentType != "" || utf8.Valid(e.Data))
@@ -104,13 +104,13 @@ func (o *Outbox) problem(of *Relation, e *source.Event) string {
 const maxTopic = 128
 
 // refuse returns a gesta.refused event for an invalid row, in the topic named after the outbox table.
-func (o *Outbox) refuse(of *Relation, e *source.Event, reason string, at Place) source.Event {
-	data := AppendString([]byte(`{"table":`), []byte(of.Schema+"."+of.Table))
+func (o *Outbox) refuse(rel *Relation, e *source.Event, reason string, at Place) source.Event {
+	data := AppendString([]byte(`{"table":`), []byte(rel.Schema+"."+rel.Table))
 	if utf8.ValidString(e.ID) {
 		data = AppendString(append(data, `,"id":`...), []byte(e.ID))
 	}
 	data = AppendString(append(data, `,"place":`...), []byte(at.String()))
 	data = append(AppendString(append(data, `,"reason":`...), []byte(reason)), '}')
-	topic := o.Source.TopicOf(map[string]string{resource.NameAggregateType: of.Table})
+	topic := o.Source.TopicOf(map[string]string{resource.NameAggregateType: rel.Table})
 	return source.Event{Topic: topic, Type: TypeRefused, Data: data, Time: at.When()}
 }

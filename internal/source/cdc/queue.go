@@ -11,25 +11,25 @@ import (
 
 // maxQueuedBytes limits the size of the queue. Beyond it, the connector stops reading and the backlog stays on the
 // server.
-const waitingBytes = 4 << 20
+const maxQueuedBytes = 4 << 20
 
 // Queue passes batches from the goroutine that reads the replication stream to the one that writes to the log.
 type Queue struct {
-	mu      sync.Mutex
-	waiting []queued
-	bytes   int
-	number  uint64
-	places  []queuedPlace // positions of the unconfirmed batches
-	settled uint64        // number of the latest confirmed batch
-	step    time.Time     // time of the last take or confirmation, or when the backlog began
-	err     error
-	awaited []awaited
+	mu          sync.Mutex
+	waiting     []queued
+	bytes       int
+	number      uint64
+	unconfirmed []batchPosition // positions of the unconfirmed batches
+	confirmed   uint64          // number of the latest confirmed batch
+	progressAt  time.Time       // time of the last take or confirmation, or when the backlog began
+	err         error
+	waiters     []waiter
 
 	added, taken chan struct{} // signaled when a batch is added or taken
 }
 
 // waiter is a caller that is waiting for a batch to be committed.
-type awaited struct {
+type waiter struct {
 	number uint64
 	done   chan struct{}
 }
@@ -39,7 +39,7 @@ type queued struct {
 	bytes int
 }
 
-type queuedPlace struct {
+type batchPosition struct {
 	number uint64
 	upTo   uint64
 }
@@ -65,7 +65,7 @@ func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, e
 	}
 	for {
 		q.mu.Lock()
-		if len(q.waiting) == 0 || q.bytes+size <= waitingBytes {
+		if len(q.waiting) == 0 || q.bytes+size <= maxQueuedBytes {
 			signal(q.taken) // wake any other blocked producer
 			break
 		}
@@ -77,14 +77,14 @@ func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, e
 		}
 	}
 	defer q.mu.Unlock()
-	if len(q.places) == 0 {
-		q.step = time.Now()
+	if len(q.unconfirmed) == 0 {
+		q.progressAt = time.Now()
 	}
 	q.number++
 	b.Number = q.number
 	q.waiting = append(q.waiting, queued{b, size})
 	q.bytes += size
-	q.places = append(q.places, queuedPlace{q.number, upTo})
+	q.unconfirmed = append(q.unconfirmed, batchPosition{q.number, upTo})
 	signal(q.added)
 	return q.number, nil
 }
@@ -117,7 +117,7 @@ func (q *Queue) first() (source.Batch, bool, error) {
 	if len(q.waiting) == 0 {
 		return source.Batch{}, false, q.err
 	}
-	q.step = time.Now()
+	q.progressAt = time.Now()
 	b := q.waiting[0]
 	q.waiting[0] = queued{}
 	q.waiting = q.waiting[1:]
@@ -131,14 +131,14 @@ func (q *Queue) first() (source.Batch, bool, error) {
 func (q *Queue) Confirm(number uint64) (upTo uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.step = time.Now()
-	for len(q.places) > 0 && q.places[0].number <= number {
-		upTo = max(upTo, q.places[0].upTo)
-		q.places = q.places[1:]
+	q.progressAt = time.Now()
+	for len(q.unconfirmed) > 0 && q.unconfirmed[0].number <= number {
+		upTo = max(upTo, q.unconfirmed[0].upTo)
+		q.unconfirmed = q.unconfirmed[1:]
 	}
-	q.settled = max(q.settled, number)
-	q.awaited = slices.DeleteFunc(q.awaited, func(a awaited) bool {
-		if a.number > q.settled {
+	q.confirmed = max(q.confirmed, number)
+	q.waiters = slices.DeleteFunc(q.waiters, func(a waiter) bool {
+		if a.number > q.confirmed {
 			return false
 		}
 		close(a.done)
@@ -151,7 +151,7 @@ func (q *Queue) Confirm(number uint64) (upTo uint64) {
 func (q *Queue) Stuck(after time.Duration) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.places) > 0 && time.Since(q.step) > after
+	return len(q.unconfirmed) > 0 && time.Since(q.progressAt) > after
 }
 
 // Settle adds a batch and waits until it is committed.
@@ -161,7 +161,7 @@ func (q *Queue) Settle(ctx context.Context, b source.Batch) error {
 		return err
 	}
 	select {
-	case <-q.inLog(number):
+	case <-q.committed(number):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -169,14 +169,14 @@ func (q *Queue) Settle(ctx context.Context, b source.Batch) error {
 }
 
 // committed returns a channel that is closed when the given batch is committed.
-func (q *Queue) inLog(number uint64) <-chan struct{} {
+func (q *Queue) committed(number uint64) <-chan struct{} {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	done := make(chan struct{})
-	if q.settled >= number {
+	if q.confirmed >= number {
 		close(done)
 	} else {
-		q.awaited = append(q.awaited, awaited{number, done})
+		q.waiters = append(q.waiters, waiter{number, done})
 	}
 	return done
 }

@@ -40,7 +40,7 @@ func TestAllWhoWaitHearOfTheLog(t *testing.T) {
 // Several wait for room at a time.
 func TestAllWhoWaitGetRoom(t *testing.T) {
 	q, done := NewQueue(), make(chan error)
-	large := source.Batch{Events: []source.Event{{Data: make([]byte, waitingBytes)}}}
+	large := source.Batch{Events: []source.Event{{Data: make([]byte, maxQueuedBytes)}}}
 	const putting = 5
 	for range putting {
 		go func() {

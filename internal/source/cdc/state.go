@@ -8,15 +8,15 @@ import (
 
 // State holds a feed's status. It is safe for concurrent use.
 type State struct {
-	mu sync.Mutex
-	is source.FeedStatus
+	mu     sync.Mutex
+	status source.FeedStatus
 }
 
 // Change updates the status under the lock.
 func (s *State) Change(by func(*source.FeedStatus)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	by(&s.is)
+	by(&s.status)
 }
 
 // Phase sets the feed's phase.
@@ -28,5 +28,5 @@ func (s *State) Phase(name string) {
 func (s *State) Status() source.FeedStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.is
+	return s.status
 }

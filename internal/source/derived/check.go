@@ -16,28 +16,28 @@ import (
 
 const (
 	// maxSampled is the number of recent events on which Check tests a mapping.
-	mostTried = 1000
+	maxSampled = 1000
 	// sampleTimeout limits the duration of Check, because matching events may be rare.
-	trialFor = 3 * time.Second
+	sampleTimeout = 3 * time.Second
 	// maxExampleBytes limits the length of the payload shown in an example.
-	mostShown = 100
+	maxExampleBytes = 100
 )
 
 // dryRun collects the results of applying a mapping to existing events.
-type trial struct {
+type dryRun struct {
 	*mapping
-	read, made int
-	example    string   // the result of the most recent event that produced one
-	unread     []string // errors of the shards that could not be read
+	read, produced int
+	example        string   // the result of the most recent event that produced one
+	unread         []string // errors of the shards that could not be read
 	failures
 }
 
 // Check tests the mapping on recent events without writing anything. A shard that is currently unreadable causes a
 // note, not an error.
-func (o *origin) Check(ctx context.Context) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, trialFor)
+func (o *connector) Check(ctx context.Context) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
-	t := &trial{mapping: o.mapping}
+	t := &dryRun{mapping: o.mapping}
 	for _, shard := range o.shards(o.spec.Patterns()) {
 		err := t.shard(ctx, o, shard)
 		if errs.AsPanic(err) != nil {
@@ -50,15 +50,15 @@ func (o *origin) Check(ctx context.Context) ([]string, error) {
 	return append(t.notes(), t.unread...), nil
 }
 
-func (t *trial) shard(ctx context.Context, o *origin, shard uint32) error {
-	spec := o.reads(o.spec.Patterns(), shard)
-	spec.From, spec.Backwards, spec.Limit = event.Point{Kind: event.End}, true, mostTried
+func (t *dryRun) shard(ctx context.Context, o *connector, shard uint32) error {
+	spec := o.readSpec(o.spec.Patterns(), shard)
+	spec.From, spec.Backwards, spec.Limit = event.Point{Kind: event.End}, true, maxSampled
 	log, err := o.log.Read(ctx, shard, spec)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	for t.read < mostTried {
+	for t.read < maxSampled {
 		batch, err := log.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -75,9 +75,9 @@ func (t *trial) shard(ctx context.Context, o *origin, shard uint32) error {
 	return nil
 }
 
-func (t *trial) event(ctx context.Context, recorded []byte) error {
+func (t *dryRun) event(ctx context.Context, recorded []byte) error {
 	var v eventwire.View
-	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == mostTried || !t.wants(&v) {
+	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == maxSampled || !t.selects(&v) {
 		return err
 	}
 	t.read++
@@ -85,42 +85,42 @@ func (t *trial) event(ctx context.Context, recorded []byte) error {
 	if err != nil {
 		return err
 	}
-	t.made += len(r.events) - int(r.refused.events)
+	t.produced += len(r.events) - int(r.refused.events)
 	for i := range r.events {
 		if e := &r.events[i]; t.example == "" && e.Type != refused {
-			t.example = shown(e)
+			t.example = formatExample(e)
 		}
 	}
-	for _, f := range []*fault{&r.refused, &r.unanswered} {
-		f.why = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, f.why)
+	for _, f := range []*failureCount{&r.refused, &r.unanswered} {
+		f.lastErr = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, f.lastErr)
 	}
 	r.add(t.failures) // keeps the most recent event's reasons, since events are read backwards
 	t.failures = r.failures
 	return nil
 }
 
-func shown(e *source.Event) string {
+func formatExample(e *source.Event) string {
 	data := strings.Join(strings.Fields(string(e.Data)), " ")
-	if len(data) > mostShown {
-		data = strings.ToValidUTF8(data[:mostShown], "") + "…"
+	if len(data) > maxExampleBytes {
+		data = strings.ToValidUTF8(data[:maxExampleBytes], "") + "…"
 	}
 	return fmt.Sprintf("%s/%s %s %s", e.Topic, e.Key, e.Type, data)
 }
 
-func (t *trial) notes() []string {
+func (t *dryRun) notes() []string {
 	if t.read == 0 {
 		return nil
 	}
-	all := []string{fmt.Sprintf("tested on the latest events (%d): produces %d", t.read, t.made)}
+	all := []string{fmt.Sprintf("tested on the latest events (%d): produces %d", t.read, t.produced)}
 	if t.example != "" {
 		all[0] += ", such as " + t.example
 	}
 	if f := &t.refused; f.events > 0 {
-		all = append(all, fmt.Sprintf("events that fail the mapping (%d) produce an event of type %s, for example %s", f.events, refused, f.why))
+		all = append(all, fmt.Sprintf("events that fail the mapping (%d) produce an event of type %s, for example %s", f.events, refused, f.lastErr))
 	}
 	if f := &t.unanswered; f.events > 0 {
 		all = append(all, fmt.Sprintf(
-			"events that lack a field used by where or split (%d) are skipped, for example %s", f.events, f.why))
+			"events that lack a field used by where or split (%d) are skipped, for example %s", f.events, f.lastErr))
 	}
 	return all
 }

@@ -22,14 +22,14 @@ func TestCheckTriesTheNewestEvents(t *testing.T) {
 		}
 		return notes
 	}
-	if got := notes(largeItems); got != nil {
-		t.Errorf("without events: %q", got)
+	if chunks := notes(largeItems); chunks != nil {
+		t.Errorf("without events: %q", chunks)
 	}
 	log.topic("orders", 1, 2)
 	log.append(2, placed("1", `{"items": [{"sku": "a", "price": 60, "n": 1}, {"sku": "b", "price": 70, "n": 2}]}`))
 	log.append(1, placed("2", `{"items": "none"}`))
 	log.append(1, placed("3", `{}`))
-	log.append(1, placed("4", `{"items": [{"sku": "ü", "price": 80, "n": "`+strings.Repeat("ü", mostShown)+`"}]}`))
+	log.append(1, placed("4", `{"items": [{"sku": "ü", "price": 80, "n": "`+strings.Repeat("ü", maxExampleBytes)+`"}]}`))
 	want := []string{
 		`tested on the latest events (4): produces 3, such as made/ü ItemOrdered {"order":"4","n":"` + strings.Repeat("ü", 41) + `…`,
 		`events that fail the mapping (1) produce an event of type gesta.refused, ` +

@@ -13,7 +13,7 @@ import (
 
 // cursor is the checkpoint of a derived topic. It is stored in the log as JSON.
 type cursor struct {
-	At map[part]place `json:"at,omitempty"`
+	At map[part]progress `json:"at,omitempty"`
 	// Refused counts gesta.refused events. Unanswered counts events skipped because an expression read a missing field.
 	Refused    uint64 `json:"refused,omitempty"`
 	Unanswered uint64 `json:"unanswered,omitempty"`
@@ -28,7 +28,7 @@ func parseCursor(at source.Cursor) (c cursor, err error) {
 		err = json.Unmarshal(at, &c)
 	}
 	if c.At == nil {
-		c.At = map[part]place{}
+		c.At = map[part]progress{}
 	}
 	return c, err
 }
@@ -68,13 +68,13 @@ func (p *part) UnmarshalText(text []byte) (err error) {
 
 // progress is a position in a shard, plus the number of results of the next event that are already written. Its text
 // form is the position token, followed by a slash and that number if it is not zero.
-type place struct {
+type progress struct {
 	position.Position
 	done int
 }
 
 // MarshalText implements encoding.TextMarshaler.
-func (p place) MarshalText() ([]byte, error) {
+func (p progress) MarshalText() ([]byte, error) {
 	text := p.Position.Append(nil)
 	if p.done > 0 {
 		text = strconv.AppendInt(append(text, '/'), int64(p.done), 10)
@@ -83,7 +83,7 @@ func (p place) MarshalText() ([]byte, error) {
 }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (p *place) UnmarshalText(text []byte) (err error) {
+func (p *progress) UnmarshalText(text []byte) (err error) {
 	token, done, in := strings.Cut(string(text), "/")
 	if p.Position, err = position.Parse(token); err == nil && in {
 		p.done, err = strconv.Atoi(done)
@@ -92,15 +92,15 @@ func (p *place) UnmarshalText(text []byte) (err error) {
 }
 
 // cursorPatch is a JSON merge patch for a cursor. Nil fields are left unchanged.
-type moved struct {
-	At         map[part]*place `json:"at,omitempty"`
-	Refused    *uint64         `json:"refused,omitempty"`
-	Unanswered *uint64         `json:"unanswered,omitempty"`
-	Run        int             `json:"run,omitempty"`
-	Resume     json.RawMessage `json:"resume,omitempty"` // null clears a completed request
+type cursorPatch struct {
+	At         map[part]*progress `json:"at,omitempty"`
+	Refused    *uint64            `json:"refused,omitempty"`
+	Unanswered *uint64            `json:"unanswered,omitempty"`
+	Run        int                `json:"run,omitempty"`
+	Resume     json.RawMessage    `json:"resume,omitempty"` // null clears a completed request
 }
 
-func (m moved) patch() json.RawMessage {
+func (m cursorPatch) patch() json.RawMessage {
 	b, err := json.Marshal(m)
 	if err != nil {
 		panic(fmt.Sprintf("cannot encode checkpoint: %v", err)) // unreachable: it contains only numbers and tokens

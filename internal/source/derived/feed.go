@@ -16,7 +16,7 @@ import (
 
 const (
 	// discoverInterval is how often the feed checks for new input shards and topics.
-	lookAgain = time.Second
+	discoverInterval = time.Second
 	// dueOffsets is how far the checkpoint may advance over events without results before it is written. It is roughly
 	// one segment.
 	dueOffsets = 100_000
@@ -29,11 +29,11 @@ const (
 
 // feed reads all input shards concurrently.
 type feed struct {
-	*origin
-	got  chan *piece
-	ctx  context.Context // context of the followers
-	stop context.CancelFunc
-	done sync.WaitGroup
+	*connector
+	chunks chan *chunk
+	ctx    context.Context // context of the followers
+	stop   context.CancelFunc
+	done   sync.WaitGroup
 
 	// These fields are used only by Next.
 	number    uint64
@@ -43,12 +43,12 @@ type feed struct {
 
 	mu        sync.Mutex
 	cursor    cursor
-	followers map[part]*state
+	followers map[part]*followerState
 	failed    failures // failures since the feed was opened, kept for their reasons
 }
 
 // followerState is the status of one input shard.
-type state struct {
+type followerState struct {
 	since    time.Time // when the follower caught up, or zero if it has not
 	recorded time.Time // recorded time of the latest event read
 	err      error     // current read error, if any
@@ -60,16 +60,16 @@ func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 		f.first = nil
 		return f.numbered(*b), nil
 	}
-	look := time.NewTicker(lookAgain)
-	defer look.Stop()
+	ticker := time.NewTicker(discoverInterval)
+	defer ticker.Stop()
 	for {
 		select {
-		case p := <-f.got:
+		case p := <-f.chunks:
 			if p.err != nil {
 				return source.Batch{}, p.err
 			}
 			return f.batch(p), nil
-		case <-look.C:
+		case <-ticker.C:
 			f.follow()
 		case <-ctx.Done():
 			return source.Batch{}, ctx.Err()
@@ -91,39 +91,39 @@ func (f *feed) follow() {
 		if f.followers[p] != nil {
 			continue
 		}
-		s := &state{}
+		s := &followerState{}
 		f.followers[p] = s
-		r := &follower{mapping: f.mapping, part: p, has: f.has, run: f.cursor.Run, at: f.begin(p), got: f.got}
+		r := &follower{mapping: f.mapping, part: p, has: f.has, run: f.cursor.Run, at: f.startOf(p), chunks: f.chunks}
 		f.done.Go(func() {
 			if err := errs.Guard(func() error { return f.run(r, s) }); err != nil {
-				_ = r.give(f.ctx, &piece{err: err})
+				_ = r.send(f.ctx, &chunk{err: err})
 			}
 		})
 	}
 }
 
 // startOf returns the position from which to read a part. A shard created after the source is read from its start.
-func (f *feed) begin(p part) place {
+func (f *feed) startOf(p part) progress {
 	if at, known := f.cursor.At[p]; known {
 		return at
 	}
 	from, _ := f.from[p.scope].In(p.shard)
 	from.Shard = p.shard
-	return place{Position: from}
+	return progress{Position: from}
 }
 
 // run reads a shard until the feed is closed. It returns the errors that a retry cannot fix: a gap or a panic.
-func (f *feed) run(r *follower, s *state) error {
+func (f *feed) run(r *follower, s *followerState) error {
 	for f.ctx.Err() == nil {
 		err := f.read(r)
-		if errors.Is(err, errAnew) {
+		if errors.Is(err, errRestart) {
 			continue
 		}
 		if errs.AsPanic(err) != nil {
 			return err
 		}
-		if gone(err) {
-			return f.missing(r.at.Position, err)
+		if isGap(err) {
+			return f.gapError(r.at.Position, err)
 		}
 		f.mu.Lock()
 		s.err = err
@@ -137,32 +137,32 @@ func (f *feed) run(r *follower, s *state) error {
 }
 
 // errRestart ends a reader periodically. The new reader reports the shard's current position even if no event matched.
-var errAnew = errors.New("restarting the shard reader")
+var errRestart = errors.New("restarting the shard reader")
 
 func (f *feed) read(r *follower) error {
-	ctx, cancel := context.WithTimeoutCause(f.ctx, dueAfter, errAnew)
+	ctx, cancel := context.WithTimeoutCause(f.ctx, dueAfter, errRestart)
 	defer cancel()
-	log, err := f.origin.read(ctx, r.part, r.at.Position)
+	log, err := f.connector.read(ctx, r.part, r.at.Position)
 	if err == nil {
 		defer log.Close()
 		err = r.read(ctx, log)
 	}
-	if context.Cause(ctx) == errAnew {
-		return errAnew
+	if context.Cause(ctx) == errRestart {
+		return errRestart
 	}
 	return err
 }
 
 // gapError returns the error for a shard that no longer has the events after a position.
-func (f *feed) missing(at position.Position, err error) error {
+func (f *feed) gapError(at position.Position, err error) error {
 	return &source.Gap{Words: fmt.Sprintf(
 		"shard %d no longer has the events after offset %d, the checkpoint of topic %s (%s); "+
 			"continue with the remaining events using `gesta sources resume %s --accept-history`",
-		at.Shard, at.Offset, f.mapping.topic, err, f.mapping.place.Name)}
+		at.Shard, at.Offset, f.mapping.topic, err, f.mapping.env.Name)}
 }
 
 // batch converts a chunk into a batch and advances the cursor.
-func (f *feed) batch(p *piece) source.Batch {
+func (f *feed) batch(p *chunk) source.Batch {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.followers[p.part]
@@ -171,7 +171,7 @@ func (f *feed) batch(p *piece) source.Batch {
 	}
 	f.unwritten += p.at.Offset - min(p.at.Offset, f.cursor.At[p.part].Offset)
 	f.cursor.At[p.part] = p.at
-	m := moved{At: map[part]*place{p.part: &p.at}}
+	m := cursorPatch{At: map[part]*progress{p.part: &p.at}}
 	if n := p.refused.events; n > 0 {
 		f.cursor.Refused += n
 		m.Refused = &f.cursor.Refused
@@ -243,9 +243,9 @@ func (f *feed) failures(s source.FeedStatus) source.FeedStatus {
 }
 
 // reason formats the latest error as a suffix for a warning.
-func (f *fault) reason() string {
-	if f.why == "" {
+func (f *failureCount) reason() string {
+	if f.lastErr == "" {
 		return ""
 	}
-	return "; last error: " + f.why
+	return "; last error: " + f.lastErr
 }

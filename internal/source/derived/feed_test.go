@@ -70,7 +70,7 @@ func TestExactlyOnce(t *testing.T) {
 					}
 				}
 			}
-			got, ids := map[string][]string{}, map[string]bool{}
+			chunks, ids := map[string][]string{}, map[string]bool{}
 			for _, w := range workers {
 				for _, e := range w.events() {
 					var data struct {
@@ -82,10 +82,10 @@ func TestExactlyOnce(t *testing.T) {
 					}
 					ids[e.ID] = true
 					stream := e.Key + " of " + data.Order
-					got[stream] = append(got[stream], fmt.Sprint(data.N))
+					chunks[stream] = append(chunks[stream], fmt.Sprint(data.N))
 				}
 			}
-			if diff := cmp.Diff(want, got); diff != "" {
+			if diff := cmp.Diff(want, chunks); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -98,7 +98,7 @@ func (w *worker) behind() bool {
 	defer w.log.mu.Unlock()
 	at, _ := w.cursor["at"].(map[string]any)
 	for number, s := range w.log.shards {
-		var p place
+		var p progress
 		if token, _ := at[fmt.Sprint(number)].(string); token != "" {
 			if err := p.UnmarshalText([]byte(token)); err != nil {
 				w.t.Fatal(err)
@@ -131,7 +131,7 @@ func TestCommitsStayWhole(t *testing.T) {
 			t.Errorf("a commit of %d events, of commits with %d", len(c), each)
 		}
 	}
-	if len(w.commits[0]) < gatherEvents {
+	if len(w.commits[0]) < targetEvents {
 		t.Errorf("a commit has %d events although more were there", len(w.commits[0]))
 	}
 }
@@ -172,8 +172,8 @@ func shardsThatComeLater(t *testing.T) {
 	log.shards[3] = later.shards[3]
 	log.mu.Unlock()
 	log.append(3, placed("8", "2"))
-	if got := w.until(2); got[1].Key != "8" {
-		t.Errorf("%+v", got)
+	if chunks := w.until(2); chunks[1].Key != "8" {
+		t.Errorf("%+v", chunks)
 	}
 }
 
@@ -276,13 +276,13 @@ func TestWiderScope(t *testing.T) {
 	wider.cursor, wider.place.Scopes = w.cursor, []resource.Scope{{Topics: []string{"orders"}}, {Topics: []string{"returns"}}}
 	wider.mustOpen()
 	log.append(1, placed("7", "2"))
-	got := map[string]int{}
+	chunks := map[string]int{}
 	for _, e := range wider.until(2) {
-		got[string(e.Data)]++
+		chunks[string(e.Data)]++
 	}
 	wider.mustOpen()
 	log.append(1, back)
-	if all := wider.until(3); got["2"] != 1 || got["back"] != 1 || string(all[2].Data) != "back" || all[2].ID == all[1].ID {
-		t.Errorf("%v, then %+v", got, all)
+	if all := wider.until(3); chunks["2"] != 1 || chunks["back"] != 1 || string(all[2].Data) != "back" || all[2].ID == all[1].ID {
+		t.Errorf("%v, then %+v", chunks, all)
 	}
 }

@@ -16,29 +16,29 @@ import (
 const (
 	// targetEvents is the number of results at which a chunk is full. The results of later input commits go into the
 	// next chunk.
-	gatherEvents = 256
+	targetEvents = 256
 	// eventOverhead estimates the size of an event excluding its payload.
-	eventRoom = 256
+	eventOverhead = 256
 )
 
 // follower reads one input shard and applies the mapping to its events.
 type follower struct {
 	*mapping
 	part
-	has  func(scope int, topic string) bool
-	run  int
-	got  chan<- *piece
-	at   place  // position up to which results have been sent
-	next *piece // results collected since then
+	has    func(scope int, topic string) bool
+	run    int
+	chunks chan<- *chunk
+	at     progress // position up to which results have been sent
+	next   *chunk   // results collected since then
 }
 
 // chunk is a group of results that becomes one commit.
-type piece struct {
+type chunk struct {
 	part
-	at place
+	at progress
 	results
-	bytes int
-	ended map[string]bool // streams that are deleted in this chunk
+	bytes   int
+	deleted map[string]bool // streams that are deleted in this chunk
 	// recorded is the recorded time of the latest input event. live reports that the follower has caught up.
 	recorded time.Time
 	live     bool
@@ -52,40 +52,40 @@ func (r *follower) read(ctx context.Context, log event.Reader) error {
 		if err != nil {
 			return err
 		}
-		if err := r.take(ctx, &b); err != nil {
+		if err := r.processBatch(ctx, &b); err != nil {
 			return err
 		}
 	}
 }
 
 // processBatch derives the results of a batch of complete commits.
-func (r *follower) take(ctx context.Context, b *event.Batch) error {
-	r.next = &piece{}
+func (r *follower) processBatch(ctx context.Context, b *event.Batch) error {
+	r.next = &chunk{}
 	for _, recorded := range b.Events {
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(recorded, &v); err != nil {
 			return errs.New(errs.Corrupt, "cannot decode an event in shard %d: %w", r.shard, err)
 		}
 		here := position.Position{Shard: r.shard, History: b.Position.History, Offset: v.Offset}
-		if err := r.look(ctx, recorded, &v, here); err != nil {
+		if err := r.processEvent(ctx, recorded, &v, here); err != nil {
 			return err
 		}
 		r.next.at.Position = here
 	}
-	r.next.at, r.next.live = place{Position: b.Position}, b.Live
-	return r.hand(ctx)
+	r.next.at, r.next.live = progress{Position: b.Position}, b.Live
+	return r.flush(ctx)
 }
 
 // flush sends the current chunk to the feed and starts a new one.
-func (r *follower) hand(ctx context.Context) error {
+func (r *follower) flush(ctx context.Context) error {
 	p := r.next
-	p.part, r.at, r.next = r.part, p.at, &piece{at: p.at, recorded: p.recorded}
-	return r.give(ctx, p)
+	p.part, r.at, r.next = r.part, p.at, &chunk{at: p.at, recorded: p.recorded}
+	return r.send(ctx, p)
 }
 
-func (r *follower) give(ctx context.Context, p *piece) error {
+func (r *follower) send(ctx context.Context, p *chunk) error {
 	select {
-	case r.got <- p:
+	case r.chunks <- p:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -93,20 +93,20 @@ func (r *follower) give(ctx context.Context, p *piece) error {
 }
 
 // processEvent derives the results of the event at the given position.
-func (r *follower) look(ctx context.Context, recorded []byte, v *eventwire.View, here position.Position) error {
+func (r *follower) processEvent(ctx context.Context, recorded []byte, v *eventwire.View, here position.Position) error {
 	// Commits that were written together share a recorded time. Keep their results together too.
 	if at := time.Unix(0, v.Recorded).UTC(); !at.Equal(r.next.recorded) {
-		if r.next.enough() {
-			if err := r.hand(ctx); err != nil {
+		if r.next.full() {
+			if err := r.flush(ctx); err != nil {
 				return err
 			}
 		}
 		r.next.recorded = at
 	}
-	if !r.has(r.scope, string(v.Topic)) || !r.wants(v) {
+	if !r.has(r.scope, string(v.Topic)) || !r.selects(v) {
 		return nil
 	}
-	made, err := r.derive(ctx, recorded, v, r.name(here))
+	made, err := r.derive(ctx, recorded, v, r.idPrefix(here))
 	if err != nil {
 		return err
 	}
@@ -123,9 +123,9 @@ func (r *follower) add(ctx context.Context, made *results, here position.Positio
 	}
 	for i := done; i < len(made.events); i++ {
 		e := &made.events[i]
-		if !r.next.takes(e, r.mapping) {
-			r.next.at = place{before, i}
-			if err := r.hand(ctx); err != nil {
+		if !r.next.hasRoom(e, r.mapping) {
+			r.next.at = progress{before, i}
+			if err := r.flush(ctx); err != nil {
 				return err
 			}
 		}
@@ -137,8 +137,8 @@ func (r *follower) add(ctx context.Context, made *results, here position.Positio
 
 // idPrefix returns the ID prefix for the results of the event at a position. It differs from the prefixes used by a
 // deleted source, by an earlier run, and by an earlier scope of a topic that was temporarily excluded.
-func (r *follower) name(at position.Position) string {
-	id := r.place.ID[strings.LastIndexByte(r.place.ID, '_')+1:] + "-" + at.String()
+func (r *follower) idPrefix(at position.Position) string {
+	id := r.env.ID[strings.LastIndexByte(r.env.ID, '_')+1:] + "-" + at.String()
 	if r.scope > 0 {
 		id += "-s" + strconv.Itoa(r.scope)
 	}
@@ -148,28 +148,28 @@ func (r *follower) name(at position.Position) string {
 	return id
 }
 
-func (p *piece) add(e *source.Event) {
+func (p *chunk) add(e *source.Event) {
 	p.events = append(p.events, *e)
 	p.bytes += sizeOf(e)
 	if e.Type == event.Tombstone {
-		if p.ended == nil {
-			p.ended = map[string]bool{}
+		if p.deleted == nil {
+			p.deleted = map[string]bool{}
 		}
-		p.ended[e.Key] = true
+		p.deleted[e.Key] = true
 	}
 }
 
 // hasRoom reports whether e can be added to the chunk. A tombstone must be the last event of its stream in a commit.
-func (p *piece) takes(e *source.Event, m *mapping) bool {
+func (p *chunk) hasRoom(e *source.Event, m *mapping) bool {
 	fits := len(p.events)+1 < m.limits.CommitEvents && p.bytes+sizeOf(e) < m.limits.CommitBytes
-	return len(p.events) == 0 || fits && !p.ended[e.Key]
+	return len(p.events) == 0 || fits && !p.deleted[e.Key]
 }
 
 // full reports whether the chunk should be written before the results of another commit are added.
-func (p *piece) enough() bool { return len(p.events) >= gatherEvents || len(p.ended) > 0 }
+func (p *chunk) full() bool { return len(p.events) >= targetEvents || len(p.deleted) > 0 }
 
 func sizeOf(e *source.Event) int {
-	size := eventRoom + len(e.Key) + len(e.Data)
+	size := eventOverhead + len(e.Key) + len(e.Data)
 	for _, tag := range e.Tags {
 		size += len(tag)
 	}

@@ -19,7 +19,7 @@ const refused = "gesta.refused"
 
 // mapping is the compiled definition of a derived topic. It is safe for concurrent use.
 type mapping struct {
-	place  source.Place
+	env    source.Place
 	topic  string
 	spec   *resource.EventsSource
 	limits *limits.Limits
@@ -42,9 +42,9 @@ func newMapping(at source.Place, s *resource.Source) (*mapping, error) {
 }
 
 func compile(at source.Place, s *resource.Source) (m *mapping, err error) {
-	m = &mapping{place: at, topic: s.Topic, spec: s.Events, limits: at.Limits, types: texts(s.Events.Types)}
+	m = &mapping{env: at, topic: s.Topic, spec: s.Events, limits: at.Limits, types: toBytes(s.Events.Types)}
 	if at.Reading != nil {
-		m.place.JSON, m.latest = at.Reading.Data, s.Events.Schema != resource.Stored
+		m.env.JSON, m.latest = at.Reading.Data, s.Events.Schema != resource.Stored
 	}
 	language := filter.NewValues(false)
 	if m.split, err = value(language, s.Events.Split, "events.split"); err != nil {
@@ -77,7 +77,7 @@ func value(l *filter.Language, x resource.Expression, field string) (*filter.Val
 	return l.Value(string(x), field)
 }
 
-func texts(all []string) (out [][]byte) {
+func toBytes(all []string) (out [][]byte) {
 	for _, t := range all {
 		out = append(out, []byte(t))
 	}
@@ -85,25 +85,25 @@ func texts(all []string) (out [][]byte) {
 }
 
 // matchesType reports whether an event has a selected type or erases its stream's history.
-func (m *mapping) typed(v *eventwire.View) bool {
+func (m *mapping) matchesType(v *eventwire.View) bool {
 	switch {
 	case string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event):
 		return true
 	case m.latest:
-		return m.place.Reading.Is(v, m.types)
+		return m.env.Reading.Is(v, m.types)
 	}
 	return slices.ContainsFunc(m.types, func(t []byte) bool { return bytes.Equal(t, v.Type) })
 }
 
 // selects reports whether an event may produce a result. gesta.refused events are skipped unless their type is listed
 // explicitly.
-func (m *mapping) wants(v *eventwire.View) bool {
+func (m *mapping) selects(v *eventwire.View) bool {
 	if !m.spec.Reads(string(v.Topic)) || len(m.types) == 0 && string(v.Type) == refused {
 		return false
 	}
-	if len(m.types) > 0 && !m.typed(v) {
+	if len(m.types) > 0 && !m.matchesType(v) {
 		return false
 	}
 	// If keys are unchanged, the shard of the results is already known.
-	return m.key != nil || m.place.Has(m.topic, string(v.Key))
+	return m.key != nil || m.env.Has(m.topic, string(v.Key))
 }

@@ -74,11 +74,11 @@ func TestWhatBecomesOfEvents(t *testing.T) {
 			log.append(1, eventwire.Recorded{Topic: "orders", Key: "1", Revision: 1, Event: eventwire.Event{Type: "gesta.refused", Data: []byte("{}")}})
 			w := derive(t, log, "topic: made\nevents: "+c.events+"\n", 0, 1)
 			w.mustOpen()
-			var got []string
+			var chunks []string
 			for _, e := range w.until(len(c.want)) {
-				got = append(got, short(&e))
+				chunks = append(chunks, short(&e))
 			}
-			if diff := cmp.Diff(c.want, got); diff != "" {
+			if diff := cmp.Diff(c.want, chunks); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -94,12 +94,12 @@ func TestWhatEventsKeep(t *testing.T) {
 	log.append(1, e, placed("8", `{}`))
 	w := derive(t, log, "topic: made\nevents: {topic: orders}\n", 0, 1)
 	w.mustOpen()
-	got := w.until(2)
+	chunks := w.until(2)
 	want := source.Event{
-		Topic: "made", Key: "7", ID: got[0].ID, Type: "OrderPlaced", SchemaVersion: 2, Data: []byte(`{"n": 1}`), Time: e.Time, Tags: e.Tags,
+		Topic: "made", Key: "7", ID: chunks[0].ID, Type: "OrderPlaced", SchemaVersion: 2, Data: []byte(`{"n": 1}`), Time: e.Time, Tags: e.Tags,
 		Metadata: map[string]string{"actor": "ada", "causation_id": "e-1-1"},
 	}
-	if diff := cmp.Diff(want, got[0]); diff != "" || got[0].ID == got[1].ID || got[1].Time.Unix() != 1_700_000_000 {
-		t.Errorf("%s%+v", diff, got)
+	if diff := cmp.Diff(want, chunks[0]); diff != "" || chunks[0].ID == chunks[1].ID || chunks[1].Time.Unix() != 1_700_000_000 {
+		t.Errorf("%s%+v", diff, chunks)
 	}
 }

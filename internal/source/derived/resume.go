@@ -19,18 +19,18 @@ const (
 // resume repositions the cursor as an operator requested. The feed's first batch stores the new checkpoint before any
 // event is derived.
 func (f *feed) resume(ctx context.Context) error {
-	m := moved{At: map[part]*place{}, Resume: json.RawMessage("null")}
+	m := cursorPatch{At: map[part]*progress{}, Resume: json.RawMessage("null")}
 	switch f.cursor.Resume {
 	case resync:
 		for p := range f.cursor.At {
 			m.At[p] = nil
 		}
-		f.cursor.At = map[part]place{}
+		f.cursor.At = map[part]progress{}
 		f.cursor.Run++
 		m.Run = f.cursor.Run
 	case accept:
 		for _, p := range f.parts() {
-			at, err := f.kept(ctx, p, f.begin(p))
+			at, err := f.resumePoint(ctx, p, f.startOf(p))
 			if err != nil {
 				return err
 			}
@@ -48,13 +48,13 @@ func (f *feed) resume(ctx context.Context) error {
 // resumePoint returns at if the shard still has the events after it. Otherwise, it returns the last offset that the
 // shard has of that position's history, or the start of the shard if it has none. The events after that point have
 // never been read.
-func (f *feed) kept(ctx context.Context, p part, at place) (place, error) {
-	log, err := f.origin.read(ctx, p, at.Position)
+func (f *feed) resumePoint(ctx context.Context, p part, at progress) (progress, error) {
+	log, err := f.connector.read(ctx, p, at.Position)
 	if err == nil {
 		log.Close()
 		return at, nil
 	}
-	if !gone(err) {
+	if !isGap(err) {
 		return at, err
 	}
 	at.done = 0

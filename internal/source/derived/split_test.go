@@ -23,7 +23,7 @@ func splitEvent(ctx context.Context, t *testing.T, expressions string, n int, ha
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
 		t.Fatal(err)
 	}
-	return w.origin.(*origin).mapping.derive(ctx, recorded, &v, "id")
+	return w.origin.(*connector).mapping.derive(ctx, recorded, &v, "id")
 }
 
 func anyKey(_, _ string) bool { return true }

@@ -12,58 +12,58 @@ import (
 )
 
 // consumed describes the records that a batch covers.
-type passed struct {
+type consumed struct {
 	last  map[int32]*kgo.Record // latest record of each partition
 	marks []source.Mark
 }
 
 // addControl records a mark if a control record ends an aborted transaction. The key of a control record is a version
 // followed by a type, and type 0 means abort.
-func (p *passed) note(r *kgo.Record) {
+func (p *consumed) addControl(r *kgo.Record) {
 	if len(r.Key) >= 4 && binary.BigEndian.Uint16(r.Key[2:]) == 0 {
 		p.marks = append(p.marks, source.Mark{Part: r.Partition, Writer: r.ProducerID, Epoch: r.ProducerEpoch})
 	}
 }
 
 // batchBuilder is a batch under construction.
-type gathering struct {
+type batchBuilder struct {
 	*feed
 	source.Batch
-	passed
-	size  int
-	turns *turns         // nil if only the order within each stream matters
-	named map[named]bool // events whose IDs were assigned by their producers
+	consumed
+	size    int
+	order   *orderTracker          // nil if only the order within each stream matters
+	seenIDs map[eventIdentity]bool // events whose IDs were assigned by their producers
 
 	// partition is the partition of the latest record, and at is the position in it.
 	partition int32
-	at        *place
+	at        *partitionPos
 }
 
 // batch builds a batch from the fetched records, up to the limits of a commit.
-func (f *feed) batch() (source.Batch, *passed, error) {
-	g := gathering{feed: f, passed: passed{last: map[int32]*kgo.Record{}}}
-	if f.origin.truth {
-		g.turns = &turns{}
+func (f *feed) batch() (source.Batch, *consumed, error) {
+	g := batchBuilder{feed: f, consumed: consumed{last: map[int32]*kgo.Record{}}}
+	if f.connector.backed {
+		g.order = &orderTracker{}
 	}
-	for len(f.came) > 0 {
-		took, err := g.take(f.came[0])
+	for len(f.fetched) > 0 {
+		took, err := g.take(f.fetched[0])
 		if err != nil {
-			return g.Batch, &g.passed, err
+			return g.Batch, &g.consumed, err
 		}
 		if !took {
 			break
 		}
-		f.came = f.came[1:]
+		f.fetched = f.fetched[1:]
 	}
-	f.gave = len(g.Events)
-	if g.Moved = f.moved(&g.passed); f.origin.truth {
+	f.lastEvents = len(g.Events)
+	if g.Moved = f.checkpointPatch(&g.consumed); f.connector.backed {
 		g.Marks, g.Due = g.marks, len(g.marks) > 0
 	}
-	return g.Batch, &g.passed, nil
+	return g.Batch, &g.consumed, nil
 }
 
 // take consumes a record. It returns false if the record must start the next batch.
-func (g *gathering) take(r *kgo.Record) (bool, error) {
+func (g *batchBuilder) take(r *kgo.Record) (bool, error) {
 	if g.at == nil || r.Partition != g.partition {
 		g.partition, g.at = r.Partition, g.feed.at.Parts[r.Partition]
 	}
@@ -71,100 +71,100 @@ func (g *gathering) take(r *kgo.Record) (bool, error) {
 	case g.at == nil:
 		return false, fmt.Errorf("received a record from unassigned partition %d", r.Partition)
 	case r.Offset < g.at.Next:
-		return true, g.recognise(g.at, r)
+		return true, g.verifyLast(g.at, r)
 	case r.Attrs.IsControl():
-		g.note(r)
+		g.addControl(r)
 	case !g.add(r):
 		return false, nil
 	}
-	g.at.pass(r)
+	g.at.advance(r)
 	g.last[r.Partition] = r
 	return true, nil
 }
 
 // minBatchCapacity is the minimum number of events to preallocate for a batch.
-const firstRoom = 16
+const minBatchCapacity = 16
 
 // add appends the event for a record. It returns false if the event does not fit in this batch.
-func (g *gathering) add(r *kgo.Record) bool {
-	if len(g.Events) >= g.origin.events {
+func (g *batchBuilder) add(r *kgo.Record) bool {
+	if len(g.Events) >= g.connector.events {
 		return false
 	}
-	e, foreign := g.make.event(r)
+	e, foreign := g.converter.event(r)
 	if !foreign {
 		g.feed.at.LeftOut++
 		return true
 	}
-	size, again, twice := sizeOf(&e), g.turns.again(e.Key), g.comesTwice(r, &e)
-	if len(g.Events) > 0 && (again || twice || g.size+size > g.origin.bytes) {
+	size, again, twice := sizeOf(&e), g.order.reappears(e.Key), g.isDuplicate(r, &e)
+	if len(g.Events) > 0 && (again || twice || g.size+size > g.connector.bytes) {
 		return false
 	}
 	if g.Events == nil { // most batches are about as large as the previous one
-		g.Events = make([]source.Event, 0, min(len(g.came), g.origin.events, 2*g.gave+firstRoom))
+		g.Events = make([]source.Event, 0, min(len(g.fetched), g.connector.events, 2*g.lastEvents+minBatchCapacity))
 	}
 	g.Events, g.size = append(g.Events, e), g.size+size
 	return true
 }
 
 // eventIdentity identifies an event by its producer-assigned ID.
-type named struct{ key, source, id string }
+type eventIdentity struct{ key, source, id string }
 
 // isDuplicate reports whether the batch already has an event with the same ID, which a commit does not allow. Producers
 // that retry can write such records.
-func (g *gathering) comesTwice(r *kgo.Record, e *source.Event) bool {
+func (g *batchBuilder) isDuplicate(r *kgo.Record, e *source.Event) bool {
 	if !kafka.IsEvent(r) {
 		return false
 	}
-	one := named{e.Key, e.Source, e.ID}
-	if g.named[one] {
+	one := eventIdentity{e.Key, e.Source, e.ID}
+	if g.seenIDs[one] {
 		return true
 	}
-	if g.named == nil {
-		g.named = map[named]bool{}
+	if g.seenIDs == nil {
+		g.seenIDs = map[eventIdentity]bool{}
 	}
-	g.named[one] = true
+	g.seenIDs[one] = true
 	return false
 }
 
 // orderTracker preserves the order of records across streams. A commit groups events by stream, so a stream that
 // reappears after another one must start a new commit.
-type turns struct {
-	now string
-	had map[string]bool
+type orderTracker struct {
+	current string
+	seen    map[string]bool
 }
 
-func (t *turns) again(key string) bool {
+func (t *orderTracker) reappears(key string) bool {
 	switch {
-	case t == nil, t.had != nil && key == t.now:
+	case t == nil, t.seen != nil && key == t.current:
 		return false
-	case t.had[key]:
+	case t.seen[key]:
 		return true
-	case t.had == nil:
-		t.had = map[string]bool{}
+	case t.seen == nil:
+		t.seen = map[string]bool{}
 	}
-	t.now, t.had[key] = key, true
+	t.current, t.seen[key] = key, true
 	return false
 }
 
 // verifyLast checks that the last record read earlier is still the record at that offset.
-func (f *feed) recognise(at *place, r *kgo.Record) error {
+func (f *feed) verifyLast(at *partitionPos, r *kgo.Record) error {
 	if r.Offset != at.Last || sumOf(r) == at.Sum {
 		return nil
 	}
-	f.origin.found[r.Partition] = hole{From: at.Last, To: at.Next, Reason: wasLost}
+	f.connector.found[r.Partition] = hole{From: at.Last, To: at.Next, Reason: reasonLost}
 	return fmt.Errorf("partition %d has diverged: the record at offset %d differs from the one read earlier", r.Partition, r.Offset)
 }
 
 // checkpointPatch returns the checkpoint update for the consumed records.
-func (f *feed) moved(over *passed) json.RawMessage {
-	parts := make(map[int32]*place, len(over.last))
+func (f *feed) checkpointPatch(over *consumed) json.RawMessage {
+	parts := make(map[int32]*partitionPos, len(over.last))
 	for n, r := range over.last {
 		parts[n] = f.at.Parts[n]
 		parts[n].Sum = sumOf(r)
 	}
 	text, _ := json.Marshal(struct { // cannot fail: it contains only numbers
-		Parts   map[int32]*place `json:"parts"`
-		LeftOut uint64           `json:"left_out,omitempty"`
+		Parts   map[int32]*partitionPos `json:"parts"`
+		LeftOut uint64                  `json:"left_out,omitempty"`
 	}{parts, f.at.LeftOut})
 	return text
 }

@@ -56,7 +56,7 @@ func TestMorePartitions(t *testing.T) {
 	k := newRig(t, 1)
 	k.write(0, "a")
 	j := k.source(from("end"))
-	j.origin.lookEvery = 100 * time.Millisecond
+	j.origin.refreshInterval = 100 * time.Millisecond
 	must(t, j.open())
 	_, err := k.admin.CreatePartitions(k.context(), 1, k.topic)
 	must(t, err)

@@ -11,7 +11,7 @@ import (
 // BenchmarkBatch makes a batch of plain records, as large as a commit may be.
 func BenchmarkBatch(b *testing.B) {
 	const records = 4095
-	f := &feed{origin: &Origin{events: records, bytes: 3 << 20}, make: maker{into: "clicks", from: "8ZQbVb1ASqqYcM4ZcQ3Jzg"}, at: position{Parts: map[int32]*place{}}}
+	f := &feed{connector: &Origin{events: records, bytes: 3 << 20}, converter: converter{target: "clicks", from: "8ZQbVb1ASqqYcM4ZcQ3Jzg"}, at: position{Parts: map[int32]*partitionPos{}}}
 	came := make([]*kgo.Record, records)
 	for i := range came {
 		value := fmt.Appendf(nil, `{"id":"%0247d"}`, i)
@@ -19,7 +19,7 @@ func BenchmarkBatch(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		f.came, f.at.Parts[1] = came, placeAt(0)
+		f.fetched, f.at.Parts[1] = came, positionAt(0)
 		if got, _, err := f.batch(); err != nil || len(got.Events) != records {
 			b.Fatal(len(got.Events), err)
 		}

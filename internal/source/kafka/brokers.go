@@ -33,7 +33,7 @@ func errNoTopic(name string) error {
 }
 
 // fetchExtent returns the topic's current extent.
-func (b brokers) look(ctx context.Context) (x extent, err error) {
+func (b brokers) fetchExtent(ctx context.Context) (x extent, err error) {
 	if x.id, x.spans, err = b.describe(ctx); err != nil {
 		return x, err
 	}
@@ -82,8 +82,8 @@ func (b brokers) describe(ctx context.Context) (id string, parts map[int32]span,
 }
 
 // startPositions returns the positions at which a new source starts reading.
-func (b brokers) begin(ctx context.Context, from resource.KafkaFrom, x *extent) (map[int32]*place, error) {
-	at := map[int32]*place{}
+func (b brokers) startPositions(ctx context.Context, from resource.KafkaFrom, x *extent) (map[int32]*partitionPos, error) {
+	at := map[int32]*partitionPos{}
 	for n, has := range x.spans {
 		next := has.first
 		switch offset, given := from.Offsets[n]; {
@@ -94,7 +94,7 @@ func (b brokers) begin(ctx context.Context, from resource.KafkaFrom, x *extent) 
 		case given:
 			next = offset
 		}
-		at[n] = placeAt(next)
+		at[n] = positionAt(next)
 	}
 	for n := range from.Offsets {
 		if at[n] == nil {
@@ -122,7 +122,7 @@ func (b brokers) begin(ctx context.Context, from resource.KafkaFrom, x *extent) 
 
 // epochEnds returns, for each partition, the end offset of the leader epoch of the last record read. No record of that
 // epoch remains at or after this offset. Partitions whose brokers no longer know the epoch are omitted.
-func (b brokers) ends(ctx context.Context, at *position, x *extent) (map[int32]int64, error) {
+func (b brokers) epochEnds(ctx context.Context, at *position, x *extent) (map[int32]int64, error) {
 	ask := kadm.OffsetForLeaderEpochRequest{}
 	for n, p := range at.Parts {
 		if _, there := x.spans[n]; there && p.Epoch >= 0 {
@@ -132,12 +132,12 @@ func (b brokers) ends(ctx context.Context, at *position, x *extent) (map[int32]i
 	if len(ask) == 0 {
 		return nil, nil
 	}
-	said, err := b.OffsetForLeaderEpoch(ctx, ask)
+	resp, err := b.OffsetForLeaderEpoch(ctx, ask)
 	if err != nil {
 		return nil, err
 	}
 	ends := map[int32]int64{}
-	for n, e := range said[b.topic] {
+	for n, e := range resp[b.topic] {
 		if e.Err != nil {
 			return nil, fmt.Errorf("topic %s, partition %d: %w", b.topic, n, e.Err)
 		}

@@ -16,17 +16,17 @@ import (
 // Check implements source.Checker. It verifies that the source would work, without modifying anything.
 func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	if err = o.cluster.Reach(ctx); err == nil {
-		notes, err = o.suits(ctx)
+		notes, err = o.checkTopic(ctx)
 	}
 	var held *source.Stop
-	if err = failure(err); errors.As(err, &held) {
+	if err = classify(err); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Words)
 	}
 	return notes, err
 }
 
 // checkTopic verifies the topic, the permissions on it and the source's starting point.
-func (o *Origin) suits(ctx context.Context) ([]string, error) {
+func (o *Origin) checkTopic(ctx context.Context) ([]string, error) {
 	found, err := o.cluster.Topic(ctx, o.topic)
 	if err != nil {
 		return nil, err
@@ -43,24 +43,24 @@ func (o *Origin) suits(ctx context.Context) ([]string, error) {
 	}
 	defer client.Close()
 	b := o.brokers(client)
-	x, err := b.look(ctx)
+	x, err := b.fetchExtent(ctx)
 	if err == nil {
-		_, err = b.begin(ctx, o.from, &x)
+		_, err = b.startPositions(ctx, o.from, &x)
 	}
-	return keeps(o.topic, found), err
+	return retentionNotes(o.topic, found), err
 }
 
 // shortRetention is the retention below which Check warns. A source may plausibly be paused or down for this long.
-const fewDays = 3 * 24 * time.Hour
+const shortRetention = 3 * 24 * time.Hour
 
 // retentionNotes returns warnings about records that Kafka may delete before they are read.
-func keeps(topic string, found *kafka.Topic) (notes []string) {
+func retentionNotes(topic string, found *kafka.Topic) (notes []string) {
 	policy := found.Settings["cleanup.policy"]
 	if strings.Contains(policy, "compact") {
 		notes = append(notes, fmt.Sprintf("topic %s is compacted: while the source is stopped, Kafka may remove all but the newest record of each key", topic))
 	}
 	ms, err := strconv.ParseInt(found.Settings["retention.ms"], 10, 64)
-	if keep := time.Duration(ms) * time.Millisecond; err == nil && strings.Contains(policy, "delete") && ms >= 0 && keep < fewDays {
+	if keep := time.Duration(ms) * time.Millisecond; err == nil && strings.Contains(policy, "delete") && ms >= 0 && keep < shortRetention {
 		notes = append(notes, fmt.Sprintf("topic %s has a retention of %s: the source will miss records if it is stopped for longer", topic, keep))
 	}
 	return notes

@@ -8,7 +8,7 @@ import (
 // Drain implements source.Drainer. It waits until the feed has returned every record that was committed before the
 // call.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
-	ends, err := f.brokers.ListCommittedOffsets(ctx, f.origin.topic)
+	ends, err := f.brokers.ListCommittedOffsets(ctx, f.connector.topic)
 	if err == nil {
 		err = ends.Error()
 	}
@@ -18,7 +18,7 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	_, _, before := f.state.progress(nil)
 	for {
 		changed := f.state.wait()
-		left, newest, idles := f.state.progress(ends[f.origin.topic])
+		left, newest, idles := f.state.progress(ends[f.connector.topic])
 		if !left || idles > before+1 { // if a whole poll interval was idle, compaction removed the remaining records
 			return newest, nil
 		}

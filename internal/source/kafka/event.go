@@ -29,21 +29,21 @@ const (
 )
 
 // converter converts records into events.
-type maker struct {
-	into string // the target topic in Gesta
-	from string // the Kafka topic's ID, or else its name; used in event IDs
-	own  string // records that passed through this topic are skipped; empty to skip none
+type converter struct {
+	target     string // the target topic in Gesta
+	from       string // the Kafka topic's ID, or else its name; used in event IDs
+	loopOrigin string // records that passed through this topic are skipped; empty to skip none
 }
 
 // event converts a record. It returns false if the record originated in the source's target topic, which would create a
 // loop.
-func (m *maker) event(r *kgo.Record) (e source.Event, foreign bool) {
-	e.Topic, e.Key = m.into, kafka.Key(r.Key, r.Partition)
-	if said, is := stated(r); is {
-		if kafka.HasBeen(said.Metadata[kafka.OriginName], m.own) {
+func (m *converter) event(r *kgo.Record) (e source.Event, foreign bool) {
+	e.Topic, e.Key = m.target, kafka.Key(r.Key, r.Partition)
+	if ce, is := cloudEvent(r); is {
+		if kafka.HasBeen(ce.Metadata[kafka.OriginName], m.loopOrigin) {
 			return e, false
 		}
-		m.takeOver(&e, &said, r)
+		m.fromCloudEvent(&e, &ce, r)
 	} else {
 		m.wrap(&e, r)
 	}
@@ -52,7 +52,7 @@ func (m *maker) event(r *kgo.Record) (e source.Event, foreign bool) {
 
 // defaultID returns the ID for an event that has none, in the form TOPIC/PARTITION/OFFSET. The partition and offset
 // results are substrings of it.
-func (m *maker) nameOf(r *kgo.Record) (id, partition, offset string) {
+func (m *converter) defaultID(r *kgo.Record) (id, partition, offset string) {
 	var room [64]byte
 	text := strconv.AppendInt(append(append(room[:0], m.from...), '/'), int64(r.Partition), 10)
 	first, last := len(m.from)+1, len(text)
@@ -62,22 +62,22 @@ func (m *maker) nameOf(r *kgo.Record) (id, partition, offset string) {
 
 // cloudEvent returns the event that a record's CloudEvents headers describe. Malformed headers are treated as ordinary
 // headers.
-func stated(r *kgo.Record) (said eventwire.Recorded, is bool) {
+func cloudEvent(r *kgo.Record) (ce eventwire.Recorded, is bool) {
 	if !kafka.IsEvent(r) {
-		return said, false
+		return ce, false
 	}
-	said, err := kafka.Event(r)
-	return said, err == nil
+	ce, err := kafka.Event(r)
+	return ce, err == nil
 }
 
 // fromCloudEvent fills e from a CloudEvents record. An event that was appended through Gesta is restored unchanged,
 // except that its partition and offset metadata are filled in if it has those keys.
-func (m *maker) takeOver(e *source.Event, said *eventwire.Recorded, r *kgo.Record) {
-	e.ID, e.Source, e.Type, e.SchemaVersion, e.ContentType = said.ID, said.Source, said.Type, said.SchemaVersion, said.ContentType
-	e.Data, e.Time, e.Metadata, e.Tags = said.Data, said.Time, said.Metadata, said.Tags
-	if _, ours := said.Metadata[kafka.ExpectsName]; ours {
+func (m *converter) fromCloudEvent(e *source.Event, ce *eventwire.Recorded, r *kgo.Record) {
+	e.ID, e.Source, e.Type, e.SchemaVersion, e.ContentType = ce.ID, ce.Source, ce.Type, ce.SchemaVersion, ce.ContentType
+	e.Data, e.Time, e.Metadata, e.Tags = ce.Data, ce.Time, ce.Metadata, ce.Tags
+	if _, ours := ce.Metadata[kafka.ExpectsName]; ours {
 		delete(e.Metadata, kafka.ExpectsName)
-		id, partition, offset := m.nameOf(r)
+		id, partition, offset := m.defaultID(r)
 		e.ID = cmp.Or(e.ID, id)
 		if _, asks := e.Metadata[metaOffset]; asks {
 			e.Metadata[metaPartition], e.Metadata[metaOffset] = partition, offset
@@ -87,14 +87,14 @@ func (m *maker) takeOver(e *source.Event, said *eventwire.Recorded, r *kgo.Recor
 	if e.Time.IsZero() {
 		e.Time = timeOf(r)
 	}
-	m.place(e, r, kafka.IsAttribute)
+	m.addMetadata(e, r, kafka.IsAttribute)
 }
 
 // wrap fills e from a record without CloudEvents headers.
-func (m *maker) wrap(e *source.Event, r *kgo.Record) {
+func (m *converter) wrap(e *source.Event, r *kgo.Record) {
 	e.Type, e.Data, e.Time = typeRecord, r.Value, timeOf(r)
 	declared := ""
-	m.place(e, r, func(h *kgo.RecordHeader) bool {
+	m.addMetadata(e, r, func(h *kgo.RecordHeader) bool {
 		if declared != "" || !kafka.IsContentType(h) || !isMediaType(h.Value) {
 			return false
 		}
@@ -115,19 +115,19 @@ func (m *maker) wrap(e *source.Event, r *kgo.Record) {
 }
 
 // maxMediaType is longer than any real media type.
-const mostMediaType = 200
+const maxMediaType = 200
 
 // isMediaType reports whether a header value is usable as a content type: printable ASCII with an interior slash.
 func isMediaType(value []byte) bool {
 	slash := bytes.IndexByte(value, '/')
-	return slash > 0 && slash < len(value)-1 && len(value) <= mostMediaType &&
+	return slash > 0 && slash < len(value)-1 && len(value) <= maxMediaType &&
 		!bytes.ContainsFunc(value, func(c rune) bool { return c < ' ' || c > '~' })
 }
 
 // addMetadata adds the record's partition and offset to e, along with the headers that are not already represented in
 // the event, as reported by taken.
-func (m *maker) place(e *source.Event, r *kgo.Record, taken func(*kgo.RecordHeader) bool) {
-	id, partition, offset := m.nameOf(r)
+func (m *converter) addMetadata(e *source.Event, r *kgo.Record, taken func(*kgo.RecordHeader) bool) {
+	id, partition, offset := m.defaultID(r)
 	e.ID, e.Further = cmp.Or(e.ID, id), []source.Pair{{Name: metaOffset, Value: offset}, {Name: metaPartition, Value: partition}}
 	var list []byte
 	traced := e.Metadata[metaTrace] != ""

@@ -136,9 +136,9 @@ func TestNothingGoesRound(t *testing.T) {
 	if s := j.feed.Status(); !strings.Contains(strings.Join(s.Warnings, ""), "skipped 2 records") {
 		t.Errorf("%+v", s)
 	}
-	truth := k.source(truth)
-	must(t, truth.open())
-	truth.expect("1", "2", "3", "4", "5")
+	backed := k.source(backed)
+	must(t, backed.open())
+	backed.expect("1", "2", "3", "4", "5")
 }
 
 // TestIDTwice: producers that try again write two records with one id, which no commit may have.
@@ -162,8 +162,8 @@ func TestIDTwice(t *testing.T) {
 	}
 }
 
-// truth has the topic in Kafka be that of the topic here.
-func truth(j *journal) {
+// backed has the topic in Kafka be that of the topic here.
+func backed(j *journal) {
 	j.place.Truth = &resource.KafkaTopic{KafkaCluster: j.spec.Kafka.KafkaCluster, Topic: j.spec.Kafka.Topic}
 	j.spec.Kafka = nil
 }
@@ -174,7 +174,7 @@ func TestOrderOfTheTruth(t *testing.T) {
 	for _, key := range strings.Split("abbacbbcda", "") {
 		k.produce(&kgo.Record{Key: []byte(key), Value: []byte("1")})
 	}
-	j := k.source(truth)
+	j := k.source(backed)
 	must(t, j.open())
 	j.take(10)
 	var order string

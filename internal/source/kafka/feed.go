@@ -14,35 +14,35 @@ import (
 
 // feed reads a Kafka topic. Except for Confirm, Status and Drain, its methods are called from one goroutine.
 type feed struct {
-	origin  *Origin
-	brokers brokers
-	reader  *kafka.Reader
-	make    maker
-	at      position // position after the last returned batch
+	connector *Origin
+	brokers   brokers
+	reader    *kafka.Reader
+	converter converter
+	at        position // position after the last returned batch
 
-	first  *source.Batch // checkpoint update to write before any record is read
-	came   []*kgo.Record // records fetched but not yet returned
-	gave   int           // number of events in the previous batch
-	sure   bool          // fetched records are known to come from the checkpoint's topic ID
-	looked time.Time     // time of the last metadata refresh
-	loose  bool          // the position advanced without events since the last written checkpoint
-	number uint64
-	ended  chan struct{} // closed by Close
-	state  state
+	first       *source.Batch // checkpoint update to write before any record is read
+	fetched     []*kgo.Record // records fetched but not yet returned
+	lastEvents  int           // number of events in the previous batch
+	idVerified  bool          // fetched records are known to come from the checkpoint's topic ID
+	refreshedAt time.Time     // time of the last metadata refresh
+	unwritten   bool          // the position advanced without events since the last written checkpoint
+	number      uint64
+	ended       chan struct{} // closed by Close
+	state       state
 }
 
 // open determines whether and where the feed can start or resume, and starts reading.
 func (f *feed) open(ctx context.Context) error {
-	x, err := f.brokers.look(ctx)
+	x, err := f.brokers.fetchExtent(ctx)
 	if err != nil {
 		return err
 	}
 	was, events := f.at.clone(), []source.Event(nil)
-	if f.at.begun() {
-		events, err = f.goOn(ctx, &x)
+	if f.at.started() {
+		events, err = f.resume(ctx, &x)
 	} else {
 		f.at.Topic = x.id
-		f.at.Parts, err = f.brokers.begin(ctx, f.origin.from, &x)
+		f.at.Parts, err = f.brokers.startPositions(ctx, f.connector.from, &x)
 	}
 	if err != nil {
 		return err
@@ -52,31 +52,31 @@ func (f *feed) open(ctx context.Context) error {
 	if moved := f.at.patch(&was); string(moved) != "{}" {
 		f.first = &source.Batch{Events: events, Moved: moved, Due: true}
 	}
-	f.make = maker{into: f.origin.into, from: cmp.Or(x.id, f.origin.topic), own: f.origin.own}
-	f.looked = time.Now()
+	f.converter = converter{target: f.connector.target, from: cmp.Or(x.id, f.connector.topic), loopOrigin: f.connector.loopOrigin}
+	f.refreshedAt = time.Now()
 	f.state.begin(&f.at, &x)
 	return f.read()
 }
 
 // resume compares the checkpoint with the topic's current state. If records are missing, it returns a gap error or
 // events that describe the gaps, depending on on_gap.
-func (f *feed) goOn(ctx context.Context, x *extent) (events []source.Event, err error) {
-	if err = f.at.unknown(x); err != nil {
+func (f *feed) resume(ctx context.Context, x *extent) (events []source.Event, err error) {
+	if err = f.at.checkPartitions(x); err != nil {
 		return nil, err
 	}
-	ends, err := f.brokers.ends(ctx, &f.at, x)
+	ends, err := f.brokers.epochEnds(ctx, &f.at, x)
 	if err != nil {
 		return nil, err
 	}
-	o := f.origin
-	holes := f.at.mend(o.topic, x, ends, o.found)
+	o := f.connector
+	holes := f.at.reconcile(o.topic, x, ends, o.found)
 	switch accepted := f.at.Resume == resumeAccept; {
 	case len(holes) == 0, accepted:
-	case o.truth, o.onGap != goOn:
+	case o.backed, o.onGap != onGapContinue:
 		return nil, gap(o.topic, holes)
 	default:
 		for i := range holes {
-			events = append(events, holes[i].event(o.into))
+			events = append(events, holes[i].event(o.target))
 		}
 	}
 	o.found = map[int32]hole{}
@@ -96,8 +96,8 @@ func (f *feed) read() (err error) {
 			from[n] = kafka.Place{Offset: at.Last, Epoch: at.Epoch}
 		}
 	}
-	f.reader, err = f.origin.cluster.Read(f.origin.topic, from)
-	f.came = nil
+	f.reader, err = f.connector.cluster.Read(f.connector.topic, from)
+	f.fetched = nil
 	return err
 }
 
@@ -105,98 +105,98 @@ func (f *feed) read() (err error) {
 func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 	if b := f.first; b != nil {
 		f.first = nil
-		return f.give(b, &passed{}), nil
+		return f.emit(b, &consumed{}), nil
 	}
 	for {
-		for len(f.came) > 0 {
+		for len(f.fetched) > 0 {
 			b, over, err := f.batch()
 			if err != nil {
 				return b, err
 			}
 			if len(over.last) > 0 {
-				return f.give(&b, over), nil
+				return f.emit(&b, over), nil
 			}
 		}
 		idle, err := f.poll(ctx)
 		if err != nil {
-			return source.Batch{}, failure(err)
+			return source.Batch{}, classify(err)
 		}
 		if idle {
 			f.state.idle()
 		}
-		if idle && f.loose { // otherwise retention could pass the stored checkpoint and cause a false gap
-			return f.give(&source.Batch{Due: true}, &passed{}), nil
+		if idle && f.unwritten { // otherwise retention could pass the stored checkpoint and cause a false gap
+			return f.emit(&source.Batch{Due: true}, &consumed{}), nil
 		}
 	}
 }
 
 // emit assigns the next number to a batch and updates the feed's status.
-func (f *feed) give(b *source.Batch, over *passed) source.Batch {
+func (f *feed) emit(b *source.Batch, over *consumed) source.Batch {
 	f.number++
-	b.Number, f.loose = f.number, len(b.Events) == 0 && !b.Due
+	b.Number, f.unwritten = f.number, len(b.Events) == 0 && !b.Due
 	wanted := f.number
-	if f.loose {
+	if f.unwritten {
 		wanted = 0
 	}
-	f.state.pass(&f.at, over, wanted)
+	f.state.advance(&f.at, over, wanted)
 	return *b
 }
 
 // poll waits for records. It reports idle if none arrive before the next metadata refresh is due.
 func (f *feed) poll(ctx context.Context) (idle bool, err error) {
-	if time.Since(f.looked) >= f.origin.lookEvery {
-		if err = f.look(ctx); err != nil {
+	if time.Since(f.refreshedAt) >= f.connector.refreshInterval {
+		if err = f.refresh(ctx); err != nil {
 			return false, err
 		}
 	}
-	within, cancel := context.WithDeadline(ctx, f.looked.Add(f.origin.lookEvery))
+	within, cancel := context.WithDeadline(ctx, f.refreshedAt.Add(f.connector.refreshInterval))
 	defer cancel()
-	f.came, err = f.reader.Next(within)
-	f.noteLarge(err)
+	f.fetched, err = f.reader.Next(within)
+	f.recordOversized(err)
 	if err != nil && within.Err() != nil && ctx.Err() == nil {
 		return true, nil
 	}
-	if err == nil && !f.sure {
-		f.sure, err = true, f.same(ctx)
+	if err == nil && !f.idVerified {
+		f.idVerified, err = true, f.checkTopicID(ctx)
 	}
 	return false, err
 }
 
 // recordOversized remembers a record batch that is too large to read, so that the next feed skips it or reports the
 // gap.
-func (f *feed) noteLarge(err error) {
+func (f *feed) recordOversized(err error) {
 	var large *kafka.TooLarge
 	if !errors.As(err, &large) {
 		return
 	}
 	if at := f.at.Parts[large.Number]; at != nil {
-		f.origin.found[large.Number] = hole{From: max(large.From, at.Next), To: large.To, Reason: wasLarge}
+		f.connector.found[large.Number] = hole{From: max(large.From, at.Next), To: large.To, Reason: reasonTooLarge}
 	}
 }
 
 // errRecreated ends a feed. The next feed reports the missing records.
-var errAnew = errors.New("the Kafka topic was recreated")
+var errRecreated = errors.New("the Kafka topic was recreated")
 
 // checkTopicID returns an error if the topic's ID no longer matches the checkpoint. The client library resolves topic
 // names on its own and would silently read a recreated topic.
-func (f *feed) same(ctx context.Context) error {
+func (f *feed) checkTopicID(ctx context.Context) error {
 	id, _, err := f.brokers.describe(ctx)
 	if err == nil && id != f.at.Topic {
-		err = errAnew
+		err = errRecreated
 	}
 	return err
 }
 
 // refresh fetches the topic's metadata to detect a recreated topic or new partitions, and to measure the lag.
-func (f *feed) look(ctx context.Context) error {
-	x, err := f.brokers.look(ctx)
+func (f *feed) refresh(ctx context.Context) error {
+	x, err := f.brokers.fetchExtent(ctx)
 	if err != nil {
 		return err
 	}
-	if f.looked = time.Now(); x.id != f.at.Topic {
-		return errAnew
+	if f.refreshedAt = time.Now(); x.id != f.at.Topic {
+		return errRecreated
 	}
-	f.state.see(&x)
+	f.state.setExtent(&x)
 	if !f.at.extend(&x) {
 		return nil
 	}

@@ -27,7 +27,7 @@ func FuzzRecord(f *testing.F) {
 			name, text, _ := strings.Cut(line, "=")
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: name, Value: []byte(text)})
 		}
-		m := &maker{into: "orders", from: "topic", own: "cluster/orders"}
+		m := &converter{target: "orders", from: "topic", loopOrigin: "cluster/orders"}
 		if e, foreign := m.event(r); foreign && (e.ID == "" || e.Type == "") {
 			t.Errorf("the event has no ID or no type: %+v", e)
 		}

@@ -26,10 +26,10 @@ type hole struct {
 }
 
 const (
-	wasAnew    = "the topic was recreated or replaced"
-	wasDropped = "Kafka deleted them before they were read"
-	wasLost    = "they were lost in an unclean leader election, and their offsets may have been reused"
-	wasLarge   = "their batch exceeds the source's size limit when decompressed"
+	reasonRecreated = "the topic was recreated or replaced"
+	reasonDeleted   = "Kafka deleted them before they were read"
+	reasonLost      = "they were lost in an unclean leader election, and their offsets may have been reused"
+	reasonTooLarge  = "their batch exceeds the source's size limit when decompressed"
 )
 
 func (h *hole) String() string {
@@ -42,29 +42,29 @@ func (h *hole) String() string {
 
 // reconcile compares the checkpoint with the topic's current state. It returns the missing ranges and moves each
 // partition's position to where reading can continue. found holds the ranges that were detected while reading.
-func (p *position) mend(topic string, x *extent, ends map[int32]int64, found map[int32]hole) (holes []hole) {
-	anew := !p.of(x)
+func (p *position) reconcile(topic string, x *extent, ends map[int32]int64, found map[int32]hole) (holes []hole) {
+	recreated := !p.sameTopic(x)
 	for _, n := range slices.Sorted(maps.Keys(p.Parts)) {
 		at := p.Parts[n]
 		h := hole{Topic: topic, Partition: n, From: at.Next}
 		has, there := x.spans[n]
 		end, known := ends[n]
 		switch {
-		case anew || !there:
-			h.Reason = wasAnew
+		case recreated || !there:
+			h.Reason = reasonRecreated
 			delete(p.Parts, n)
 		case at.Next > has.end, known && end < at.Next:
-			h.From, h.To, h.Reason = min(has.end, at.Next), at.Next, wasLost
+			h.From, h.To, h.Reason = min(has.end, at.Next), at.Next, reasonLost
 			if known {
 				h.From = min(h.From, end)
 			}
-			p.Parts[n] = placeAt(max(h.From, has.first))
+			p.Parts[n] = positionAt(max(h.From, has.first))
 		case found[n].To >= at.Next && found[n].To > 0:
 			h.From, h.To, h.Reason = found[n].From, found[n].To, found[n].Reason
-			p.Parts[n] = placeAt(h.To)
+			p.Parts[n] = positionAt(h.To)
 		case at.Next < has.first:
-			h.To, h.Reason = has.first, wasDropped
-			p.Parts[n] = placeAt(has.first)
+			h.To, h.Reason = has.first, reasonDeleted
+			p.Parts[n] = positionAt(has.first)
 		default:
 			continue
 		}
@@ -76,13 +76,13 @@ func (p *position) mend(topic string, x *extent, ends map[int32]int64, found map
 
 // sameTopic reports whether the checkpoint belongs to the current topic. It assumes so if the brokers have no topic
 // IDs.
-func (p *position) of(x *extent) bool { return p.Topic == "" || x.id == "" || p.Topic == x.id }
+func (p *position) sameTopic(x *extent) bool { return p.Topic == "" || x.id == "" || p.Topic == x.id }
 
 // checkPartitions returns an error if a previously read partition is missing from the brokers' metadata. This is
 // usually transient, because metadata propagates with a delay.
-func (p *position) unknown(x *extent) error {
+func (p *position) checkPartitions(x *extent) error {
 	for n := range p.Parts {
-		if _, there := x.spans[n]; !there && x.id != "" && p.of(x) {
+		if _, there := x.spans[n]; !there && x.id != "" && p.sameTopic(x) {
 			return fmt.Errorf("previously read partition %d is currently missing from the brokers' metadata", n)
 		}
 	}
@@ -93,28 +93,28 @@ func (p *position) unknown(x *extent) error {
 func (p *position) extend(x *extent) (added bool) {
 	for n := range x.spans {
 		if p.Parts[n] == nil {
-			p.Parts[n], added = placeAt(0), true
+			p.Parts[n], added = positionAt(0), true
 		}
 	}
 	return added
 }
 
 // maxListedHoles limits the number of ranges listed in an error message.
-const mostNamed = 5
+const maxListedHoles = 5
 
 func gap(topic string, holes []hole) error {
 	named := []string{}
-	for i := range holes[:min(len(holes), mostNamed)] {
+	for i := range holes[:min(len(holes), maxListedHoles)] {
 		named = append(named, holes[i].String())
 	}
-	if more := len(holes) - mostNamed; more > 0 {
+	if more := len(holes) - maxListedHoles; more > 0 {
 		named = append(named, fmt.Sprintf("and %d more", more))
 	}
 	return &source.Gap{Words: fmt.Sprintf("records of topic %s are missing: %s", topic, strings.Join(named, "; "))}
 }
 
 // event returns the event that records the missing range in the log.
-func (h *hole) event(into string) source.Event {
+func (h *hole) event(target string) source.Event {
 	data, _ := json.Marshal(h) // cannot fail: it contains only strings and numbers
-	return source.Event{Topic: into, Key: kafka.Key(nil, h.Partition), Type: typeGap, Data: data}
+	return source.Event{Topic: target, Key: kafka.Key(nil, h.Partition), Type: typeGap, Data: data}
 }

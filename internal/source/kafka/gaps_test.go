@@ -30,16 +30,16 @@ func (j *journal) accept() {
 	must(j.t, j.open())
 }
 
-func goesOn(j *journal) { j.spec.Kafka.OnGap = goOn }
+func goesOn(j *journal) { j.spec.Kafka.OnGap = onGapContinue }
 
 // forget has Kafka drop what lies before an offset, as retention does.
 func (k *rig) forget(partition int32, before int64) {
 	k.t.Helper()
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: k.topic, Partition: partition, At: before})
-	said, err := k.admin.DeleteRecords(k.context(), offsets)
+	ce, err := k.admin.DeleteRecords(k.context(), offsets)
 	if err == nil {
-		err = said.Error()
+		err = ce.Error()
 	}
 	must(k.t, err)
 }
@@ -103,7 +103,7 @@ func TestTopicMadeAnew(t *testing.T) {
 		must(t, j.open())
 		j.expect("a", "b")
 	}
-	running.origin.lookEvery = 100 * time.Millisecond
+	running.origin.refreshInterval = 100 * time.Millisecond
 	j.close()
 	k.makeAnew(2)
 	k.write(0, "c", "d", "e")
@@ -204,7 +204,7 @@ func TestHolesAreNoGaps(t *testing.T) {
 
 	// At rest the place behind the last transaction's end is written, before Kafka drops all in front of it.
 	transaction(kgo.TryAbort, "no")
-	j.origin.lookEvery = 10 * time.Millisecond
+	j.origin.refreshInterval = 10 * time.Millisecond
 	for next := 0.0; next < 10; next = j.cursor["parts"].(map[string]any)["0"].(map[string]any)["next"].(float64) {
 		b, err := j.next()
 		must(t, err)

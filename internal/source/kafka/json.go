@@ -10,19 +10,19 @@ import (
 // isJSON reports whether b is a single JSON document in UTF-8. It is equivalent to json.Valid and utf8.Valid but
 // several times faster, which matters because it runs on every record without a content type.
 func isJSON(b []byte) bool {
-	i := skipBlanks(b, 0)
+	i := skipSpace(b, 0)
 	if i == len(b) || b[i] > '{' {
 		return false
 	}
 	i = skipValue(b, i, 0)
-	return i > 0 && skipBlanks(b, i) == len(b) && utf8.Valid(b)
+	return i > 0 && skipSpace(b, i) == len(b) && utf8.Valid(b)
 }
 
 // Each skip function takes the index at which an element starts and returns the index after it, or -1 if the input is
 // not valid JSON.
 
 // maxDepth is the nesting limit for arrays and objects, the same as in encoding/json.
-const deepest = 10_000
+const maxDepth = 10_000
 
 func skipValue(b []byte, i, depth int) int {
 	if i >= len(b) {
@@ -46,7 +46,7 @@ func skipValue(b []byte, i, depth int) int {
 	return -1
 }
 
-func skipBlanks(b []byte, i int) int {
+func skipSpace(b []byte, i int) int {
 	for i < len(b) && (b[i] == ' ' || b[i] == '\n' || b[i] == '\t' || b[i] == '\r') {
 		i++
 	}
@@ -55,7 +55,7 @@ func skipBlanks(b []byte, i int) int {
 
 // skipMembers skips the contents of an object or array, including the closing bracket.
 func skipMembers(b []byte, i, depth int, end byte) int {
-	if i = skipBlanks(b, i); depth > deepest || i == len(b) {
+	if i = skipSpace(b, i); depth > maxDepth || i == len(b) {
 		return -1
 	}
 	if b[i] == end {
@@ -67,16 +67,16 @@ func skipMembers(b []byte, i, depth int, end byte) int {
 				return -1
 			}
 		}
-		if i = skipValue(b, skipBlanks(b, i), depth); i < 0 {
+		if i = skipValue(b, skipSpace(b, i), depth); i < 0 {
 			return -1
 		}
-		if i = skipBlanks(b, i); i == len(b) || b[i] != ',' && b[i] != end {
+		if i = skipSpace(b, i); i == len(b) || b[i] != ',' && b[i] != end {
 			return -1
 		}
 		if b[i] == end {
 			return i + 1
 		}
-		i = skipBlanks(b, i+1)
+		i = skipSpace(b, i+1)
 	}
 }
 
@@ -88,7 +88,7 @@ func skipName(b []byte, i int) int {
 	if i = skipString(b, i+1); i < 0 {
 		return -1
 	}
-	if i = skipBlanks(b, i); i == len(b) || b[i] != ':' {
+	if i = skipSpace(b, i); i == len(b) || b[i] != ':' {
 		return -1
 	}
 	return i + 1
@@ -96,11 +96,11 @@ func skipName(b []byte, i int) int {
 
 // Each of these words repeats one byte eight times.
 const (
-	ones   = 0x0101010101010101
-	highs  = 0x80 * ones
-	quotes = '"' * ones
-	slants = '\\' * ones
-	blanks = ' ' * ones
+	ones        = 0x0101010101010101
+	highs       = 0x80 * ones
+	quotes      = '"' * ones
+	backslashes = '\\' * ones
+	spaces      = ' ' * ones
 )
 
 // skipString skips a string, starting after its opening quote. It scans eight bytes at a time while none needs special
@@ -109,8 +109,8 @@ func skipString(b []byte, i int) int {
 	for i < len(b) {
 		if i+8 <= len(b) {
 			w := binary.LittleEndian.Uint64(b[i:])
-			quote, slant := w^quotes, w^slants
-			special := ((w - blanks) &^ w) | ((quote - ones) &^ quote) | ((slant - ones) &^ slant)
+			quote, backslash := w^quotes, w^backslashes
+			special := ((w - spaces) &^ w) | ((quote - ones) &^ quote) | ((backslash - ones) &^ backslash)
 			if special &= highs; special == 0 {
 				i += 8
 				continue

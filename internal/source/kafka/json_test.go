@@ -13,7 +13,7 @@ func validJSON(b []byte) bool { return utf8.Valid(b) && json.Valid(b) }
 var documents = []string{
 	`{"id": "0123456789abcdef", "n": -12.5e+3, "list": [1, 0, 0.1, true, false, null, {}, []], "text": "a\"b\\c\u00e9\n", "é": "ü€😀"}`,
 	"[\n\t{\"a\":1}\r\n]", `"text"`, `12345678901234567890`, ` null `, `{"a":{"b":{"c":[[[[]]]]}}}`, `0`, `-0.0E-1`,
-	strings.Repeat("[", deepest) + strings.Repeat("]", deepest), strings.Repeat("[", deepest+1) + strings.Repeat("]", deepest+1), "", " ",
+	strings.Repeat("[", maxDepth) + strings.Repeat("]", maxDepth), strings.Repeat("[", maxDepth+1) + strings.Repeat("]", maxDepth+1), "", " ",
 }
 
 // TestIsJSON compares with the standard library, also where a byte of a document is another one, or missing.

@@ -233,15 +233,15 @@ func (j *journal) write(b source.Batch) {
 }
 
 // merge applies a JSON merge patch.
-func merge(into, change map[string]any) {
+func merge(target, change map[string]any) {
 	for k, v := range change {
 		if inner, ok := v.(map[string]any); ok {
-			if _, ok := into[k].(map[string]any); !ok {
-				into[k] = map[string]any{}
+			if _, ok := target[k].(map[string]any); !ok {
+				target[k] = map[string]any{}
 			}
-			merge(into[k].(map[string]any), inner)
-		} else if into[k] = v; v == nil {
-			delete(into, k)
+			merge(target[k].(map[string]any), inner)
+		} else if target[k] = v; v == nil {
+			delete(target, k)
 		}
 	}
 }

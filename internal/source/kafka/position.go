@@ -19,7 +19,7 @@ type position struct {
 	// Topic is the Kafka topic ID, or empty if the brokers have no topic IDs.
 	Topic string `json:"topic,omitempty"`
 	// Parts holds the position in each partition.
-	Parts map[int32]*place `json:"parts,omitempty"`
+	Parts map[int32]*partitionPos `json:"parts,omitempty"`
 	// LeftOut counts the records that were skipped because they originated in the target topic.
 	LeftOut uint64 `json:"left_out,omitempty"`
 	// Resume is the recovery mode that an operator requested after a gap.
@@ -27,7 +27,7 @@ type position struct {
 }
 
 // partitionPos is the read position in one partition.
-type place struct {
+type partitionPos struct {
 	// Next is the next offset to read.
 	Next int64 `json:"next"`
 	// Last is the offset of the last record read, or -1 if there is none. Epoch is that record's leader epoch, and Sum
@@ -38,7 +38,7 @@ type place struct {
 }
 
 // positionAt returns a position at the given offset with no previously read record.
-func placeAt(next int64) *place { return &place{Next: next, Last: -1, Epoch: -1} }
+func positionAt(next int64) *partitionPos { return &partitionPos{Next: next, Last: -1, Epoch: -1} }
 
 func readPosition(at source.Cursor) (p position, err error) {
 	if len(at) > 0 {
@@ -47,17 +47,17 @@ func readPosition(at source.Cursor) (p position, err error) {
 		}
 	}
 	if p.Parts == nil {
-		p.Parts = map[int32]*place{}
+		p.Parts = map[int32]*partitionPos{}
 	}
 	return p, nil
 }
 
 // started reports whether the source has a stored position.
-func (p *position) begun() bool { return len(p.Parts) > 0 }
+func (p *position) started() bool { return len(p.Parts) > 0 }
 
 // patch returns the changes since was, as a JSON merge patch.
 func (p *position) patch(was *position) json.RawMessage {
-	parts := map[int32]*place{}
+	parts := map[int32]*partitionPos{}
 	for n, at := range p.Parts {
 		if old := was.Parts[n]; old == nil || *old != *at {
 			parts[n] = at
@@ -85,16 +85,18 @@ func (p *position) patch(was *position) json.RawMessage {
 // clone returns a deep copy.
 func (p *position) clone() position {
 	c := *p
-	c.Parts = make(map[int32]*place, len(p.Parts))
+	c.Parts = make(map[int32]*partitionPos, len(p.Parts))
 	for n, at := range p.Parts {
-		own := *at
-		c.Parts[n] = &own
+		copied := *at
+		c.Parts[n] = &copied
 	}
 	return c
 }
 
 // advance moves the position past a record.
-func (p *place) pass(r *kgo.Record) { p.Next, p.Last, p.Epoch = r.Offset+1, r.Offset, r.LeaderEpoch }
+func (p *partitionPos) advance(r *kgo.Record) {
+	p.Next, p.Last, p.Epoch = r.Offset+1, r.Offset, r.LeaderEpoch
+}
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -104,14 +106,14 @@ func sumOf(r *kgo.Record) uint32 {
 }
 
 // maxShown limits the number of partitions that String lists.
-const mostShown = 16
+const maxShown = 16
 
 // String returns comma-separated partition:offset pairs, the format that `from` accepts.
 func (p *position) String() string {
 	all := []string{}
 	for _, n := range slices.Sorted(maps.Keys(p.Parts)) {
-		if len(all) == mostShown {
-			return strings.Join(all, ",") + fmt.Sprintf(" and %d more", len(p.Parts)-mostShown)
+		if len(all) == maxShown {
+			return strings.Join(all, ",") + fmt.Sprintf(" and %d more", len(p.Parts)-maxShown)
 		}
 		all = append(all, strconv.Itoa(int(n))+":"+strconv.FormatInt(p.Parts[n].Next, 10))
 	}

@@ -11,15 +11,15 @@ import (
 
 // state is the progress of a feed, shared with Status and Drain.
 type state struct {
-	mu      sync.Mutex
-	at      position // only the next offsets are maintained
-	began   int64    // sum of the offsets at which the feed started
-	spans   map[int32]span
-	given   uint64 // latest batch that must be committed
-	logged  uint64 // latest batch that is committed
-	current bool   // the feed has caught up at least once
-	idles   int    // number of poll intervals without records
-	changed chan struct{}
+	mu        sync.Mutex
+	at        position // only the next offsets are maintained
+	began     int64    // sum of the offsets at which the feed started
+	spans     map[int32]span
+	emitted   uint64 // latest batch that must be committed
+	committed uint64 // latest batch that is committed
+	caughtUp  bool   // the feed has caught up at least once
+	idles     int    // number of poll intervals without records
+	changed   chan struct{}
 }
 
 // wait returns a channel that is closed when the feed makes progress or completes an idle interval.
@@ -57,7 +57,7 @@ func (s *state) progress(ends map[int32]kadm.ListedOffset) (left bool, newest ui
 		at := s.at.Parts[n]
 		left = left || end.Offset > 0 && (at == nil || at.Next < end.Offset)
 	}
-	return left, s.given, s.idles
+	return left, s.emitted, s.idles
 }
 
 func (s *state) begin(at *position, x *extent) {
@@ -75,7 +75,7 @@ func (s *state) first(partition int32) int64 {
 }
 
 // setExtent records the topic's current offsets.
-func (s *state) see(x *extent) {
+func (s *state) setExtent(x *extent) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.spans = x.spans
@@ -85,18 +85,18 @@ func (s *state) see(x *extent) {
 func (s *state) confirm(number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.logged = max(s.logged, number)
+	s.committed = max(s.committed, number)
 }
 
 // advance records the position after a batch. number is 0 if the batch does not have to be committed.
-func (s *state) pass(at *position, over *passed, number uint64) {
+func (s *state) advance(at *position, over *consumed, number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.given = max(s.given, number)
+	s.emitted = max(s.emitted, number)
 	s.at.LeftOut = at.LeftOut
 	for n, r := range over.last {
 		if s.at.Parts[n] == nil {
-			s.at.Parts[n] = placeAt(0)
+			s.at.Parts[n] = positionAt(0)
 		}
 		s.at.Parts[n].Next = r.Offset + 1
 	}
@@ -118,7 +118,7 @@ func (s *state) status() source.FeedStatus {
 	defer s.mu.Unlock()
 	is := source.FeedStatus{Phase: "streaming", Place: s.at.String()}
 	next, end := s.offsets()
-	if s.current = s.current || next == end && s.logged >= s.given; !s.current {
+	if s.caughtUp = s.caughtUp || next == end && s.committed >= s.emitted; !s.caughtUp {
 		is.Phase, is.Read, is.Total = "reading", uint64(max(next-s.began, 0)), uint64(max(end-s.began, 0))
 	}
 	if s.at.LeftOut > 0 {

@@ -3,4 +3,4 @@ package writer
 import "time"
 
 // LookEvery has topics looked at more often.
-func LookEvery(d time.Duration) { lookEvery = d }
+func LookEvery(d time.Duration) { pollInterval = d }

@@ -98,9 +98,9 @@ func TestMorePartitions(t *testing.T) {
 		_, err := k.append(c, fmt.Sprint(i), "a", client.None())
 		must(t, err)
 	}
-	said, err := k.admin.UpdatePartitions(within(t), 4, k.topic)
+	known, err := k.admin.UpdatePartitions(within(t), 4, k.topic)
 	must(t, err)
-	must(t, said.Error())
+	must(t, known.Error())
 	var elsewhere atomic.Int32
 	until(t, "a record lies in a new partition", func() bool {
 		ends, err := k.admin.ListEndOffsets(within(t), k.topic)

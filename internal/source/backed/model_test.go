@@ -33,12 +33,12 @@ const parts = 2
 
 func partOf(key string) int32 { return int32(key[0]) % parts }
 
-// truth is the topic in Kafka, as a leader of the shard reaches it.
-type truth struct{ cluster *kafka.Cluster }
+// backend is the topic in Kafka, as a leader of the shard reaches it.
+type backend struct{ cluster *kafka.Cluster }
 
 type writer struct{ *kafka.Producer }
 
-func (t truth) Take(ctx context.Context) (Writer, []source.Mark, error) {
+func (t backend) Take(ctx context.Context) (Writer, []source.Mark, error) {
 	var all []kafka.Partition
 	for i := range int32(parts) {
 		all = append(all, kafka.Partition{Topic: "t", Number: i})
@@ -110,7 +110,7 @@ type leader struct {
 func (s *shard) lead() *leader {
 	s.term++
 	l := &leader{Process: s.w.Process(fmt.Sprint("leader ", s.term)), shard: s, term: s.term}
-	l.worker = newWorker(truth{l.Cluster()}, l, 1<<20, slog.New(slog.DiscardHandler))
+	l.worker = newWorker(backend{l.Cluster()}, l, 1<<20, slog.New(slog.DiscardHandler))
 	l.Go(func(dead context.Context) {
 		l.leads, l.end = context.WithCancel(dead)
 		l.Go(func(context.Context) { l.read(l.leads) })
@@ -191,7 +191,7 @@ var errOver = errors.New("another leads")
 
 // write writes records to the log with the cursor, and has the worker hear of it. Its outcome may be unknown: then the log is read.
 func (l *leader) write(ctx context.Context, records []*kgo.Record) error {
-	landed, done := landed{commit: &event.Commit{Streams: make([]event.Append, 1)}}, make(chan error, 1)
+	landed, done := ingested{commit: &event.Commit{Streams: make([]event.Append, 1)}}, make(chan error, 1)
 	l.shard.w.Then(l.name(), fmt.Sprintf("writes %d records to the log", len(records)), func() {
 		if l.shard.term != l.term {
 			done <- errOver
@@ -222,7 +222,7 @@ func (l *leader) write(ctx context.Context, records []*kgo.Record) error {
 	}
 }
 
-func (s *shard) append(r *kgo.Record, to *landed) {
+func (s *shard) append(r *kgo.Record, to *ingested) {
 	var e eventwire.Event
 	if err := eventwire.DecodeEvent(r.Value, &e); err != nil {
 		panic(err)

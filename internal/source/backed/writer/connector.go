@@ -18,7 +18,7 @@ import (
 type Facts struct {
 	source.Origin
 	cluster *kafka.Cluster
-	of      *resource.KafkaTopic
+	spec    *resource.KafkaTopic
 }
 
 // Read returns a Connector that wraps source.
@@ -33,7 +33,7 @@ func Read(source source.Origin, of *resource.KafkaTopic, text func(resource.Text
 // Open implements source.Connector. If nothing has been read yet, it creates or configures the Kafka topic. Later it
 // only verifies the configuration, because a recreated topic would have a different history.
 func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
-	look := f.look
+	look := f.verify
 	if len(at) == 0 {
 		look = f.prepare
 	}
@@ -44,7 +44,7 @@ func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error)
 	if err != nil {
 		return nil, err
 	}
-	w := &watched{Feed: feed, facts: f, looked: time.Now()}
+	w := &monitoredFeed{Feed: feed, connector: f, verifiedAt: time.Now()}
 	ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	go w.watch(ctx)
 	return w, nil
@@ -52,29 +52,29 @@ func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error)
 
 // prepare creates the Kafka topic, or removes its retention limits if they are the only problem.
 func (f *Facts) prepare(ctx context.Context) error {
-	found, err := f.cluster.Topic(ctx, f.of.Topic)
+	found, err := f.cluster.Topic(ctx, f.spec.Topic)
 	if err != nil {
 		return err
 	}
 	if found == nil {
-		return f.cluster.Create(ctx, f.of.Topic, f.of.Partitions, keepsAll)
+		return f.cluster.Create(ctx, f.spec.Topic, f.spec.Partitions, unlimitedRetention)
 	}
 	if limited(found) {
-		if err := f.cluster.Configure(ctx, f.of.Topic, map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}); err != nil {
-			return stop(fmt.Errorf("%w (failed to alter the topic configuration: %w)", Keeps(f.of.Topic, found), err))
+		if err := f.cluster.Configure(ctx, f.spec.Topic, map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}); err != nil {
+			return stop(fmt.Errorf("%w (failed to alter the topic configuration: %w)", Keeps(f.spec.Topic, found), err))
 		}
 		return nil
 	}
-	return stop(Keeps(f.of.Topic, found))
+	return stop(Keeps(f.spec.Topic, found))
 }
 
 // verify returns a *source.Stop if the topic's configuration allows Kafka to delete records.
-func (f *Facts) look(ctx context.Context) error {
-	found, err := f.cluster.Topic(ctx, f.of.Topic)
+func (f *Facts) verify(ctx context.Context) error {
+	found, err := f.cluster.Topic(ctx, f.spec.Topic)
 	if err != nil || found == nil {
 		return err // the wrapped connector reports a missing topic
 	}
-	return stop(Keeps(f.of.Topic, found))
+	return stop(Keeps(f.spec.Topic, found))
 }
 
 func stop(err error) error {
@@ -86,39 +86,39 @@ func stop(err error) error {
 
 // Check implements source.Checker. It does not modify the Kafka topic.
 func (f *Facts) Check(ctx context.Context) (notes []string, err error) {
-	found, err := f.cluster.Topic(ctx, f.of.Topic)
+	found, err := f.cluster.Topic(ctx, f.spec.Topic)
 	switch {
 	case err != nil:
 		return nil, err
 	case found == nil:
-		return []string{"topic " + f.of.Topic + " will be created in Kafka with unlimited retention"}, nil
+		return []string{"topic " + f.spec.Topic + " will be created in Kafka with unlimited retention"}, nil
 	case limited(found):
 		return []string{fmt.Sprintf("Kafka topic %s has limited retention (retention.ms=%s, retention.bytes=%s); both will be set to -1 (unlimited)",
-			f.of.Topic, found.Settings["retention.ms"], found.Settings["retention.bytes"])}, nil
+			f.spec.Topic, found.Settings["retention.ms"], found.Settings["retention.bytes"])}, nil
 	}
-	if err := Keeps(f.of.Topic, found); err != nil {
+	if err := Keeps(f.spec.Topic, found); err != nil {
 		return nil, errs.New(errs.Invalid, "%w", err)
 	}
-	place, err := f.cluster.Places(ctx, f.of.Topic, found.Partitions)
-	if err == nil && f.of.Partitioner == "" {
+	place, err := f.cluster.Places(ctx, f.spec.Topic, found.Partitions)
+	if err == nil && f.spec.Partitioner == "" {
 		notes = append(notes, "keys are assigned with the "+place+" partitioner")
 	}
 	var none *kafka.NoPartitioner
-	if errors.As(err, &none) && f.of.Partitioner == "" {
+	if errors.As(err, &none) && f.spec.Partitioner == "" {
 		return nil, errs.New(errs.Invalid, "%w", err)
 	}
 	return notes, nil
 }
 
 // verifyInterval is how often the topic's configuration is verified while it is being read.
-const lookAgain = time.Hour
+const verifyInterval = time.Hour
 
 // monitoredFeed is a feed that periodically verifies the topic's retention and reports blocking transactions.
-type watched struct {
+type monitoredFeed struct {
 	source.Feed
-	facts  *Facts
-	looked time.Time
-	cancel context.CancelFunc
+	connector  *Facts
+	verifiedAt time.Time
+	cancel     context.CancelFunc
 
 	mu      sync.Mutex
 	blocked []string
@@ -126,17 +126,17 @@ type watched struct {
 
 // watch polls for open transactions of other producers, which block all later records. It reports a transaction that is
 // still open in two consecutive polls.
-func (w *watched) watch(ctx context.Context) {
+func (w *monitoredFeed) watch(ctx context.Context) {
 	defer errs.Contain(ctx)
 	before := map[kafka.Open]bool{}
-	for ticks := time.NewTicker(lookEvery); ; {
+	for ticks := time.NewTicker(pollInterval); ; {
 		select {
 		case <-ctx.Done():
 			ticks.Stop()
 			return
 		case <-ticks.C:
 		}
-		open, err := w.facts.cluster.Blocked(ctx, w.facts.of.Topic)
+		open, err := w.connector.cluster.Blocked(ctx, w.connector.spec.Topic)
 		if err != nil {
 			continue // the feed itself reports connection errors
 		}
@@ -154,7 +154,7 @@ func (w *watched) watch(ctx context.Context) {
 }
 
 // Status implements source.Feed.
-func (w *watched) Status() source.FeedStatus {
+func (w *monitoredFeed) Status() source.FeedStatus {
 	s := w.Feed.Status()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -163,18 +163,18 @@ func (w *watched) Status() source.FeedStatus {
 }
 
 // Close implements source.Feed.
-func (w *watched) Close() {
+func (w *monitoredFeed) Close() {
 	w.cancel()
 	w.Feed.Close()
 }
 
 // Next implements source.Feed.
-func (w *watched) Next(ctx context.Context) (source.Batch, error) {
-	if time.Since(w.looked) > lookAgain {
-		if err := w.facts.look(ctx); err != nil {
+func (w *monitoredFeed) Next(ctx context.Context) (source.Batch, error) {
+	if time.Since(w.verifiedAt) > verifyInterval {
+		if err := w.connector.verify(ctx); err != nil {
 			return source.Batch{}, err
 		}
-		w.looked = time.Now()
+		w.verifiedAt = time.Now()
 	}
 	return w.Feed.Next(ctx)
 }

@@ -30,10 +30,10 @@ func TestMend(t *testing.T) {
 		"brokers that have no ids":     {"", span{0, 20}, nil, nil, "[] 10"},
 		"brokers without ids, shorter": {"", span{0, 5}, nil, nil, "[5-10] 5"},
 	} {
-		p := position{Topic: "t", Parts: map[int32]*place{0: {Next: 10, Last: 9, Epoch: 2}}}
+		p := position{Topic: "t", Parts: map[int32]*partitionPos{0: {Next: 10, Last: 9, Epoch: 2}}}
 		x := extent{id: c.id, spans: map[int32]span{0: c.has}}
 		missing := []string{}
-		for _, h := range p.mend("topic", &x, c.ends, c.found) {
+		for _, h := range p.reconcile("topic", &x, c.ends, c.found) {
 			missing = append(missing, fmt.Sprintf("%d-%d", h.From, h.To))
 		}
 		p.extend(&x)
@@ -41,9 +41,9 @@ func TestMend(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}
-	p := position{Topic: "t", Parts: map[int32]*place{0: placeAt(0), 1: placeAt(0)}}
+	p := position{Topic: "t", Parts: map[int32]*partitionPos{0: positionAt(0), 1: positionAt(0)}}
 	for id, known := range map[string]bool{"t": false, "u": true, "": true} {
-		if err := p.unknown(&extent{id: id, spans: map[int32]span{0: {}}}); (err == nil) != known {
+		if err := p.checkPartitions(&extent{id: id, spans: map[int32]span{0: {}}}); (err == nil) != known {
 			t.Errorf("topic %q with a partition less: %v", id, err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // unlimitedRetention holds the settings with which a Kafka topic retains all records.
-var keepsAll = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
+var unlimitedRetention = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
 
 // limited reports whether retention limits are the topic's only unsuitable settings.
 func limited(t *kafka.Topic) bool {
@@ -23,7 +23,7 @@ func Keeps(name string, t *kafka.Topic) error {
 			With("setting", "cleanup.policy")
 	}
 	for _, limit := range []string{"retention.ms", "retention.bytes"} {
-		if value := t.Settings[limit]; value != keepsAll[limit] {
+		if value := t.Settings[limit]; value != unlimitedRetention[limit] {
 			return errs.New(errs.Conflict, "Kafka topic %s has limited retention (%s=%s), which would change revisions; run kafka-configs.sh --bootstrap-server BROKER --alter --entity-type topics --entity-name %[1]s --add-config retention.ms=-1,retention.bytes=-1", name, limit, value).
 				With("setting", limit)
 		}

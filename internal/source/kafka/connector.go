@@ -13,27 +13,27 @@ import (
 )
 
 // onGapContinue is the OnGap value that makes a source continue after missing records.
-const goOn = "continue"
+const onGapContinue = "continue"
 
 // resumeAccept is the checkpoint's resume value after an operator has accepted a gap.
 const resumeAccept = "accept"
 
 // refreshInterval is how often the brokers are polled for new partitions and end offsets.
-const lookEvery = 10 * time.Second
+const refreshInterval = 10 * time.Second
 
 // Connector ingests one Kafka topic.
 type Origin struct {
-	cluster *kafka.Cluster
-	topic   string // the topic in Kafka
-	into    string // the target topic in Gesta
-	own     string // records that passed through this topic are skipped
-	from    resource.KafkaFrom
-	onGap   string
-	truth   bool // the target topic is Kafka-backed
-	events  int  // maximum number of events in a batch
-	bytes   int
+	cluster    *kafka.Cluster
+	topic      string // the topic in Kafka
+	target     string // the target topic in Gesta
+	loopOrigin string // records that passed through this topic are skipped
+	from       resource.KafkaFrom
+	onGap      string
+	backed     bool // the target topic is Kafka-backed
+	events     int  // maximum number of events in a batch
+	bytes      int
 
-	lookEvery time.Duration // overridden only in tests
+	refreshInterval time.Duration // overridden only in tests
 
 	// found holds, by partition, the gaps that can only be detected while reading. Only one feed uses it at a time.
 	found map[int32]hole
@@ -55,12 +55,12 @@ func New(at source.Place, s *resource.Source, text func(resource.Text) (string, 
 		return nil, err
 	}
 	o := &Origin{
-		cluster: cluster, topic: of.Topic, into: s.Topic, from: from, onGap: of.OnGap, truth: at.Truth != nil,
+		cluster: cluster, topic: of.Topic, target: s.Topic, from: from, onGap: of.OnGap, backed: at.Truth != nil,
 		// Leave room for the checkpoint, which is in the same commit.
-		events: at.Limits.CommitEvents - 1, bytes: at.Limits.CommitBytes / 4 * 3, lookEvery: lookEvery, found: map[int32]hole{},
+		events: at.Limits.CommitEvents - 1, bytes: at.Limits.CommitBytes / 4 * 3, refreshInterval: refreshInterval, found: map[int32]hole{},
 	}
-	if !o.truth && at.Cluster != "" {
-		o.own = at.Cluster + "/" + s.Topic
+	if !o.backed && at.Cluster != "" {
+		o.loopOrigin = at.Cluster + "/" + s.Topic
 	}
 	return o, nil
 }
@@ -75,10 +75,10 @@ func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 	if err != nil {
 		return nil, err
 	}
-	f := &feed{origin: o, at: p, brokers: o.brokers(client), ended: make(chan struct{})}
+	f := &feed{connector: o, at: p, brokers: o.brokers(client), ended: make(chan struct{})}
 	if err = f.open(ctx); err != nil {
 		client.Close()
-		return nil, failure(err)
+		return nil, classify(err)
 	}
 	return f, nil
 }

@@ -8,29 +8,29 @@ import (
 
 // attachments holds the replies and snapshots that entity decisions attached to events in flight, by stream key. Each
 // stream has at most one such event at a time.
-type left struct {
+type attachments struct {
 	mu  sync.Mutex
-	all map[string]leftover
+	all map[string]attachment
 }
 
-type leftover struct {
+type attachment struct {
 	name   string
 	beside *event.Beside
 }
 
 // stash keeps the attachment of a commit's event until the event is read back.
-func (w *worker) leave(c *event.Commit, b *event.Beside) {
+func (w *worker) stash(c *event.Commit, b *event.Beside) {
 	s := &c.Streams[0]
-	w.left.mu.Lock()
-	defer w.left.mu.Unlock()
-	if w.left.all == nil {
-		w.left.all = map[string]leftover{}
+	w.attachments.mu.Lock()
+	defer w.attachments.mu.Unlock()
+	if w.attachments.all == nil {
+		w.attachments.all = map[string]attachment{}
 	}
-	w.left.all[string(s.Key)] = leftover{nameOf(s.Key, s.Events[0].Bytes, s.Events[0].ID), b}
+	w.attachments.all[string(s.Key)] = attachment{eventIdentity(s.Key, s.Events[0].Bytes, s.Events[0].ID), b}
 }
 
 // join adds the stashed attachments to the matching events that were read back from Kafka.
-func (l *left) join(c *event.Commit) {
+func (l *attachments) join(c *event.Commit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.all) == 0 {
@@ -43,7 +43,7 @@ func (l *left) join(c *event.Commit) {
 			continue
 		}
 		for j := range s.Events {
-			if nameOf(s.Key, s.Events[j].Bytes, s.Events[j].ID) == found.name {
+			if eventIdentity(s.Key, s.Events[j].Bytes, s.Events[j].ID) == found.name {
 				b := *found.beside
 				b.At = j
 				s.Beside = []event.Beside{b}
@@ -53,7 +53,7 @@ func (l *left) join(c *event.Commit) {
 }
 
 // forget drops the attachments that have been committed with their events.
-func (l *left) forget(c *event.Commit) {
+func (l *attachments) forget(c *event.Commit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := 1; i < len(c.Streams); i++ {

@@ -28,7 +28,7 @@ func ReadUpTo(at source.Cursor, r *resource.Resource, shard uint32) (uint64, err
 			if err != nil {
 				return 0, err
 			}
-			if p, there := from.In(shard); there {
+			if p, ok := from.In(shard); ok {
 				offset = p.Offset
 			}
 		}

@@ -32,10 +32,10 @@ import (
 
 // Backend implements backed.Backend for a Kafka topic.
 type Truth struct {
-	cluster *kafka.Cluster
-	at      backed.Place
-	of      *resource.KafkaTopic
-	by      string // empty until it has been detected
+	cluster     *kafka.Cluster
+	target      backed.Place
+	spec        *resource.KafkaTopic
+	partitioner string // empty until it has been detected
 }
 
 // New returns a Backend. It does not connect to Kafka.
@@ -44,27 +44,27 @@ func New(at backed.Place, of *resource.KafkaTopic, text func(resource.Text) (str
 	if err != nil {
 		return nil, err
 	}
-	return &Truth{cluster: cluster, at: at, of: of, by: of.Partitioner}, nil
+	return &Truth{cluster: cluster, target: at, spec: of, partitioner: of.Partitioner}, nil
 }
 
 // Acquire implements backed.Backend.
 func (t *Truth) Take(ctx context.Context) (backed.Writer, []source.Mark, error) {
-	n, err := t.look(ctx)
+	n, err := t.inspect(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	if t.by == "" {
-		if t.by, err = t.cluster.Places(ctx, t.of.Topic, n); err != nil {
+	if t.partitioner == "" {
+		if t.partitioner, err = t.cluster.Places(ctx, t.spec.Topic, n); err != nil {
 			return nil, nil, err
 		}
 	}
 	parts := make([]kafka.Partition, n)
 	for i := range parts {
-		parts[i] = kafka.Partition{Topic: t.of.Topic, Number: int32(i)}
+		parts[i] = kafka.Partition{Topic: t.spec.Topic, Number: int32(i)}
 	}
-	p, mark, err := t.cluster.Take(ctx, cmp.Or(t.of.TransactionalID, t.at.ID), parts, kgo.RecordPartitioner(kafka.Partitioner(t.by)),
+	p, mark, err := t.cluster.Take(ctx, cmp.Or(t.spec.TransactionalID, t.target.ID), parts, kgo.RecordPartitioner(kafka.Partitioner(t.partitioner)),
 		kgo.ProducerBatchCompression(kgo.Lz4Compression()),
-		kgo.ConcurrentTransactionsBackoff(betweenTransactions), kgo.MetadataMinAge(10*time.Millisecond))
+		kgo.ConcurrentTransactionsBackoff(transactionBackoff), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -72,52 +72,52 @@ func (t *Truth) Take(ctx context.Context) (backed.Writer, []source.Mark, error) 
 	for i := range marks {
 		marks[i] = source.Mark{Part: int32(i), Writer: mark.ProducerID, Epoch: mark.Epoch}
 	}
-	w := &writer{Producer: p, of: t, partitions: n, places: kafka.Partitioner(t.by).ForTopic(t.of.Topic)}
+	w := &writer{Producer: p, backend: t, partitions: n, partitioner: kafka.Partitioner(t.partitioner).ForTopic(t.spec.Topic)}
 	ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	go w.watch(ctx)
 	return w, marks, nil
 }
 
 // inspect returns the topic's partition count and verifies that the topic retains all records.
-func (t *Truth) look(ctx context.Context) (int, error) {
-	found, err := t.cluster.Topic(ctx, t.of.Topic)
+func (t *Truth) inspect(ctx context.Context) (int, error) {
+	found, err := t.cluster.Topic(ctx, t.spec.Topic)
 	if err != nil {
 		return 0, err
 	}
 	if found == nil {
-		return 0, errs.New(errs.Unavailable, "Kafka topic %s not found", t.of.Topic)
+		return 0, errs.New(errs.Unavailable, "Kafka topic %s not found", t.spec.Topic)
 	}
-	return found.Partitions, Keeps(t.of.Topic, found)
+	return found.Partitions, Keeps(t.spec.Topic, found)
 }
 
 // transactionBackoff is the retry delay for a transaction that starts while the previous one is still completing.
-const betweenTransactions = 2 * time.Millisecond
+const transactionBackoff = 2 * time.Millisecond
 
 // pollInterval is how often the Kafka topic is inspected while in use. Tests shorten it.
-var lookEvery = 10 * time.Second
+var pollInterval = 10 * time.Second
 
 // writer is the producer that holds the transactional ID.
 type writer struct {
 	*kafka.Producer
-	of         *Truth
-	partitions int
-	places     kgo.TopicPartitioner
-	changed    atomic.Bool // the topic has changed since the ID was acquired
-	cancel     context.CancelFunc
+	backend     *Truth
+	partitions  int
+	partitioner kgo.TopicPartitioner
+	changed     atomic.Bool // the topic has changed since the ID was acquired
+	cancel      context.CancelFunc
 }
 
 // watch polls for added partitions and for settings that would let Kafka delete records.
 func (w *writer) watch(ctx context.Context) {
 	defer errs.Contain(ctx)
-	for ticks := time.NewTicker(lookEvery); ; {
+	for ticks := time.NewTicker(pollInterval); ; {
 		select {
 		case <-ctx.Done():
 			ticks.Stop()
 			return
 		case <-ticks.C:
 		}
-		var said *errs.Error
-		if n, err := w.of.look(ctx); err == nil && n != w.partitions || errors.As(err, &said) {
+		var known *errs.Error
+		if n, err := w.backend.inspect(ctx); err == nil && n != w.partitions || errors.As(err, &known) {
 			w.changed.Store(true)
 		}
 	}
@@ -136,7 +136,7 @@ func (w *writer) Close() {
 func (w *writer) Write(all []*event.Commit) error {
 	err := w.write(all)
 	if tooLarge(err) && len(all) > 1 && w.AtOnce == 0 && !w.Over() {
-		w.AtOnce = brokersTake
+		w.AtOnce = defaultBatchLimit
 		err = w.write(all)
 	}
 	switch {
@@ -148,14 +148,14 @@ func (w *writer) Write(all []*event.Commit) error {
 	case errs.CodeOf(err) == errs.Invalid:
 		return err
 	case tooLarge(err):
-		return errs.New(errs.TooLarge, "the event is too large for Kafka topic %s; nothing was written: raise the topic's max.message.bytes", w.of.of.Topic).With("limit", "max.message.bytes")
+		return errs.New(errs.TooLarge, "the event is too large for Kafka topic %s; nothing was written: raise the topic's max.message.bytes", w.backend.spec.Topic).With("limit", "max.message.bytes")
 	}
 	return errs.New(errs.Unavailable, "failed to write the event to Kafka; nothing was written: %w", err)
 }
 
 // defaultBatchLimit is slightly below Kafka's default limit for a record batch. The limit applies after compression, so
 // the writer sends larger batches until one is rejected.
-const brokersTake = 1_000_000
+const defaultBatchLimit = 1_000_000
 
 func tooLarge(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
@@ -176,7 +176,7 @@ func (w *writer) write(all []*event.Commit) error {
 // record converts an event into a record. A header holds the expected revision, so that consumers can detect an
 // interleaved write.
 func (w *writer) record(r *kgo.Record, s *event.Append) error {
-	of := eventwire.Recorded{Topic: w.of.at.Topic, Key: string(s.Key)}
+	of := eventwire.Recorded{Topic: w.backend.target.Topic, Key: string(s.Key)}
 	if err := eventwire.DecodeEvent(s.Events[0].Bytes, &of.Event); err != nil {
 		return err
 	}
@@ -184,13 +184,13 @@ func (w *writer) record(r *kgo.Record, s *event.Append) error {
 	if err != nil {
 		return err
 	}
-	if r.Topic, r.Value = w.of.of.Topic, of.Data; r.Value == nil && of.Type != event.Tombstone && of.Type != kafka.TombstoneType {
+	if r.Topic, r.Value = w.backend.spec.Topic, of.Data; r.Value == nil && of.Type != event.Tombstone && of.Type != kafka.TombstoneType {
 		r.Value = []byte{} // other consumers treat a null value as a deletion
 	}
 	r.Headers = append(headers, kgo.RecordHeader{Key: "ce_" + kafka.ExpectsName, Value: []byte(expected(s.Expect))})
 	key, partition := kafka.Bytes(string(s.Key))
 	if r.Key = key; partition < 0 {
-		partition = int32(w.places.Partition(r, w.partitions))
+		partition = int32(w.partitioner.Partition(r, w.partitions))
 	}
 	r.Partition = kafka.In(partition)
 	return nil

@@ -23,8 +23,8 @@ type Streams struct {
 // they are taken from the log and from pending, the transaction's events so far. The deletions precede the TRUNCATE
 // event in the same transaction. If that transaction is split and interrupted between two parts, the TRUNCATE is
 // replayed and deletes the remaining rows.
-func (s *Streams) Emptied(ctx context.Context, of *Relation, pending []source.Event, add func(*Change) error) error {
-	t := s.Keyed(of)
+func (s *Streams) Emptied(ctx context.Context, rel *Relation, pending []source.Event, add func(*Change) error) error {
+	t := s.Keyed(rel)
 	if t == nil {
 		return nil
 	}
@@ -39,13 +39,13 @@ func (s *Streams) Emptied(ctx context.Context, of *Relation, pending []source.Ev
 		if _, later := changed[found.Key]; later || noRow(found) {
 			continue
 		}
-		if err := t.Gone(of, found.Key, add); err != nil {
+		if err := t.Gone(rel, found.Key, add); err != nil {
 			return err
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(changed)) {
 		if changed[key] {
-			if err := t.Gone(of, key, add); err != nil {
+			if err := t.Gone(rel, key, add); err != nil {
 				return err
 			}
 		}
@@ -55,11 +55,11 @@ func (s *Streams) Emptied(ctx context.Context, of *Relation, pending []source.Ev
 
 // Keyed returns the Table for a relation if its rows have their own streams and the log can be queried. Otherwise, it
 // returns nil.
-func (s *Streams) Keyed(of *Relation) *Table {
+func (s *Streams) Keyed(rel *Relation) *Table {
 	if s.Events == nil || s.Written == nil {
 		return nil
 	}
-	if t := s.Events.Table(of); len(t.keys) > 0 && t.refused == "" {
+	if t := s.Events.Table(rel); len(t.keys) > 0 && t.refused == "" {
 		return t
 	}
 	return nil
@@ -71,8 +71,8 @@ func (s *Streams) InLog(ctx context.Context) error {
 }
 
 // HasRows reports whether the log contains rows of a table.
-func (s *Streams) Have(ctx context.Context, of *Relation) (bool, error) {
-	t := s.Keyed(of)
+func (s *Streams) Have(ctx context.Context, rel *Relation) (bool, error) {
+	t := s.Keyed(rel)
 	if t == nil {
 		return false, nil
 	}
@@ -83,8 +83,8 @@ func (s *Streams) Have(ctx context.Context, of *Relation) (bool, error) {
 }
 
 // Stale iterates over the rows that exist according to the log and have had no event since the given offset.
-func (s *Streams) Old(ctx context.Context, of *Relation, since uint64) iter.Seq2[source.Stream, error] {
-	t := s.Keyed(of)
+func (s *Streams) Old(ctx context.Context, rel *Relation, since uint64) iter.Seq2[source.Stream, error] {
+	t := s.Keyed(rel)
 	return func(yield func(source.Stream, error) bool) {
 		for found, err := range s.Written.Streams(ctx, t.topic, t.prefix, since) {
 			if err == nil && (noRow(found) || t.KeyTexts(found.Key) == nil) {
@@ -105,13 +105,13 @@ func noRow(s source.Stream) bool {
 
 // DeleteStale generates deletions for the rows that Stale returns, which were deleted upstream while the source was not
 // capturing. Each deletion expects the stream's current revision, so a row that reappears concurrently is kept.
-func (s *Streams) Drop(ctx context.Context, of *Relation, since uint64, to Translator, at Place) error {
-	t, b := s.Keyed(of), source.Batch{}
-	for found, err := range s.Old(ctx, of, since) {
+func (s *Streams) Drop(ctx context.Context, rel *Relation, since uint64, to Translator, at Place) error {
+	t, b := s.Keyed(rel), source.Batch{}
+	for found, err := range s.Old(ctx, rel, since) {
 		if err != nil {
 			return err
 		}
-		err = t.Gone(of, found.Key, func(change *Change) error {
+		err = t.Gone(rel, found.Key, func(change *Change) error {
 			b.Events = to.Append(b.Events, change, at)
 			b.Events[len(b.Events)-1].Revision = found.Revision
 			return nil
@@ -143,19 +143,19 @@ func (t *Table) changed(events []source.Event) map[string]bool {
 }
 
 // EmitDelete passes to add a deletion of the row that has the given stream key.
-func (t *Table) Gone(of *Relation, key string, add func(*Change) error) error {
+func (t *Table) Gone(rel *Relation, key string, add func(*Change) error) error {
 	texts := t.KeyTexts(key)
 	if texts == nil {
 		return nil
 	}
-	row := make([]Cell, len(of.Columns))
+	row := make([]Cell, len(rel.Columns))
 	for i := range row {
 		row[i].Kind = Unchanged
 	}
 	for n, i := range t.keys {
 		row[i] = Cell{Kind: Text, Text: []byte(texts[n])}
 	}
-	return add(&Change{Op: Delete, Relation: of, Old: row, OldIsKey: true})
+	return add(&Change{Op: Delete, Relation: rel, Old: row, OldIsKey: true})
 }
 
 // KeyTexts splits a stream key into the values of the key columns. It returns nil if the key does not belong to a row

@@ -24,7 +24,7 @@ type results struct {
 type failures struct {
 	// refused counts gesta.refused events. unanswered counts events that were skipped because a where or split
 	// expression read a missing field.
-	refused, unanswered fault
+	refused, unanswered failureCount
 }
 
 func (f *failures) add(more failures) {
@@ -33,22 +33,22 @@ func (f *failures) add(more failures) {
 }
 
 // failureCount counts the events that failed in one way.
-type fault struct {
-	events uint64
-	why    string // the most recent error
+type failureCount struct {
+	events  uint64
+	lastErr string // the most recent error
 }
 
-func (f *fault) add(more fault) {
+func (f *failureCount) add(more failureCount) {
 	if f.events += more.events; more.events > 0 {
-		f.why = more.why
+		f.lastErr = more.lastErr
 	}
 }
 
 // derivation is the state of mapping one input event.
-type making struct {
+type derivation struct {
 	*mapping
 	results
-	of    eventwire.Recorded
+	input eventwire.Recorded
 	scope filter.Scope
 	// fillUsage accounts for the type and data of items. Every worker evaluates where and key for all items, but type
 	// and data only for its own. With a shared budget, a worker could drop an item that no other worker reports.
@@ -59,38 +59,38 @@ type making struct {
 
 // derive returns the results of a selected event. Their IDs start with id.
 func (m *mapping) derive(ctx context.Context, recorded []byte, v *eventwire.View, id string) (results, error) {
-	w := &making{mapping: m}
-	v.JSON = m.place.JSON
+	w := &derivation{mapping: m}
+	v.JSON = m.env.JSON
 	var unread error
 	if m.latest {
-		recorded, unread = m.place.Reading.Latest(recorded, v)
+		recorded, unread = m.env.Reading.Latest(recorded, v)
 	}
-	if err := eventwire.DecodeRecorded(recorded, &w.of); err != nil {
+	if err := eventwire.DecodeRecorded(recorded, &w.input); err != nil {
 		return w.results, errs.New(errs.Corrupt, "the event at offset %d cannot be decoded: %w", v.Offset, err)
 	}
 	w.scope.Set(v, nil)
 	switch {
 	case unread != nil:
 		w.refuseEvent(id, unread)
-	case w.of.Type == event.Tombstone && (m.split != nil || m.key != nil):
+	case w.input.Type == event.Tombstone && (m.split != nil || m.key != nil):
 		// The input stream is deleted, but no derived stream corresponds to it one-to-one.
 	case m.split != nil:
 		if err := w.items(ctx, id); err != nil {
 			return results{}, err
 		}
 	default:
-		w.one(id, nil)
+		w.deriveOne(id, nil)
 	}
 	return w.results, w.panicked
 }
 
 // items derives an event from each item of a list. It fails only if ctx is cancelled.
-func (w *making) items(ctx context.Context, id string) error {
+func (w *derivation) items(ctx context.Context, id string) error {
 	list, err := w.split.Of(&w.scope)
 	switch {
 	case err != nil:
 	case list.Kind == filter.None:
-		w.unanswer(w.split)
+		w.countUnanswered(w.split)
 	case list.Kind != filter.Null && (list.Kind != filter.JSON || list.IsObject()):
 		err = errs.New(errs.Invalid, "events.split: the expression must return a list")
 	}
@@ -106,14 +106,14 @@ func (w *making) items(ctx context.Context, id string) error {
 		n++
 		doc := item.AppendJSON(nil)
 		w.scope.SetItem(doc)
-		w.one(id+"-"+strconv.Itoa(n), doc)
+		w.deriveOne(id+"-"+strconv.Itoa(n), doc)
 	}
 	return nil
 }
 
 // deriveOne derives one event from the input event, or from one of its items.
-func (w *making) one(id string, item []byte) {
-	if wanted, err := w.wanted(); err != nil {
+func (w *derivation) deriveOne(id string, item []byte) {
+	if wanted, err := w.matches(); err != nil {
 		w.refuseEvent(id, err)
 		return
 	} else if !wanted {
@@ -124,15 +124,15 @@ func (w *making) one(id string, item []byte) {
 		w.refuseEvent(id, err)
 		return
 	}
-	if !w.place.Has(w.topic, key) {
+	if !w.env.Has(w.topic, key) {
 		return
 	}
 	e := source.Event{
 		Removes: w.removes(),
-		Topic:   w.topic, Key: key, ID: id, Time: w.of.Time, Tags: w.of.Tags, Metadata: w.metadata(),
+		Topic:   w.topic, Key: key, ID: id, Time: w.input.Time, Tags: w.input.Tags, Metadata: w.metadata(),
 	}
 	if e.Time.IsZero() {
-		e.Time = w.of.RecordedTime
+		e.Time = w.input.RecordedTime
 	}
 	if err = w.fill(&e, item); err == nil {
 		err = w.check(&e)
@@ -145,12 +145,12 @@ func (w *making) one(id string, item []byte) {
 }
 
 // removes reports whether the input event erases its stream's history.
-func (w *making) removes() bool {
-	return w.of.Type == event.Tombstone && w.of.Metadata[event.RemovesHistoryName] == "true"
+func (w *derivation) removes() bool {
+	return w.input.Type == event.Tombstone && w.input.Metadata[event.RemovesHistoryName] == "true"
 }
 
 // matches evaluates the where condition. Events that erase a stream always match.
-func (w *making) wanted() (bool, error) {
+func (w *derivation) matches() (bool, error) {
 	if w.where == nil || w.removes() {
 		return true, nil
 	}
@@ -158,8 +158,8 @@ func (w *making) wanted() (bool, error) {
 	switch {
 	case err != nil || answer.Kind == filter.Bool:
 		return answer.Text == "true", err
-	case answer.Kind == filter.None && w.of.Type != event.Tombstone:
-		w.unanswer(w.where)
+	case answer.Kind == filter.None && w.input.Type != event.Tombstone:
+		w.countUnanswered(w.where)
 	case answer.Kind != filter.None && answer.Kind != filter.Null:
 		return false, errs.New(errs.Invalid, "events.where: the expression must return a boolean")
 	}
@@ -168,15 +168,15 @@ func (w *making) wanted() (bool, error) {
 
 // countUnanswered counts an event for which x read a missing field. Only the worker that owns the event's original key
 // counts it.
-func (w *making) unanswer(x *filter.Value) {
-	if w.place.Has(w.topic, w.of.Key) {
-		w.unanswered.add(fault{1, x.Missing().Error()})
+func (w *derivation) countUnanswered(x *filter.Value) {
+	if w.env.Has(w.topic, w.input.Key) {
+		w.unanswered.add(failureCount{1, x.Missing().Error()})
 	}
 }
 
-func (w *making) keyOf() (string, error) {
+func (w *derivation) keyOf() (string, error) {
 	if w.key == nil {
-		return w.of.Key, nil
+		return w.input.Key, nil
 	}
 	key, err := w.key.Name(&w.scope)
 	if err == nil {
@@ -186,13 +186,13 @@ func (w *making) keyOf() (string, error) {
 }
 
 // fill sets the type and payload of e. Without an expression, each is copied from the input event.
-func (w *making) fill(e *source.Event, item []byte) (err error) {
+func (w *derivation) fill(e *source.Event, item []byte) (err error) {
 	if item != nil {
 		routing := w.scope.Usage
 		w.scope.Usage = w.fillUsage
 		defer func() { w.fillUsage, w.scope.Usage = w.scope.Usage, routing }()
 	}
-	if e.Type = w.of.Type; w.kind != nil && e.Type != event.Tombstone {
+	if e.Type = w.input.Type; w.kind != nil && e.Type != event.Tombstone {
 		if e.Type, err = w.kind.Of(&w.scope); err != nil {
 			return err
 		}
@@ -209,71 +209,71 @@ func (w *making) fill(e *source.Event, item []byte) (err error) {
 	case item != nil:
 		e.Data = item
 	default:
-		e.Data, e.ContentType, e.SchemaVersion = w.of.Data, w.of.ContentType, w.of.SchemaVersion
+		e.Data, e.ContentType, e.SchemaVersion = w.input.Data, w.input.ContentType, w.input.SchemaVersion
 	}
 	return nil
 }
 
 // metadata returns the input event's metadata, with its ID added as the causation ID.
-func (w *making) metadata() map[string]string {
-	all := maps.Clone(w.of.Metadata)
+func (w *derivation) metadata() map[string]string {
+	all := maps.Clone(w.input.Metadata)
 	if all == nil {
 		all = map[string]string{}
 	}
-	all[event.CausationID] = w.of.ID
+	all[event.CausationID] = w.input.ID
 	return all
 }
 
 // check encodes e if its schema requires that, and validates it against the event limits and its schema.
-func (w *making) check(e *source.Event) error {
-	if w.place.Encode != nil {
-		e.ContentType, e.Data = w.place.Encode(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)
+func (w *derivation) check(e *source.Event) error {
+	if w.env.Encode != nil {
+		e.ContentType, e.Data = w.env.Encode(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)
 	}
 	spec := event.CommitSpec{Streams: []event.AppendSpec{{Topic: e.Topic, Key: e.Key, Events: []event.Event{{
 		ID: e.ID, Type: e.Type, SchemaVersion: e.SchemaVersion, ContentType: e.ContentType, Data: e.Data, Time: e.Time,
 		Metadata: e.Metadata, Tags: e.Tags,
 	}}}}}
 	_, err := event.New(&spec, w.limits, nil)
-	if err != nil && strings.HasPrefix(errs.As(err).Details["limit"], "metadata_") && len(e.Metadata) > len(w.of.Metadata) {
-		e.Metadata = w.of.Metadata // no room for the causation ID
+	if err != nil && strings.HasPrefix(errs.As(err).Details["limit"], "metadata_") && len(e.Metadata) > len(w.input.Metadata) {
+		e.Metadata = w.input.Metadata // no room for the causation ID
 		return w.check(e)
 	}
 	if err != nil { // there is only one event, so drop the index from the message
 		return errs.New(errs.CodeOf(err), "%s", strings.TrimPrefix(err.Error(), "streams[0].events[0]."))
 	}
-	if w.place.Fits != nil {
-		return w.place.Fits(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)
+	if w.env.Fits != nil {
+		return w.env.Fits(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)
 	}
 	return nil
 }
 
 // refuseEvent records a failure in the derived stream that has the input event's key.
-func (w *making) refuseEvent(id string, err error) {
-	if errs.AsPanic(err) != nil || w.place.Has(w.topic, w.of.Key) {
-		w.refuse(id, w.of.Key, err)
+func (w *derivation) refuseEvent(id string, err error) {
+	if errs.AsPanic(err) != nil || w.env.Has(w.topic, w.input.Key) {
+		w.refuse(id, w.input.Key, err)
 	}
 }
 
 // maxReasonBytes limits the length of a stored error message.
-const mostReason = 400
+const maxReasonBytes = 400
 
 // refuse adds a gesta.refused event to the stream that would have received the result.
-func (w *making) refuse(id, key string, err error) {
+func (w *derivation) refuse(id, key string, err error) {
 	if errs.AsPanic(err) != nil { // a bug is not the event's fault, and must not be recorded as a refusal
 		w.panicked = err
 		return
 	}
 	why := err.Error()
-	w.refused.add(fault{1, why})
+	w.refused.add(failureCount{1, why})
 	data, _ := json.Marshal(struct {
 		Topic    string `json:"topic"`
 		Key      string `json:"key"`
 		Revision uint64 `json:"revision"`
 		ID       string `json:"id"`
 		Reason   string `json:"reason"`
-	}{w.of.Topic, w.of.Key, w.of.Revision, w.of.ID, why[:min(len(why), mostReason)]})
+	}{w.input.Topic, w.input.Key, w.input.Revision, w.input.ID, why[:min(len(why), maxReasonBytes)]})
 	w.events = append(w.events, source.Event{
-		Topic: w.topic, Key: key, ID: id, Type: refused, Data: data, Time: w.of.RecordedTime,
-		Metadata: map[string]string{event.CausationID: w.of.ID},
+		Topic: w.topic, Key: key, ID: id, Type: refused, Data: data, Time: w.input.RecordedTime,
+		Metadata: map[string]string{event.CausationID: w.input.ID},
 	})
 }

@@ -15,13 +15,13 @@ func stop(format string, args ...any) error {
 }
 
 // permanentErrors are the broker errors that persist until an operator intervenes.
-var lasting = []*kerr.Error{
+var permanentErrors = []*kerr.Error{
 	kerr.ClusterAuthorizationFailed, kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism,
 	kerr.IllegalSaslState, kerr.InvalidTopicException, kerr.SecurityDisabled,
 }
 
 // classify converts errors that need an operator into a *source.Stop. Gaps and transient errors are returned unchanged.
-func failure(err error) error {
+func classify(err error) error {
 	var lost *source.Gap
 	var held *source.Stop
 	switch {
@@ -29,7 +29,7 @@ func failure(err error) error {
 		return err
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return stop("not authorized: %s; grant the Kafka principal READ and DESCRIBE on the topic", err)
-	case slices.ContainsFunc(lasting, func(one *kerr.Error) bool { return errors.Is(err, one) }):
+	case slices.ContainsFunc(permanentErrors, func(one *kerr.Error) bool { return errors.Is(err, one) }):
 		return stop("Kafka rejected the request: %s", err)
 	}
 	return err

@@ -26,7 +26,7 @@ func New(log Log) source.Factory {
 		if err != nil {
 			return nil, err
 		}
-		o := &origin{log: log, mapping: m, spec: s.Events, scopes: at.Scopes}
+		o := &connector{log: log, mapping: m, spec: s.Events, scopes: at.Scopes}
 		if o.scopes == nil {
 			o.scopes = []resource.Scope{{Topics: s.Events.Patterns(), From: at.From}}
 		}
@@ -44,7 +44,7 @@ func New(log Log) source.Factory {
 }
 
 // connector reads the input topics of one derived topic.
-type origin struct {
+type connector struct {
 	log     Log
 	mapping *mapping
 	spec    *resource.EventsSource
@@ -53,15 +53,15 @@ type origin struct {
 }
 
 // Remove does nothing, because reading creates no upstream state.
-func (o *origin) Remove(context.Context, source.Cursor) error { return nil }
+func (o *connector) Remove(context.Context, source.Cursor) error { return nil }
 
 // Open starts a feed at the given checkpoint.
-func (o *origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+func (o *connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	c, err := parseCursor(at)
 	if err != nil {
 		return nil, err
 	}
-	f := &feed{origin: o, cursor: c, got: make(chan *piece), followers: map[part]*state{}}
+	f := &feed{connector: o, cursor: c, chunks: make(chan *chunk), followers: map[part]*followerState{}}
 	if c.Resume != "" {
 		if err := f.resume(ctx); err != nil {
 			return nil, err
@@ -73,7 +73,7 @@ func (o *origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 }
 
 // parts returns every combination of scope and shard to read.
-func (o *origin) parts() (all []part) {
+func (o *connector) parts() (all []part) {
 	for i, scope := range o.scopes {
 		for _, shard := range o.shards(scope.Topics) {
 			all = append(all, part{i, shard})
@@ -83,7 +83,7 @@ func (o *origin) parts() (all []part) {
 }
 
 // shards returns the shards that may hold events of the given topic patterns.
-func (o *origin) shards(topics []string) []uint32 {
+func (o *connector) shards(topics []string) []uint32 {
 	if len(topics) == 0 {
 		return nil
 	}
@@ -100,13 +100,13 @@ func single(patterns []string) (topic string, is bool) {
 }
 
 // has reports whether a topic belongs to a scope.
-func (o *origin) has(scope int, topic string) bool {
+func (o *connector) has(scope int, topic string) bool {
 	return len(o.scopes) == 1 || resource.ScopeOf(o.scopes, topic) == scope
 }
 
 // read opens a reader for a part after the given position. The zero position means the start of the shard.
-func (o *origin) read(ctx context.Context, p part, at position.Position) (event.Reader, error) {
-	spec := o.reads(o.scopes[p.scope].Topics, p.shard)
+func (o *connector) read(ctx context.Context, p part, at position.Position) (event.Reader, error) {
+	spec := o.readSpec(o.scopes[p.scope].Topics, p.shard)
 	spec.Follow, spec.Quiet = true, true
 	if at.Offset > 0 {
 		spec.From = event.Point{Kind: event.AtPosition, Position: at}
@@ -115,13 +115,13 @@ func (o *origin) read(ctx context.Context, p part, at position.Position) (event.
 }
 
 // readSpec returns the specification for reading the given topics from a shard.
-func (o *origin) reads(topics []string, shard uint32) event.ReadSpec {
+func (o *connector) readSpec(topics []string, shard uint32) event.ReadSpec {
 	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: shard, Stale: true}
 	if topic, is := single(topics); is {
 		spec.Scope, spec.Topic = event.ScopeTopic, []byte(topic)
 	}
 	if spec.Types = o.mapping.types; o.mapping.latest {
-		spec.Types = o.mapping.place.Reading.Names(spec.Topic, spec.Types)
+		spec.Types = o.mapping.env.Reading.Names(spec.Topic, spec.Types)
 	}
 	if len(spec.Types) > 0 { // tombstones apply regardless of the selected types
 		spec.Types = append(slices.Clip(spec.Types), []byte(event.Tombstone))
@@ -130,7 +130,7 @@ func (o *origin) reads(topics []string, shard uint32) event.ReadSpec {
 }
 
 // isGap reports whether err means that a shard no longer has the events after a position.
-func gone(err error) bool {
+func isGap(err error) bool {
 	e := errs.As(err)
 	return err != nil && (e.Code == errs.Trimmed || e.Code == errs.Invalid && e.Details["field"] == "from")
 }
