@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// adminServices describes the services of the admin API. The gateway knows who serves their calls.
+// adminServices returns the descriptors of the admin API services. The gateway dispatches their calls.
 func (d *Door) adminServices() (services []*grpc.ServiceDesc) {
 	for _, c := range admin.Calls() {
 		name := string(c.Method.Parent().FullName())
@@ -21,7 +21,8 @@ func (d *Door) adminServices() (services []*grpc.ServiceDesc) {
 			services = append(services, &grpc.ServiceDesc{ServiceName: name, HandlerType: (*any)(nil), Streams: d.streamsOf(name), Metadata: c.Method.ParentFile().Path()})
 		}
 		method := string(c.Method.Name())
-		if !slices.ContainsFunc(services[i].Methods, func(m grpc.MethodDesc) bool { return m.MethodName == method }) { // HTTP may have it twice
+		// a method can have two HTTP routes
+		if !slices.ContainsFunc(services[i].Methods, func(m grpc.MethodDesc) bool { return m.MethodName == method }) {
 			services[i].Methods = append(services[i].Methods, grpc.MethodDesc{MethodName: method, Handler: d.adminCall(c)})
 		}
 	}

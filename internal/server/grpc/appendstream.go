@@ -14,17 +14,17 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// newID names an event that came without an id.
+// newID generates an ID for an event that has none.
 func newID() string { return rand.Text() }
 
-// appender is one AppendStream: a goroutine that takes frames in and submits their calls, and the handler's own, which sends the
-// replies that have gathered since it last sent some.
+// appender serves one AppendStream call. One goroutine receives frames and submits their calls, while the gRPC
+// handler's goroutine sends the accumulated replies.
 type appender struct {
 	replier
 	who gateway.Caller
 }
 
-// call is a call on its way; it is the gateway's User.
+// call is an append in flight. It is stored in gateway.Call.User.
 type call struct {
 	gateway.Call
 	from *appender
@@ -52,7 +52,7 @@ func (d *Door) appendStream(stream grpc.ServerStream) error {
 	return a.sendOut(ended)
 }
 
-// takeIn reads frames until the client has no more (nil), or something is wrong.
+// receiveLoop reads frames until an error occurs. It returns nil when the client closes its side.
 func (a *appender) takeIn() error {
 	var calls []callWire
 	for {
@@ -85,11 +85,12 @@ func (a *appender) takeFrame(in *rpc.Received, calls []callWire) ([]callWire, er
 		return calls, gateway.ErrDraining()
 	}
 	a.submit(calls, len(in.Bytes()))
-	clear(calls) // they point into the frame
+	clear(calls) // they alias the frame's buffer
 	return calls, nil
 }
 
-// part is how many calls of a frame are decoded at once: the shard judges and stores one part while the next is decoded.
+// decodeChunk is how many calls of a frame are decoded at a time. The shard validates and stores one chunk while the
+// next is decoded.
 const part = 128
 
 func (a *appender) submit(calls []callWire, own int) {
@@ -103,7 +104,7 @@ func (a *appender) submit(calls []callWire, own int) {
 		if calls = calls[n:]; len(calls) == 0 && len(submitted) == 0 {
 			a.budget.Give(own)
 		} else if len(calls) == 0 {
-			submitted[len(submitted)-1].User.(*call).size += own // the frame's own bytes are the last call's
+			submitted[len(submitted)-1].User.(*call).size += own // charge the frame's overhead to the last call
 		}
 		if traced {
 			a.door.traceCalls(a.stream.Context(), submitted)
@@ -112,7 +113,7 @@ func (a *appender) submit(calls []callWire, own int) {
 	}
 }
 
-// decode makes calls of a frame's. Those that are malformed are answered at once; the others do not point into the frame.
+// decode decodes a frame's calls. Malformed calls are answered immediately. The returned calls do not alias the frame.
 func (a *appender) decode(wires []callWire) []*gateway.Call {
 	now := time.Now()
 	store := make([]call, len(wires))
@@ -140,13 +141,13 @@ func decodeCall(w *callWire, d *Door) (*event.Commit, error) {
 	return event.DecodeAppendRequest(w.request, d.gate.Limits(), newID)
 }
 
-// replyTo is every call's Done.
+// replyTo is the Done callback of every call.
 func replyTo(g *gateway.Call) {
 	c := g.User.(*call)
 	c.from.reply(c)
 }
 
-// reply puts a call's outcome with those that are about to be sent. It does not block.
+// reply queues a call's outcome for sending. It does not block.
 func (a *appender) reply(c *call) {
 	a.put(c.size, func(dst []byte) []byte { return appendReply(dst, c.id, c.Outcome, c.Created, c.Err) })
 }

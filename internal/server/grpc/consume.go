@@ -11,12 +11,12 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Consumer is the connection of a client that shares a subscription.
+// Consumer is the stream of one member of a consumer group.
 type Consumer struct {
 	grpc.BidiStreamingServer[gestav1.ConsumeRequest, gestav1.ConsumeResponse]
 	door  *Door
-	grant *authz.Grant    // to consume; nil until it has said what
-	while context.Context // until the node stops, or the grant ends
+	grant *authz.Grant    // Consume permission; nil until the first request names the subscription
+	while context.Context // canceled when the node drains or the grant is revoked
 	end   context.CancelFunc
 }
 
@@ -32,7 +32,7 @@ func (c *Consumer) Recv() (*gestav1.ConsumeRequest, error) {
 	return q, c.allow(q.GetName())
 }
 
-// allow gives the consumer the right to its subscription.
+// authorize obtains the Consume grant for the named subscription.
 func (c *Consumer) allow(name string) (err error) {
 	if c.grant, err = c.door.gate.Grant(c.door.Caller(c.Context()), authz.Consume, []byte(name)); err != nil {
 		return err
@@ -41,10 +41,11 @@ func (c *Consumer) allow(name string) (err error) {
 	return nil
 }
 
-// Draining ends when the node begins to stop, or the consumer may not go on. It is asked for after the first request.
+// Draining returns a channel that is closed when the node starts to shut down or the consumer loses permission. Call it
+// only after the first request.
 func (c *Consumer) Draining() <-chan struct{} { return c.while.Done() }
 
-// close gives the right back, and says why the consumer was stopped if it was.
+// close releases the grant. If the server stopped the consumer, close returns the reason.
 func (c *Consumer) close() error {
 	if c.grant == nil {
 		return nil
@@ -60,7 +61,7 @@ func (c *Consumer) close() error {
 	return nil
 }
 
-// consume is the one call of the admin API's services that is a stream.
+// consume serves Consume, the only streaming method of the admin API.
 func (d *Door) consume(_ any, stream grpc.ServerStream) error {
 	if d.consumers == nil {
 		return errs.New(errs.Unsupported, "subscriptions are not available on this node")
@@ -75,7 +76,7 @@ func (d *Door) consume(_ any, stream grpc.ServerStream) error {
 	return err
 }
 
-// streamsOf are the streams of an admin service.
+// streamsOf returns the streaming methods of an admin service.
 func (d *Door) streamsOf(service string) []grpc.StreamDesc {
 	if service != gestav1.Subscriptions_ServiceDesc.ServiceName {
 		return nil

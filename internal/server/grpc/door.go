@@ -16,38 +16,38 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// Options is what a door is made of.
+// Options configures a Server.
 type Options struct {
 	Gateway rpc.Starting
 	Limits  *limits.Limits
-	Memory  *gateway.Memory // of all connections; nil: no limit
-	TLS     *tls.Config     // nil: plain text
-	Plain   bool            // is taken beside TLS
-	// TraceEvery traces the appends of one in so many frames of append streams; 0: of none.
+	Memory  *gateway.Memory // shared by all connections; nil means no limit
+	TLS     *tls.Config     // nil means plaintext only
+	Plain   bool            // accept plaintext in addition to TLS
+	// TraceEvery traces the appends of one in every TraceEvery frames of append streams. Zero disables this.
 	TraceEvery uint64
-	// ArriveWithin is how long a request may take to come whole; 0: 30 s.
+	// ReceiveTimeout is how long a client may take to send a complete request. It defaults to 30 seconds.
 	ArriveWithin time.Duration
-	// Attach serves an attached handler until its stream ends; nil: none may attach.
+	// Attach serves an attached handler until its stream ends. If nil, handlers cannot attach.
 	Attach func(who gateway.Caller, frames *Frames) error
-	// Consume serves a consumer of a subscription until its stream ends; nil: there are none.
+	// Consume serves a subscription consumer until its stream ends. If nil, consuming is unsupported.
 	Consume func(*Consumer) error
 }
 
-// Door serves gRPC on one listener.
+// Server serves Gesta's gRPC API on one listener.
 type Door struct {
 	*rpc.Door
-	gate   *gateway.Gateway // set before calls come
+	gate   *gateway.Gateway // set by Open, before any call is served
 	attach attachFunc
 
 	consumers func(*Consumer) error
 
 	streams atomic.Int64
 
-	traceEvery uint64        // 0: no frame is traced
-	frames     atomic.Uint64 // counted while frames are traced
+	traceEvery uint64        // 0 disables frame tracing
+	frames     atomic.Uint64 // frames received; counted only if tracing is enabled
 }
 
-// New returns a door that does not serve yet. Until Open it answers every call with unavailable.
+// New returns a Server that is not yet serving. Until Open is called, calls fail with unavailable.
 func New(o Options) *Door {
 	d := &Door{attach: o.Attach, consumers: o.Consume, traceEvery: o.TraceEvery}
 	d.Door = rpc.New(rpc.Options{
@@ -63,7 +63,7 @@ func New(o Options) *Door {
 	return d
 }
 
-// Open lets calls through to the gateway.
+// Open starts passing calls to the gateway.
 func (d *Door) Open(g *gateway.Gateway) {
 	d.gate = g
 	if !g.Traces() {
@@ -72,11 +72,11 @@ func (d *Door) Open(g *gateway.Gateway) {
 	d.Door.Open(g)
 }
 
-// Streams returns how many append streams, reads and attached handlers are open.
+// Streams returns the number of open streams, including append streams, reads and attached handlers.
 func (d *Door) Streams() int { return int(d.streams.Load()) }
 
-// belongs refuses a caller that works with another cluster: after a forced recovery there may be two, which number new
-// events alike.
+// checkClusterID rejects a client that is bound to a different cluster. After a forced recovery, two clusters may exist
+// that assign the same numbers to different events.
 func (d *Door) belongs(ctx context.Context) error {
 	cluster := metadata.ValueFromIncomingContext(ctx, eventwire.Cluster)
 	who := d.gate.Identity()
@@ -87,11 +87,12 @@ func (d *Door) belongs(ctx context.Context) error {
 		With("reason", eventwire.Cluster)
 }
 
-// appendsPerConnection bounds the append streams of a connection: what they have sent and the budget does not let in
-// yet waits in their windows.
+// maxAppendStreams limits the append streams per connection. Each can hold a flow-control window of data that the
+// budget has not yet admitted.
 const appendsPerConnection = 16
 
-// openAppends counts an append stream in, or refuses it. Call leave at its end.
+// admitAppendStream counts an append stream against the connection's limit, or rejects it. Call release when the stream
+// ends.
 func (d *Door) openAppends(ctx context.Context) (leave func(), err error) {
 	c := d.Conn(ctx)
 	leave = func() { c.Waiting.Add(-1) }
@@ -102,10 +103,10 @@ func (d *Door) openAppends(ctx context.Context) (leave func(), err error) {
 	return leave, nil
 }
 
-// callerOf returns who calls, and the budget of the connection.
+// callerOf returns the caller and the request budget of its connection.
 func (d *Door) callerOf(ctx context.Context) (gateway.Caller, *gateway.Budget) {
 	return d.Caller(ctx), d.Conn(ctx).Requests
 }
 
-// unsentOf is the budget of the replies that the caller's connection has not taken yet.
+// replyBudget returns the budget for replies that the caller's connection has not yet read.
 func (d *Door) unsentOf(ctx context.Context) *gateway.Budget { return d.Conn(ctx).Replies }

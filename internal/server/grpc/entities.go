@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// entitiesService describes gesta.v1.Entities; its stream of commands is ours.
+// entitiesService returns the descriptor of gesta.v1.Entities, with a hand-written handler for ExecuteStream.
 func entitiesService() *grpc.ServiceDesc {
 	desc := gestav1.Entities_ServiceDesc
 	desc.HandlerType = (*any)(nil)
@@ -25,7 +25,7 @@ func entitiesService() *grpc.ServiceDesc {
 	return &desc
 }
 
-// entitiesServer is the service Entities.
+// entitiesServer implements the Entities service.
 type entitiesServer struct {
 	gestav1.UnimplementedEntitiesServer
 	door *Door
@@ -89,7 +89,7 @@ func stateMessage(o *entity.Outcome) *gestav1.EntityState {
 	return &gestav1.EntityState{Type: o.State.Type, Version: o.State.Version, ContentType: o.State.ContentType, Data: o.State.Data, Revision: o.Revision}
 }
 
-// pairs returns metadata sorted by name, with the caller's traceparent when they have none.
+// metadataPairs returns the metadata sorted by name. It adds the caller's traceparent unless the metadata has one.
 func pairs(ctx context.Context, m map[string]string) []event.Pair {
 	list := make([]event.Pair, 0, len(m)+1)
 	for name, v := range m {

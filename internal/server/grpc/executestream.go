@@ -19,20 +19,20 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// executor is one ExecuteStream: as an appender, with commands.
+// executor serves one ExecuteStream call. It works like appender, but for commands.
 type executor struct {
 	replier
 	who   gateway.Caller
 	names wire.Names
 }
 
-// execution is a command on its way; it is the call's User.
+// execution is a command in flight. It is stored in entity.Call.User.
 type execution struct {
 	entity.Call
 	from *executor
 	id   uint64
 	size int
-	room int // for the state that it wants, until it is answered
+	room int // reply budget reserved for the requested state until the reply is queued
 }
 
 func (d *Door) executeStream(stream grpc.ServerStream) error {
@@ -55,7 +55,7 @@ func (d *Door) executeStream(stream grpc.ServerStream) error {
 	return x.sendOut(ended)
 }
 
-// takeIn reads frames until the client has no more (nil), or something is wrong.
+// receiveLoop reads frames until an error occurs. It returns nil when the client closes its side.
 func (x *executor) takeIn() error {
 	var calls []callWire
 	for {
@@ -81,7 +81,7 @@ func (x *executor) takeFrame(in *rpc.Received, calls []callWire) ([]callWire, er
 		return calls, err
 	}
 	size := len(in.Bytes()) + len(calls)*callOverhead
-	if err := x.unsent.Wait(x.stream.Context(), 0); err != nil { // the client does not take its replies
+	if err := x.unsent.Wait(x.stream.Context(), 0); err != nil { // wait while the client is not reading its replies
 		return calls, err
 	}
 	if err := x.budget.Wait(x.stream.Context(), size); err != nil {
@@ -98,13 +98,13 @@ func (x *executor) takeFrame(in *rpc.Received, calls []callWire) ([]callWire, er
 	for rest := calls; len(rest) > 0; {
 		n := min(part, len(rest))
 		if n == len(rest) {
-			x.submit(rest[:n], own) // the frame's own bytes are the last call's
+			x.submit(rest[:n], own) // charge the frame's overhead to the last call
 		} else {
 			x.submit(rest[:n], 0)
 		}
 		rest = rest[n:]
 	}
-	clear(calls) // they point into the frame
+	clear(calls) // they alias the frame's buffer
 	return calls, nil
 }
 
@@ -138,9 +138,9 @@ func (x *executor) submit(wires []callWire, own int) {
 	x.execute(calls)
 }
 
-// makeRoom reserves room for the state that a command wants, since the client may be slow to take it. The commands
-// before it are executed first where there is no room, as only their replies make some; it gives those that are still
-// to be executed.
+// reserveState reserves reply budget for the state that a command requests, because the client may be slow to read it.
+// If the budget is exhausted, it first executes the pending commands, since only their replies can free budget. It
+// returns the commands that are still pending.
 func (x *executor) makeRoom(c *execution, before []*entity.Call) []*entity.Call {
 	if !c.ReturnState {
 		return before
@@ -163,11 +163,11 @@ func (x *executor) execute(calls []*entity.Call) {
 	}
 }
 
-// executed is every command's Done.
+// onExecuted is the Done callback of every command.
 func executed(call *entity.Call) {
 	c := call.User.(*execution)
 	if call.Err == nil && call.ReturnState && call.Outcome.State == nil {
-		go func() { // the first outcome of a repeat: its state is to be made
+		go func() { // a duplicate's stored outcome has no state, so compute it
 			call.Err = c.from.door.gate.CompleteState(c.from.stream.Context(), call)
 			c.from.reply(c)
 		}()
@@ -176,7 +176,7 @@ func executed(call *entity.Call) {
 	c.from.reply(c)
 }
 
-// reply puts a command's outcome with those that are about to be sent. It does not block.
+// reply queues a command's outcome for sending. It does not block.
 func (x *executor) reply(c *execution) {
 	x.put(c.size, func(dst []byte) []byte { return appendExecuteReply(dst, c.id, &c.Outcome, c.Err) })
 	if c.room > 0 {
@@ -184,7 +184,7 @@ func (x *executor) reply(c *execution) {
 	}
 }
 
-// decodeExecute reads an ExecuteRequest. What it keeps is copied: all at once, because most of it is kept.
+// decodeExecute decodes an ExecuteRequest. It copies the whole buffer once, because the call retains most of it.
 func decodeExecute(b []byte, c *entity.Call, known wire.Names, lim *limits.Limits) error {
 	var q wire.ExecuteRequest
 	o := wire.Options{Share: true, Names: known, MostPairs: lim.MetadataEntries, Unknown: unknownInRequest}
@@ -200,7 +200,7 @@ func decodeExecute(b []byte, c *entity.Call, known wire.Names, lim *limits.Limit
 	return err
 }
 
-// unknownInRequest refuses fields that could change what was meant.
+// unknownInRequest rejects unknown fields that could change the meaning of the request.
 func unknownInRequest(message string, _, kind int) error {
 	switch {
 	case message != "request" && protowire.Type(kind) != protowire.BytesType:

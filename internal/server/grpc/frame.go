@@ -9,23 +9,23 @@ import (
 )
 
 const (
-	// mostCalls bounds the calls of a frame: each costs memory beyond its bytes.
+	// maxCallsPerFrame limits the calls in a frame, because each uses memory in addition to its bytes.
 	mostCalls = 65_536
-	// callOverhead is what a call is taken to cost beside its bytes.
+	// callOverhead is the estimated memory cost of a call, in addition to its request bytes.
 	callOverhead = rpc.CallOverhead
-	// longestTimeout bounds how long a call may be remembered.
+	// maxCallTimeout limits how long the server retains a call.
 	longestTimeout = time.Hour
 )
 
-// callWire is a call as it lies in a frame. Err is set when it alone is malformed.
+// callWire is an undecoded call in a frame. Its err is set if this call, but not the frame, is malformed.
 type callWire struct {
 	id      uint64
 	request []byte
-	timeout time.Duration // 0: not given
+	timeout time.Duration // 0 if not set
 	err     error
 }
 
-// splitFrame cuts a frame into its calls. An error is about the frame as a whole.
+// splitFrame splits a frame into its calls. A returned error applies to the whole frame.
 func splitFrame(b []byte, calls []callWire) ([]callWire, error) {
 	for len(b) > 0 {
 		var f wire.Field
@@ -44,7 +44,7 @@ func splitFrame(b []byte, calls []callWire) ([]callWire, error) {
 	return calls, nil
 }
 
-// splitCall takes a call apart. The id comes out also when the rest is malformed, if it stands before it.
+// splitCall parses a call's fields. The result includes the ID of a malformed call if the ID precedes the error.
 func splitCall(b []byte) (c callWire) {
 	seen := uint32(0)
 	for len(b) > 0 {
@@ -82,7 +82,7 @@ func badFrame(code errs.Code, format string, args ...any) error {
 	return errs.New(code, format, args...).With("field", "calls")
 }
 
-// timeout reads a google.protobuf.Duration; what is none is negative.
+// parseTimeout decodes a google.protobuf.Duration. It returns a negative value if b is malformed.
 func timeout(b []byte) (d time.Duration) {
 	c := wire.Read(b, wire.Options{Unknown: func(string, int, int) error { return wire.ErrMalformed }})
 	if wire.Duration(&c, &d); c.Err() != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// logService describes gesta.v1.Log with handlers of ours. Append is registered as a stream of one message each way, which is
-// the same on the wire: so its bytes, and what is wrong with them, come here before gRPC judges them.
+// logService describes gesta.v1.Log with hand-written handlers. Append is registered as a single-message stream, which
+// is identical on the wire, so that this package decodes the request and reports its errors instead of gRPC.
 var logService = grpc.ServiceDesc{
 	ServiceName: gestav1.Log_ServiceDesc.ServiceName,
 	HandlerType: (*any)(nil),
@@ -55,7 +55,7 @@ func (d *Door) head(ctx context.Context, q *gestav1.HeadRequest) (*gestav1.HeadR
 	return &gestav1.HeadResponse{Revision: h.Revision, Offset: h.Offset, RecordedTime: recordedTime(h.Time), Position: at.String()}, nil
 }
 
-// append is the unary Append.
+// append serves the unary Append method.
 func (d *Door) append(stream grpc.ServerStream) error {
 	ctx, span := d.Trace(stream.Context(), gestav1.Log_Append_FullMethodName)
 	err := d.appendOne(ctx, stream)
@@ -90,7 +90,7 @@ func (d *Door) appendOne(ctx context.Context, stream grpc.ServerStream) error {
 	return stream.SendMsg(rpc.Encode(&frame, pool))
 }
 
-// receive takes one message as it came, unless it is too large.
+// receive reads one raw message and rejects it if it is too large.
 func (d *Door) receive(stream grpc.ServerStream, in *rpc.Received) error {
 	if err := stream.RecvMsg(in); err != nil {
 		return err
@@ -102,7 +102,7 @@ func (d *Door) receive(stream grpc.ServerStream, in *rpc.Received) error {
 	return nil
 }
 
-// recordedTime is nil for a stream without events.
+// recordedTime converts nanos to a timestamp. It returns nil for a stream without events.
 func recordedTime(nanos int64) *timestamppb.Timestamp {
 	if nanos == 0 {
 		return nil

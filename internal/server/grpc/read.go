@@ -19,7 +19,7 @@ func (d *Door) read(stream grpc.ServerStream) error {
 	ctx, span := d.Trace(stream.Context(), gestav1.Log_Read_FullMethodName)
 	err := d.readOne(ctx, stream, span)
 	if errors.Is(err, context.Canceled) {
-		span.End(nil) // the reader left: the usual end of following
+		span.End(nil) // cancellation is the normal end of a follow
 	} else {
 		span.End(err)
 	}
@@ -64,7 +64,7 @@ func (d *Door) readOne(ctx context.Context, stream grpc.ServerStream, span gatew
 	return d.ended(spec, sendAll(ctx, &frames, r, spec.Follow))
 }
 
-// ended returns the reason to a reader that followed and was stopped by Drain.
+// drainError replaces the cancellation error of a follow that was stopped by draining with ErrDraining.
 func (d *Door) ended(spec event.ReadSpec, err error) error {
 	if spec.Follow && errors.Is(err, context.Canceled) && d.Draining().Err() != nil {
 		return gateway.ErrDraining()
@@ -81,14 +81,14 @@ func sendAll(ctx context.Context, frames *framer, r event.Reader, follow bool) e
 		if err != nil {
 			return err
 		}
-		b.Live = b.Live && follow // one that ends here learns where, and no more
+		b.Live = b.Live && follow // a read without follow gets only its end position
 		if err := frames.batch(b); err != nil {
 			return err
 		}
 	}
 }
 
-// readSpec checks a request and says it in the gateway's words.
+// readSpec validates a request and converts it to an event.ReadSpec.
 func (d *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error) {
 	if err := checkKnown(q.ProtoReflect(), ""); err != nil {
 		return spec, err
@@ -119,7 +119,7 @@ func (d *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error)
 	if spec.Scope != event.ScopeStream && spec.From.Kind == event.AtID {
 		return spec, invalid("from", "starting at an event ID requires a stream read; read TOPIC/KEY")
 	}
-	// Where the read ends is known also when the filter, or the end, leaves nothing for the last frame.
+	// Report the end position even if no events remain for the last frame, for example because of the filter.
 	spec.TellEnd = !spec.Backwards && spec.Order == event.ByShard
 	return spec, d.readFilter(q.GetFilter(), &spec)
 }

@@ -15,28 +15,28 @@ import (
 )
 
 const (
-	// frameBytes is where a batch is cut into frames: twice what a reader aims at, so that most batches are one frame,
-	// and below the 4 MiB that gRPC's clients accept by default, unless a single event is larger.
+	// frameBytes is the size at which a batch is split into frames. It is twice the reader's target batch size, so most
+	// batches fit in one frame. Frames stay below gRPC's default client limit of 4 MiB unless a single event is larger.
 	frameBytes = 512 * limits.KiB
-	// frameTrailer is room for everything in a frame that is no event, placeTrailer for each further shard of its
-	// position.
+	// frameTrailer is the space reserved for a frame's fields other than events. bytesPerShard is added for each
+	// additional shard in its position.
 	frameTrailer = 128
 	placeTrailer = 32
 )
 
-// pool holds frames: small ones of readers at the tail, those of full batches, and the largest.
+// pool holds frame buffers, sized for tailing readers, full batches and the largest frames.
 var pool = buffers.New(4*limits.KiB, 16*limits.KiB, 32*limits.KiB, 320*limits.KiB, frameBytes+frameTrailer, 2*limits.MiB)
 
-// framer turns a reader's batches into frames.
+// framer encodes a reader's batches as frames.
 type framer struct {
 	send func(any) error
-	// complete adds to an event what the log keeps beside it; nil: nothing.
+	// complete, if not nil, attaches data that the log stores separately, such as the snapshot, to an event.
 	complete func(recorded []byte) ([]byte, error)
 	begun    bool
-	shard    uint32 // of the frame before
+	shard    uint32 // shard of the previous frame
 }
 
-// batch sends one batch, in several frames when it is large. Each event's bytes are copied once, as they are.
+// batch sends one batch, in several frames if it is large. Each event's bytes are copied once, unchanged.
 func (f *framer) batch(b event.Batch) error {
 	for {
 		events, size, err := f.next(b.Events)
@@ -56,7 +56,7 @@ func (f *framer) batch(b event.Batch) error {
 		if err := f.frame(&frame, size); err != nil {
 			return err
 		}
-		if last && b.Live && n > 0 { // live has a frame of its own
+		if last && b.Live && n > 0 { // the live marker gets its own frame
 			return f.frame(&event.Batch{Position: b.Position, Others: b.Others, Live: true}, 0)
 		}
 		if last {
@@ -65,7 +65,7 @@ func (f *framer) batch(b event.Batch) error {
 	}
 }
 
-// next gives the events of the next frame, at least one, and their size there.
+// next returns the events of the next frame, at least one, and their encoded size.
 func (f *framer) next(events [][]byte) (frame [][]byte, size int, err error) {
 	if f.complete == nil {
 		n, size := fit(events)
@@ -84,7 +84,7 @@ func (f *framer) next(events [][]byte) (frame [][]byte, size int, err error) {
 	return frame, size, nil
 }
 
-// fit tells how many events go into the next frame, at least one, and their size there.
+// fit returns how many events fit in the next frame, at least one, and their encoded size.
 func fit(events [][]byte) (n, size int) {
 	for _, e := range events {
 		s := 1 + protowire.SizeBytes(len(e))
@@ -96,8 +96,8 @@ func fit(events [][]byte) (n, size int) {
 	return n, size
 }
 
-// endAt sets where a frame ends that is not the batch's last: at its last event, or, when the batch goes backwards,
-// before it.
+// setFramePosition sets the position of a frame that is not the last of its batch: at its last event or, for a backward
+// read, just before it.
 func endAt(frame *event.Batch, batchEnd position.Position) error {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(frame.Events[len(frame.Events)-1], &v); err != nil {
@@ -118,7 +118,7 @@ func (f *framer) frame(b *event.Batch, size int) error {
 	return f.send(rpc.Encode(buffer, pool))
 }
 
-// appendReadFrame appends a ReadResponse; named with shard and history.
+// appendReadFrame appends a ReadResponse. If named is set, it includes the shard and history.
 func appendReadFrame(dst []byte, b *event.Batch, named bool) []byte {
 	r := wire.ReadResponse{
 		Events: b.Events, Place: wire.Place{At: b.Position, Others: b.Others},

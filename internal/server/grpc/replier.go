@@ -13,32 +13,33 @@ import (
 )
 
 const (
-	// replyRoom is what a frame of replies has room for beyond the last one's length, before it grows.
+	// replySlack is how much larger than the previous reply frame a new buffer is allocated.
 	replyRoom = 256
-	// replyBytes ends a frame of replies. The one that reaches it may have a state of some MiB, and clients take 4 MiB by default.
+	// replyBytes is the size at which a reply frame is closed. The last reply may add a state of several MiB, and
+	// clients accept 4 MiB by default.
 	replyBytes = 256 * limits.KiB
 )
 
-// replier sends the replies of a stream of calls, as frames of those that have gathered since it last sent some.
+// replier sends the replies of a call stream. Each frame batches the replies that accumulated since the previous send.
 type replier struct {
 	door   *Door
 	stream grpc.ServerStream
-	grant  *authz.Grant // to be here at all; each call is judged besides
+	grant  *authz.Grant // permission to keep the stream open; each call is also authorized
 	budget *gateway.Budget
-	unsent *gateway.Budget // of full frames, and of what commands may still bring
+	unsent *gateway.Budget // counts full frames and space reserved for command states
 
 	mu      sync.Mutex
-	full    []*[]byte // frames of encoded replies, to be sent before replies; of the pool
-	replies *[]byte   // the frame that the next reply goes to
-	usual   int       // how long the last frame of replies was
-	settled int       // bytes of the budget that belong to these replies
-	open    int       // accepted calls without a reply
-	closed  bool      // no call is accepted any more
-	gone    bool      // nobody sends replies any more
+	full    []*[]byte // pooled frames that are full; sent before current
+	replies *[]byte   // frame that receives the next reply
+	usual   int       // size of the previous reply frame
+	settled int       // request budget to release once the queued replies are sent
+	open    int       // accepted calls that have no reply yet
+	closed  bool      // no more calls are accepted
+	gone    bool      // sendLoop has returned
 	wake    chan struct{}
 }
 
-// accept counts calls that will be answered, unless the stream is closing.
+// accept registers n calls that will be answered. It returns false if the stream is closing.
 func (a *replier) accept(n int) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -49,7 +50,7 @@ func (a *replier) accept(n int) bool {
 	return true
 }
 
-// put puts the reply of a call that took size of the budget with those that are about to be sent. It does not block.
+// put queues the reply to a call that holds size bytes of the request budget. It does not block.
 func (a *replier) put(size int, encode func([]byte) []byte) {
 	a.mu.Lock()
 	a.open--
@@ -76,7 +77,7 @@ func (a *replier) put(size int, encode func([]byte) []byte) {
 	}
 }
 
-// sendOut sends replies until the stream has ended and everything that was accepted is answered.
+// sendLoop sends replies until the stream has ended and every accepted call has been answered.
 func (a *replier) sendOut(ended <-chan error) (err error) {
 	defer a.leave()
 	draining, refused, gone := a.door.Draining().Done(), a.grant.Ended(), a.stream.Context().Done()
@@ -105,7 +106,8 @@ func (a *replier) sendOut(ended <-chan error) (err error) {
 	}
 }
 
-// flush sends what has gathered, mostly as one frame. With over no more calls are accepted; done tells that none is open.
+// flush sends the queued replies, usually as one frame. If closing is set, no more calls are accepted, and done reports
+// that all have been answered.
 func (a *replier) flush(over bool) (done bool, err error) {
 	full, frame, settled, done := a.gathered(over)
 	for _, f := range full {
@@ -138,7 +140,7 @@ func (a *replier) gathered(over bool) (full []*[]byte, frame *[]byte, settled in
 	return full, frame, settled, a.closed && a.open == 0
 }
 
-// leave lets replies that nobody can be told give back what they hold.
+// abandon discards the replies that can no longer be sent and releases their budget.
 func (a *replier) leave() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

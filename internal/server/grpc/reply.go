@@ -21,7 +21,7 @@ func response(o *event.Outcome, created []string) *wire.AppendResponse {
 	return &wire.AppendResponse{Streams: o.Streams, Place: at, Repeated: o.Repeated, Created: created, Overtaken: o.Overtaken}
 }
 
-// errorOf is an error as the replies in a frame have it; nil: there is none.
+// errorOf converts an error to its form in a reply frame. It returns nil for nil.
 func errorOf(err error) *wire.Error {
 	if err == nil {
 		return nil

@@ -14,16 +14,16 @@ import (
 
 const traceparentName = eventwire.Traceparent
 
-// Frames carries the frames of an attached handler; what they say is not the door's to know.
+// Frames is the stream of an attached handler. The server treats its frames as opaque bytes.
 type Frames struct {
 	stream   grpc.ServerStream
 	draining <-chan struct{}
 }
 
-// Context ends with the stream.
+// Context returns the stream's context.
 func (f *Frames) Context() context.Context { return f.stream.Context() }
 
-// Recv returns the next frame, which is valid until free.
+// Recv returns the next frame, which is valid until free is called.
 func (f *Frames) Recv() (frame []byte, free func(), err error) {
 	var in rpc.Received
 	if err := f.stream.RecvMsg(&in); err != nil {
@@ -32,22 +32,22 @@ func (f *Frames) Recv() (frame []byte, free func(), err error) {
 	return in.Bytes(), in.Free, nil
 }
 
-// Room returns memory for a frame of about n bytes.
+// Room returns an empty buffer for a frame of about n bytes.
 func (f *Frames) Room(n int) *[]byte {
 	b := pool.Get(n)
 	*b = (*b)[:0]
 	return b
 }
 
-// Send sends a frame, whose memory is the stream's from then on.
+// Send sends a frame and takes ownership of its buffer.
 func (f *Frames) Send(frame *[]byte) error {
 	return f.stream.SendMsg(rpc.Encode(frame, pool))
 }
 
-// Draining ends when the node begins to stop.
+// Draining returns a channel that is closed when the node starts to shut down.
 func (f *Frames) Draining() <-chan struct{} { return f.draining }
 
-// runtimeService describes gesta.v1.Runtime, whose frames go to who was given in Options.
+// runtimeService returns the descriptor of gesta.v1.Runtime, which passes its streams to Options.Attach.
 func (d *Door) runtimeService() *grpc.ServiceDesc {
 	desc := gestav1.Runtime_ServiceDesc
 	desc.HandlerType = (*any)(nil)

@@ -7,17 +7,16 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// mostTraced bounds the spans of one frame: its appends are alike.
+// maxSpansPerFrame limits the spans of one frame, whose appends all behave alike.
 const mostTraced = 32
 
-// sampled reports whether the appends of the frame at hand are traced: those of the first, and then of one in
-// traceEvery.
+// sampled reports whether to trace the current frame. It selects the first frame and then one in every traceEvery.
 func (d *Door) sampled() bool {
 	return d.traceEvery > 0 && (d.frames.Add(1)-1)%d.traceEvery == 0
 }
 
-// traceCalls begins a span for each append of a frame whose events belong to a trace, or, when none does, for the first
-// one.
+// traceCalls starts a span for each append in a frame whose events belong to a trace. If none does, it traces the first
+// append.
 func (d *Door) traceCalls(ctx context.Context, calls []*gateway.Call) {
 	name := gestav1.Log_AppendStream_FullMethodName[1:]
 	traced := 0

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// checkFields refuses requests with fields that this version does not know.
+// checkFields rejects requests with fields that this version does not know.
 func checkFields(request any) error {
 	if m, ok := request.(proto.Message); ok {
 		return checkKnown(m.ProtoReflect(), "")
@@ -17,8 +17,8 @@ func checkFields(request any) error {
 	return nil
 }
 
-// checkKnown refuses fields of a newer version: to leave out a condition or a filter in silence would be a wrong
-// answer.
+// checkKnown recursively rejects unknown fields. Silently ignoring a newer client's condition or filter would produce a
+// wrong result.
 func checkKnown(m protoreflect.Message, path string) error {
 	if unknown := m.GetUnknown(); len(unknown) > 0 {
 		return errUnknownField(path)

@@ -9,13 +9,13 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// shape is how events are sent.
+// responseFormat is the format in which a read returns events.
 type shape uint8
 
 const (
 	shapePage   shape = iota // a JSON object with a page of events
-	shapeBatch               // a JSON list with a page of CloudEvents
-	shapeLines               // one JSON object on each line
+	shapeBatch               // a JSON array with a page of CloudEvents
+	shapeLines               // one JSON object per line
 	shapeStream              // server-sent events
 )
 
@@ -24,7 +24,7 @@ const (
 	typeStream = "text/event-stream"
 )
 
-// shapes are what may be asked for, in the order in which one of several equally wanted is taken.
+// formats lists the supported media types. The order breaks ties between equally acceptable types.
 var shapes = []struct {
 	media string
 	shape shape
@@ -32,7 +32,8 @@ var shapes = []struct {
 	{typeJSON, shapePage}, {typeCloudBatch, shapeBatch}, {typeLines, shapeLines}, {"application/ndjson", shapeLines}, {typeStream, shapeStream},
 }
 
-// negotiate gives the shape that Accept wants most. A range stands for the first shape in it that is not refused by its own name.
+// negotiate returns the format that the Accept header prefers. A media range selects the first matching format that is
+// not explicitly excluded.
 func negotiate(h http.Header) (best shape, err error) {
 	accept := strings.Join(h["Accept"], ",")
 	if accept == "" {
@@ -56,7 +57,7 @@ func negotiate(h http.Header) (best shape, err error) {
 	return best, nil
 }
 
-// firstOf gives the first shape whose media type has a prefix and is not refused.
+// firstAcceptable returns the first format whose media type has the prefix and is not explicitly excluded.
 func firstOf(accept, prefix string) (first shape, some bool) {
 	for _, s := range shapes {
 		if w, named := wanted(accept, s.media); strings.HasPrefix(s.media, prefix) && (w > 0 || !named) {
@@ -66,7 +67,7 @@ func firstOf(accept, prefix string) (first shape, some bool) {
 	return 0, false
 }
 
-// wanted gives the weight of a media type or range among those accepted, and whether it is named there.
+// acceptWeight returns the q value of a media type or range in an Accept header, and whether the header lists it.
 func wanted(accept, media string) (weight float64, named bool) {
 	for one := range strings.SplitSeq(accept, ",") {
 		if mediaType(one) != media {
@@ -75,7 +76,7 @@ func wanted(accept, media string) (weight float64, named bool) {
 		_, parameters, _ := strings.Cut(one, ";")
 		for p := range strings.SplitSeq(parameters, ";") {
 			if q, ok := strings.CutPrefix(strings.ToLower(strings.TrimSpace(p)), "q="); ok {
-				weight, _ := strconv.ParseFloat(q, 64) // what is no number wants nothing
+				weight, _ := strconv.ParseFloat(q, 64) // an invalid q value counts as 0
 				return weight, true
 			}
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// adminRoutes adds the calls of the admin API, as its table places them.
+// adminRoutes adds a route for each admin API call that has an HTTP binding.
 func (d *Door) adminRoutes(routes []route) []route {
 	for _, c := range admin.Calls() {
 		if c.Verb == "" {
@@ -49,7 +49,7 @@ func (d *Door) adminCall(a *admin.Call) handler {
 	}
 }
 
-// readRequest makes a request of its path, query and body.
+// readRequest fills in request from the path, query and body.
 func (d *Door) readRequest(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
 	if err := readQuery(c, a, request); err != nil {
 		return err
@@ -67,7 +67,8 @@ func (d *Door) readRequest(w http.ResponseWriter, c *call, a *admin.Call, reques
 	return take()
 }
 
-// readFile takes a body as it stands, whatever its type says: people send YAML and JSON under many names.
+// readFile reads the body verbatim and ignores its Content-Type, because clients send YAML and JSON under many media
+// types.
 func (d *Door) readFile(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
 	if err := encoded(c.Header); err != nil {
 		return err
@@ -83,7 +84,7 @@ func (d *Door) readFile(w http.ResponseWriter, c *call, a *admin.Call, request p
 	return nil
 }
 
-// readObject reads a small JSON object into v; what v does not know is refused.
+// readObject decodes a small JSON object into v and rejects unknown fields.
 func (d *Door) readObject(w http.ResponseWriter, c *call, v any) error {
 	if err := encoded(c.Header); err != nil {
 		return err
@@ -140,7 +141,7 @@ func readQuery(c *call, a *admin.Call, request proto.Message) error {
 	return nil
 }
 
-// respondMessage writes an answer as JSON, and where a list goes on.
+// respondMessage writes a response as JSON, including the link to the next page of a list.
 func respondMessage(w http.ResponseWriter, c *call, a *admin.Call, answer proto.Message) {
 	address := ""
 	if last, more := admin.Last(answer); more {
@@ -157,7 +158,7 @@ func respondMessage(w http.ResponseWriter, c *call, a *admin.Call, answer proto.
 	}
 }
 
-// next is the address of the page after the last element of this one, also given as a Link.
+// setNextLink sets the Link header to the URL of the next page, and returns that URL.
 func next(w http.ResponseWriter, c *call, after string) string {
 	address := with(c.Request, "after", after)
 	w.Header().Set("Link", "<"+address+`>; rel="next"`)

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// scope says how much of what is appended the path names.
+// scope is the target that the path of an append names: a stream, a topic or neither.
 type scope uint8
 
 const (
@@ -23,7 +23,7 @@ const (
 	scopeCommit
 )
 
-// allows gives the members that a body has beside the path.
+// allows returns the members that a body may have in this scope.
 func (s scope) allows() members {
 	switch s {
 	case scopeCommit:
@@ -34,14 +34,14 @@ func (s scope) allows() members {
 	return memberKey | memberExpectation | memberEvents | memberCommandID | memberNoCreate
 }
 
-// The content types with a meaning of their own; a body of any other is data.
+// Content types with a special meaning. A body of any other type is event data.
 const (
 	typeJSON       = "application/json"
 	typeCloudEvent = "application/cloudevents+json"
 	typeCloudBatch = "application/cloudevents-batch+json"
 )
 
-// form is how a body says what to append.
+// bodyFormat is the format of an append request's body.
 type form uint8
 
 const (
@@ -51,20 +51,20 @@ const (
 	formBinary
 )
 
-// appendRequest is a request to append. The door's own JSON becomes the wire encoding of gesta.v1.AppendRequest, which
-// package event decodes; CloudEvents become Go values.
+// appendRequest is an append being parsed. Native JSON is transcoded to the wire encoding of gesta.v1.AppendRequest,
+// which package event decodes. CloudEvents are parsed into Go values.
 type appendRequest struct {
 	*call
 	scope     scope
 	form      form
-	condition condition // of the headers
+	condition condition // from the headers
 	command   []byte
 	noCreate  bool
 	out       wire.Codec
 
-	// Where the reading is, for naming fields; -1: not in a stream, or event.
+	// Indexes of the stream and event being parsed, used in field names of errors; -1 outside a stream or event.
 	stream, event int
-	// places are the CloudEvents of each stream, for naming them by their place in the request.
+	// byStream holds the CloudEvents of each stream, so that errors can name an event by its index in the request.
 	places [][]keyed
 }
 
@@ -111,7 +111,7 @@ func (d *Door) append(w http.ResponseWriter, c *call, s scope) error {
 	return nil
 }
 
-// decode makes the commit. It is nil for an empty batch of CloudEvents, which is valid.
+// decode builds the commit. It returns nil for an empty batch of CloudEvents, which is valid.
 func (q *appendRequest) decode(body []byte) (*event.Commit, error) {
 	if err := q.headers(); err != nil {
 		return nil, err
@@ -153,7 +153,7 @@ func (q *appendRequest) headers() (err error) {
 	return err
 }
 
-// formOf tells from the headers how to read the body.
+// detectFormat determines the body's format from the headers.
 func (q *appendRequest) formOf() (form, error) {
 	f := formBinary
 	switch contentType := q.Header.Get("Content-Type"); mediaType(contentType) {
@@ -175,7 +175,7 @@ func (q *appendRequest) formOf() (form, error) {
 	return f, nil
 }
 
-// encoded refuses bodies that are not sent as they are.
+// checkEncoding rejects a body with a Content-Encoding other than identity.
 func encoded(h http.Header) error {
 	encoding := h.Get("Content-Encoding")
 	if encoding == "" || encoding == "identity" {
@@ -220,10 +220,10 @@ func (q *appendRequest) read(body []byte) error {
 	return q.batch(body)
 }
 
-// usualStream is about how long a stream's part of a request is.
+// typicalStreamBytes is the estimated encoded size of one stream in a request.
 const usualStream = 512
 
-// openStream begins a stream with what path and headers say of it; q.out.Close ends it.
+// openStream starts encoding a stream with the values from the path and headers. q.out.Close ends it.
 func (q *appendRequest) openStream() {
 	if q.scope == scopeCommit {
 		q.out.BeginStream("", "", wire.Expectation{}, usualStream)
@@ -236,7 +236,7 @@ func (q *appendRequest) openStream() {
 	q.out.BeginStream(q.path[0], key, q.condition.expect().OnWire(), usualStream)
 }
 
-// at names a field of where the reading is, as package event does.
+// fieldPath returns the full name of a field at the current parse position, in the format of package event.
 func (q *appendRequest) at(name string) string {
 	var path string
 	if q.stream >= 0 {
@@ -254,7 +254,7 @@ func (q *appendRequest) at(name string) string {
 	return path + "." + name
 }
 
-// renamed makes an error about a field of gesta.v1.AppendRequest one about that of the body.
+// translateError rewrites an error about a field of gesta.v1.AppendRequest to name the corresponding field of the body.
 func (q *appendRequest) renamed(err error) error {
 	e := errs.As(err)
 	field := e.Details["field"]
@@ -286,7 +286,7 @@ func (q *appendRequest) nameOf(field string) string {
 	return q.cloudName(stream, name)
 }
 
-// cloudName names a stream's field by the CloudEvent that it is of.
+// cloudName returns the name of a stream's field in terms of the CloudEvent that it came from.
 func (q *appendRequest) cloudName(stream int, name string) string {
 	var eventAt int
 	if _, err := fmt.Sscanf(name, "events[%d]", &eventAt); err == nil {
@@ -315,7 +315,7 @@ func (q *appendRequest) cloudName(stream int, name string) string {
 
 var cloudAttributes = map[string]string{"content_type": "datacontenttype", "schema_version": "gestaschemaversion", "key": "subject"}
 
-// place names an attribute of a batch's event.
+// batchField returns the field name of an attribute of the i-th event in a batch.
 func place(i int, name string) string {
 	field := "[" + strconv.Itoa(i) + "]"
 	if name != "" {
@@ -333,7 +333,7 @@ func orBody(name string) string {
 
 var jsonHeader = []string{typeJSON}
 
-// answerAppend tells where the commit is. It gives back dst.
+// writeAppendResponse writes the outcome of a commit. It builds the body in dst and returns that buffer for reuse.
 func answerAppend(w http.ResponseWriter, dst []byte, commit *event.Commit, o *event.Outcome, created []string) []byte {
 	dst = append(dst, `{"streams":[`...)
 	for i := range commit.Streams {
@@ -372,14 +372,14 @@ func answerAppend(w http.ResponseWriter, dst []byte, commit *event.Commit, o *ev
 		h["Location"] = []string{streamPath(commit.Streams[0].Topic, commit.Streams[0].Key) + "?from=" + strconv.FormatUint(s.FirstRevision, 10)}
 	}
 	w.WriteHeader(status)
-	_, _ = w.Write(dst) // what fails here is the connection
+	_, _ = w.Write(dst) // a write error means that the client is gone
 	return dst
 }
 
 func streamPath(topic, key []byte) string {
 	escaped := url.PathEscape(string(key))
 	if escaped == "." || escaped == ".." {
-		escaped = strings.ReplaceAll(escaped, ".", "%2E") // else clients would take it for a step in the path
+		escaped = strings.ReplaceAll(escaped, ".", "%2E") // clients would otherwise resolve it as a dot segment
 	}
 	return "/v1/streams/" + string(topic) + "/" + escaped + "/events"
 }

@@ -16,12 +16,12 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// scratch is the memory of one request: what came, and what is made of it.
+// scratch holds the reusable input and output buffers of one request.
 type scratch struct {
 	in, out []byte
 }
 
-// keptBytes is the largest memory that is kept for the next request.
+// maxPooledBytes is the capacity of the largest buffer that is kept for reuse.
 const keptBytes = limits.MiB
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
@@ -38,12 +38,13 @@ func (s *scratch) free() {
 	scratches.Put(s)
 }
 
-// requestOverhead is what a request is taken to cost beside its bytes.
+// requestOverhead is the estimated memory cost of a request, in addition to its body.
 const requestOverhead = 512
 
 type budgetKey struct{}
 
-// withBudget gives each connection its bytes in flight, and each its own while there is no gateway yet.
+// withBudget attaches an in-flight budget to a connection. The budget is created on first use, because the gateway may
+// not exist yet.
 func (d *Door) withBudget(ctx context.Context, _ net.Conn) context.Context {
 	return context.WithValue(ctx, budgetKey{}, &connBudget{door: d})
 }
@@ -54,7 +55,7 @@ type connBudget struct {
 	b    *gateway.Budget
 }
 
-// budgetOf gives nil for a request that came over no connection of ours.
+// budgetOf returns the budget of a request's connection, or nil if this server did not accept the connection.
 func budgetOf(c *call) *gateway.Budget {
 	b, ok := c.Context().Value(budgetKey{}).(*connBudget)
 	if !ok {
@@ -64,10 +65,10 @@ func budgetOf(c *call) *gateway.Budget {
 	return b.b
 }
 
-// largestBody is what a body may have: a full commit in base64, with the names and quotes of JSON around it.
+// maxBodySize returns the body size limit, which fits a maximum-size commit in base64 plus the JSON syntax.
 func largestBody(c *call) int { return 2*c.gate.Limits().CommitBytes + limits.MiB }
 
-// readBody reads a request's body into s. What it gives back must be called when the request is over.
+// readBody reads a request's body into s. The caller must call done when the request ends.
 func (d *Door) readBody(w http.ResponseWriter, c *call, s *scratch) (done func(), err error) {
 	most := largestBody(c)
 	if c.ContentLength > int64(most) {
@@ -81,24 +82,26 @@ func (d *Door) readBody(w http.ResponseWriter, c *call, s *scratch) (done func()
 	return r.free, nil
 }
 
-// firstPiece is how much of a body is read before it takes its part of what all connections may have in flight: who announces
-// a body and does not send it takes nothing from others.
+// unreservedBytes is how much of a body is read before it reserves shared budget. A client that announces a body but
+// never sends it therefore takes no budget from others.
 const firstPiece = 4 * limits.KiB
 
-// awaitBody bounds how long a body may take to come, if there is one. The deadline stays when nobody reads the body to its end: net/http
-// then looks for the rest before it writes the answer, and would wait without an end.
+// setBodyDeadline limits how long the body, if any, may take to arrive. The deadline stays in effect if the handler
+// does not read the whole body, because net/http then reads the rest before it responds, and would otherwise wait
+// forever.
 func (d *Door) awaitBody(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength != 0 {
-		// Answers to tests have no connection, so no deadline.
+		// Test recorders have no connection and do not support deadlines.
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(d.o.Settings.ReadTimeout))
 	}
 }
 
-// discardRest reads what is left of a body that was answered without being read to its end. Many clients look for the answer only when they have
-// sent everything: to them a closed connection would be all there is. It takes no memory, and no longer than a body may (awaitBody).
+// discardRest drains the unread part of a body after the response was sent. Many clients read the response only after
+// sending everything, and would otherwise see only a closed connection. Draining uses no memory and is limited by
+// setBodyDeadline.
 func discardRest(body io.Reader) { _, _ = io.Copy(io.Discard, body) }
 
-// passOver reads a body that says nothing, so that it is not in the way of an answer that goes on.
+// skipBody reads and ignores a body, so that it does not interfere with a streaming response.
 func (d *Door) passOver(w http.ResponseWriter, c *call) error {
 	if c.ContentLength == 0 {
 		return nil
@@ -115,7 +118,7 @@ func (d *Door) passOver(w http.ResponseWriter, c *call) error {
 func (d *Door) fill(w http.ResponseWriter, c *call, s *scratch, most int, r *room) (err error) {
 	s.in, err = readUpTo(c.Body, s.in[:0], firstPiece)
 	for errors.Is(err, errLonger) && len(s.in) <= most {
-		// One whose length is known takes all of it at once, so that it never waits for others who wait for it.
+		// If the length is known, reserve it all at once, so that partial reservations cannot deadlock each other.
 		size := min(2*len(s.in), most)
 		if c.ContentLength >= 0 {
 			size = int(c.ContentLength)
@@ -123,7 +126,7 @@ func (d *Door) fill(w http.ResponseWriter, c *call, s *scratch, most int, r *roo
 		if err := r.reserve(c.Context(), size, d.o.Settings.ReadTimeout); err != nil {
 			return err
 		}
-		d.awaitBody(w, c.Request) // the client could not send meanwhile
+		d.awaitBody(w, c.Request) // restart the deadline: the client could not send during the wait
 		s.in, err = readUpTo(c.Body, s.in, size)
 	}
 	if err == nil {
@@ -132,7 +135,7 @@ func (d *Door) fill(w http.ResponseWriter, c *call, s *scratch, most int, r *roo
 	switch {
 	case err == nil:
 		c.read = true
-		// The connection is watched from now on, to see whether the client leaves.
+		// From here on, net/http reads the connection only to detect a disconnect.
 		_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 		return nil
 	case errors.Is(err, errLonger):

@@ -14,14 +14,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// keyed is a CloudEvent with its subject, which is the key, and its place in the request.
+// cloudEvent is a parsed CloudEvent with its subject, which is the key, and its index in the request.
 type keyed struct {
 	key   string
 	event eventwire.Event
 	place int
 }
 
-// structured reads a body that is one CloudEvent in JSON.
+// structured parses a body that is a single CloudEvent in JSON.
 func (q *appendRequest) structured(body []byte) error {
 	if len(body) == 0 || body[0] != '{' {
 		return refuse("body", "body must be a single CloudEvent (a JSON object)")
@@ -33,7 +33,7 @@ func (q *appendRequest) structured(body []byte) error {
 	return q.cloudEvents([]keyed{one})
 }
 
-// batch reads a body that is a list of CloudEvents in JSON: one commit.
+// batch parses a body that is a JSON array of CloudEvents, which form one commit.
 func (q *appendRequest) batch(body []byte) error {
 	list, ok := jsonwalk.List(body)
 	if !ok {
@@ -66,7 +66,7 @@ func parseCloudEvent(v []byte, field string) (one keyed, err error) {
 	return one, nil
 }
 
-// cloudEvents puts events with one subject together, in their order: each subject is a stream of the commit.
+// groupBySubject groups events by subject, preserving their order. Each subject becomes one stream of the commit.
 func (q *appendRequest) cloudEvents(events []keyed) error {
 	var streams [][]keyed
 	of := map[string]int{}
@@ -95,7 +95,7 @@ func (q *appendRequest) cloudEvents(events []keyed) error {
 	return nil
 }
 
-// cloudCommit is the commit that the events ask for.
+// cloudCommit returns the commit for the parsed CloudEvents.
 func (q *appendRequest) cloudCommit(traceparent string) *event.CommitSpec {
 	spec := &event.CommitSpec{CommandID: string(q.command), NoCreate: q.noCreate, Traceparent: traceparent}
 	for _, events := range q.places {
@@ -111,8 +111,8 @@ func (q *appendRequest) cloudCommit(traceparent string) *event.CommitSpec {
 	return spec
 }
 
-// binary reads a body that is an event's data, with the event's attributes in headers Ce-*: a CloudEvent in binary
-// mode. Of the attributes only the type must be there.
+// binary parses a CloudEvent in binary mode: the body is the event's data, and the Ce-* headers are its attributes.
+// Only the type is required.
 func (q *appendRequest) binary(body []byte, h http.Header) error {
 	if h.Get("Ce-Type") == "" {
 		return refuse("Ce-Type", "missing Ce-Type header: with Content-Type %.80q, the body is the event's data and Ce-Type is its type; to send events as JSON, use Content-Type: application/json", h.Get("Content-Type"))
@@ -133,8 +133,8 @@ func (q *appendRequest) binary(body []byte, h http.Header) error {
 	return q.cloudEvents([]keyed{one})
 }
 
-// dataOf gives a body that is data as it is kept, and its content type. Data without one is JSON to who reads a
-// CloudEvent; other text is given its type.
+// dataOf returns the data and content type to store for a raw body. CloudEvents readers treat data without a content
+// type as JSON, so other text gets an explicit type.
 func dataOf(body []byte, declared string) (data []byte, contentType string, err error) {
 	if data, contentType, err = jsondata.Classify(body, declared); err != nil {
 		return nil, "", refuse("body", "request body %w", err)
@@ -145,11 +145,11 @@ func dataOf(body []byte, declared string) (data []byte, contentType string, err 
 	return data, declared, nil
 }
 
-// attributes makes the CloudEvent without data of which the headers tell.
+// attributes converts the Ce-* headers to a JSON CloudEvent without data.
 func attributes(h http.Header) ([]byte, error) {
 	line := []byte(`{"specversion":"1.0"`)
 	if h.Get("Ce-Source") == "" {
-		line = append(line, `,"source":"urn:gesta:unstated"`...) // what package cloudevents takes for none
+		line = append(line, `,"source":"urn:gesta:unstated"`...) // package cloudevents treats this source as absent
 	}
 	if contentType := h.Get("Content-Type"); contentType != "" {
 		line = appendQuoted(append(line, `,"datacontenttype":`...), contentType)
@@ -178,8 +178,8 @@ func attributes(h http.Header) ([]byte, error) {
 	return append(line, '}'), nil
 }
 
-// attributeValue decodes a header as the binding of CloudEvents to HTTP has it (3.1.3.2): quotes around it first, then
-// bytes in percent.
+// attributeValue decodes a header value as the CloudEvents HTTP binding specifies (section 3.1.3.2): first unquoting,
+// then percent-decoding.
 func attributeValue(name, header string) (string, error) {
 	value, err := url.PathUnescape(unquoteHeader(header))
 	switch {
@@ -191,8 +191,7 @@ func attributeValue(name, header string) (string, error) {
 	return value, nil
 }
 
-// unquoteHeader takes the quotes off a header that is one quoted-string. Quotes that only begin or end something else
-// are text.
+// unquoteHeader unquotes a header value that consists of a single quoted-string. Quotes in any other value are literal.
 func unquoteHeader(header string) string {
 	if text, rest, quoted := cutQuoted(header); quoted && rest == "" {
 		return text
@@ -200,7 +199,8 @@ func unquoteHeader(header string) string {
 	return header
 }
 
-// cutQuoted cuts a header behind the quoted-string (RFC 9110, 5.6.4) that it begins with, and gives that string's text.
+// cutQuoted splits a header value after its leading quoted-string (RFC 9110, section 5.6.4), and returns the unquoted
+// text and the remainder.
 func cutQuoted(header string) (text, rest string, quoted bool) {
 	if header == "" || header[0] != '"' {
 		return "", header, false

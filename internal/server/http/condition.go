@@ -9,14 +9,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// condition is what a request expects of a stream; the zero value is nothing.
+// condition is the expected state of a stream. The zero value imposes no condition.
 type condition struct {
 	given    bool
-	header   bool // by If-Match or If-None-Match: then a conflict is 412
+	header   bool // set by If-Match or If-None-Match, so a conflict returns 412
 	exact    bool
 	revision uint64
-	kind     event.ExpectKind // when not exact
-	// oneOf are all revisions that will do, when there are several; revision is the first.
+	kind     event.ExpectKind // used if exact is false
+	// oneOf lists the acceptable revisions if there are several. The revision field starts as the first of them.
 	oneOf []uint64
 }
 
@@ -27,7 +27,7 @@ func (x condition) expect() event.Expect {
 	return event.Expect{Kind: x.kind}
 }
 
-// parseExpectation reads the field expectation: a revision, or a word.
+// parseExpectation parses the expectation field: a revision, "any", "none" or "exists".
 func parseExpectation(v []byte) (x condition, ok bool) {
 	x.given = true
 	switch string(v) {
@@ -45,8 +45,8 @@ func parseExpectation(v []byte) (x condition, ok bool) {
 	return x, true
 }
 
-// headerCondition reads If-Match: "N" (the stream is at revision N; of several, at one), If-Match: * (it has events)
-// and If-None-Match: * (it has none).
+// headerCondition parses the conditional headers. If-Match: "N" requires revision N, or any one of several listed.
+// If-Match: * requires a non-empty stream, and If-None-Match: * an empty one.
 func headerCondition(h http.Header) (x condition, err error) {
 	name, value, err := oneCondition(h)
 	switch {
@@ -82,8 +82,8 @@ func parseRevisions(list string) (revisions []uint64, ok bool) {
 	return revisions, ok
 }
 
-// choose takes of several revisions that will do the one at which the stream is. What comes between this look and the
-// append is a conflict, as with one.
+// choose selects the stream's current revision if it is one of several acceptable revisions. A write between this
+// lookup and the append causes a conflict, as it does with a single revision.
 func (x *condition) choose(c *call, topic, key []byte) error {
 	if len(x.oneOf) == 0 {
 		return nil
@@ -100,8 +100,8 @@ const (
 	ifNoneMatch = "If-None-Match"
 )
 
-// oneCondition gives the one of If-Match and If-None-Match that a request has, and its value. An empty name: it has
-// neither.
+// conditionalHeader returns the name and value of the request's If-Match or If-None-Match header. The name is empty if
+// it has neither.
 func oneCondition(h http.Header) (name, value string, err error) {
 	match, none := h[ifMatch], h[ifNoneMatch]
 	switch {

@@ -8,16 +8,16 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// What a page of an allowed origin may send beyond what browsers always allow, and see.
+// Headers that pages from an allowed origin may send and read, in addition to those that browsers always allow.
 const (
 	corsHeaders = "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, traceparent, tracestate, baggage, " +
 		"Gesta-Type, Ce-Actor, Ce-Causationid, Ce-Correlationid, Ce-Id, Ce-Source, Ce-Specversion, Ce-Subject, Ce-Time, Ce-Type"
 	corsExposed = "ETag, Gesta-Offset, Gesta-Position, Gesta-Recorded-Time, Gesta-Resolved-Offset, Gesta-Revision, Gesta-Unmigrated, Link, Location, Retry-After"
-	corsMaxAge  = "7200" // the most that browsers keep
+	corsMaxAge  = "7200" // the longest time that browsers cache a preflight
 )
 
-// cors answers a browser's question whether a page may call, and marks answers that its page may see. It tells whether the
-// request was such a question. There are no cookies here, so credentials are never allowed.
+// cors adds CORS headers for allowed origins and answers preflight requests. It reports whether it answered the
+// request. The server uses no cookies, so it never allows credentials.
 func (d *Door) cors(w http.ResponseWriter, r *http.Request, found *route) (answered bool) {
 	origins := d.o.Settings.CORSOrigins
 	if len(origins) == 0 {
@@ -41,20 +41,20 @@ func (d *Door) cors(w http.ResponseWriter, r *http.Request, found *route) (answe
 	return true
 }
 
-// protection refuses what pages of other origins ask a browser to change here: browsers send some such requests without a question first.
-// It is nil when every origin may.
+// newCSRFProtection returns a check that rejects cross-origin writes from browsers, which send some such requests
+// without a preflight. It returns nil if all origins are allowed.
 func protection(origins []string) *http.CrossOriginProtection {
 	if slices.Contains(origins, "*") {
 		return nil
 	}
 	p := http.NewCrossOriginProtection()
 	for _, origin := range origins {
-		_ = p.AddTrustedOrigin(origin) // what is no origin is trusted by nobody
+		_ = p.AddTrustedOrigin(origin) // an invalid origin is simply not trusted
 	}
 	return p
 }
 
-// foreign is why a browser's request may change nothing; nil for all others, and for requests that do not come from a browser.
+// checkOrigin returns an error for a cross-origin write from a browser, and nil for every other request.
 func (d *Door) foreign(r *http.Request) error {
 	if d.protect == nil || d.protect.Check(r) == nil {
 		return nil

@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Cursors are in one place with a mark for caches, and move on condition, as HTTP has conditions: so these calls have handlers of their own.
+// cursorsOf returns a Cursors client that acts as the caller. The cursor routes have hand-written handlers because they
+// support ETags and conditional requests.
 
 func cursorsOf(c *call) gestav1.CursorsClient { return gestav1.NewCursorsClient(c.gate.As(c.who)) }
 
@@ -62,7 +63,8 @@ func (d *Door) putCursor(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-// readMove reads where a cursor is to be, and where it is expected; expect is nil when nothing is.
+// readCursorUpdate reads a cursor's new and expected positions from the body. The result expect is nil if there is no
+// expectation.
 func (d *Door) readMove(w http.ResponseWriter, c *call) (to string, expect *string, err error) {
 	if err := encoded(c.Header); err != nil {
 		return "", nil, err
@@ -80,7 +82,7 @@ func (d *Door) readMove(w http.ResponseWriter, c *call) (to string, expect *stri
 	return parseMove(memory.in)
 }
 
-// parseMove reads {"position", "expected_position"}; the second may be left out or null.
+// parseCursorUpdate parses {"position", "expected_position"}. The second member may be absent or null.
 func parseMove(body []byte) (to string, expect *string, err error) {
 	if body, err = checkJSON(body); err != nil {
 		return "", nil, err
@@ -130,8 +132,8 @@ func (d *Door) deleteCursor(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-// cursorCondition reads If-Match: "POSITION" (the cursor is there) and If-None-Match: * (there is no such cursor yet: an empty
-// position).
+// cursorCondition returns the expected position from If-Match: "POSITION" or If-None-Match: *. The latter requires that
+// the cursor does not exist, and yields an empty position.
 func cursorCondition(h http.Header) (expect *string, err error) {
 	name, value, err := oneCondition(h)
 	switch {

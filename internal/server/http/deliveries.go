@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// readable gives the events that a consumer has pulled as reads give them: Protobuf messages that a schema describes are JSON.
+// deliveriesToJSON converts pulled events as reads do: Protobuf payloads that a schema describes become JSON.
 func (c *call) readable(answer proto.Message) {
 	pulled, _ := answer.(*gestav1.PullResponse)
 	for _, d := range pulled.GetDeliveries() {

@@ -1,24 +1,27 @@
-// Package http is the door for HTTP and JSON: appends, reads, lists, cursors, status, and health, readiness, version and metrics. The API
-// is openapi.yaml, beside this file; a test holds every route, every parameter and every answer that the tests get against it.
+// Package http serves the HTTP and JSON API by translating requests to the gateway: appends, reads, entities, cursors,
+// the admin API, and the health, readiness, version and metrics endpoints. The API is specified in openapi.yaml; the
+// tests validate every route, parameter and response against it.
 //
-// It promises:
-//   - Errors are RFC 9457 problem documents with a code of the error table, mapped once, in problem.go; they name the field as it
-//     stands in the request, whatever form the request had.
-//   - What is not known (a field, a parameter, a member) is refused, never passed over.
-//   - JSON data reaches the log as the bytes that were posted, and readers as the bytes the log has.
-//   - A key is any text: paths are cut before they are decoded, and never cleaned.
-//   - Server-sent events carry their position as id. Who comes back with the last one gets every later event once, in order.
-//   - An answer that goes on and has to stop says so: server-sent events by an event, lines by a last line and a broken answer, so
-//     that what is cut off never looks whole. Close ends what follows; other requests finish.
-//   - Memory is bounded: a body by the limits, a connection by its bytes in flight, a page by 4 MiB and one event, a reader who
-//     waits by its connection. Slow peers are bounded in time by Settings.
+// It guarantees the following:
+//   - Errors are RFC 9457 problem documents with a code from package errs, mapped in problem.go. They name a field as
+//     it appears in the request, whatever the request's format.
+//   - Unknown fields, parameters and members are rejected, never ignored.
+//   - JSON data is stored exactly as posted, and returned exactly as stored.
+//   - A key can be any string, because paths are split before they are decoded and are never cleaned.
+//   - The ID of a server-sent event is its position. A client that reconnects with the last ID receives every later
+//     event once, in order.
+//   - A streaming response that ends early reports the error, so that it never looks complete. Server-sent events end
+//     with a problem event; NDJSON ends with a problem line and an aborted response. Close ends follows and lets other
+//     requests finish.
+//   - Memory is bounded: a body by the limits, a connection by its bytes in flight, a page by 4 MiB plus one event, and
+//     a waiting reader by the cost of its connection. [Settings] limits the time that slow clients can take.
 //
-// It knows nothing of other doors, of how the gateway does its work, or of metrics more than the handler it is given.
+// Start reading at [Server.ServeHTTP] and the route table in route.go.
 //
 // # From a body to a commit
 //
-// Package event is the one place that checks requests to append, and it reads the wire encoding of gesta.v1.AppendRequest. So
-// every form of a body (own JSON, CloudEvents structured, batch or binary) is written into that encoding, field by field where it
-// lies in the body, without being decoded into Go values first; the errors that come back name protobuf's fields and are renamed.
-// CloudEvents go by way of package cloudevents, which import and export use too.
+// Package event validates all append requests. Native JSON is transcoded field by field into the wire encoding of
+// gesta.v1.AppendRequest, without intermediate Go values, and passed to that package. CloudEvents (structured, batch or
+// binary) are parsed by package cloudevents, which import and export also use. Validation errors name Protobuf fields,
+// and are translated to the field names of the request.
 package http

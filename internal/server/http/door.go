@@ -14,28 +14,29 @@ import (
 	"github.com/gesta-db/gesta/internal/tlsmux"
 )
 
-// Gateway is what the door needs before the log is open.
+// Gateway reports the node's readiness. It is available before the log is open.
 type Gateway interface {
 	Ready() (bool, []gateway.Check)
 }
 
-// Options is what a door is made of.
+// Options configures a Server.
 type Options struct {
 	Gateway Gateway
 	Metrics http.Handler
-	// Version is asked each time: a new node learns of its cluster while it starts.
+	// Version is called for each request, because a new node learns its cluster ID during startup.
 	Version  func() Version
-	TLS      *tls.Config // nil: plain text
-	Plain    bool        // is taken beside TLS
+	TLS      *tls.Config // nil means plaintext only
+	Plain    bool        // accept plaintext in addition to TLS
 	Logger   *slog.Logger
-	Settings Settings        // what is zero is the default
-	Entities Entities        // nil: the gateway
-	Memory   *gateway.Memory // of all connections; nil: no limit
-	// Private reports whether everybody who reaches the node may do everything, and only this machine reaches it; nil: it is not so.
+	Settings Settings        // zero fields get their defaults
+	Entities Entities        // defaults to the gateway
+	Memory   *gateway.Memory // shared by all connections; nil means no limit
+	// Private reports whether the node allows every caller everything and is reachable only from this machine. Nil is
+	// treated as false.
 	Private func() bool
 }
 
-// Version says what runs.
+// Version describes the running binary and node.
 type Version struct {
 	Version string `json:"version"`
 	Commit  string `json:"commit,omitempty"`
@@ -46,26 +47,28 @@ type Version struct {
 	Cluster string `json:"cluster_id"`
 }
 
-// Settings are what a slow or silent peer may cost, and who may call from a browser.
+// Settings holds the timeouts for slow or idle clients and the rules for browser access.
 type Settings struct {
-	// HeaderTimeout is how long a request's headers may take to come, ReadTimeout how long its body may.
+	// HeaderTimeout limits the time to receive a request's headers, and ReadTimeout the time to receive its body.
 	HeaderTimeout, ReadTimeout time.Duration
-	// WriteTimeout is how long an answer may take to be made and taken; of answers that go on, each piece.
+	// WriteTimeout limits the time to produce and send a response, or each chunk of a streaming response.
 	WriteTimeout time.Duration
-	// IdleTimeout is how long a connection may stay without a request.
+	// IdleTimeout is how long a connection may stay open without a request.
 	IdleTimeout time.Duration
-	// Heartbeat is how often a stream of server-sent events says that it is there while nothing happens.
+	// Heartbeat is the interval of keepalive comments on an idle stream of server-sent events.
 	Heartbeat time.Duration
-	// CORSOrigins are the origins whose pages may call, like https://example.org; "*" is every one. By default none may.
+	// CORSOrigins lists the origins whose pages may call the API, such as https://example.org. "*" allows all origins.
+	// By default, none is allowed.
 	CORSOrigins []string
-	// Hosts are names, in small letters, under which browsers may reach a private node, beside addresses and localhost.
+	// Hosts lists the lowercase host names that browsers may use for a private node, in addition to IP addresses and
+	// localhost.
 	Hosts []string
-	// MetricsPrivate shows a closed cluster's metrics to who may observe alone.
+	// MetricsPrivate requires the Observe permission for metrics in enforced mode.
 	MetricsPrivate bool
 }
 
-// DefaultSettings gives every setting's default. Appends answer within 10 s, so that an answer has 30 s; proxies mostly cut
-// off what is silent for 30 s or a minute, so that the heartbeat is half of that.
+// DefaultSettings returns the default settings. Appends time out after 10 seconds, which fits in the write timeout of
+// 30. Most proxies close connections that are idle for 30 to 60 seconds, so the heartbeat interval is 15.
 func DefaultSettings() Settings {
 	return Settings{
 		HeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second,
@@ -86,10 +89,10 @@ func (s Settings) orDefault() Settings {
 	return s
 }
 
-// headerBytes bounds a request's headers: a key of 1 KiB, each byte in percent, and an event's metadata as headers.
+// maxHeaderBytes limits a request's headers. It fits a percent-encoded 1 KiB key and an event's metadata.
 const headerBytes = 64 << 10
 
-// Door serves HTTP on one listener.
+// Server serves the HTTP API on one listener.
 type Door struct {
 	o      Options
 	gate   atomic.Pointer[gateway.Gateway]
@@ -98,19 +101,20 @@ type Door struct {
 
 	protect *http.CrossOriginProtection
 
-	draining context.Context // ends when Close begins
+	draining context.Context // canceled when Close starts
 	drain    context.CancelFunc
 	streams  atomic.Int64
 }
 
-// New gives a door that does not serve yet. Until Open it answers health and readiness, and the rest with unavailable.
+// New returns a Server that is not yet serving. Until Open is called, it answers health and readiness checks, and
+// routes that need the gateway fail with unavailable.
 func New(o Options) *Door {
 	o.Settings = o.Settings.orDefault()
 	d := &Door{o: o, protect: protection(o.Settings.CORSOrigins)}
 	d.draining, d.drain = context.WithCancel(context.Background())
 	d.routes = d.table()
 	d.server = &http.Server{
-		// Bodies have deadlines of their own (body.go): net/http's ReadTimeout would also end long answers.
+		// Bodies have their own deadlines (see body.go), because net/http's ReadTimeout would also end long responses.
 		Handler: d, ReadHeaderTimeout: o.Settings.HeaderTimeout, WriteTimeout: o.Settings.WriteTimeout, IdleTimeout: o.Settings.IdleTimeout,
 		MaxHeaderBytes: headerBytes, ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug), TLSConfig: o.TLS,
 		ConnContext: d.withBudget,
@@ -118,13 +122,13 @@ func New(o Options) *Door {
 	return d
 }
 
-// Open lets the log be used through the door.
+// Open starts passing requests to the gateway.
 func (d *Door) Open(g *gateway.Gateway) { d.gate.Store(g) }
 
-// Streams tells how many reads that go on (lines and server-sent events) are open.
+// Streams returns the number of open streaming reads (NDJSON and server-sent events).
 func (d *Door) Streams() int { return int(d.streams.Load()) }
 
-// Serve answers on l until Close; it closes l. It returns nil after Close.
+// Serve accepts connections on l until Close is called, and then closes l and returns nil.
 func (d *Door) Serve(l net.Listener) error {
 	err := tlsmux.ServeHTTP(d.server, l, d.o.Plain)
 	if errors.Is(err, http.ErrServerClosed) {
@@ -133,8 +137,7 @@ func (d *Door) Serve(l net.Listener) error {
 	return err
 }
 
-// Close ends reads that follow and lets other requests finish; when ctx ends first they are cut off, and Close returns ctx's
-// error.
+// Close ends follows and lets other requests finish. If ctx ends first, Close aborts them and returns ctx's error.
 func (d *Door) Close(ctx context.Context) error {
 	d.drain()
 	err := d.server.Shutdown(ctx)

@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Entities is what the door needs to let entities decide. The gateway is it.
+// Entities is the part of the gateway that the entity routes use.
 type Entities interface {
 	ExecuteOne(context.Context, gateway.Caller, *entity.Call) (entity.Outcome, error)
 	State(ctx context.Context, who gateway.Caller, q *gateway.Question) (entity.Outcome, error)
@@ -33,7 +33,7 @@ func (d *Door) entities(c *call) Entities {
 	return c.gate
 }
 
-// value is a payload in answers: JSON as it is, anything else in base64.
+// payloadJSON is a payload in a response. JSON data is embedded unchanged, and other data is base64-encoded.
 type value struct {
 	Type        string          `json:"type,omitempty"`
 	Version     uint32          `json:"version,omitempty"`
@@ -63,7 +63,7 @@ func stateOf(s *event.State) *value {
 	return valueOf(s.Payload, s.Version)
 }
 
-// executed is the answer to a command.
+// executeResponse is the response to a command.
 type executed struct {
 	Kind     string `json:"kind"`
 	Key      string `json:"key"`
@@ -73,7 +73,7 @@ type executed struct {
 	Repeated bool   `json:"repeated"`
 	Reply    *value `json:"reply,omitempty"`
 	State    *value `json:"state,omitempty"`
-	// Overtaken is entity.Outcome's.
+	// Overtaken is copied from entity.Outcome.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
@@ -126,8 +126,8 @@ func (d *Door) execute(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-// payloadOf is the body as a command's data, which is JSON unless it is declared as something else. It is copied: a command may be decided
-// after its caller has gone.
+// payloadOf returns the body as a command's payload, which is JSON unless Content-Type specifies otherwise. It copies
+// the data, because the command may be decided after the request has ended.
 func payloadOf(c *call, body []byte) (event.Payload, error) {
 	p := event.Payload{ContentType: c.Header.Get("Content-Type"), Type: c.Header.Get("Gesta-Type")}
 	if len(body) == 0 {
@@ -141,7 +141,7 @@ func payloadOf(c *call, body []byte) (event.Payload, error) {
 	return p, nil
 }
 
-// expectedRevision reads If-Match, If-None-Match or the parameter expect: a revision or none.
+// expectedRevision parses If-Match, If-None-Match or the expect parameter, which is a revision, "none" or "any".
 func expectedRevision(c *call, q query) (x condition, err error) {
 	if x, err = headerCondition(c.Header); err == nil {
 		err = x.choose(c, []byte(c.path[0]), []byte(c.path[1]))
@@ -166,7 +166,7 @@ func expectedRevision(c *call, q query) (x condition, err error) {
 	return condition{given: true, exact: true, revision: n}, nil
 }
 
-// failed makes 412 of a conflict that a header asked for.
+// mapConflict turns a conflict into status 412 if the condition came from a header.
 func (x condition) failed(err error) error {
 	if x.header && errs.CodeOf(err) == errs.Conflict {
 		return as(http.StatusPreconditionFailed, "precondition failed", err)
@@ -174,8 +174,8 @@ func (x condition) failed(err error) error {
 	return err
 }
 
-// idempotencyKey reads the header, a string of structured fields (RFC 9651) whose parameters say nothing here, or the same without quotes; ""
-// when there is none.
+// idempotencyKey returns the Idempotency-Key header, or "" if it is absent. The value is either a structured field
+// string (RFC 9651), whose parameters are ignored, or an unquoted string.
 func idempotencyKey(h http.Header) (string, error) {
 	keys := h["Idempotency-Key"]
 	if len(keys) == 0 {
@@ -191,11 +191,11 @@ func idempotencyKey(h http.Header) (string, error) {
 	return key, nil
 }
 
-// eventsOwn are attributes that say something of an event, and nothing of a command.
+// eventOnlyHeaders lists the attributes that apply to events but not to commands.
 var eventsOwn = []string{"Ce-Id", "Ce-Source", "Ce-Type", "Ce-Subject", "Ce-Time", "Ce-Gestatags", "Ce-Gestaschemaversion"}
 
-// metadataOf is what the headers say of a command beside its data: what would be an event's metadata in CloudEvents' binary mode, and the
-// caller's trace, unless it is among that.
+// metadataOf returns a command's metadata. It consists of the Ce-* headers that would be event metadata in CloudEvents
+// binary mode, and the caller's traceparent unless those headers set one.
 func metadataOf(h http.Header) (pairs []event.Pair, err error) {
 	m := map[string]string{}
 	if t := eventwire.CheckTraceparent(h.Get("Traceparent")); t != "" {
@@ -227,7 +227,7 @@ func metadataOf(h http.Header) (pairs []event.Pair, err error) {
 	return pairs, nil
 }
 
-// stateAnswer is the answer of a state.
+// stateResponse is the response to a state query.
 type stateAnswer struct {
 	Kind     string `json:"kind"`
 	Key      string `json:"key"`

@@ -11,11 +11,12 @@ import (
 
 func etag(revision uint64) string { return `"` + strconv.FormatUint(revision, 10) + `"` }
 
-// recoded are what proxies add to the ETag of an answer that they compress; others put W/ before it.
+// compressionSuffixes lists the suffixes that proxies add to the ETag of a response that they compress. Other proxies
+// add the prefix W/.
 var recoded = []string{"-gzip", ";gzip", "--gzip", "-br", "-zstd", "-deflate"}
 
-// parseTags reads a list of entity tags (RFC 9110, 8.8.3) and gives what stands in their quotes. A weak tag counts as the strong one: ours
-// tell a revision or a position, which compressing an answer on its way does not change.
+// parseTags parses a list of entity tags (RFC 9110, section 8.8.3) and returns them unquoted. Weak tags are treated as
+// strong, because a tag is a revision or position, which compression by a proxy does not change.
 func parseTags(list string) (tags []string, ok bool) {
 	for rest := strings.Trim(list, " \t,"); rest != ""; rest = strings.TrimLeft(rest, " \t,") {
 		rest = strings.TrimPrefix(rest, "W/")
@@ -34,8 +35,9 @@ func parseTags(list string) (tags []string, ok bool) {
 	return tags, len(tags) > 0
 }
 
-// checkPreconditions holds the preconditions of a request that reads against the ETag of its answer (RFC 9110, 13.2.2), which the answer's headers have
-// already; without one there is nothing to compare. It reports whether the answer is to be written: where the client has it already, 304 was.
+// checkPreconditions evaluates a read's preconditions (RFC 9110, section 13.2.2) against the ETag already set on w, if
+// any. It reports whether the caller should write the response. If the client's copy is current, it writes status 304
+// itself.
 func checkPreconditions(w http.ResponseWriter, h http.Header) (bool, error) {
 	tag := strings.Trim(w.Header().Get("Etag"), `"`)
 	if tag == "" {

@@ -18,13 +18,13 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// pieceBytes is about how much of an answer that goes on is sent at once.
+// chunkBytes is the approximate size of each write of a streaming response.
 const pieceBytes = 64 * limits.KiB
 
-// retryMillis is how long a browser waits before it comes back.
+// retryMillis is how long a browser waits before it reconnects.
 const retryMillis = 2000
 
-// goOn sends events as they are read, as lines or as server-sent events, until there are no more or the client goes.
+// streamEvents sends events as NDJSON or server-sent events until the read ends or the client disconnects.
 func (d *Door) goOn(w http.ResponseWriter, c *call, r *reading) error {
 	if err := d.passOver(w, c); err != nil {
 		return err
@@ -65,11 +65,12 @@ func (d *Door) goOn(w http.ResponseWriter, c *call, r *reading) error {
 	return nil
 }
 
-// headersWithin is how long who follows waits for the headers, at most: without a leader the first batch is long in coming, and proxies give up
-// on a server that says nothing at all.
+// maxHeaderDelay is the longest that a follow waits before sending its headers. Without a leader the first batch can
+// take a long time, and proxies give up on a server that sends nothing.
 const headersWithin = time.Second
 
-// first starts a read. Mostly the first batch comes at once, also when it only says that there is nothing: what is wrong until then is answered.
+// startRead opens a reader and returns its first batch, which usually arrives immediately, even if it is empty. An
+// error up to that point can still be sent as an ordinary error response.
 func first(ctx context.Context, c *call, r *reading) (reader event.Reader, b event.Batch, err error) {
 	if reader, err = c.gate.Read(ctx, c.who, r.shard, r.spec); err != nil {
 		return nil, b, err
@@ -81,10 +82,11 @@ func first(ctx context.Context, c *call, r *reading) (reader event.Reader, b eve
 	return reader, b, err
 }
 
-// topicEvery is how often somebody who follows a topic that does not exist yet looks for it, in this node's memory.
+// topicPollInterval is how often a follow of a missing topic checks this node's in-memory catalog for it.
 const topicEvery = 100 * time.Millisecond
 
-// awaitTopic waits for the topic that is read. All its events are new then, also to who wanted no old ones.
+// awaitTopic waits until the topic exists. All of its events are then new, so a read from the end is changed to read
+// from the start.
 func awaitTopic(ctx context.Context, c *call, r *reading) error {
 	tick := time.NewTicker(topicEvery)
 	defer tick.Stop()
@@ -101,7 +103,7 @@ func awaitTopic(ctx context.Context, c *call, r *reading) error {
 	return nil
 }
 
-// ended says of a read that followed and was stopped by Close what happened to it.
+// drainError replaces the cancellation error of a follow that was stopped by Close with ErrDraining.
 func (d *Door) ended(r *reading, err error) error {
 	if r.spec.Follow && errors.Is(err, context.Canceled) && d.draining.Err() != nil {
 		return gateway.ErrDraining()
@@ -109,27 +111,28 @@ func (d *Door) ended(r *reading, err error) error {
 	return err
 }
 
-// flow is an answer that goes on. Its memory is taken for each batch and given back, so that a reader who waits costs little.
+// streamWriter writes a streaming response. It borrows its buffers for each batch, so that a waiting reader uses little
+// memory.
 type flow struct {
 	*reading
 	w         http.ResponseWriter
 	control   *http.ResponseController
-	lost      context.CancelFunc // called when the client takes nothing any more
+	lost      context.CancelFunc // called when a write to the client fails
 	timeout   time.Duration
 	beatEvery time.Duration
 
-	mu      sync.Mutex // what follows, and writing, is shared with the heartbeat
-	begun   bool       // or refused
+	mu      sync.Mutex // guards writes and the fields below, which the heartbeat shares
+	begun   bool       // headers were sent, or an error response will be
 	beat    *time.Timer
 	stopped bool
 	err     error
-	reached []byte // the token of how far the reader is
-	told    []byte // that of what the client knows of it
+	reached []byte // position token that the reader has reached
+	told    []byte // last position token sent to the client
 
-	unmigrated event.Unmigrated // of lines, which say so at their end
+	unmigrated event.Unmigrated // for NDJSON, which reports the total in its last line
 }
 
-// begin sends the headers, and before the first server-sent event how long to wait before coming back.
+// begin sends the headers and, for server-sent events, the reconnection delay.
 func (f *flow) begin(first event.Batch) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -156,7 +159,8 @@ func (f *flow) begin(first event.Batch) {
 	f.beat = time.AfterFunc(f.beatEvery, f.heartbeat)
 }
 
-// refuse reports whether an error can still be the whole answer. Then nothing begins any more.
+// cancelBegin reports whether the response has not started, so that an error can still replace it. After this call,
+// begin does nothing.
 func (f *flow) refuse() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -169,11 +173,11 @@ func appendRetry(dst []byte) []byte {
 	return append(strconv.AppendInt(append(dst, "retry: "...), retryMillis, 10), "\n\n"...)
 }
 
-// clearDeadline takes away the deadline that the connection has: silence is no failure of an answer that goes on. Over HTTP/2 one that has passed
-// while nothing was written would end the answer.
+// clearDeadline removes the write deadline, because a streaming response may be idle indefinitely. With HTTP/2, a
+// deadline that expires even while nothing is being written would end the response.
 func (f *flow) clearDeadline() { _ = f.control.SetWriteDeadline(time.Time{}) }
 
-// stop ends the heartbeat, also one that is under way.
+// stop stops the heartbeat, including one that has already fired.
 func (f *flow) stop() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -183,7 +187,7 @@ func (f *flow) stop() {
 	}
 }
 
-// send writes and flushes; f.mu is held. After a failure everything fails.
+// send writes and flushes b. After one failure, later calls do nothing. The caller must hold f.mu.
 func (f *flow) send(b []byte) {
 	if f.err != nil || f.stopped {
 		return
@@ -201,8 +205,8 @@ func (f *flow) send(b []byte) {
 	}
 }
 
-// heartbeat is a comment, so that both sides and those between see that the connection lives. When a filter left out what the
-// reader passed, it tells the position too: who comes back starts there.
+// heartbeat sends a comment so that the client, the server and proxies see that the connection is alive. If the reader
+// has advanced past filtered events, it also sends the position, so that a reconnecting client resumes there.
 func (f *flow) heartbeat() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -218,7 +222,7 @@ func appendID(dst, token []byte) []byte {
 	return append(append(append(dst, "id: "...), token...), '\n')
 }
 
-// batch sends a batch, in several pieces when it is large.
+// batch sends a batch, in several chunks if it is large.
 func (f *flow) batch(b event.Batch) error {
 	memory := newScratch()
 	defer memory.free()
@@ -258,7 +262,7 @@ func (f *flow) event(memory *scratch, e []byte, view *eventwire.Recorded, b *eve
 		}
 		return err
 	}
-	// The id stands before the data, and the data's own numbers are known only when it is written.
+	// The ID precedes the data, but the event's offset is known only after encoding, so encode into a separate buffer.
 	if memory.in, err = f.as.append(memory.in[:0], e, view); err != nil {
 		return err
 	}
@@ -269,15 +273,15 @@ func (f *flow) event(memory *scratch, e []byte, view *eventwire.Recorded, b *eve
 	return nil
 }
 
-// appendLive tells that the reader has caught up and now follows.
+// appendLive appends the "live" event, which signals that the reader has caught up and is now following.
 func appendLive(dst, token []byte) []byte {
 	dst = appendID(append(dst, "event: live\n"...), token)
 	dst = append(append(append(dst, `data: {"position":"`...), token...), `"}`...)
 	return append(dst, "\n\n"...)
 }
 
-// end tells that there are no more events, or why the answer ends before its time: as a server-sent event, or as a last line
-// that is no event. Such lines are then cut off, so that nobody takes them for whole.
+// end writes the end of the read, or the error that ended it early, as a server-sent event or a final NDJSON line.
+// After an error, it aborts an NDJSON response so that clients cannot mistake it for complete.
 func (f *flow) end(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -304,8 +308,8 @@ func appendProblem(dst, problem []byte) []byte {
 	return append(append(append(dst, "event: problem\ndata: "...), problem...), "\n\n"...)
 }
 
-// reconnects reports whether a request is that of a browser's EventSource, or alike, and may succeed later. An EventSource comes back after a
-// broken connection, and never after a status other than 200.
+// wantsRetryStream reports whether a request comes from an EventSource or similar client and failed with a retryable
+// error. An EventSource reconnects after a dropped connection, but never after a status other than 200.
 func reconnects(c *call, found *route, err error) bool {
 	if found == nil || !found.goesOn || c.Method != http.MethodGet || c.ContentLength != 0 {
 		return false
@@ -315,7 +319,7 @@ func reconnects(c *call, found *route, err error) bool {
 	return refused == nil && shape == shapeStream && (retry == errs.RetryLater || retry == errs.RetryYes)
 }
 
-// writeRetryStream answers with a stream that says what is wrong, and ends.
+// writeRetryStream responds with an event stream that contains only the error.
 func writeRetryStream(w http.ResponseWriter, err error) {
 	h := w.Header()
 	h.Set("Content-Type", typeStream)

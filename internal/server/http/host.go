@@ -9,10 +9,11 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// A web page can have its own name lead to 127.0.0.1. For the browser it is then the same origin as a node there, and it reads and writes. So where
-// nothing but the machine's border protects a node, its HTTP port answers browsers only under names that no such page can have.
+// With DNS rebinding, a web page can make its own host name resolve to 127.0.0.1. The browser then treats a local node
+// as the same origin, and lets the page read and write. A node that is protected only by being local therefore answers
+// browsers only under host names that such a page cannot have.
 
-// disguised is why a browser's request is refused; nil for all others.
+// checkHost returns an error for a browser request that may be a DNS rebinding attack, and nil otherwise.
 func (d *Door) disguised(r *http.Request) error {
 	if d.o.Private == nil || !fromBrowser(r.Header) || d.ownHost(r.Host) || !d.o.Private() {
 		return nil
@@ -21,12 +22,14 @@ func (d *Door) disguised(r *http.Request) error {
 		With("reason", "host")
 }
 
-// fromBrowser knows browsers by what they send to names of any kind; Sec-Fetch-… goes to some alone.
+// fromBrowser detects browsers by headers that they send to every host. The Sec-Fetch-* headers are sent only to some
+// hosts.
 func fromBrowser(h http.Header) bool {
 	return h.Get("Accept-Language") != "" || h.Get("Origin") != "" || h.Get("Referer") != "" || strings.HasPrefix(h.Get("User-Agent"), "Mozilla")
 }
 
-// ownHost reports whether a host is an address, localhost or a name below it, or in the settings.
+// isTrustedHost reports whether host is an IP address, localhost, a subdomain of localhost, or listed in
+// Settings.Hosts.
 func (d *Door) ownHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name

@@ -7,10 +7,11 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// The door reads JSON in place: a body is checked once as a whole, then its parts are found without being decoded, so that
-// data keeps the bytes its producer wrote, and nothing is allocated for what goes straight to the log.
+// The server parses JSON in place. It validates a body once and then locates its parts without decoding them. Data
+// therefore keeps the exact bytes that the producer wrote, and nothing is allocated for values that go straight to the
+// log.
 
-// checkJSON gives the JSON value that a body is, in UTF-8 and without the blanks around it.
+// checkJSON validates a body and returns its JSON value in UTF-8, without surrounding whitespace.
 func checkJSON(body []byte) ([]byte, error) {
 	text, err := jsondata.Parse(body)
 	if err != nil {
@@ -25,7 +26,7 @@ func isNull(v []byte) bool { return v[0] == 'n' }
 
 const hexDigits = "0123456789abcdef"
 
-// appendQuoted writes a JSON string. Bytes that are not UTF-8 become U+FFFD.
+// appendQuoted appends s as a JSON string. Invalid UTF-8 is replaced with U+FFFD.
 func appendQuoted(dst []byte, s string) []byte {
 	dst = append(dst, '"')
 	start := 0

@@ -16,15 +16,15 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// envelope is how one event is written.
+// envelope selects the JSON encoding of an event.
 type envelope struct {
-	cloud bool // as a CloudEvent instead of the door's own JSON
-	lines bool // on one line
-	// json gives an event with its data as JSON, where somebody knows them so; nil: nobody does.
+	cloud bool // encode as a CloudEvent instead of native JSON
+	lines bool // encode on a single line
+	// json, if not nil, converts an event's data to JSON where a schema makes that possible.
 	json func(recorded []byte) []byte
 }
 
-// append writes an event as it was read; view is set to its parts.
+// append appends the encoding of a recorded event, and sets view to its fields.
 func (x envelope) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte, error) {
 	if x.json != nil {
 		recorded = x.json(recorded)
@@ -42,7 +42,7 @@ func (x envelope) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte
 	return grown, nil
 }
 
-// own writes the door's own JSON. What an event does not have is left out.
+// native appends an event in the native JSON format. Empty fields are omitted.
 func (x envelope) own(dst []byte, r *eventwire.Recorded) []byte {
 	dst = strconv.AppendUint(append(dst, `{"offset":`...), r.Offset, 10)
 	dst = strconv.AppendUint(append(dst, `,"revision":`...), r.Revision, 10)
@@ -102,8 +102,8 @@ func appendTags(dst []byte, tags []string) []byte {
 	return append(dst, ']')
 }
 
-// data chooses the form that reads best and gives the same data when it is posted again: JSON, text of another content type as a string,
-// the rest in base64.
+// data appends the event's data in the most readable form that round-trips when posted again: JSON as is, other text as
+// a string, and anything else in base64.
 func (x envelope) data(dst []byte, e *eventwire.Event) []byte {
 	if len(e.Data) == 0 {
 		return dst
@@ -119,7 +119,7 @@ func (x envelope) data(dst []byte, e *eventwire.Event) []byte {
 	return append(dst, '"')
 }
 
-// value writes JSON data as it is stored, on a line without line breaks.
+// value appends JSON data as stored. For line-based formats, it removes line breaks.
 func (x envelope) value(dst, data []byte) ([]byte, bool) {
 	if x.lines {
 		return jsondata.AppendLine(dst, data)
@@ -128,7 +128,7 @@ func (x envelope) value(dst, data []byte) ([]byte, bool) {
 	return append(dst, value...), value != nil
 }
 
-// isText reports whether data reads well as a string.
+// isText reports whether data is valid UTF-8 without control characters other than line breaks and tabs.
 func isText(data []byte) bool {
 	return utf8.Valid(data) && !bytes.ContainsFunc(data, func(r rune) bool {
 		return r < ' ' && r != '\n' && r != '\r' && r != '\t'

@@ -14,12 +14,12 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// ownRequest reads the door's own JSON and appends its streams to q.wire. The body of a commit is
+// nativeRequest transcodes a body in the native JSON format to q.out. The body of a commit is
 //
 //	{"streams": [{"topic", "key", "expectation", "events"}], "command_id", "no_create"}
 //
-// that of an append to a topic or stream has the members of its one stream in place of "streams", without those that are in the
-// path.
+// An append to a topic or stream has the members of its single stream in place of "streams", except for those that the
+// path provides.
 func (q *appendRequest) ownRequest(body []byte) error {
 	allowed := q.scope.allows()
 	w, ok := jsonwalk.Object(body)
@@ -83,7 +83,7 @@ func (q *appendRequest) ownStreams(v []byte) error {
 	}
 }
 
-// ownStream reads the members of one stream, and of the request where they stand beside them.
+// nativeStream transcodes the members of one stream, and any request-level members in the same object.
 func (q *appendRequest) ownStream(w jsonwalk.Members, allowed members) error {
 	seen := members(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
@@ -123,7 +123,7 @@ func (q *appendRequest) ownMember(m members, value []byte) error {
 	return q.ownOption(m, value)
 }
 
-// ownOption reads what concerns the whole request.
+// nativeOption parses a member that applies to the whole request.
 func (q *appendRequest) ownOption(m members, value []byte) error {
 	if m == memberCommandID {
 		if !isString(value) {
@@ -139,7 +139,7 @@ func (q *appendRequest) ownOption(m members, value []byte) error {
 	return nil
 }
 
-// ownText writes a text into the field of the message at hand with that number.
+// nativeString transcodes a JSON string to the given field number of the current message.
 func (q *appendRequest) ownText(number uint32, name string, value []byte) error {
 	if !isString(value) {
 		return q.refuse(name, "must be a string, not %.60s", value)
@@ -201,7 +201,7 @@ func (q *appendRequest) ownEvent(w jsonwalk.Members) error {
 	if data == nil {
 		return nil
 	}
-	if isString(data) && !isJSONType(string(contentType)) { // then it stands for its text
+	if isString(data) && !isJSONType(string(contentType)) { // the data is the string's content
 		if data = jsonwalk.Unquote(data); !utf8.Valid(data) {
 			return q.refuse("data", "contains an unpaired UTF-16 surrogate")
 		}
@@ -210,7 +210,7 @@ func (q *appendRequest) ownEvent(w jsonwalk.Members) error {
 	return nil
 }
 
-// isJSONType reports whether a content type says that data is JSON; none says so by default.
+// isJSONType reports whether a content type denotes JSON. The empty type does.
 func isJSONType(contentType string) bool { return contentType == "" || jsondata.IsType(contentType) }
 
 func mediaType(contentType string) string {
@@ -312,7 +312,7 @@ func (q *appendRequest) ownTags(v []byte) error {
 	}
 }
 
-// members is a set of the names that bodies have.
+// members is a set of JSON member names.
 type members uint32
 
 const (
@@ -358,7 +358,7 @@ var memberNames = map[string]members{
 	"tags":           memberTags,
 }
 
-// listed names the members of a set.
+// names returns the members of the set as a sorted, comma-separated list.
 func (m members) listed() string {
 	var names []string
 	for name, one := range memberNames {
@@ -370,7 +370,7 @@ func (m members) listed() string {
 	return strings.Join(names, ", ")
 }
 
-// admit gives the member that a name stands for. It refuses one that is not allowed there, or comes twice.
+// lookupMember returns the member with the given name. It rejects members that are duplicated or not allowed here.
 func (q *appendRequest) admit(seen *members, allowed members, name []byte) (members, error) {
 	m := memberNames[string(jsonwalk.UnquoteName(name))] & allowed
 	switch {
@@ -383,14 +383,14 @@ func (q *appendRequest) admit(seen *members, allowed members, name []byte) (memb
 	return m, nil
 }
 
-// shown is a name from a body as it may stand in an error.
+// displayName unquotes and truncates a member name for use in an error message.
 func shown(name []byte) string {
 	const most = 80
 	name = jsonwalk.UnquoteName(name)
 	return strings.ToValidUTF8(string(name[:min(len(name), most)]), "")
 }
 
-// refuse names the field at which the reading is, as package event does.
+// invalidField returns an Invalid error for a field at the current parse position, named as in package event.
 func (q *appendRequest) refuse(name, format string, args ...any) error {
 	field := q.at(name)
 	return errs.New(errs.Invalid, "%s "+format, append([]any{field}, args...)...).With("field", field)

@@ -14,21 +14,21 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// pageMaker gathers a page.
+// pageBuilder accumulates one page of events.
 type pageMaker struct {
 	*reading
 	limit uint64
 	out   []byte
 	n     uint64
-	full  bool // there is more than the page holds
-	room  room // of answers
+	full  bool // more events follow this page
+	room  room // reserved from the response budget
 
 	position position.Position
-	others   position.List // where the read is in further shards
+	others   position.List // positions in the other shards
 	placed   bool
 	resolved uint64
-	last     eventwire.Recorded // its strings are the batch's: only its numbers are used later
-	empty    string             // why there is nothing
+	last     eventwire.Recorded // its strings alias the batch; only its numbers are used later
+	empty    string             // reason why the page is empty
 
 	unmigrated event.Unmigrated
 }
@@ -37,19 +37,19 @@ func (d *Door) page(w http.ResponseWriter, c *call, r *reading) error {
 	memory := newScratch()
 	defer memory.free()
 	p := pageMaker{reading: r, limit: r.spec.Limit, out: memory.out[:0], room: d.answerRoom()}
-	// Until the page is made nobody knows its size: it has at least room for the largest event.
+	// The page's size is not known in advance, so start with enough budget for the largest event.
 	if err := p.room.reserve(c.Context(), c.gate.Limits().EventBytes, d.o.Settings.ReadTimeout); err != nil {
 		return err
 	}
 	defer p.room.free()
-	r.spec.Limit++ // one more tells whether there is a next page
+	r.spec.Limit++ // one extra event reveals whether there is a next page
 	r.spec.TellEnd = !r.spec.Backwards && r.spec.Order == event.ByShard
 	ctx, cancel := d.inTime(c.Context())
 	defer cancel()
 	reader, err := c.gate.Read(ctx, c.who, r.shard, r.spec)
 	switch {
 	case r.spec.Scope == event.ScopeStream && unknownTopic(err):
-		// As HEAD tells it: a stream without events.
+		// Treat it as an empty stream, as HEAD does.
 	case err != nil:
 		return err
 	default:
@@ -69,13 +69,13 @@ func (d *Door) page(w http.ResponseWriter, c *call, r *reading) error {
 	return err
 }
 
-// What an empty page says of itself.
+// Reasons that an empty page reports.
 const (
-	noEvents = "no_events" // there are none from where it begins
-	noMatch  = "no_match"  // there are, and the filter leaves all of them out
+	noEvents = "no_events" // there are no events after the starting point
+	noMatch  = "no_match"  // there are events, but none matches the filter
 )
 
-// why reports whether a page is empty because of its filter: it looks for one event without it.
+// emptyReason returns the reason why a page is empty. For a filtered read, it probes for one event without the filter.
 func (p *pageMaker) why(ctx context.Context, c *call) (string, error) {
 	if !p.filtered() {
 		return noEvents, nil
@@ -103,13 +103,13 @@ func (p *pageMaker) why(ctx context.Context, c *call) (string, error) {
 	}
 }
 
-// unknownTopic tells the error of a topic that does not exist.
+// isUnknownTopic reports whether err means that a topic does not exist.
 func unknownTopic(err error) bool {
 	return errs.CodeOf(err) == errs.NotFound && errs.As(err).Details["topic"] != ""
 }
 
-// gather reads until the page is full or there is no more, or until a filter has left out so much that the client is told where
-// to go on.
+// collect reads until the page is full, the read ends, or pageScanTimeout expires. On a timeout, which a selective
+// filter can cause, the client gets a position from which to continue.
 func (p *pageMaker) gather(ctx context.Context, reader event.Reader) error {
 	for began := time.Now(); !p.full; p.full = p.full || time.Since(began) > patience {
 		b, err := reader.Next(ctx)
@@ -148,16 +148,17 @@ func (p *pageMaker) take(b event.Batch) (err error) {
 	return nil
 }
 
-// place notes how far the page goes.
+// setPosition records the position that the page has reached.
 func (p *pageMaker) place(at position.Position, others position.List) {
 	p.position, p.placed = at, true
 	p.others = append(p.others[:0], others...)
 }
 
-// appendPosition appends the token of that.
+// appendPosition appends the token of the page's position.
 func (p *pageMaker) appendPosition(dst []byte) []byte { return p.position.AppendAmong(dst, p.others) }
 
-// positionOf is where a read continues after the event at offset: the position of the event, or backwards of the one before.
+// positionOf returns the position from which a read continues after the event at offset. That is the event's own
+// position or, for a backward read, the preceding one.
 func (r *reading) positionOf(p position.Position, offset uint64) position.Position {
 	p.Offset = offset
 	if r.spec.Backwards {
@@ -166,7 +167,7 @@ func (r *reading) positionOf(p position.Position, offset uint64) position.Positi
 	return p
 }
 
-// answer writes the page with what is around its events, which it puts together in dst.
+// write sends the page. It builds the fields that follow the events in dst, and returns that buffer for reuse.
 func (p *pageMaker) answer(w http.ResponseWriter, c *call, dst []byte) ([]byte, error) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
@@ -226,14 +227,15 @@ func (p *pageMaker) headers(h http.Header) {
 	}
 }
 
-// appendUnmigrated says how many events come as they are stored, and why the first does.
+// appendUnmigrated appends the number of events that could not be migrated, and the reason for the first of them.
 func appendUnmigrated(dst []byte, u event.Unmigrated) []byte {
 	dst = strconv.AppendUint(append(dst, `{"events":`...), u.Events, 10)
 	return append(appendQuoted(append(dst, `,"first":`...), u.First), '}')
 }
 
-// revision is the stream's that the page shows whole up to its newest event: what an append made of it may expect. The
-// latest form of events changes without one.
+// revision returns the stream's revision if the page reaches its newest event without omitting any. A client can use it
+// as the expected revision of an append. Migrated reads have none, because their content can change without a new
+// revision.
 func (p *pageMaker) revision() (uint64, bool) {
 	switch {
 	case p.spec.Latest != nil:

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/admin"
 )
 
-// The documentation: the OpenAPI document, and a page of ours that shows it. What openapi.yaml does not say of the admin API is added to it
-// when it is first asked for.
+// docFiles holds the OpenAPI document and the page that renders it. Admin API calls that openapi.yaml does not describe
+// are added on the first request.
 //
 //go:embed openapi.yaml docs.html docs.js docs.css
 var pages embed.FS
@@ -23,16 +23,17 @@ var pageTypes = map[string]string{
 	"yaml": "application/yaml", "json": typeJSON, "html": "text/html; charset=utf-8", "js": "text/javascript; charset=utf-8", "css": "text/css; charset=utf-8",
 }
 
-// page serves one embedded file.
+// serveFile returns a handler for one embedded file.
 func page(name string) handler {
 	body, err := pages.ReadFile(name)
 	if err != nil {
-		panic(err) // it was not built into the program
+		panic(err) // the file is not embedded in the binary
 	}
 	return made(name, func() ([]byte, error) { return body, nil })
 }
 
-// made serves a document. Nothing from elsewhere is loaded or run by it.
+// serveDocument returns a handler for a generated document. Its content security policy forbids loading or running
+// anything from other origins.
 func made(name string, body func() ([]byte, error)) handler {
 	_, kind, _ := strings.Cut(name, ".")
 	return func(w http.ResponseWriter, _ *call) error {
@@ -45,24 +46,24 @@ func made(name string, body func() ([]byte, error)) handler {
 		h.Set("Cache-Control", "no-cache")
 		h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'")
 		h.Set("X-Content-Type-Options", "nosniff")
-		_, _ = w.Write(text) // what fails here is the connection
+		_, _ = w.Write(text) // a write error means that the client is gone
 		return nil
 	}
 }
 
-// openAPI is the whole document, and whether it says more than openapi.yaml.
+// openAPI returns the complete OpenAPI document, and whether anything was added to openapi.yaml.
 var openAPI = sync.OnceValues(func() (document map[string]any, more bool) {
 	text, err := pages.ReadFile("openapi.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &document)
 	}
 	if err != nil {
-		panic(err) // no such program passes a test
+		panic(err) // tests catch an invalid embedded file
 	}
 	return document, admin.Describe(document)
 })
 
-// openYAML is the file as it was written, as long as it says everything.
+// openYAML returns the OpenAPI document as YAML. If nothing was added, that is the original file.
 var openYAML = sync.OnceValues(func() ([]byte, error) {
 	document, more := openAPI()
 	if !more {

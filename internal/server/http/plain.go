@@ -22,13 +22,14 @@ func (d *Door) health(w http.ResponseWriter, _ *call) error {
 	return nil
 }
 
-// readiness is the answer of /ready.
+// readiness is the response of /ready.
 type readiness struct {
 	Ready  bool            `json:"ready"`
 	Checks []gateway.Check `json:"checks"`
 }
 
-// ready answers whoever asks, with the names of the checks. Why one fails, in words, is for who may observe.
+// ready reports the result of each readiness check to any caller. Only callers with the Observe permission see the
+// reasons.
 func (d *Door) ready(w http.ResponseWriter, c *call) error {
 	ready, checks := d.o.Gateway.Ready()
 	if c.gate = d.gate.Load(); c.gate != nil && (c.identify() != nil || !c.gate.Sees(c.who, authz.Observe, nil)) {
@@ -50,7 +51,7 @@ func (d *Door) version(w http.ResponseWriter, _ *call) error {
 	return nil
 }
 
-// metrics are for Prometheus, whoever scrapes, unless a setting says otherwise.
+// metrics serves Prometheus metrics. It requires no authentication unless Settings.MetricsPrivate is set.
 func (d *Door) metrics(w http.ResponseWriter, c *call) error {
 	if c.gate = d.gate.Load(); d.o.Settings.MetricsPrivate && c.gate != nil {
 		if err := c.identify(); err != nil {

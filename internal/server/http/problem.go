@@ -22,7 +22,7 @@ type problem struct {
 
 const problemType = "application/problem+json"
 
-// statusError is an error for which HTTP has a status of its own, beside the table's.
+// statusError overrides the HTTP status that an error's code maps to.
 type statusError struct {
 	error
 	status int
@@ -33,7 +33,7 @@ func (e statusError) Unwrap() error { return e.error }
 
 func as(status int, title string, err error) error { return statusError{err, status, title} }
 
-// problemOf is the one place where an error of ours becomes HTTP's.
+// problemOf converts an error to a problem document. All HTTP errors go through it.
 func problemOf(err error) problem {
 	var own statusError
 	e := errs.As(err)
@@ -69,7 +69,7 @@ func writeProblem(w http.ResponseWriter, err error) {
 	writeJSON(w, p)
 }
 
-// challenge asks for a token, as RFC 6750 has it, and says whether one came.
+// challenge returns the WWW-Authenticate value (RFC 6750), which indicates whether a token was presented.
 func challenge(reason string) string {
 	if reason == "no_credentials" || reason == "scheme" {
 		return "Bearer"
@@ -77,7 +77,7 @@ func challenge(reason string) string {
 	return `Bearer error="invalid_token"`
 }
 
-// refuse says what is wrong with a field, a header or the body as a whole.
+// invalidField returns an Invalid error about a field, a header or the whole body.
 func refuse(field, format string, args ...any) *errs.Error {
 	return errs.New(errs.Invalid, format, args...).With("field", field)
 }
@@ -90,7 +90,7 @@ func respond(w http.ResponseWriter, status int, v any) {
 	writeJSON(w, v)
 }
 
-// writeJSON: what fails here is the connection, and nobody is left to tell.
+// writeJSON writes v as indented JSON. It ignores write errors, which mean that the client is gone.
 func writeJSON(w http.ResponseWriter, v any) {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

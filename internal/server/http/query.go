@@ -13,11 +13,11 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// query is what stands behind the question mark. Names that mean nothing are refused: to leave out a filter in silence would be
-// a wrong answer.
+// query holds the query parameters of a request. Unknown parameters are rejected, because silently ignoring a filter
+// would produce a wrong result.
 type query url.Values
 
-// repeated reports whether a parameter may be given several times.
+// isRepeatable reports whether a parameter may appear more than once.
 func repeated(name string) bool { return name == "type" || name == "tag" }
 
 func parseQuery(r *http.Request, allowed ...string) (query, error) {
@@ -55,7 +55,7 @@ func (q query) boolean(name string, otherwise bool) (bool, error) {
 	}
 }
 
-// limit reads how many are wanted: otherwise when it is not given.
+// limit returns the limit parameter, or fallback if it is absent.
 func (q query) limit(otherwise uint64) (uint64, error) {
 	if !q.has("limit") {
 		return otherwise, nil
@@ -75,7 +75,7 @@ func (q query) page(otherwise uint64) (uint64, error) {
 	return n, err
 }
 
-// with gives the path and query of r with one parameter changed.
+// withParam returns the path and query of r with one parameter replaced.
 func with(r *http.Request, name, value string) string {
 	values := r.URL.Query()
 	values.Set(name, value)

@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	// defaultPage is how many events a page has when nobody says.
+	// defaultPageSize is the number of events in a page if the request sets no limit.
 	defaultPage = 100
-	// pageBytes ends a page early, so that its memory is bounded by it and one event.
+	// pageBytes ends a page early, so that it uses at most this much memory plus one event.
 	pageBytes = 4 * limits.MiB
-	// patience is how long a page is searched for: a filter that matches little may read much.
+	// pageScanTimeout limits the time spent filling a page, because a selective filter can scan many events.
 	patience = 5 * time.Second
 )
 
-// reading is a request to read, checked.
+// readParams is a validated read request.
 type reading struct {
 	spec  event.ReadSpec
 	shard uint32
@@ -75,7 +75,7 @@ func (d *Door) read(w http.ResponseWriter, c *call, r reading, allowed ...string
 	return d.page(w, c, &r)
 }
 
-// parse says the request in the gateway's words.
+// parse fills in r from the request's headers and query.
 func (r *reading) parse(c *call, q query) (err error) {
 	r.as.json = c.gate.AsJSON
 	if r.shape, err = negotiate(c.Header); err != nil {
@@ -130,8 +130,8 @@ func (r *reading) direction(q query) (err error) {
 	return nil
 }
 
-// order reads how the events of several shards are put together. A page is not lengthened by what comes, so it may be by recorded time;
-// what follows may not.
+// order parses the order in which events from several shards are merged. Ordering by recorded time requires a fixed set
+// of events, so it is not allowed with follow.
 func (r *reading) order(q query) error {
 	switch v := q.text("order"); v {
 	case "", "shard":
@@ -146,7 +146,7 @@ func (r *reading) order(q query) error {
 	return nil
 }
 
-// schema reads in which form events come.
+// schema parses whether events are returned as stored or migrated to the latest schema version.
 func (r *reading) schema(c *call, q query) error {
 	switch v := q.text("schema"); {
 	case v == "" && !q.has("schema"), v == "stored":
@@ -172,7 +172,8 @@ func (r *reading) envelope(q query) error {
 	return nil
 }
 
-// from reads the starting point. A Last-Event-ID wins: it is what a browser sends when it comes back to the same address.
+// from parses the starting point. Last-Event-ID takes precedence, because a browser sends it when it reconnects to the
+// same URL.
 func (r *reading) from(c *call, q query) (err error) {
 	if last := c.Header.Get("Last-Event-ID"); last != "" && r.shape == shapeStream {
 		r.spec.From, err = event.ParsePoint("pos:"+last, r.spec.Backwards)
@@ -193,7 +194,7 @@ func (r *reading) from(c *call, q query) (err error) {
 	return nil
 }
 
-// parameterOf is what a part of a filter is called in a query.
+// parameterOf maps the field names of gateway.Filter errors to query parameters.
 var parameterOf = map[string]string{"types": "type", "tags": "tag", "key_prefix": "key_prefix", "where": "where"}
 
 func (r *reading) filter(c *call, q query) error {
@@ -208,12 +209,12 @@ func (r *reading) filter(c *call, q query) error {
 	return nil
 }
 
-// filtered reports whether anything of what is read may be left out.
+// filtered reports whether the read has a filter.
 func (r *reading) filtered() bool {
 	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || len(r.spec.KeyPrefix) > 0 || r.spec.Where != nil
 }
 
-// headStream tells where a stream ends. It counts every append that was answered before.
+// headStream returns the end of a stream in the headers. The result reflects every acknowledged append.
 func (d *Door) headStream(w http.ResponseWriter, c *call) error {
 	if err := checkStream(c); err != nil {
 		return err

@@ -8,13 +8,14 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// room is what a request has taken of its connection's budget.
+// reservation is the part of a budget that one request holds.
 type room struct {
-	budget *gateway.Budget // nil: none
+	budget *gateway.Budget // nil means no limit
 	taken  int
 }
 
-// reserve takes what a body of size bytes needs and has not taken yet; it waits for a while until others have been answered.
+// reserve grows the reservation to cover a body of size bytes. It waits up to timeout for other requests to release
+// budget.
 func (r *room) reserve(ctx context.Context, size int, patience time.Duration) error {
 	more := size + requestOverhead - r.taken
 	if r.budget == nil || more <= 0 {
@@ -35,13 +36,14 @@ func (r *room) free() {
 }
 
 const (
-	// smallAnswer is what an answer may have without being counted: it mostly fits into what the connection buffers.
+	// smallResponseBytes is the size up to which a response is not counted, because it usually fits in the connection's
+	// buffers.
 	smallAnswer = 64 * limits.KiB
-	// answerStep is by how much the room of an answer grows.
+	// responseStep is the increment by which a response's reservation grows.
 	answerStep = 512 * limits.KiB
 )
 
-// answerRoom returns the room of one answer: it has its memory until the client has taken it.
+// responseReservation returns an empty reservation for one response. Hold it until the client has read the response.
 func (d *Door) answerRoom() room {
 	if d.o.Memory == nil {
 		return room{}
@@ -49,7 +51,7 @@ func (d *Door) answerRoom() room {
 	return room{budget: d.o.Memory.Answers}
 }
 
-// holds reports whether an answer of size bytes may go on growing.
+// tryGrow reports whether a response of size bytes may keep growing, and extends the reservation if necessary.
 func (r *room) holds(size int) bool {
 	if r.budget == nil || size < r.taken {
 		return true
@@ -61,7 +63,7 @@ func (r *room) holds(size int) bool {
 	return true
 }
 
-// shrink gives back what an answer of size bytes does not need.
+// shrink releases the budget that a response of size bytes does not need.
 func (r *room) shrink(size int) {
 	if size <= smallAnswer {
 		size = 0

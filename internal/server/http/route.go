@@ -12,20 +12,20 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// call is a request on its way through the door.
+// call is a request being served.
 type call struct {
 	*http.Request
-	gate *gateway.Gateway // nil where the route does not need it
+	gate *gateway.Gateway // nil if the route does not need the gateway
 	who  gateway.Caller
-	path [mostParams]string // the path's parameters, in the pattern's order, decoded
-	read bool               // the body, to its end
+	path [mostParams]string // decoded path parameters, in pattern order
+	read bool               // the body has been read completely
 }
 
-// handler answers a call, or gives the error to answer with.
+// handler writes a response, or returns the error to respond with.
 type handler func(w http.ResponseWriter, c *call) error
 
-// route is a path and what it takes. The router is our own since keys hold any text: it never cleans a path, so that a key may be
-// empty, "..", or have slashes (as %2F) in it.
+// route is a path pattern and its handlers. The package has its own router because a key can be any string. It never
+// cleans a path, so a key may be empty, be "..", or contain slashes encoded as %2F.
 type route struct {
 	pattern string
 	parts   []string
@@ -34,8 +34,8 @@ type route struct {
 	post    handler
 	put     handler
 	del     handler
-	log     bool // needs the gateway
-	goesOn  bool // what GET answers may have no end: it has deadlines of its own
+	log     bool // unavailable until Open
+	goesOn  bool // GET responses may be unbounded and manage their own deadlines
 }
 
 const (
@@ -67,7 +67,7 @@ func (d *Door) table() []route {
 	return routes
 }
 
-// headOf answers HEAD with the headers of a page, whatever form is accepted: the others have no end.
+// headOf answers HEAD with the headers of a JSON page, regardless of Accept, because streaming formats may never end.
 func headOf(get handler) handler {
 	return func(w http.ResponseWriter, c *call) error {
 		c.Header.Set("Accept", typeJSON)
@@ -75,7 +75,7 @@ func headOf(get handler) handler {
 	}
 }
 
-// ServeHTTP finds the route and answers, also where there is none.
+// ServeHTTP routes a request and writes its response, or an error if no route matches.
 func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := call{Request: r, who: callerOf(r)}
 	d.awaitBody(w, r)
@@ -100,19 +100,19 @@ func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// fail answers with an error, also to who is still sending.
+// fail writes an error response, even if the client is still sending its body.
 func (d *Door) fail(w http.ResponseWriter, c *call, found *route, err error) {
 	if reconnects(c, found, err) {
 		writeRetryStream(w, err)
 		return
 	}
 	control := http.NewResponseController(w)
-	_ = control.SetWriteDeadline(time.Now().Add(d.o.Settings.WriteTimeout)) // answers that go on have taken it away
+	_ = control.SetWriteDeadline(time.Now().Add(d.o.Settings.WriteTimeout)) // streaming responses clear the deadline
 	if c.read || c.ContentLength == 0 || c.Header.Get("Expect") != "" || control.EnableFullDuplex() != nil {
 		writeProblem(w, err)
 		return
 	}
-	if c.ProtoMajor == 1 { // later versions end the request alone
+	if c.ProtoMajor == 1 { // HTTP/2 can end the request without closing the connection
 		w.Header().Set("Connection", "close")
 	}
 	writeProblem(w, err)
@@ -153,10 +153,11 @@ func (d *Door) answer(w http.ResponseWriter, c *call, found *route) error {
 	return handle(w, c)
 }
 
-// lastWords is how long before the connection takes no more a handler must come to an end, so that its error can still be written.
+// errorWriteMargin is how long before the write deadline a handler must finish, so that its error can still be sent.
 const lastWords = 3 * time.Second
 
-// inTime bounds what is done for an answer: net/http's own deadline for writing has begun with the request.
+// withResponseTimeout limits the time spent producing a response. The write deadline of net/http has been running since
+// the request arrived.
 func (d *Door) inTime(ctx context.Context) (context.Context, context.CancelFunc) {
 	most := d.o.Settings.WriteTimeout
 	return context.WithTimeout(ctx, most-min(lastWords, most/4))
@@ -166,11 +167,12 @@ func grpcCall(r *http.Request) bool {
 	return strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 }
 
-// find gives the route of a call's path and sets its parameters. The path is cut before its parts are decoded.
+// find returns the route for a call's path and sets the path parameters. It splits the path before decoding the
+// segments.
 func (d *Door) find(c *call) *route {
 	raw, encoded := c.URL.RawPath, true
 	if raw == "" {
-		raw, encoded = c.URL.Path, false // nothing in it was encoded in a way that matters to cutting
+		raw, encoded = c.URL.Path, false // the path has no escapes that affect splitting
 	}
 	if raw == "" || raw[0] != '/' {
 		return nil
@@ -266,7 +268,7 @@ func (r *route) methods() (allowed []string) {
 	return allowed
 }
 
-// identify finds out who calls. In a closed cluster, what does not hold is refused here.
+// identify authenticates the caller. In enforced mode, it rejects invalid credentials.
 func (c *call) identify() (err error) {
 	c.who.Identity, err = c.gate.Identify(c.Context(), authz.Shown(c.Header.Get, c.TLS, c.RemoteAddr))
 	return err

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// stream is a stream in answers.
+// stream describes one stream in a list response.
 type stream struct {
 	Key          string    `json:"key"`
 	Revision     uint64    `json:"revision"`

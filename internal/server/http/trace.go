@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// serve answers a call that needs the gateway, traced when calls are.
+// serve runs a handler that needs the gateway, in a span if tracing is enabled.
 func (d *Door) serve(w http.ResponseWriter, c *call, found *route, handle handler) error {
 	if !c.gate.Traces() {
 		return handle(w, c)
@@ -28,5 +28,5 @@ func (d *Door) serve(w http.ResponseWriter, c *call, found *route, handle handle
 	return err
 }
 
-// errCutOff is what is told of an answer that was broken off so that nobody takes it for whole.
+// errAborted is recorded in the span of a response that was aborted to mark it as incomplete.
 var errCutOff = errs.New(errs.Unavailable, "response aborted")

@@ -13,41 +13,41 @@ import (
 )
 
 const (
-	// arrivingPerConnection is how many requests of a connection may be on their way in at once: gRPC keeps what came
-	// of each, which the bytes in flight do not count before it is whole. Others wait with what fits into their
-	// windows.
+	// maxReceivingPerConn is how many requests of one connection may be received concurrently. gRPC buffers partial
+	// requests, and the in-flight budget counts only complete ones. Other requests wait, buffering at most their
+	// flow-control window.
 	arrivingPerConnection = 64
-	// feedingPerConnection is the same for streams on which clients go on sending: append streams, commands, attached
-	// handlers. A door may let in more.
+	// defaultMaxClientStreams is the corresponding limit for client-streaming calls: append streams, command streams
+	// and attached handlers. Options can raise it.
 	feedingPerConnection = 64
-	// arriveWithin is how long one may take to come whole.
+	// defaultReceiveTimeout is how long a client may take to send a complete request.
 	arriveWithin = 30 * time.Second
 )
 
 type arrivalKey struct{}
 
-// expect bounds how long a call's request may take to come: past that the call is cancelled, and gRPC tells the client
-// so.
+// startReceiveTimer limits how long a call's request may take to arrive. On timeout the call is canceled, and gRPC
+// reports that to the client.
 func (d *Door) expect(ctx context.Context, _ *tap.Info) (context.Context, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	return context.WithValue(ctx, arrivalKey{}, time.AfterFunc(d.o.ArriveWithin, cancel)), nil
 }
 
-// arrived ends what expect began.
+// stopReceiveTimer stops the timer that startReceiveTimer started.
 func arrived(ctx context.Context) {
 	if timer, ok := ctx.Value(arrivalKey{}).(*time.Timer); ok {
 		timer.Stop()
 	}
 }
 
-// oneRequest is a call with one request.
+// singleRequestStream wraps the stream of a call that has exactly one request message.
 type oneRequest struct {
 	grpc.ServerStream
 	crowd *crowd
 	codec Codec
 }
 
-// RecvMsg takes the request when it is one of few that come in.
+// RecvMsg receives the request once the per-connection and server-wide concurrency limits allow it.
 func (s *oneRequest) RecvMsg(m any) error {
 	ctx := s.Context()
 	if c := connOf(ctx); c != nil {
@@ -75,8 +75,8 @@ func (s *oneRequest) RecvMsg(m any) error {
 	return err
 }
 
-// feed counts in a stream on which the client goes on sending, or refuses it. What comes on it, and when, is the
-// stream's own matter.
+// admitClientStream counts a client-streaming call against the connection's limit, or rejects it. The service itself is
+// responsible for limiting the stream's messages and their timing.
 func (d *Door) feed(ctx context.Context) (leave func(), err error) {
 	arrived(ctx)
 	c := connOf(ctx)

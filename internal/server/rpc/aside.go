@@ -11,11 +11,11 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// isAside reports whether a call is of a service that is about the server, not about its log: health and reflection.
+// isBuiltin reports whether a method belongs to gRPC's built-in health or reflection service.
 func isAside(method string) bool { return strings.HasPrefix(method, "/grpc.") }
 
-// aside serves such a call. It is answered from the beginning, whoever asks, and does not hold up a stop: a stream that
-// its client keeps open ends when the door drains.
+// serveBuiltin serves a health or reflection call. These calls work before Open, need no authentication and do not
+// delay shutdown: a stream that the client keeps open ends when the server drains.
 func (d *Door) aside(server any, stream grpc.ServerStream, handle grpc.StreamHandler) error {
 	s := &healthStream{ServerStream: stream, sent: make(chan struct{}, 1)}
 	ended := make(chan error, 1)
@@ -37,17 +37,17 @@ func (d *Door) aside(server any, stream grpc.ServerStream, handle grpc.StreamHan
 	return ToStatus(gateway.ErrDraining())
 }
 
-// lastWord is how long a health watch has to say that the server stops.
+// finalHealthWait is how long a health watch gets to send NOT_SERVING before its stream is ended.
 const lastWord = 100 * time.Millisecond
 
-// healthStream knows what a health watch has said last.
+// healthStream records the last status that a health watch sent.
 type healthStream struct {
 	grpc.ServerStream
 	serving atomic.Bool
 	sent    chan struct{}
 }
 
-// SendMsg is that of grpc.ServerStream.
+// SendMsg implements grpc.ServerStream.
 func (s *healthStream) SendMsg(m any) error {
 	err := s.ServerStream.SendMsg(m)
 	if r, ok := m.(*healthv1.HealthCheckResponse); ok {

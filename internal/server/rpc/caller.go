@@ -16,20 +16,20 @@ import (
 
 type callerKey struct{}
 
-// known is a stream whose caller was found.
+// authenticatedStream is a stream whose context carries the authenticated caller.
 type known struct {
 	grpc.ServerStream
 	ctx context.Context
 }
 
-// Context has the caller.
+// Context returns the context that carries the caller.
 func (s *known) Context() context.Context { return s.ctx }
 
-// identified finds out who calls, for all that a service does for the call. In a closed cluster, what does not hold is refused here.
+// authenticate identifies the caller once for the whole call. In enforced mode, it rejects invalid credentials.
 func (d *Door) identified(stream grpc.ServerStream) (grpc.ServerStream, error) {
 	ctx := stream.Context()
 	if IsLocal(ctx) {
-		return stream, nil // Caller knows that program
+		return stream, nil // Caller recognizes in-process calls itself
 	}
 	who := gateway.Caller{}
 	var secured *tls.ConnectionState
@@ -47,7 +47,7 @@ func (d *Door) identified(stream grpc.ServerStream) (grpc.ServerStream, error) {
 	return &known{stream, context.WithValue(ctx, callerKey{}, who)}, nil
 }
 
-// Identify finds out who has shown something, or nothing, at a door with these options.
+// Identify authenticates the presented credentials, which may be empty, according to these options.
 func (o *Options) Identify(ctx context.Context, g *gateway.Gateway, shown authz.Credential) (*authz.Identity, error) {
 	if o.Foreign {
 		shown = shown.WithoutForeign()
@@ -58,7 +58,7 @@ func (o *Options) Identify(ctx context.Context, g *gateway.Gateway, shown authz.
 	return g.Identify(ctx, shown)
 }
 
-// Header returns the first value of a call's header; empty: there is none.
+// Header returns the first value of a request header, or "" if it is absent.
 func Header(ctx context.Context, name string) string {
 	if values := metadata.ValueFromIncomingContext(ctx, strings.ToLower(name)); len(values) > 0 {
 		return values[0]
@@ -66,7 +66,8 @@ func Header(ctx context.Context, name string) string {
 	return ""
 }
 
-// Caller returns who calls. The program that has the node inside is no caller, and is never refused.
+// Caller returns the caller of a call. A program that embeds the node has the server's own identity and is never
+// denied.
 func (d *Door) Caller(ctx context.Context) gateway.Caller {
 	if who, ok := ctx.Value(callerKey{}).(gateway.Caller); ok {
 		return who

@@ -9,26 +9,26 @@ import (
 	"github.com/gesta-db/gesta/internal/cost"
 )
 
-// Codec passes the bytes of hot messages through, and leaves all others to the protobuf codec.
+// Codec passes pre-encoded and raw messages through unchanged, and delegates all others to the Protobuf codec.
 type Codec struct {
 	proto encoding.CodecV2
 	pool  mem.BufferPool
 }
 
-// NewCodec returns a codec that takes memory for what comes in from pool.
+// NewCodec returns a codec that allocates buffers for incoming messages from pool.
 func NewCodec(pool mem.BufferPool) Codec {
 	return Codec{proto: encoding.GetCodecV2(protocodec.Name), pool: pool}
 }
 
-// Received takes a message as it comes. Free it when its bytes are no longer needed.
+// Received holds the raw bytes of an incoming message. Call Free when they are no longer needed.
 type Received struct {
 	buffer mem.Buffer
 }
 
-// Bytes is the message, valid until Free.
+// Bytes returns the message, which is valid until Free is called.
 func (r *Received) Bytes() []byte { return r.buffer.ReadOnlyData() }
 
-// Free gives the memory back. It may be called again.
+// Free releases the buffer. It is idempotent.
 func (r *Received) Free() {
 	if r.buffer != nil {
 		r.buffer.Free()
@@ -36,21 +36,21 @@ func (r *Received) Free() {
 	}
 }
 
-// Encoded is a message that is encoded already. Sending frees it.
+// Encoded is a pre-encoded message. Sending it frees it.
 type Encoded struct {
 	buffer mem.Buffer
 }
 
-// Encode returns the message in b, whose memory goes back to pool.
+// Encode wraps the encoded message in b. The buffer returns to pool when the message is freed.
 func Encode(b *[]byte, pool mem.BufferPool) Encoded { return Encoded{mem.NewBuffer(b, pool)} }
 
-// Bytes is the message, valid until it is sent or freed.
+// Bytes returns the message, which is valid until it is sent or freed.
 func (e Encoded) Bytes() []byte { return e.buffer.ReadOnlyData() }
 
-// Free gives up a message that is not sent.
+// Free releases a message that will not be sent.
 func (e Encoded) Free() { e.buffer.Free() }
 
-// Marshal is that of encoding.CodecV2.
+// Marshal implements encoding.CodecV2.
 func (c Codec) Marshal(v any) (mem.BufferSlice, error) {
 	if e, ok := v.(Encoded); ok {
 		return mem.BufferSlice{e.buffer}, nil
@@ -58,7 +58,7 @@ func (c Codec) Marshal(v any) (mem.BufferSlice, error) {
 	return c.proto.Marshal(v)
 }
 
-// Unmarshal is that of encoding.CodecV2.
+// Unmarshal implements encoding.CodecV2.
 func (c Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	if r, ok := v.(*Received); ok {
 		r.buffer = data.MaterializeToBuffer(c.pool)
@@ -79,5 +79,5 @@ func (c Codec) decode(buffer mem.Buffer, v any) error {
 	return c.proto.Unmarshal(mem.BufferSlice{buffer}, v)
 }
 
-// Name is that of the protobuf codec, whose bytes these are.
+// Name returns the name of the Protobuf codec, because the wire format is the same.
 func (Codec) Name() string { return protocodec.Name }

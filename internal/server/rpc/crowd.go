@@ -10,28 +10,27 @@ import (
 )
 
 const (
-	// arrivingTogether is how many requests of all connections may be on their way in at once, whatever memory there
-	// is.
+	// receiveSlots is how many requests, across all connections, may be received concurrently regardless of memory use.
 	arrivingTogether = 32
-	// crowdPatience is how long others wait for one of those places before free memory decides: so clients that send
-	// slowly, or nothing, do not keep the others out.
+	// slotWait is how long a request waits for a slot before it may be admitted on the basis of free memory. This keeps
+	// slow or idle senders from blocking other clients.
 	crowdPatience = 250 * time.Millisecond
-	// crowdStep is how often one more is let in then: what came of the one before shows by the next.
+	// overflowInterval is the minimum time between such admissions. It lets the memory use of one request show before
+	// the next is admitted.
 	crowdStep = 20 * time.Millisecond
-	// crowdedPart is the part of the memory limit above which nobody more is let in.
+	// memoryPressureRatio is the fraction of the memory limit above which no request is admitted without a slot.
 	crowdedPart = 0.75
 )
 
-// crowd bounds what requests that are on their way in take together. gRPC keeps what came of each, which no budget
-// counts before it is whole.
+// receiveLimiter limits the total memory of partially received requests, which gRPC buffers and no budget counts.
 type crowd struct {
 	places chan struct{}
-	last   atomic.Int64 // when one was let in beyond the places, in Unix nanoseconds
+	last   atomic.Int64 // time of the last admission without a slot, in Unix nanoseconds
 }
 
 func newCrowd() *crowd { return &crowd{places: make(chan struct{}, arrivingTogether)} }
 
-// enter waits until a request may come in, and reports whether it has a place to leave.
+// acquire waits until a request may be received, and reports whether it took a slot. Pass the result to release.
 func (c *crowd) enter(ctx context.Context) (placed bool) {
 	select {
 	case c.places <- struct{}{}:
@@ -45,7 +44,7 @@ func (c *crowd) enter(ctx context.Context) (placed bool) {
 		case c.places <- struct{}{}:
 			return true
 		case <-ctx.Done():
-			return false // receiving says so
+			return false // the receive call reports the cancellation
 		case <-timer.C:
 			if c.oneMore(time.Now()) && !memoryIsShort() {
 				return false
@@ -61,13 +60,13 @@ func (c *crowd) leave(placed bool) {
 	}
 }
 
-// oneMore reports whether it is time to let somebody in without a place.
+// allowOverflow reports whether enough time has passed to admit another request without a slot.
 func (c *crowd) oneMore(now time.Time) bool {
 	last := c.last.Load()
 	return now.UnixNano()-last >= int64(crowdStep) && c.last.CompareAndSwap(last, now.UnixNano())
 }
 
-// memoryIsShort reports whether what the process holds comes near its memory limit, if it has one.
+// underMemoryPressure reports whether the heap is close to the process's memory limit, if there is one.
 func memoryIsShort() bool {
 	limit := debug.SetMemoryLimit(-1)
 	if limit == math.MaxInt64 {

@@ -19,18 +19,18 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Direct is a connection of callers in the same process. Their calls come to the same services as all others, with the
-// same checks and bounds, but without sockets and HTTP/2: encoded messages change hands, and nobody copies them.
+// Direct is an in-process client connection. Its calls reach the same services as network calls, with the same checks
+// and limits, but without sockets or HTTP/2. Encoded messages are handed over without being copied.
 type Direct struct {
 	door   *Door
 	target string
-	conn   *Conn           // the caller's, as the services see it
-	life   context.Context // ends with Close
+	conn   *Conn           // the connection as services see it
+	life   context.Context // canceled by Close
 	stop   context.CancelFunc
 	once   sync.Once
 }
 
-// Connect returns a direct connection, to be closed. Others reach the door at target.
+// Connect returns an in-process connection, which the caller must close. The target is the server's network address.
 func (d *Door) Connect(target string) *Direct {
 	here := &net.UnixAddr{Name: "in process", Net: direct}
 	c := &Direct{door: d, target: target, conn: d.newConn(here)}
@@ -39,10 +39,10 @@ func (d *Door) Connect(target string) *Direct {
 	return c
 }
 
-// Target is the address by which others reach the same.
+// Target returns the server's network address.
 func (c *Direct) Target() string { return c.target }
 
-// GetState reports whether calls are taken.
+// GetState returns Ready while the connection accepts calls, and Shutdown afterward.
 func (c *Direct) GetState() connectivity.State {
 	if c.life.Err() != nil {
 		return connectivity.Shutdown
@@ -50,10 +50,10 @@ func (c *Direct) GetState() connectivity.State {
 	return connectivity.Ready
 }
 
-// Connect does nothing: a direct connection always stands.
+// Connect does nothing, because an in-process connection is always established.
 func (c *Direct) Connect() {}
 
-// Close ends the calls that are under way.
+// Close cancels the calls in flight.
 func (c *Direct) Close() error {
 	c.once.Do(func() {
 		c.stop()
@@ -62,7 +62,7 @@ func (c *Direct) Close() error {
 	return nil
 }
 
-// Invoke makes a call of one message each way.
+// Invoke performs a unary call.
 func (c *Direct) Invoke(ctx context.Context, method string, request, response any, opts ...grpc.CallOption) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -71,20 +71,20 @@ func (c *Direct) Invoke(ctx context.Context, method string, request, response an
 		return err
 	}
 	if err := errors.Join(stream.SendMsg(request), stream.CloseSend()); err != nil && !errors.Is(err, errOver) {
-		return err // errOver: receiving returns the reason
+		return err // after errCallEnded, RecvMsg returns the actual error
 	}
 	if err := stream.RecvMsg(response); err != nil {
 		return err
 	}
-	// The call is over when the service has returned, not when its answer is here: as with gRPC, what it held is free
-	// by then.
+	// Wait for the service to return, not just for its response. As with gRPC, the call's resources have been released
+	// by the time Invoke returns.
 	if err := stream.RecvMsg(new(emptypb.Empty)); !errors.Is(err, io.EOF) {
 		return err
 	}
 	return nil
 }
 
-// NewStream begins a call. It ends with ctx, as those of other connections do.
+// NewStream starts a call. As on a network connection, the call ends when ctx does.
 func (c *Direct) NewStream(
 	ctx context.Context, _ *grpc.StreamDesc, method string, opts ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
@@ -105,8 +105,8 @@ func (c *Direct) NewStream(
 	return p, nil
 }
 
-// inward is the context of the service's side: it ends with the caller's, has its deadline and metadata, and nothing
-// else of it.
+// serverContext returns the context for the service's side of a call. It inherits the cancellation, deadline and
+// metadata of the caller's context, but none of its values.
 func (c *Direct) inward(ctx context.Context) (context.Context, context.CancelFunc) {
 	sent, _ := metadata.FromOutgoingContext(ctx)
 	known := peer.NewContext(c.life, &peer.Peer{Addr: c.conn})
@@ -128,12 +128,12 @@ func codecOf(opts []grpc.CallOption) encoding.CodecV2 {
 	return encoding.GetCodecV2(protocodec.Name)
 }
 
-// directCalls counts what is under way, so that a door that closes can wait for it.
+// directCalls counts in-process calls in flight, so that Close can wait for them.
 type directCalls struct {
 	mu     sync.Mutex
 	open   int
 	closed bool
-	idle   chan struct{} // closed when none is open any more, once closed
+	idle   chan struct{} // closed when the last call ends after close
 }
 
 func (c *directCalls) begin() bool {
@@ -153,7 +153,7 @@ func (c *directCalls) end() {
 	}
 }
 
-// close takes no more calls. What it returns is closed when the last one has ended.
+// close rejects new calls. It returns a channel that is closed when the last call has ended.
 func (c *directCalls) close() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()

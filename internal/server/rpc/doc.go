@@ -1,19 +1,20 @@
-// Package rpc is what every gRPC door stands on, whichever protocol it speaks.
+// Package rpc is the common base of the gRPC servers, independent of the services that they offer.
 //
-// A door of its own is a package that embeds a [Door], registers its services on it as on a grpc.Server, and translates
-// their calls to the gateway. What it gets with that:
-//   - Until Open, calls end with unavailable and what the node waits for. Health and reflection answer from the
-//     beginning.
-//   - Every connection has a budget of bytes in flight. Requests that are not whole yet are not counted; how many of
-//     these there are, and for how long, is bounded.
-//   - Every failure carries google.rpc.ErrorInfo with a code of the error table, unless the door's protocol has errors
-//     of its own.
-//   - Calls are traced, and end a moment before their callers stop waiting, so that these learn why.
-//   - Close lets what is under way finish, and ends health watches and reflection with unavailable and the detail
+// A protocol package embeds a [Server], registers its services on it as on a grpc.Server, and translates their calls to
+// the gateway. The Server provides the following:
+//   - Until Open is called, calls fail with unavailable and the reason why the node is not ready. Health and
+//     reflection work from the start.
+//   - Every connection has a budget of bytes in flight. Partially received requests do not count against it; their
+//     number and duration are limited instead.
+//   - Every failure carries a google.rpc.ErrorInfo with a code from package errs, unless the protocol defines its own
+//     errors.
+//   - Calls are traced. They time out slightly before the client's deadline, so that the client learns the cause.
+//   - Close lets calls in flight finish. It ends health watches and reflection streams with unavailable and the detail
 //     reason = draining.
-//   - Programs that have the node inside call the same services without sockets (Connect).
+//   - Programs that embed the node call the same services without sockets; see [Server.Connect].
 //
-// The parts serve alone too, for doors that are for no clients: the codec, the statuses, a server's options, Stop.
+// Servers that do not face clients, such as the peer transport, use [Codec], [ToStatus], [Settings] and [Stop] on their
+// own.
 //
-// It knows no service but health and reflection.
+// The package implements no services except health and reflection. Start reading at [Server.RegisterService].
 package rpc

@@ -23,69 +23,72 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Starting says what a node waits for before it has a gateway.
+// Starting reports the readiness of a node that has no gateway yet.
 type Starting interface {
 	Ready() (bool, []gateway.Check)
 }
 
-// Options is what a door is made of. The node gives the first four; the others are the door's own, and may be left out.
+// Options configures a Server. The node supplies the first five fields. The rest are optional and specific to the
+// protocol.
 type Options struct {
-	Starting Starting // asked until Open
+	Starting Starting // consulted until Open
 	Limits   *limits.Limits
-	Memory   *gateway.Memory // of all connections; nil: no limit
-	TLS      *tls.Config     // nil: plain text
-	Plain    bool            // is taken beside TLS
+	Memory   *gateway.Memory // shared by all connections; nil means no limit
+	TLS      *tls.Config     // nil means plaintext only
+	Plain    bool            // accept plaintext in addition to TLS
 
-	// Caller is who has shown nothing, where clients have no way to; nil: nobody in particular.
+	// Caller is the identity of callers that present no credentials, for protocols whose clients cannot. If nil, such
+	// callers are anonymous.
 	Caller *authz.Identity
-	// Foreign tells that the header Authorization is between clients and an application behind the door: of it, only a
-	// cluster's token is heeded.
+	// Foreign indicates that the Authorization header is meant for an application behind the server. The header is then
+	// ignored unless it holds a token issued by the cluster.
 	Foreign bool
 
-	// Admit refuses a call before its request is looked at.
+	// Admit can reject a call before its request is read.
 	Admit func(ctx context.Context) error
-	// Check refuses the request of a unary call of generated code.
+	// Check validates the request of a unary call that generated code handles.
 	Check func(request any) error
-	// Counted says of which unary calls of generated code the request is counted among the connection's bytes in
-	// flight; nil: of all.
+	// Counted reports whether the request of such a call counts against the connection's in-flight budget. If nil, all
+	// requests count.
 	Counted func(method string) bool
-	// Status makes gRPC's error of one of ours; nil: ToStatus.
+	// Status converts an error to a gRPC status error. It defaults to ToStatus.
 	Status func(error) error
-	// Pool has the memory of messages that are sent and received as bytes.
+	// Pool provides the buffers of messages that are sent and received as raw bytes.
 	Pool mem.BufferPool
-	// ArriveWithin is how long a request may take to come whole; 0: 30 s.
+	// ReceiveTimeout is how long a client may take to send a complete request. It defaults to 30 seconds.
 	ArriveWithin time.Duration
-	// Feeding is how many streams of a connection there may be on which the client goes on sending; 0: 64. With more,
-	// the next two should be small: each stream may have as much on its way.
+	// MaxClientStreams limits the client-streaming calls per connection. It defaults to 64. If you raise it, lower the
+	// next two fields, because each stream can buffer that much.
 	Feeding int32
-	// Window is how much a client may send on a stream before it is read; 0: 512 KiB.
+	// Window is how many bytes a client may send on a stream before the server reads them. It defaults to 512 KiB.
 	Window int32
-	// Largest is the largest message that is read, if only to be refused in our words; 0: four times LargestFrame.
+	// MaxRecvSize is the size of the largest message that is read, even if only to be rejected with a descriptive
+	// error. It defaults to four times MaxFrameSize.
 	Largest int
 }
 
-// Door serves gRPC on one listener. Services are registered on it before it serves.
+// Server serves gRPC on one listener. Register all services before calling Serve.
 type Door struct {
 	o      Options
 	gate   atomic.Pointer[gateway.Gateway] // nil until Open
 	server *grpc.Server
 	health *health.Server
 	codec  Codec
-	crowd  *crowd // of requests that come in
+	crowd  *crowd // limits partially received requests
 
-	calls  map[string]grpc.StreamHandler // of all services, by full method name, for direct connections
+	calls  map[string]grpc.StreamHandler // handlers by full method name, for in-process calls
 	direct directCalls
-	cutOff context.Context // ends when Close waits no longer
+	cutOff context.Context // canceled when Close stops waiting
 	cut    context.CancelFunc
 
-	draining context.Context // ends when Close begins
+	draining context.Context // canceled when Close starts
 	drain    context.CancelFunc
 	once     sync.Once
 
 	connections atomic.Int64
 }
 
-// New returns a door that does not serve yet. Until Open it answers every call with unavailable.
+// New returns a Server that is not yet serving. Until Open is called, calls fail with unavailable.
 func New(o Options) *Door {
 	o.ArriveWithin = cmp.Or(o.ArriveWithin, arriveWithin)
 	o.Feeding, o.Window = cmp.Or(o.Feeding, feedingPerConnection), cmp.Or(o.Window, streamWindow)
@@ -127,27 +130,27 @@ func (d *Door) options() []grpc.ServerOption {
 	)
 }
 
-// LargestFrame is the most bytes of one message: what a connection may have in flight at once.
+// MaxFrameSize returns the maximum size of one message, which follows from the per-connection in-flight limit.
 func (d *Door) LargestFrame() int {
 	return int(max(d.o.Limits.InFlightBytes, int64(d.o.Limits.CommitBytes))) + frameSlack
 }
 
-// Open lets calls through to the services, and these to the gateway.
+// Open sets the gateway and starts passing calls to the services.
 func (d *Door) Open(g *gateway.Gateway) { d.gate.Store(g) }
 
-// Gate is the gateway. Services are called only when there is one.
+// Gate returns the gateway. It is never nil while a service is handling a call.
 func (d *Door) Gate() *gateway.Gateway { return d.gate.Load() }
 
-// Serve answers on l until Close; it closes l. It returns nil after Close.
+// Serve accepts connections on l until Close is called, and then closes l and returns nil.
 func (d *Door) Serve(l net.Listener) error {
 	err := d.server.Serve(&listener{Listener: l, door: d})
-	if errors.Is(err, grpc.ErrServerStopped) { // it was closed before it began
+	if errors.Is(err, grpc.ErrServerStopped) { // Close was called before Serve
 		return nil
 	}
 	return err
 }
 
-// SetReady is what the health service answers, for the whole server and for each of its services.
+// SetReady sets the status that the health service reports for the server and each of its services.
 func (d *Door) SetReady(ready bool) {
 	s := healthv1.HealthCheckResponse_NOT_SERVING
 	if ready {
@@ -159,19 +162,19 @@ func (d *Door) SetReady(ready bool) {
 	}
 }
 
-// Connections returns how many connections are open.
+// Connections returns the number of open connections.
 func (d *Door) Connections() int { return int(d.connections.Load()) }
 
-// Draining ends when Close begins: by it, services end streams that would not end by themselves.
+// Draining returns a context that is canceled when Close starts. Services use it to end unbounded streams.
 func (d *Door) Draining() context.Context { return d.draining }
 
-// Close drains: no new connections and calls, streams that would not end by themselves end; other calls finish. When
-// ctx ends first, what is left is cut off, and Close returns ctx's error.
+// Close drains the server. It rejects new connections and calls, ends unbounded streams, and lets other calls finish.
+// If ctx ends first, Close aborts the remaining calls and returns ctx's error.
 func (d *Door) Close(ctx context.Context) error {
 	d.once.Do(d.health.Shutdown)
 	defer d.cut()
 	return Stop(ctx, func() {
-		go d.drain() // GOAWAY first, so that clients go elsewhere when their streams end
+		go d.drain() // send GOAWAY first, so that clients reconnect elsewhere when their streams end
 		d.server.GracefulStop()
 		<-d.direct.close()
 	}, func() {

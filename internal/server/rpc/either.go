@@ -9,15 +9,15 @@ import (
 	"github.com/gesta-db/gesta/internal/tlsmux"
 )
 
-// either are credentials of a server that takes plain text beside TLS.
+// optionalTLS is a set of server credentials that accepts both TLS and plaintext connections.
 type either struct {
 	credentials.TransportCredentials
 }
 
-// Either has a server with these credentials take plain text, too.
+// AllowPlaintext wraps TLS credentials so that the server also accepts plaintext connections.
 func Either(c credentials.TransportCredentials) credentials.TransportCredentials { return either{c} }
 
-// ServerHandshake is by TLS for who begins so.
+// ServerHandshake performs a TLS handshake if the client starts one.
 func (e either) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, byTLS, err := tlsmux.Look(raw)
 	if err != nil {
@@ -29,7 +29,7 @@ func (e either) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, e
 	return insecure.NewCredentials().ServerHandshake(conn)
 }
 
-// Clone copies what it stands on.
+// Clone implements credentials.TransportCredentials.
 func (e either) Clone() credentials.TransportCredentials {
 	return either{e.TransportCredentials.Clone()}
 }

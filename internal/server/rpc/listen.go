@@ -11,13 +11,13 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// listener gives every connection its budgets.
+// listener attaches a Conn, which holds the budgets, to every accepted connection.
 type listener struct {
 	net.Listener
 	door *Door
 }
 
-// Accept is that of net.Listener.
+// Accept implements net.Listener.
 func (l *listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
@@ -27,7 +27,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	return &socket{Conn: c, known: l.door.newConn(c.RemoteAddr()), door: l.door}, nil
 }
 
-// socket is a connection by which calls find what is known of it.
+// socket is a network connection that exposes its Conn to the calls on it.
 type socket struct {
 	net.Conn
 	known  *Conn
@@ -35,11 +35,11 @@ type socket struct {
 	closed atomic.Bool
 }
 
-// RemoteAddr is the client's address, which is the one thing of a connection that gRPC hands to the calls on it without
-// a stats handler's cost per message.
+// RemoteAddr returns the Conn, which embeds the client's address. The address is the only per-connection value that
+// gRPC passes to calls without the per-message cost of a stats handler.
 func (s *socket) RemoteAddr() net.Addr { return s.known }
 
-// Close is that of net.Conn.
+// Close implements net.Conn.
 func (s *socket) Close() error {
 	if !s.closed.Swap(true) {
 		s.door.connections.Add(-1)
@@ -47,18 +47,18 @@ func (s *socket) Close() error {
 	return s.Conn.Close()
 }
 
-// Conn is a client's connection as the calls on it see it.
+// Conn holds the state that the calls on one client connection share.
 type Conn struct {
 	net.Addr
 	text     string
-	Requests *gateway.Budget // received and not yet answered
-	Replies  *gateway.Budget // not yet taken by the client
-	// Waiting counts the streams whose messages wait for Requests, each with a window of unread bytes; the services
-	// count, and refuse.
+	Requests *gateway.Budget // requests received but not yet answered
+	Replies  *gateway.Budget // replies that the client has not yet read
+	// Waiting counts the streams whose messages can wait for the Requests budget, each with a window of unread bytes.
+	// The services maintain the count and enforce its limit.
 	Waiting atomic.Int32
 
-	feeding  atomic.Int32  // streams on which the client sends message after message
-	arriving chan struct{} // has one for each request that is on its way in
+	feeding  atomic.Int32  // number of client-streaming calls
+	arriving chan struct{} // semaphore for requests being received
 }
 
 func (d *Door) newConn(from net.Addr) *Conn {
@@ -69,10 +69,10 @@ func (d *Door) newConn(from net.Addr) *Conn {
 	}
 }
 
-// String is the address.
+// String returns the client's address.
 func (c *Conn) String() string { return c.text }
 
-// connOf returns a call's connection; nil for one that is not ours.
+// connOf returns a call's connection, or nil if this package did not create it.
 func connOf(ctx context.Context) *Conn {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
@@ -90,7 +90,7 @@ func (d *Door) Conn(ctx context.Context) *Conn {
 	return d.newConn(&net.UnixAddr{})
 }
 
-// direct is the network of callers in this process.
+// directNetwork is the network name of in-process connections.
 const direct = "direct"
 
 // IsLocal reports whether a call comes from this process.
@@ -99,7 +99,7 @@ func IsLocal(ctx context.Context) bool {
 	return ok && p.Addr != nil && p.Addr.Network() == direct
 }
 
-// CertificateName is the name that the other end has proved; empty when it has shown no certificate.
+// CertificateName returns the common name of the peer's verified certificate, or "" if there is none.
 func CertificateName(info credentials.AuthInfo) string {
 	t, ok := info.(credentials.TLSInfo)
 	if !ok || len(t.State.VerifiedChains) == 0 {

@@ -11,20 +11,21 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// ahead is how many messages each side of a direct call may be ahead of the other: enough for both to work at once.
+// pipeDepth is the number of messages buffered in each direction, which is enough for both sides to run concurrently.
 const ahead = 4
 
-// errOver is what a sender gets when the service has ended the call, as from gRPC: receiving returns the reason.
+// errCallEnded is returned by SendMsg after the service has ended the call. As in gRPC, RecvMsg returns the actual
+// error.
 var errOver = io.EOF
 
-// pipe is a direct call, and the caller's side of it: a grpc.ClientStream.
+// pipe is an in-process call. It implements grpc.ClientStream for the caller.
 type pipe struct {
-	ctx    context.Context // the caller's
+	ctx    context.Context // the caller's context
 	codec  encoding.CodecV2
 	up     chan mem.BufferSlice
-	said   chan struct{} // closed by CloseSend: what is in up is all
+	said   chan struct{} // closed by CloseSend; no more requests follow
 	down   chan mem.BufferSlice
-	ended  chan struct{} // closed when the service has returned, after err: what is in down is all
+	ended  chan struct{} // closed when the service has returned and err is set; no more responses follow
 	err    error
 	once   sync.Once
 	server served
@@ -47,7 +48,7 @@ func (p *pipe) end(err error) {
 	close(p.ended)
 }
 
-// next returns the next of some messages; false when there are no more, or ctx has ended.
+// nextMessage returns the next message from a channel. It returns false if the sender has finished or ctx has ended.
 func next(ctx context.Context, from <-chan mem.BufferSlice, all <-chan struct{}) (data mem.BufferSlice, ok bool) {
 	select {
 	case data = <-from:
@@ -56,7 +57,7 @@ func next(ctx context.Context, from <-chan mem.BufferSlice, all <-chan struct{})
 		return nil, false
 	case <-all:
 	}
-	select { // what was sent before
+	select { // drain messages sent before the close
 	case data = <-from:
 		return data, true
 	default:
@@ -102,7 +103,7 @@ func (p *pipe) RecvMsg(m any) error {
 	return p.err
 }
 
-// served is the service's side of a pipe: a grpc.ServerStream.
+// serverPipe is the service's side of a pipe. It implements grpc.ServerStream.
 type served struct {
 	pipe  *pipe
 	ctx   context.Context

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// RegisterService is that of grpc.ServiceRegistrar. Calls of one message each way are registered as streams of one,
-// which is the same on the wire: so gRPC does not take their requests in before the door lets it.
+// RegisterService implements grpc.ServiceRegistrar. It registers unary methods as single-message streams, which are
+// identical on the wire, so that gRPC does not read a request before the server admits it.
 func (d *Door) RegisterService(desc *grpc.ServiceDesc, impl any) {
 	all := *desc
 	all.Methods, all.Streams = nil, slices.Clone(desc.Streams)
@@ -22,7 +22,7 @@ func (d *Door) RegisterService(desc *grpc.ServiceDesc, impl any) {
 		all.Streams = append(all.Streams, grpc.StreamDesc{StreamName: m.MethodName, Handler: d.generated(&m)})
 	}
 	for i := range all.Streams {
-		if m := &all.Streams[i]; !m.ClientStreams && !m.ServerStreams { // gRPC does not give these to the interceptor
+		if m := &all.Streams[i]; !m.ClientStreams && !m.ServerStreams { // gRPC skips the stream interceptor for these
 			m.Handler = d.single(methodName(desc, m), m.Handler)
 		}
 	}
@@ -37,19 +37,21 @@ func methodName(service *grpc.ServiceDesc, m *grpc.StreamDesc) string {
 	return "/" + service.ServiceName + "/" + m.StreamName
 }
 
-// single has streamed wrap a handler.
+// withInterceptor wraps a handler in interceptStream.
 func (d *Door) single(method string, handle grpc.StreamHandler) grpc.StreamHandler {
 	return func(impl any, stream grpc.ServerStream) error {
 		return d.streamed(impl, stream, &grpc.StreamServerInfo{FullMethod: method}, handle)
 	}
 }
 
-// directly is how a direct connection calls: its streams are bounded by the process that they come from.
+// directHandler returns the handler for in-process calls. It skips the stream limits, because the embedding process
+// controls its own load.
 func (d *Door) directly(impl any, m *grpc.StreamDesc) grpc.StreamHandler {
 	return func(_ any, stream grpc.ServerStream) error { return d.status(m.Handler(impl, stream)) }
 }
 
-// streamed wraps every call, but not the streams of the same process.
+// interceptStream applies the readiness check, authentication and receive limits. It wraps every call except in-process
+// streams.
 func (d *Door) streamed(
 	impl any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
@@ -84,7 +86,7 @@ func (d *Door) streamed(
 	return d.status(handle(impl, stream))
 }
 
-// status returns an error as the door's clients know it. One that is gRPC's already stays as it is.
+// status converts an error to the protocol's format. gRPC status errors are returned unchanged.
 func (d *Door) status(err error) error {
 	if _, done := err.(interface{ GRPCStatus() *status.Status }); done || err == nil {
 		return err
@@ -92,7 +94,7 @@ func (d *Door) status(err error) error {
 	return d.o.Status(err)
 }
 
-// generated lets generated code handle a call.
+// unaryAsStream adapts a generated unary handler to a stream handler.
 func (d *Door) generated(m *grpc.MethodDesc) grpc.StreamHandler {
 	return func(impl any, stream grpc.ServerStream) error {
 		response, err := m.Handler(impl, stream.Context(), stream.RecvMsg, d.unary)
@@ -103,7 +105,7 @@ func (d *Door) generated(m *grpc.MethodDesc) grpc.StreamHandler {
 	}
 }
 
-// unary wraps every call that generated code handles.
+// interceptUnary shortens the deadline of a generated unary call and traces it.
 func (d *Door) unary(
 	ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (response any, err error) {
@@ -121,7 +123,7 @@ func (d *Door) unary(
 	return response, err
 }
 
-// bounded handles a call when its request may be, and has room.
+// checkAndHandle validates a request, reserves its size in the connection's budget, and calls the handler.
 func (d *Door) bounded(ctx context.Context, request any, method string, handle grpc.UnaryHandler) (any, error) {
 	if d.o.Check != nil {
 		if err := d.o.Check(request); err != nil {
@@ -138,5 +140,5 @@ func (d *Door) bounded(ctx context.Context, request any, method string, handle g
 	return handle(ctx, request)
 }
 
-// CallOverhead is what a call is taken to cost beside its bytes.
+// CallOverhead is the estimated memory cost of a call, in addition to its request bytes.
 const CallOverhead = 512

@@ -13,19 +13,19 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Settings says how a server keeps its connections.
+// Settings configures the connections of a gRPC server.
 type Settings struct {
-	Pool        mem.BufferPool // of messages
-	Largest     int            // message that is read
-	Buffer      int            // for reading from a connection, and for writing to it
-	Streams     uint32         // of a connection at once; others wait
-	PingAfter   time.Duration  // of silence; with PingWait a peer that is gone without a word is noticed
+	Pool        mem.BufferPool // buffers for messages
+	Largest     int            // maximum size of a received message
+	Buffer      int            // size of the read and write buffers
+	Streams     uint32         // maximum concurrent streams per connection; others wait
+	PingAfter   time.Duration  // idle time before a keepalive ping; PingWait is the ping's timeout
 	PingWait    time.Duration
-	LeastPing   time.Duration                    // between the pings of a client; one that pings more often is cut off
-	Credentials credentials.TransportCredentials // nil: plain text
+	LeastPing   time.Duration                    // clients that ping more often are disconnected
+	Credentials credentials.TransportCredentials // nil means plaintext
 }
 
-// Options returns the options of such a server.
+// Options returns the gRPC server options for these settings.
 func (s *Settings) Options() []grpc.ServerOption {
 	options := []grpc.ServerOption{
 		grpc.ForceServerCodecV2(NewCodec(s.Pool)),
@@ -45,25 +45,26 @@ func (s *Settings) Options() []grpc.ServerOption {
 }
 
 const (
-	// A stream may have this much on its way before it must be read, and the rest of a message while it is: about what
-	// a fast link holds within a round trip. All streams of a connection may have it at once.
+	// streamWindow is how much a client may send on a stream before the server reads it, not counting the rest of a
+	// message that is being read. It is roughly the bandwidth-delay product of a fast link. All streams of a connection
+	// may fill their windows at once.
 	streamWindow     = 512 * limits.KiB
 	connectionWindow = 16 * limits.MiB
 	ioBuffer         = 256 * limits.KiB
-	// A client that is gone without a word is noticed within these two.
+	// A dead client is detected within pingAfter + pingWait.
 	pingAfter = 30 * time.Second
 	pingWait  = 15 * time.Second
-	// Clients may ping this often.
+	// minPingInterval is the shortest allowed interval between client pings.
 	leastPing = 5 * time.Second
-	// A connection carries few long streams; unary callers multiplex, and wait for a place.
+	// A connection carries few long-lived streams. Unary calls are multiplexed and wait for a free stream.
 	streamsPerConnection = 2048
-	// A message over the limit, but not over this many times, is read: a handler's result may have the events of many
-	// commands, and of others it is refused in our words. A larger one gRPC refuses by itself, unread and without a
-	// reason.
+	// oversizeFactor is the multiple of the size limit up to which a message is still read. A handler's result can hold
+	// the events of many commands, and other oversized messages get a descriptive error. gRPC rejects larger messages
+	// unread, without an error detail.
 	readAnyway = 4
-	// frameSlack is what a frame may have beyond the bytes in flight: the frame's own fields.
+	// frameSlack is the allowance for a frame's own fields, in addition to the in-flight limit.
 	frameSlack = 64 * limits.KiB
 )
 
-// usualPool serves doors that bring none.
+// defaultPool is used by servers that do not supply a pool.
 var usualPool = buffers.New(4*limits.KiB, 32*limits.KiB, 320*limits.KiB, 2*limits.MiB)

@@ -18,24 +18,24 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// domain says whose reasons the codes are.
+// domain is the ErrorInfo domain of Gesta's error codes.
 const domain = "gesta"
 
 const (
-	// clientRoom is what the texts of a status may take in a call's trailers, in bytes on the wire. Clients of Java and
-	// Python accept 8 KiB of headers; the rest is for the other fields, and for what proxies add.
+	// clientStatusBytes is the maximum wire size of a status's strings in a call's trailers. Java and Python clients
+	// accept 8 KiB of headers; the remainder is left for other fields and for headers that proxies add.
 	clientRoom = 7 << 10
-	// rejectionCode is the detail that has the code of a handler's rejection: programs decide by it.
+	// rejectionCode is the detail that holds the code of a handler's rejection. Programs branch on it.
 	rejectionCode = "rejection_code"
-	// leftOut is the detail that counts those which had no room.
+	// omittedDetails is the detail that counts the details dropped for lack of space.
 	leftOut = "details_left_out"
 )
 
-// ToStatus makes gRPC's error of one of ours, for clients.
+// ToStatus converts an error to a gRPC status error for clients.
 func ToStatus(err error) error { return ToStatusWithin(err, clientRoom) }
 
-// ToStatusWithin is ToStatus for who accepts so many bytes of texts. It is the one place where an error of ours becomes
-// gRPC's.
+// ToStatusWithin is like ToStatus, but limits the status's strings to the given number of bytes. All conversions to
+// gRPC errors go through it.
 func ToStatusWithin(err error, room int) error {
 	var e *errs.Error
 	switch {
@@ -44,7 +44,7 @@ func ToStatusWithin(err error, room int) error {
 	case errors.As(err, &e):
 		return statusOf(errs.As(err), room)
 	case isStatus(err):
-		return err // of the health or reflection service, or of the transport
+		return err // from the health or reflection service, or from the transport
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()
 	}
@@ -56,7 +56,7 @@ func isStatus(err error) bool {
 	return ok
 }
 
-// FromStatus returns the error that ToStatus put on the wire; ok is false when the error is the transport's own.
+// FromStatus decodes an error that ToStatus encoded. The result ok is false for other errors, such as transport errors.
 func FromStatus(err error) (e *errs.Error, ok bool) {
 	s, isStatus := status.FromError(err)
 	if !isStatus {
@@ -71,7 +71,7 @@ func FromStatus(err error) (e *errs.Error, ok bool) {
 	return nil, false
 }
 
-// statusOf keeps code and reason whatever the length of the texts: of those, what has room.
+// statusOf builds the status. It always keeps the code and reason, and as much of the message and details as fits.
 func statusOf(e *errs.Error, room int) error {
 	info := &errdetails.ErrorInfo{Reason: string(e.Code), Domain: domain, Metadata: map[string]string{}}
 	room -= coded(len(info.Reason) + len(domain) + len(leftOut) + 16)
@@ -97,12 +97,13 @@ func statusOf(e *errs.Error, room int) error {
 	}
 	detailed, err := status.New(codes.Code(errs.RowOf(e.Code).GRPC), message).WithDetails(info)
 	if err != nil {
-		panic(fmt.Sprintf("cannot encode ErrorInfo: %v", err)) // it holds nothing but valid strings
+		panic(fmt.Sprintf("cannot encode ErrorInfo: %v", err)) // unreachable: all strings are valid UTF-8
 	}
 	return detailed.Err()
 }
 
-// byUse sorts the names of details: the rejection's code first, then the shortest, so that most have room.
+// byPriority returns the names of the details with the rejection code first, then by size, so that as many as possible
+// fit.
 func byUse(details map[string]string) []string {
 	size := func(name string) int {
 		if name == rejectionCode {
@@ -115,18 +116,18 @@ func byUse(details map[string]string) []string {
 	})
 }
 
-// coded is what bytes take in base64, as which the details travel.
+// base64Len returns the size of n bytes in base64, the wire encoding of details.
 func coded(n int) int { return (4*n + 2) / 3 }
 
-// fieldSizes is what Protobuf adds to a detail: tags and lengths of the entry, its name and its value.
+// detailOverhead is the Protobuf overhead of a detail: the tags and lengths of the map entry, its name and its value.
 const fieldSizes = 12
 
 func costOfDetail(name, value string) int {
 	return coded(len(Valid(name)) + len(Valid(value)) + fieldSizes)
 }
 
-// costOfMessage counts a message twice: it travels as a header, in which all but plain characters take three bytes
-// each, and with the details.
+// costOfMessage returns the wire size of a message. It is sent twice: with the details, and in a header, where
+// percent-encoded bytes take three bytes each.
 func costOfMessage(s string) int {
 	n := coded(len(s))
 	for i := range len(s) {
@@ -142,7 +143,7 @@ func costInHeader(b byte) int {
 	return 3
 }
 
-// shorten cuts a message behind the last character for which there is room.
+// shorten truncates a message after the last character that fits, and appends an ellipsis.
 func shorten(s string, room int) string {
 	const more = "…"
 	header := 0
@@ -158,5 +159,5 @@ func shorten(s string, room int) string {
 	return s
 }
 
-// Valid makes any text fit for a protobuf string.
+// Valid replaces invalid UTF-8 in s, so that it can be used as a Protobuf string.
 func Valid(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }

@@ -2,8 +2,8 @@ package rpc
 
 import "context"
 
-// Stop lets graceful end what is under way. When ctx ends first, it has now cut off what is left, and returns ctx's
-// error.
+// Stop calls graceful and waits for it to return. If ctx ends first, Stop calls force to abort the remaining work, and
+// returns ctx's error.
 func Stop(ctx context.Context, graceful, now func()) error {
 	finished := make(chan struct{})
 	go func() {

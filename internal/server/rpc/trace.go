@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Traceparent returns the caller's, or "".
+// Traceparent returns the caller's traceparent header, or "" if it is absent or invalid.
 func Traceparent(ctx context.Context) string {
 	if all := metadata.ValueFromIncomingContext(ctx, eventwire.Traceparent); len(all) > 0 {
 		return eventwire.CheckTraceparent(all[0])
@@ -18,11 +18,11 @@ func Traceparent(ctx context.Context) string {
 	return ""
 }
 
-// Trace begins the span of a call. Unary calls of generated code have one already.
+// Trace starts the span of a call. Generated unary calls already have one.
 func (d *Door) Trace(ctx context.Context, method string) (context.Context, gateway.Span) {
 	gate := d.Gate()
 	if !gate.Traces() {
-		return gate.Serve(ctx, "", "") // metadata is not looked at
+		return gate.Serve(ctx, "", "") // skip the metadata lookup
 	}
 	name := strings.TrimPrefix(method, "/")
 	ctx, span := gate.Serve(ctx, name, Traceparent(ctx))
