@@ -12,35 +12,35 @@ import (
 )
 
 // adminServices returns the descriptors of the admin API services. The gateway dispatches their calls.
-func (d *Door) adminServices() (services []*grpc.ServiceDesc) {
+func (srv *Door) adminServices() (services []*grpc.ServiceDesc) {
 	for _, c := range admin.Calls() {
 		name := string(c.Method.Parent().FullName())
 		i := slices.IndexFunc(services, func(s *grpc.ServiceDesc) bool { return s.ServiceName == name })
 		if i < 0 {
 			i = len(services)
-			services = append(services, &grpc.ServiceDesc{ServiceName: name, HandlerType: (*any)(nil), Streams: d.streamsOf(name), Metadata: c.Method.ParentFile().Path()})
+			services = append(services, &grpc.ServiceDesc{ServiceName: name, HandlerType: (*any)(nil), Streams: srv.streamsOf(name), Metadata: c.Method.ParentFile().Path()})
 		}
 		method := string(c.Method.Name())
 		// a method can have two HTTP routes
 		if !slices.ContainsFunc(services[i].Methods, func(m grpc.MethodDesc) bool { return m.MethodName == method }) {
-			services[i].Methods = append(services[i].Methods, grpc.MethodDesc{MethodName: method, Handler: d.adminCall(c)})
+			services[i].Methods = append(services[i].Methods, grpc.MethodDesc{MethodName: method, Handler: srv.adminCall(c)})
 		}
 	}
 	return services
 }
 
-func (d *Door) adminCall(c *admin.Call) grpc.MethodHandler {
+func (srv *Door) adminCall(c *admin.Call) grpc.MethodHandler {
 	info := &grpc.UnaryServerInfo{FullMethod: c.RPC}
 	serve := func(ctx context.Context, request any) (any, error) {
-		who, _ := d.callerOf(ctx)
-		who.Evidence(func(name string) string { return rpc.Header(ctx, name) })
-		return d.gate.Call(ctx, who, c, request.(proto.Message))
+		caller, _ := srv.callerOf(ctx)
+		caller.Evidence(func(name string) string { return rpc.Header(ctx, name) })
+		return srv.gw.Call(ctx, caller, c, request.(proto.Message))
 	}
-	return func(_ any, ctx context.Context, decode func(any) error, around grpc.UnaryServerInterceptor) (any, error) {
+	return func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
 		request := c.NewRequest()
 		if err := decode(request); err != nil {
 			return nil, err
 		}
-		return around(ctx, request, info, serve)
+		return intercept(ctx, request, info, serve)
 	}
 }

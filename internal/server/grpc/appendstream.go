@@ -21,7 +21,7 @@ func newID() string { return rand.Text() }
 // handler's goroutine sends the accumulated replies.
 type appender struct {
 	replier
-	who gateway.Caller
+	caller gateway.Caller
 }
 
 // call is an append in flight. It is stored in gateway.Call.User.
@@ -32,46 +32,46 @@ type call struct {
 	size int
 }
 
-func (d *Door) appendStream(stream grpc.ServerStream) error {
-	leave, err := d.openAppends(stream.Context())
+func (srv *Door) appendStream(stream grpc.ServerStream) error {
+	leave, err := srv.admitAppendStream(stream.Context())
 	if err != nil {
 		return err
 	}
 	defer leave()
-	d.streams.Add(1)
-	defer d.streams.Add(-1)
-	a := &appender{replier: replier{door: d, stream: stream, wake: make(chan struct{}, 1)}}
-	a.who, a.budget = d.callerOf(stream.Context())
-	if a.grant, err = d.gate.Grant(a.who, authz.Find, nil); err != nil {
+	srv.streams.Add(1)
+	defer srv.streams.Add(-1)
+	a := &appender{replier: replier{server: srv, stream: stream, wake: make(chan struct{}, 1)}}
+	a.caller, a.budget = srv.callerOf(stream.Context())
+	if a.grant, err = srv.gw.Grant(a.caller, authz.Find, nil); err != nil {
 		return err
 	}
 	defer a.grant.Release()
-	a.unsent = d.unsentOf(stream.Context())
+	a.unsent = srv.replyBudget(stream.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- a.takeIn() }()
-	return a.sendOut(ended)
+	go func() { ended <- a.receiveLoop() }()
+	return a.sendLoop(ended)
 }
 
 // receiveLoop reads frames until an error occurs. It returns nil when the client closes its side.
-func (a *appender) takeIn() error {
+func (a *appender) receiveLoop() error {
 	var calls []callWire
 	for {
 		var in rpc.Received
-		err := a.door.receive(a.stream, &in)
+		err := a.server.receive(a.stream, &in)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		calls, err = a.takeFrame(&in, calls[:0])
+		calls, err = a.handleFrame(&in, calls[:0])
 		if err != nil {
 			return err
 		}
 	}
 }
 
-func (a *appender) takeFrame(in *rpc.Received, calls []callWire) ([]callWire, error) {
+func (a *appender) handleFrame(in *rpc.Received, calls []callWire) ([]callWire, error) {
 	defer in.Free()
 	calls, err := splitFrame(in.Bytes(), calls)
 	if err != nil || len(calls) == 0 {
@@ -91,25 +91,25 @@ func (a *appender) takeFrame(in *rpc.Received, calls []callWire) ([]callWire, er
 
 // decodeChunk is how many calls of a frame are decoded at a time. The shard validates and stores one chunk while the
 // next is decoded.
-const part = 128
+const decodeChunk = 128
 
-func (a *appender) submit(calls []callWire, own int) {
+func (a *appender) submit(calls []callWire, overhead int) {
 	for i := range calls {
-		own -= len(calls[i].request)
+		overhead -= len(calls[i].request)
 	}
-	traced := a.door.sampled()
+	traced := a.server.sampled()
 	for len(calls) > 0 {
-		n := min(part, len(calls))
+		n := min(decodeChunk, len(calls))
 		submitted := a.decode(calls[:n])
 		if calls = calls[n:]; len(calls) == 0 && len(submitted) == 0 {
-			a.budget.Give(own)
+			a.budget.Give(overhead)
 		} else if len(calls) == 0 {
-			submitted[len(submitted)-1].User.(*call).size += own // charge the frame's overhead to the last call
+			submitted[len(submitted)-1].User.(*call).size += overhead // charge the frame's overhead to the last call
 		}
 		if traced {
-			a.door.traceCalls(a.stream.Context(), submitted)
+			a.server.traceCalls(a.stream.Context(), submitted)
 		}
-		a.door.gate.Submit(a.stream.Context(), a.who, submitted)
+		a.server.gw.Submit(a.stream.Context(), a.caller, submitted)
 	}
 }
 
@@ -121,7 +121,7 @@ func (a *appender) decode(wires []callWire) []*gateway.Call {
 	for i := range wires {
 		w, c := &wires[i], &store[i]
 		c.from, c.id, c.size = a, w.id, len(w.request)+callOverhead
-		if c.Commit, c.Err = decodeCall(w, a.door); c.Err != nil {
+		if c.Commit, c.Err = decodeCall(w, a.server); c.Err != nil {
 			a.reply(c)
 			continue
 		}
@@ -134,11 +134,11 @@ func (a *appender) decode(wires []callWire) []*gateway.Call {
 	return calls
 }
 
-func decodeCall(w *callWire, d *Door) (*event.Commit, error) {
+func decodeCall(w *callWire, srv *Door) (*event.Commit, error) {
 	if w.err != nil {
 		return nil, w.err
 	}
-	return event.DecodeAppendRequest(w.request, d.gate.Limits(), newID)
+	return event.DecodeAppendRequest(w.request, srv.gw.Limits(), newID)
 }
 
 // replyTo is the Done callback of every call.

@@ -189,8 +189,8 @@ func TestDrainAnswersWhatWasAcceptedThenEndsTheStream(t *testing.T) {
 	send(t, s, &gestav1.AppendCall{CallId: 1, Request: request("orders", "1")})
 	f.waitHeld(t, 1)
 	closed := make(chan error, 1)
-	go func() { closed <- f.door.Close(within(t)) }()
-	receive(t, f.door.Draining().Done())
+	go func() { closed <- f.server.Close(within(t)) }()
+	receive(t, f.server.Draining().Done())
 	f.shard.Release()
 	if r := replies(t, s, 1); r[1].GetResponse() == nil {
 		t.Fatal(r)
@@ -210,7 +210,7 @@ func TestDrainCutsOffWhatTakesTooLong(t *testing.T) {
 	f.waitHeld(t, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := f.door.Close(ctx); !errors.Is(err, context.Canceled) {
+	if err := f.server.Close(ctx); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 	if _, err := s.Recv(); err == nil {
@@ -236,7 +236,7 @@ func TestAppendStreamsOfAConnectionAreBounded(t *testing.T) {
 	f := open(t, "orders")
 	call := &gestav1.AppendCall{CallId: 1, Request: request("orders", "1")}
 	var streams []appendClient
-	for range appendsPerConnection {
+	for range maxAppendStreams {
 		s := f.stream(t)
 		send(t, s, call)
 		replies(t, s, 1)

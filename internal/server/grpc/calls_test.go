@@ -183,7 +183,7 @@ func TestCounts(t *testing.T) {
 
 func TestNodeService(t *testing.T) {
 	f := open(t, "a", "b")
-	f.gate.SetDisk(gateway.Disk{Free: 10, Floor: 5})
+	f.gw.SetDisk(gateway.Disk{Free: 10, Floor: 5})
 	s, err := gestav1.NewNodeClient(f.conn).Status(within(t), &gestav1.StatusRequest{})
 	if err != nil || s.GetNodeId() != "n1" || s.GetClusterId() != "c1" || !s.GetReady() || s.GetTopics() != 2 || s.GetDiskFreeBytes() != 10 || len(s.GetShards()) != 1 {
 		t.Fatal(s, err)
@@ -194,7 +194,7 @@ func TestHealthFollowsReadiness(t *testing.T) {
 	f := open(t)
 	health := healthv1.NewHealthClient(f.conn)
 	for _, ready := range []bool{false, true} {
-		f.door.SetReady(ready)
+		f.server.SetReady(ready)
 		for _, service := range []string{"", "gesta.v1.Log"} {
 			r, err := health.Check(within(t), &healthv1.HealthCheckRequest{Service: service})
 			if err != nil || (r.GetStatus() == healthv1.HealthCheckResponse_SERVING) != ready {

@@ -95,11 +95,11 @@ func TestCursorErrors(t *testing.T) {
 	_, err = cursors.ListCursors(within(t), &gestav1.ListCursorsRequest{Limit: gateway.LargestPage + 1})
 	wantCode(t, err, errs.TooLarge)
 
-	f.gate.Refuse(errs.New(errs.NoSpace, "full"))
+	f.gw.Refuse(errs.New(errs.NoSpace, "full"))
 	_, err = cursors.SetCursor(within(t), &gestav1.SetCursorRequest{Name: "c", Position: at})
 	wantCode(t, err, errs.NoSpace)
-	f.gate.Refuse(nil)
-	f.gate.Drain()
+	f.gw.Refuse(nil)
+	f.gw.Drain()
 	_, err = cursors.DeleteCursor(within(t), &gestav1.DeleteCursorRequest{Name: "c"})
 	wantCode(t, err, errs.Unavailable, "reason", "draining")
 	if got, err := cursors.GetCursor(within(t), &gestav1.GetCursorRequest{Name: "c"}); err != nil || got.GetCursor().GetPosition() != at {

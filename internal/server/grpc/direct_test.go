@@ -32,7 +32,7 @@ func TestDirect(t *testing.T) {
 
 func TestDirectCallsEnd(t *testing.T) {
 	f := open(t)
-	c := f.door.Connect("here")
+	c := f.server.Connect("here")
 	if _, err := c.NewStream(t.Context(), nil, "/gesta.v1.Log/Guess"); err == nil {
 		t.Error("there is no such method")
 	} else {

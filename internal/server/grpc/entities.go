@@ -19,8 +19,8 @@ import (
 func entitiesService() *grpc.ServiceDesc {
 	desc := gestav1.Entities_ServiceDesc
 	desc.HandlerType = (*any)(nil)
-	desc.Streams = []grpc.StreamDesc{{StreamName: "ExecuteStream", ClientStreams: true, ServerStreams: true, Handler: func(srv any, stream grpc.ServerStream) error {
-		return srv.(entitiesServer).door.executeStream(stream)
+	desc.Streams = []grpc.StreamDesc{{StreamName: "ExecuteStream", ClientStreams: true, ServerStreams: true, Handler: func(impl any, stream grpc.ServerStream) error {
+		return impl.(entitiesServer).server.executeStream(stream)
 	}}}
 	return &desc
 }
@@ -28,17 +28,17 @@ func entitiesService() *grpc.ServiceDesc {
 // entitiesServer implements the Entities service.
 type entitiesServer struct {
 	gestav1.UnimplementedEntitiesServer
-	door *Door
+	server *Door
 }
 
 func (e entitiesServer) Execute(ctx context.Context, q *gestav1.ExecuteRequest) (*gestav1.ExecuteResponse, error) {
-	who, _ := e.door.callerOf(ctx)
+	caller, _ := e.server.callerOf(ctx)
 	c := &entity.Call{
 		Kind: q.GetKind(), Key: q.GetKey(), Command: q.GetCommand(), ID: q.GetId(), ReturnState: q.GetReturnState(), JSON: q.GetAsJson(), Expected: q.GetExpectedRevision(), Expects: q.ExpectedRevision != nil,
 		Payload:  event.Payload{ContentType: q.GetPayload().GetContentType(), Type: q.GetPayload().GetType(), Data: q.GetPayload().GetData()},
-		Metadata: pairs(ctx, q.GetMetadata()),
+		Metadata: metadataPairs(ctx, q.GetMetadata()),
 	}
-	o, err := e.door.gate.ExecuteOne(ctx, who, c)
+	o, err := e.server.gw.ExecuteOne(ctx, caller, c)
 	if err != nil {
 		return nil, err
 	}
@@ -53,20 +53,20 @@ func (e entitiesServer) Execute(ctx context.Context, q *gestav1.ExecuteRequest) 
 }
 
 func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*gestav1.StateResponse, error) {
-	who, _ := e.door.callerOf(ctx)
-	ask := &gateway.Question{Kind: q.GetKind(), Key: q.GetKey(), At: event.Point{Kind: event.End}, JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()}
+	caller, _ := e.server.callerOf(ctx)
+	query := &gateway.Question{Kind: q.GetKind(), Key: q.GetKey(), At: event.Point{Kind: event.End}, JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()}
 	switch m := q.GetMoment().(type) {
 	case *gestav1.StateRequest_Revision:
-		if ask.Revision = m.Revision; ask.Revision == 0 {
+		if query.Revision = m.Revision; query.Revision == 0 {
 			return nil, errs.New(errs.Invalid, "revision must be at least 1").With("field", "revision")
 		}
 	case *gestav1.StateRequest_At:
 		var err error
-		if ask.At, err = event.ParsePoint(m.At, true); err != nil {
+		if query.At, err = event.ParsePoint(m.At, true); err != nil {
 			return nil, err
 		}
 	}
-	o, err := e.door.gate.State(ctx, who, ask)
+	o, err := e.server.gw.State(ctx, caller, query)
 	if err != nil {
 		return nil, err
 	}
@@ -74,8 +74,8 @@ func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*ge
 }
 
 func (e entitiesServer) Delete(ctx context.Context, q *gestav1.DeleteRequest) (*gestav1.DeleteResponse, error) {
-	who, _ := e.door.callerOf(ctx)
-	o, err := e.door.gate.DeleteEntity(ctx, who, &gateway.Deletion{Kind: q.GetKind(), Key: q.GetKey(), ID: q.GetId(), Expected: q.GetExpectedRevision(), Expects: q.ExpectedRevision != nil, Metadata: pairs(ctx, q.GetMetadata())})
+	caller, _ := e.server.callerOf(ctx)
+	o, err := e.server.gw.DeleteEntity(ctx, caller, &gateway.Deletion{Kind: q.GetKind(), Key: q.GetKey(), ID: q.GetId(), Expected: q.GetExpectedRevision(), Expects: q.ExpectedRevision != nil, Metadata: metadataPairs(ctx, q.GetMetadata())})
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func stateMessage(o *entity.Outcome) *gestav1.EntityState {
 }
 
 // metadataPairs returns the metadata sorted by name. It adds the caller's traceparent unless the metadata has one.
-func pairs(ctx context.Context, m map[string]string) []event.Pair {
+func metadataPairs(ctx context.Context, m map[string]string) []event.Pair {
 	list := make([]event.Pair, 0, len(m)+1)
 	for name, v := range m {
 		list = append(list, event.Pair{Name: name, Value: v})

@@ -22,59 +22,59 @@ import (
 // executor serves one ExecuteStream call. It works like appender, but for commands.
 type executor struct {
 	replier
-	who   gateway.Caller
-	names wire.Names
+	caller gateway.Caller
+	names  wire.Names
 }
 
 // execution is a command in flight. It is stored in entity.Call.User.
 type execution struct {
 	entity.Call
-	from *executor
-	id   uint64
-	size int
-	room int // reply budget reserved for the requested state until the reply is queued
+	from     *executor
+	id       uint64
+	size     int
+	reserved int // reply budget reserved for the requested state until the reply is queued
 }
 
-func (d *Door) executeStream(stream grpc.ServerStream) error {
-	leave, err := d.openAppends(stream.Context())
+func (srv *Door) executeStream(stream grpc.ServerStream) error {
+	leave, err := srv.admitAppendStream(stream.Context())
 	if err != nil {
 		return err
 	}
 	defer leave()
-	d.streams.Add(1)
-	defer d.streams.Add(-1)
-	x := &executor{replier: replier{door: d, stream: stream, wake: make(chan struct{}, 1)}, names: wire.Names{}}
-	x.who, x.budget = d.callerOf(stream.Context())
-	if x.grant, err = d.gate.Grant(x.who, authz.Find, nil); err != nil {
+	srv.streams.Add(1)
+	defer srv.streams.Add(-1)
+	x := &executor{replier: replier{server: srv, stream: stream, wake: make(chan struct{}, 1)}, names: wire.Names{}}
+	x.caller, x.budget = srv.callerOf(stream.Context())
+	if x.grant, err = srv.gw.Grant(x.caller, authz.Find, nil); err != nil {
 		return err
 	}
 	defer x.grant.Release()
-	x.unsent = d.unsentOf(stream.Context())
+	x.unsent = srv.replyBudget(stream.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- x.takeIn() }()
-	return x.sendOut(ended)
+	go func() { ended <- x.receiveLoop() }()
+	return x.sendLoop(ended)
 }
 
 // receiveLoop reads frames until an error occurs. It returns nil when the client closes its side.
-func (x *executor) takeIn() error {
+func (x *executor) receiveLoop() error {
 	var calls []callWire
 	for {
 		var in rpc.Received
-		err := x.door.receive(x.stream, &in)
+		err := x.server.receive(x.stream, &in)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		calls, err = x.takeFrame(&in, calls[:0])
+		calls, err = x.handleFrame(&in, calls[:0])
 		if err != nil {
 			return err
 		}
 	}
 }
 
-func (x *executor) takeFrame(in *rpc.Received, calls []callWire) ([]callWire, error) {
+func (x *executor) handleFrame(in *rpc.Received, calls []callWire) ([]callWire, error) {
 	defer in.Free()
 	calls, err := splitFrame(in.Bytes(), calls)
 	if err != nil || len(calls) == 0 {
@@ -91,14 +91,14 @@ func (x *executor) takeFrame(in *rpc.Received, calls []callWire) ([]callWire, er
 		x.budget.Give(size)
 		return calls, gateway.ErrDraining()
 	}
-	own := len(in.Bytes())
+	overhead := len(in.Bytes())
 	for i := range calls {
-		own -= len(calls[i].request)
+		overhead -= len(calls[i].request)
 	}
 	for rest := calls; len(rest) > 0; {
-		n := min(part, len(rest))
+		n := min(decodeChunk, len(rest))
 		if n == len(rest) {
-			x.submit(rest[:n], own) // charge the frame's overhead to the last call
+			x.submit(rest[:n], overhead) // charge the frame's overhead to the last call
 		} else {
 			x.submit(rest[:n], 0)
 		}
@@ -108,7 +108,7 @@ func (x *executor) takeFrame(in *rpc.Received, calls []callWire) ([]callWire, er
 	return calls, nil
 }
 
-func (x *executor) submit(wires []callWire, own int) {
+func (x *executor) submit(wires []callWire, overhead int) {
 	now := time.Now()
 	store := make([]execution, len(wires))
 	calls := make([]*entity.Call, 0, len(wires))
@@ -116,10 +116,10 @@ func (x *executor) submit(wires []callWire, own int) {
 		w, c := &wires[i], &store[i]
 		c.from, c.id, c.size = x, w.id, len(w.request)+callOverhead
 		if i == len(wires)-1 {
-			c.size += own
+			c.size += overhead
 		}
 		if c.Err = w.err; c.Err == nil {
-			c.Err = decodeExecute(w.request, &c.Call, x.names, x.door.gate.Limits())
+			c.Err = decodeExecute(w.request, &c.Call, x.names, x.server.gw.Limits())
 		}
 		if c.Err != nil {
 			x.reply(c)
@@ -128,8 +128,8 @@ func (x *executor) submit(wires []callWire, own int) {
 		if w.timeout > 0 {
 			c.Deadline = now.Add(w.timeout)
 		}
-		c.Done, c.User = executed, c
-		if calls = x.makeRoom(c, calls); c.Err != nil {
+		c.Done, c.User = onExecuted, c
+		if calls = x.reserveState(c, calls); c.Err != nil {
 			x.reply(c)
 			continue
 		}
@@ -141,34 +141,34 @@ func (x *executor) submit(wires []callWire, own int) {
 // reserveState reserves reply budget for the state that a command requests, because the client may be slow to read it.
 // If the budget is exhausted, it first executes the pending commands, since only their replies can free budget. It
 // returns the commands that are still pending.
-func (x *executor) makeRoom(c *execution, before []*entity.Call) []*entity.Call {
+func (x *executor) reserveState(c *execution, pending []*entity.Call) []*entity.Call {
 	if !c.ReturnState {
-		return before
+		return pending
 	}
-	room := x.door.gate.Limits().StateBytes
-	if x.unsent.Take(room) != nil {
-		x.execute(before)
-		before = nil
-		if c.Err = x.unsent.Wait(x.stream.Context(), room); c.Err != nil {
+	size := x.server.gw.Limits().StateBytes
+	if x.unsent.Take(size) != nil {
+		x.execute(pending)
+		pending = nil
+		if c.Err = x.unsent.Wait(x.stream.Context(), size); c.Err != nil {
 			return nil
 		}
 	}
-	c.room = room
-	return before
+	c.reserved = size
+	return pending
 }
 
 func (x *executor) execute(calls []*entity.Call) {
 	if len(calls) > 0 {
-		x.door.gate.Execute(x.who, calls)
+		x.server.gw.Execute(x.caller, calls)
 	}
 }
 
 // onExecuted is the Done callback of every command.
-func executed(call *entity.Call) {
+func onExecuted(call *entity.Call) {
 	c := call.User.(*execution)
 	if call.Err == nil && call.ReturnState && call.Outcome.State == nil {
 		go func() { // a duplicate's stored outcome has no state, so compute it
-			call.Err = c.from.door.gate.CompleteState(c.from.stream.Context(), call)
+			call.Err = c.from.server.gw.CompleteState(c.from.stream.Context(), call)
 			c.from.reply(c)
 		}()
 		return
@@ -179,8 +179,8 @@ func executed(call *entity.Call) {
 // reply queues a command's outcome for sending. It does not block.
 func (x *executor) reply(c *execution) {
 	x.put(c.size, func(dst []byte) []byte { return appendExecuteReply(dst, c.id, &c.Outcome, c.Err) })
-	if c.room > 0 {
-		x.unsent.Give(c.room)
+	if c.reserved > 0 {
+		x.unsent.Give(c.reserved)
 	}
 }
 

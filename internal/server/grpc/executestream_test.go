@@ -53,10 +53,10 @@ func (e *elsewhere) Execute(_ uint64, body []byte, _ time.Time, done func([]byte
 func openEntities(t *testing.T, l *limits.Limits, e *elsewhere) *fixture {
 	t.Helper()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics(), limits: l, served: make(chan error, 1)}
-	f.gate = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Limits: l,
+	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Limits: l,
 		Entities: &gateway.EntityOptions{Placement: e, Nodes: e}})
 	t.Cleanup(func() {
-		f.gate.CloseEntities()
+		f.gw.CloseEntities()
 		e.tasks.Wait()
 	})
 	f.serve(t, Options{})

@@ -33,8 +33,8 @@ var direct bool
 
 // fixture is a door on loopback over a gateway with a shard in memory, and a connection to it.
 type fixture struct {
-	door   *Door
-	gate   *gateway.Gateway
+	server *Door
+	gw     *gateway.Gateway
 	shard  *gatewaytest.Shard
 	topics *gatewaytest.Topics
 	limits *limits.Limits
@@ -52,7 +52,7 @@ func open(t *testing.T, topics ...string) *fixture {
 func openWith(t *testing.T, l *limits.Limits, topics ...string) *fixture {
 	t.Helper()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics(topics...), limits: l, served: make(chan error, 1)}
-	f.gate = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Cluster: gatewaytest.NewCluster("n1", "n2", "n3"), Limits: l, Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1"}})
+	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Cluster: gatewaytest.NewCluster("n1", "n2", "n3"), Limits: l, Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1"}})
 	f.serve(t, Options{})
 	return f
 }
@@ -60,16 +60,16 @@ func openWith(t *testing.T, l *limits.Limits, topics ...string) *fixture {
 func (f *fixture) serve(t *testing.T, o Options) {
 	t.Helper()
 	o.Limits = f.limits
-	if f.door = New(o); o.Gateway == nil { // who gives one opens the door later
-		f.door.Open(f.gate)
+	if f.server = New(o); o.Gateway == nil { // who gives one opens the door later
+		f.server.Open(f.gw)
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { f.served <- f.door.Serve(listener) }()
+	go func() { f.served <- f.server.Serve(listener) }()
 	if f.conn, err = dial(listener.Addr().String()); direct {
-		f.conn = f.door.Connect(listener.Addr().String())
+		f.conn = f.server.Connect(listener.Addr().String())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +88,7 @@ func (f *fixture) close(t *testing.T) {
 	_ = f.conn.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	if err := f.door.Close(ctx); err != nil {
+	if err := f.server.Close(ctx); err != nil {
 		t.Errorf("close: %v", err)
 	}
 	if err := <-f.served; err != nil {

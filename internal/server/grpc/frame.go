@@ -10,11 +10,11 @@ import (
 
 const (
 	// maxCallsPerFrame limits the calls in a frame, because each uses memory in addition to its bytes.
-	mostCalls = 65_536
+	maxCallsPerFrame = 65_536
 	// callOverhead is the estimated memory cost of a call, in addition to its request bytes.
 	callOverhead = rpc.CallOverhead
 	// maxCallTimeout limits how long the server retains a call.
-	longestTimeout = time.Hour
+	maxCallTimeout = time.Hour
 )
 
 // callWire is an undecoded call in a frame. Its err is set if this call, but not the frame, is malformed.
@@ -35,8 +35,8 @@ func splitFrame(b []byte, calls []callWire) ([]callWire, error) {
 			return nil, badFrame(errs.Invalid, "malformed frame: it must contain only calls")
 		case !ok:
 			return nil, badFrame(errs.Invalid, "truncated frame")
-		case len(calls) == mostCalls:
-			return nil, badFrame(errs.TooLarge, "frame exceeds the limit of %d calls; send several frames", mostCalls)
+		case len(calls) == maxCallsPerFrame:
+			return nil, badFrame(errs.TooLarge, "frame exceeds the limit of %d calls; send several frames", maxCallsPerFrame)
 		}
 		calls = append(calls, splitCall(f.Bytes))
 		b = rest
@@ -61,7 +61,7 @@ func splitCall(b []byte) (c callWire) {
 		case ok && f.Is(2, wire.Bytes):
 			c.request = f.Bytes
 		case ok && f.Is(3, wire.Bytes):
-			if c.timeout = timeout(f.Bytes); c.timeout <= 0 || c.timeout > longestTimeout {
+			if c.timeout = parseTimeout(f.Bytes); c.timeout <= 0 || c.timeout > maxCallTimeout {
 				c.err = errs.New(errs.Invalid, "timeout must be greater than 0 and at most 1h").With("field", "timeout")
 			}
 		default:
@@ -73,8 +73,8 @@ func splitCall(b []byte) (c callWire) {
 	return c
 }
 
-func (c callWire) malformed(what string) callWire {
-	c.err = badFrame(errs.Invalid, "%s", what)
+func (c callWire) malformed(message string) callWire {
+	c.err = badFrame(errs.Invalid, "%s", message)
 	return c
 }
 
@@ -83,10 +83,10 @@ func badFrame(code errs.Code, format string, args ...any) error {
 }
 
 // parseTimeout decodes a google.protobuf.Duration. It returns a negative value if b is malformed.
-func timeout(b []byte) (d time.Duration) {
+func parseTimeout(b []byte) (duration time.Duration) {
 	c := wire.Read(b, wire.Options{Unknown: func(string, int, int) error { return wire.ErrMalformed }})
-	if wire.Duration(&c, &d); c.Err() != nil {
+	if wire.Duration(&c, &duration); c.Err() != nil {
 		return -1
 	}
-	return d
+	return duration
 }

@@ -106,7 +106,7 @@ func TestFramesSplitAsTheGeneratedCodeSees(t *testing.T) {
 		for range rapid.IntRange(0, 5).Draw(t, "calls") {
 			c := &gestav1.AppendCall{CallId: rapid.Uint64().Draw(t, "id"), Request: request("topic", rapid.String().Draw(t, "key"))}
 			if rapid.Bool().Draw(t, "timed") {
-				c.Timeout = durationpb.New(time.Duration(rapid.Int64Range(1, int64(longestTimeout)).Draw(t, "timeout")))
+				c.Timeout = durationpb.New(time.Duration(rapid.Int64Range(1, int64(maxCallTimeout)).Draw(t, "timeout")))
 			}
 			in.Calls = append(in.Calls, c)
 		}
@@ -132,10 +132,10 @@ func TestFramesSplitAsTheGeneratedCodeSees(t *testing.T) {
 
 func TestFramesHaveABoundOnCalls(t *testing.T) {
 	one := []byte{1<<3 | 2, 0}
-	if calls, err := splitFrame(bytes.Repeat(one, mostCalls), nil); err != nil || len(calls) != mostCalls {
+	if calls, err := splitFrame(bytes.Repeat(one, maxCallsPerFrame), nil); err != nil || len(calls) != maxCallsPerFrame {
 		t.Fatal(err)
 	}
-	if _, err := splitFrame(bytes.Repeat(one, mostCalls+1), nil); errs.CodeOf(err) != errs.TooLarge {
+	if _, err := splitFrame(bytes.Repeat(one, maxCallsPerFrame+1), nil); errs.CodeOf(err) != errs.TooLarge {
 		t.Fatal(err)
 	}
 }
@@ -189,8 +189,8 @@ func TestReadFrameAllocations(t *testing.T) {
 func TestAppendFrameAllocations(t *testing.T) {
 	l := limits.Default()
 	topics := gatewaytest.NewTopics("orders")
-	gate := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, discard{gatewaytest.NewShard()}), Topics: topics, Limits: &l})
-	a := &appender{replier: replier{door: &Door{gate: gate}, wake: make(chan struct{}, 1)}}
+	gw := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, discard{gatewaytest.NewShard()}), Topics: topics, Limits: &l})
+	a := &appender{replier: replier{server: &Door{gw: gw}, wake: make(chan struct{}, 1)}}
 	in := &gestav1.AppendStreamRequest{}
 	const calls = 100
 	for i := range calls {
@@ -206,8 +206,8 @@ func TestAppendFrameAllocations(t *testing.T) {
 	n := testing.AllocsPerRun(50, func() {
 		wires, _ = splitFrame(frame, wires[:0])
 		a.open += len(wires)
-		gate.Submit(t.Context(), a.who, a.decode(wires))
-		_, replies, _, _ := a.gathered(false)
+		gw.Submit(t.Context(), a.caller, a.decode(wires))
+		_, replies, _, _ := a.takeQueued(false)
 		pool.Put(replies)
 	})
 	// Of the commit: itself, its streams, its events, and their bytes. Topics made by the test's own shard cost one more.
@@ -222,7 +222,7 @@ func TestRepliesGatherInFramesThatClientsTake(t *testing.T) {
 	for i := range 40 {
 		a.put(1, func(b []byte) []byte { return append(b, bytes.Repeat([]byte{byte(i)}, 1+i*25_000)...) })
 	}
-	full, last, settled, _ := a.gathered(false)
+	full, last, releasable, _ := a.takeQueued(false)
 	var all []byte
 	for _, frame := range append(full, last) {
 		if frame == nil {
@@ -233,8 +233,8 @@ func TestRepliesGatherInFramesThatClientsTake(t *testing.T) {
 		}
 		all = append(all, *frame...)
 	}
-	if all = slices.Compact(all); len(all) != 40 || !slices.IsSorted(all) || settled != 40 {
-		t.Errorf("%d of 40 replies in this order: %v; %d settled", len(all), all, settled)
+	if all = slices.Compact(all); len(all) != 40 || !slices.IsSorted(all) || releasable != 40 {
+		t.Errorf("%d of 40 replies in this order: %v; %d settled", len(all), all, releasable)
 	}
 }
 
@@ -268,8 +268,8 @@ func BenchmarkReadFrame(b *testing.B) {
 func BenchmarkAppendFrame(b *testing.B) {
 	l := limits.Default()
 	topics := gatewaytest.NewTopics("orders")
-	gate := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, discard{gatewaytest.NewShard()}), Topics: topics, Limits: &l})
-	a := &appender{replier: replier{door: &Door{gate: gate}, wake: make(chan struct{}, 1)}}
+	gw := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, discard{gatewaytest.NewShard()}), Topics: topics, Limits: &l})
+	a := &appender{replier: replier{server: &Door{gw: gw}, wake: make(chan struct{}, 1)}}
 	in := &gestav1.AppendStreamRequest{}
 	for i := range 128 {
 		q := request("orders", fmt.Sprint(i))
@@ -285,8 +285,8 @@ func BenchmarkAppendFrame(b *testing.B) {
 	for b.Loop() {
 		wires, _ = splitFrame(frame, wires[:0])
 		a.open += len(wires)
-		gate.Submit(b.Context(), a.who, a.decode(wires))
-		_, replies, _, _ := a.gathered(false)
+		gw.Submit(b.Context(), a.caller, a.decode(wires))
+		_, replies, _, _ := a.takeQueued(false)
 		pool.Put(replies)
 	}
 	b.ReportMetric(float64(b.N*128)/b.Elapsed().Seconds(), "appends/s")

@@ -22,33 +22,33 @@ var logService = grpc.ServiceDesc{
 	HandlerType: (*any)(nil),
 	Methods:     []grpc.MethodDesc{{MethodName: "Head", Handler: headMethod}},
 	Streams: []grpc.StreamDesc{
-		{StreamName: "Append", Handler: onDoor((*Door).append)},
-		{StreamName: "AppendStream", Handler: onDoor((*Door).appendStream), ClientStreams: true, ServerStreams: true},
-		{StreamName: "Read", Handler: onDoor((*Door).read), ServerStreams: true},
+		{StreamName: "Append", Handler: serverHandler((*Door).append)},
+		{StreamName: "AppendStream", Handler: serverHandler((*Door).appendStream), ClientStreams: true, ServerStreams: true},
+		{StreamName: "Read", Handler: serverHandler((*Door).read), ServerStreams: true},
 	},
 	Metadata: gestav1.Log_ServiceDesc.Metadata,
 }
 
-func onDoor(handle func(*Door, grpc.ServerStream) error) grpc.StreamHandler {
-	return func(srv any, stream grpc.ServerStream) error { return handle(srv.(*Door), stream) }
+func serverHandler(handle func(*Door, grpc.ServerStream) error) grpc.StreamHandler {
+	return func(impl any, stream grpc.ServerStream) error { return handle(impl.(*Door), stream) }
 }
 
-func headMethod(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-	d, q := srv.(*Door), new(gestav1.HeadRequest)
+func headMethod(impl any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
+	srv, q := impl.(*Door), new(gestav1.HeadRequest)
 	if err := decode(q); err != nil {
 		return nil, err
 	}
-	info := &grpc.UnaryServerInfo{Server: srv, FullMethod: gestav1.Log_Head_FullMethodName}
-	return intercept(ctx, q, info, func(ctx context.Context, _ any) (any, error) { return d.head(ctx, q) })
+	info := &grpc.UnaryServerInfo{Server: impl, FullMethod: gestav1.Log_Head_FullMethodName}
+	return intercept(ctx, q, info, func(ctx context.Context, _ any) (any, error) { return srv.head(ctx, q) })
 }
 
-func (d *Door) head(ctx context.Context, q *gestav1.HeadRequest) (*gestav1.HeadResponse, error) {
+func (srv *Door) head(ctx context.Context, q *gestav1.HeadRequest) (*gestav1.HeadResponse, error) {
 	topic, key := q.GetStream().GetTopic(), q.GetStream().GetKey()
-	if err := d.checkStream("stream.", topic, key); err != nil {
+	if err := srv.checkStream("stream.", topic, key); err != nil {
 		return nil, err
 	}
-	who, _ := d.callerOf(ctx)
-	h, at, err := d.gate.Head(ctx, who, []byte(topic), []byte(key))
+	caller, _ := srv.callerOf(ctx)
+	h, at, err := srv.gw.Head(ctx, caller, []byte(topic), []byte(key))
 	if err != nil {
 		return nil, err
 	}
@@ -56,33 +56,33 @@ func (d *Door) head(ctx context.Context, q *gestav1.HeadRequest) (*gestav1.HeadR
 }
 
 // append serves the unary Append method.
-func (d *Door) append(stream grpc.ServerStream) error {
-	ctx, span := d.Trace(stream.Context(), gestav1.Log_Append_FullMethodName)
-	err := d.appendOne(ctx, stream)
+func (srv *Door) append(stream grpc.ServerStream) error {
+	ctx, span := srv.Trace(stream.Context(), gestav1.Log_Append_FullMethodName)
+	err := srv.appendOne(ctx, stream)
 	span.End(err)
 	return err
 }
 
-func (d *Door) appendOne(ctx context.Context, stream grpc.ServerStream) error {
+func (srv *Door) appendOne(ctx context.Context, stream grpc.ServerStream) error {
 	var in rpc.Received
-	if err := d.receive(stream, &in); errors.Is(err, io.EOF) {
+	if err := srv.receive(stream, &in); errors.Is(err, io.EOF) {
 		return errs.New(errs.Invalid, "call has no request message")
 	} else if err != nil {
 		return err
 	}
-	who, budget := d.callerOf(ctx)
+	caller, budget := srv.callerOf(ctx)
 	size := len(in.Bytes())
 	if err := budget.Take(size + callOverhead); err != nil {
 		in.Free()
 		return err
 	}
 	defer budget.Give(size + callOverhead)
-	commit, err := event.DecodeTraced(in.Bytes(), d.gate.Limits(), newID, rpc.Traceparent(ctx))
+	commit, err := event.DecodeTraced(in.Bytes(), srv.gw.Limits(), newID, rpc.Traceparent(ctx))
 	in.Free()
 	if err != nil {
 		return err
 	}
-	outcome, created, err := d.gate.Append(ctx, who, commit)
+	outcome, created, err := srv.gw.Append(ctx, caller, commit)
 	if err != nil {
 		return err
 	}
@@ -91,13 +91,13 @@ func (d *Door) appendOne(ctx context.Context, stream grpc.ServerStream) error {
 }
 
 // receive reads one raw message and rejects it if it is too large.
-func (d *Door) receive(stream grpc.ServerStream, in *rpc.Received) error {
+func (srv *Door) receive(stream grpc.ServerStream, in *rpc.Received) error {
 	if err := stream.RecvMsg(in); err != nil {
 		return err
 	}
-	if size := len(in.Bytes()); size > d.LargestFrame() {
+	if size := len(in.Bytes()); size > srv.LargestFrame() {
 		in.Free()
-		return errs.New(errs.TooLarge, "message of %d bytes exceeds the limit of %d (in_flight_bytes is %d); split the request", size, d.LargestFrame(), d.gate.Limits().InFlightBytes).With("limit", "in_flight_bytes")
+		return errs.New(errs.TooLarge, "message of %d bytes exceeds the limit of %d (in_flight_bytes is %d); split the request", size, srv.LargestFrame(), srv.gw.Limits().InFlightBytes).With("limit", "in_flight_bytes")
 	}
 	return nil
 }

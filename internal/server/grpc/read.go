@@ -13,11 +13,11 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-func (d *Door) read(stream grpc.ServerStream) error {
-	d.streams.Add(1)
-	defer d.streams.Add(-1)
-	ctx, span := d.Trace(stream.Context(), gestav1.Log_Read_FullMethodName)
-	err := d.readOne(ctx, stream, span)
+func (srv *Door) read(stream grpc.ServerStream) error {
+	srv.streams.Add(1)
+	defer srv.streams.Add(-1)
+	ctx, span := srv.Trace(stream.Context(), gestav1.Log_Read_FullMethodName)
+	err := srv.readOne(ctx, stream, span)
 	if errors.Is(err, context.Canceled) {
 		span.End(nil) // cancellation is the normal end of a follow
 	} else {
@@ -26,12 +26,12 @@ func (d *Door) read(stream grpc.ServerStream) error {
 	return err
 }
 
-func (d *Door) readOne(ctx context.Context, stream grpc.ServerStream, span gateway.Span) error {
+func (srv *Door) readOne(ctx context.Context, stream grpc.ServerStream, span gateway.Span) error {
 	q := new(gestav1.ReadRequest)
 	if err := stream.RecvMsg(q); err != nil {
 		return err
 	}
-	spec, err := d.readSpec(q)
+	spec, err := srv.readSpec(q)
 	if err != nil {
 		return err
 	}
@@ -41,32 +41,32 @@ func (d *Door) readOne(ctx context.Context, stream grpc.ServerStream, span gatew
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if spec.Follow {
-		defer context.AfterFunc(d.Draining(), cancel)()
+		defer context.AfterFunc(srv.Draining(), cancel)()
 	}
-	who, _ := d.callerOf(ctx)
-	r, err := d.gate.Read(ctx, who, q.GetShard(), spec)
+	caller, _ := srv.callerOf(ctx)
+	r, err := srv.gw.Read(ctx, caller, q.GetShard(), spec)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	frames := framer{send: stream.SendMsg}
 	if q.GetJson() {
-		frames.complete = func(recorded []byte) ([]byte, error) { return d.gate.AsJSON(recorded), nil }
+		frames.complete = func(recorded []byte) ([]byte, error) { return srv.gw.AsJSON(recorded), nil }
 	}
 	if q.GetWithStates() {
 		frames.complete = func(recorded []byte) ([]byte, error) {
 			if q.GetJson() {
-				recorded = d.gate.AsJSON(recorded)
+				recorded = srv.gw.AsJSON(recorded)
 			}
-			return d.gate.WithState(ctx, recorded)
+			return srv.gw.WithState(ctx, recorded)
 		}
 	}
-	return d.ended(spec, sendAll(ctx, &frames, r, spec.Follow))
+	return srv.drainError(spec, sendAll(ctx, &frames, r, spec.Follow))
 }
 
 // drainError replaces the cancellation error of a follow that was stopped by draining with ErrDraining.
-func (d *Door) ended(spec event.ReadSpec, err error) error {
-	if spec.Follow && errors.Is(err, context.Canceled) && d.Draining().Err() != nil {
+func (srv *Door) drainError(spec event.ReadSpec, err error) error {
+	if spec.Follow && errors.Is(err, context.Canceled) && srv.Draining().Err() != nil {
 		return gateway.ErrDraining()
 	}
 	return err
@@ -89,11 +89,11 @@ func sendAll(ctx context.Context, frames *framer, r event.Reader, follow bool) e
 }
 
 // readSpec validates a request and converts it to an event.ReadSpec.
-func (d *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error) {
+func (srv *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error) {
 	if err := checkKnown(q.ProtoReflect(), ""); err != nil {
 		return spec, err
 	}
-	if err := d.readScope(q, &spec); err != nil {
+	if err := srv.readScope(q, &spec); err != nil {
 		return spec, err
 	}
 	spec.Backwards, spec.Follow, spec.Limit, spec.Stale = q.GetBackwards(), q.GetFollow(), q.GetLimit(), q.GetStale()
@@ -101,7 +101,7 @@ func (d *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error)
 		return spec, invalid("follow", "follow cannot be combined with a backwards read")
 	}
 	if q.GetLatest() {
-		spec.Latest = d.gate.Latest()
+		spec.Latest = srv.gw.Latest()
 	}
 	switch q.GetOrder() {
 	case gestav1.ReadOrder_READ_ORDER_UNSPECIFIED:
@@ -121,17 +121,17 @@ func (d *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error)
 	}
 	// Report the end position even if no events remain for the last frame, for example because of the filter.
 	spec.TellEnd = !spec.Backwards && spec.Order == event.ByShard
-	return spec, d.readFilter(q.GetFilter(), &spec)
+	return spec, srv.readFilter(q.GetFilter(), &spec)
 }
 
-func (d *Door) readScope(q *gestav1.ReadRequest, spec *event.ReadSpec) error {
+func (srv *Door) readScope(q *gestav1.ReadRequest, spec *event.ReadSpec) error {
 	switch scope := q.GetScope().(type) {
 	case *gestav1.ReadRequest_Stream:
 		spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(scope.Stream.GetTopic()), []byte(scope.Stream.GetKey())
-		return d.checkStream("stream.", scope.Stream.GetTopic(), scope.Stream.GetKey())
+		return srv.checkStream("stream.", scope.Stream.GetTopic(), scope.Stream.GetKey())
 	case *gestav1.ReadRequest_Topic:
 		spec.Scope, spec.Topic = event.ScopeTopic, []byte(scope.Topic)
-		return d.checkTopic("topic", scope.Topic)
+		return srv.checkTopic("topic", scope.Topic)
 	case *gestav1.ReadRequest_Shard:
 		spec.Scope = event.ScopeAll
 		return nil
@@ -139,8 +139,8 @@ func (d *Door) readScope(q *gestav1.ReadRequest, spec *event.ReadSpec) error {
 	return invalid("scope", "a read scope is required: a stream, a topic or a shard")
 }
 
-func (d *Door) readFilter(f *gestav1.Filter, spec *event.ReadSpec) error {
-	err := d.gate.Narrow(spec, gateway.Filter{Types: f.GetTypes(), KeyPrefix: f.GetKeyPrefix(), Tags: f.GetTags(), Where: f.GetWhere()})
+func (srv *Door) readFilter(f *gestav1.Filter, spec *event.ReadSpec) error {
+	err := srv.gw.Narrow(spec, gateway.Filter{Types: f.GetTypes(), KeyPrefix: f.GetKeyPrefix(), Tags: f.GetTags(), Where: f.GetWhere()})
 	if err != nil {
 		e := errs.As(err)
 		return e.With("field", "filter."+e.Details["field"])
@@ -148,27 +148,27 @@ func (d *Door) readFilter(f *gestav1.Filter, spec *event.ReadSpec) error {
 	return nil
 }
 
-func (d *Door) checkStream(prefix, topic, key string) error {
-	if err := d.checkTopic(prefix+"topic", topic); err != nil {
+func (srv *Door) checkStream(prefix, topic, key string) error {
+	if err := srv.checkTopic(prefix+"topic", topic); err != nil {
 		return err
 	}
-	return d.checkKey(prefix+"key", key)
+	return srv.checkKey(prefix+"key", key)
 }
 
-func (d *Door) checkTopic(field, topic string) error {
+func (srv *Door) checkTopic(field, topic string) error {
 	if err := event.CheckTopic(topic); err != nil {
 		return errs.As(err).With("field", field)
 	}
 	return nil
 }
 
-func (d *Door) checkKey(field, key string) error {
-	if err := event.CheckKey(key, d.gate.Limits()); err != nil {
+func (srv *Door) checkKey(field, key string) error {
+	if err := event.CheckKey(key, srv.gw.Limits()); err != nil {
 		return errs.As(err).With("field", field)
 	}
 	return nil
 }
 
-func invalid(field, sentence string) error {
-	return errs.New(errs.Invalid, "%s", sentence).With("field", field)
+func invalid(field, message string) error {
+	return errs.New(errs.Invalid, "%s", message).With("field", field)
 }

@@ -193,7 +193,7 @@ func TestDrainEndsReadersThatFollow(t *testing.T) {
 	if r, err := s.Recv(); err != nil || !r.GetLive() {
 		t.Fatal(r, err)
 	}
-	if err := f.door.Close(within(t)); err != nil {
+	if err := f.server.Close(within(t)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := s.Recv()
@@ -212,11 +212,11 @@ func TestAReaderThatLeavesEndsTheRead(t *testing.T) {
 	if _, err := s.Recv(); err != nil {
 		t.Fatal(err)
 	}
-	if f.door.Streams() != 1 || f.door.Connections() != 1 {
-		t.Fatalf("%d streams on %d connections", f.door.Streams(), f.door.Connections())
+	if f.server.Streams() != 1 || f.server.Connections() != 1 {
+		t.Fatalf("%d streams on %d connections", f.server.Streams(), f.server.Connections())
 	}
 	cancel()
-	for f.door.Streams() > 0 {
+	for f.server.Streams() > 0 {
 		if t.Context().Err() != nil {
 			t.Fatal("the read goes on")
 		}

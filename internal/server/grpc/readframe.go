@@ -20,8 +20,8 @@ const (
 	frameBytes = 512 * limits.KiB
 	// frameTrailer is the space reserved for a frame's fields other than events. bytesPerShard is added for each
 	// additional shard in its position.
-	frameTrailer = 128
-	placeTrailer = 32
+	frameTrailer  = 128
+	bytesPerShard = 32
 )
 
 // pool holds frame buffers, sized for tailing readers, full batches and the largest frames.
@@ -50,7 +50,7 @@ func (f *framer) batch(b event.Batch) error {
 		last := len(b.Events) == 0
 		if last {
 			frame.Live = b.Live && n == 0
-		} else if err := endAt(&frame, b.Position); err != nil {
+		} else if err := setFramePosition(&frame, b.Position); err != nil {
 			return err
 		}
 		if err := f.frame(&frame, size); err != nil {
@@ -98,7 +98,7 @@ func fit(events [][]byte) (n, size int) {
 
 // setFramePosition sets the position of a frame that is not the last of its batch: at its last event or, for a backward
 // read, just before it.
-func endAt(frame *event.Batch, batchEnd position.Position) error {
+func setFramePosition(frame *event.Batch, batchEnd position.Position) error {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(frame.Events[len(frame.Events)-1], &v); err != nil {
 		return fmt.Errorf("cannot decode stored event: %w", err)
@@ -112,7 +112,7 @@ func endAt(frame *event.Batch, batchEnd position.Position) error {
 }
 
 func (f *framer) frame(b *event.Batch, size int) error {
-	buffer := pool.Get(size + frameTrailer + placeTrailer*len(b.Others))
+	buffer := pool.Get(size + frameTrailer + bytesPerShard*len(b.Others))
 	*buffer = appendReadFrame((*buffer)[:0], b, !f.begun || f.shard != b.Position.Shard)
 	f.begun, f.shard = true, b.Position.Shard
 	return f.send(rpc.Encode(buffer, pool))

@@ -14,7 +14,7 @@ import (
 
 const (
 	// replySlack is how much larger than the previous reply frame a new buffer is allocated.
-	replyRoom = 256
+	replySlack = 256
 	// replyBytes is the size at which a reply frame is closed. The last reply may add a state of several MiB, and
 	// clients accept 4 MiB by default.
 	replyBytes = 256 * limits.KiB
@@ -22,21 +22,21 @@ const (
 
 // replier sends the replies of a call stream. Each frame batches the replies that accumulated since the previous send.
 type replier struct {
-	door   *Door
+	server *Door
 	stream grpc.ServerStream
 	grant  *authz.Grant // permission to keep the stream open; each call is also authorized
 	budget *gateway.Budget
 	unsent *gateway.Budget // counts full frames and space reserved for command states
 
-	mu      sync.Mutex
-	full    []*[]byte // pooled frames that are full; sent before current
-	replies *[]byte   // frame that receives the next reply
-	usual   int       // size of the previous reply frame
-	settled int       // request budget to release once the queued replies are sent
-	open    int       // accepted calls that have no reply yet
-	closed  bool      // no more calls are accepted
-	gone    bool      // sendLoop has returned
-	wake    chan struct{}
+	mu         sync.Mutex
+	full       []*[]byte // pooled frames that are full; sent before current
+	current    *[]byte   // frame that receives the next reply
+	lastSize   int       // size of the previous reply frame
+	releasable int       // request budget to release once the queued replies are sent
+	open       int       // accepted calls that have no reply yet
+	closed     bool      // no more calls are accepted
+	abandoned  bool      // sendLoop has returned
+	wake       chan struct{}
 }
 
 // accept registers n calls that will be answered. It returns false if the stream is closing.
@@ -54,17 +54,17 @@ func (a *replier) accept(n int) bool {
 func (a *replier) put(size int, encode func([]byte) []byte) {
 	a.mu.Lock()
 	a.open--
-	gone := a.gone
+	gone := a.abandoned
 	if !gone {
-		if a.replies == nil {
-			a.replies = pool.Get(a.usual + replyRoom)
-			*a.replies = (*a.replies)[:0]
+		if a.current == nil {
+			a.current = pool.Get(a.lastSize + replySlack)
+			*a.current = (*a.current)[:0]
 		}
-		if *a.replies = encode(*a.replies); len(*a.replies) >= replyBytes {
-			a.unsent.Add(len(*a.replies))
-			a.full, a.replies = append(a.full, a.replies), nil
+		if *a.current = encode(*a.current); len(*a.current) >= replyBytes {
+			a.unsent.Add(len(*a.current))
+			a.full, a.current = append(a.full, a.current), nil
 		}
-		a.settled += size
+		a.releasable += size
 	}
 	a.mu.Unlock()
 	if gone {
@@ -78,25 +78,25 @@ func (a *replier) put(size int, encode func([]byte) []byte) {
 }
 
 // sendLoop sends replies until the stream has ended and every accepted call has been answered.
-func (a *replier) sendOut(ended <-chan error) (err error) {
-	defer a.leave()
-	draining, refused, gone := a.door.Draining().Done(), a.grant.Ended(), a.stream.Context().Done()
-	over := false
+func (a *replier) sendLoop(ended <-chan error) (err error) {
+	defer a.abandon()
+	draining, revoked, gone := a.server.Draining().Done(), a.grant.Ended(), a.stream.Context().Done()
+	closing := false
 	for {
 		select {
 		case <-a.wake:
-		case why := <-ended:
-			if ended = nil; !over {
-				over, err = true, why
+		case cause := <-ended:
+			if ended = nil; !closing {
+				closing, err = true, cause
 			}
 		case <-draining:
-			draining, over, err = nil, true, gateway.ErrDraining()
-		case <-refused:
-			refused, over, err = nil, true, a.grant.Err()
+			draining, closing, err = nil, true, gateway.ErrDraining()
+		case <-revoked:
+			revoked, closing, err = nil, true, a.grant.Err()
 		case <-gone:
 			return context.Cause(a.stream.Context())
 		}
-		done, sendErr := a.flush(over)
+		done, sendErr := a.flush(closing)
 		if sendErr != nil {
 			return sendErr
 		}
@@ -108,8 +108,8 @@ func (a *replier) sendOut(ended <-chan error) (err error) {
 
 // flush sends the queued replies, usually as one frame. If closing is set, no more calls are accepted, and done reports
 // that all have been answered.
-func (a *replier) flush(over bool) (done bool, err error) {
-	full, frame, settled, done := a.gathered(over)
+func (a *replier) flush(closing bool) (done bool, err error) {
+	full, frame, releasable, done := a.takeQueued(closing)
 	for _, f := range full {
 		size := len(*f)
 		if err == nil {
@@ -120,7 +120,7 @@ func (a *replier) flush(over bool) (done bool, err error) {
 	if frame != nil && err == nil {
 		err = a.send(frame)
 	}
-	a.budget.Give(settled)
+	a.budget.Give(releasable)
 	return done, err
 }
 
@@ -128,26 +128,26 @@ func (a *replier) send(frame *[]byte) error {
 	return a.stream.SendMsg(rpc.Encode(frame, pool))
 }
 
-func (a *replier) gathered(over bool) (full []*[]byte, frame *[]byte, settled int, done bool) {
+func (a *replier) takeQueued(closing bool) (full []*[]byte, frame *[]byte, releasable int, done bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	full, frame, settled = a.full, a.replies, a.settled
+	full, frame, releasable = a.full, a.current, a.releasable
 	if frame != nil {
-		a.usual = len(*frame)
+		a.lastSize = len(*frame)
 	}
-	a.full, a.replies, a.settled = nil, nil, 0
-	a.closed = a.closed || over
-	return full, frame, settled, a.closed && a.open == 0
+	a.full, a.current, a.releasable = nil, nil, 0
+	a.closed = a.closed || closing
+	return full, frame, releasable, a.closed && a.open == 0
 }
 
 // abandon discards the replies that can no longer be sent and releases their budget.
-func (a *replier) leave() {
+func (a *replier) abandon() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.closed, a.gone = true, true
-	a.budget.Give(a.settled)
+	a.closed, a.abandoned = true, true
+	a.budget.Give(a.releasable)
 	for _, f := range a.full {
 		a.unsent.Give(len(*f))
 	}
-	a.full, a.replies, a.settled = nil, nil, 0
+	a.full, a.current, a.releasable = nil, nil, 0
 }

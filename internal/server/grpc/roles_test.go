@@ -126,14 +126,14 @@ func refusing(t *testing.T, guard *gatewaytest.Guard) *fixture {
 	e := &elsewhere{got: make(chan string, 1000), let: make(chan struct{})}
 	close(e.let)
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders"), limits: &l, served: make(chan error, 1)}
-	f.gate = gateway.New(gateway.Options{
+	f.gw = gateway.New(gateway.Options{
 		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Cluster: gatewaytest.NewCluster("n1"), Limits: &l,
 		Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1"}, Authorizer: guard, Authenticator: guard,
 		Entities: &gateway.EntityOptions{Placement: e, Nodes: e},
 	})
-	t.Cleanup(func() { f.gate.CloseEntities(); e.tasks.Wait() })
+	t.Cleanup(func() { f.gw.CloseEntities(); e.tasks.Wait() })
 	f.serve(t, Options{
-		Attach: func(who gateway.Caller, _ *Frames) error { return f.gate.Allow(who, authz.Serve, []byte("orders")) },
+		Attach: func(caller gateway.Caller, _ *Frames) error { return f.gw.Allow(caller, authz.Serve, []byte("orders")) },
 		Consume: func(c *Consumer) error {
 			_, err := c.Recv()
 			return err

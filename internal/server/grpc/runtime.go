@@ -48,20 +48,20 @@ func (f *Frames) Send(frame *[]byte) error {
 func (f *Frames) Draining() <-chan struct{} { return f.draining }
 
 // runtimeService returns the descriptor of gesta.v1.Runtime, which passes its streams to Options.Attach.
-func (d *Door) runtimeService() *grpc.ServiceDesc {
+func (srv *Door) runtimeService() *grpc.ServiceDesc {
 	desc := gestav1.Runtime_ServiceDesc
 	desc.HandlerType = (*any)(nil)
 	desc.Streams = []grpc.StreamDesc{{StreamName: "Attach", ClientStreams: true, ServerStreams: true, Handler: func(_ any, stream grpc.ServerStream) error {
-		if d.attach == nil {
+		if srv.attach == nil {
 			return errs.New(errs.Unsupported, "entities are not available on this node")
 		}
-		d.streams.Add(1)
-		defer d.streams.Add(-1)
-		who, _ := d.callerOf(stream.Context())
-		return d.attach(who, &Frames{stream: stream, draining: d.Draining().Done()})
+		srv.streams.Add(1)
+		defer srv.streams.Add(-1)
+		caller, _ := srv.callerOf(stream.Context())
+		return srv.attach(caller, &Frames{stream: stream, draining: srv.Draining().Done()})
 	}}}
 	return &desc
 }
 
 // attachFunc serves one attached handler until its stream ends.
-type attachFunc func(who gateway.Caller, frames *Frames) error
+type attachFunc func(caller gateway.Caller, frames *Frames) error

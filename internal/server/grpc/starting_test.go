@@ -27,7 +27,7 @@ func TestWhileStarting(t *testing.T) {
 	l := limits.Default()
 	f := &fixture{shard: gatewaytest.NewShard(), limits: &l, served: make(chan error, 1)}
 	topics := gatewaytest.NewTopics("orders")
-	f.gate = gateway.New(gateway.Options{Log: gatewaytest.Log(topics, f.shard), Topics: topics, Cursors: gatewaytest.NewCursors(), Limits: &l})
+	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(topics, f.shard), Topics: topics, Cursors: gatewaytest.NewCursors(), Limits: &l})
 	f.serve(t, Options{Gateway: waits{}})
 	for what, call := range map[string]func() error{
 		"a unary append": func() error { _, err := f.log.Append(within(t), request("orders", "1")); return err },
@@ -66,6 +66,6 @@ func TestWhileStarting(t *testing.T) {
 	if err := f.conn.Invoke(within(t), "/gesta.peer.v1.Peer/Call", new(emptypb.Empty), new(emptypb.Empty)); status.Code(err) != codes.Unimplemented {
 		t.Errorf("a service that is not there: %v", err)
 	}
-	f.door.Open(f.gate)
+	f.server.Open(f.gw)
 	f.append(t, "orders", "1")
 }

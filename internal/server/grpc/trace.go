@@ -8,16 +8,16 @@ import (
 )
 
 // maxSpansPerFrame limits the spans of one frame, whose appends all behave alike.
-const mostTraced = 32
+const maxSpansPerFrame = 32
 
 // sampled reports whether to trace the current frame. It selects the first frame and then one in every traceEvery.
-func (d *Door) sampled() bool {
-	return d.traceEvery > 0 && (d.frames.Add(1)-1)%d.traceEvery == 0
+func (srv *Door) sampled() bool {
+	return srv.traceEvery > 0 && (srv.frames.Add(1)-1)%srv.traceEvery == 0
 }
 
 // traceCalls starts a span for each append in a frame whose events belong to a trace. If none does, it traces the first
 // append.
-func (d *Door) traceCalls(ctx context.Context, calls []*gateway.Call) {
+func (srv *Door) traceCalls(ctx context.Context, calls []*gateway.Call) {
 	name := gestav1.Log_AppendStream_FullMethodName[1:]
 	traced := 0
 	for _, c := range calls {
@@ -25,12 +25,12 @@ func (d *Door) traceCalls(ctx context.Context, calls []*gateway.Call) {
 		if parent == "" {
 			continue
 		}
-		d.gate.ServeCall(ctx, name, parent, c)
-		if traced++; traced == mostTraced {
+		srv.gw.ServeCall(ctx, name, parent, c)
+		if traced++; traced == maxSpansPerFrame {
 			return
 		}
 	}
 	if traced == 0 && len(calls) > 0 {
-		d.gate.ServeCall(ctx, name, "", calls[0])
+		srv.gw.ServeCall(ctx, name, "", calls[0])
 	}
 }

@@ -59,7 +59,7 @@ func (s *span) End(err error) {
 func openTraced(t *testing.T, every uint64) (*fixture, *tracer) {
 	l, r := limits.Default(), &tracer{}
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders"), limits: &l, served: make(chan error, 1)}
-	f.gate = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Limits: &l, Tracer: r})
+	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Limits: &l, Tracer: r})
 	f.serve(t, Options{TraceEvery: every})
 	return f, r
 }
@@ -165,7 +165,7 @@ func TestATracedFramesAppendsAreInTheirTraces(t *testing.T) {
 	f, r := openTraced(t, 1)
 	s := f.stream(t)
 	var calls []*gestav1.AppendCall
-	for i := range 3 * mostTraced {
+	for i := range 3 * maxSpansPerFrame {
 		q := request("orders", "1")
 		if i%2 == 1 {
 			q.Streams[0].Events[0].Metadata = map[string]string{"traceparent": fmt.Sprintf("00-%032x-00f067aa0ba902b7-01", i)}
@@ -175,7 +175,7 @@ func TestATracedFramesAppendsAreInTheirTraces(t *testing.T) {
 	send(t, s, calls...)
 	replies(t, s, len(calls))
 	got := r.all()
-	if len(got) != mostTraced {
+	if len(got) != maxSpansPerFrame {
 		t.Fatalf("%d spans", len(got))
 	}
 	for i, text := range got {

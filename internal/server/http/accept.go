@@ -10,65 +10,65 @@ import (
 )
 
 // responseFormat is the format in which a read returns events.
-type shape uint8
+type responseFormat uint8
 
 const (
-	shapePage   shape = iota // a JSON object with a page of events
-	shapeBatch               // a JSON array with a page of CloudEvents
-	shapeLines               // one JSON object per line
-	shapeStream              // server-sent events
+	formatPage   responseFormat = iota // a JSON object with a page of events
+	formatBatch                        // a JSON array with a page of CloudEvents
+	formatNDJSON                       // one JSON object per line
+	formatSSE                          // server-sent events
 )
 
 const (
-	typeLines  = "application/x-ndjson"
-	typeStream = "text/event-stream"
+	typeNDJSON = "application/x-ndjson"
+	typeSSE    = "text/event-stream"
 )
 
 // formats lists the supported media types. The order breaks ties between equally acceptable types.
-var shapes = []struct {
-	media string
-	shape shape
+var formats = []struct {
+	media  string
+	format responseFormat
 }{
-	{typeJSON, shapePage}, {typeCloudBatch, shapeBatch}, {typeLines, shapeLines}, {"application/ndjson", shapeLines}, {typeStream, shapeStream},
+	{typeJSON, formatPage}, {typeCloudBatch, formatBatch}, {typeNDJSON, formatNDJSON}, {"application/ndjson", formatNDJSON}, {typeSSE, formatSSE},
 }
 
 // negotiate returns the format that the Accept header prefers. A media range selects the first matching format that is
 // not explicitly excluded.
-func negotiate(h http.Header) (best shape, err error) {
+func negotiate(h http.Header) (best responseFormat, err error) {
 	accept := strings.Join(h["Accept"], ",")
 	if accept == "" {
-		return shapePage, nil
+		return formatPage, nil
 	}
 	weight := 0.0
-	for _, s := range shapes {
-		if w, _ := wanted(accept, s.media); w > weight {
-			best, weight = s.shape, w
+	for _, s := range formats {
+		if w, _ := acceptWeight(accept, s.media); w > weight {
+			best, weight = s.format, w
 		}
 	}
 	for _, prefix := range []string{"application/", "text/", ""} {
-		w, _ := wanted(accept, cmp.Or(prefix, "*/")+"*")
-		if s, some := firstOf(accept, prefix); some && w > weight {
+		w, _ := acceptWeight(accept, cmp.Or(prefix, "*/")+"*")
+		if s, ok := firstAcceptable(accept, prefix); ok && w > weight {
 			best, weight = s, w
 		}
 	}
 	if weight == 0 {
-		return 0, as(http.StatusNotAcceptable, "not acceptable", errs.New(errs.Invalid, "unsupported Accept header %.200q; use %s, %s, %s or %s", accept, typeJSON, typeLines, typeStream, typeCloudBatch).With("field", "Accept"))
+		return 0, withStatus(http.StatusNotAcceptable, "not acceptable", errs.New(errs.Invalid, "unsupported Accept header %.200q; use %s, %s, %s or %s", accept, typeJSON, typeNDJSON, typeSSE, typeCloudBatch).With("field", "Accept"))
 	}
 	return best, nil
 }
 
 // firstAcceptable returns the first format whose media type has the prefix and is not explicitly excluded.
-func firstOf(accept, prefix string) (first shape, some bool) {
-	for _, s := range shapes {
-		if w, named := wanted(accept, s.media); strings.HasPrefix(s.media, prefix) && (w > 0 || !named) {
-			return s.shape, true
+func firstAcceptable(accept, prefix string) (first responseFormat, ok bool) {
+	for _, s := range formats {
+		if w, named := acceptWeight(accept, s.media); strings.HasPrefix(s.media, prefix) && (w > 0 || !named) {
+			return s.format, true
 		}
 	}
 	return 0, false
 }
 
 // acceptWeight returns the q value of a media type or range in an Accept header, and whether the header lists it.
-func wanted(accept, media string) (weight float64, named bool) {
+func acceptWeight(accept, media string) (weight float64, named bool) {
 	for one := range strings.SplitSeq(accept, ",") {
 		if mediaType(one) != media {
 			continue

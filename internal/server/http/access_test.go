@@ -16,12 +16,12 @@ import (
 func closed(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
 	t.Helper()
 	f, guard := openWith(t, s, "orders", "payroll"), gatewaytest.Closed(annsRule)
-	f.gate = gateway.New(gateway.Options{
+	f.gw = gateway.New(gateway.Options{
 		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: f.cursors, Cluster: gatewaytest.NewCluster("n1"), Limits: f.limits,
-		Identity: f.gate.Identity(), Authorizer: guard, Authenticator: guard,
+		Identity: f.gw.Identity(), Authorizer: guard, Authenticator: guard,
 	})
-	f.door.o.Gateway = f.gate
-	f.door.Open(f.gate)
+	f.server.opts.Gateway = f.gw
+	f.server.Open(f.gw)
 	return f, guard
 }
 
@@ -61,7 +61,7 @@ func TestCallersAreFound(t *testing.T) {
 func TestWhatProbesLearn(t *testing.T) {
 	f, guard := closed(t, Settings{MetricsPrivate: true})
 	guard.Declare(authz.Rule{Name: "prometheus", Subjects: []string{"token:prometheus"}, Actions: []authz.Action{authz.Observe}})
-	f.gate.Refuse(errs.New(errs.NoSpace, "the disk of n1 is full"))
+	f.gw.Refuse(errs.New(errs.NoSpace, "the disk of n1 is full"))
 	for shown, may := range map[string]bool{"Bearer prometheus": true, "Bearer ann": false, "Bearer wrong": false, "": false} {
 		ready, metrics := f.do("GET", "/ready", "", "Authorization", shown), f.do("GET", "/metrics", "", "Authorization", shown)
 		if ready.StatusCode != 503 || strings.Contains(ready.body, "n1 is full") != may || !strings.Contains(ready.body, `"disk"`) {
@@ -95,7 +95,7 @@ func TestEventsEndWithTheirRight(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.Header.Set("Accept", typeStream)
+		r.Header.Set("Accept", typeSSE)
 		r.Header.Set("Authorization", "Bearer ann")
 		a, err := http.DefaultClient.Do(r)
 		if err != nil {

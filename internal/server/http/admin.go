@@ -17,7 +17,7 @@ import (
 )
 
 // adminRoutes adds a route for each admin API call that has an HTTP binding.
-func (d *Door) adminRoutes(routes []route) []route {
+func (srv *Door) adminRoutes(routes []route) []route {
 	for _, c := range admin.Calls() {
 		if c.Verb == "" {
 			continue
@@ -25,32 +25,32 @@ func (d *Door) adminRoutes(routes []route) []route {
 		i := slices.IndexFunc(routes, func(r route) bool { return r.pattern == c.Path })
 		if i < 0 {
 			i = len(routes)
-			routes = append(routes, route{pattern: c.Path, log: true})
+			routes = append(routes, route{pattern: c.Path, needsGateway: true})
 		}
-		routes[i].set(c.Verb, d.adminCall(c))
+		routes[i].set(c.Verb, srv.adminCall(c))
 	}
 	return routes
 }
 
-func (d *Door) adminCall(a *admin.Call) handler {
+func (srv *Door) adminCall(a *admin.Call) handler {
 	return func(w http.ResponseWriter, c *call) error {
 		request := a.NewRequest()
-		if err := d.readRequest(w, c, a, request); err != nil {
+		if err := srv.readRequest(w, c, a, request); err != nil {
 			return err
 		}
-		c.who.Evidence(c.Header.Get)
-		answer, err := c.gate.Call(c.Context(), c.who, a, request)
+		c.caller.Evidence(c.Header.Get)
+		response, err := c.gw.Call(c.Context(), c.caller, a, request)
 		if err != nil {
 			return err
 		}
-		c.readable(answer)
-		respondMessage(w, c, a, answer)
+		c.deliveriesToJSON(response)
+		respondMessage(w, c, a, response)
 		return nil
 	}
 }
 
 // readRequest fills in request from the path, query and body.
-func (d *Door) readRequest(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
+func (srv *Door) readRequest(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
 	if err := readQuery(c, a, request); err != nil {
 		return err
 	}
@@ -58,10 +58,10 @@ func (d *Door) readRequest(w http.ResponseWriter, c *call, a *admin.Call, reques
 		return err
 	}
 	if a.File {
-		return d.readFile(w, c, a, request)
+		return srv.readFile(w, c, a, request)
 	}
 	into, take := a.Body(request)
-	if err := d.readObject(w, c, into); err != nil {
+	if err := srv.readObject(w, c, into); err != nil {
 		return err
 	}
 	return take()
@@ -69,37 +69,37 @@ func (d *Door) readRequest(w http.ResponseWriter, c *call, a *admin.Call, reques
 
 // readFile reads the body verbatim and ignores its Content-Type, because clients send YAML and JSON under many media
 // types.
-func (d *Door) readFile(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
-	if err := encoded(c.Header); err != nil {
+func (srv *Door) readFile(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
+	if err := checkEncoding(c.Header); err != nil {
 		return err
 	}
-	memory := newScratch()
-	defer memory.free()
-	free, err := d.readBody(w, c, memory)
+	buf := newScratch()
+	defer buf.free()
+	free, err := srv.readBody(w, c, buf)
 	if err != nil {
 		return err
 	}
 	defer free()
-	a.SetFile(request, bytes.Clone(memory.in))
+	a.SetFile(request, bytes.Clone(buf.in))
 	return nil
 }
 
 // readObject decodes a small JSON object into v and rejects unknown fields.
-func (d *Door) readObject(w http.ResponseWriter, c *call, v any) error {
-	if err := encoded(c.Header); err != nil {
+func (srv *Door) readObject(w http.ResponseWriter, c *call, v any) error {
+	if err := checkEncoding(c.Header); err != nil {
 		return err
 	}
 	if contentType := c.Header.Get("Content-Type"); mediaType(contentType) != typeJSON {
-		return as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Type", "unsupported Content-Type %.80q; use %s", contentType, typeJSON))
+		return withStatus(http.StatusUnsupportedMediaType, "unsupported media type", invalidField("Content-Type", "unsupported Content-Type %.80q; use %s", contentType, typeJSON))
 	}
-	memory := newScratch()
-	defer memory.free()
-	free, err := d.readBody(w, c, memory)
+	buf := newScratch()
+	defer buf.free()
+	free, err := srv.readBody(w, c, buf)
 	if err != nil {
 		return err
 	}
 	defer free()
-	body, err := checkJSON(memory.in)
+	body, err := checkJSON(buf.in)
 	if err != nil {
 		return err
 	}
@@ -142,16 +142,16 @@ func readQuery(c *call, a *admin.Call, request proto.Message) error {
 }
 
 // respondMessage writes a response as JSON, including the link to the next page of a list.
-func respondMessage(w http.ResponseWriter, c *call, a *admin.Call, answer proto.Message) {
+func respondMessage(w http.ResponseWriter, c *call, a *admin.Call, response proto.Message) {
 	address := ""
-	if last, more := admin.Last(answer); more {
-		address = next(w, c, last)
+	if last, more := admin.Last(response); more {
+		address = setNextLink(w, c, last)
 	}
 	status := http.StatusOK
 	if a.Created {
 		status = http.StatusCreated
 	}
-	if body := a.Answer(answer, address); body != nil {
+	if body := a.Answer(response, address); body != nil {
 		respond(w, status, body)
 	} else {
 		w.WriteHeader(http.StatusNoContent)
@@ -159,8 +159,8 @@ func respondMessage(w http.ResponseWriter, c *call, a *admin.Call, answer proto.
 }
 
 // setNextLink sets the Link header to the URL of the next page, and returns that URL.
-func next(w http.ResponseWriter, c *call, after string) string {
-	address := with(c.Request, "after", after)
+func setNextLink(w http.ResponseWriter, c *call, after string) string {
+	address := withParam(c.Request, "after", after)
 	w.Header().Set("Link", "<"+address+`>; rel="next"`)
 	return address
 }

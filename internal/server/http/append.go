@@ -42,13 +42,13 @@ const (
 )
 
 // bodyFormat is the format of an append request's body.
-type form uint8
+type bodyFormat uint8
 
 const (
-	formOwn form = iota
-	formStructured
-	formBatch
-	formBinary
+	bodyNative bodyFormat = iota
+	bodyStructured
+	bodyBatch
+	bodyBinary
 )
 
 // appendRequest is an append being parsed. Native JSON is transcoded to the wire encoding of gesta.v1.AppendRequest,
@@ -56,7 +56,7 @@ const (
 type appendRequest struct {
 	*call
 	scope     scope
-	form      form
+	format    bodyFormat
 	condition condition // from the headers
 	command   []byte
 	noCreate  bool
@@ -65,29 +65,35 @@ type appendRequest struct {
 	// Indexes of the stream and event being parsed, used in field names of errors; -1 outside a stream or event.
 	stream, event int
 	// byStream holds the CloudEvents of each stream, so that errors can name an event by its index in the request.
-	places [][]keyed
+	byStream [][]cloudEvent
 }
 
-func (d *Door) appendStream(w http.ResponseWriter, c *call) error { return d.append(w, c, scopeStream) }
-func (d *Door) appendTopic(w http.ResponseWriter, c *call) error  { return d.append(w, c, scopeTopic) }
-func (d *Door) appendCommit(w http.ResponseWriter, c *call) error { return d.append(w, c, scopeCommit) }
+func (srv *Door) appendStream(w http.ResponseWriter, c *call) error {
+	return srv.append(w, c, scopeStream)
+}
+func (srv *Door) appendTopic(w http.ResponseWriter, c *call) error {
+	return srv.append(w, c, scopeTopic)
+}
+func (srv *Door) appendCommit(w http.ResponseWriter, c *call) error {
+	return srv.append(w, c, scopeCommit)
+}
 
-func (d *Door) append(w http.ResponseWriter, c *call, s scope) error {
-	memory := newScratch()
-	defer memory.free()
-	q := appendRequest{call: c, scope: s, out: wire.Write(memory.out[:0]), event: -1}
+func (srv *Door) append(w http.ResponseWriter, c *call, s scope) error {
+	buf := newScratch()
+	defer buf.free()
+	q := appendRequest{call: c, scope: s, out: wire.Write(buf.out[:0]), event: -1}
 	if s == scopeCommit {
 		q.stream = -1
 	}
-	done, err := d.readBody(w, c, memory)
+	done, err := srv.readBody(w, c, buf)
 	if err != nil {
 		return err
 	}
 	defer done()
-	commit, err := q.decode(memory.in)
-	memory.out = q.out.Bytes()
+	commit, err := q.decode(buf.in)
+	buf.out = q.out.Bytes()
 	if err != nil {
-		return q.renamed(err)
+		return q.translateError(err)
 	}
 	if commit == nil {
 		w.WriteHeader(http.StatusNoContent)
@@ -100,14 +106,14 @@ func (d *Door) append(w http.ResponseWriter, c *call, s scope) error {
 		}
 		s.Expect.Revision = q.condition.revision
 	}
-	outcome, created, err := c.gate.Append(c.Context(), c.who, commit)
+	outcome, created, err := c.gw.Append(c.Context(), c.caller, commit)
 	if err != nil {
 		if q.condition.header && errs.CodeOf(err) == errs.Conflict {
-			return as(http.StatusPreconditionFailed, "precondition failed", err)
+			return withStatus(http.StatusPreconditionFailed, "precondition failed", err)
 		}
 		return err
 	}
-	memory.out = answerAppend(w, memory.out[:0], commit, &outcome, created)
+	buf.out = writeAppendResponse(w, buf.out[:0], commit, &outcome, created)
 	return nil
 }
 
@@ -119,15 +125,15 @@ func (q *appendRequest) decode(body []byte) (*event.Commit, error) {
 	if err := q.read(body); err != nil {
 		return nil, err
 	}
-	if q.form == formBatch && len(q.places) == 0 {
+	if q.format == bodyBatch && len(q.byStream) == 0 {
 		return nil, event.CheckTopic(q.path[0])
 	}
 	traceparent := q.Header.Get("Traceparent")
-	if q.form != formOwn {
-		return event.New(q.cloudCommit(traceparent), q.gate.Limits(), rand.Text)
+	if q.format != bodyNative {
+		return event.New(q.cloudCommit(traceparent), q.gw.Limits(), rand.Text)
 	}
 	q.out.EndAppend(string(q.command), q.noCreate, false)
-	return event.DecodeTraced(q.out.Bytes(), q.gate.Limits(), rand.Text, traceparent)
+	return event.DecodeTraced(q.out.Bytes(), q.gw.Limits(), rand.Text, traceparent)
 }
 
 func (q *appendRequest) headers() (err error) {
@@ -135,7 +141,7 @@ func (q *appendRequest) headers() (err error) {
 		return err
 	}
 	if q.scope == scopeCommit && q.condition.given {
-		return refuse("If-Match", "a conditional header applies to a single stream; set each stream's expectation in the body")
+		return invalidField("If-Match", "a conditional header applies to a single stream; set each stream's expectation in the body")
 	}
 	if q.URL.RawQuery != "" {
 		values, err := parseQuery(q.Request, "no_create")
@@ -146,7 +152,7 @@ func (q *appendRequest) headers() (err error) {
 			return err
 		}
 	}
-	q.form, err = q.formOf()
+	q.format, err = q.detectFormat()
 	if err == nil && len(q.Header["Idempotency-Key"]) > 0 {
 		err = q.setIdempotencyKey()
 	}
@@ -154,34 +160,34 @@ func (q *appendRequest) headers() (err error) {
 }
 
 // detectFormat determines the body's format from the headers.
-func (q *appendRequest) formOf() (form, error) {
-	f := formBinary
+func (q *appendRequest) detectFormat() (bodyFormat, error) {
+	f := bodyBinary
 	switch contentType := q.Header.Get("Content-Type"); mediaType(contentType) {
 	case typeCloudEvent:
-		f = formStructured
+		f = bodyStructured
 	case typeCloudBatch:
-		f = formBatch
+		f = bodyBatch
 	case typeJSON:
 		if _, isData := q.Header["Ce-Type"]; !isData {
-			f = formOwn
+			f = bodyNative
 		}
 	}
-	if err := encoded(q.Header); err != nil {
+	if err := checkEncoding(q.Header); err != nil {
 		return f, err
 	}
-	if q.scope == scopeCommit && f != formOwn {
-		return f, as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Type", "unsupported Content-Type %.80q; a commit must be %s", q.Header.Get("Content-Type"), typeJSON))
+	if q.scope == scopeCommit && f != bodyNative {
+		return f, withStatus(http.StatusUnsupportedMediaType, "unsupported media type", invalidField("Content-Type", "unsupported Content-Type %.80q; a commit must be %s", q.Header.Get("Content-Type"), typeJSON))
 	}
 	return f, nil
 }
 
 // checkEncoding rejects a body with a Content-Encoding other than identity.
-func encoded(h http.Header) error {
+func checkEncoding(h http.Header) error {
 	encoding := h.Get("Content-Encoding")
 	if encoding == "" || encoding == "identity" {
 		return nil
 	}
-	return as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Encoding", "unsupported Content-Encoding %.40q; send the body uncompressed", encoding))
+	return withStatus(http.StatusUnsupportedMediaType, "unsupported media type", invalidField("Content-Encoding", "unsupported Content-Encoding %.40q; send the body uncompressed", encoding))
 }
 
 func (q *appendRequest) setIdempotencyKey() error {
@@ -194,50 +200,50 @@ func (q *appendRequest) setIdempotencyKey() error {
 
 func (q *appendRequest) setCommand(field string, id []byte) error {
 	if len(q.command) > 0 && string(q.command) != string(id) {
-		return refuse(field, "Idempotency-Key and command_id differ; set only one")
+		return invalidField(field, "Idempotency-Key and command_id differ; set only one")
 	}
 	q.command = id
 	return nil
 }
 
 func (q *appendRequest) read(body []byte) error {
-	if q.form == formBinary {
+	if q.format == bodyBinary {
 		return q.binary(body, q.Header)
 	}
 	body, err := checkJSON(body)
 	if err != nil {
 		return err
 	}
-	if q.form == formOwn {
-		return q.ownRequest(body) // transcoded in place, without a struct per element
+	if q.format == bodyNative {
+		return q.nativeRequest(body) // transcoded in place, without a struct per element
 	}
 	if err := cost.CheckJSON(body, cost.MaxMessage, "data"); err != nil {
 		return errs.As(err).With("field", "body")
 	}
-	if q.form == formStructured {
+	if q.format == bodyStructured {
 		return q.structured(body)
 	}
 	return q.batch(body)
 }
 
 // typicalStreamBytes is the estimated encoded size of one stream in a request.
-const usualStream = 512
+const typicalStreamBytes = 512
 
 // openStream starts encoding a stream with the values from the path and headers. q.out.Close ends it.
 func (q *appendRequest) openStream() {
 	if q.scope == scopeCommit {
-		q.out.BeginStream("", "", wire.Expectation{}, usualStream)
+		q.out.BeginStream("", "", wire.Expectation{}, typicalStreamBytes)
 		return
 	}
 	key := ""
 	if q.scope == scopeStream {
 		key = q.path[1]
 	}
-	q.out.BeginStream(q.path[0], key, q.condition.expect().OnWire(), usualStream)
+	q.out.BeginStream(q.path[0], key, q.condition.expect().OnWire(), typicalStreamBytes)
 }
 
 // fieldPath returns the full name of a field at the current parse position, in the format of package event.
-func (q *appendRequest) at(name string) string {
+func (q *appendRequest) fieldPath(name string) string {
 	var path string
 	if q.stream >= 0 {
 		path = "streams[" + strconv.Itoa(q.stream) + "]"
@@ -255,18 +261,18 @@ func (q *appendRequest) at(name string) string {
 }
 
 // translateError rewrites an error about a field of gesta.v1.AppendRequest to name the corresponding field of the body.
-func (q *appendRequest) renamed(err error) error {
+func (q *appendRequest) translateError(err error) error {
 	e := errs.As(err)
 	field := e.Details["field"]
 	name := q.nameOf(field)
-	if name == field || q.form == formOwn && q.scope == scopeCommit {
+	if name == field || q.format == bodyNative && q.scope == scopeCommit {
 		return err
 	}
-	told := e.With("field", name)
+	translated := e.With("field", name)
 	if rest, named := strings.CutPrefix(e.Message, field); named {
-		told.Message = name + rest
+		translated.Message = name + rest
 	}
-	return told
+	return translated
 }
 
 func (q *appendRequest) nameOf(field string) string {
@@ -280,7 +286,7 @@ func (q *appendRequest) nameOf(field string) string {
 	number, rest, _ := strings.Cut(rest, "]")
 	stream, _ := strconv.Atoi(number)
 	name := strings.TrimPrefix(rest, ".")
-	if q.form == formOwn {
+	if q.format == bodyNative {
 		return orBody(name)
 	}
 	return q.cloudName(stream, name)
@@ -293,21 +299,21 @@ func (q *appendRequest) cloudName(stream int, name string) string {
 		_, name, _ = strings.Cut(name, "]")
 		name = strings.TrimPrefix(name, ".")
 	}
-	if stream >= len(q.places) || eventAt >= len(q.places[stream]) {
+	if stream >= len(q.byStream) || eventAt >= len(q.byStream[stream]) {
 		return orBody(name)
 	}
-	at := q.places[stream][eventAt].place
+	at := q.byStream[stream][eventAt].index
 	if attr, ok := cloudAttributes[name]; ok && (name != "key" || q.scope == scopeTopic) {
 		name = attr
 	}
 	switch {
-	case q.form == formBatch && name != "topic" && name != "key":
-		return place(at, name)
-	case q.form == formBinary && name == "datacontenttype":
+	case q.format == bodyBatch && name != "topic" && name != "key":
+		return batchField(at, name)
+	case q.format == bodyBinary && name == "datacontenttype":
 		return "Content-Type"
-	case q.form == formBinary && (name == "data" || name == ""):
+	case q.format == bodyBinary && (name == "data" || name == ""):
 		return "body"
-	case q.form == formBinary && name != "topic" && name != "key":
+	case q.format == bodyBinary && name != "topic" && name != "key":
 		return "Ce-" + strings.ToUpper(name[:1]) + name[1:]
 	}
 	return orBody(name)
@@ -316,7 +322,7 @@ func (q *appendRequest) cloudName(stream int, name string) string {
 var cloudAttributes = map[string]string{"content_type": "datacontenttype", "schema_version": "gestaschemaversion", "key": "subject"}
 
 // batchField returns the field name of an attribute of the i-th event in a batch.
-func place(i int, name string) string {
+func batchField(i int, name string) string {
 	field := "[" + strconv.Itoa(i) + "]"
 	if name != "" {
 		field += "." + name
@@ -334,7 +340,7 @@ func orBody(name string) string {
 var jsonHeader = []string{typeJSON}
 
 // writeAppendResponse writes the outcome of a commit. It builds the body in dst and returns that buffer for reuse.
-func answerAppend(w http.ResponseWriter, dst []byte, commit *event.Commit, o *event.Outcome, created []string) []byte {
+func writeAppendResponse(w http.ResponseWriter, dst []byte, commit *event.Commit, o *event.Outcome, created []string) []byte {
 	dst = append(dst, `{"streams":[`...)
 	for i := range commit.Streams {
 		if i > 0 {

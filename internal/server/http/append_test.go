@@ -432,14 +432,14 @@ func TestBodiesAreBounded(t *testing.T) {
 	l := limits.Default()
 	l.CommitBytes, l.EventBytes = 1024, 1024
 	f := openOver(t, Settings{}, gatewaytest.NewShard(), &l, "a")
-	most := 2*1024 + limits.MiB
-	p := wantProblem(t, f.post(t, "/v1/streams/a/k/events", strings.Repeat(" ", most+1)), 413, "too_large", "body")
+	limit := 2*1024 + limits.MiB
+	p := wantProblem(t, f.post(t, "/v1/streams/a/k/events", strings.Repeat(" ", limit+1)), 413, "too_large", "body")
 	if p.Details["limit"] != "commit_bytes" {
 		t.Errorf("%+v", p)
 	}
 	wantProblem(t, f.post(t, "/v1/streams/a/k/events", `{"events":[{"type":"T","data":"`+strings.Repeat("x", 2048)+`"}]}`), 413, "too_large", "events[0].data")
 	address := f.listen(t)
-	unsized := struct{ *strings.Reader }{strings.NewReader(strings.Repeat(" ", most+1))}
+	unsized := struct{ *strings.Reader }{strings.NewReader(strings.Repeat(" ", limit+1))}
 	resp, err := http.Post(address+"/v1/streams/a/k/events", "application/json", unsized)
 	if err != nil {
 		t.Fatal(err)

@@ -87,7 +87,7 @@ func BenchmarkAppendHandler(b *testing.B) {
 	for b.Loop() {
 		body.Reset(benchBody)
 		clear(w.h)
-		f.door.ServeHTTP(w, r)
+		f.server.ServeHTTP(w, r)
 	}
 }
 
@@ -102,7 +102,7 @@ func BenchmarkReadPage(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		clear(w.h)
-		f.door.ServeHTTP(w, r)
+		f.server.ServeHTTP(w, r)
 	}
 	b.ReportMetric(100*float64(b.N)/b.Elapsed().Seconds(), "events/s")
 }

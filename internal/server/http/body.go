@@ -22,17 +22,17 @@ type scratch struct {
 }
 
 // maxPooledBytes is the capacity of the largest buffer that is kept for reuse.
-const keptBytes = limits.MiB
+const maxPooledBytes = limits.MiB
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
 func newScratch() *scratch { return scratches.Get().(*scratch) }
 
 func (s *scratch) free() {
-	if cap(s.in) > keptBytes {
+	if cap(s.in) > maxPooledBytes {
 		s.in = nil
 	}
-	if cap(s.out) > keptBytes {
+	if cap(s.out) > maxPooledBytes {
 		s.out = nil
 	}
 	scratches.Put(s)
@@ -45,14 +45,14 @@ type budgetKey struct{}
 
 // withBudget attaches an in-flight budget to a connection. The budget is created on first use, because the gateway may
 // not exist yet.
-func (d *Door) withBudget(ctx context.Context, _ net.Conn) context.Context {
-	return context.WithValue(ctx, budgetKey{}, &connBudget{door: d})
+func (srv *Door) withBudget(ctx context.Context, _ net.Conn) context.Context {
+	return context.WithValue(ctx, budgetKey{}, &connBudget{server: srv})
 }
 
 type connBudget struct {
-	door *Door
-	once sync.Once
-	b    *gateway.Budget
+	server *Door
+	once   sync.Once
+	b      *gateway.Budget
 }
 
 // budgetOf returns the budget of a request's connection, or nil if this server did not accept the connection.
@@ -61,21 +61,21 @@ func budgetOf(c *call) *gateway.Budget {
 	if !ok {
 		return nil
 	}
-	b.once.Do(func() { b.b = gateway.NewBudget(c.gate.Limits(), b.door.o.Memory) })
+	b.once.Do(func() { b.b = gateway.NewBudget(c.gw.Limits(), b.server.opts.Memory) })
 	return b.b
 }
 
 // maxBodySize returns the body size limit, which fits a maximum-size commit in base64 plus the JSON syntax.
-func largestBody(c *call) int { return 2*c.gate.Limits().CommitBytes + limits.MiB }
+func maxBodySize(c *call) int { return 2*c.gw.Limits().CommitBytes + limits.MiB }
 
 // readBody reads a request's body into s. The caller must call done when the request ends.
-func (d *Door) readBody(w http.ResponseWriter, c *call, s *scratch) (done func(), err error) {
-	most := largestBody(c)
-	if c.ContentLength > int64(most) {
-		return nil, bodyTooLarge(most, c)
+func (srv *Door) readBody(w http.ResponseWriter, c *call, s *scratch) (done func(), err error) {
+	limit := maxBodySize(c)
+	if c.ContentLength > int64(limit) {
+		return nil, bodyTooLarge(limit, c)
 	}
-	r := room{budget: budgetOf(c)}
-	if err := d.fill(w, c, s, most, &r); err != nil {
+	r := reservation{budget: budgetOf(c)}
+	if err := srv.fill(w, c, s, limit, &r); err != nil {
 		r.free()
 		return nil, err
 	}
@@ -84,15 +84,15 @@ func (d *Door) readBody(w http.ResponseWriter, c *call, s *scratch) (done func()
 
 // unreservedBytes is how much of a body is read before it reserves shared budget. A client that announces a body but
 // never sends it therefore takes no budget from others.
-const firstPiece = 4 * limits.KiB
+const unreservedBytes = 4 * limits.KiB
 
 // setBodyDeadline limits how long the body, if any, may take to arrive. The deadline stays in effect if the handler
 // does not read the whole body, because net/http then reads the rest before it responds, and would otherwise wait
 // forever.
-func (d *Door) awaitBody(w http.ResponseWriter, r *http.Request) {
+func (srv *Door) setBodyDeadline(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength != 0 {
 		// Test recorders have no connection and do not support deadlines.
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(d.o.Settings.ReadTimeout))
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(srv.opts.Settings.ReadTimeout))
 	}
 }
 
@@ -102,72 +102,72 @@ func (d *Door) awaitBody(w http.ResponseWriter, r *http.Request) {
 func discardRest(body io.Reader) { _, _ = io.Copy(io.Discard, body) }
 
 // skipBody reads and ignores a body, so that it does not interfere with a streaming response.
-func (d *Door) passOver(w http.ResponseWriter, c *call) error {
+func (srv *Door) skipBody(w http.ResponseWriter, c *call) error {
 	if c.ContentLength == 0 {
 		return nil
 	}
-	memory := newScratch()
-	defer memory.free()
-	done, err := d.readBody(w, c, memory)
+	buf := newScratch()
+	defer buf.free()
+	done, err := srv.readBody(w, c, buf)
 	if err == nil {
 		done()
 	}
 	return err
 }
 
-func (d *Door) fill(w http.ResponseWriter, c *call, s *scratch, most int, r *room) (err error) {
-	s.in, err = readUpTo(c.Body, s.in[:0], firstPiece)
-	for errors.Is(err, errLonger) && len(s.in) <= most {
+func (srv *Door) fill(w http.ResponseWriter, c *call, s *scratch, limit int, r *reservation) (err error) {
+	s.in, err = readUpTo(c.Body, s.in[:0], unreservedBytes)
+	for errors.Is(err, errTooLong) && len(s.in) <= limit {
 		// If the length is known, reserve it all at once, so that partial reservations cannot deadlock each other.
-		size := min(2*len(s.in), most)
+		size := min(2*len(s.in), limit)
 		if c.ContentLength >= 0 {
 			size = int(c.ContentLength)
 		}
-		if err := r.reserve(c.Context(), size, d.o.Settings.ReadTimeout); err != nil {
+		if err := r.reserve(c.Context(), size, srv.opts.Settings.ReadTimeout); err != nil {
 			return err
 		}
-		d.awaitBody(w, c.Request) // restart the deadline: the client could not send during the wait
+		srv.setBodyDeadline(w, c.Request) // restart the deadline: the client could not send during the wait
 		s.in, err = readUpTo(c.Body, s.in, size)
 	}
 	if err == nil {
-		err = r.reserve(c.Context(), len(s.in), d.o.Settings.ReadTimeout)
+		err = r.reserve(c.Context(), len(s.in), srv.opts.Settings.ReadTimeout)
 	}
 	switch {
 	case err == nil:
-		c.read = true
+		c.bodyRead = true
 		// From here on, net/http reads the connection only to detect a disconnect.
 		_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 		return nil
-	case errors.Is(err, errLonger):
-		return bodyTooLarge(most, c)
+	case errors.Is(err, errTooLong):
+		return bodyTooLarge(limit, c)
 	case errs.CodeOf(err) == errs.Busy:
 		return err
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return as(http.StatusRequestTimeout, "request timeout", errs.New(errs.Unavailable, "request body was not received within %s; nothing was written", d.o.Settings.ReadTimeout).With("field", "body"))
+		return withStatus(http.StatusRequestTimeout, "request timeout", errs.New(errs.Unavailable, "request body was not received within %s; nothing was written", srv.opts.Settings.ReadTimeout).With("field", "body"))
 	}
-	return refuse("body", "incomplete request body: %v", err)
+	return invalidField("body", "incomplete request body: %v", err)
 }
 
-var errLonger = errors.New("size limit exceeded")
+var errTooLong = errors.New("size limit exceeded")
 
-func readUpTo(r io.Reader, b []byte, most int) ([]byte, error) {
+func readUpTo(r io.Reader, b []byte, limit int) ([]byte, error) {
 	for {
-		if len(b) > most {
-			return b, errLonger
+		if len(b) > limit {
+			return b, errTooLong
 		}
 		b = slices.Grow(b, 4*limits.KiB)
 		n, err := r.Read(b[len(b):cap(b)])
 		b = b[:len(b)+n]
-		if errors.Is(err, io.EOF) && len(b) <= most {
+		if errors.Is(err, io.EOF) && len(b) <= limit {
 			return b, nil
 		}
-		if err != nil && len(b) <= most {
+		if err != nil && len(b) <= limit {
 			return b, err
 		}
 	}
 }
 
-func bodyTooLarge(most int, c *call) error {
-	return errs.New(errs.TooLarge, "request body exceeds %d bytes (commit_bytes is %d); split the request", most, c.gate.Limits().CommitBytes).
+func bodyTooLarge(limit int, c *call) error {
+	return errs.New(errs.TooLarge, "request body exceeds %d bytes (commit_bytes is %d); split the request", limit, c.gw.Limits().CommitBytes).
 		With("field", "body").With("limit", "commit_bytes")
 }

@@ -112,7 +112,7 @@ func TestClusterHeads(t *testing.T) {
 func TestWithoutClusterItIsUnsupported(t *testing.T) {
 	f := open(t)
 	l := limits.Default()
-	f.door.Open(gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: f.cursors, Limits: &l}))
+	f.server.Open(gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: f.cursors, Limits: &l}))
 	wantProblem(t, f.do("GET", "/v1/cluster", ""), 501, "unsupported", "")
 	wantProblem(t, f.do("DELETE", "/v1/cluster/nodes/n1", ""), 501, "unsupported", "")
 }

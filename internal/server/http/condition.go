@@ -48,12 +48,12 @@ func parseExpectation(v []byte) (x condition, ok bool) {
 // headerCondition parses the conditional headers. If-Match: "N" requires revision N, or any one of several listed.
 // If-Match: * requires a non-empty stream, and If-None-Match: * an empty one.
 func headerCondition(h http.Header) (x condition, err error) {
-	name, value, err := oneCondition(h)
+	name, value, err := conditionalHeader(h)
 	switch {
 	case err != nil || name == "":
 		return x, err
 	case name == ifNoneMatch && value != "*":
-		return x, refuse(name, `invalid If-None-Match %.80q: only * is supported, which requires an empty stream`, value)
+		return x, invalidField(name, `invalid If-None-Match %.80q: only * is supported, which requires an empty stream`, value)
 	case name == ifNoneMatch:
 		return condition{given: true, header: true, kind: event.None}, nil
 	case value == "*":
@@ -61,7 +61,7 @@ func headerCondition(h http.Header) (x condition, err error) {
 	}
 	revisions, ok := parseRevisions(value)
 	if !ok {
-		return x, refuse(name, `invalid If-Match %.80q: use a quoted revision such as "5", or * to require a non-empty stream`, value)
+		return x, invalidField(name, `invalid If-Match %.80q: use a quoted revision such as "5", or * to require a non-empty stream`, value)
 	}
 	x = condition{given: true, header: true, exact: true, revision: revisions[0]}
 	if len(revisions) > 1 {
@@ -88,7 +88,7 @@ func (x *condition) choose(c *call, topic, key []byte) error {
 	if len(x.oneOf) == 0 {
 		return nil
 	}
-	head, _, err := c.gate.Head(c.Context(), c.who, topic, key)
+	head, _, err := c.gw.Head(c.Context(), c.caller, topic, key)
 	if err == nil && slices.Contains(x.oneOf, head.Revision) {
 		x.revision = head.Revision
 	}
@@ -102,11 +102,11 @@ const (
 
 // conditionalHeader returns the name and value of the request's If-Match or If-None-Match header. The name is empty if
 // it has neither.
-func oneCondition(h http.Header) (name, value string, err error) {
+func conditionalHeader(h http.Header) (name, value string, err error) {
 	match, none := h[ifMatch], h[ifNoneMatch]
 	switch {
 	case len(match) > 0 && len(none) > 0:
-		return "", "", refuse(ifMatch, "If-Match and If-None-Match are mutually exclusive")
+		return "", "", invalidField(ifMatch, "If-Match and If-None-Match are mutually exclusive")
 	case len(match) > 0:
 		return ifMatch, strings.TrimSpace(strings.Join(match, ",")), nil
 	case len(none) > 0:

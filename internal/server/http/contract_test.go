@@ -38,7 +38,7 @@ var theContract = sync.OnceValue(func() *contract {
 
 // written is what openapi.yaml alone says.
 func written() (document map[string]any) {
-	text, err := pages.ReadFile("openapi.yaml")
+	text, err := docFiles.ReadFile("openapi.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &document)
 	}
@@ -86,7 +86,7 @@ func (c *contract) deref(v any) any {
 }
 
 // check holds a response, and the body of the request if it was taken, against the contract. An empty string is fine.
-func (c *contract) check(pattern, method, contentType, body string, binary bool, a answer) string {
+func (c *contract) check(pattern, method, contentType, body string, binary bool, a response) string {
 	operation := c.at(c.doc, "paths", pattern, strings.ToLower(method))
 	if operation == nil {
 		if a.StatusCode == 404 || a.StatusCode == 405 || a.StatusCode == 204 || a.StatusCode == 400 {
@@ -120,7 +120,7 @@ func (c *contract) check(pattern, method, contentType, body string, binary bool,
 	return ""
 }
 
-func (c *contract) checkHeaders(response any, a answer) string {
+func (c *contract) checkHeaders(response any, a response) string {
 	described, _ := c.at(response, "headers").(map[string]any)
 	for _, name := range []string{"ETag", "Link", "Location", "Retry-After", "Gesta-Position", "Gesta-Revision", "Gesta-Offset", "Gesta-Recorded-Time", "Gesta-Resolved-Offset",
 		"Gesta-Unmigrated"} {
@@ -140,7 +140,7 @@ func (c *contract) checkHeaders(response any, a answer) string {
 	return ""
 }
 
-func (c *contract) checkBody(response any, method string, a answer) string {
+func (c *contract) checkBody(response any, method string, a response) string {
 	content, _ := c.at(response, "content").(map[string]any)
 	media := mediaType(a.Header.Get("Content-Type"))
 	switch {
@@ -150,7 +150,7 @@ func (c *contract) checkBody(response any, method string, a answer) string {
 		return "the content type " + media + " is not described"
 	}
 	schema := c.at(content, media, "schema")
-	if schema == nil || media == typeLines || media == typeStream {
+	if schema == nil || media == typeNDJSON || media == typeSSE {
 		return ""
 	}
 	return c.json(schema, a.body)
@@ -252,7 +252,7 @@ func (c *contract) properties(word string, rules map[string]any, object map[stri
 			}
 		}
 	}
-	if _, said := rules["additionalProperties"]; !said { // clients pass over what a later version adds; this one describes all that it has
+	if _, ceHeaders := rules["additionalProperties"]; !ceHeaders { // clients pass over what a later version adds; this one describes all that it has
 		return c.additional(false, rules, object)
 	}
 	return ""
@@ -343,7 +343,7 @@ func (w whole) Run() int {
 
 func TestRoutesAndContractAreTheSame(t *testing.T) {
 	var routes, described []string
-	for _, r := range open(t).door.routes {
+	for _, r := range open(t).server.routes {
 		for _, m := range r.methods() {
 			routes = append(routes, m+" "+r.pattern)
 		}

@@ -18,8 +18,8 @@ const (
 
 // cors adds CORS headers for allowed origins and answers preflight requests. It reports whether it answered the
 // request. The server uses no cookies, so it never allows credentials.
-func (d *Door) cors(w http.ResponseWriter, r *http.Request, found *route) (answered bool) {
-	origins := d.o.Settings.CORSOrigins
+func (srv *Door) cors(w http.ResponseWriter, r *http.Request, found *route) (answered bool) {
+	origins := srv.opts.Settings.CORSOrigins
 	if len(origins) == 0 {
 		return false
 	}
@@ -43,7 +43,7 @@ func (d *Door) cors(w http.ResponseWriter, r *http.Request, found *route) (answe
 
 // newCSRFProtection returns a check that rejects cross-origin writes from browsers, which send some such requests
 // without a preflight. It returns nil if all origins are allowed.
-func protection(origins []string) *http.CrossOriginProtection {
+func newCSRFProtection(origins []string) *http.CrossOriginProtection {
 	if slices.Contains(origins, "*") {
 		return nil
 	}
@@ -55,8 +55,8 @@ func protection(origins []string) *http.CrossOriginProtection {
 }
 
 // checkOrigin returns an error for a cross-origin write from a browser, and nil for every other request.
-func (d *Door) foreign(r *http.Request) error {
-	if d.protect == nil || d.protect.Check(r) == nil {
+func (srv *Door) checkOrigin(r *http.Request) error {
+	if srv.csrf == nil || srv.csrf.Check(r) == nil {
 		return nil
 	}
 	return errs.New(errs.Forbidden, "cross-origin write denied; to allow it, add the page's origin to the server setting cors_origins").

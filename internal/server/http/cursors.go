@@ -12,9 +12,9 @@ import (
 // cursorsOf returns a Cursors client that acts as the caller. The cursor routes have hand-written handlers because they
 // support ETags and conditional requests.
 
-func cursorsOf(c *call) gestav1.CursorsClient { return gestav1.NewCursorsClient(c.gate.As(c.who)) }
+func cursorsOf(c *call) gestav1.CursorsClient { return gestav1.NewCursorsClient(c.gw.As(c.caller)) }
 
-func (d *Door) getCursor(w http.ResponseWriter, c *call) error {
+func (srv *Door) getCursor(w http.ResponseWriter, c *call) error {
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (d *Door) getCursor(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-func (d *Door) putCursor(w http.ResponseWriter, c *call) error {
+func (srv *Door) putCursor(w http.ResponseWriter, c *call) error {
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
 	}
@@ -38,18 +38,18 @@ func (d *Door) putCursor(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	to, expect, err := d.readMove(w, c)
+	to, expect, err := srv.readCursorUpdate(w, c)
 	switch {
 	case err != nil:
 		return err
 	case inHeader != nil && expect != nil:
-		return refuse("expected_position", "expected_position cannot be combined with If-Match or If-None-Match")
+		return invalidField("expected_position", "expected_position cannot be combined with If-Match or If-None-Match")
 	case inHeader != nil:
 		expect = inHeader
 	}
 	set, err := cursorsOf(c).SetCursor(c.Context(), &gestav1.SetCursorRequest{Name: c.path[0], Position: to, ExpectedPosition: expect})
 	if inHeader != nil && errs.CodeOf(err) == errs.Conflict {
-		return as(http.StatusPreconditionFailed, "precondition failed", err)
+		return withStatus(http.StatusPreconditionFailed, "precondition failed", err)
 	}
 	if err != nil {
 		return err
@@ -65,65 +65,65 @@ func (d *Door) putCursor(w http.ResponseWriter, c *call) error {
 
 // readCursorUpdate reads a cursor's new and expected positions from the body. The result expect is nil if there is no
 // expectation.
-func (d *Door) readMove(w http.ResponseWriter, c *call) (to string, expect *string, err error) {
-	if err := encoded(c.Header); err != nil {
+func (srv *Door) readCursorUpdate(w http.ResponseWriter, c *call) (to string, expect *string, err error) {
+	if err := checkEncoding(c.Header); err != nil {
 		return "", nil, err
 	}
 	if contentType := c.Header.Get("Content-Type"); mediaType(contentType) != typeJSON {
-		return "", nil, as(http.StatusUnsupportedMediaType, "unsupported media type", refuse("Content-Type", "unsupported Content-Type %.80q; send the cursor position as %s", contentType, typeJSON))
+		return "", nil, withStatus(http.StatusUnsupportedMediaType, "unsupported media type", invalidField("Content-Type", "unsupported Content-Type %.80q; send the cursor position as %s", contentType, typeJSON))
 	}
-	memory := newScratch()
-	defer memory.free()
-	done, err := d.readBody(w, c, memory)
+	buf := newScratch()
+	defer buf.free()
+	done, err := srv.readBody(w, c, buf)
 	if err != nil {
 		return "", nil, err
 	}
 	defer done()
-	return parseMove(memory.in)
+	return parseCursorUpdate(buf.in)
 }
 
 // parseCursorUpdate parses {"position", "expected_position"}. The second member may be absent or null.
-func parseMove(body []byte) (to string, expect *string, err error) {
+func parseCursorUpdate(body []byte) (to string, expect *string, err error) {
 	if body, err = checkJSON(body); err != nil {
 		return "", nil, err
 	}
 	w, ok := jsonwalk.Object(body)
 	if !ok {
-		return "", nil, refuse("body", "body must be a JSON object")
+		return "", nil, invalidField("body", "body must be a JSON object")
 	}
 	given := map[string]*string{}
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
-		field := shown(name)
+		field := displayName(name)
 		_, twice := given[field]
 		switch {
 		case field != "position" && field != "expected_position":
-			return "", nil, refuse(field, "unknown field %s; see /docs", field)
+			return "", nil, invalidField(field, "unknown field %s; see /docs", field)
 		case twice:
-			return "", nil, refuse(field, "duplicate field %s", field)
+			return "", nil, invalidField(field, "duplicate field %s", field)
 		case isNull(value):
 			given[field] = nil
 		case !isString(value):
-			return "", nil, refuse(field, "%s must be a string", field)
+			return "", nil, invalidField(field, "%s must be a string", field)
 		default:
 			text := string(jsonwalk.Unquote(value))
 			given[field] = &text
 		}
 	}
 	if given["position"] == nil {
-		return "", nil, refuse("position", "position is required; use one returned by an append or a read")
+		return "", nil, invalidField("position", "position is required; use one returned by an append or a read")
 	}
 	return *given["position"], given["expected_position"], nil
 }
 
-func (d *Door) deleteCursor(w http.ResponseWriter, c *call) error {
+func (srv *Door) deleteCursor(w http.ResponseWriter, c *call) error {
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
 	}
-	switch condition, _, err := oneCondition(c.Header); {
+	switch condition, _, err := conditionalHeader(c.Header); {
 	case err != nil:
 		return err
 	case condition != "":
-		return refuse(condition, "%s is not supported when deleting a cursor", condition)
+		return invalidField(condition, "%s is not supported when deleting a cursor", condition)
 	}
 	if _, err := cursorsOf(c).DeleteCursor(c.Context(), &gestav1.DeleteCursorRequest{Name: c.path[0]}); err != nil {
 		return err
@@ -135,18 +135,18 @@ func (d *Door) deleteCursor(w http.ResponseWriter, c *call) error {
 // cursorCondition returns the expected position from If-Match: "POSITION" or If-None-Match: *. The latter requires that
 // the cursor does not exist, and yields an empty position.
 func cursorCondition(h http.Header) (expect *string, err error) {
-	name, value, err := oneCondition(h)
+	name, value, err := conditionalHeader(h)
 	switch {
 	case err != nil || name == "":
 		return nil, err
 	case name == ifNoneMatch && value == "*":
 		return new(string), nil
 	case name == ifNoneMatch:
-		return nil, refuse(name, "invalid If-None-Match %.80q: only * is supported, which requires that the cursor does not exist", value)
+		return nil, invalidField(name, "invalid If-None-Match %.80q: only * is supported, which requires that the cursor does not exist", value)
 	}
 	positions, _ := parseTags(value)
 	if len(positions) != 1 {
-		return nil, refuse(name, `invalid If-Match %.80q: use one quoted position, as in the cursor's ETag`, value)
+		return nil, invalidField(name, `invalid If-Match %.80q: use one quoted position, as in the cursor's ETag`, value)
 	}
 	return &positions[0], nil
 }

@@ -21,12 +21,12 @@ func token(offset uint64) string {
 }
 
 // put asks for a cursor to be at a position.
-func (f *fixture) put(name, at string, headers ...string) answer {
+func (f *fixture) put(name, at string, headers ...string) response {
 	return f.do("PUT", "/v1/cursors/"+name, fmt.Sprintf(`{"position":%q}`, at), append([]string{"Content-Type", typeJSON}, headers...)...)
 }
 
 // wantCursor holds an answer to a cursor that is at a position.
-func wantCursor(t *testing.T, a answer, name, at string) {
+func wantCursor(t *testing.T, a response, name, at string) {
 	t.Helper()
 	if a.StatusCode != 200 && a.StatusCode != 201 || a.Header.Get("ETag") != `"`+at+`"` {
 		t.Fatalf("%d, ETag %s, want %q: %s", a.StatusCode, a.Header.Get("ETag"), at, a.body)
@@ -78,11 +78,11 @@ func TestCursorConditions(t *testing.T) {
 	f := withEvents(t, 3)
 	at, to := token(2), token(3)
 	wantCursor(t, f.put("c", at), "c", at)
-	body := func(name, expected string) answer {
+	body := func(name, expected string) response {
 		return f.do("PUT", "/v1/cursors/"+name, fmt.Sprintf(`{"expected_position":%s,"position":%q}`, expected, to), "Content-Type", typeJSON)
 	}
 	for name, one := range map[string]struct {
-		a      answer
+		a      response
 		status int
 		actual string
 	}{
@@ -228,10 +228,10 @@ func TestCursorsWhenChangesAreRefused(t *testing.T) {
 	f.cursors.Fail(errs.New(errs.UnknownOutcome, "the caller stopped waiting"))
 	refused(504, "unknown_outcome")
 	f.cursors.Fail(nil)
-	f.gate.Refuse(errs.New(errs.NoSpace, "12MiB free"))
+	f.gw.Refuse(errs.New(errs.NoSpace, "12MiB free"))
 	refused(507, "no_space")
-	f.gate.Refuse(nil)
-	f.gate.Drain()
+	f.gw.Refuse(nil)
+	f.gw.Drain()
 	refused(503, "unavailable")
 }
 
@@ -239,7 +239,7 @@ func TestCursorsWhenChangesAreRefused(t *testing.T) {
 func TestCursorsOverTheWire(t *testing.T) {
 	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
 	address := f.listen(t)
-	send := func(method, path string, body io.Reader) answer {
+	send := func(method, path string, body io.Reader) response {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), method, address+path, body)
 		if err != nil {
@@ -255,7 +255,7 @@ func TestCursorsOverTheWire(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a := answer{resp, string(got)}
+		a := response{resp, string(got)}
 		if why := theContract().check(f.pattern(r), method, typeJSON, "{}", true, a); why != "" {
 			t.Error(why)
 		}

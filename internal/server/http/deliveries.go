@@ -8,16 +8,16 @@ import (
 )
 
 // deliveriesToJSON converts pulled events as reads do: Protobuf payloads that a schema describes become JSON.
-func (c *call) readable(answer proto.Message) {
-	pulled, _ := answer.(*gestav1.PullResponse)
-	for _, d := range pulled.GetDeliveries() {
-		if jsondata.IsType(d.GetEvent().GetEvent().GetContentType()) {
+func (c *call) deliveriesToJSON(response proto.Message) {
+	pulled, _ := response.(*gestav1.PullResponse)
+	for _, delivery := range pulled.GetDeliveries() {
+		if jsondata.IsType(delivery.GetEvent().GetEvent().GetContentType()) {
 			continue
 		}
-		recorded, err := proto.Marshal(d.GetEvent())
-		made := new(gestav1.RecordedEvent)
-		if err == nil && proto.Unmarshal(c.gate.AsJSON(recorded), made) == nil {
-			d.Event = made
+		recorded, err := proto.Marshal(delivery.GetEvent())
+		converted := new(gestav1.RecordedEvent)
+		if err == nil && proto.Unmarshal(c.gw.AsJSON(recorded), converted) == nil {
+			delivery.Event = converted
 		}
 	}
 }

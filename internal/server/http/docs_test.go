@@ -136,7 +136,7 @@ func TestDocumentedExamples(t *testing.T) {
 	address := f.listen(t)
 	without, position := map[string]bool{}, ""
 	described := written()["paths"].(map[string]any)
-	for _, r := range f.door.routes {
+	for _, r := range f.server.routes {
 		if strings.HasPrefix(r.pattern, "/docs") || strings.HasPrefix(r.pattern, "/openapi") || described[r.pattern] == nil {
 			continue
 		}

@@ -22,19 +22,19 @@ import (
 // Entities is the part of the gateway that the entity routes use.
 type Entities interface {
 	ExecuteOne(context.Context, gateway.Caller, *entity.Call) (entity.Outcome, error)
-	State(ctx context.Context, who gateway.Caller, q *gateway.Question) (entity.Outcome, error)
+	State(ctx context.Context, caller gateway.Caller, q *gateway.Question) (entity.Outcome, error)
 	DeleteEntity(context.Context, gateway.Caller, *gateway.Deletion) (event.Outcome, error)
 }
 
-func (d *Door) entities(c *call) Entities {
-	if d.o.Entities != nil {
-		return d.o.Entities
+func (srv *Door) entities(c *call) Entities {
+	if srv.opts.Entities != nil {
+		return srv.opts.Entities
 	}
-	return c.gate
+	return c.gw
 }
 
 // payloadJSON is a payload in a response. JSON data is embedded unchanged, and other data is base64-encoded.
-type value struct {
+type payloadJSON struct {
 	Type        string          `json:"type,omitempty"`
 	Version     uint32          `json:"version,omitempty"`
 	ContentType string          `json:"content_type"`
@@ -42,8 +42,8 @@ type value struct {
 	DataBase64  []byte          `json:"data_base64,omitempty"`
 }
 
-func valueOf(p event.Payload, version uint32) *value {
-	v := &value{Type: p.Type, Version: version, ContentType: p.ContentType}
+func valueOf(p event.Payload, version uint32) *payloadJSON {
+	v := &payloadJSON{Type: p.Type, Version: version, ContentType: p.ContentType}
 	if v.ContentType == "" {
 		v.ContentType = typeJSON
 	}
@@ -56,7 +56,7 @@ func valueOf(p event.Payload, version uint32) *value {
 	return v
 }
 
-func stateOf(s *event.State) *value {
+func stateOf(s *event.State) *payloadJSON {
 	if s == nil {
 		return nil
 	}
@@ -64,57 +64,57 @@ func stateOf(s *event.State) *value {
 }
 
 // executeResponse is the response to a command.
-type executed struct {
-	Kind     string `json:"kind"`
-	Key      string `json:"key"`
-	Revision uint64 `json:"revision"`
-	Position string `json:"position,omitempty"`
-	Events   int    `json:"events"`
-	Repeated bool   `json:"repeated"`
-	Reply    *value `json:"reply,omitempty"`
-	State    *value `json:"state,omitempty"`
+type executeResponse struct {
+	Kind     string       `json:"kind"`
+	Key      string       `json:"key"`
+	Revision uint64       `json:"revision"`
+	Position string       `json:"position,omitempty"`
+	Events   int          `json:"events"`
+	Repeated bool         `json:"repeated"`
+	Reply    *payloadJSON `json:"reply,omitempty"`
+	State    *payloadJSON `json:"state,omitempty"`
 	// Overtaken is copied from entity.Outcome.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
-func (d *Door) execute(w http.ResponseWriter, c *call) error {
+func (srv *Door) execute(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "return_state", "expect")
 	if err != nil {
 		return err
 	}
-	ask := &entity.Call{Kind: c.path[0], Key: c.path[1], Command: c.path[2], JSON: true}
-	if ask.Metadata, err = metadataOf(c.Header); err != nil {
+	req := &entity.Call{Kind: c.path[0], Key: c.path[1], Command: c.path[2], JSON: true}
+	if req.Metadata, err = metadataOf(c.Header); err != nil {
 		return err
 	}
-	if ask.ReturnState, err = q.boolean("return_state", false); err != nil {
+	if req.ReturnState, err = q.boolean("return_state", false); err != nil {
 		return err
 	}
 	expected, err := expectedRevision(c, q)
 	if err != nil {
 		return err
 	}
-	ask.Expected, ask.Expects = expected.revision, expected.given
-	if ask.ID, err = idempotencyKey(c.Header); err != nil {
+	req.Expected, req.Expects = expected.revision, expected.given
+	if req.ID, err = idempotencyKey(c.Header); err != nil {
 		return err
 	}
-	if err := encoded(c.Header); err != nil {
+	if err := checkEncoding(c.Header); err != nil {
 		return err
 	}
-	memory := newScratch()
-	defer memory.free()
-	done, err := d.readBody(w, c, memory)
+	buf := newScratch()
+	defer buf.free()
+	done, err := srv.readBody(w, c, buf)
 	if err != nil {
 		return err
 	}
 	defer done()
-	if ask.Payload, err = payloadOf(c, memory.in); err != nil {
+	if req.Payload, err = payloadOf(c, buf.in); err != nil {
 		return err
 	}
-	o, err := d.entities(c).ExecuteOne(c.Context(), c.who, ask)
+	o, err := srv.entities(c).ExecuteOne(c.Context(), c.caller, req)
 	if err != nil {
-		return expected.failed(err)
+		return expected.mapConflict(err)
 	}
-	a := executed{Kind: ask.Kind, Key: ask.Key, Revision: o.Revision, Events: o.Events, Repeated: o.Repeated, State: stateOf(o.State), Overtaken: o.Overtaken}
+	a := executeResponse{Kind: req.Kind, Key: req.Key, Revision: o.Revision, Events: o.Events, Repeated: o.Repeated, State: stateOf(o.State), Overtaken: o.Overtaken}
 	if o.Position.Shard != 0 {
 		a.Position = o.Position.String()
 	}
@@ -135,7 +135,7 @@ func payloadOf(c *call, body []byte) (event.Payload, error) {
 	}
 	data, _, err := jsondata.Classify(body, cmp.Or(p.ContentType, typeJSON))
 	if err != nil {
-		return p, refuse("body", "request body %w", err)
+		return p, invalidField("body", "request body %w", err)
 	}
 	p.Data = bytes.Clone(data)
 	return p, nil
@@ -151,9 +151,9 @@ func expectedRevision(c *call, q query) (x condition, err error) {
 	}
 	switch {
 	case x.given && q.has("expect"):
-		return x, refuse("expect", "expect cannot be combined with If-Match or If-None-Match")
+		return x, invalidField("expect", "expect cannot be combined with If-Match or If-None-Match")
 	case x.given && !x.exact && c.Header.Get(ifMatch) != "":
-		return x, refuse(ifMatch, `If-Match: * is not supported for entities; use a revision such as "5"`)
+		return x, invalidField(ifMatch, `If-Match: * is not supported for entities; use a revision such as "5"`)
 	case !q.has("expect") || q.text("expect") == "any":
 		return x, nil
 	case q.text("expect") == "none":
@@ -161,15 +161,15 @@ func expectedRevision(c *call, q query) (x condition, err error) {
 	}
 	n, err := strconv.ParseUint(q.text("expect"), 10, 64)
 	if err != nil {
-		return x, refuse("expect", "invalid expect %.40q: must be a revision, none or any", q.text("expect"))
+		return x, invalidField("expect", "invalid expect %.40q: must be a revision, none or any", q.text("expect"))
 	}
 	return condition{given: true, exact: true, revision: n}, nil
 }
 
 // mapConflict turns a conflict into status 412 if the condition came from a header.
-func (x condition) failed(err error) error {
+func (x condition) mapConflict(err error) error {
 	if x.header && errs.CodeOf(err) == errs.Conflict {
-		return as(http.StatusPreconditionFailed, "precondition failed", err)
+		return withStatus(http.StatusPreconditionFailed, "precondition failed", err)
 	}
 	return err
 }
@@ -186,13 +186,13 @@ func idempotencyKey(h http.Header) (string, error) {
 		key = text
 	}
 	if len(keys) > 1 || key == "" {
-		return "", refuse("Idempotency-Key", "Idempotency-Key must have exactly one non-empty value")
+		return "", invalidField("Idempotency-Key", "Idempotency-Key must have exactly one non-empty value")
 	}
 	return key, nil
 }
 
 // eventOnlyHeaders lists the attributes that apply to events but not to commands.
-var eventsOwn = []string{"Ce-Id", "Ce-Source", "Ce-Type", "Ce-Subject", "Ce-Time", "Ce-Gestatags", "Ce-Gestaschemaversion"}
+var eventOnlyHeaders = []string{"Ce-Id", "Ce-Source", "Ce-Type", "Ce-Subject", "Ce-Time", "Ce-Gestatags", "Ce-Gestaschemaversion"}
 
 // metadataOf returns a command's metadata. It consists of the Ce-* headers that would be event metadata in CloudEvents
 // binary mode, and the caller's traceparent unless those headers set one.
@@ -201,17 +201,17 @@ func metadataOf(h http.Header) (pairs []event.Pair, err error) {
 	if t := eventwire.CheckTraceparent(h.Get("Traceparent")); t != "" {
 		m[eventwire.Traceparent] = t
 	}
-	said := http.Header{"Ce-Type": {"command"}}
+	ceHeaders := http.Header{"Ce-Type": {"command"}}
 	for name, values := range h {
-		if slices.Contains(eventsOwn, name) {
-			return nil, refuse(name, "%s is an event attribute and is not allowed on a command; use Ce-* headers only for metadata such as Ce-Actor, and Idempotency-Key for the command ID", name)
+		if slices.Contains(eventOnlyHeaders, name) {
+			return nil, invalidField(name, "%s is an event attribute and is not allowed on a command; use Ce-* headers only for metadata such as Ce-Actor, and Idempotency-Key for the command ID", name)
 		}
 		if strings.HasPrefix(name, "Ce-") {
-			said[name] = values
+			ceHeaders[name] = values
 		}
 	}
-	if len(said) > 1 {
-		line, err := attributes(said)
+	if len(ceHeaders) > 1 {
+		line, err := attributes(ceHeaders)
 		if err != nil {
 			return nil, err
 		}
@@ -228,37 +228,37 @@ func metadataOf(h http.Header) (pairs []event.Pair, err error) {
 }
 
 // stateResponse is the response to a state query.
-type stateAnswer struct {
-	Kind     string `json:"kind"`
-	Key      string `json:"key"`
-	Revision uint64 `json:"revision"`
-	Position string `json:"position,omitempty"`
-	State    *value `json:"state"`
+type stateResponse struct {
+	Kind     string       `json:"kind"`
+	Key      string       `json:"key"`
+	Revision uint64       `json:"revision"`
+	Position string       `json:"position,omitempty"`
+	State    *payloadJSON `json:"state"`
 }
 
-func (d *Door) entityState(w http.ResponseWriter, c *call) error {
+func (srv *Door) entityState(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "revision", "at")
 	if err != nil {
 		return err
 	}
-	ask := &gateway.Question{Kind: c.path[0], Key: c.path[1], At: event.Point{Kind: event.End}, JSON: true}
+	req := &gateway.Question{Kind: c.path[0], Key: c.path[1], At: event.Point{Kind: event.End}, JSON: true}
 	switch {
 	case q.has("revision") && q.has("at"):
-		return refuse("at", "revision and at are mutually exclusive")
+		return invalidField("at", "revision and at are mutually exclusive")
 	case q.has("revision"):
-		if ask.Revision, err = strconv.ParseUint(q.text("revision"), 10, 64); err != nil || ask.Revision == 0 {
-			return refuse("revision", "invalid revision %.40q: must be a positive integer", q.text("revision"))
+		if req.Revision, err = strconv.ParseUint(q.text("revision"), 10, 64); err != nil || req.Revision == 0 {
+			return invalidField("revision", "invalid revision %.40q: must be a positive integer", q.text("revision"))
 		}
 	case q.has("at"):
-		if ask.At, err = event.ParsePoint(q.text("at"), true); err != nil {
+		if req.At, err = event.ParsePoint(q.text("at"), true); err != nil {
 			return err
 		}
 	}
-	o, err := d.entities(c).State(c.Context(), c.who, ask)
+	o, err := srv.entities(c).State(c.Context(), c.caller, req)
 	if err != nil {
 		return err
 	}
-	a := stateAnswer{Kind: ask.Kind, Key: ask.Key, Revision: o.Revision, State: stateOf(o.State)}
+	a := stateResponse{Kind: req.Kind, Key: req.Key, Revision: o.Revision, State: stateOf(o.State)}
 	if o.Position.Shard != 0 {
 		a.Position = o.Position.String()
 	}
@@ -270,7 +270,7 @@ func (d *Door) entityState(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-func (d *Door) deleteEntity(w http.ResponseWriter, c *call) error {
+func (srv *Door) deleteEntity(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "expect")
 	if err != nil {
 		return err
@@ -279,19 +279,19 @@ func (d *Door) deleteEntity(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	ask := &gateway.Deletion{Kind: c.path[0], Key: c.path[1], Expected: expected.revision, Expects: expected.given}
-	if ask.Metadata, err = metadataOf(c.Header); err != nil {
+	req := &gateway.Deletion{Kind: c.path[0], Key: c.path[1], Expected: expected.revision, Expects: expected.given}
+	if req.Metadata, err = metadataOf(c.Header); err != nil {
 		return err
 	}
-	if ask.ID, err = idempotencyKey(c.Header); err != nil {
+	if req.ID, err = idempotencyKey(c.Header); err != nil {
 		return err
 	}
-	o, err := d.entities(c).DeleteEntity(c.Context(), c.who, ask)
+	o, err := srv.entities(c).DeleteEntity(c.Context(), c.caller, req)
 	if err != nil {
-		return expected.failed(err)
+		return expected.mapConflict(err)
 	}
 	last := o.Streams[0].LastRevision
 	w.Header().Set("ETag", etag(last))
-	respond(w, http.StatusOK, executed{Kind: ask.Kind, Key: ask.Key, Revision: last, Position: o.Position.String(), Events: 1, Repeated: o.Repeated})
+	respond(w, http.StatusOK, executeResponse{Kind: req.Kind, Key: req.Key, Revision: last, Position: o.Position.String(), Events: 1, Repeated: o.Repeated})
 	return nil
 }

@@ -77,7 +77,7 @@ func TestExecute(t *testing.T) {
 	f := open(t)
 	const path = "/v1/entities/account/ann/commands/"
 	a := f.post(t, path+"Say?return_state=true&expect=3", `{"amount":5}`, "Idempotency-Key", `"id-1"`, "Traceparent", "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")
-	got := into[executed](t, a)
+	got := into[executeResponse](t, a)
 	if a.StatusCode != 200 || a.Header.Get("ETag") != `"4"` || got.Revision != 4 || got.Events != 1 || got.Repeated || got.State.Version != 2 || got.State.Type != "account" {
 		t.Errorf("%d %s", a.StatusCode, a.body)
 	}
@@ -90,10 +90,10 @@ func TestExecute(t *testing.T) {
 	if c.Kind != "account" || c.Key != "ann" || c.Command != "Say" || c.ID != "id-1" || !c.ReturnState || !c.Expects || c.Expected != 3 || len(c.Metadata) != 1 || string(c.Payload.Data) != `{"amount":5}` {
 		t.Errorf("%+v", c)
 	}
-	if b := into[executed](t, f.do("POST", path+"Bytes", "\x08\x05", "Content-Type", "application/protobuf", "Gesta-Type", "bank.v1.Ask", "Idempotency-Key", "again")); string(b.Reply.DataBase64) != "\x08\x05" || b.Reply.Type != "bank.v1.Reply" || !b.Repeated || f.bank.call.Payload.Type != "bank.v1.Ask" {
+	if b := into[executeResponse](t, f.do("POST", path+"Bytes", "\x08\x05", "Content-Type", "application/protobuf", "Gesta-Type", "bank.v1.Ask", "Idempotency-Key", "again")); string(b.Reply.DataBase64) != "\x08\x05" || b.Reply.Type != "bank.v1.Reply" || !b.Repeated || f.bank.call.Payload.Type != "bank.v1.Ask" {
 		t.Errorf("%+v %+v", b, f.bank.call)
 	}
-	if n := into[executed](t, f.do("POST", path+"Nothing", "")); n.Reply != nil || n.Position != "" || f.bank.call.Expects {
+	if n := into[executeResponse](t, f.do("POST", path+"Nothing", "")); n.Reply != nil || n.Position != "" || f.bank.call.Expects {
 		t.Errorf("%+v", n)
 	}
 	f.do("POST", "/v1/entities/account/a%2Fb/commands/Do", "", "If-None-Match", "*")
@@ -143,7 +143,7 @@ func TestExecuteFails(t *testing.T) {
 func TestEntityState(t *testing.T) {
 	f := open(t, "account")
 	a := f.do("GET", "/v1/entities/account/ann/state", "")
-	if got := into[stateAnswer](t, a); a.StatusCode != 200 || got.Revision != 3 || got.State.Type != "account" || a.Header.Get("ETag") != `"3"` || f.bank.at.Kind != event.End {
+	if got := into[stateResponse](t, a); a.StatusCode != 200 || got.Revision != 3 || got.State.Type != "account" || a.Header.Get("ETag") != `"3"` || f.bank.at.Kind != event.End {
 		t.Errorf("%d %s", a.StatusCode, a.body)
 	}
 	f.do("GET", "/v1/entities/account/ann/state?revision=2", "")
@@ -170,7 +170,7 @@ func TestEntityState(t *testing.T) {
 func TestDeleteEntity(t *testing.T) {
 	f := open(t)
 	a := f.do("DELETE", "/v1/entities/account/ann", "", "Idempotency-Key", "d-1", "If-Match", `"4"`)
-	if got := into[executed](t, a); a.StatusCode != 200 || got.Revision != 5 || f.bank.deletion.ID != "d-1" || f.bank.deletion.Expected != 4 {
+	if got := into[executeResponse](t, a); a.StatusCode != 200 || got.Revision != 5 || f.bank.deletion.ID != "d-1" || f.bank.deletion.Expected != 4 {
 		t.Errorf("%d %s", a.StatusCode, a.body)
 	}
 	wantProblem(t, f.do("DELETE", "/v1/entities/account/none", ""), 404, "not_found", "")

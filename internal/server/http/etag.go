@@ -13,7 +13,7 @@ func etag(revision uint64) string { return `"` + strconv.FormatUint(revision, 10
 
 // compressionSuffixes lists the suffixes that proxies add to the ETag of a response that they compress. Other proxies
 // add the prefix W/.
-var recoded = []string{"-gzip", ";gzip", "--gzip", "-br", "-zstd", "-deflate"}
+var compressionSuffixes = []string{"-gzip", ";gzip", "--gzip", "-br", "-zstd", "-deflate"}
 
 // parseTags parses a list of entity tags (RFC 9110, section 8.8.3) and returns them unquoted. Weak tags are treated as
 // strong, because a tag is a revision or position, which compression by a proxy does not change.
@@ -27,7 +27,7 @@ func parseTags(list string) (tags []string, ok bool) {
 		if !closed || tag == "" {
 			return nil, false
 		}
-		for _, suffix := range recoded {
+		for _, suffix := range compressionSuffixes {
 			tag = strings.TrimSuffix(tag, suffix)
 		}
 		tags, rest = append(tags, tag), after
@@ -44,7 +44,7 @@ func checkPreconditions(w http.ResponseWriter, h http.Header) (bool, error) {
 		return true, nil
 	}
 	if match := strings.Join(h[ifMatch], ","); match != "" && !matches(match, tag) {
-		return false, as(http.StatusPreconditionFailed, "precondition failed",
+		return false, withStatus(http.StatusPreconditionFailed, "precondition failed",
 			errs.New(errs.Conflict, "If-Match %.80q does not match ETag %q; omit If-Match to read the current version", match, tag))
 	}
 	if none := strings.Join(h[ifNoneMatch], ","); none != "" && matches(none, tag) {

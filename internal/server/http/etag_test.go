@@ -67,7 +67,7 @@ func TestHeadOfEvents(t *testing.T) {
 	f := open(t)
 	fill(t, f, 2)
 	for path, header := range map[string]string{"/v1/topics/a/events?limit=1": "Link", "/v1/shards/1/events": "Gesta-Position", "/v1/entities/a/x/events": "Gesta-Revision"} {
-		if a := f.do("HEAD", path, "", "Accept", typeStream); a.StatusCode != 200 || a.Header.Get(header) == "" {
+		if a := f.do("HEAD", path, "", "Accept", typeSSE); a.StatusCode != 200 || a.Header.Get(header) == "" {
 			t.Errorf("%s: %d %v", path, a.StatusCode, a.Header)
 		}
 	}

@@ -28,8 +28,8 @@ const longEnough = 10 * time.Second
 
 // fixture is a door over a gateway with a shard in memory.
 type fixture struct {
-	door    *Door
-	gate    *gateway.Gateway
+	server  *Door
+	gw      *gateway.Gateway
 	shard   *gatewaytest.Shard
 	topics  *gatewaytest.Topics
 	cursors *gatewaytest.Cursors
@@ -51,15 +51,15 @@ func openOver(t testing.TB, s Settings, shard gatewaytest.Replica, l *limits.Lim
 	t.Helper()
 	f := &fixture{t: t, topics: gatewaytest.NewTopics(topics...), cursors: gatewaytest.NewCursors(), limits: l, bank: &bank{}}
 	f.shard, _ = shard.(*gatewaytest.Shard)
-	f.gate = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, shard), Topics: f.topics, Cursors: f.cursors, Cluster: gatewaytest.NewCluster("n1", "n2", "n3"), Limits: l, Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1.2.3", Started: time.Now()}})
+	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, shard), Topics: f.topics, Cursors: f.cursors, Cluster: gatewaytest.NewCluster("n1", "n2", "n3"), Limits: l, Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1.2.3", Started: time.Now()}})
 	metrics := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		_, _ = io.WriteString(w, "gesta_up 1\n")
 	})
-	f.door = New(Options{Gateway: f.gate, Metrics: metrics, Version: func() Version {
+	f.server = New(Options{Gateway: f.gw, Metrics: metrics, Version: func() Version {
 		return Version{Version: "v1.2.3", Go: "go1", OS: "linux", Arch: "amd64", Node: "n1", Cluster: "c1"}
 	}, Logger: slog.New(slog.DiscardHandler), Settings: s, Entities: f.bank})
-	f.door.Open(f.gate)
+	f.server.Open(f.gw)
 	return f
 }
 
@@ -71,12 +71,12 @@ func (f *fixture) listen(t testing.TB) (address string) {
 		t.Fatal(err)
 	}
 	served := make(chan error, 1)
-	go func() { served <- f.door.Serve(l) }()
+	go func() { served <- f.server.Serve(l) }()
 	t.Cleanup(func() {
 		http.DefaultClient.CloseIdleConnections()
 		ctx, cancel := context.WithTimeout(context.Background(), longEnough)
 		defer cancel()
-		if err := f.door.Close(ctx); err != nil {
+		if err := f.server.Close(ctx); err != nil {
 			t.Errorf("close: %v", err)
 		}
 		if err := <-served; err != nil {
@@ -86,21 +86,21 @@ func (f *fixture) listen(t testing.TB) (address string) {
 	return "http://" + l.Addr().String()
 }
 
-// answer is a response, read whole.
-type answer struct {
+// response is a response, read whole.
+type response struct {
 	*http.Response
 	body string
 }
 
 // do sends a request to the door, and holds the answer against the contract. After the body come headers, name and value.
-func (f *fixture) do(method, path, body string, headers ...string) answer {
+func (f *fixture) do(method, path, body string, headers ...string) response {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Add(headers[i], headers[i+1])
 	}
 	w := httptest.NewRecorder()
-	f.door.ServeHTTP(w, r)
-	a := answer{w.Result(), w.Body.String()}
+	f.server.ServeHTTP(w, r)
+	a := response{w.Result(), w.Body.String()}
 	if why := theContract().check(f.pattern(r), method, r.Header.Get("Content-Type"), body, r.Header.Get("Ce-Type") != "", a); why != "" {
 		f.t.Error(why)
 	}
@@ -108,14 +108,14 @@ func (f *fixture) do(method, path, body string, headers ...string) answer {
 }
 
 func (f *fixture) pattern(r *http.Request) string {
-	if found := f.door.find(&call{Request: r}); found != nil {
+	if found := f.server.find(&call{Request: r}); found != nil {
 		return found.pattern
 	}
 	return ""
 }
 
 // post sends own JSON.
-func (f *fixture) post(t testing.TB, path, body string, headers ...string) answer {
+func (f *fixture) post(t testing.TB, path, body string, headers ...string) response {
 	t.Helper()
 	return f.do("POST", path, body, append([]string{"Content-Type", "application/json"}, headers...)...)
 }
@@ -147,15 +147,15 @@ type outcome struct {
 
 // pageOfEvents is the answer to a read.
 type pageOfEvents struct {
-	Events   []ownEvent `json:"events"`
-	Position string     `json:"position"`
-	Next     string     `json:"next"`
-	Resolved uint64     `json:"resolved_offset"`
-	Empty    string     `json:"empty"`
+	Events   []nativeEvent `json:"events"`
+	Position string        `json:"position"`
+	Next     string        `json:"next"`
+	Resolved uint64        `json:"resolved_offset"`
+	Empty    string        `json:"empty"`
 }
 
-// ownEvent is an event as the door writes it.
-type ownEvent struct {
+// nativeEvent is an event as the door writes it.
+type nativeEvent struct {
 	Offset        uint64            `json:"offset"`
 	Revision      uint64            `json:"revision"`
 	Topic         string            `json:"topic"`
@@ -173,7 +173,7 @@ type ownEvent struct {
 	DataBase64    []byte            `json:"data_base64"`
 }
 
-func into[T any](t testing.TB, a answer) (v T) {
+func into[T any](t testing.TB, a response) (v T) {
 	t.Helper()
 	d := json.NewDecoder(strings.NewReader(a.body))
 	d.DisallowUnknownFields()
@@ -184,7 +184,7 @@ func into[T any](t testing.TB, a answer) (v T) {
 }
 
 // message reads an answer as a message of the protocol, except for its times: generated structs have the names of JSON.
-func message[T any](t testing.TB, a answer) *T {
+func message[T any](t testing.TB, a response) *T {
 	t.Helper()
 	m := new(T)
 	var times *json.UnmarshalTypeError
@@ -194,7 +194,7 @@ func message[T any](t testing.TB, a answer) *T {
 	return m
 }
 
-func (f *fixture) page(t testing.TB, path string, headers ...string) (pageOfEvents, answer) {
+func (f *fixture) page(t testing.TB, path string, headers ...string) (pageOfEvents, response) {
 	t.Helper()
 	a := f.do("GET", path, "", headers...)
 	if a.StatusCode != 200 {
@@ -203,7 +203,7 @@ func (f *fixture) page(t testing.TB, path string, headers ...string) (pageOfEven
 	return into[pageOfEvents](t, a), a
 }
 
-func wantProblem(t testing.TB, a answer, status int, code, field string) problem {
+func wantProblem(t testing.TB, a response, status int, code, field string) problem {
 	t.Helper()
 	if a.Header.Get("Content-Type") != problemType {
 		t.Fatalf("no problem document: %d %s", a.StatusCode, a.body)

@@ -23,9 +23,9 @@ func FuzzRoutes(f *testing.F) {
 		{"POST", "/v1/topics/a/events", typeCloudEvent, "", "", cloud("a", "b")},
 		{"POST", "/v1/streams/a/%2F/events", "text/plain", "", "T", "x"},
 		{"POST", "/v1/commits", typeJSON, "", "", `{"streams":[{"topic":"a","key":"\u0000","events":[{"type":"T"}]}],"command_id":"c"}`},
-		{"GET", "/v1/streams/a/k/events?from=pos:x&direction=backwards&limit=3&type=T", "", typeLines, "", ""},
+		{"GET", "/v1/streams/a/k/events?from=pos:x&direction=backwards&limit=3&type=T", "", typeNDJSON, "", ""},
 		{"GET", "/v1/topics/a/events?envelope=cloudevents&key_prefix=k", "", typeCloudBatch, "", ""},
-		{"GET", "/v1/shards/1/events?from=-2h&follow=false", "", typeStream, "AQEB", ""},
+		{"GET", "/v1/shards/1/events?from=-2h&follow=false", "", typeSSE, "AQEB", ""},
 		{"GET", "/v1/topics/a/streams?prefix=%ff&after=", "", "", "", ""},
 		{"HEAD", "/v1/streams/a//events", "", "", "", ""},
 		{"PUT", "/v1/cursors/c", typeJSON, "", `"A"`, `{"position":"` + token(0) + `"}`},
@@ -54,9 +54,9 @@ func FuzzRoutes(f *testing.F) {
 		if follows(r) {
 			t.Skip() // it does not end
 		}
-		door := open(t, "a")
+		server := open(t, "a")
 		w := httptest.NewRecorder()
-		door.door.ServeHTTP(w, r)
+		server.server.ServeHTTP(w, r)
 		if !known[w.Code] {
 			t.Fatalf("%s %s: %d %s", method, target, w.Code, w.Body)
 		}
@@ -64,13 +64,13 @@ func FuzzRoutes(f *testing.F) {
 			t.Fatalf("%s %s: %d %s %s", method, target, w.Code, media, w.Body)
 		}
 		if w.Code == http.StatusOK && method == http.MethodPut {
-			all, err := gestav1.NewCursorsClient(door.gate.As(gateway.Caller{})).ListCursors(t.Context(), &gestav1.ListCursorsRequest{})
+			all, err := gestav1.NewCursorsClient(server.gw.As(gateway.Caller{})).ListCursors(t.Context(), &gestav1.ListCursorsRequest{})
 			if list := all.GetCursors(); err != nil || len(list) != 1 || w.Header().Get("ETag") != `"`+list[0].Position+`"` {
 				t.Fatalf("%s: the cursors are %v, and the answer was %v", target, list, w.Header())
 			}
 		}
 		if w.Code == http.StatusCreated {
-			if p, _ := door.page(t, "/v1/shards/1/events"); len(p.Events) == 0 {
+			if p, _ := server.page(t, "/v1/shards/1/events"); len(p.Events) == 0 {
 				t.Fatalf("%s %s: 201, and nothing is there", method, target)
 			}
 		}
@@ -81,7 +81,7 @@ func follows(r *http.Request) bool {
 	form, err := negotiate(r.Header)
 	query := r.URL.Query()
 	asked := query.Has("follow") && query.Get("follow") != "false"
-	return err == nil && (asked || form == shapeStream && !query.Has("follow") && query.Get("direction") != "backwards")
+	return err == nil && (asked || form == formatSSE && !query.Has("follow") && query.Get("direction") != "backwards")
 }
 
 func request(method, target string, body []byte) (*http.Request, error) {

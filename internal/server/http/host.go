@@ -14,8 +14,8 @@ import (
 // browsers only under host names that such a page cannot have.
 
 // checkHost returns an error for a browser request that may be a DNS rebinding attack, and nil otherwise.
-func (d *Door) disguised(r *http.Request) error {
-	if d.o.Private == nil || !fromBrowser(r.Header) || d.ownHost(r.Host) || !d.o.Private() {
+func (srv *Door) checkHost(r *http.Request) error {
+	if srv.opts.Private == nil || !fromBrowser(r.Header) || srv.isTrustedHost(r.Host) || !srv.opts.Private() {
 		return nil
 	}
 	return errs.New(errs.Forbidden, "browser request for host %.80q denied to prevent DNS rebinding; use localhost or an IP address, or add the name to the server setting http_hosts", r.Host).
@@ -30,10 +30,10 @@ func fromBrowser(h http.Header) bool {
 
 // isTrustedHost reports whether host is an IP address, localhost, a subdomain of localhost, or listed in
 // Settings.Hosts.
-func (d *Door) ownHost(host string) bool {
+func (srv *Door) isTrustedHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
 	host = strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
-	return host == "" || net.ParseIP(host) != nil || host == "localhost" || strings.HasSuffix(host, ".localhost") || slices.Contains(d.o.Settings.Hosts, host)
+	return host == "" || net.ParseIP(host) != nil || host == "localhost" || strings.HasSuffix(host, ".localhost") || slices.Contains(srv.opts.Settings.Hosts, host)
 }

@@ -9,7 +9,7 @@ import (
 func TestBrowsersUnderForeignNames(t *testing.T) {
 	f := openWith(t, Settings{Hosts: []string{"gesta.test"}}, "a")
 	private := true
-	f.door.o.Private = func() bool { return private }
+	f.server.opts.Private = func() bool { return private }
 	status := func(host string, headers ...string) int {
 		r := httptest.NewRequest("GET", "/v1/topics", nil)
 		r.Host = host
@@ -17,7 +17,7 @@ func TestBrowsersUnderForeignNames(t *testing.T) {
 			r.Header.Set(headers[i], headers[i+1])
 		}
 		w := httptest.NewRecorder()
-		f.door.ServeHTTP(w, r)
+		f.server.ServeHTTP(w, r)
 		return w.Code
 	}
 	browsers := [][]string{{"Accept-Language", "de"}, {"Origin", "http://evil.test"}, {"Referer", "http://evil.test/"}, {"User-Agent", "Mozilla/5.0"}}

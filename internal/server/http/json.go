@@ -15,7 +15,7 @@ import (
 func checkJSON(body []byte) ([]byte, error) {
 	text, err := jsondata.Parse(body)
 	if err != nil {
-		return nil, refuse("body", "request body %w", err)
+		return nil, invalidField("body", "request body %w", err)
 	}
 	return bytes.TrimSpace(text), nil
 }

@@ -22,11 +22,11 @@ import (
 func TestSilenceOverHTTPS(t *testing.T) {
 	const answerTime = 50 * time.Millisecond
 	f := openWith(t, Settings{WriteTimeout: answerTime}, "a")
-	server := httptest.NewUnstartedServer(f.door)
+	server := httptest.NewUnstartedServer(f.server)
 	server.EnableHTTP2, server.Config.WriteTimeout = true, answerTime
 	server.StartTLS()
 	defer server.Close()
-	for _, accept := range []string{typeLines, typeStream} {
+	for _, accept := range []string{typeNDJSON, typeSSE} {
 		ctx, cancel := context.WithTimeout(t.Context(), longEnough)
 		r, _ := http.NewRequestWithContext(ctx, "GET", server.URL+"/v1/topics/a/events?follow=true&from=end", nil)
 		r.Header.Set("Accept", accept)
@@ -54,28 +54,28 @@ func TestSilenceOverHTTPS(t *testing.T) {
 // An EventSource is closed for good by any status other than 200: what may succeed later is told in the stream.
 func TestBrowsersComeBack(t *testing.T) {
 	f := open(t, "a")
-	starting := New(Options{Gateway: f.gate, Logger: slog.New(slog.DiscardHandler)})
-	ask := func(method, path, accept string) answer {
+	starting := New(Options{Gateway: f.gw, Logger: slog.New(slog.DiscardHandler)})
+	req := func(method, path, accept string) response {
 		r := httptest.NewRequest(method, path, nil)
 		r.Header.Set("Accept", accept)
 		w := httptest.NewRecorder()
 		starting.ServeHTTP(w, r)
-		return answer{w.Result(), w.Body.String()}
+		return response{w.Result(), w.Body.String()}
 	}
 	for _, path := range []string{"/v1/topics/a/events", "/v1/streams/a/k/events", "/v1/shards/1/events"} {
-		a := ask("GET", path, typeStream)
-		if a.StatusCode != 200 || a.Header.Get("Content-Type") != typeStream || !strings.HasPrefix(a.body, "retry: 2000\n\nevent: problem\ndata: {") || !strings.Contains(a.body, `"code":"unavailable"`) {
+		a := req("GET", path, typeSSE)
+		if a.StatusCode != 200 || a.Header.Get("Content-Type") != typeSSE || !strings.HasPrefix(a.body, "retry: 2000\n\nevent: problem\ndata: {") || !strings.Contains(a.body, `"code":"unavailable"`) {
 			t.Errorf("%s: %d %s", path, a.StatusCode, a.body)
 		}
-		if a := ask("GET", path, typeLines); a.StatusCode != 503 {
+		if a := req("GET", path, typeNDJSON); a.StatusCode != 503 {
 			t.Errorf("%s as lines: %d %s", path, a.StatusCode, a.body)
 		}
 	}
-	if a := ask("GET", "/v1/topics", typeStream); a.StatusCode != 503 {
+	if a := req("GET", "/v1/topics", typeSSE); a.StatusCode != 503 {
 		t.Errorf("a list: %d", a.StatusCode)
 	}
-	f.door.Open(f.gate)
-	wantProblem(t, f.do("GET", "/v1/topics/a/events?from=nowhere", "", "Accept", typeStream), 400, "invalid", "from")
+	f.server.Open(f.gw)
+	wantProblem(t, f.do("GET", "/v1/topics/a/events?from=nowhere", "", "Accept", typeSSE), 400, "invalid", "from")
 }
 
 // Who follows a topic before its first event waits, and misses nothing.
@@ -134,7 +134,7 @@ func TestAnswersToWhoIsStillSending(t *testing.T) {
 // Over HTTP/2 one connection carries all that a client does: a refusal does not end it.
 func TestARefusalKeepsTheConnection(t *testing.T) {
 	var connections atomic.Int32
-	server := httptest.NewUnstartedServer(open(t, "a").door)
+	server := httptest.NewUnstartedServer(open(t, "a").server)
 	server.EnableHTTP2 = true
 	server.Config.ConnState = func(_ net.Conn, s http.ConnState) {
 		if s == http.StateNew {

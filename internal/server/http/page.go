@@ -15,57 +15,57 @@ import (
 )
 
 // pageBuilder accumulates one page of events.
-type pageMaker struct {
-	*reading
-	limit uint64
-	out   []byte
-	n     uint64
-	full  bool // more events follow this page
-	room  room // reserved from the response budget
+type pageBuilder struct {
+	*readParams
+	limit    uint64
+	out      []byte
+	n        uint64
+	full     bool        // more events follow this page
+	reserved reservation // reserved from the response budget
 
-	position position.Position
-	others   position.List // positions in the other shards
-	placed   bool
-	resolved uint64
-	last     eventwire.Recorded // its strings alias the batch; only its numbers are used later
-	empty    string             // reason why the page is empty
+	position    position.Position
+	others      position.List // positions in the other shards
+	hasPosition bool
+	resolved    uint64
+	last        eventwire.Recorded // its strings alias the batch; only its numbers are used later
+	empty       string             // reason why the page is empty
 
 	unmigrated event.Unmigrated
 }
 
-func (d *Door) page(w http.ResponseWriter, c *call, r *reading) error {
-	memory := newScratch()
-	defer memory.free()
-	p := pageMaker{reading: r, limit: r.spec.Limit, out: memory.out[:0], room: d.answerRoom()}
+func (srv *Door) page(w http.ResponseWriter, c *call, r *readParams) error {
+	buf := newScratch()
+	defer buf.free()
+	p := pageBuilder{readParams: r, limit: r.spec.Limit, out: buf.out[:0], reserved: srv.responseReservation()}
 	// The page's size is not known in advance, so start with enough budget for the largest event.
-	if err := p.room.reserve(c.Context(), c.gate.Limits().EventBytes, d.o.Settings.ReadTimeout); err != nil {
+	if err := p.reserved.reserve(c.Context(), c.gw.Limits().EventBytes, srv.opts.Settings.ReadTimeout); err != nil {
 		return err
 	}
-	defer p.room.free()
+	defer p.reserved.free()
 	r.spec.Limit++ // one extra event reveals whether there is a next page
 	r.spec.TellEnd = !r.spec.Backwards && r.spec.Order == event.ByShard
-	ctx, cancel := d.inTime(c.Context())
+	ctx, cancel := srv.withResponseTimeout(c.Context())
 	defer cancel()
-	reader, err := c.gate.Read(ctx, c.who, r.shard, r.spec)
+	reader, err := c.gw.Read(ctx, c.caller, r.shard, r.spec)
 	switch {
-	case r.spec.Scope == event.ScopeStream && unknownTopic(err):
+	case r.spec.Scope == event.ScopeStream && isUnknownTopic(err):
 		// Treat it as an empty stream, as HEAD does.
 	case err != nil:
 		return err
 	default:
 		defer reader.Close()
-		err = p.gather(ctx, reader)
-		p.room.shrink(len(p.out))
-		if memory.out = p.out; err != nil {
+		err = p.collect(ctx, reader)
+		p.reserved.shrink(len(p.out))
+		if buf.out = p.out; err != nil {
 			return err
 		}
 	}
 	if p.n == 0 && !p.full {
-		if p.empty, err = p.why(ctx, c); err != nil {
+		if p.empty, err = p.emptyReason(ctx, c); err != nil {
 			return err
 		}
 	}
-	memory.in, err = p.answer(w, c, memory.in[:0])
+	buf.in, err = p.write(w, c, buf.in[:0])
 	return err
 }
 
@@ -76,14 +76,14 @@ const (
 )
 
 // emptyReason returns the reason why a page is empty. For a filtered read, it probes for one event without the filter.
-func (p *pageMaker) why(ctx context.Context, c *call) (string, error) {
+func (p *pageBuilder) emptyReason(ctx context.Context, c *call) (string, error) {
 	if !p.filtered() {
 		return noEvents, nil
 	}
 	all := p.spec
 	all.Types, all.Tags, all.KeyPrefix, all.Where, all.Limit, all.TellEnd = nil, nil, nil, nil, 1, false
-	reader, err := c.gate.Read(ctx, c.who, p.shard, all)
-	if unknownTopic(err) {
+	reader, err := c.gw.Read(ctx, c.caller, p.shard, all)
+	if isUnknownTopic(err) {
 		return noEvents, nil
 	}
 	if err != nil {
@@ -104,14 +104,14 @@ func (p *pageMaker) why(ctx context.Context, c *call) (string, error) {
 }
 
 // isUnknownTopic reports whether err means that a topic does not exist.
-func unknownTopic(err error) bool {
+func isUnknownTopic(err error) bool {
 	return errs.CodeOf(err) == errs.NotFound && errs.As(err).Details["topic"] != ""
 }
 
 // collect reads until the page is full, the read ends, or pageScanTimeout expires. On a timeout, which a selective
 // filter can cause, the client gets a position from which to continue.
-func (p *pageMaker) gather(ctx context.Context, reader event.Reader) error {
-	for began := time.Now(); !p.full; p.full = p.full || time.Since(began) > patience {
+func (p *pageBuilder) collect(ctx context.Context, reader event.Reader) error {
+	for began := time.Now(); !p.full; p.full = p.full || time.Since(began) > pageScanTimeout {
 		b, err := reader.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -129,37 +129,37 @@ func (p *pageMaker) gather(ctx context.Context, reader event.Reader) error {
 	return nil
 }
 
-func (p *pageMaker) take(b event.Batch) (err error) {
+func (p *pageBuilder) take(b event.Batch) (err error) {
 	p.unmigrated.Add(b.Unmigrated)
 	for _, e := range b.Events {
-		if p.full = p.n == p.limit || len(p.out) >= pageBytes || p.n > 0 && !p.room.holds(len(p.out)); p.full {
+		if p.full = p.n == p.limit || len(p.out) >= pageBytes || p.n > 0 && !p.reserved.tryGrow(len(p.out)); p.full {
 			return nil
 		}
 		if p.n > 0 {
 			p.out = append(p.out, ',', '\n')
 		}
-		if p.out, err = p.as.append(p.out, e, &p.last); err != nil {
+		if p.out, err = p.encoder.append(p.out, e, &p.last); err != nil {
 			return err
 		}
 		p.n++
-		p.place(p.positionOf(b.Position, p.last.Offset), b.Others)
+		p.setPosition(p.positionOf(b.Position, p.last.Offset), b.Others)
 	}
-	p.place(b.Position, b.Others)
+	p.setPosition(b.Position, b.Others)
 	return nil
 }
 
 // setPosition records the position that the page has reached.
-func (p *pageMaker) place(at position.Position, others position.List) {
-	p.position, p.placed = at, true
+func (p *pageBuilder) setPosition(at position.Position, others position.List) {
+	p.position, p.hasPosition = at, true
 	p.others = append(p.others[:0], others...)
 }
 
 // appendPosition appends the token of the page's position.
-func (p *pageMaker) appendPosition(dst []byte) []byte { return p.position.AppendAmong(dst, p.others) }
+func (p *pageBuilder) appendPosition(dst []byte) []byte { return p.position.AppendAmong(dst, p.others) }
 
 // positionOf returns the position from which a read continues after the event at offset. That is the event's own
 // position or, for a backward read, the preceding one.
-func (r *reading) positionOf(p position.Position, offset uint64) position.Position {
+func (r *readParams) positionOf(p position.Position, offset uint64) position.Position {
 	p.Offset = offset
 	if r.spec.Backwards {
 		p.Offset--
@@ -168,13 +168,13 @@ func (r *reading) positionOf(p position.Position, offset uint64) position.Positi
 }
 
 // write sends the page. It builds the fields that follow the events in dst, and returns that buffer for reuse.
-func (p *pageMaker) answer(w http.ResponseWriter, c *call, dst []byte) ([]byte, error) {
+func (p *pageBuilder) write(w http.ResponseWriter, c *call, dst []byte) ([]byte, error) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	h.Set("Vary", "Accept")
 	next := ""
 	if p.full {
-		next = with(c.Request, "from", "pos:"+string(p.appendPosition(nil)))
+		next = withParam(c.Request, "from", "pos:"+string(p.appendPosition(nil)))
 		h.Set("Link", "<"+next+`>; rel="next"`)
 	}
 	if revision, ok := p.revision(); ok {
@@ -184,7 +184,7 @@ func (p *pageMaker) answer(w http.ResponseWriter, c *call, dst []byte) ([]byte, 
 		return dst, err
 	}
 	p.headers(h)
-	if p.shape == shapeBatch {
+	if p.format == formatBatch {
 		h.Set("Content-Type", typeCloudBatch)
 		_, _ = w.Write([]byte{'['})
 		_, _ = w.Write(p.out)
@@ -195,7 +195,7 @@ func (p *pageMaker) answer(w http.ResponseWriter, c *call, dst []byte) ([]byte, 
 	_, _ = io.WriteString(w, `{"events":[`)
 	_, _ = w.Write(p.out)
 	dst = append(dst, ']')
-	if p.placed {
+	if p.hasPosition {
 		dst = append(p.appendPosition(append(dst, `,"position":"`...)), '"')
 	}
 	if p.resolved > 0 {
@@ -215,8 +215,8 @@ func (p *pageMaker) answer(w http.ResponseWriter, c *call, dst []byte) ([]byte, 
 	return dst, nil
 }
 
-func (p *pageMaker) headers(h http.Header) {
-	if p.placed {
+func (p *pageBuilder) headers(h http.Header) {
+	if p.hasPosition {
 		h.Set("Gesta-Position", string(p.appendPosition(nil)))
 	}
 	if p.resolved > 0 {
@@ -236,7 +236,7 @@ func appendUnmigrated(dst []byte, u event.Unmigrated) []byte {
 // revision returns the stream's revision if the page reaches its newest event without omitting any. A client can use it
 // as the expected revision of an append. Migrated reads have none, because their content can change without a new
 // revision.
-func (p *pageMaker) revision() (uint64, bool) {
+func (p *pageBuilder) revision() (uint64, bool) {
 	switch {
 	case p.spec.Latest != nil:
 		return 0, false

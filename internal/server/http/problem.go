@@ -31,7 +31,7 @@ type statusError struct {
 
 func (e statusError) Unwrap() error { return e.error }
 
-func as(status int, title string, err error) error { return statusError{err, status, title} }
+func withStatus(status int, title string, err error) error { return statusError{err, status, title} }
 
 // problemOf converts an error to a problem document. All HTTP errors go through it.
 func problemOf(err error) problem {
@@ -78,7 +78,7 @@ func challenge(reason string) string {
 }
 
 // invalidField returns an Invalid error about a field, a header or the whole body.
-func refuse(field, format string, args ...any) *errs.Error {
+func invalidField(field, format string, args ...any) *errs.Error {
 	return errs.New(errs.Invalid, format, args...).With("field", field)
 }
 

@@ -18,21 +18,21 @@ import (
 type query url.Values
 
 // isRepeatable reports whether a parameter may appear more than once.
-func repeated(name string) bool { return name == "type" || name == "tag" }
+func isRepeatable(name string) bool { return name == "type" || name == "tag" }
 
 func parseQuery(r *http.Request, allowed ...string) (query, error) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, refuse("query", "malformed query string: %w", err)
+		return nil, invalidField("query", "malformed query string: %w", err)
 	}
 	for name, given := range values {
 		switch {
 		case !slices.Contains(allowed, name):
-			return nil, refuse(strings.ToValidUTF8(name, ""), "unknown parameter %.80q; allowed parameters: %s", name, cmp.Or(strings.Join(allowed, ", "), "none"))
-		case len(given) > 1 && !repeated(name):
-			return nil, refuse(name, "duplicate parameter %s", name)
+			return nil, invalidField(strings.ToValidUTF8(name, ""), "unknown parameter %.80q; allowed parameters: %s", name, cmp.Or(strings.Join(allowed, ", "), "none"))
+		case len(given) > 1 && !isRepeatable(name):
+			return nil, invalidField(name, "duplicate parameter %s", name)
 		case !utf8.ValidString(strings.Join(given, ",")):
-			return nil, refuse(name, "parameter %s is not valid UTF-8; percent-encode its UTF-8 bytes, as in caf%%C3%%A9", name)
+			return nil, invalidField(name, "parameter %s is not valid UTF-8; percent-encode its UTF-8 bytes, as in caf%%C3%%A9", name)
 		}
 	}
 	return query(values), nil
@@ -42,33 +42,33 @@ func (q query) has(name string) bool { _, ok := q[name]; return ok }
 
 func (q query) text(name string) string { return url.Values(q).Get(name) }
 
-func (q query) boolean(name string, otherwise bool) (bool, error) {
+func (q query) boolean(name string, fallback bool) (bool, error) {
 	switch v := q.text(name); {
 	case !q.has(name):
-		return otherwise, nil
+		return fallback, nil
 	case v == "true", v == "":
 		return true, nil
 	case v == "false":
 		return false, nil
 	default:
-		return false, refuse(name, "%s must be true or false, got %.40q", name, v)
+		return false, invalidField(name, "%s must be true or false, got %.40q", name, v)
 	}
 }
 
 // limit returns the limit parameter, or fallback if it is absent.
-func (q query) limit(otherwise uint64) (uint64, error) {
+func (q query) limit(fallback uint64) (uint64, error) {
 	if !q.has("limit") {
-		return otherwise, nil
+		return fallback, nil
 	}
 	n, err := strconv.ParseUint(q.text("limit"), 10, 64)
 	if err != nil || n == 0 {
-		return 0, refuse("limit", "limit must be a positive integer, got %.40q", q.text("limit"))
+		return 0, invalidField("limit", "limit must be a positive integer, got %.40q", q.text("limit"))
 	}
 	return n, nil
 }
 
-func (q query) page(otherwise uint64) (uint64, error) {
-	n, err := q.limit(otherwise)
+func (q query) page(fallback uint64) (uint64, error) {
+	n, err := q.limit(fallback)
 	if n > gateway.LargestPage {
 		return 0, errs.New(errs.TooLarge, "limit %d exceeds the maximum page size of %d", n, gateway.LargestPage).With("field", "limit").With("max", strconv.Itoa(gateway.LargestPage))
 	}
@@ -76,7 +76,7 @@ func (q query) page(otherwise uint64) (uint64, error) {
 }
 
 // withParam returns the path and query of r with one parameter replaced.
-func with(r *http.Request, name, value string) string {
+func withParam(r *http.Request, name, value string) string {
 	values := r.URL.Query()
 	values.Set(name, value)
 	return r.URL.EscapedPath() + "?" + values.Encode()

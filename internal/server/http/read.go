@@ -13,44 +13,44 @@ import (
 
 const (
 	// defaultPageSize is the number of events in a page if the request sets no limit.
-	defaultPage = 100
+	defaultPageSize = 100
 	// pageBytes ends a page early, so that it uses at most this much memory plus one event.
 	pageBytes = 4 * limits.MiB
 	// pageScanTimeout limits the time spent filling a page, because a selective filter can scan many events.
-	patience = 5 * time.Second
+	pageScanTimeout = 5 * time.Second
 )
 
 // readParams is a validated read request.
-type reading struct {
-	spec  event.ReadSpec
-	shard uint32
-	shape shape
-	as    envelope
+type readParams struct {
+	spec    event.ReadSpec
+	shard   uint32
+	format  responseFormat
+	encoder envelope
 }
 
-func (d *Door) readStream(w http.ResponseWriter, c *call) error {
+func (srv *Door) readStream(w http.ResponseWriter, c *call) error {
 	if err := checkStream(c); err != nil {
 		return err
 	}
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(c.path[0]), Key: []byte(c.path[1])}
-	return d.read(w, c, reading{spec: spec}, "from", "direction", "type", "tag", "where", "limit", "follow", "stale", "envelope", "schema")
+	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "limit", "follow", "stale", "envelope", "schema")
 }
 
-func (d *Door) readTopic(w http.ResponseWriter, c *call) error {
+func (srv *Door) readTopic(w http.ResponseWriter, c *call) error {
 	if err := event.CheckTopic(c.path[0]); err != nil {
 		return err
 	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(c.path[0])}
-	return d.read(w, c, reading{spec: spec}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
+	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
 		"order")
 }
 
-func (d *Door) readShard(w http.ResponseWriter, c *call) error {
+func (srv *Door) readShard(w http.ResponseWriter, c *call) error {
 	n, err := strconv.ParseUint(c.path[0], 10, 32)
 	if err != nil {
-		return refuse("shard", "invalid shard number %.80q", c.path[0])
+		return invalidField("shard", "invalid shard number %.80q", c.path[0])
 	}
-	return d.read(w, c, reading{spec: event.ReadSpec{Scope: event.ScopeAll}, shard: uint32(n)}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
+	return srv.read(w, c, readParams{spec: event.ReadSpec{Scope: event.ScopeAll}, shard: uint32(n)}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
 		"order")
 }
 
@@ -58,10 +58,10 @@ func checkStream(c *call) error {
 	if err := event.CheckTopic(c.path[0]); err != nil {
 		return err
 	}
-	return event.CheckKey(c.path[1], c.gate.Limits())
+	return event.CheckKey(c.path[1], c.gw.Limits())
 }
 
-func (d *Door) read(w http.ResponseWriter, c *call, r reading, allowed ...string) error {
+func (srv *Door) read(w http.ResponseWriter, c *call, r readParams, allowed ...string) error {
 	q, err := parseQuery(c.Request, allowed...)
 	if err != nil {
 		return err
@@ -69,16 +69,16 @@ func (d *Door) read(w http.ResponseWriter, c *call, r reading, allowed ...string
 	if err := r.parse(c, q); err != nil {
 		return err
 	}
-	if r.shape == shapeLines || r.shape == shapeStream {
-		return d.goOn(w, c, &r)
+	if r.format == formatNDJSON || r.format == formatSSE {
+		return srv.streamEvents(w, c, &r)
 	}
-	return d.page(w, c, &r)
+	return srv.page(w, c, &r)
 }
 
 // parse fills in r from the request's headers and query.
-func (r *reading) parse(c *call, q query) (err error) {
-	r.as.json = c.gate.AsJSON
-	if r.shape, err = negotiate(c.Header); err != nil {
+func (r *readParams) parse(c *call, q query) (err error) {
+	r.encoder.json = c.gw.AsJSON
+	if r.format, err = negotiate(c.Header); err != nil {
 		return err
 	}
 	if err := r.direction(q); err != nil {
@@ -96,8 +96,8 @@ func (r *reading) parse(c *call, q query) (err error) {
 	if err := r.from(c, q); err != nil {
 		return err
 	}
-	if r.shape == shapePage || r.shape == shapeBatch {
-		r.spec.Limit, err = q.page(defaultPage)
+	if r.format == formatPage || r.format == formatBatch {
+		r.spec.Limit, err = q.page(defaultPageSize)
 	} else {
 		r.spec.Limit, err = q.limit(0)
 	}
@@ -107,15 +107,15 @@ func (r *reading) parse(c *call, q query) (err error) {
 	return r.filter(c, q)
 }
 
-func (r *reading) direction(q query) (err error) {
+func (r *readParams) direction(q query) (err error) {
 	switch v := q.text("direction"); v {
 	case "", "forwards":
 	case "backwards":
 		r.spec.Backwards = true
 	default:
-		return refuse("direction", "direction must be forwards or backwards, got %.40q", v)
+		return invalidField("direction", "direction must be forwards or backwards, got %.40q", v)
 	}
-	if r.spec.Follow, err = q.boolean("follow", r.shape == shapeStream && !r.spec.Backwards); err != nil {
+	if r.spec.Follow, err = q.boolean("follow", r.format == formatSSE && !r.spec.Backwards); err != nil {
 		return err
 	}
 	if r.spec.Stale, err = q.boolean("stale", false); err != nil {
@@ -123,59 +123,59 @@ func (r *reading) direction(q query) (err error) {
 	}
 	switch {
 	case r.spec.Follow && r.spec.Backwards:
-		return refuse("follow", "follow cannot be combined with a backwards read")
-	case r.spec.Follow && r.shape != shapeLines && r.shape != shapeStream:
-		return refuse("follow", "follow requires a streaming response; set Accept to %s or %s", typeStream, typeLines)
+		return invalidField("follow", "follow cannot be combined with a backwards read")
+	case r.spec.Follow && r.format != formatNDJSON && r.format != formatSSE:
+		return invalidField("follow", "follow requires a streaming response; set Accept to %s or %s", typeSSE, typeNDJSON)
 	}
 	return nil
 }
 
 // order parses the order in which events from several shards are merged. Ordering by recorded time requires a fixed set
 // of events, so it is not allowed with follow.
-func (r *reading) order(q query) error {
+func (r *readParams) order(q query) error {
 	switch v := q.text("order"); v {
 	case "", "shard":
 	case "recorded":
 		r.spec.Order = event.ByRecorded
 	default:
-		return refuse("order", "order must be shard or recorded, got %.40q", v)
+		return invalidField("order", "order must be shard or recorded, got %.40q", v)
 	}
 	if r.spec.Order == event.ByRecorded && r.spec.Follow {
-		return refuse("order", "follow cannot be combined with order=recorded")
+		return invalidField("order", "follow cannot be combined with order=recorded")
 	}
 	return nil
 }
 
 // schema parses whether events are returned as stored or migrated to the latest schema version.
-func (r *reading) schema(c *call, q query) error {
+func (r *readParams) schema(c *call, q query) error {
 	switch v := q.text("schema"); {
 	case v == "" && !q.has("schema"), v == "stored":
 	case v == "latest":
-		r.spec.Latest = c.gate.Latest()
+		r.spec.Latest = c.gw.Latest()
 	default:
-		return refuse("schema", "schema must be stored or latest, got %.40q", v)
+		return invalidField("schema", "schema must be stored or latest, got %.40q", v)
 	}
 	return nil
 }
 
-func (r *reading) envelope(q query) error {
-	r.as.lines = r.shape == shapeLines || r.shape == shapeStream
+func (r *readParams) envelope(q query) error {
+	r.encoder.lines = r.format == formatNDJSON || r.format == formatSSE
 	switch v := q.text("envelope"); {
 	case v == "" && !q.has("envelope"):
-		r.as.cloud = r.shape == shapeBatch
+		r.encoder.cloud = r.format == formatBatch
 	case v == "cloudevents":
-		r.as.cloud = true
-	case v == "gesta" && r.shape != shapeBatch:
+		r.encoder.cloud = true
+	case v == "gesta" && r.format != formatBatch:
 	default:
-		return refuse("envelope", "invalid envelope %.40q: must be gesta or cloudevents, and cloudevents for a CloudEvents batch", v)
+		return invalidField("envelope", "invalid envelope %.40q: must be gesta or cloudevents, and cloudevents for a CloudEvents batch", v)
 	}
 	return nil
 }
 
 // from parses the starting point. Last-Event-ID takes precedence, because a browser sends it when it reconnects to the
 // same URL.
-func (r *reading) from(c *call, q query) (err error) {
-	if last := c.Header.Get("Last-Event-ID"); last != "" && r.shape == shapeStream {
+func (r *readParams) from(c *call, q query) (err error) {
+	if last := c.Header.Get("Last-Event-ID"); last != "" && r.format == formatSSE {
 		r.spec.From, err = event.ParsePoint("pos:"+last, r.spec.Backwards)
 		if err != nil {
 			return errs.As(err).With("field", "Last-Event-ID")
@@ -187,9 +187,9 @@ func (r *reading) from(c *call, q query) (err error) {
 	}
 	switch {
 	case r.spec.Scope == event.ScopeTopic && r.spec.From.Kind == event.Number:
-		return refuse("from", "cannot start a topic read at a revision; use start, end, pos: or time:, or read a single stream")
+		return invalidField("from", "cannot start a topic read at a revision; use start, end, pos: or time:, or read a single stream")
 	case r.spec.Scope != event.ScopeStream && r.spec.From.Kind == event.AtID:
-		return refuse("from", "starting at an event ID requires a stream read; use /v1/streams/TOPIC/KEY/events")
+		return invalidField("from", "starting at an event ID requires a stream read; use /v1/streams/TOPIC/KEY/events")
 	}
 	return nil
 }
@@ -197,11 +197,11 @@ func (r *reading) from(c *call, q query) (err error) {
 // parameterOf maps the field names of gateway.Filter errors to query parameters.
 var parameterOf = map[string]string{"types": "type", "tags": "tag", "key_prefix": "key_prefix", "where": "where"}
 
-func (r *reading) filter(c *call, q query) error {
+func (r *readParams) filter(c *call, q query) error {
 	if q.has("where") && q.text("where") == "" {
-		return refuse("where", "where must not be empty; omit it to read all events")
+		return invalidField("where", "where must not be empty; omit it to read all events")
 	}
-	err := c.gate.Narrow(&r.spec, gateway.Filter{Types: q["type"], KeyPrefix: q.text("key_prefix"), Tags: q["tag"], Where: q.text("where")})
+	err := c.gw.Narrow(&r.spec, gateway.Filter{Types: q["type"], KeyPrefix: q.text("key_prefix"), Tags: q["tag"], Where: q.text("where")})
 	if err != nil {
 		e := errs.As(err)
 		return e.With("field", parameterOf[e.Details["field"]])
@@ -210,19 +210,19 @@ func (r *reading) filter(c *call, q query) error {
 }
 
 // filtered reports whether the read has a filter.
-func (r *reading) filtered() bool {
+func (r *readParams) filtered() bool {
 	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || len(r.spec.KeyPrefix) > 0 || r.spec.Where != nil
 }
 
 // headStream returns the end of a stream in the headers. The result reflects every acknowledged append.
-func (d *Door) headStream(w http.ResponseWriter, c *call) error {
+func (srv *Door) headStream(w http.ResponseWriter, c *call) error {
 	if err := checkStream(c); err != nil {
 		return err
 	}
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
 	}
-	head, at, err := c.gate.Head(c.Context(), c.who, []byte(c.path[0]), []byte(c.path[1]))
+	head, at, err := c.gw.Head(c.Context(), c.caller, []byte(c.path[0]), []byte(c.path[1]))
 	if err != nil {
 		return err
 	}

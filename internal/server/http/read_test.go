@@ -75,7 +75,7 @@ func TestNext(t *testing.T) {
 		var got []uint64
 		var p pageOfEvents
 		for path := c.path; path != ""; path = p.Next {
-			var a answer
+			var a response
 			p, a = f.page(t, path)
 			got = append(got, offsets(p)...)
 			if link := a.Header.Get("Link"); (p.Next == "") != (link == "") || p.Next != "" && link != "<"+p.Next+`>; rel="next"` {
@@ -215,33 +215,33 @@ func TestRefusedReads(t *testing.T) {
 
 func TestDraining(t *testing.T) {
 	f := open(t, "a")
-	f.gate.Drain()
-	for _, a := range []answer{f.do("GET", "/v1/topics/a/events", ""), f.do("GET", "/v1/streams/a/k/events", ""), f.do("GET", "/v1/shards/1/events", ""), f.post(t, "/v1/topics/a/events", events), f.do("HEAD", "/v1/streams/a/k/events", "")} {
+	f.gw.Drain()
+	for _, a := range []response{f.do("GET", "/v1/topics/a/events", ""), f.do("GET", "/v1/streams/a/k/events", ""), f.do("GET", "/v1/shards/1/events", ""), f.post(t, "/v1/topics/a/events", events), f.do("HEAD", "/v1/streams/a/k/events", "")} {
 		if a.StatusCode != 503 || a.Header.Get("Retry-After") != "1" {
 			t.Errorf("%d %v %s", a.StatusCode, a.Header, a.body)
 		}
 	}
-	f.gate.Refuse(errs.New(errs.NoSpace, "12MiB free"))
+	f.gw.Refuse(errs.New(errs.NoSpace, "12MiB free"))
 	wantProblem(t, f.post(t, "/v1/topics/a/events", events), 507, "no_space", "")
 }
 
 func TestNegotiate(t *testing.T) {
-	for accept, want := range map[string]shape{
-		"":                                     shapePage,
-		"*/*":                                  shapePage,
-		"application/json":                     shapePage,
-		"application/*":                        shapePage,
-		"text/html, */*;q=0.8":                 shapePage,
-		"text/event-stream":                    shapeStream,
-		"Text/Event-Stream; charset=utf-8":     shapeStream,
-		"application/x-ndjson":                 shapeLines,
-		"application/ndjson, application/json": shapePage,
-		"application/json;q=0.5,application/x-ndjson;q=0.9": shapeLines,
-		"application/cloudevents-batch+json":                shapeBatch,
-		"application/json;q=0, text/event-stream":           shapeStream,
-		"application/json;Q=0, */*":                         shapeBatch,
-		"text/event-stream;q=0, text/*;q=0.1, */*;q=0.2":    shapePage,
-		"application/json;q=0.5, */*":                       shapePage,
+	for accept, want := range map[string]responseFormat{
+		"":                                     formatPage,
+		"*/*":                                  formatPage,
+		"application/json":                     formatPage,
+		"application/*":                        formatPage,
+		"text/html, */*;q=0.8":                 formatPage,
+		"text/event-stream":                    formatSSE,
+		"Text/Event-Stream; charset=utf-8":     formatSSE,
+		"application/x-ndjson":                 formatNDJSON,
+		"application/ndjson, application/json": formatPage,
+		"application/json;q=0.5,application/x-ndjson;q=0.9": formatNDJSON,
+		"application/cloudevents-batch+json":                formatBatch,
+		"application/json;q=0, text/event-stream":           formatSSE,
+		"application/json;Q=0, */*":                         formatBatch,
+		"text/event-stream;q=0, text/*;q=0.1, */*;q=0.2":    formatPage,
+		"application/json;q=0.5, */*":                       formatPage,
 	} {
 		h := http.Header{}
 		if accept != "" {
@@ -268,7 +268,7 @@ func TestEnvelopes(t *testing.T) {
 	if a := f.do("GET", "/v1/streams/a/x/events?envelope=cloudevents", ""); !strings.Contains(a.body, `{"events":[{"specversion":"1.0"`) {
 		t.Error(a.body)
 	}
-	if a := f.do("GET", "/v1/streams/a/x/events?envelope=cloudevents", "", "Accept", typeLines); !strings.HasPrefix(a.body, `{"specversion":"1.0"`) {
+	if a := f.do("GET", "/v1/streams/a/x/events?envelope=cloudevents", "", "Accept", typeNDJSON); !strings.HasPrefix(a.body, `{"specversion":"1.0"`) {
 		t.Error(a.body)
 	}
 	// What was read as a batch can be posted as one.
@@ -283,11 +283,11 @@ func TestLines(t *testing.T) {
 	f.must(t, "/v1/streams/a/z/events", "{\"events\":[{\"type\":\"T\",\"data\":{\n\"a\":1}}]}")
 	a := f.do("GET", "/v1/topics/a/events", "", "Accept", "application/x-ndjson")
 	lines := strings.Split(strings.TrimSuffix(a.body, "\n"), "\n")
-	if len(lines) != 9 || a.Header.Get("Content-Type") != typeLines {
+	if len(lines) != 9 || a.Header.Get("Content-Type") != typeNDJSON {
 		t.Fatalf("%d lines: %s", len(lines), a.body)
 	}
 	for i, line := range lines {
-		var e ownEvent
+		var e nativeEvent
 		if err := json.Unmarshal([]byte(line), &e); err != nil || e.Offset != uint64(i+1) {
 			t.Errorf("%s: %v", line, err)
 		}
@@ -306,7 +306,7 @@ func TestLinesThatFollow(t *testing.T) {
 	fill(t, f, 2)
 	address := f.listen(t)
 	r, _ := http.NewRequestWithContext(t.Context(), "GET", address+"/v1/topics/a/events?follow=true", nil)
-	r.Header.Set("Accept", typeLines)
+	r.Header.Set("Accept", typeNDJSON)
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
@@ -317,12 +317,12 @@ func TestLinesThatFollow(t *testing.T) {
 		if i == 4 {
 			fill(t, f, 1)
 		}
-		var e ownEvent
+		var e nativeEvent
 		if err := d.Decode(&e); err != nil || e.Offset != uint64(i+1) {
 			t.Fatalf("%+v, %v", e, err)
 		}
 	}
-	f.door.drain()
+	f.server.drain()
 	var last struct{ Problem problem }
 	if err := d.Decode(&last); err != nil || last.Problem.Code != errs.Unavailable || last.Problem.Details["reason"] != "draining" {
 		t.Errorf("%+v, %v", last, err)

@@ -68,14 +68,14 @@ func may(role string, needed authz.Action) bool {
 // TestEveryRouteAgainstEveryRole: each route lets through who may, and nobody else.
 func TestEveryRouteAgainstEveryRole(t *testing.T) {
 	f, guard := closed(t, Settings{})
-	f.door.o.Entities = guarded{guard}
+	f.server.opts.Entities = guarded{guard}
 	var rules []authz.Rule
 	for _, name := range authz.Actions() {
 		rules = append(rules, authz.Rule{Name: name, Subjects: []string{"token:" + name}, Actions: []authz.Action{authz.ParseAction(name)},
 			Topics: []string{"*"}, Subscriptions: []string{"*"}})
 	}
 	guard.Declare(rules...)
-	for _, route := range f.door.routes {
+	for _, route := range f.server.routes {
 		for _, method := range route.methods() {
 			needed := neededBy(method, route.pattern)
 			if slices.Contains(openRoutes, route.pattern) {
@@ -112,21 +112,21 @@ func (f *fixture) as(role, method, pattern string) int {
 		r.Header.Set("Authorization", "Bearer "+role)
 	}
 	w := httptest.NewRecorder()
-	f.door.ServeHTTP(w, r)
+	f.server.ServeHTTP(w, r)
 	return w.Code
 }
 
 // guarded runs no entities, but asks who may as the gateway does.
 type guarded struct{ guard *gatewaytest.Guard }
 
-func (g guarded) ExecuteOne(_ context.Context, who gateway.Caller, c *entity.Call) (entity.Outcome, error) {
-	return entity.Outcome{}, g.guard.Authorize(who, authz.Execute, []byte(c.Kind))
+func (g guarded) ExecuteOne(_ context.Context, caller gateway.Caller, c *entity.Call) (entity.Outcome, error) {
+	return entity.Outcome{}, g.guard.Authorize(caller, authz.Execute, []byte(c.Kind))
 }
 
-func (g guarded) State(_ context.Context, who gateway.Caller, q *gateway.Question) (entity.Outcome, error) {
-	return entity.Outcome{State: &event.State{}}, g.guard.Authorize(who, authz.Read, []byte(q.Kind))
+func (g guarded) State(_ context.Context, caller gateway.Caller, q *gateway.Question) (entity.Outcome, error) {
+	return entity.Outcome{State: &event.State{}}, g.guard.Authorize(caller, authz.Read, []byte(q.Kind))
 }
 
-func (g guarded) DeleteEntity(_ context.Context, who gateway.Caller, d *gateway.Deletion) (event.Outcome, error) {
-	return event.Outcome{Streams: make([]event.StreamOutcome, 1)}, g.guard.Authorize(who, authz.Execute, []byte(d.Kind))
+func (g guarded) DeleteEntity(_ context.Context, caller gateway.Caller, d *gateway.Deletion) (event.Outcome, error) {
+	return event.Outcome{Streams: make([]event.StreamOutcome, 1)}, g.guard.Authorize(caller, authz.Execute, []byte(d.Kind))
 }

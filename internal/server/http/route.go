@@ -15,10 +15,10 @@ import (
 // call is a request being served.
 type call struct {
 	*http.Request
-	gate *gateway.Gateway // nil if the route does not need the gateway
-	who  gateway.Caller
-	path [mostParams]string // decoded path parameters, in pattern order
-	read bool               // the body has been read completely
+	gw       *gateway.Gateway // nil if the route does not need the gateway
+	caller   gateway.Caller
+	path     [maxPathParams]string // decoded path parameters, in pattern order
+	bodyRead bool                  // the body has been read completely
 }
 
 // handler writes a response, or returns the error to respond with.
@@ -27,40 +27,40 @@ type handler func(w http.ResponseWriter, c *call) error
 // route is a path pattern and its handlers. The package has its own router because a key can be any string. It never
 // cleans a path, so a key may be empty, be "..", or contain slashes encoded as %2F.
 type route struct {
-	pattern string
-	parts   []string
-	get     handler
-	head    handler
-	post    handler
-	put     handler
-	del     handler
-	log     bool // unavailable until Open
-	goesOn  bool // GET responses may be unbounded and manage their own deadlines
+	pattern      string
+	parts        []string
+	get          handler
+	head         handler
+	post         handler
+	put          handler
+	del          handler
+	needsGateway bool // unavailable until Open
+	streaming    bool // GET responses may be unbounded and manage their own deadlines
 }
 
 const (
-	mostParts  = 6
-	mostParams = 3
+	maxPathSegments = 6
+	maxPathParams   = 3
 )
 
-func (d *Door) table() []route {
+func (srv *Door) routeTable() []route {
 	plain := func(pattern string, get handler) route { return route{pattern: pattern, get: get, head: get} }
 	routes := []route{
-		{pattern: "/v1/streams/{topic}/{key}/events", get: d.readStream, head: d.headStream, post: d.appendStream, log: true, goesOn: true},
-		{pattern: "/v1/topics/{topic}/events", get: d.readTopic, head: headOf(d.readTopic), post: d.appendTopic, log: true, goesOn: true},
-		{pattern: "/v1/entities/{kind}/{key}/commands/{command}", post: d.execute, log: true},
-		{pattern: "/v1/entities/{kind}/{key}/state", get: d.entityState, log: true},
-		{pattern: "/v1/entities/{kind}/{key}/events", get: d.readStream, head: d.headStream, log: true, goesOn: true},
-		{pattern: "/v1/entities/{kind}/{key}", del: d.deleteEntity, log: true},
-		{pattern: "/v1/commits", post: d.appendCommit, log: true},
-		{pattern: "/v1/shards/{shard}/events", get: d.readShard, head: headOf(d.readShard), log: true, goesOn: true},
-		{pattern: "/v1/topics/{topic}/streams", get: d.listStreams, head: d.listStreams, log: true},
-		{pattern: "/v1/cursors/{name}", get: d.getCursor, head: d.getCursor, put: d.putCursor, del: d.deleteCursor, log: true},
-		plain("/", d.index), plain("/health", d.health), plain("/ready", d.ready), plain("/version", d.version), plain("/metrics", d.metrics),
-		plain("/openapi.yaml", made("openapi.yaml", openYAML)), plain("/openapi.json", made("openapi.json", openJSON)),
-		plain("/docs", page("docs.html")), plain("/docs.js", page("docs.js")), plain("/docs.css", page("docs.css")),
+		{pattern: "/v1/streams/{topic}/{key}/events", get: srv.readStream, head: srv.headStream, post: srv.appendStream, needsGateway: true, streaming: true},
+		{pattern: "/v1/topics/{topic}/events", get: srv.readTopic, head: headOf(srv.readTopic), post: srv.appendTopic, needsGateway: true, streaming: true},
+		{pattern: "/v1/entities/{kind}/{key}/commands/{command}", post: srv.execute, needsGateway: true},
+		{pattern: "/v1/entities/{kind}/{key}/state", get: srv.entityState, needsGateway: true},
+		{pattern: "/v1/entities/{kind}/{key}/events", get: srv.readStream, head: srv.headStream, needsGateway: true, streaming: true},
+		{pattern: "/v1/entities/{kind}/{key}", del: srv.deleteEntity, needsGateway: true},
+		{pattern: "/v1/commits", post: srv.appendCommit, needsGateway: true},
+		{pattern: "/v1/shards/{shard}/events", get: srv.readShard, head: headOf(srv.readShard), needsGateway: true, streaming: true},
+		{pattern: "/v1/topics/{topic}/streams", get: srv.listStreams, head: srv.listStreams, needsGateway: true},
+		{pattern: "/v1/cursors/{name}", get: srv.getCursor, head: srv.getCursor, put: srv.putCursor, del: srv.deleteCursor, needsGateway: true},
+		plain("/", srv.index), plain("/health", srv.health), plain("/ready", srv.ready), plain("/version", srv.version), plain("/metrics", srv.metrics),
+		plain("/openapi.yaml", serveDocument("openapi.yaml", openYAML)), plain("/openapi.json", serveDocument("openapi.json", openJSON)),
+		plain("/docs", serveFile("docs.html")), plain("/docs.js", serveFile("docs.js")), plain("/docs.css", serveFile("docs.css")),
 	}
-	routes = d.adminRoutes(routes)
+	routes = srv.adminRoutes(routes)
 	for i := range routes {
 		routes[i].parts = strings.Split(routes[i].pattern[1:], "/")
 	}
@@ -76,39 +76,39 @@ func headOf(get handler) handler {
 }
 
 // ServeHTTP routes a request and writes its response, or an error if no route matches.
-func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	c := call{Request: r, who: callerOf(r)}
-	d.awaitBody(w, r)
+func (srv *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	c := call{Request: r, caller: callerOf(r)}
+	srv.setBodyDeadline(w, r)
 	if grpcCall(r) {
 		writeProblem(w, errs.New(errs.Invalid, "received a gRPC call on the HTTP port; use the gRPC address (port 7070 by default)"))
 		return
 	}
-	if err := d.disguised(r); err != nil {
+	if err := srv.checkHost(r); err != nil {
 		writeProblem(w, err)
 		return
 	}
-	found := d.find(&c)
-	if d.cors(w, r, found) {
+	found := srv.find(&c)
+	if srv.cors(w, r, found) {
 		return
 	}
-	err := d.foreign(r)
+	err := srv.checkOrigin(r)
 	if err == nil {
-		err = d.answer(w, &c, found)
+		err = srv.dispatch(w, &c, found)
 	}
 	if err != nil {
-		d.fail(w, &c, found, err)
+		srv.fail(w, &c, found, err)
 	}
 }
 
 // fail writes an error response, even if the client is still sending its body.
-func (d *Door) fail(w http.ResponseWriter, c *call, found *route, err error) {
-	if reconnects(c, found, err) {
+func (srv *Door) fail(w http.ResponseWriter, c *call, found *route, err error) {
+	if wantsRetryStream(c, found, err) {
 		writeRetryStream(w, err)
 		return
 	}
 	control := http.NewResponseController(w)
-	_ = control.SetWriteDeadline(time.Now().Add(d.o.Settings.WriteTimeout)) // streaming responses clear the deadline
-	if c.read || c.ContentLength == 0 || c.Header.Get("Expect") != "" || control.EnableFullDuplex() != nil {
+	_ = control.SetWriteDeadline(time.Now().Add(srv.opts.Settings.WriteTimeout)) // streaming responses clear the deadline
+	if c.bodyRead || c.ContentLength == 0 || c.Header.Get("Expect") != "" || control.EnableFullDuplex() != nil {
 		writeProblem(w, err)
 		return
 	}
@@ -121,7 +121,7 @@ func (d *Door) fail(w http.ResponseWriter, c *call, found *route, err error) {
 	}
 }
 
-func (d *Door) answer(w http.ResponseWriter, c *call, found *route) error {
+func (srv *Door) dispatch(w http.ResponseWriter, c *call, found *route) error {
 	if found == nil {
 		return errs.New(errs.NotFound, "no route for %.200q; GET / lists the available routes", c.URL.Path)
 	}
@@ -133,34 +133,34 @@ func (d *Door) answer(w http.ResponseWriter, c *call, found *route) error {
 			w.WriteHeader(http.StatusNoContent)
 			return nil
 		}
-		return as(http.StatusMethodNotAllowed, "method not allowed", errs.New(errs.Invalid, "%s does not support method %.20q; allowed methods: %s", found.pattern, c.Method, allowed))
+		return withStatus(http.StatusMethodNotAllowed, "method not allowed", errs.New(errs.Invalid, "%s does not support method %.20q; allowed methods: %s", found.pattern, c.Method, allowed))
 	}
-	if found.log {
-		if c.gate = d.gate.Load(); c.gate == nil {
-			_, checks := d.o.Gateway.Ready()
+	if found.needsGateway {
+		if c.gw = srv.gw.Load(); c.gw == nil {
+			_, checks := srv.opts.Gateway.Ready()
 			return gateway.ErrStarting(checks)
 		}
 		if err := c.identify(); err != nil {
 			return err
 		}
-		if !found.goesOn || c.Method != http.MethodGet {
-			ctx, cancel := d.inTime(c.Context())
+		if !found.streaming || c.Method != http.MethodGet {
+			ctx, cancel := srv.withResponseTimeout(c.Context())
 			defer cancel()
 			c.Request = c.WithContext(ctx)
 		}
-		return d.serve(w, c, found, handle)
+		return srv.serve(w, c, found, handle)
 	}
 	return handle(w, c)
 }
 
 // errorWriteMargin is how long before the write deadline a handler must finish, so that its error can still be sent.
-const lastWords = 3 * time.Second
+const errorWriteMargin = 3 * time.Second
 
 // withResponseTimeout limits the time spent producing a response. The write deadline of net/http has been running since
 // the request arrived.
-func (d *Door) inTime(ctx context.Context) (context.Context, context.CancelFunc) {
-	most := d.o.Settings.WriteTimeout
-	return context.WithTimeout(ctx, most-min(lastWords, most/4))
+func (srv *Door) withResponseTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	limit := srv.opts.Settings.WriteTimeout
+	return context.WithTimeout(ctx, limit-min(errorWriteMargin, limit/4))
 }
 
 func grpcCall(r *http.Request) bool {
@@ -169,7 +169,7 @@ func grpcCall(r *http.Request) bool {
 
 // find returns the route for a call's path and sets the path parameters. It splits the path before decoding the
 // segments.
-func (d *Door) find(c *call) *route {
+func (srv *Door) find(c *call) *route {
 	raw, encoded := c.URL.RawPath, true
 	if raw == "" {
 		raw, encoded = c.URL.Path, false // the path has no escapes that affect splitting
@@ -177,34 +177,34 @@ func (d *Door) find(c *call) *route {
 	if raw == "" || raw[0] != '/' {
 		return nil
 	}
-	var room [mostParts]string
-	parts, ok := cut(raw[1:], room[:0])
+	var buf [maxPathSegments]string
+	parts, ok := splitPath(raw[1:], buf[:0])
 	if !ok {
 		return nil
 	}
-	for i := range d.routes {
-		if d.routes[i].match(parts, encoded, &c.path) {
-			return &d.routes[i]
+	for i := range srv.routes {
+		if srv.routes[i].match(parts, encoded, &c.path) {
+			return &srv.routes[i]
 		}
 	}
 	return nil
 }
 
-func cut(path string, parts []string) ([]string, bool) {
+func splitPath(path string, parts []string) ([]string, bool) {
 	for {
 		part, rest, more := strings.Cut(path, "/")
 		parts = append(parts, part)
 		if !more {
 			return parts, true
 		}
-		if len(parts) == mostParts {
+		if len(parts) == maxPathSegments {
 			return parts, false
 		}
 		path = rest
 	}
 }
 
-func (r *route) match(parts []string, encoded bool, params *[mostParams]string) bool {
+func (r *route) match(parts []string, encoded bool, params *[maxPathParams]string) bool {
 	if len(parts) != len(r.parts) {
 		return false
 	}
@@ -270,14 +270,14 @@ func (r *route) methods() (allowed []string) {
 
 // identify authenticates the caller. In enforced mode, it rejects invalid credentials.
 func (c *call) identify() (err error) {
-	c.who.Identity, err = c.gate.Identify(c.Context(), authz.Shown(c.Header.Get, c.TLS, c.RemoteAddr))
+	c.caller.Identity, err = c.gw.Identify(c.Context(), authz.Shown(c.Header.Get, c.TLS, c.RemoteAddr))
 	return err
 }
 
 func callerOf(r *http.Request) gateway.Caller {
-	who := gateway.Caller{Addr: r.RemoteAddr}
+	caller := gateway.Caller{Addr: r.RemoteAddr}
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
-		who.Name = r.TLS.PeerCertificates[0].Subject.CommonName
+		caller.Name = r.TLS.PeerCertificates[0].Subject.CommonName
 	}
-	return who
+	return caller
 }

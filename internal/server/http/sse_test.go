@@ -123,10 +123,10 @@ func TestDrainEndsStreams(t *testing.T) {
 	f := open(t, "a")
 	s := subscribe(t, f.listen(t)+"/v1/topics/a/events", "")
 	defer s.close()
-	if e, _ := s.next(); e.name != "live" || f.door.Streams() != 1 {
-		t.Fatalf("%+v, %d open", e, f.door.Streams())
+	if e, _ := s.next(); e.name != "live" || f.server.Streams() != 1 {
+		t.Fatalf("%+v, %d open", e, f.server.Streams())
 	}
-	f.door.drain()
+	f.server.drain()
 	if e, ok := s.next(); !ok || e.name != "problem" || !strings.Contains(e.data, `"reason":"draining"`) {
 		t.Fatalf("%+v", e)
 	}
@@ -195,7 +195,7 @@ func TestSlowBodies(t *testing.T) {
 		body, _ := io.ReadAll(resp.Body)
 		_ = resp.Body.Close()
 		closeIt()
-		a := answer{resp, string(body)}
+		a := response{resp, string(body)}
 		wantProblem(t, a, http.StatusRequestTimeout, "unavailable", "body")
 		if why := theContract().check(f.pattern(resp.Request), "POST", "application/json", "", false, a); why != "" {
 			t.Error(why)

@@ -8,7 +8,7 @@ import (
 
 func TestTopicsAreCreatedWhereTold(t *testing.T) {
 	f := open(t)
-	put := func(name, body string) answer {
+	put := func(name, body string) response {
 		return f.do("PUT", "/v1/topics/"+name, body, "Content-Type", "application/json")
 	}
 	for name, body := range map[string]string{"plain": `{}`, "chosen": `{"partitions":1}`, "named": `{"shards":[1]}`} {

@@ -8,18 +8,18 @@ import (
 )
 
 // serve runs a handler that needs the gateway, in a span if tracing is enabled.
-func (d *Door) serve(w http.ResponseWriter, c *call, found *route, handle handler) error {
-	if !c.gate.Traces() {
+func (srv *Door) serve(w http.ResponseWriter, c *call, found *route, handle handler) error {
+	if !c.gw.Traces() {
 		return handle(w, c)
 	}
-	ctx, span := c.gate.Serve(c.Context(), c.Method+" "+found.pattern, eventwire.CheckTraceparent(c.Header.Get("Traceparent")))
+	ctx, span := c.gw.Serve(c.Context(), c.Method+" "+found.pattern, eventwire.CheckTraceparent(c.Header.Get("Traceparent")))
 	span.Text("http.request.method", c.Method)
 	span.Text("http.route", found.pattern)
 	c.Request = c.WithContext(ctx)
 	ended := false
 	defer func() {
 		if !ended {
-			span.End(errCutOff)
+			span.End(errAborted)
 		}
 	}()
 	err := handle(w, c)
@@ -29,4 +29,4 @@ func (d *Door) serve(w http.ResponseWriter, c *call, found *route, handle handle
 }
 
 // errAborted is recorded in the span of a response that was aborted to mark it as incomplete.
-var errCutOff = errs.New(errs.Unavailable, "response aborted")
+var errAborted = errs.New(errs.Unavailable, "response aborted")

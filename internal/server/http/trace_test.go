@@ -42,7 +42,7 @@ func (s *span) End(err error) {
 
 func TestCallsAreTraced(t *testing.T) {
 	f, r := open(t, "orders"), &tracer{}
-	f.door.Open(gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Limits: f.limits, Tracer: r}))
+	f.server.Open(gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Limits: f.limits, Tracer: r}))
 	f.post(t, "/v1/streams/orders/1/events", `{"events":[{"type":"Placed"}]}`, "Traceparent", someTrace)
 	f.post(t, "/v1/streams/orders/1/events", `{"events":[]}`, "Traceparent", "nonsense")
 	f.do("GET", "/v1/topics/none", "")

@@ -17,45 +17,45 @@ import (
 type callerKey struct{}
 
 // authenticatedStream is a stream whose context carries the authenticated caller.
-type known struct {
+type authenticatedStream struct {
 	grpc.ServerStream
 	ctx context.Context
 }
 
 // Context returns the context that carries the caller.
-func (s *known) Context() context.Context { return s.ctx }
+func (s *authenticatedStream) Context() context.Context { return s.ctx }
 
 // authenticate identifies the caller once for the whole call. In enforced mode, it rejects invalid credentials.
-func (d *Door) identified(stream grpc.ServerStream) (grpc.ServerStream, error) {
+func (srv *Door) authenticate(stream grpc.ServerStream) (grpc.ServerStream, error) {
 	ctx := stream.Context()
 	if IsLocal(ctx) {
 		return stream, nil // Caller recognizes in-process calls itself
 	}
-	who := gateway.Caller{}
-	var secured *tls.ConnectionState
+	caller := gateway.Caller{}
+	var tlsState *tls.ConnectionState
 	if p, ok := peer.FromContext(ctx); ok {
-		who.Addr, who.Name = p.Addr.String(), CertificateName(p.AuthInfo)
+		caller.Addr, caller.Name = p.Addr.String(), CertificateName(p.AuthInfo)
 		if info, ok := p.AuthInfo.(credentials.TLSInfo); ok {
-			secured = &info.State
+			tlsState = &info.State
 		}
 	}
 	var err error
-	who.Identity, err = d.o.Identify(ctx, d.Gate(), authz.Shown(func(name string) string { return Header(ctx, name) }, secured, who.Addr))
+	caller.Identity, err = srv.opts.Identify(ctx, srv.Gate(), authz.Shown(func(name string) string { return Header(ctx, name) }, tlsState, caller.Addr))
 	if err != nil {
 		return nil, err
 	}
-	return &known{stream, context.WithValue(ctx, callerKey{}, who)}, nil
+	return &authenticatedStream{stream, context.WithValue(ctx, callerKey{}, caller)}, nil
 }
 
 // Identify authenticates the presented credentials, which may be empty, according to these options.
-func (o *Options) Identify(ctx context.Context, g *gateway.Gateway, shown authz.Credential) (*authz.Identity, error) {
+func (o *Options) Identify(ctx context.Context, g *gateway.Gateway, credential authz.Credential) (*authz.Identity, error) {
 	if o.Foreign {
-		shown = shown.WithoutForeign()
+		credential = credential.WithoutForeign()
 	}
-	if o.Caller != nil && shown.Bearer == "" && shown.Scheme == "" && shown.Certificate == "" {
+	if o.Caller != nil && credential.Bearer == "" && credential.Scheme == "" && credential.Certificate == "" {
 		return o.Caller, nil
 	}
-	return g.Identify(ctx, shown)
+	return g.Identify(ctx, credential)
 }
 
 // Header returns the first value of a request header, or "" if it is absent.
@@ -68,16 +68,16 @@ func Header(ctx context.Context, name string) string {
 
 // Caller returns the caller of a call. A program that embeds the node has the server's own identity and is never
 // denied.
-func (d *Door) Caller(ctx context.Context) gateway.Caller {
-	if who, ok := ctx.Value(callerKey{}).(gateway.Caller); ok {
-		return who
+func (srv *Door) Caller(ctx context.Context) gateway.Caller {
+	if caller, ok := ctx.Value(callerKey{}).(gateway.Caller); ok {
+		return caller
 	}
-	who := gateway.Caller{Local: IsLocal(ctx)}
+	caller := gateway.Caller{Local: IsLocal(ctx)}
 	if p, ok := peer.FromContext(ctx); ok {
-		who.Addr = p.Addr.String()
+		caller.Addr = p.Addr.String()
 	}
-	if who.Local {
-		who.Identity = authz.Server()
+	if caller.Local {
+		caller.Identity = authz.Server()
 	}
-	return who
+	return caller
 }

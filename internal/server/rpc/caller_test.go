@@ -16,29 +16,29 @@ func TestCallersOfADoorWithoutCredentials(t *testing.T) {
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Limits: &l, Authenticator: gatewaytest.Closed()})
 	o := Options{Caller: authz.Named("token:shop")}
 	for _, c := range []struct {
-		shown   authz.Credential
-		subject string
-		err     errs.Code
+		credential authz.Credential
+		subject    string
+		err        errs.Code
 	}{
 		{authz.Credential{Addr: "10.0.0.1", Program: "p"}, "token:shop", ""}, {authz.Credential{Bearer: "ann"}, "token:ann", ""},
 		{authz.Credential{Bearer: "wrong"}, "", errs.Unauthenticated}, {authz.Credential{Scheme: "Basic"}, "", errs.Unauthenticated},
 	} {
-		who, err := o.Identify(t.Context(), g, c.shown)
-		if c.err != "" && errs.CodeOf(err) != c.err || c.err == "" && (err != nil || who.Subject != c.subject) {
-			t.Errorf("%+v: %v %v", c, who, err)
+		caller, err := o.Identify(t.Context(), g, c.credential)
+		if c.err != "" && errs.CodeOf(err) != c.err || c.err == "" && (err != nil || caller.Subject != c.subject) {
+			t.Errorf("%+v: %v %v", c, caller, err)
 		}
 	}
 	// What an application's clients show to it is not held against them.
 	o.Foreign = true
 	for _, c := range []authz.Credential{{Bearer: "eyJhbGciOi"}, {Scheme: "Basic"}} {
-		if who, err := o.Identify(t.Context(), g, c); err != nil || who.Subject != "token:shop" {
-			t.Errorf("%+v: %v %v", c, who, err)
+		if caller, err := o.Identify(t.Context(), g, c); err != nil || caller.Subject != "token:shop" {
+			t.Errorf("%+v: %v %v", c, caller, err)
 		}
 	}
-	if who, err := o.Identify(t.Context(), g, authz.Credential{Bearer: "gesta_ann"}); err != nil || who.Subject != "token:gesta_ann" {
-		t.Error(who, err)
+	if caller, err := o.Identify(t.Context(), g, authz.Credential{Bearer: "gesta_ann"}); err != nil || caller.Subject != "token:gesta_ann" {
+		t.Error(caller, err)
 	}
-	if who, err := new(Options).Identify(t.Context(), g, authz.Credential{}); err != nil || who.Subject != "" {
-		t.Error(who, err)
+	if caller, err := new(Options).Identify(t.Context(), g, authz.Credential{}); err != nil || caller.Subject != "" {
+		t.Error(caller, err)
 	}
 }

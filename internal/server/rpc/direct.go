@@ -22,20 +22,20 @@ import (
 // Direct is an in-process client connection. Its calls reach the same services as network calls, with the same checks
 // and limits, but without sockets or HTTP/2. Encoded messages are handed over without being copied.
 type Direct struct {
-	door   *Door
+	server *Door
 	target string
 	conn   *Conn           // the connection as services see it
-	life   context.Context // canceled by Close
+	ctx    context.Context // canceled by Close
 	stop   context.CancelFunc
 	once   sync.Once
 }
 
 // Connect returns an in-process connection, which the caller must close. The target is the server's network address.
-func (d *Door) Connect(target string) *Direct {
-	here := &net.UnixAddr{Name: "in process", Net: direct}
-	c := &Direct{door: d, target: target, conn: d.newConn(here)}
-	c.life, c.stop = context.WithCancel(d.cutOff)
-	d.connections.Add(1)
+func (srv *Door) Connect(target string) *Direct {
+	here := &net.UnixAddr{Name: "in process", Net: directNetwork}
+	c := &Direct{server: srv, target: target, conn: srv.newConn(here)}
+	c.ctx, c.stop = context.WithCancel(srv.aborted)
+	srv.connections.Add(1)
 	return c
 }
 
@@ -44,7 +44,7 @@ func (c *Direct) Target() string { return c.target }
 
 // GetState returns Ready while the connection accepts calls, and Shutdown afterward.
 func (c *Direct) GetState() connectivity.State {
-	if c.life.Err() != nil {
+	if c.ctx.Err() != nil {
 		return connectivity.Shutdown
 	}
 	return connectivity.Ready
@@ -57,7 +57,7 @@ func (c *Direct) Connect() {}
 func (c *Direct) Close() error {
 	c.once.Do(func() {
 		c.stop()
-		c.door.connections.Add(-1)
+		c.server.connections.Add(-1)
 	})
 	return nil
 }
@@ -70,7 +70,7 @@ func (c *Direct) Invoke(ctx context.Context, method string, request, response an
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(stream.SendMsg(request), stream.CloseSend()); err != nil && !errors.Is(err, errOver) {
+	if err := errors.Join(stream.SendMsg(request), stream.CloseSend()); err != nil && !errors.Is(err, errCallEnded) {
 		return err // after errCallEnded, RecvMsg returns the actual error
 	}
 	if err := stream.RecvMsg(response); err != nil {
@@ -88,17 +88,17 @@ func (c *Direct) Invoke(ctx context.Context, method string, request, response an
 func (c *Direct) NewStream(
 	ctx context.Context, _ *grpc.StreamDesc, method string, opts ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
-	handle := c.door.calls[method]
+	handle := c.server.calls[method]
 	if handle == nil {
 		return nil, ToStatus(errs.New(errs.Unsupported, "method %s is not implemented on this node", method))
 	}
-	if !c.door.direct.begin() {
+	if !c.server.direct.begin() {
 		return nil, ToStatus(gateway.ErrDraining())
 	}
-	inner, leave := c.inward(ctx)
-	p := newPipe(ctx, inner, codecOf(opts), c.door.codec)
+	inner, leave := c.serverContext(ctx)
+	p := newPipe(ctx, inner, codecOf(opts), c.server.codec)
 	go func() {
-		defer c.door.direct.end()
+		defer c.server.direct.end()
 		defer leave()
 		p.end(handle(nil, &p.server))
 	}()
@@ -107,10 +107,10 @@ func (c *Direct) NewStream(
 
 // serverContext returns the context for the service's side of a call. It inherits the cancellation, deadline and
 // metadata of the caller's context, but none of its values.
-func (c *Direct) inward(ctx context.Context) (context.Context, context.CancelFunc) {
+func (c *Direct) serverContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	sent, _ := metadata.FromOutgoingContext(ctx)
-	known := peer.NewContext(c.life, &peer.Peer{Addr: c.conn})
-	inner, cancel := context.WithCancel(metadata.NewIncomingContext(known, sent))
+	withPeer := peer.NewContext(c.ctx, &peer.Peer{Addr: c.conn})
+	inner, cancel := context.WithCancel(metadata.NewIncomingContext(withPeer, sent))
 	release := context.AfterFunc(ctx, cancel)
 	free := cancel
 	if deadline, ok := ctx.Deadline(); ok {

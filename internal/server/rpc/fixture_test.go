@@ -34,8 +34,8 @@ func newGreeter(o Options) greeter {
 }
 
 // Greet answers with the node's name.
-func (g greeter) Greet(ctx context.Context, who *wrapperspb.StringValue) (*wrapperspb.StringValue, error) {
-	switch who.GetValue() {
+func (g greeter) Greet(ctx context.Context, caller *wrapperspb.StringValue) (*wrapperspb.StringValue, error) {
+	switch caller.GetValue() {
 	case "":
 		return nil, errs.New(errs.Invalid, "nobody has no greeting").With("field", "name")
 	case "sleeper":
@@ -43,7 +43,7 @@ func (g greeter) Greet(ctx context.Context, who *wrapperspb.StringValue) (*wrapp
 		<-ctx.Done()
 		return nil, errs.New(errs.NoLeader, "nobody woke up")
 	}
-	return wrapperspb.String(g.Gate().Identity().NodeID + " greets " + who.GetValue()), nil
+	return wrapperspb.String(g.Gate().Identity().NodeID + " greets " + caller.GetValue()), nil
 }
 
 const greet = "/test.Greetings/Greet"
@@ -52,11 +52,11 @@ const greet = "/test.Greetings/Greet"
 var greetings = grpc.ServiceDesc{ServiceName: "test.Greetings", HandlerType: (*any)(nil), Methods: []grpc.MethodDesc{{
 	MethodName: "Greet",
 	Handler: func(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-		who := new(wrapperspb.StringValue)
-		if err := decode(who); err != nil {
+		caller := new(wrapperspb.StringValue)
+		if err := decode(caller); err != nil {
 			return nil, err
 		}
-		return intercept(ctx, who, &grpc.UnaryServerInfo{Server: srv, FullMethod: greet}, func(ctx context.Context, q any) (any, error) {
+		return intercept(ctx, caller, &grpc.UnaryServerInfo{Server: srv, FullMethod: greet}, func(ctx context.Context, q any) (any, error) {
 			return srv.(greeter).Greet(ctx, q.(*wrapperspb.StringValue))
 		})
 	},
@@ -97,8 +97,8 @@ func serve(t *testing.T, o Options) (greeter, *grpc.ClientConn) {
 	return g, conn
 }
 
-// gate is a gateway without a log.
-func gate(l *limits.Limits) *gateway.Gateway {
+// gw is a gateway without a log.
+func gw(l *limits.Limits) *gateway.Gateway {
 	topics := gatewaytest.NewTopics()
 	return gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Cursors: gatewaytest.NewCursors(), Limits: l, Identity: gateway.Identity{NodeID: "n1"}})
 }

@@ -15,7 +15,7 @@ func TestRequestsWithTooManyElementsAreNotDecoded(t *testing.T) {
 	for n, want := range map[int]errs.Code{1000: "", 1_000_000: errs.TooLarge} {
 		var request gestav1.ApplyResourcesRequest
 		data := mem.BufferSlice{mem.SliceBuffer(bytes.Repeat([]byte(emptyFile), n))}
-		err := NewCodec(usualPool).Unmarshal(data, &request)
+		err := NewCodec(defaultPool).Unmarshal(data, &request)
 		if errs.CodeOf(err) != want || (len(request.Files) == n) != (err == nil) {
 			t.Errorf("%d files: decoded %d, error %v", n, len(request.Files), err)
 		}

@@ -14,7 +14,7 @@ import (
 // listener attaches a Conn, which holds the budgets, to every accepted connection.
 type listener struct {
 	net.Listener
-	door *Door
+	server *Door
 }
 
 // Accept implements net.Listener.
@@ -23,26 +23,26 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.door.connections.Add(1)
-	return &socket{Conn: c, known: l.door.newConn(c.RemoteAddr()), door: l.door}, nil
+	l.server.connections.Add(1)
+	return &socket{Conn: c, state: l.server.newConn(c.RemoteAddr()), server: l.server}, nil
 }
 
 // socket is a network connection that exposes its Conn to the calls on it.
 type socket struct {
 	net.Conn
-	known  *Conn
-	door   *Door
+	state  *Conn
+	server *Door
 	closed atomic.Bool
 }
 
 // RemoteAddr returns the Conn, which embeds the client's address. The address is the only per-connection value that
 // gRPC passes to calls without the per-message cost of a stats handler.
-func (s *socket) RemoteAddr() net.Addr { return s.known }
+func (s *socket) RemoteAddr() net.Addr { return s.state }
 
 // Close implements net.Conn.
 func (s *socket) Close() error {
 	if !s.closed.Swap(true) {
-		s.door.connections.Add(-1)
+		s.server.connections.Add(-1)
 	}
 	return s.Conn.Close()
 }
@@ -57,15 +57,15 @@ type Conn struct {
 	// The services maintain the count and enforce its limit.
 	Waiting atomic.Int32
 
-	feeding  atomic.Int32  // number of client-streaming calls
-	arriving chan struct{} // semaphore for requests being received
+	clientStreams atomic.Int32  // number of client-streaming calls
+	receiving     chan struct{} // semaphore for requests being received
 }
 
-func (d *Door) newConn(from net.Addr) *Conn {
+func (srv *Door) newConn(from net.Addr) *Conn {
 	return &Conn{
 		Addr: from, text: from.String(),
-		Requests: gateway.NewBudget(d.o.Limits, d.o.Memory), Replies: gateway.NewReplies(d.o.Limits),
-		arriving: make(chan struct{}, arrivingPerConnection),
+		Requests: gateway.NewBudget(srv.opts.Limits, srv.opts.Memory), Replies: gateway.NewReplies(srv.opts.Limits),
+		receiving: make(chan struct{}, maxReceivingPerConn),
 	}
 }
 
@@ -83,20 +83,20 @@ func connOf(ctx context.Context) *Conn {
 }
 
 // Conn returns the connection of a call.
-func (d *Door) Conn(ctx context.Context) *Conn {
+func (srv *Door) Conn(ctx context.Context) *Conn {
 	if c := connOf(ctx); c != nil {
 		return c
 	}
-	return d.newConn(&net.UnixAddr{})
+	return srv.newConn(&net.UnixAddr{})
 }
 
 // directNetwork is the network name of in-process connections.
-const direct = "direct"
+const directNetwork = "direct"
 
 // IsLocal reports whether a call comes from this process.
 func IsLocal(ctx context.Context) bool {
 	p, ok := peer.FromContext(ctx)
-	return ok && p.Addr != nil && p.Addr.Network() == direct
+	return ok && p.Addr != nil && p.Addr.Network() == directNetwork
 }
 
 // CertificateName returns the common name of the peer's verified certificate, or "" if there is none.

@@ -12,31 +12,31 @@ import (
 )
 
 // pipeDepth is the number of messages buffered in each direction, which is enough for both sides to run concurrently.
-const ahead = 4
+const pipeDepth = 4
 
 // errCallEnded is returned by SendMsg after the service has ended the call. As in gRPC, RecvMsg returns the actual
 // error.
-var errOver = io.EOF
+var errCallEnded = io.EOF
 
 // pipe is an in-process call. It implements grpc.ClientStream for the caller.
 type pipe struct {
-	ctx    context.Context // the caller's context
-	codec  encoding.CodecV2
-	up     chan mem.BufferSlice
-	said   chan struct{} // closed by CloseSend; no more requests follow
-	down   chan mem.BufferSlice
-	ended  chan struct{} // closed when the service has returned and err is set; no more responses follow
-	err    error
-	once   sync.Once
-	server served
+	ctx        context.Context // the caller's context
+	codec      encoding.CodecV2
+	requests   chan mem.BufferSlice
+	sendClosed chan struct{} // closed by CloseSend; no more requests follow
+	responses  chan mem.BufferSlice
+	ended      chan struct{} // closed when the service has returned and err is set; no more responses follow
+	err        error
+	once       sync.Once
+	server     serverPipe
 }
 
 func newPipe(outer, inner context.Context, c encoding.CodecV2, services Codec) *pipe {
 	p := &pipe{
-		ctx: outer, codec: c, up: make(chan mem.BufferSlice, ahead), down: make(chan mem.BufferSlice, ahead),
-		said: make(chan struct{}), ended: make(chan struct{}),
+		ctx: outer, codec: c, requests: make(chan mem.BufferSlice, pipeDepth), responses: make(chan mem.BufferSlice, pipeDepth),
+		sendClosed: make(chan struct{}), ended: make(chan struct{}),
 	}
-	p.server = served{pipe: p, ctx: inner, codec: services}
+	p.server = serverPipe{pipe: p, ctx: inner, codec: services}
 	return p
 }
 
@@ -49,13 +49,13 @@ func (p *pipe) end(err error) {
 }
 
 // nextMessage returns the next message from a channel. It returns false if the sender has finished or ctx has ended.
-func next(ctx context.Context, from <-chan mem.BufferSlice, all <-chan struct{}) (data mem.BufferSlice, ok bool) {
+func nextMessage(ctx context.Context, from <-chan mem.BufferSlice, closed <-chan struct{}) (data mem.BufferSlice, ok bool) {
 	select {
 	case data = <-from:
 		return data, true
 	case <-ctx.Done():
 		return nil, false
-	case <-all:
+	case <-closed:
 	}
 	select { // drain messages sent before the close
 	case data = <-from:
@@ -70,7 +70,7 @@ func (p *pipe) Trailer() metadata.MD         { return nil }
 func (p *pipe) Context() context.Context     { return p.ctx }
 
 func (p *pipe) CloseSend() error {
-	p.once.Do(func() { close(p.said) })
+	p.once.Do(func() { close(p.sendClosed) })
 	return nil
 }
 
@@ -80,19 +80,19 @@ func (p *pipe) SendMsg(m any) error {
 		return err
 	}
 	select {
-	case p.up <- data:
+	case p.requests <- data:
 		return nil
 	case <-p.ended:
-		err = errOver
+		err = errCallEnded
 	case <-p.ctx.Done():
-		err = errOver
+		err = errCallEnded
 	}
 	data.Free()
 	return err
 }
 
 func (p *pipe) RecvMsg(m any) error {
-	data, ok := next(p.ctx, p.down, p.ended)
+	data, ok := nextMessage(p.ctx, p.responses, p.ended)
 	switch {
 	case ok:
 		defer data.Free()
@@ -104,24 +104,24 @@ func (p *pipe) RecvMsg(m any) error {
 }
 
 // serverPipe is the service's side of a pipe. It implements grpc.ServerStream.
-type served struct {
+type serverPipe struct {
 	pipe  *pipe
 	ctx   context.Context
 	codec Codec
 }
 
-func (s *served) SetHeader(metadata.MD) error  { return nil }
-func (s *served) SendHeader(metadata.MD) error { return nil }
-func (s *served) SetTrailer(metadata.MD)       {}
-func (s *served) Context() context.Context     { return s.ctx }
+func (s *serverPipe) SetHeader(metadata.MD) error  { return nil }
+func (s *serverPipe) SendHeader(metadata.MD) error { return nil }
+func (s *serverPipe) SetTrailer(metadata.MD)       {}
+func (s *serverPipe) Context() context.Context     { return s.ctx }
 
-func (s *served) SendMsg(m any) error {
+func (s *serverPipe) SendMsg(m any) error {
 	data, err := s.codec.Marshal(m)
 	if err != nil {
 		return err
 	}
 	select {
-	case s.pipe.down <- data:
+	case s.pipe.responses <- data:
 		return nil
 	case <-s.ctx.Done():
 		data.Free()
@@ -129,8 +129,8 @@ func (s *served) SendMsg(m any) error {
 	}
 }
 
-func (s *served) RecvMsg(m any) error {
-	data, ok := next(s.ctx, s.pipe.up, s.pipe.said)
+func (s *serverPipe) RecvMsg(m any) error {
+	data, ok := nextMessage(s.ctx, s.pipe.requests, s.pipe.sendClosed)
 	switch {
 	case ok:
 		defer data.Free()

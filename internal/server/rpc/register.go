@@ -15,22 +15,22 @@ import (
 
 // RegisterService implements grpc.ServiceRegistrar. It registers unary methods as single-message streams, which are
 // identical on the wire, so that gRPC does not read a request before the server admits it.
-func (d *Door) RegisterService(desc *grpc.ServiceDesc, impl any) {
+func (srv *Door) RegisterService(desc *grpc.ServiceDesc, impl any) {
 	all := *desc
 	all.Methods, all.Streams = nil, slices.Clone(desc.Streams)
 	for _, m := range desc.Methods {
-		all.Streams = append(all.Streams, grpc.StreamDesc{StreamName: m.MethodName, Handler: d.generated(&m)})
+		all.Streams = append(all.Streams, grpc.StreamDesc{StreamName: m.MethodName, Handler: srv.unaryAsStream(&m)})
 	}
 	for i := range all.Streams {
 		if m := &all.Streams[i]; !m.ClientStreams && !m.ServerStreams { // gRPC skips the stream interceptor for these
-			m.Handler = d.single(methodName(desc, m), m.Handler)
+			m.Handler = srv.withInterceptor(methodName(desc, m), m.Handler)
 		}
 	}
-	d.server.RegisterService(&all, impl)
+	srv.grpcServer.RegisterService(&all, impl)
 	for _, m := range all.Streams {
-		d.calls[methodName(desc, &m)] = d.directly(impl, &m)
+		srv.calls[methodName(desc, &m)] = srv.directHandler(impl, &m)
 	}
-	d.health.SetServingStatus(desc.ServiceName, healthv1.HealthCheckResponse_NOT_SERVING)
+	srv.health.SetServingStatus(desc.ServiceName, healthv1.HealthCheckResponse_NOT_SERVING)
 }
 
 func methodName(service *grpc.ServiceDesc, m *grpc.StreamDesc) string {
@@ -38,66 +38,66 @@ func methodName(service *grpc.ServiceDesc, m *grpc.StreamDesc) string {
 }
 
 // withInterceptor wraps a handler in interceptStream.
-func (d *Door) single(method string, handle grpc.StreamHandler) grpc.StreamHandler {
+func (srv *Door) withInterceptor(method string, handle grpc.StreamHandler) grpc.StreamHandler {
 	return func(impl any, stream grpc.ServerStream) error {
-		return d.streamed(impl, stream, &grpc.StreamServerInfo{FullMethod: method}, handle)
+		return srv.interceptStream(impl, stream, &grpc.StreamServerInfo{FullMethod: method}, handle)
 	}
 }
 
 // directHandler returns the handler for in-process calls. It skips the stream limits, because the embedding process
 // controls its own load.
-func (d *Door) directly(impl any, m *grpc.StreamDesc) grpc.StreamHandler {
-	return func(_ any, stream grpc.ServerStream) error { return d.status(m.Handler(impl, stream)) }
+func (srv *Door) directHandler(impl any, m *grpc.StreamDesc) grpc.StreamHandler {
+	return func(_ any, stream grpc.ServerStream) error { return srv.status(m.Handler(impl, stream)) }
 }
 
 // interceptStream applies the readiness check, authentication and receive limits. It wraps every call except in-process
 // streams.
-func (d *Door) streamed(
+func (srv *Door) interceptStream(
 	impl any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
-	aside := isAside(info.FullMethod)
-	if !aside && d.Gate() == nil {
-		_, checks := d.o.Starting.Ready()
-		return d.status(gateway.ErrStarting(checks))
+	builtin := isBuiltin(info.FullMethod)
+	if !builtin && srv.Gate() == nil {
+		_, checks := srv.opts.Starting.Ready()
+		return srv.status(gateway.ErrStarting(checks))
 	}
-	if !aside {
+	if !builtin {
 		var err error
-		if stream, err = d.identified(stream); err != nil {
-			return d.status(err)
+		if stream, err = srv.authenticate(stream); err != nil {
+			return srv.status(err)
 		}
 	}
 	if info.IsClientStream {
-		leave, err := d.feed(stream.Context())
+		leave, err := srv.admitClientStream(stream.Context())
 		if err != nil {
-			return d.status(err)
+			return srv.status(err)
 		}
 		defer leave()
 	} else {
-		stream = &oneRequest{stream, d.crowd, d.codec}
+		stream = &singleRequestStream{stream, srv.limiter, srv.codec}
 	}
-	if aside {
-		return d.aside(impl, stream, handle)
+	if builtin {
+		return srv.serveBuiltin(impl, stream, handle)
 	}
-	if d.o.Admit != nil {
-		if err := d.o.Admit(stream.Context()); err != nil {
-			return d.status(err)
+	if srv.opts.Admit != nil {
+		if err := srv.opts.Admit(stream.Context()); err != nil {
+			return srv.status(err)
 		}
 	}
-	return d.status(handle(impl, stream))
+	return srv.status(handle(impl, stream))
 }
 
 // status converts an error to the protocol's format. gRPC status errors are returned unchanged.
-func (d *Door) status(err error) error {
+func (srv *Door) status(err error) error {
 	if _, done := err.(interface{ GRPCStatus() *status.Status }); done || err == nil {
 		return err
 	}
-	return d.o.Status(err)
+	return srv.opts.Status(err)
 }
 
 // unaryAsStream adapts a generated unary handler to a stream handler.
-func (d *Door) generated(m *grpc.MethodDesc) grpc.StreamHandler {
+func (srv *Door) unaryAsStream(m *grpc.MethodDesc) grpc.StreamHandler {
 	return func(impl any, stream grpc.ServerStream) error {
-		response, err := m.Handler(impl, stream.Context(), stream.RecvMsg, d.unary)
+		response, err := m.Handler(impl, stream.Context(), stream.RecvMsg, srv.interceptUnary)
 		if err != nil {
 			return err
 		}
@@ -106,10 +106,10 @@ func (d *Door) generated(m *grpc.MethodDesc) grpc.StreamHandler {
 }
 
 // interceptUnary shortens the deadline of a generated unary call and traces it.
-func (d *Door) unary(
+func (srv *Door) interceptUnary(
 	ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (response any, err error) {
-	if isAside(info.FullMethod) {
+	if isBuiltin(info.FullMethod) {
 		return handle(ctx, request)
 	}
 	if until, ok := ctx.Deadline(); ok {
@@ -117,21 +117,21 @@ func (d *Door) unary(
 		ctx, cancel = context.WithDeadline(ctx, gateway.Ahead(time.Now(), until))
 		defer cancel()
 	}
-	ctx, span := d.Trace(ctx, info.FullMethod)
-	response, err = d.bounded(ctx, request, info.FullMethod, handle)
+	ctx, span := srv.Trace(ctx, info.FullMethod)
+	response, err = srv.checkAndHandle(ctx, request, info.FullMethod, handle)
 	span.End(err)
 	return response, err
 }
 
 // checkAndHandle validates a request, reserves its size in the connection's budget, and calls the handler.
-func (d *Door) bounded(ctx context.Context, request any, method string, handle grpc.UnaryHandler) (any, error) {
-	if d.o.Check != nil {
-		if err := d.o.Check(request); err != nil {
+func (srv *Door) checkAndHandle(ctx context.Context, request any, method string, handle grpc.UnaryHandler) (any, error) {
+	if srv.opts.Check != nil {
+		if err := srv.opts.Check(request); err != nil {
 			return nil, err
 		}
 	}
-	if m, ok := request.(proto.Message); ok && (d.o.Counted == nil || d.o.Counted(method)) {
-		size, budget := proto.Size(m)+CallOverhead, d.Conn(ctx).Requests
+	if m, ok := request.(proto.Message); ok && (srv.opts.Counted == nil || srv.opts.Counted(method)) {
+		size, budget := proto.Size(m)+CallOverhead, srv.Conn(ctx).Requests
 		if err := budget.Take(size); err != nil {
 			return nil, err
 		}

@@ -55,16 +55,16 @@ const (
 	pingAfter = 30 * time.Second
 	pingWait  = 15 * time.Second
 	// minPingInterval is the shortest allowed interval between client pings.
-	leastPing = 5 * time.Second
+	minPingInterval = 5 * time.Second
 	// A connection carries few long-lived streams. Unary calls are multiplexed and wait for a free stream.
 	streamsPerConnection = 2048
 	// oversizeFactor is the multiple of the size limit up to which a message is still read. A handler's result can hold
 	// the events of many commands, and other oversized messages get a descriptive error. gRPC rejects larger messages
 	// unread, without an error detail.
-	readAnyway = 4
+	oversizeFactor = 4
 	// frameSlack is the allowance for a frame's own fields, in addition to the in-flight limit.
 	frameSlack = 64 * limits.KiB
 )
 
 // defaultPool is used by servers that do not supply a pool.
-var usualPool = buffers.New(4*limits.KiB, 32*limits.KiB, 320*limits.KiB, 2*limits.MiB)
+var defaultPool = buffers.New(4*limits.KiB, 32*limits.KiB, 320*limits.KiB, 2*limits.MiB)

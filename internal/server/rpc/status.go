@@ -24,31 +24,31 @@ const domain = "gesta"
 const (
 	// clientStatusBytes is the maximum wire size of a status's strings in a call's trailers. Java and Python clients
 	// accept 8 KiB of headers; the remainder is left for other fields and for headers that proxies add.
-	clientRoom = 7 << 10
+	clientStatusBytes = 7 << 10
 	// rejectionCode is the detail that holds the code of a handler's rejection. Programs branch on it.
 	rejectionCode = "rejection_code"
 	// omittedDetails is the detail that counts the details dropped for lack of space.
-	leftOut = "details_left_out"
+	omittedDetails = "details_left_out"
 )
 
 // ToStatus converts an error to a gRPC status error for clients.
-func ToStatus(err error) error { return ToStatusWithin(err, clientRoom) }
+func ToStatus(err error) error { return ToStatusWithin(err, clientStatusBytes) }
 
 // ToStatusWithin is like ToStatus, but limits the status's strings to the given number of bytes. All conversions to
 // gRPC errors go through it.
-func ToStatusWithin(err error, room int) error {
+func ToStatusWithin(err error, maxBytes int) error {
 	var e *errs.Error
 	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, &e):
-		return statusOf(errs.As(err), room)
+		return statusOf(errs.As(err), maxBytes)
 	case isStatus(err):
 		return err // from the health or reflection service, or from the transport
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()
 	}
-	return statusOf(errs.As(err), room)
+	return statusOf(errs.As(err), maxBytes)
 }
 
 func isStatus(err error) bool {
@@ -62,8 +62,8 @@ func FromStatus(err error) (e *errs.Error, ok bool) {
 	if !isStatus {
 		return nil, false
 	}
-	for _, d := range s.Details() {
-		if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetDomain() == domain {
+	for _, detail := range s.Details() {
+		if info, ok := detail.(*errdetails.ErrorInfo); ok && info.GetDomain() == domain {
 			code := cmp.Or(errs.Code(info.GetReason()), errs.Internal)
 			return &errs.Error{Code: code, Message: s.Message(), Details: info.GetMetadata()}, true
 		}
@@ -72,28 +72,28 @@ func FromStatus(err error) (e *errs.Error, ok bool) {
 }
 
 // statusOf builds the status. It always keeps the code and reason, and as much of the message and details as fits.
-func statusOf(e *errs.Error, room int) error {
+func statusOf(e *errs.Error, maxBytes int) error {
 	info := &errdetails.ErrorInfo{Reason: string(e.Code), Domain: domain, Metadata: map[string]string{}}
-	room -= coded(len(info.Reason) + len(domain) + len(leftOut) + 16)
+	maxBytes -= base64Len(len(info.Reason) + len(domain) + len(omittedDetails) + 16)
 	message, details := Valid(e.Message), 0
 	for name, value := range e.Details {
 		details += costOfDetail(name, value)
 	}
-	if costOfMessage(message)+details > room {
-		message = shorten(message, max(room/2, room-details))
+	if costOfMessage(message)+details > maxBytes {
+		message = shorten(message, max(maxBytes/2, maxBytes-details))
 	}
-	room -= costOfMessage(message)
+	maxBytes -= costOfMessage(message)
 	missing := 0
-	for _, name := range byUse(e.Details) {
-		if cost := costOfDetail(name, e.Details[name]); cost <= room {
+	for _, name := range byPriority(e.Details) {
+		if cost := costOfDetail(name, e.Details[name]); cost <= maxBytes {
 			info.Metadata[Valid(name)] = Valid(e.Details[name])
-			room -= cost
+			maxBytes -= cost
 		} else {
 			missing++
 		}
 	}
 	if missing > 0 {
-		info.Metadata[leftOut] = strconv.Itoa(missing)
+		info.Metadata[omittedDetails] = strconv.Itoa(missing)
 	}
 	detailed, err := status.New(codes.Code(errs.RowOf(e.Code).GRPC), message).WithDetails(info)
 	if err != nil {
@@ -104,7 +104,7 @@ func statusOf(e *errs.Error, room int) error {
 
 // byPriority returns the names of the details with the rejection code first, then by size, so that as many as possible
 // fit.
-func byUse(details map[string]string) []string {
+func byPriority(details map[string]string) []string {
 	size := func(name string) int {
 		if name == rejectionCode {
 			return 0
@@ -117,19 +117,19 @@ func byUse(details map[string]string) []string {
 }
 
 // base64Len returns the size of n bytes in base64, the wire encoding of details.
-func coded(n int) int { return (4*n + 2) / 3 }
+func base64Len(n int) int { return (4*n + 2) / 3 }
 
 // detailOverhead is the Protobuf overhead of a detail: the tags and lengths of the map entry, its name and its value.
-const fieldSizes = 12
+const detailOverhead = 12
 
 func costOfDetail(name, value string) int {
-	return coded(len(Valid(name)) + len(Valid(value)) + fieldSizes)
+	return base64Len(len(Valid(name)) + len(Valid(value)) + detailOverhead)
 }
 
 // costOfMessage returns the wire size of a message. It is sent twice: with the details, and in a header, where
 // percent-encoded bytes take three bytes each.
 func costOfMessage(s string) int {
-	n := coded(len(s))
+	n := base64Len(len(s))
 	for i := range len(s) {
 		n += costInHeader(s[i])
 	}
@@ -144,7 +144,7 @@ func costInHeader(b byte) int {
 }
 
 // shorten truncates a message after the last character that fits, and appends an ellipsis.
-func shorten(s string, room int) string {
+func shorten(s string, maxBytes int) string {
 	const more = "…"
 	header := 0
 	for i, r := range s {
@@ -152,7 +152,7 @@ func shorten(s string, room int) string {
 		for ; i < end; i++ {
 			header += costInHeader(s[i])
 		}
-		if header+coded(end+len(more))+3*len(more) > room {
+		if header+base64Len(end+len(more))+3*len(more) > maxBytes {
 			return s[:end-utf8.RuneLen(r)] + more
 		}
 	}

@@ -58,10 +58,10 @@ func TestLongErrorsReachClientsWithSmallHeaders(t *testing.T) {
 				if code != errs.Rejected || got["rejection_code"] != "invalid_order" {
 					t.Fatalf("%s, %d details of %d: %v", name, details, length, err)
 				}
-				if said := status.Convert(err).Message(); len(said) < min(length, 300) {
-					t.Errorf("%s, %d details of %d: of the message there are %d bytes", name, details, length, len(said))
+				if sendClosed := status.Convert(err).Message(); len(sendClosed) < min(length, 300) {
+					t.Errorf("%s, %d details of %d: of the message there are %d bytes", name, details, length, len(sendClosed))
 				}
-				if len(got) < details+1 && got[leftOut] == "" {
+				if len(got) < details+1 && got[omittedDetails] == "" {
 					t.Errorf("%s: %d of %d details are left out in silence", name, details+1-len(got), details)
 				}
 			}

@@ -4,7 +4,7 @@ import "context"
 
 // Stop calls graceful and waits for it to return. If ctx ends first, Stop calls force to abort the remaining work, and
 // returns ctx's error.
-func Stop(ctx context.Context, graceful, now func()) error {
+func Stop(ctx context.Context, graceful, force func()) error {
 	finished := make(chan struct{})
 	go func() {
 		defer close(finished)
@@ -14,7 +14,7 @@ func Stop(ctx context.Context, graceful, now func()) error {
 	case <-finished:
 		return nil
 	case <-ctx.Done():
-		now()
+		force()
 		<-finished
 		return ctx.Err()
 	}

@@ -19,13 +19,13 @@ func Traceparent(ctx context.Context) string {
 }
 
 // Trace starts the span of a call. Generated unary calls already have one.
-func (d *Door) Trace(ctx context.Context, method string) (context.Context, gateway.Span) {
-	gate := d.Gate()
-	if !gate.Traces() {
-		return gate.Serve(ctx, "", "") // skip the metadata lookup
+func (srv *Door) Trace(ctx context.Context, method string) (context.Context, gateway.Span) {
+	gw := srv.Gate()
+	if !gw.Traces() {
+		return gw.Serve(ctx, "", "") // skip the metadata lookup
 	}
 	name := strings.TrimPrefix(method, "/")
-	ctx, span := gate.Serve(ctx, name, Traceparent(ctx))
+	ctx, span := gw.Serve(ctx, name, Traceparent(ctx))
 	span.Text("rpc.system.name", "grpc")
 	span.Text("rpc.method", name)
 	return ctx, span

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-func (d *Door) index(w http.ResponseWriter, _ *call) error {
+func (srv *Door) index(w http.ResponseWriter, _ *call) error {
 	respond(w, http.StatusOK, map[string]string{
 		"health": "/health", "ready": "/ready", "version": "/version", "metrics": "/metrics", "status": "/v1/status", "topics": "/v1/topics",
 		"cursors": "/v1/cursors", "cluster": "/v1/cluster", "shards": "/v1/shards",
@@ -17,7 +17,7 @@ func (d *Door) index(w http.ResponseWriter, _ *call) error {
 	return nil
 }
 
-func (d *Door) health(w http.ResponseWriter, _ *call) error {
+func (srv *Door) health(w http.ResponseWriter, _ *call) error {
 	respond(w, http.StatusOK, map[string]string{"status": "ok"})
 	return nil
 }
@@ -30,9 +30,9 @@ type readiness struct {
 
 // ready reports the result of each readiness check to any caller. Only callers with the Observe permission see the
 // reasons.
-func (d *Door) ready(w http.ResponseWriter, c *call) error {
-	ready, checks := d.o.Gateway.Ready()
-	if c.gate = d.gate.Load(); c.gate != nil && (c.identify() != nil || !c.gate.Sees(c.who, authz.Observe, nil)) {
+func (srv *Door) ready(w http.ResponseWriter, c *call) error {
+	ready, checks := srv.opts.Gateway.Ready()
+	if c.gw = srv.gw.Load(); c.gw != nil && (c.identify() != nil || !c.gw.Sees(c.caller, authz.Observe, nil)) {
 		checks = slices.Clone(checks)
 		for i := range checks {
 			checks[i].Reason = ""
@@ -46,21 +46,21 @@ func (d *Door) ready(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-func (d *Door) version(w http.ResponseWriter, _ *call) error {
-	respond(w, http.StatusOK, d.o.Version())
+func (srv *Door) version(w http.ResponseWriter, _ *call) error {
+	respond(w, http.StatusOK, srv.opts.Version())
 	return nil
 }
 
 // metrics serves Prometheus metrics. It requires no authentication unless Settings.MetricsPrivate is set.
-func (d *Door) metrics(w http.ResponseWriter, c *call) error {
-	if c.gate = d.gate.Load(); d.o.Settings.MetricsPrivate && c.gate != nil {
+func (srv *Door) metrics(w http.ResponseWriter, c *call) error {
+	if c.gw = srv.gw.Load(); srv.opts.Settings.MetricsPrivate && c.gw != nil {
 		if err := c.identify(); err != nil {
 			return err
 		}
-		if err := c.gate.Allow(c.who, authz.Observe, nil); err != nil {
+		if err := c.gw.Allow(c.caller, authz.Observe, nil); err != nil {
 			return err
 		}
 	}
-	d.o.Metrics.ServeHTTP(w, c.Request)
+	srv.opts.Metrics.ServeHTTP(w, c.Request)
 	return nil
 }

@@ -33,7 +33,7 @@ func (x envelope) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte
 		return dst, errs.New(errs.Corrupt, "cannot decode stored event: %w", err)
 	}
 	if !x.cloud {
-		return x.own(dst, view), nil
+		return x.native(dst, view), nil
 	}
 	grown, err := cloudevents.AppendJSON(dst, view)
 	if err != nil {
@@ -43,7 +43,7 @@ func (x envelope) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte
 }
 
 // native appends an event in the native JSON format. Empty fields are omitted.
-func (x envelope) own(dst []byte, r *eventwire.Recorded) []byte {
+func (x envelope) native(dst []byte, r *eventwire.Recorded) []byte {
 	dst = strconv.AppendUint(append(dst, `{"offset":`...), r.Offset, 10)
 	dst = strconv.AppendUint(append(dst, `,"revision":`...), r.Revision, 10)
 	dst = appendQuoted(append(dst, `,"topic":`...), r.Topic)

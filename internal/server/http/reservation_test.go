@@ -16,7 +16,7 @@ import (
 func openWithin(t *testing.T) (*fixture, *gateway.Memory) {
 	f := openWith(t, Settings{ReadTimeout: 200 * time.Millisecond}, "orders")
 	m := gateway.NewMemory(0, f.limits)
-	f.door.o.Memory = m
+	f.server.opts.Memory = m
 	return f, m
 }
 

@@ -12,20 +12,20 @@ import (
 )
 
 // isBuiltin reports whether a method belongs to gRPC's built-in health or reflection service.
-func isAside(method string) bool { return strings.HasPrefix(method, "/grpc.") }
+func isBuiltin(method string) bool { return strings.HasPrefix(method, "/grpc.") }
 
 // serveBuiltin serves a health or reflection call. These calls work before Open, need no authentication and do not
 // delay shutdown: a stream that the client keeps open ends when the server drains.
-func (d *Door) aside(server any, stream grpc.ServerStream, handle grpc.StreamHandler) error {
+func (srv *Door) serveBuiltin(server any, stream grpc.ServerStream, handle grpc.StreamHandler) error {
 	s := &healthStream{ServerStream: stream, sent: make(chan struct{}, 1)}
 	ended := make(chan error, 1)
 	go func() { ended <- handle(server, s) }()
 	select {
 	case err := <-ended:
 		return ToStatus(err)
-	case <-d.draining.Done():
+	case <-srv.draining.Done():
 	}
-	for late := time.After(lastWord); s.serving.Load(); {
+	for late := time.After(finalHealthWait); s.serving.Load(); {
 		select {
 		case err := <-ended:
 			return ToStatus(err)
@@ -38,7 +38,7 @@ func (d *Door) aside(server any, stream grpc.ServerStream, handle grpc.StreamHan
 }
 
 // finalHealthWait is how long a health watch gets to send NOT_SERVING before its stream is ended.
-const lastWord = 100 * time.Millisecond
+const finalHealthWait = 100 * time.Millisecond
 
 // healthStream records the last status that a health watch sent.
 type healthStream struct {

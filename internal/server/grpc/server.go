@@ -28,7 +28,7 @@ type Options struct {
 	// ReceiveTimeout is how long a client may take to send a complete request. It defaults to 30 seconds.
 	ArriveWithin time.Duration
 	// Attach serves an attached handler until its stream ends. If nil, handlers cannot attach.
-	Attach func(who gateway.Caller, frames *Frames) error
+	Attach func(caller gateway.Caller, frames *Frames) error
 	// Consume serves a subscription consumer until its stream ends. If nil, consuming is unsupported.
 	Consume func(*Consumer) error
 }
@@ -36,7 +36,7 @@ type Options struct {
 // Server serves Gesta's gRPC API on one listener.
 type Door struct {
 	*rpc.Door
-	gate   *gateway.Gateway // set by Open, before any call is served
+	gw     *gateway.Gateway // set by Open, before any call is served
 	attach attachFunc
 
 	consumers func(*Consumer) error
@@ -49,64 +49,64 @@ type Door struct {
 
 // New returns a Server that is not yet serving. Until Open is called, calls fail with unavailable.
 func New(o Options) *Door {
-	d := &Door{attach: o.Attach, consumers: o.Consume, traceEvery: o.TraceEvery}
-	d.Door = rpc.New(rpc.Options{
+	srv := &Door{attach: o.Attach, consumers: o.Consume, traceEvery: o.TraceEvery}
+	srv.Door = rpc.New(rpc.Options{
 		Starting: o.Gateway, Limits: o.Limits, Memory: o.Memory, TLS: o.TLS, Plain: o.Plain, ArriveWithin: o.ArriveWithin, Pool: pool,
-		Admit: d.belongs, Check: checkFields, Counted: func(method string) bool { return method == gestav1.Entities_Execute_FullMethodName },
+		Admit: srv.checkClusterID, Check: checkFields, Counted: func(method string) bool { return method == gestav1.Entities_Execute_FullMethodName },
 	})
-	d.RegisterService(&logService, d)
-	d.RegisterService(entitiesService(), entitiesServer{door: d})
-	d.RegisterService(d.runtimeService(), d)
-	for _, service := range d.adminServices() {
-		d.RegisterService(service, d)
+	srv.RegisterService(&logService, srv)
+	srv.RegisterService(entitiesService(), entitiesServer{server: srv})
+	srv.RegisterService(srv.runtimeService(), srv)
+	for _, service := range srv.adminServices() {
+		srv.RegisterService(service, srv)
 	}
-	return d
+	return srv
 }
 
 // Open starts passing calls to the gateway.
-func (d *Door) Open(g *gateway.Gateway) {
-	d.gate = g
+func (srv *Door) Open(g *gateway.Gateway) {
+	srv.gw = g
 	if !g.Traces() {
-		d.traceEvery = 0
+		srv.traceEvery = 0
 	}
-	d.Door.Open(g)
+	srv.Door.Open(g)
 }
 
 // Streams returns the number of open streams, including append streams, reads and attached handlers.
-func (d *Door) Streams() int { return int(d.streams.Load()) }
+func (srv *Door) Streams() int { return int(srv.streams.Load()) }
 
 // checkClusterID rejects a client that is bound to a different cluster. After a forced recovery, two clusters may exist
 // that assign the same numbers to different events.
-func (d *Door) belongs(ctx context.Context) error {
+func (srv *Door) checkClusterID(ctx context.Context) error {
 	cluster := metadata.ValueFromIncomingContext(ctx, eventwire.Cluster)
-	who := d.gate.Identity()
-	if len(cluster) == 0 || cluster[0] == who.ClusterID {
+	node := srv.gw.Identity()
+	if len(cluster) == 0 || cluster[0] == node.ClusterID {
 		return nil
 	}
-	return errs.New(errs.Unavailable, "node %s belongs to cluster %s, but this client is bound to cluster %s; nothing was written. gesta recover creates a new cluster, so configure the client with the addresses of only one", who.NodeID, who.ClusterID, cluster[0]).
+	return errs.New(errs.Unavailable, "node %s belongs to cluster %s, but this client is bound to cluster %s; nothing was written. gesta recover creates a new cluster, so configure the client with the addresses of only one", node.NodeID, node.ClusterID, cluster[0]).
 		With("reason", eventwire.Cluster)
 }
 
 // maxAppendStreams limits the append streams per connection. Each can hold a flow-control window of data that the
 // budget has not yet admitted.
-const appendsPerConnection = 16
+const maxAppendStreams = 16
 
 // admitAppendStream counts an append stream against the connection's limit, or rejects it. Call release when the stream
 // ends.
-func (d *Door) openAppends(ctx context.Context) (leave func(), err error) {
-	c := d.Conn(ctx)
-	leave = func() { c.Waiting.Add(-1) }
-	if c.Waiting.Add(1) > appendsPerConnection {
-		leave()
-		return nil, errs.New(errs.Busy, "connection has reached the limit of %d append streams; share a stream between callers", appendsPerConnection)
+func (srv *Door) admitAppendStream(ctx context.Context) (release func(), err error) {
+	c := srv.Conn(ctx)
+	release = func() { c.Waiting.Add(-1) }
+	if c.Waiting.Add(1) > maxAppendStreams {
+		release()
+		return nil, errs.New(errs.Busy, "connection has reached the limit of %d append streams; share a stream between callers", maxAppendStreams)
 	}
-	return leave, nil
+	return release, nil
 }
 
 // callerOf returns the caller and the request budget of its connection.
-func (d *Door) callerOf(ctx context.Context) (gateway.Caller, *gateway.Budget) {
-	return d.Caller(ctx), d.Conn(ctx).Requests
+func (srv *Door) callerOf(ctx context.Context) (gateway.Caller, *gateway.Budget) {
+	return srv.Caller(ctx), srv.Conn(ctx).Requests
 }
 
 // replyBudget returns the budget for replies that the caller's connection has not yet read.
-func (d *Door) unsentOf(ctx context.Context) *gateway.Budget { return d.Conn(ctx).Replies }
+func (srv *Door) replyBudget(ctx context.Context) *gateway.Budget { return srv.Conn(ctx).Replies }

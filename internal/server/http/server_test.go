@@ -29,7 +29,7 @@ func TestPlainRoutes(t *testing.T) {
 
 func TestReadySaysWhyNot(t *testing.T) {
 	f := open(t)
-	f.door.o.Gateway = notReady{[]gateway.Check{{Name: "leader", OK: true}, {Name: "disk", Reason: "12MiB free"}}}
+	f.server.opts.Gateway = notReady{[]gateway.Check{{Name: "leader", OK: true}, {Name: "disk", Reason: "12MiB free"}}}
 	if a := f.do("HEAD", "/ready", ""); a.StatusCode != 503 {
 		t.Errorf("HEAD: %d", a.StatusCode)
 	}
@@ -95,8 +95,8 @@ func TestServeAndClose(t *testing.T) {
 // Before the log is open, health and readiness are all there is.
 func TestWhileStarting(t *testing.T) {
 	f := open(t, "a")
-	f.door.gate.Store(nil)
-	f.door.o.Gateway = notReady{[]gateway.Check{{Name: "starting", Reason: "it waits for n3"}}}
+	f.server.gw.Store(nil)
+	f.server.opts.Gateway = notReady{[]gateway.Check{{Name: "starting", Reason: "it waits for n3"}}}
 	p := wantProblem(t, f.do("GET", "/v1/topics", ""), 503, "unavailable", "")
 	if p.Details["reason"] != "starting" || p.Detail != "it waits for n3" {
 		t.Errorf("%+v", p)
@@ -109,8 +109,8 @@ func TestWhileStarting(t *testing.T) {
 func TestCORS(t *testing.T) {
 	const page, stranger = "https://app.example", "https://evil.example"
 	f := openWith(t, Settings{CORSOrigins: []string{page}}, "a")
-	ask := []string{"Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", "content-type", "Origin"}
-	a := f.do("OPTIONS", "/v1/streams/a/k/events", "", append(ask, page)...)
+	req := []string{"Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", "content-type", "Origin"}
+	a := f.do("OPTIONS", "/v1/streams/a/k/events", "", append(req, page)...)
 	if a.StatusCode != 204 || a.Header.Get("Access-Control-Allow-Origin") != page || a.Header.Get("Access-Control-Allow-Methods") != "GET, HEAD, POST" ||
 		!strings.Contains(a.Header.Get("Access-Control-Allow-Headers"), "If-Match") {
 		t.Errorf("asked by %s: %d %v", page, a.StatusCode, a.Header)
@@ -119,7 +119,7 @@ func TestCORS(t *testing.T) {
 		t.Errorf("called by %s: %v", page, a.Header)
 	}
 	for _, f := range []*fixture{f, open(t, "a")} {
-		if a := f.do("OPTIONS", "/v1/streams/a/k/events", "", append(ask, stranger)...); a.Header.Get("Access-Control-Allow-Origin") != "" {
+		if a := f.do("OPTIONS", "/v1/streams/a/k/events", "", append(req, stranger)...); a.Header.Get("Access-Control-Allow-Origin") != "" {
 			t.Errorf("asked by %s: %v", stranger, a.Header)
 		}
 	}

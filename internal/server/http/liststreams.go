@@ -24,7 +24,7 @@ type streamList struct {
 	Next    string   `json:"next,omitempty"`
 }
 
-func (d *Door) listStreams(w http.ResponseWriter, c *call) error {
+func (srv *Door) listStreams(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "prefix", "after", "limit")
 	if err != nil {
 		return err
@@ -34,11 +34,11 @@ func (d *Door) listStreams(w http.ResponseWriter, c *call) error {
 		return err
 	}
 	for _, name := range []string{"prefix", "after"} {
-		if err := event.CheckKey(q.text(name), c.gate.Limits()); err != nil {
-			return refuse(name, "%s: %w", name, err)
+		if err := event.CheckKey(q.text(name), c.gw.Limits()); err != nil {
+			return invalidField(name, "%s: %w", name, err)
 		}
 	}
-	found, err := gestav1.NewTopicsClient(c.gate.As(c.who)).ListStreams(c.Context(), &gestav1.ListStreamsRequest{
+	found, err := gestav1.NewTopicsClient(c.gw.As(c.caller)).ListStreams(c.Context(), &gestav1.ListStreamsRequest{
 		Topic: c.path[0], Prefix: q.text("prefix"), After: q.text("after"), HasAfter: q.has("after"), Limit: uint32(limit),
 	})
 	if err != nil {
@@ -50,7 +50,7 @@ func (d *Door) listStreams(w http.ResponseWriter, c *call) error {
 			Events: streamPath([]byte(c.path[0]), []byte(s.GetKey()))}
 	}
 	if last, more := admin.Last(found); more {
-		list.Next = next(w, c, last)
+		list.Next = setNextLink(w, c, last)
 	}
 	respond(w, http.StatusOK, list)
 	return nil

@@ -20,27 +20,27 @@ import (
 //
 // An append to a topic or stream has the members of its single stream in place of "streams", except for those that the
 // path provides.
-func (q *appendRequest) ownRequest(body []byte) error {
+func (q *appendRequest) nativeRequest(body []byte) error {
 	allowed := q.scope.allows()
 	w, ok := jsonwalk.Object(body)
 	if !ok {
-		return refuse("body", "body must be a JSON object; allowed fields: %s", allowed.listed())
+		return invalidField("body", "body must be a JSON object; allowed fields: %s", allowed.names())
 	}
 	if q.scope == scopeCommit {
-		return q.ownCommit(w)
+		return q.nativeCommit(w)
 	}
 	q.openStream()
-	if err := q.ownStream(w, allowed); err != nil {
+	if err := q.nativeStream(w, allowed); err != nil {
 		return err
 	}
 	q.out.Close()
 	return nil
 }
 
-func (q *appendRequest) ownCommit(w jsonwalk.Members) error {
+func (q *appendRequest) nativeCommit(w jsonwalk.Members) error {
 	seen := members(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
-		m, err := q.admit(&seen, scopeCommit.allows(), name)
+		m, err := q.lookupMember(&seen, scopeCommit.allows(), name)
 		if err != nil {
 			return err
 		}
@@ -48,22 +48,22 @@ func (q *appendRequest) ownCommit(w jsonwalk.Members) error {
 			continue
 		}
 		if m != memberStreams {
-			if err := q.ownOption(m, value); err != nil {
+			if err := q.nativeOption(m, value); err != nil {
 				return err
 			}
 			continue
 		}
-		if err := q.ownStreams(value); err != nil {
+		if err := q.nativeStreams(value); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (q *appendRequest) ownStreams(v []byte) error {
+func (q *appendRequest) nativeStreams(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
-		return refuse("streams", "streams must be an array")
+		return invalidField("streams", "streams must be an array")
 	}
 	for q.stream = 0; ; q.stream++ {
 		one, ok := list.Next()
@@ -73,10 +73,10 @@ func (q *appendRequest) ownStreams(v []byte) error {
 		}
 		w, ok := jsonwalk.Object(one)
 		if !ok {
-			return q.refuse("", "must be an object")
+			return q.invalidField("", "must be an object")
 		}
 		q.openStream()
-		if err := q.ownStream(w, memberTopic|memberKey|memberExpectation|memberEvents); err != nil {
+		if err := q.nativeStream(w, memberTopic|memberKey|memberExpectation|memberEvents); err != nil {
 			return err
 		}
 		q.out.Close()
@@ -84,75 +84,75 @@ func (q *appendRequest) ownStreams(v []byte) error {
 }
 
 // nativeStream transcodes the members of one stream, and any request-level members in the same object.
-func (q *appendRequest) ownStream(w jsonwalk.Members, allowed members) error {
+func (q *appendRequest) nativeStream(w jsonwalk.Members, allowed members) error {
 	seen := members(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
-		m, err := q.admit(&seen, allowed, name)
+		m, err := q.lookupMember(&seen, allowed, name)
 		if err != nil {
 			return err
 		}
 		if isNull(value) {
 			continue
 		}
-		if err := q.ownMember(m, value); err != nil {
+		if err := q.nativeMember(m, value); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (q *appendRequest) ownMember(m members, value []byte) error {
+func (q *appendRequest) nativeMember(m members, value []byte) error {
 	switch m {
 	case memberTopic:
-		return q.ownText(1, "topic", value)
+		return q.nativeString(1, "topic", value)
 	case memberKey:
-		return q.ownText(2, "key", value)
+		return q.nativeString(2, "key", value)
 	case memberExpectation:
 		x, ok := parseExpectation(value)
 		if !ok {
-			return q.refuse("expectation", `has invalid value %.60s; use a revision, "any", "none" or "exists"`, value)
+			return q.invalidField("expectation", `has invalid value %.60s; use a revision, "any", "none" or "exists"`, value)
 		}
 		if q.condition.given {
-			return q.refuse("expectation", "cannot be combined with If-Match or If-None-Match")
+			return q.invalidField("expectation", "cannot be combined with If-Match or If-None-Match")
 		}
 		q.out.Expect(x.expect().OnWire())
 		return nil
 	case memberEvents:
-		return q.ownEvents(value)
+		return q.nativeEvents(value)
 	}
-	return q.ownOption(m, value)
+	return q.nativeOption(m, value)
 }
 
 // nativeOption parses a member that applies to the whole request.
-func (q *appendRequest) ownOption(m members, value []byte) error {
+func (q *appendRequest) nativeOption(m members, value []byte) error {
 	if m == memberCommandID {
 		if !isString(value) {
-			return refuse("command_id", "command_id must be a string")
+			return invalidField("command_id", "command_id must be a string")
 		}
 		return q.setCommand("command_id", jsonwalk.Unquote(value))
 	}
 	create, err := strconv.ParseBool(string(value))
 	if err != nil || len(value) < len("true") {
-		return refuse("no_create", "no_create must be true or false")
+		return invalidField("no_create", "no_create must be true or false")
 	}
 	q.noCreate = q.noCreate || create
 	return nil
 }
 
 // nativeString transcodes a JSON string to the given field number of the current message.
-func (q *appendRequest) ownText(number uint32, name string, value []byte) error {
+func (q *appendRequest) nativeString(number uint32, name string, value []byte) error {
 	if !isString(value) {
-		return q.refuse(name, "must be a string, not %.60s", value)
+		return q.invalidField(name, "must be a string, not %.60s", value)
 	}
 	text := jsonwalk.Unquote(value)
 	q.out.Part(number, &text)
 	return nil
 }
 
-func (q *appendRequest) ownEvents(v []byte) error {
+func (q *appendRequest) nativeEvents(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
-		return q.refuse("events", "must be an array")
+		return q.invalidField("events", "must be an array")
 	}
 	for q.event = 0; ; q.event++ {
 		one, ok := list.Next()
@@ -162,21 +162,21 @@ func (q *appendRequest) ownEvents(v []byte) error {
 		}
 		w, ok := jsonwalk.Object(one)
 		if !ok {
-			return q.refuse("", "must be an object")
+			return q.invalidField("", "must be an object")
 		}
-		q.out.OpenAbout(4, usualStream)
-		if err := q.ownEvent(w); err != nil {
+		q.out.OpenAbout(4, typicalStreamBytes)
+		if err := q.nativeEvent(w); err != nil {
 			return err
 		}
 		q.out.Close()
 	}
 }
 
-func (q *appendRequest) ownEvent(w jsonwalk.Members) error {
+func (q *appendRequest) nativeEvent(w jsonwalk.Members) error {
 	var data, contentType []byte
 	seen := members(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
-		m, err := q.admit(&seen, membersOfEvent, name)
+		m, err := q.lookupMember(&seen, membersOfEvent, name)
 		if err != nil {
 			return err
 		}
@@ -191,19 +191,19 @@ func (q *appendRequest) ownEvent(w jsonwalk.Members) error {
 		if m == memberContentType && isString(value) {
 			contentType = jsonwalk.Unquote(value)
 		}
-		if err := q.ownEventMember(m, value); err != nil {
+		if err := q.nativeEventMember(m, value); err != nil {
 			return err
 		}
 	}
 	if seen&(memberData|memberDataBase64) == memberData|memberDataBase64 {
-		return q.refuse("data_base64", "cannot be combined with data")
+		return q.invalidField("data_base64", "cannot be combined with data")
 	}
 	if data == nil {
 		return nil
 	}
 	if isString(data) && !isJSONType(string(contentType)) { // the data is the string's content
 		if data = jsonwalk.Unquote(data); !utf8.Valid(data) {
-			return q.refuse("data", "contains an unpaired UTF-16 surrogate")
+			return q.invalidField("data", "contains an unpaired UTF-16 surrogate")
 		}
 	}
 	q.out.Part(5, &data)
@@ -218,40 +218,40 @@ func mediaType(contentType string) string {
 	return strings.ToLower(strings.TrimSpace(media))
 }
 
-func (q *appendRequest) ownEventMember(m members, v []byte) error {
+func (q *appendRequest) nativeEventMember(m members, v []byte) error {
 	switch m {
 	case memberID:
-		return q.ownText(1, "id", v)
+		return q.nativeString(1, "id", v)
 	case memberType:
-		return q.ownText(2, "type", v)
+		return q.nativeString(2, "type", v)
 	case memberContentType:
-		return q.ownText(4, "content_type", v)
+		return q.nativeString(4, "content_type", v)
 	case memberSource:
-		return q.ownText(7, "source", v)
+		return q.nativeString(7, "source", v)
 	case memberSchemaVersion:
 		version, err := strconv.ParseUint(string(v), 10, 32)
 		if err != nil {
-			return q.refuse("schema_version", "must be an integer from 0 to 4294967295, got %.40s", v)
+			return q.invalidField("schema_version", "must be an integer from 0 to 4294967295, got %.40s", v)
 		}
 		wire.Number(&q.out, 3, &version)
 		return nil
 	case memberTime:
-		return q.ownTime(v)
+		return q.nativeTime(v)
 	case memberMetadata:
-		return q.ownMetadata(v)
+		return q.nativeMetadata(v)
 	case memberTags:
-		return q.ownTags(v)
+		return q.nativeTags(v)
 	}
-	return q.ownBase64(v)
+	return q.nativeBase64(v)
 }
 
-func (q *appendRequest) ownTime(v []byte) error {
+func (q *appendRequest) nativeTime(v []byte) error {
 	if !isString(v) {
-		return q.refuse("time", "must be a string like 2006-01-02T15:04:05Z")
+		return q.invalidField("time", "must be a string like 2006-01-02T15:04:05Z")
 	}
 	t, err := cloudevents.ParseTime(string(jsonwalk.Unquote(v)))
 	if err != nil {
-		return q.refuse("time", "%w", err)
+		return q.invalidField("time", "%w", err)
 	}
 	seconds, nanos := t.Unix(), t.Nanosecond()
 	q.out.Open(6, true)
@@ -261,9 +261,9 @@ func (q *appendRequest) ownTime(v []byte) error {
 	return nil
 }
 
-func (q *appendRequest) ownBase64(v []byte) error {
+func (q *appendRequest) nativeBase64(v []byte) error {
 	if !isString(v) {
-		return q.refuse("data_base64", "must be a string")
+		return q.invalidField("data_base64", "must be a string")
 	}
 	text, err := jsonwalk.Unquote(v), error(nil)
 	q.out.Encoded(5, base64.StdEncoding.DecodedLen(len(text)), func(dst []byte) []byte {
@@ -271,19 +271,19 @@ func (q *appendRequest) ownBase64(v []byte) error {
 		return dst
 	})
 	if err != nil {
-		return q.refuse("data_base64", "is not valid base64 (standard alphabet, with padding): %w", err)
+		return q.invalidField("data_base64", "is not valid base64 (standard alphabet, with padding): %w", err)
 	}
 	return nil
 }
 
-func (q *appendRequest) ownMetadata(v []byte) error {
+func (q *appendRequest) nativeMetadata(v []byte) error {
 	w, ok := jsonwalk.Object(v)
 	if !ok {
-		return q.refuse("metadata", "must be an object of strings")
+		return q.invalidField("metadata", "must be an object of strings")
 	}
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
 		if !isString(value) {
-			return q.refuse("metadata", "entry %.80q must be a string", name)
+			return q.invalidField("metadata", "entry %.80q must be a string", name)
 		}
 		name, value = jsonwalk.UnquoteName(name), jsonwalk.Unquote(value)
 		q.out.Open(8, true)
@@ -294,10 +294,10 @@ func (q *appendRequest) ownMetadata(v []byte) error {
 	return nil
 }
 
-func (q *appendRequest) ownTags(v []byte) error {
+func (q *appendRequest) nativeTags(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
-		return q.refuse("tags", "must be an array of strings")
+		return q.invalidField("tags", "must be an array of strings")
 	}
 	for i := 0; ; i++ {
 		tag, ok := list.Next()
@@ -305,7 +305,7 @@ func (q *appendRequest) ownTags(v []byte) error {
 			return nil
 		}
 		if !isString(tag) {
-			return q.refuse("tags["+strconv.Itoa(i)+"]", "must be a string")
+			return q.invalidField("tags["+strconv.Itoa(i)+"]", "must be a string")
 		}
 		tag = jsonwalk.Unquote(tag)
 		q.out.Part(9, &tag)
@@ -359,7 +359,7 @@ var memberNames = map[string]members{
 }
 
 // names returns the members of the set as a sorted, comma-separated list.
-func (m members) listed() string {
+func (m members) names() string {
 	var names []string
 	for name, one := range memberNames {
 		if m&one != 0 {
@@ -371,27 +371,27 @@ func (m members) listed() string {
 }
 
 // lookupMember returns the member with the given name. It rejects members that are duplicated or not allowed here.
-func (q *appendRequest) admit(seen *members, allowed members, name []byte) (members, error) {
+func (q *appendRequest) lookupMember(seen *members, allowed members, name []byte) (members, error) {
 	m := memberNames[string(jsonwalk.UnquoteName(name))] & allowed
 	switch {
 	case m == 0:
-		return 0, q.refuse(shown(name), "is not a known field; allowed fields: %s", allowed.listed())
+		return 0, q.invalidField(displayName(name), "is not a known field; allowed fields: %s", allowed.names())
 	case *seen&m != 0:
-		return 0, q.refuse(shown(name), "is specified more than once")
+		return 0, q.invalidField(displayName(name), "is specified more than once")
 	}
 	*seen |= m
 	return m, nil
 }
 
 // displayName unquotes and truncates a member name for use in an error message.
-func shown(name []byte) string {
-	const most = 80
+func displayName(name []byte) string {
+	const limit = 80
 	name = jsonwalk.UnquoteName(name)
-	return strings.ToValidUTF8(string(name[:min(len(name), most)]), "")
+	return strings.ToValidUTF8(string(name[:min(len(name), limit)]), "")
 }
 
 // invalidField returns an Invalid error for a field at the current parse position, named as in package event.
-func (q *appendRequest) refuse(name, format string, args ...any) error {
-	field := q.at(name)
+func (q *appendRequest) invalidField(name, format string, args ...any) error {
+	field := q.fieldPath(name)
 	return errs.New(errs.Invalid, "%s "+format, append([]any{field}, args...)...).With("field", field)
 }

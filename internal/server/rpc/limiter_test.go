@@ -11,25 +11,25 @@ import (
 // Requests beyond the places wait a moment; then free memory lets them in one by one, and none while it is short.
 func TestCrowd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCrowd()
-		for range arrivingTogether {
-			if !c.enter(t.Context()) {
+		c := newReceiveLimiter()
+		for range receiveSlots {
+			if !c.acquire(t.Context()) {
 				t.Fatal("there was no place")
 			}
 		}
 		began := time.Now()
-		if c.enter(t.Context()) || time.Since(began) < crowdPatience {
+		if c.acquire(t.Context()) || time.Since(began) < slotWait {
 			t.Fatal("one more did not wait for a place")
 		}
-		time.AfterFunc(crowdPatience/2, func() { c.leave(true) })
-		if !c.enter(t.Context()) {
+		time.AfterFunc(slotWait/2, func() { c.release(true) })
+		if !c.acquire(t.Context()) {
 			t.Fatal("it did not take the place that became free")
 		}
 
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(1)) // the heap is always beyond
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if c.enter(ctx) || ctx.Err() == nil {
+		if c.acquire(ctx) || ctx.Err() == nil {
 			t.Fatal("it came in although memory is short")
 		}
 	})

@@ -19,41 +19,41 @@ import (
 )
 
 // chunkBytes is the approximate size of each write of a streaming response.
-const pieceBytes = 64 * limits.KiB
+const chunkBytes = 64 * limits.KiB
 
 // retryMillis is how long a browser waits before it reconnects.
 const retryMillis = 2000
 
 // streamEvents sends events as NDJSON or server-sent events until the read ends or the client disconnects.
-func (d *Door) goOn(w http.ResponseWriter, c *call, r *reading) error {
-	if err := d.passOver(w, c); err != nil {
+func (srv *Door) streamEvents(w http.ResponseWriter, c *call, r *readParams) error {
+	if err := srv.skipBody(w, c); err != nil {
 		return err
 	}
-	d.streams.Add(1)
-	defer d.streams.Add(-1)
+	srv.streams.Add(1)
+	defer srv.streams.Add(-1)
 	ctx, cancel := context.WithCancel(c.Context())
 	defer cancel()
 	if r.spec.Follow {
-		defer context.AfterFunc(d.draining, cancel)()
+		defer context.AfterFunc(srv.draining, cancel)()
 	}
-	f := &flow{reading: r, w: w, control: http.NewResponseController(w), lost: cancel, timeout: d.o.Settings.WriteTimeout, beatEvery: d.o.Settings.Heartbeat}
+	f := &streamWriter{readParams: r, w: w, control: http.NewResponseController(w), cancel: cancel, timeout: srv.opts.Settings.WriteTimeout, heartbeatInterval: srv.opts.Settings.Heartbeat}
 	f.clearDeadline()
 	defer f.stop()
 	if r.spec.Follow {
-		defer time.AfterFunc(min(headersWithin, f.beatEvery), func() { f.begin(event.Batch{}) }).Stop()
+		defer time.AfterFunc(min(maxHeaderDelay, f.heartbeatInterval), func() { f.begin(event.Batch{}) }).Stop()
 	}
-	reader, b, err := first(ctx, c, r)
-	if r.spec.Follow && unknownTopic(err) {
+	reader, b, err := startRead(ctx, c, r)
+	if r.spec.Follow && isUnknownTopic(err) {
 		f.begin(event.Batch{})
 		if err = awaitTopic(ctx, c, r); err == nil {
-			reader, b, err = first(ctx, c, r)
+			reader, b, err = startRead(ctx, c, r)
 		}
 	}
 	if reader != nil {
 		defer reader.Close()
 	}
-	if err != nil && !errors.Is(err, io.EOF) && f.refuse() {
-		return d.ended(r, err)
+	if err != nil && !errors.Is(err, io.EOF) && f.cancelBegin() {
+		return srv.drainError(r, err)
 	}
 	f.begin(b)
 	for err == nil {
@@ -61,18 +61,18 @@ func (d *Door) goOn(w http.ResponseWriter, c *call, r *reading) error {
 			b, err = reader.Next(ctx)
 		}
 	}
-	f.end(d.ended(r, err))
+	f.end(srv.drainError(r, err))
 	return nil
 }
 
 // maxHeaderDelay is the longest that a follow waits before sending its headers. Without a leader the first batch can
 // take a long time, and proxies give up on a server that sends nothing.
-const headersWithin = time.Second
+const maxHeaderDelay = time.Second
 
 // startRead opens a reader and returns its first batch, which usually arrives immediately, even if it is empty. An
 // error up to that point can still be sent as an ordinary error response.
-func first(ctx context.Context, c *call, r *reading) (reader event.Reader, b event.Batch, err error) {
-	if reader, err = c.gate.Read(ctx, c.who, r.shard, r.spec); err != nil {
+func startRead(ctx context.Context, c *call, r *readParams) (reader event.Reader, b event.Batch, err error) {
+	if reader, err = c.gw.Read(ctx, c.caller, r.shard, r.spec); err != nil {
 		return nil, b, err
 	}
 	if b, err = reader.Next(ctx); err != nil && !errors.Is(err, io.EOF) {
@@ -83,14 +83,14 @@ func first(ctx context.Context, c *call, r *reading) (reader event.Reader, b eve
 }
 
 // topicPollInterval is how often a follow of a missing topic checks this node's in-memory catalog for it.
-const topicEvery = 100 * time.Millisecond
+const topicPollInterval = 100 * time.Millisecond
 
 // awaitTopic waits until the topic exists. All of its events are then new, so a read from the end is changed to read
 // from the start.
-func awaitTopic(ctx context.Context, c *call, r *reading) error {
-	tick := time.NewTicker(topicEvery)
+func awaitTopic(ctx context.Context, c *call, r *readParams) error {
+	tick := time.NewTicker(topicPollInterval)
 	defer tick.Stop()
-	for !c.gate.HasTopic(r.spec.Topic) {
+	for !c.gw.HasTopic(r.spec.Topic) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -104,8 +104,8 @@ func awaitTopic(ctx context.Context, c *call, r *reading) error {
 }
 
 // drainError replaces the cancellation error of a follow that was stopped by Close with ErrDraining.
-func (d *Door) ended(r *reading, err error) error {
-	if r.spec.Follow && errors.Is(err, context.Canceled) && d.draining.Err() != nil {
+func (srv *Door) drainError(r *readParams, err error) error {
+	if r.spec.Follow && errors.Is(err, context.Canceled) && srv.draining.Err() != nil {
 		return gateway.ErrDraining()
 	}
 	return err
@@ -113,27 +113,27 @@ func (d *Door) ended(r *reading, err error) error {
 
 // streamWriter writes a streaming response. It borrows its buffers for each batch, so that a waiting reader uses little
 // memory.
-type flow struct {
-	*reading
-	w         http.ResponseWriter
-	control   *http.ResponseController
-	lost      context.CancelFunc // called when a write to the client fails
-	timeout   time.Duration
-	beatEvery time.Duration
+type streamWriter struct {
+	*readParams
+	w                 http.ResponseWriter
+	control           *http.ResponseController
+	cancel            context.CancelFunc // called when a write to the client fails
+	timeout           time.Duration
+	heartbeatInterval time.Duration
 
-	mu      sync.Mutex // guards writes and the fields below, which the heartbeat shares
-	begun   bool       // headers were sent, or an error response will be
-	beat    *time.Timer
-	stopped bool
-	err     error
-	reached []byte // position token that the reader has reached
-	told    []byte // last position token sent to the client
+	mu             sync.Mutex // guards writes and the fields below, which the heartbeat shares
+	begun          bool       // headers were sent, or an error response will be
+	heartbeatTimer *time.Timer
+	stopped        bool
+	err            error
+	reached        []byte // position token that the reader has reached
+	sent           []byte // last position token sent to the client
 
 	unmigrated event.Unmigrated // for NDJSON, which reports the total in its last line
 }
 
 // begin sends the headers and, for server-sent events, the reconnection delay.
-func (f *flow) begin(first event.Batch) {
+func (f *streamWriter) begin(first event.Batch) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.begun {
@@ -147,21 +147,21 @@ func (f *flow) begin(first event.Batch) {
 	if first.ResolvedOffset > 0 {
 		h.Set("Gesta-Resolved-Offset", strconv.FormatUint(first.ResolvedOffset, 10))
 	}
-	if f.shape == shapeLines {
-		h.Set("Content-Type", typeLines)
+	if f.format == formatNDJSON {
+		h.Set("Content-Type", typeNDJSON)
 		f.w.WriteHeader(http.StatusOK)
 		f.send(nil)
 		return
 	}
-	h.Set("Content-Type", typeStream)
+	h.Set("Content-Type", typeSSE)
 	f.w.WriteHeader(http.StatusOK)
 	f.send(appendRetry(nil))
-	f.beat = time.AfterFunc(f.beatEvery, f.heartbeat)
+	f.heartbeatTimer = time.AfterFunc(f.heartbeatInterval, f.heartbeat)
 }
 
 // cancelBegin reports whether the response has not started, so that an error can still replace it. After this call,
 // begin does nothing.
-func (f *flow) refuse() bool {
+func (f *streamWriter) cancelBegin() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	begun := f.begun
@@ -175,20 +175,20 @@ func appendRetry(dst []byte) []byte {
 
 // clearDeadline removes the write deadline, because a streaming response may be idle indefinitely. With HTTP/2, a
 // deadline that expires even while nothing is being written would end the response.
-func (f *flow) clearDeadline() { _ = f.control.SetWriteDeadline(time.Time{}) }
+func (f *streamWriter) clearDeadline() { _ = f.control.SetWriteDeadline(time.Time{}) }
 
 // stop stops the heartbeat, including one that has already fired.
-func (f *flow) stop() {
+func (f *streamWriter) stop() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.stopped = true
-	if f.beat != nil {
-		f.beat.Stop()
+	if f.heartbeatTimer != nil {
+		f.heartbeatTimer.Stop()
 	}
 }
 
 // send writes and flushes b. After one failure, later calls do nothing. The caller must hold f.mu.
-func (f *flow) send(b []byte) {
+func (f *streamWriter) send(b []byte) {
 	if f.err != nil || f.stopped {
 		return
 	}
@@ -198,22 +198,22 @@ func (f *flow) send(b []byte) {
 	}
 	f.clearDeadline()
 	if f.err != nil {
-		f.lost()
+		f.cancel()
 	}
-	if f.beat != nil {
-		f.beat.Reset(f.beatEvery)
+	if f.heartbeatTimer != nil {
+		f.heartbeatTimer.Reset(f.heartbeatInterval)
 	}
 }
 
 // heartbeat sends a comment so that the client, the server and proxies see that the connection is alive. If the reader
 // has advanced past filtered events, it also sends the position, so that a reconnecting client resumes there.
-func (f *flow) heartbeat() {
+func (f *streamWriter) heartbeat() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	b := []byte(":\n")
-	if !bytes.Equal(f.reached, f.told) {
+	if !bytes.Equal(f.reached, f.sent) {
 		b = appendID(b, f.reached)
-		f.told = append(f.told[:0], f.reached...)
+		f.sent = append(f.sent[:0], f.reached...)
 	}
 	f.send(append(b, '\n'))
 }
@@ -223,53 +223,53 @@ func appendID(dst, token []byte) []byte {
 }
 
 // batch sends a batch, in several chunks if it is large.
-func (f *flow) batch(b event.Batch) error {
-	memory := newScratch()
-	defer memory.free()
+func (f *streamWriter) batch(b event.Batch) error {
+	buf := newScratch()
+	defer buf.free()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	memory.out = memory.out[:0]
+	buf.out = buf.out[:0]
 	var view eventwire.Recorded
 	for _, e := range b.Events {
-		if err := f.event(memory, e, &view, &b); err != nil {
+		if err := f.event(buf, e, &view, &b); err != nil {
 			return err
 		}
-		if len(memory.out) >= pieceBytes {
-			f.send(memory.out)
-			memory.out = memory.out[:0]
+		if len(buf.out) >= chunkBytes {
+			f.send(buf.out)
+			buf.out = buf.out[:0]
 		}
 	}
-	if b.Unmigrated.Events > 0 && f.shape == shapeStream {
-		memory.out = appendUnmigrated(append(memory.out, "event: unmigrated\ndata: "...), b.Unmigrated)
-		memory.out = append(memory.out, "\n\n"...)
+	if b.Unmigrated.Events > 0 && f.format == formatSSE {
+		buf.out = appendUnmigrated(append(buf.out, "event: unmigrated\ndata: "...), b.Unmigrated)
+		buf.out = append(buf.out, "\n\n"...)
 	}
 	f.unmigrated.Add(b.Unmigrated)
 	f.reached = b.Position.AppendAmong(f.reached[:0], b.Others)
-	if b.Live && f.shape == shapeStream {
-		memory.out = appendLive(memory.out, f.reached)
-		f.told = append(f.told[:0], f.reached...)
+	if b.Live && f.format == formatSSE {
+		buf.out = appendLive(buf.out, f.reached)
+		f.sent = append(f.sent[:0], f.reached...)
 	}
-	if len(memory.out) > 0 || b.Live {
-		f.send(memory.out)
+	if len(buf.out) > 0 || b.Live {
+		f.send(buf.out)
 	}
 	return f.err
 }
 
-func (f *flow) event(memory *scratch, e []byte, view *eventwire.Recorded, b *event.Batch) (err error) {
-	if f.shape == shapeLines {
-		if memory.out, err = f.as.append(memory.out, e, view); err == nil {
-			memory.out = append(memory.out, '\n')
+func (f *streamWriter) event(buf *scratch, e []byte, view *eventwire.Recorded, b *event.Batch) (err error) {
+	if f.format == formatNDJSON {
+		if buf.out, err = f.encoder.append(buf.out, e, view); err == nil {
+			buf.out = append(buf.out, '\n')
 		}
 		return err
 	}
 	// The ID precedes the data, but the event's offset is known only after encoding, so encode into a separate buffer.
-	if memory.in, err = f.as.append(memory.in[:0], e, view); err != nil {
+	if buf.in, err = f.encoder.append(buf.in[:0], e, view); err != nil {
 		return err
 	}
-	f.told = f.positionOf(b.Position, view.Offset).AppendAmong(f.told[:0], b.Others)
-	memory.out = appendID(memory.out, f.told)
-	memory.out = append(append(memory.out, "data: "...), memory.in...)
-	memory.out = append(memory.out, "\n\n"...)
+	f.sent = f.positionOf(b.Position, view.Offset).AppendAmong(f.sent[:0], b.Others)
+	buf.out = appendID(buf.out, f.sent)
+	buf.out = append(append(buf.out, "data: "...), buf.in...)
+	buf.out = append(buf.out, "\n\n"...)
 	return nil
 }
 
@@ -282,25 +282,25 @@ func appendLive(dst, token []byte) []byte {
 
 // end writes the end of the read, or the error that ended it early, as a server-sent event or a final NDJSON line.
 // After an error, it aborts an NDJSON response so that clients cannot mistake it for complete.
-func (f *flow) end(err error) {
+func (f *streamWriter) end(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	whole := errors.Is(err, io.EOF)
-	if f.shape == shapeStream && whole {
+	if f.format == formatSSE && whole {
 		f.send([]byte("event: end\ndata: {}\n\n"))
 	}
-	if f.shape == shapeLines && whole && f.unmigrated.Events > 0 {
+	if f.format == formatNDJSON && whole && f.unmigrated.Events > 0 {
 		f.send(append(appendUnmigrated([]byte(`{"unmigrated":`), f.unmigrated), "}\n"...))
 	}
 	if whole {
 		return
 	}
-	told, _ := json.Marshal(problemOf(err))
-	if f.shape == shapeStream {
-		f.send(appendProblem(nil, told))
+	problemJSON, _ := json.Marshal(problemOf(err))
+	if f.format == formatSSE {
+		f.send(appendProblem(nil, problemJSON))
 		return
 	}
-	f.send(append(append([]byte(`{"problem":`), told...), "}\n"...))
+	f.send(append(append([]byte(`{"problem":`), problemJSON...), "}\n"...))
 	panic(http.ErrAbortHandler)
 }
 
@@ -310,19 +310,19 @@ func appendProblem(dst, problem []byte) []byte {
 
 // wantsRetryStream reports whether a request comes from an EventSource or similar client and failed with a retryable
 // error. An EventSource reconnects after a dropped connection, but never after a status other than 200.
-func reconnects(c *call, found *route, err error) bool {
-	if found == nil || !found.goesOn || c.Method != http.MethodGet || c.ContentLength != 0 {
+func wantsRetryStream(c *call, found *route, err error) bool {
+	if found == nil || !found.streaming || c.Method != http.MethodGet || c.ContentLength != 0 {
 		return false
 	}
-	shape, refused := negotiate(c.Header)
+	format, refused := negotiate(c.Header)
 	retry := errs.RowOf(errs.CodeOf(err)).Retry
-	return refused == nil && shape == shapeStream && (retry == errs.RetryLater || retry == errs.RetryYes)
+	return refused == nil && format == formatSSE && (retry == errs.RetryLater || retry == errs.RetryYes)
 }
 
 // writeRetryStream responds with an event stream that contains only the error.
 func writeRetryStream(w http.ResponseWriter, err error) {
 	h := w.Header()
-	h.Set("Content-Type", typeStream)
+	h.Set("Content-Type", typeSSE)
 	h.Set("Cache-Control", "no-store")
 	h.Set("Vary", "Accept")
 	w.WriteHeader(http.StatusOK)

@@ -17,24 +17,24 @@ import (
 // are added on the first request.
 //
 //go:embed openapi.yaml docs.html docs.js docs.css
-var pages embed.FS
+var docFiles embed.FS
 
 var pageTypes = map[string]string{
 	"yaml": "application/yaml", "json": typeJSON, "html": "text/html; charset=utf-8", "js": "text/javascript; charset=utf-8", "css": "text/css; charset=utf-8",
 }
 
 // serveFile returns a handler for one embedded file.
-func page(name string) handler {
-	body, err := pages.ReadFile(name)
+func serveFile(name string) handler {
+	body, err := docFiles.ReadFile(name)
 	if err != nil {
 		panic(err) // the file is not embedded in the binary
 	}
-	return made(name, func() ([]byte, error) { return body, nil })
+	return serveDocument(name, func() ([]byte, error) { return body, nil })
 }
 
 // serveDocument returns a handler for a generated document. Its content security policy forbids loading or running
 // anything from other origins.
-func made(name string, body func() ([]byte, error)) handler {
+func serveDocument(name string, body func() ([]byte, error)) handler {
 	_, kind, _ := strings.Cut(name, ".")
 	return func(w http.ResponseWriter, _ *call) error {
 		text, err := body()
@@ -53,7 +53,7 @@ func made(name string, body func() ([]byte, error)) handler {
 
 // openAPI returns the complete OpenAPI document, and whether anything was added to openapi.yaml.
 var openAPI = sync.OnceValues(func() (document map[string]any, more bool) {
-	text, err := pages.ReadFile("openapi.yaml")
+	text, err := docFiles.ReadFile("openapi.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &document)
 	}
@@ -67,7 +67,7 @@ var openAPI = sync.OnceValues(func() (document map[string]any, more bool) {
 var openYAML = sync.OnceValues(func() ([]byte, error) {
 	document, more := openAPI()
 	if !more {
-		return pages.ReadFile("openapi.yaml")
+		return docFiles.ReadFile("openapi.yaml")
 	}
 	return yaml.Marshal(document)
 })

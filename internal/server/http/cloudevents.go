@@ -15,90 +15,90 @@ import (
 )
 
 // cloudEvent is a parsed CloudEvent with its subject, which is the key, and its index in the request.
-type keyed struct {
+type cloudEvent struct {
 	key   string
 	event eventwire.Event
-	place int
+	index int
 }
 
 // structured parses a body that is a single CloudEvent in JSON.
 func (q *appendRequest) structured(body []byte) error {
 	if len(body) == 0 || body[0] != '{' {
-		return refuse("body", "body must be a single CloudEvent (a JSON object)")
+		return invalidField("body", "body must be a single CloudEvent (a JSON object)")
 	}
 	one, err := parseCloudEvent(body, "body")
 	if err != nil {
 		return err
 	}
-	return q.cloudEvents([]keyed{one})
+	return q.groupBySubject([]cloudEvent{one})
 }
 
 // batch parses a body that is a JSON array of CloudEvents, which form one commit.
 func (q *appendRequest) batch(body []byte) error {
 	list, ok := jsonwalk.List(body)
 	if !ok {
-		return refuse("body", "body must be a batch of CloudEvents (a JSON array)")
+		return invalidField("body", "body must be a batch of CloudEvents (a JSON array)")
 	}
-	var events []keyed
+	var events []cloudEvent
 	for {
 		v, ok := list.Next()
 		if !ok {
 			break
 		}
-		field := place(len(events), "")
+		field := batchField(len(events), "")
 		if v[0] != '{' {
-			return refuse(field, "%s must be a CloudEvent (a JSON object)", field)
+			return invalidField(field, "%s must be a CloudEvent (a JSON object)", field)
 		}
 		one, err := parseCloudEvent(v, field)
 		if err != nil {
 			return err
 		}
-		one.place = len(events)
+		one.index = len(events)
 		events = append(events, one)
 	}
-	return q.cloudEvents(events)
+	return q.groupBySubject(events)
 }
 
-func parseCloudEvent(v []byte, field string) (one keyed, err error) {
+func parseCloudEvent(v []byte, field string) (one cloudEvent, err error) {
 	if one.key, one.event, err = cloudevents.ParseJSON(v); err != nil {
-		return one, refuse(field, "%s is not a valid CloudEvent 1.0: %w", field, err)
+		return one, invalidField(field, "%s is not a valid CloudEvent 1.0: %w", field, err)
 	}
 	return one, nil
 }
 
 // groupBySubject groups events by subject, preserving their order. Each subject becomes one stream of the commit.
-func (q *appendRequest) cloudEvents(events []keyed) error {
-	var streams [][]keyed
-	of := map[string]int{}
+func (q *appendRequest) groupBySubject(events []cloudEvent) error {
+	var streams [][]cloudEvent
+	indexOf := map[string]int{}
 	for _, e := range events {
 		if q.scope == scopeStream {
 			if e.key != "" && e.key != q.path[1] {
 				field := "subject"
-				if q.form == formBatch {
-					field = place(e.place, field)
+				if q.format == bodyBatch {
+					field = batchField(e.index, field)
 				}
-				return refuse(field, "subject %.100q does not match key %.100q in the path; omit the subject, or post to /v1/topics/%s/events", e.key, q.path[1], q.path[0])
+				return invalidField(field, "subject %.100q does not match key %.100q in the path; omit the subject, or post to /v1/topics/%s/events", e.key, q.path[1], q.path[0])
 			}
 			e.key = ""
 		}
-		i, known := of[e.key]
+		i, known := indexOf[e.key]
 		if !known {
 			i = len(streams)
-			of[e.key], streams = i, append(streams, nil)
+			indexOf[e.key], streams = i, append(streams, nil)
 		}
 		streams[i] = append(streams[i], e)
 	}
 	if len(streams) > 1 && q.condition.header {
-		return refuse("If-Match", "a conditional header applies to a single stream, but the events have %d subjects; use /v1/commits", len(streams))
+		return invalidField("If-Match", "a conditional header applies to a single stream, but the events have %d subjects; use /v1/commits", len(streams))
 	}
-	q.places = streams
+	q.byStream = streams
 	return nil
 }
 
 // cloudCommit returns the commit for the parsed CloudEvents.
 func (q *appendRequest) cloudCommit(traceparent string) *event.CommitSpec {
 	spec := &event.CommitSpec{CommandID: string(q.command), NoCreate: q.noCreate, Traceparent: traceparent}
-	for _, events := range q.places {
+	for _, events := range q.byStream {
 		s := event.AppendSpec{Topic: q.path[0], Key: events[0].key, Expect: q.condition.expect()}
 		if q.scope == scopeStream {
 			s.Key = q.path[1]
@@ -115,7 +115,7 @@ func (q *appendRequest) cloudCommit(traceparent string) *event.CommitSpec {
 // Only the type is required.
 func (q *appendRequest) binary(body []byte, h http.Header) error {
 	if h.Get("Ce-Type") == "" {
-		return refuse("Ce-Type", "missing Ce-Type header: with Content-Type %.80q, the body is the event's data and Ce-Type is its type; to send events as JSON, use Content-Type: application/json", h.Get("Content-Type"))
+		return invalidField("Ce-Type", "missing Ce-Type header: with Content-Type %.80q, the body is the event's data and Ce-Type is its type; to send events as JSON, use Content-Type: application/json", h.Get("Content-Type"))
 	}
 	line, err := attributes(h)
 	if err != nil {
@@ -130,14 +130,14 @@ func (q *appendRequest) binary(body []byte, h http.Header) error {
 			return err
 		}
 	}
-	return q.cloudEvents([]keyed{one})
+	return q.groupBySubject([]cloudEvent{one})
 }
 
 // dataOf returns the data and content type to store for a raw body. CloudEvents readers treat data without a content
 // type as JSON, so other text gets an explicit type.
 func dataOf(body []byte, declared string) (data []byte, contentType string, err error) {
 	if data, contentType, err = jsondata.Classify(body, declared); err != nil {
-		return nil, "", refuse("body", "request body %w", err)
+		return nil, "", invalidField("body", "request body %w", err)
 	}
 	if contentType == jsondata.TypeText {
 		return data, contentType, nil
@@ -161,13 +161,13 @@ func attributes(h http.Header) ([]byte, error) {
 		case !isAttribute:
 			continue
 		case len(values) > 1:
-			return nil, refuse(name, "duplicate header %.80q", name)
+			return nil, invalidField(name, "duplicate header %.80q", name)
 		case attr == "specversion" && unquoteHeader(values[0]) != "1.0":
-			return nil, refuse(name, "unsupported Ce-Specversion %.40q; use 1.0", values[0])
+			return nil, invalidField(name, "unsupported Ce-Specversion %.40q; use 1.0", values[0])
 		case attr == "specversion" || attr == "source" && values[0] == "":
 			continue
 		case slices.Contains([]string{"data", "data_base64", "datacontenttype"}, attr):
-			return nil, refuse(name, "header %s is not allowed; send the data in the body and its media type in Content-Type", name)
+			return nil, invalidField(name, "header %s is not allowed; send the data in the body and its media type in Content-Type", name)
 		}
 		value, err := attributeValue(name, values[0])
 		if err != nil {
@@ -184,9 +184,9 @@ func attributeValue(name, header string) (string, error) {
 	value, err := url.PathUnescape(unquoteHeader(header))
 	switch {
 	case err != nil:
-		return "", refuse(name, "header %.80q contains a %% that is not valid percent-encoding", name)
+		return "", invalidField(name, "header %.80q contains a %% that is not valid percent-encoding", name)
 	case !utf8.ValidString(value):
-		return "", refuse(name, "header %.80q is not valid UTF-8; percent-encode its UTF-8 bytes, as in caf%%C3%%A9", name)
+		return "", invalidField(name, "header %.80q is not valid UTF-8; percent-encode its UTF-8 bytes, as in caf%%C3%%A9", name)
 	}
 	return value, nil
 }

@@ -9,26 +9,26 @@ import (
 )
 
 // reservation is the part of a budget that one request holds.
-type room struct {
+type reservation struct {
 	budget *gateway.Budget // nil means no limit
 	taken  int
 }
 
 // reserve grows the reservation to cover a body of size bytes. It waits up to timeout for other requests to release
 // budget.
-func (r *room) reserve(ctx context.Context, size int, patience time.Duration) error {
+func (r *reservation) reserve(ctx context.Context, size int, timeout time.Duration) error {
 	more := size + requestOverhead - r.taken
 	if r.budget == nil || more <= 0 {
 		return nil
 	}
-	err := r.budget.WaitUntil(ctx, more, time.Now().Add(patience))
+	err := r.budget.WaitUntil(ctx, more, time.Now().Add(timeout))
 	if err == nil {
 		r.taken += more
 	}
 	return err
 }
 
-func (r *room) free() {
+func (r *reservation) free() {
 	if r.taken > 0 {
 		r.budget.Give(r.taken)
 		r.taken = 0
@@ -38,34 +38,34 @@ func (r *room) free() {
 const (
 	// smallResponseBytes is the size up to which a response is not counted, because it usually fits in the connection's
 	// buffers.
-	smallAnswer = 64 * limits.KiB
+	smallResponseBytes = 64 * limits.KiB
 	// responseStep is the increment by which a response's reservation grows.
-	answerStep = 512 * limits.KiB
+	responseStep = 512 * limits.KiB
 )
 
 // responseReservation returns an empty reservation for one response. Hold it until the client has read the response.
-func (d *Door) answerRoom() room {
-	if d.o.Memory == nil {
-		return room{}
+func (srv *Door) responseReservation() reservation {
+	if srv.opts.Memory == nil {
+		return reservation{}
 	}
-	return room{budget: d.o.Memory.Answers}
+	return reservation{budget: srv.opts.Memory.Answers}
 }
 
 // tryGrow reports whether a response of size bytes may keep growing, and extends the reservation if necessary.
-func (r *room) holds(size int) bool {
+func (r *reservation) tryGrow(size int) bool {
 	if r.budget == nil || size < r.taken {
 		return true
 	}
-	if r.budget.Take(answerStep) != nil {
+	if r.budget.Take(responseStep) != nil {
 		return false
 	}
-	r.taken += answerStep
+	r.taken += responseStep
 	return true
 }
 
 // shrink releases the budget that a response of size bytes does not need.
-func (r *room) shrink(size int) {
-	if size <= smallAnswer {
+func (r *reservation) shrink(size int) {
+	if size <= smallResponseBytes {
 		size = 0
 	}
 	if r.taken > size {

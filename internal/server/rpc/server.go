@@ -69,17 +69,17 @@ type Options struct {
 
 // Server serves gRPC on one listener. Register all services before calling Serve.
 type Door struct {
-	o      Options
-	gate   atomic.Pointer[gateway.Gateway] // nil until Open
-	server *grpc.Server
-	health *health.Server
-	codec  Codec
-	crowd  *crowd // limits partially received requests
+	opts       Options
+	gw         atomic.Pointer[gateway.Gateway] // nil until Open
+	grpcServer *grpc.Server
+	health     *health.Server
+	codec      Codec
+	limiter    *receiveLimiter // limits partially received requests
 
-	calls  map[string]grpc.StreamHandler // handlers by full method name, for in-process calls
-	direct directCalls
-	cutOff context.Context // canceled when Close stops waiting
-	cut    context.CancelFunc
+	calls   map[string]grpc.StreamHandler // handlers by full method name, for in-process calls
+	direct  directCalls
+	aborted context.Context // canceled when Close stops waiting
+	abort   context.CancelFunc
 
 	draining context.Context // canceled when Close starts
 	drain    context.CancelFunc
@@ -90,60 +90,60 @@ type Door struct {
 
 // New returns a Server that is not yet serving. Until Open is called, calls fail with unavailable.
 func New(o Options) *Door {
-	o.ArriveWithin = cmp.Or(o.ArriveWithin, arriveWithin)
-	o.Feeding, o.Window = cmp.Or(o.Feeding, feedingPerConnection), cmp.Or(o.Window, streamWindow)
+	o.ArriveWithin = cmp.Or(o.ArriveWithin, defaultReceiveTimeout)
+	o.Feeding, o.Window = cmp.Or(o.Feeding, defaultMaxClientStreams), cmp.Or(o.Window, streamWindow)
 	if o.Pool == nil {
-		o.Pool = usualPool
+		o.Pool = defaultPool
 	}
 	if o.Status == nil {
 		o.Status = ToStatus
 	}
-	d := &Door{
-		o: o, codec: NewCodec(o.Pool), crowd: newCrowd(), health: health.NewServer(), calls: map[string]grpc.StreamHandler{},
+	srv := &Door{
+		opts: o, codec: NewCodec(o.Pool), limiter: newReceiveLimiter(), health: health.NewServer(), calls: map[string]grpc.StreamHandler{},
 	}
-	d.draining, d.drain = context.WithCancel(context.Background())
-	d.cutOff, d.cut = context.WithCancel(context.Background())
-	d.server = grpc.NewServer(d.options()...)
-	healthv1.RegisterHealthServer(d, d.health)
-	reflection.Register(d.server)
-	d.SetReady(false)
-	return d
+	srv.draining, srv.drain = context.WithCancel(context.Background())
+	srv.aborted, srv.abort = context.WithCancel(context.Background())
+	srv.grpcServer = grpc.NewServer(srv.options()...)
+	healthv1.RegisterHealthServer(srv, srv.health)
+	reflection.Register(srv.grpcServer)
+	srv.SetReady(false)
+	return srv
 }
 
-func (d *Door) options() []grpc.ServerOption {
+func (srv *Door) options() []grpc.ServerOption {
 	s := Settings{
-		Pool: d.o.Pool, Largest: cmp.Or(d.o.Largest, readAnyway*d.LargestFrame()), Buffer: ioBuffer, Streams: streamsPerConnection,
-		PingAfter: pingAfter, PingWait: pingWait, LeastPing: leastPing,
+		Pool: srv.opts.Pool, Largest: cmp.Or(srv.opts.Largest, oversizeFactor*srv.LargestFrame()), Buffer: ioBuffer, Streams: streamsPerConnection,
+		PingAfter: pingAfter, PingWait: pingWait, LeastPing: minPingInterval,
 	}
-	if d.o.TLS != nil {
-		s.Credentials = credentials.NewTLS(d.o.TLS)
+	if srv.opts.TLS != nil {
+		s.Credentials = credentials.NewTLS(srv.opts.TLS)
 	}
-	if d.o.TLS != nil && d.o.Plain {
+	if srv.opts.TLS != nil && srv.opts.Plain {
 		s.Credentials = Either(s.Credentials)
 	}
 	return append(s.Options(),
-		grpc.InitialWindowSize(d.o.Window),
+		grpc.InitialWindowSize(srv.opts.Window),
 		grpc.InitialConnWindowSize(connectionWindow),
 		grpc.NumStreamWorkers(uint32(runtime.GOMAXPROCS(0))),
-		grpc.InTapHandle(d.expect),
-		grpc.StreamInterceptor(d.streamed),
+		grpc.InTapHandle(srv.startReceiveTimer),
+		grpc.StreamInterceptor(srv.interceptStream),
 	)
 }
 
 // MaxFrameSize returns the maximum size of one message, which follows from the per-connection in-flight limit.
-func (d *Door) LargestFrame() int {
-	return int(max(d.o.Limits.InFlightBytes, int64(d.o.Limits.CommitBytes))) + frameSlack
+func (srv *Door) LargestFrame() int {
+	return int(max(srv.opts.Limits.InFlightBytes, int64(srv.opts.Limits.CommitBytes))) + frameSlack
 }
 
 // Open sets the gateway and starts passing calls to the services.
-func (d *Door) Open(g *gateway.Gateway) { d.gate.Store(g) }
+func (srv *Door) Open(g *gateway.Gateway) { srv.gw.Store(g) }
 
 // Gate returns the gateway. It is never nil while a service is handling a call.
-func (d *Door) Gate() *gateway.Gateway { return d.gate.Load() }
+func (srv *Door) Gate() *gateway.Gateway { return srv.gw.Load() }
 
 // Serve accepts connections on l until Close is called, and then closes l and returns nil.
-func (d *Door) Serve(l net.Listener) error {
-	err := d.server.Serve(&listener{Listener: l, door: d})
+func (srv *Door) Serve(l net.Listener) error {
+	err := srv.grpcServer.Serve(&listener{Listener: l, server: srv})
 	if errors.Is(err, grpc.ErrServerStopped) { // Close was called before Serve
 		return nil
 	}
@@ -151,34 +151,34 @@ func (d *Door) Serve(l net.Listener) error {
 }
 
 // SetReady sets the status that the health service reports for the server and each of its services.
-func (d *Door) SetReady(ready bool) {
+func (srv *Door) SetReady(ready bool) {
 	s := healthv1.HealthCheckResponse_NOT_SERVING
 	if ready {
 		s = healthv1.HealthCheckResponse_SERVING
 	}
-	d.health.SetServingStatus("", s)
-	for service := range d.server.GetServiceInfo() {
-		d.health.SetServingStatus(service, s)
+	srv.health.SetServingStatus("", s)
+	for service := range srv.grpcServer.GetServiceInfo() {
+		srv.health.SetServingStatus(service, s)
 	}
 }
 
 // Connections returns the number of open connections.
-func (d *Door) Connections() int { return int(d.connections.Load()) }
+func (srv *Door) Connections() int { return int(srv.connections.Load()) }
 
 // Draining returns a context that is canceled when Close starts. Services use it to end unbounded streams.
-func (d *Door) Draining() context.Context { return d.draining }
+func (srv *Door) Draining() context.Context { return srv.draining }
 
 // Close drains the server. It rejects new connections and calls, ends unbounded streams, and lets other calls finish.
 // If ctx ends first, Close aborts the remaining calls and returns ctx's error.
-func (d *Door) Close(ctx context.Context) error {
-	d.once.Do(d.health.Shutdown)
-	defer d.cut()
+func (srv *Door) Close(ctx context.Context) error {
+	srv.once.Do(srv.health.Shutdown)
+	defer srv.abort()
 	return Stop(ctx, func() {
-		go d.drain() // send GOAWAY first, so that clients reconnect elsewhere when their streams end
-		d.server.GracefulStop()
-		<-d.direct.close()
+		go srv.drain() // send GOAWAY first, so that clients reconnect elsewhere when their streams end
+		srv.grpcServer.GracefulStop()
+		<-srv.direct.close()
 	}, func() {
-		d.server.Stop()
-		d.cut()
+		srv.grpcServer.Stop()
+		srv.abort()
 	})
 }

@@ -38,12 +38,12 @@ func TestASmallDoor(t *testing.T) {
 	if !strings.Contains(services(t, conn), greetings.ServiceName) {
 		t.Error("reflection does not list the service")
 	}
-	g.Open(gate(&l))
+	g.Open(gw(&l))
 	g.SetReady(true)
 	health(healthv1.HealthCheckResponse_SERVING)
 	for name, c := range map[string]grpc.ClientConnInterface{"by socket": conn, "in process": g.Connect("here")} {
-		if said, err := ask(t, c, "ann"); err != nil || said != "n1 greets ann" {
-			t.Errorf("%s: %q %v", name, said, err)
+		if sendClosed, err := ask(t, c, "ann"); err != nil || sendClosed != "n1 greets ann" {
+			t.Errorf("%s: %q %v", name, sendClosed, err)
 		}
 		_, err = ask(t, c, "")
 		wantCode(t, err, errs.Invalid, "field", "name")
@@ -73,13 +73,13 @@ func services(t *testing.T, conn *grpc.ClientConn) string {
 func TestErrorsOfAnotherProtocol(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l, Status: func(err error) error { return status.Error(codes.InvalidArgument, "E1 "+err.Error()) }})
-	g.Open(gate(&l))
+	g.Open(gw(&l))
 	_, err := ask(t, conn, "")
 	if status.Code(err) != codes.InvalidArgument || status.Convert(err).Message() != "E1 nobody has no greeting" || len(status.Convert(err).Details()) != 0 {
 		t.Error(err)
 	}
-	torn, codec := []byte{0xff}, grpc.ForceCodecV2(NewCodec(usualPool))
-	if err := conn.Invoke(within(t, t.Context()), greet, Encode(&torn, usualPool), new(emptypb.Empty), codec); status.Code(err) != codes.Internal {
+	torn, codec := []byte{0xff}, grpc.ForceCodecV2(NewCodec(defaultPool))
+	if err := conn.Invoke(within(t, t.Context()), greet, Encode(&torn, defaultPool), new(emptypb.Empty), codec); status.Code(err) != codes.Internal {
 		t.Errorf("a request that is none: %v", err)
 	}
 }
@@ -89,7 +89,7 @@ func TestRequestsAreCounted(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes = 1 << 10
 	g, conn := serve(t, Options{Limits: &l})
-	g.Open(gate(&l))
+	g.Open(gw(&l))
 	ctx, cancel := context.WithCancel(t.Context())
 	first := make(chan error, 1)
 	go func() { first <- conn.Invoke(ctx, greet, wrapperspb.String("sleeper"), new(emptypb.Empty)) }()
@@ -107,7 +107,7 @@ func TestRequestsAreCounted(t *testing.T) {
 func TestACallEndsBeforeItsCaller(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l})
-	g.Open(gate(&l))
+	g.Open(gw(&l))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	wantCode(t, conn.Invoke(ctx, greet, wrapperspb.String("sleeper"), new(emptypb.Empty)), errs.NoLeader)
@@ -117,7 +117,7 @@ func TestACallEndsBeforeItsCaller(t *testing.T) {
 func TestCloseCutsOff(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l})
-	g.Open(gate(&l))
+	g.Open(gw(&l))
 	ended := make(chan error, 2)
 	for _, c := range []grpc.ClientConnInterface{conn, g.Connect("here")} {
 		go func() { ended <- c.Invoke(t.Context(), greet, wrapperspb.String("sleeper"), new(emptypb.Empty)) }()
@@ -141,9 +141,9 @@ func TestCloseCutsOff(t *testing.T) {
 func TestRequestsThatDoNotCome(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l, ArriveWithin: 100 * time.Millisecond})
-	g.Open(gate(&l))
+	g.Open(gw(&l))
 	var calls []grpc.ClientStream
-	for range 2 * arrivingPerConnection {
+	for range 2 * maxReceivingPerConn {
 		s, err := conn.NewStream(within(t, t.Context()), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, greet)
 		if err != nil {
 			t.Fatal(err)
@@ -164,8 +164,8 @@ func TestRequestsThatDoNotCome(t *testing.T) {
 func TestStreamsOnWhichClientsSendAreBounded(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l})
-	g.Open(gate(&l))
-	for range feedingPerConnection { // each waits for a question
+	g.Open(gw(&l))
+	for range defaultMaxClientStreams { // each waits for a question
 		services(t, conn)
 	}
 	s, err := reflectionv1.NewServerReflectionClient(conn).ServerReflectionInfo(within(t, t.Context()))

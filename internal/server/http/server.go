@@ -77,29 +77,29 @@ func DefaultSettings() Settings {
 }
 
 func (s Settings) orDefault() Settings {
-	d := DefaultSettings()
-	for _, f := range []struct{ is, otherwise *time.Duration }{
-		{&s.HeaderTimeout, &d.HeaderTimeout}, {&s.ReadTimeout, &d.ReadTimeout}, {&s.WriteTimeout, &d.WriteTimeout},
-		{&s.IdleTimeout, &d.IdleTimeout}, {&s.Heartbeat, &d.Heartbeat},
+	defaults := DefaultSettings()
+	for _, f := range []struct{ is, fallback *time.Duration }{
+		{&s.HeaderTimeout, &defaults.HeaderTimeout}, {&s.ReadTimeout, &defaults.ReadTimeout}, {&s.WriteTimeout, &defaults.WriteTimeout},
+		{&s.IdleTimeout, &defaults.IdleTimeout}, {&s.Heartbeat, &defaults.Heartbeat},
 	} {
 		if *f.is == 0 {
-			*f.is = *f.otherwise
+			*f.is = *f.fallback
 		}
 	}
 	return s
 }
 
 // maxHeaderBytes limits a request's headers. It fits a percent-encoded 1 KiB key and an event's metadata.
-const headerBytes = 64 << 10
+const maxHeaderBytes = 64 << 10
 
 // Server serves the HTTP API on one listener.
 type Door struct {
-	o      Options
-	gate   atomic.Pointer[gateway.Gateway]
-	routes []route
-	server *http.Server
+	opts       Options
+	gw         atomic.Pointer[gateway.Gateway]
+	routes     []route
+	httpServer *http.Server
 
-	protect *http.CrossOriginProtection
+	csrf *http.CrossOriginProtection
 
 	draining context.Context // canceled when Close starts
 	drain    context.CancelFunc
@@ -110,27 +110,27 @@ type Door struct {
 // routes that need the gateway fail with unavailable.
 func New(o Options) *Door {
 	o.Settings = o.Settings.orDefault()
-	d := &Door{o: o, protect: protection(o.Settings.CORSOrigins)}
-	d.draining, d.drain = context.WithCancel(context.Background())
-	d.routes = d.table()
-	d.server = &http.Server{
+	srv := &Door{opts: o, csrf: newCSRFProtection(o.Settings.CORSOrigins)}
+	srv.draining, srv.drain = context.WithCancel(context.Background())
+	srv.routes = srv.routeTable()
+	srv.httpServer = &http.Server{
 		// Bodies have their own deadlines (see body.go), because net/http's ReadTimeout would also end long responses.
-		Handler: d, ReadHeaderTimeout: o.Settings.HeaderTimeout, WriteTimeout: o.Settings.WriteTimeout, IdleTimeout: o.Settings.IdleTimeout,
-		MaxHeaderBytes: headerBytes, ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug), TLSConfig: o.TLS,
-		ConnContext: d.withBudget,
+		Handler: srv, ReadHeaderTimeout: o.Settings.HeaderTimeout, WriteTimeout: o.Settings.WriteTimeout, IdleTimeout: o.Settings.IdleTimeout,
+		MaxHeaderBytes: maxHeaderBytes, ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug), TLSConfig: o.TLS,
+		ConnContext: srv.withBudget,
 	}
-	return d
+	return srv
 }
 
 // Open starts passing requests to the gateway.
-func (d *Door) Open(g *gateway.Gateway) { d.gate.Store(g) }
+func (srv *Door) Open(g *gateway.Gateway) { srv.gw.Store(g) }
 
 // Streams returns the number of open streaming reads (NDJSON and server-sent events).
-func (d *Door) Streams() int { return int(d.streams.Load()) }
+func (srv *Door) Streams() int { return int(srv.streams.Load()) }
 
 // Serve accepts connections on l until Close is called, and then closes l and returns nil.
-func (d *Door) Serve(l net.Listener) error {
-	err := tlsmux.ServeHTTP(d.server, l, d.o.Plain)
+func (srv *Door) Serve(l net.Listener) error {
+	err := tlsmux.ServeHTTP(srv.httpServer, l, srv.opts.Plain)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
@@ -138,11 +138,11 @@ func (d *Door) Serve(l net.Listener) error {
 }
 
 // Close ends follows and lets other requests finish. If ctx ends first, Close aborts them and returns ctx's error.
-func (d *Door) Close(ctx context.Context) error {
-	d.drain()
-	err := d.server.Shutdown(ctx)
+func (srv *Door) Close(ctx context.Context) error {
+	srv.drain()
+	err := srv.httpServer.Shutdown(ctx)
 	if err != nil {
-		_ = d.server.Close()
+		_ = srv.httpServer.Close()
 	}
 	return err
 }

@@ -10,26 +10,28 @@ import (
 )
 
 // optionalTLS is a set of server credentials that accepts both TLS and plaintext connections.
-type either struct {
+type optionalTLS struct {
 	credentials.TransportCredentials
 }
 
 // AllowPlaintext wraps TLS credentials so that the server also accepts plaintext connections.
-func Either(c credentials.TransportCredentials) credentials.TransportCredentials { return either{c} }
+func Either(c credentials.TransportCredentials) credentials.TransportCredentials {
+	return optionalTLS{c}
+}
 
 // ServerHandshake performs a TLS handshake if the client starts one.
-func (e either) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn, byTLS, err := tlsmux.Look(raw)
+func (e optionalTLS) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	conn, isTLS, err := tlsmux.Look(raw)
 	if err != nil {
 		return nil, nil, err
 	}
-	if byTLS {
+	if isTLS {
 		return e.TransportCredentials.ServerHandshake(conn)
 	}
 	return insecure.NewCredentials().ServerHandshake(conn)
 }
 
 // Clone implements credentials.TransportCredentials.
-func (e either) Clone() credentials.TransportCredentials {
-	return either{e.TransportCredentials.Clone()}
+func (e optionalTLS) Clone() credentials.TransportCredentials {
+	return optionalTLS{e.TransportCredentials.Clone()}
 }
