@@ -122,7 +122,7 @@ func (c *accessStatusCmd) Run(a *app) error {
 }
 
 func accessText(s *client.AccessStatus) string {
-	text := "permissive: all requests are allowed"
+	text := "permissive: access rules are not enforced"
 	if s.Closed {
 		text = "enforced: requests that no rule allows are denied"
 	}
@@ -198,7 +198,7 @@ func (c *accessDisableCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	a.note("access control is disabled: all requests are allowed")
+	a.note("access control is disabled: access rules are no longer enforced")
 	a.noteSilent(silent, "remain in enforced mode until they receive the update")
 	return nil
 }

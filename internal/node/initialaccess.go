@@ -31,6 +31,6 @@ func (c *Config) checkBootstrap(f *cluster.Forming) error {
 // warnIfPermissive logs a warning if initial_access requests enforced mode but the existing cluster is permissive.
 func (n *Node) warnIfPermissive() {
 	if p := n.judge.Policy(); n.config.InitialAccess == initialAccessEnforced && !p.Closed && !p.Unknown {
-		n.log.Warn("access control is disabled and all requests are allowed: initial_access=closed applies only to a new cluster; run gesta access enable to enforce it")
+		n.log.Warn("access control is disabled: initial_access=closed applies only to a new cluster; run gesta access enable to enforce it")
 	}
 }

@@ -3,6 +3,7 @@
 package doctest
 
 import (
+	"errors"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -33,7 +34,9 @@ func TestExamples(t *testing.T) {
 			s := newSession(t, built)
 			s.startDatabase(steps)
 			for _, st := range steps {
-				if err := s.run(st); err != nil {
+				if err := s.run(st); errors.Is(err, errOutputDiffers) {
+					t.Errorf("%s:%d: %s\n%v", p.name, st.line, st.command, err)
+				} else if err != nil {
 					t.Fatalf("%s:%d: %s\n%v%s", p.name, st.line, st.command, err, s.logs())
 				}
 			}

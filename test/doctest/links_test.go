@@ -150,7 +150,7 @@ func TestEveryErrorHasARemedy(t *testing.T) {
 	for _, row := range errs.Table() {
 		_, section, found := strings.Cut(page.text, "\n## "+string(row.Code)+"\n")
 		section, _, _ = strings.Cut(section, "\n## ")
-		if !found || !strings.Contains(section, "What to do: "+row.Remedy+".") || row.Remedy == "" {
+		if !found || !strings.Contains(section, "Resolution: "+row.Remedy+".") || row.Remedy == "" {
 			t.Errorf("docs/reference/errors.md has no section on %s with its remedy", row.Code)
 		}
 	}

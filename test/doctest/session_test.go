@@ -181,7 +181,11 @@ func (p *process) wait() (int, error) {
 	return 0, p.err
 }
 
-// run does one step; the error says what was otherwise than on the page.
+// errOutputDiffers means that a command succeeded but printed something other than the page shows. The later steps of
+// the page can still run.
+var errOutputDiffers = errors.New("the output differs from the page")
+
+// run executes one step and returns an error if its result differs from the page.
 func (s *session) run(st step) error {
 	switch {
 	case st.file != "":
@@ -219,7 +223,7 @@ func (s *session) run(st step) error {
 	case exit != st.exit:
 		return fmt.Errorf("exits with %d, not %d; it said\n%s", exit, st.exit, got)
 	case !st.matches(got):
-		return fmt.Errorf("the page shows\n%s\n\nit said\n%s", strings.Join(st.output, "\n"), got)
+		return fmt.Errorf("%w\n--- page:\n%s\n--- actual:\n%s--- end", errOutputDiffers, strings.Join(st.output, "\n"), got)
 	}
 	return nil
 }
