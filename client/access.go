@@ -9,19 +9,20 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// AccessStatus says whether a cluster is closed, and whom that refuses, or would.
+// AccessStatus reports the cluster's access control mode and the requests that it denied or would deny.
 type AccessStatus struct {
-	// Closed: what no rule allows is refused. Otherwise everybody may do everything.
+	// Closed is true in enforced mode, which denies requests that no rule allows. Permissive mode allows all requests.
 	Closed bool `json:"closed"`
-	// Changed is when the cluster was closed or opened last.
+	// Changed is the time of the last mode change.
 	Changed time.Time `json:"changed,omitzero"`
-	// Refusals are the newest first. MoreRefusals is how many there were beside that nodes do not remember.
+	// Refusals lists denied requests, newest first. MoreRefusals counts further denials that the nodes did not retain.
 	Refusals     []Refusal `json:"refusals"`
 	MoreRefusals uint64    `json:"more_refusals,omitempty"`
 	Blocks       []Block   `json:"blocks"`
-	// Obstacles say why the cluster cannot be closed yet, without force; when it is closed, what of its nodes is wrong.
+	// Obstacles lists the reasons why access control cannot be enabled without force. In enforced mode, it lists
+	// problems with the nodes.
 	Obstacles []string `json:"obstacles"`
-	// SilentNodes are those that did not answer.
+	// SilentNodes lists the nodes that did not respond.
 	SilentNodes []string `json:"silent_nodes,omitempty"`
 	// Warnings lists the stored rules that grant more than their topics or subscriptions suggest.
 	Warnings []AccessWarning `json:"warnings,omitempty"`
@@ -37,9 +38,9 @@ type AccessWarning struct {
 	Remedy  string   `json:"remedy"`
 }
 
-// Refusal is what somebody was refused, or would have been if the cluster were closed.
+// Refusal describes a request that was denied, or that would have been denied in enforced mode.
 type Refusal struct {
-	Subject string    `json:"subject,omitempty"` // empty: nobody in particular
+	Subject string    `json:"subject,omitempty"` // empty for an anonymous caller
 	Address string    `json:"address,omitempty"`
 	Program string    `json:"program,omitempty"`
 	Action  string    `json:"action"`
@@ -49,14 +50,15 @@ type Refusal struct {
 	Count   uint64    `json:"count"`
 }
 
-// Block shuts somebody out.
+// Block denies all requests of a subject.
 type Block struct {
 	Subject string    `json:"subject"`
 	Time    time.Time `json:"time"`
 	Actor   string    `json:"actor,omitempty"`
 }
 
-// Access says who may do what at the moment. Refusals are those since so long ago; 0: in the last day.
+// Access returns the access control status. It includes the denials within the period since, or within the last day if
+// since is 0.
 func (c *Client) Access(ctx context.Context, since time.Duration) (AccessStatus, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.GetAccessResponse, error) {
 		return gestav1.NewAccessClient(conn).GetAccess(ctx, &gestav1.GetAccessRequest{Since: lasting(since)})
@@ -85,7 +87,7 @@ func (c *Client) Access(ctx context.Context, since time.Duration) (AccessStatus,
 	return s, nil
 }
 
-// lasting is a duration in a request; 0 is none.
+// durationProto converts d for use in a request. It returns nil for 0.
 func lasting(d time.Duration) *durationpb.Duration {
 	if d == 0 {
 		return nil
@@ -111,16 +113,16 @@ func (c *Client) DisableAccessControl(ctx context.Context) (silent []string, err
 	return m.GetSilentNodes(), err
 }
 
-// Permission says whether somebody may do something, and what decides it.
+// Permission is the result of an access check, with the reason for the decision.
 type Permission struct {
 	Allowed bool   `json:"allowed"`
 	By      string `json:"by"`
-	// Closed: the answer holds. In an open cluster everybody may do everything.
+	// Closed is true in enforced mode, where the result applies. Permissive mode allows all requests.
 	Closed bool `json:"closed"`
 }
 
-// CheckAccess says whether a subject may do something in a closed cluster: to a topic, a kind of entities or a subscription, or without a name to
-// all. Groups are those that the subject is in.
+// CheckAccess reports whether subject, as a member of groups, may perform action in enforced mode. topic names a topic,
+// an entity kind or a subscription; if it is empty, the check covers all of them.
 func (c *Client) CheckAccess(ctx context.Context, subject, action, topic string, groups ...string) (Permission, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.CheckAccessResponse, error) {
 		return gestav1.NewAccessClient(conn).CheckAccess(ctx, &gestav1.CheckAccessRequest{Subject: subject, Action: action, Topic: topic, Groups: groups})
@@ -128,7 +130,8 @@ func (c *Client) CheckAccess(ctx context.Context, subject, action, topic string,
 	return Permission{Allowed: m.GetAllowed(), By: m.GetBy(), Closed: m.GetClosed()}, err
 }
 
-// BlockSubject shuts somebody out at once, whatever the rules say. Silent nodes have not confirmed it.
+// BlockSubject immediately denies all requests of a subject, regardless of the rules. It returns the nodes that have
+// not confirmed the change.
 func (c *Client) BlockSubject(ctx context.Context, subject string) (silent []string, err error) {
 	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.BlockSubjectResponse, error) {
 		return gestav1.NewAccessClient(conn).BlockSubject(ctx, &gestav1.BlockSubjectRequest{Subject: subject})
@@ -136,7 +139,7 @@ func (c *Client) BlockSubject(ctx context.Context, subject string) (silent []str
 	return m.GetSilentNodes(), err
 }
 
-// UnblockSubject ends a block. Errors: CodeNotFound.
+// UnblockSubject removes a block. Errors: CodeNotFound.
 func (c *Client) UnblockSubject(ctx context.Context, subject string) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.UnblockSubjectResponse, error) {
 		return gestav1.NewAccessClient(conn).UnblockSubject(ctx, &gestav1.UnblockSubjectRequest{Subject: subject})
@@ -144,14 +147,14 @@ func (c *Client) UnblockSubject(ctx context.Context, subject string) error {
 	return err
 }
 
-// IssuedToken is a token of the cluster, without its secret. Rules call it token:NAME.
+// IssuedToken describes a token that the cluster issued, without its secret. Rules refer to it as token:NAME.
 type IssuedToken struct {
 	Name    string    `json:"name"`
 	ID      string    `json:"id"`
 	Created time.Time `json:"created"`
-	Expires time.Time `json:"expires,omitzero"` // zero: it holds until it is revoked
+	Expires time.Time `json:"expires,omitzero"` // zero if valid until revoked
 	Actor   string    `json:"actor,omitempty"`
-	Rules   []string  `json:"rules"` // that name it
+	Rules   []string  `json:"rules"` // rules that refer to the token
 }
 
 // Tokens lists the tokens of the cluster.
@@ -173,22 +176,22 @@ func issuedOf(t *gestav1.AccessToken) IssuedToken {
 	}
 }
 
-// NewToken is a token that was just made. Its secret is kept nowhere else.
+// NewToken is a newly created token. Its secret is not stored anywhere else.
 type NewToken struct {
 	IssuedToken
 	Secret string `json:"-"`
-	// SilentNodes do not know it yet.
+	// SilentNodes lists the nodes that have not confirmed the token yet.
 	SilentNodes []string `json:"silent_nodes,omitempty"`
 }
 
-// String leaves out the secret.
+// String returns the token's name and omits the secret.
 func (t NewToken) String() string { return "token " + t.Name }
 
-// GoString leaves it out too.
+// GoString is like String, so that %#v does not print the secret.
 func (t NewToken) GoString() string { return t.String() }
 
-// CreateToken makes a token that holds for a lifetime, or until it is revoked when that is 0. Errors: CodeExists. When the answer is lost, the token
-// may be there: revoke it, and make another.
+// CreateToken creates a token that is valid for lifetime, or until it is revoked if lifetime is 0. If the response is
+// lost, the token may exist; revoke it and create another. Errors: CodeExists.
 func (c *Client) CreateToken(ctx context.Context, name string, lifetime time.Duration) (NewToken, error) {
 	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.CreateTokenResponse, error) {
 		return gestav1.NewAccessClient(conn).CreateToken(ctx, &gestav1.CreateTokenRequest{Name: name, Lifetime: lasting(lifetime)})
@@ -199,8 +202,8 @@ func (c *Client) CreateToken(ctx context.Context, name string, lifetime time.Dur
 	return NewToken{IssuedToken: issuedOf(m.GetToken()), Secret: m.GetSecret(), SilentNodes: m.GetSilentNodes()}, nil
 }
 
-// RevokeToken ends a token, and the open calls of who has it. Silent nodes have not confirmed that; rules are those that still name it. Errors:
-// CodeNotFound.
+// RevokeToken revokes a token and terminates the open calls that use it. It returns the nodes that have not confirmed
+// the change and the rules that still refer to the token. Errors: CodeNotFound.
 func (c *Client) RevokeToken(ctx context.Context, name string) (silent, rules []string, err error) {
 	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.RevokeTokenResponse, error) {
 		return gestav1.NewAccessClient(conn).RevokeToken(ctx, &gestav1.RevokeTokenRequest{Name: name})

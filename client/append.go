@@ -5,39 +5,39 @@ import (
 	"time"
 )
 
-// Append is what to add to one stream.
+// Append describes the events to add to one stream.
 type Append struct {
-	Topic  string // created when it does not exist, unless NoCreate is given
-	Key    string // may be empty: a topic without keys is one plain log
+	Topic  string // created if it does not exist, unless NoCreate is given
+	Key    string // may be empty: a topic without keys is a single stream
 	Expect Expect
 	Events []Event // at least one
 
-	// FirstRevision begins the stream: the first of Events gets this revision, and what follows counts on from it. The
-	// append then fails with CodeConflict when the stream has events. 0: a stream begins at 1. It is for histories whose
-	// oldest events are gone.
+	// FirstRevision, if not 0, starts a new stream at this revision instead of 1. The append fails with CodeConflict if
+	// the stream already has events. Use it to import a history whose oldest events have been deleted.
 	FirstRevision uint64
-	// States are what the stream's events amount to after each of Events, or one state: that after the last. Entities are
-	// loaded from them, and subscriptions deliver them. They are for histories that come with their states; a Commit takes
-	// them for its first stream. The one after a deletion is empty. Their Revision is not read.
+	// States holds the stream's state after each of Events, or a single state for the last event. Use it to import a
+	// history together with its states: entities are loaded from them, and subscriptions deliver them. Commit accepts
+	// states only for its first stream. The state after a deletion is empty. EntityState.Revision is ignored.
 	States []EntityState
 }
 
-// Result tells where a commit is. It is on stable storage on a majority of the shard's voters.
+// Result describes a successful commit, which is on stable storage on a majority of the shard's voters.
 type Result struct {
-	// Streams has one entry for each Append, in their order.
+	// Streams has one entry for each Append, in the same order.
 	Streams []StreamResult `json:"streams"`
-	// Position is the token of the commit's last event: reading from "pos:" + Position continues after the commit.
+	// Position is the position of the commit's last event. Reading from "pos:" + Position continues after the commit.
 	Position string `json:"position"`
-	// Repeated is true when these events, or this command, had been written before: this is the first outcome again.
+	// Repeated is true if the request was a duplicate of an earlier commit. The result is then that of the original.
 	Repeated bool `json:"repeated"`
 	// CreatedTopics are the topics that this commit created.
 	CreatedTopics []string `json:"created_topics,omitempty"`
-	// Overtaken is true when the stream was not as the commit expected it, and the events were written all the same. It happens in topics that
-	// have their truth in Kafka alone, when somebody else writes to the same key there in that moment. Streams has the revisions that they got.
+	// Overtaken is true if the events were written although the expectation no longer held. This happens only in
+	// Kafka-backed topics, when another producer concurrently writes to the same key. Streams has the actual revisions.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
-// StreamResult is where the events of one stream are: revisions count in the stream, offsets in the shard, both from 1.
+// StreamResult locates the committed events of one stream. Revisions count within the stream and offsets within the
+// shard; both start at 1.
 type StreamResult struct {
 	FirstRevision uint64 `json:"first_revision"`
 	LastRevision  uint64 `json:"last_revision"`
@@ -45,7 +45,7 @@ type StreamResult struct {
 	LastOffset    uint64 `json:"last_offset"`
 }
 
-// AppendOption changes one append.
+// AppendOption configures an append.
 type AppendOption func(*appendOptions)
 
 type appendOptions struct {
@@ -54,40 +54,44 @@ type appendOptions struct {
 	newLife   bool
 }
 
-// CommandID names the whole commit for idempotency, beside the ids of its events; up to 256 bytes, unique for the first stream. The server
-// derives the ids of events without one from it, so that the same commit with the same CommandID is recognised.
+// CommandID sets an idempotency key for the whole commit, in addition to the event IDs. It has at most 256 bytes and
+// must be unique within the first stream. The server derives missing event IDs from it, so it recognizes the same
+// commit with the same CommandID as a duplicate.
 func CommandID(id string) AppendOption { return func(o *appendOptions) { o.commandID = id } }
 
-// NoCreate refuses the commit with [CodeNotFound] when a topic does not exist, instead of creating it.
+// NoCreate makes the commit fail with [CodeNotFound] if a topic does not exist, instead of creating the topic.
 func NoCreate() AppendOption { return func(o *appendOptions) { o.noCreate = true } }
 
-// NewLife appends behind a deletion too, instead of failing with [CodeGone]. It is for copies of streams that had begun
-// a new life; a plain append should not need it. A server that does not know it refuses the commit with [CodeUnsupported].
+// NewLife allows appending to a deleted stream, which otherwise fails with [CodeGone]. It is intended for copying
+// streams that were deleted and recreated. A server that does not support it returns [CodeUnsupported].
 func NewLife() AppendOption { return func(o *appendOptions) { o.newLife = true } }
 
 // Append writes events to one stream and returns when they are durable.
 //
-// Errors: CodeConflict when the expectation does not hold, CodeInvalid and CodeTooLarge for what the server does not take,
-// CodeNotFound with NoCreate, CodeUnknownOutcome when the answer was lost until ctx ended, and what could not be retried away
-// until then (CodeBusy, CodeNoLeader, CodeUnavailable), CodeNoSpace.
+// To retry safely after an unknown outcome, set the ID of each event (see [NewID]) or pass a [CommandID] on the first
+// attempt.
 //
-// Servers that do not know FirstRevision or States refuse an append with them: CodeUnsupported.
-//
-// To repeat an append whose outcome is unknown, give each event an ID, for example of [NewID], or the append a [CommandID], before the
-// first attempt.
+// Errors:
+//   - CodeConflict if the expectation is not met.
+//   - CodeInvalid or CodeTooLarge if the server rejects the request.
+//   - CodeNotFound if the topic does not exist and NoCreate is given.
+//   - CodeNoSpace if the server is low on disk space.
+//   - CodeUnsupported if the server does not support FirstRevision or States.
+//   - CodeUnknownOutcome if no response arrived before ctx was done.
+//   - CodeBusy, CodeNoLeader or CodeUnavailable if retries did not succeed before ctx was done.
 func (c *Client) Append(ctx context.Context, a Append, opts ...AppendOption) (Result, error) {
 	streams := [1]Append{a}
 	return c.commit(ctx, streams[:], opts)
 }
 
-// Commit writes events to several streams of one shard: all of them become visible together, or none. Errors are those of
-// Append.
+// Commit atomically writes events to several streams of one shard. It returns the same errors as [Client.Append].
 func (c *Client) Commit(ctx context.Context, streams []Append, opts ...AppendOption) (Result, error) {
 	return c.commit(ctx, streams, opts)
 }
 
-// Start sends a commit without waiting for its outcome, which the Pending gives. It waits only while 16 MiB are under way to one node.
-// Started commits keep their order per stream (see the package's documentation). When ctx ends, the commit is given up.
+// Start sends a commit asynchronously and returns a Pending for its result. It blocks only while 16 MiB are in flight
+// to one node. Started commits keep their order within each stream; see the package documentation. The commit is
+// abandoned when ctx is done.
 func (c *Client) Start(ctx context.Context, streams []Append, opts ...AppendOption) *Pending {
 	l, _ := c.appends.lane(ctx, streams)
 	return l.start(ctx, streams, opts)

@@ -9,27 +9,28 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// carrier is what an attachment's frames go by.
+// handlerConn carries the frames of an attachment, over gRPC or within the process.
 type carrier interface {
-	// receive waits for the next frame; io.EOF: there is none.
+	// receive waits for the next frame. It returns io.EOF at the end of the stream.
 	receive(f *frame) error
-	// send takes results, and their memory.
+	// send sends results and takes ownership of their memory.
 	send(o *outbox)
 	drain(reason string)
-	// goodbye ends it from this side.
+	// goodbye closes the connection from the handler's side.
 	goodbye(reason string)
-	// lasting tells that results are handed over as they are, and kept by the other side.
+	// retainsResults reports whether results are passed by reference and retained by the server.
 	lasting() bool
 }
 
-// reach opens a line, which ends with ctx, and says hello on it. from names the other side.
+// connectFunc opens a connection that lasts until ctx is done, and performs the Hello/Welcome handshake. from
+// identifies the server.
 type reach func(ctx context.Context) (l carrier, w *gestav1.Welcome, from string, err error)
 
-// attachment is a line to a server: from its hello to its end.
+// attachment is a handler's connection to a server, from the handshake until it closes.
 //
-// A few runners share it. One of them receives a frame, does its tasks one after the other, and sends the results together, while
-// the next one waits for the next frame: so no goroutine is started, and no task handed over, for a command. When a runner has
-// been at the same task for two beats of the watch, another takes over the rest of its frame.
+// Several runners share it. One runner receives a frame, executes its tasks sequentially and sends the results as a
+// batch, while the next runner waits for the next frame. A command therefore costs no goroutine start and no handoff.
+// If a runner stays on one task for two watchdog ticks, another runner takes over the rest of its frame.
 type attachment struct {
 	service  *Service
 	worker   *worker
@@ -37,42 +38,42 @@ type attachment struct {
 	cancel   context.CancelFunc
 	welcomed bool
 
-	receiving sync.Mutex // who holds it waits for the next frame
-	ended     bool       // guarded by receiving: there is no next frame
+	receiving sync.Mutex // held by the runner that is waiting for the next frame
+	ended     bool       // no more frames will arrive; guarded by receiving
 	sending   sync.Mutex
-	goodbye   bool // guarded by sending: nothing is sent any more
+	goodbye   bool // nothing more may be sent; guarded by sending
 
 	mu       sync.Mutex
 	runners  map[*runner]struct{}
-	idle     int // runners that wait for a frame
+	idle     int // number of runners waiting for a frame
 	all      sync.WaitGroup
-	over     chan struct{} // closed when there is no next frame
+	over     chan struct{} // closed when no more frames will arrive
 	err      error
 	draining bool
-	told     bool // the server has said that no more tasks come
+	told     bool // the server has announced that it will send no more tasks
 	bye      *time.Timer
 }
 
 const (
-	beat = 25 * time.Millisecond // of the watch over runners
-	// lull is how long nothing must have been in hand, after the handler or the server asked to drain, before the handler says
-	// goodbye: a frame that was on its way has come by then. If one comes later, the server asks another handler.
+	beat = 25 * time.Millisecond // how often runners are checked for stalls
+	// drainQuietPeriod is how long a draining handler must be idle before it sends Goodbye, so that a frame in flight
+	// can still arrive. The server reassigns a later frame to another handler.
 	lull = 100 * time.Millisecond
-	// mostRunners bounds the commands that hang at the same time; the process takes no more when that many do.
+	// maxRunners limits the number of concurrently stalled commands. At the limit, the process accepts no more.
 	mostRunners = 1024
-	// resultTarget is the size, in bytes, at which results are sent although more of the frame's tasks wait.
+	// resultTarget is the size, in bytes, at which results are sent even if the frame has more tasks.
 	resultTarget = 256 << 10
-	// keptTarget is the same for results that are handed over as they are: enough to share what handing over costs, and few enough that
-	// both sides are at work.
+	// retainedResultTarget is the equivalent count for results passed by reference. It is large enough to amortize the
+	// handoff, and small enough to keep both sides busy.
 	keptTarget = 64
 )
 
-// run serves until the line ends, which it does with life.
+// run serves until the connection closes. Canceling ctx starts a drain; canceling life closes the connection.
 func (a *attachment) run(ctx, life context.Context, open reach) error {
 	lineCtx, cancel := context.WithCancel(life)
 	a.cancel, a.runners, a.over = cancel, map[*runner]struct{}{}, make(chan struct{})
 	defer cancel()
-	stopDialling := context.AfterFunc(ctx, cancel) // until there is something to drain
+	stopDialling := context.AfterFunc(ctx, cancel) // before the handshake, there is nothing to drain
 	defer stopDialling()
 	l, w, from, err := open(lineCtx)
 	if err != nil {
@@ -105,7 +106,7 @@ func (a *attachment) run(ctx, life context.Context, open reach) error {
 	return a.err
 }
 
-// settle waits for the runners, but not for what hangs.
+// waitForRunners waits briefly for the runners to exit. It does not wait for stalled ones.
 func (a *attachment) settle() {
 	settled := make(chan struct{})
 	go func() { defer close(settled); a.all.Wait() }()
@@ -117,7 +118,7 @@ func (a *attachment) settle() {
 	}
 }
 
-// next waits for a frame and accepts it; false at the stream's end.
+// next receives a frame and passes it to the worker. It returns false at the end of the stream.
 func (a *attachment) next(f *frame) bool {
 	a.waiting(1)
 	a.receiving.Lock()
@@ -147,7 +148,7 @@ func (a *attachment) waiting(n int) {
 	a.mu.Unlock()
 }
 
-// end notes that there is no next frame.
+// end records that no more frames will arrive.
 func (a *attachment) end(err error) {
 	if err == io.EOF {
 		err = nil
@@ -160,7 +161,7 @@ func (a *attachment) end(err error) {
 	close(a.over)
 }
 
-// send hands over results.
+// send sends results, or drops them if Goodbye has been sent.
 func (a *attachment) send(o *outbox) {
 	a.sending.Lock()
 	defer a.sending.Unlock()
@@ -171,8 +172,8 @@ func (a *attachment) send(o *outbox) {
 	a.line.send(o)
 }
 
-// drain begins the end: when nothing has been in hand for a moment, the handler says goodbye. own tells that it was this side
-// that wants to stop.
+// drain starts a graceful shutdown: the handler sends Goodbye once it has been idle briefly. own is true if the handler
+// rather than the server initiated the drain.
 func (a *attachment) drain(own bool) {
 	a.mu.Lock()
 	begun := a.draining
@@ -187,13 +188,13 @@ func (a *attachment) drain(own bool) {
 	}
 }
 
-// hangUp ends an attachment that did not come to its end by itself.
+// abort closes an attachment whose drain timed out.
 func (a *attachment) hangUp() {
 	a.say(true, "drain timed out")
 	a.cancel()
 }
 
-// say asks to drain, or says the last word.
+// sendControl sends Goodbye if last is true, and a drain request otherwise.
 func (a *attachment) say(last bool, reason string) {
 	a.sending.Lock()
 	defer a.sending.Unlock()

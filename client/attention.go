@@ -8,14 +8,15 @@ import (
 )
 
 const (
-	// A node that was silent for half of lookIn when it is looked at, every lookIn, must answer within answerIn. So a node that is frozen,
-	// or cut off without a word, is noticed within two seconds and a half; its kernel would keep the connections for much longer.
+	// Every healthCheckInterval, nodes that have been silent for half of that interval are probed and must respond
+	// within healthCheckTimeout. A frozen or partitioned node is thus detected within 2.5 seconds, although its TCP
+	// connections stay open much longer.
 	lookIn   = time.Second
 	answerIn = time.Second
 )
 
-// attention looks after the nodes from which something may come at any time, or nothing for long: those that are read from, and those
-// that entities are served for. One question at a time goes to each, however many wait.
+// healthChecker monitors the nodes that serve long-lived streams, such as reads and handler attachments, on which
+// silence is normal. It sends one probe at a time to each node, regardless of the number of streams.
 type attention struct {
 	client *Client
 
@@ -24,17 +25,18 @@ type attention struct {
 	woken   chan struct{}
 }
 
-// watched is something that waits for what a node sends.
+// watcher is a stream that is waiting for messages from a node.
 type watched struct {
 	node   *node
-	hangUp func() // ends it, so that it goes on elsewhere
+	hangUp func() // cancels the stream, so that it resumes on another node
 }
 
 func newAttention(c *Client) *attention {
 	return &attention{client: c, waiting: map[*watched]struct{}{}, woken: make(chan struct{}, 1)}
 }
 
-// watch has a node looked after until stop is called. hangUp may be called more than once, and after stop.
+// watch monitors n until stop is called, and calls cancel if n is unresponsive. cancel may be called more than once,
+// and after stop.
 func (a *attention) watch(n *node, hangUp func()) (stop func()) {
 	w := &watched{n, hangUp}
 	a.mu.Lock()
@@ -51,7 +53,7 @@ func (a *attention) watch(n *node, hangUp func()) (stop func()) {
 	}
 }
 
-// run looks after nodes while there are any to look after, until the client ends.
+// run probes the watched nodes until the client is closed. It sleeps while there are none.
 func (a *attention) run() {
 	tick := time.NewTicker(lookIn)
 	defer tick.Stop()
@@ -78,7 +80,7 @@ func (a *attention) run() {
 	}
 }
 
-// nodes are those that something waits for.
+// nodes returns the nodes that have a watcher.
 func (a *attention) nodes() (all []*node) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -92,14 +94,14 @@ func (a *attention) nodes() (all []*node) {
 	return all
 }
 
-// ask asks a node for a sign of life, and ends all that waits for it when there is none.
+// probe sends a health check to n, and cancels its watchers if it does not respond.
 func (a *attention) ask(n *node) {
 	if a.client.answers(n) {
 		return
 	}
 	a.client.nodes.leave(n)
 	if a.client.nodes.use() != n {
-		a.hangUp(n) // it goes on elsewhere at once
+		a.hangUp(n) // resume on another node without waiting for the reconnect
 		a.client.renew(n)
 		return
 	}
@@ -107,7 +109,7 @@ func (a *attention) ask(n *node) {
 	a.hangUp(n)
 }
 
-// hangUp ends all that waits for a node.
+// cancelWatchers cancels all streams that are waiting for n.
 func (a *attention) hangUp(n *node) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -118,17 +120,17 @@ func (a *attention) hangUp(n *node) {
 	}
 }
 
-// answers reports whether a node gives a sign of life.
+// responds reports whether n responds to a health check.
 func (c *Client) answers(n *node) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, answerIn)
 	defer cancel()
 	if answersOn(ctx, n.conn) {
 		n.heard.now()
 	}
-	return n.heard.since() < answerIn // something else may have come
+	return n.heard.since() < answerIn // any other message also counts
 }
 
-// renew replaces the connection to a node that has fallen silent, if it answers on another.
+// reconnect replaces the connection to a silent node if the node responds on a new connection.
 func (c *Client) renew(n *node) {
 	if w, ok := n.conn.(*connection); ok {
 		ctx, cancel := context.WithTimeout(c.ctx, 2*answerIn)
@@ -137,17 +139,17 @@ func (c *Client) renew(n *node) {
 	}
 }
 
-// check is for a node that owes an answer: it renews the connection unless the node gives a sign of life.
+// checkConnection probes a node whose response is overdue, and reconnects if the probe fails.
 func (c *Client) check(n *node) {
 	if !c.answers(n) {
 		c.renew(n)
 	}
 }
 
-// moment is when something happened last.
+// atomicTime is a monotonic timestamp that is safe for concurrent use.
 type moment struct{ at atomic.Int64 }
 
-// begun is what moments are counted from, because an int64 has no monotonic clock of its own.
+// monotonicEpoch is the origin of atomicTime values. Storing the elapsed time preserves the monotonic clock.
 var begun = time.Now()
 
 func (m *moment) now() { m.at.Store(int64(time.Since(begun))) }

@@ -12,31 +12,33 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// After a forced recovery (gesta recover) there may be two clusters where there was one, and both number new events alike. So that a client
-// never takes one for the other, it says with every call which cluster it works with, once it has learned that, and a node of another
-// refuses: the call goes to the next node. When nothing else has worked for a while, one call fails and says so, and from then on the client
-// works with the cluster that answers.
+// After a forced recovery (gesta recover), two clusters may exist that assign the same offsets to different events. To
+// avoid mixing them up, the client sends its cluster ID with every call once it has learned it. A node of another
+// cluster rejects the call, and the client tries the next node. If no call has succeeded for a while, one call fails
+// with an explanation, and the client then switches to the cluster that responds.
 
-// patience is how long a client that is refused looks for the cluster that it knows: longer than an election or a restart takes.
+// clusterSwitchTimeout is how long a rejected client keeps looking for its original cluster. It exceeds the duration of
+// an election or a restart.
 const patience = 3 * time.Second
 
-// belonging is which cluster a client works with.
+// clusterAffinity pins a client to one cluster.
 type belonging struct {
-	cluster atomic.Pointer[string] // nil: not known
-	refused atomic.Int64           // since when nodes of another cluster refuse it, and nothing has worked; 0: they do not
+	cluster atomic.Pointer[string] // nil until the cluster ID is known
+	refused atomic.Int64           // time of the first wrong-cluster rejection since the last success, or 0
 }
 
-// join notes the cluster of the node that answered, unless one is known.
+// pin records the cluster ID, unless one is already known.
 func (b *belonging) join(cluster string) { b.cluster.CompareAndSwap(nil, &cluster) }
 
-// works notes that a call had its answer.
+// succeeded records that a call succeeded.
 func (b *belonging) works() {
 	if b.refused.Load() != 0 {
 		b.refused.Store(0)
 	}
 }
 
-// lost tells that the cluster was looked for long enough, and forgets it.
+// expire records a rejection. If rejections have lasted for clusterSwitchTimeout, it forgets the cluster ID and returns
+// true.
 func (b *belonging) lost() bool {
 	now := int64(time.Since(begun))
 	if b.refused.CompareAndSwap(0, now) || time.Duration(now-b.refused.Load()) < patience {
@@ -53,17 +55,18 @@ func (b *belonging) tell(ctx context.Context) context.Context {
 	return ctx
 }
 
-// looking marks the context of questions that the client asks for itself: what comes of them is nobody's error.
+// internalCall is a context key that marks the client's own background calls, whose errors no caller sees.
 type looking struct{}
 
-// judge gives the error of a call; it is not retried when it says that the client's cluster is another from now on.
+// checkError returns the error to report for a call. If the client switches clusters because of err, the returned error
+// says so and is not retried.
 func (b *belonging) judge(ctx context.Context, method string, err error) error {
 	if err == nil || ctx.Value(looking{}) != nil {
 		return err
 	}
 	e, named := errorOf("", err)
 	if !named || e.Details["reason"] != eventwire.Cluster || !b.lost() || method == gestav1.Runtime_Attach_FullMethodName {
-		return err // a handler may serve any cluster: it attaches again
+		return err // a handler may serve any cluster, so it simply reattaches
 	}
 	e.final = true
 	e.Message += "; the previous cluster has been unreachable for too long, so the client has switched to this one"
@@ -82,14 +85,14 @@ func (b *belonging) open(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.
 	return &judged{s, b, method}, nil
 }
 
-// judged is a stream whose end is judged.
+// affinityStream passes the errors of a stream through checkError.
 type judged struct {
 	grpc.ClientStream
 	by     *belonging
 	method string
 }
 
-// RecvMsg receives a message.
+// RecvMsg implements grpc.ClientStream.
 func (s *judged) RecvMsg(m any) error {
 	err := s.ClientStream.RecvMsg(m)
 	if err == nil {

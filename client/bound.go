@@ -12,31 +12,31 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// tombstone is the event that ends an entity.
+// tombstone is the type of the event that deletes an entity.
 const tombstone = "gesta.deleted"
 
-// kindWorker does the tasks of one kind: a bound, without its types.
+// kindWorker executes the tasks of one entity kind. It is a boundEntity with the type parameters erased.
 type kindWorker interface {
-	// begin gives the copy that a task builds on; nil without an error when it is missing.
+	// begin returns the copy of the entity that a task operates on, or nil and no error if the copy is missing.
 	begin(w *desk, t *handling.Task) (copy any, err error)
-	// fold brings the copy on by events.
+	// fold applies events to the copy.
 	fold(w *desk, copy any, events [][]byte) error
 	// finish decides the task's commands.
 	finish(w *desk, copy any, t *handling.Task, a *answer) *handling.Result
-	// abandon forgets the copy.
+	// abandon discards the copy.
 	abandon(copy any)
 	evict(key string, session uint64)
 	clear()
 }
 
-// bound is an entity as a worker serves it.
+// boundEntity is an entity model together with its cached copies.
 type bound[S, C, E any] struct {
 	*model[S, C, E]
 	cache *cache
 	helds map[string]*held[S] // guarded by the cache's lock
 }
 
-// desk is the room of one who does tasks.
+// scratch is the reusable working memory of one runner.
 type desk struct {
 	answer   *answer
 	recorded Recorded
@@ -44,7 +44,7 @@ type desk struct {
 	about    About
 	data     []byte
 	report   func(panicked)
-	copy     any // that the task in hand builds on
+	copy     any // the entity copy of the current task
 }
 
 func (w *desk) tidy() {
@@ -54,7 +54,7 @@ func (w *desk) tidy() {
 	w.recorded, w.event, w.about = Recorded{}, Event{}, About{}
 }
 
-// panicked is an error for what the user's code panicked with.
+// panicError describes a panic in user code.
 type panicked struct {
 	kind, key, where string
 	value            any
@@ -65,7 +65,7 @@ func (p panicked) Error() string {
 	return fmt.Sprintf("handler panicked in %s: %v", p.where, p.value)
 }
 
-// guard makes an error of a panic.
+// recoverPanic reports a panic and converts it to an error. It must be called by defer.
 func (b *bound[S, C, E]) guard(w *desk, h *held[S], where string, err *error) {
 	if value := recover(); value != nil {
 		p := panicked{b.Kind, h.key, where, value, debug.Stack()}
@@ -89,7 +89,7 @@ func (b *bound[S, C, E]) begin(w *desk, t *handling.Task) (any, error) {
 	return h, nil
 }
 
-// restore sets the state that a cold task begins with.
+// restore sets the initial state of a cold task, from its snapshot if it has one.
 func (b *bound[S, C, E]) restore(w *desk, h *held[S], t *handling.Task) (err error) {
 	defer b.guard(w, h, "state decoding", &err)
 	s := t.Carried
@@ -115,7 +115,7 @@ func (b *bound[S, C, E]) fold(w *desk, copy any, events [][]byte) (err error) {
 			return err
 		}
 		if r.Revision <= h.revision {
-			continue // a state newer than asked for was carried
+			continue // already included in the snapshot
 		}
 		if err := b.foldRecorded(h, r); err != nil {
 			return err
@@ -166,21 +166,22 @@ func (b *bound[S, C, E]) finish(w *desk, copy any, t *handling.Task, a *answer) 
 	return &a.Result
 }
 
-// measureAfter is how many bytes of events may be folded before the state's size is looked at again.
+// measureAfter is how many bytes of events may be folded before the size of the state is measured again.
 const measureAfter = 16 << 10
 
-// measure learns the size of a state that has grown by much since it was last written.
+// measure encodes the state to update its size estimate if many events have been folded since it was last encoded.
 func (b *bound[S, C, E]) measure(w *desk, h *held[S]) {
 	if h.since < measureAfter+2*h.known {
 		return
 	}
 	if err := b.stateData(w, h); err != nil {
-		h.known, h.since = h.known+h.since, 0 // a guess
+		h.known, h.since = h.known+h.since, 0 // fall back to an estimate
 	}
 }
 
-// decideAll decides about each command. sound is false when the copy is not to be used again: it was deleted, or it broke. The
-// commands behind are then wanted again: the server knows what is true of the entity.
+// decideAll decides each command of a task. valid is false if the copy must be discarded because the entity was deleted
+// or its state is unreliable. The remaining commands are then returned for a retry, since only the server knows the
+// entity's true state.
 func (b *bound[S, C, E]) decideAll(w *desk, h *held[S], t *handling.Task, a *answer) (sound bool) {
 	sound = true
 	want := wantedStates{at: t.StateAt, every: t.EveryState, room: mostStates}
@@ -196,7 +197,7 @@ func (b *bound[S, C, E]) decideAll(w *desk, h *held[S], t *handling.Task, a *ans
 	return sound
 }
 
-// decide decides about one command. The states afterwards are written when they are wanted.
+// decide decides one command, and attaches the resulting states if they were requested.
 func (b *bound[S, C, E]) decide(
 	w *desk, h *held[S], c *handling.Command, want *wantedStates, a *answer, into *handling.Decision,
 ) (sound bool) {
@@ -223,7 +224,7 @@ func (b *bound[S, C, E]) decide(
 	return !d.Delete
 }
 
-// ask lets the user's code decide.
+// callDecide decodes a command and calls the user's Decide function.
 func (b *bound[S, C, E]) ask(w *desk, h *held[S], c *handling.Command) (d Decision[E], err error) {
 	defer b.guard(w, h, "Decide", &err)
 	name, command, err := b.readCommand(c)
@@ -231,7 +232,7 @@ func (b *bound[S, C, E]) ask(w *desk, h *held[S], c *handling.Command) (d Decisi
 		return d, err
 	}
 	id := c.ID
-	if !w.answer.lasting { // they are parts of a frame, whose memory is used again
+	if !w.answer.lasting { // the strings point into a frame buffer that will be reused
 		name, id = strings.Clone(name), strings.Clone(id)
 	}
 	w.about = About{Kind: b.Kind, Key: h.key, Command: name, ID: id, Revision: h.revision, Metadata: mapOf(c.Metadata), Received: time.Unix(0, c.Received).UTC()}
@@ -249,7 +250,7 @@ func mapOf(pairs []handling.Pair) map[string]string {
 	return m
 }
 
-// apply folds what was decided, and adds the states on the way where they are wanted.
+// apply folds the decided events, and attaches the intermediate states if they were requested.
 func (b *bound[S, C, E]) apply(
 	w *desk, h *held[S], d *Decision[E], want *wantedStates, a *answer, into *handling.Decision,
 ) (err error) {
@@ -270,7 +271,7 @@ func (b *bound[S, C, E]) apply(
 	return nil
 }
 
-// accept writes the events and the reply of a decision.
+// encodeDecision encodes the events and the reply of a decision.
 func (b *bound[S, C, E]) accept(w *desk, h *held[S], d *Decision[E], a *answer, into *handling.Decision) (err error) {
 	defer b.guard(w, h, "Envelope", &err)
 	into.Verdict = handling.Accepted
@@ -297,7 +298,7 @@ func (b *bound[S, C, E]) accept(w *desk, h *held[S], d *Decision[E], a *answer, 
 	return nil
 }
 
-// envelope sets the desk's event to what an event is written as.
+// envelope encodes e into w.event and calls the user's Envelope function.
 func (b *bound[S, C, E]) envelope(w *desk, e E) (err error) {
 	w.event = Event{}
 	if w.data, err = b.writeEvent(e, &w.event, w.data[:0]); err != nil {
@@ -309,8 +310,8 @@ func (b *bound[S, C, E]) envelope(w *desk, e E) (err error) {
 	return nil
 }
 
-// addEarlier adds the state to those before the decision's last. One that cannot be written, or for which there is
-// no room, is not missed: the server has it made of the events.
+// addIntermediateState attaches the state after an event other than the decision's last. A state that cannot be encoded
+// or does not fit is omitted; the server then computes it from the events.
 func (b *bound[S, C, E]) addEarlier(w *desk, h *held[S], want *wantedStates, a *answer, into *handling.Decision) {
 	s, err := b.writeState(w, h, a)
 	if err != nil {
@@ -321,7 +322,7 @@ func (b *bound[S, C, E]) addEarlier(w *desk, h *held[S], want *wantedStates, a *
 	want.room -= len(s.Data)
 }
 
-// writeState writes the state.
+// writeState encodes the state into the result buffer.
 func (b *bound[S, C, E]) writeState(w *desk, h *held[S], a *answer) (*handling.State, error) {
 	if err := b.stateData(w, h); err != nil {
 		return nil, err
@@ -329,7 +330,7 @@ func (b *bound[S, C, E]) writeState(w *desk, h *held[S], a *answer) (*handling.S
 	return &handling.State{Version: b.StateVersion, Payload: handling.Payload{Type: b.stateType(), ContentType: b.state.content, Data: a.copied(w.data)}}, nil
 }
 
-// stateData writes the state's data to the desk's.
+// stateData encodes the state into w.data and updates its size estimate.
 func (b *bound[S, C, E]) stateData(w *desk, h *held[S]) (err error) {
 	defer b.guard(w, h, "state encoding", &err)
 	if w.data, err = b.state.append(w.data[:0], h.state); err != nil {
@@ -339,8 +340,8 @@ func (b *bound[S, C, E]) stateData(w *desk, h *held[S]) (err error) {
 	return nil
 }
 
-// replyForms keeps the forms of the types that were replied with.
-var replyForms sync.Map // reflect.Type → *form
+// codecCache caches the codecs of reply and payload types.
+var replyForms sync.Map // reflect.Type → *valueCodec
 
 func replyForm(t reflect.Type) (*form, error) {
 	if f, ok := replyForms.Load(t); ok {

@@ -7,25 +7,25 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// cache bounds the states that a handler keeps, over all kinds. What is over the budget goes: what came first, unless it was used
-// since. The server then sends the entity anew.
+// cache limits the memory used by a handler's entity copies, across all kinds. It evicts with the second-chance (CLOCK)
+// algorithm. The server resends an evicted entity when it is next needed.
 type cache struct {
 	mu     sync.Mutex
 	budget int64
 	used   int64
 	n      int
-	oldest spot // the ring's root: its next is the oldest, its prev the newest
+	oldest spot // ring sentinel: next is the oldest entry, prev the newest
 }
 
-// spot is an entity in the cache. It stays at its place in the ring when it is used, so that a hot entity costs nobody's memory but
-// its own.
+// cacheEntry is an entity's entry in the cache. Using an entry sets a flag instead of moving it in the ring, so that a
+// hot entity does not touch the memory of other entries.
 type spot struct {
 	prev, next *spot
 	weight     int64
-	busy       bool // a task is done with it
-	again      bool // it was used since it got its place
+	busy       bool // in use by a task
+	again      bool // used since it was last linked
 	key        string
-	owner      interface{ dropped(p *spot) } // takes it out of the kind's map; with the lock held
+	owner      interface{ dropped(p *spot) } // removes the entry from its kind's map; called with mu held
 }
 
 func newCache(budget int64) *cache {
@@ -34,7 +34,7 @@ func newCache(budget int64) *cache {
 	return c
 }
 
-// keep puts p into the ring, or notes that it was used, and drops what is beyond the budget; with the lock held.
+// put inserts p or marks it as referenced, and then evicts entries until the cache is within budget. c.mu must be held.
 func (c *cache) keep(p *spot, weight int64) {
 	c.used += weight - p.weight
 	p.weight = weight
@@ -55,7 +55,7 @@ func (c *cache) keep(p *spot, weight int64) {
 	}
 }
 
-// link makes p the newest.
+// link inserts p as the newest entry.
 func (c *cache) link(p *spot) {
 	p.prev, p.next = c.oldest.prev, &c.oldest
 	p.prev.next, p.next.prev = p, p
@@ -68,7 +68,7 @@ func (c *cache) unlink(p *spot) {
 	c.n--
 }
 
-// pull takes p out of the ring, if it is in it; with the lock held.
+// remove removes p from the ring if it is linked. c.mu must be held.
 func (c *cache) pull(p *spot) {
 	if p.next == nil {
 		return
@@ -78,29 +78,29 @@ func (c *cache) pull(p *spot) {
 	p.weight = 0
 }
 
-// held is the handler's copy of an entity: a session.
+// entityCopy is the handler's in-memory copy of an entity. The protocol calls it a session.
 type held[S any] struct {
 	spot
 	session  uint64
 	revision uint64
 	state    S
-	known    int64 // bytes of the state when it was last written or read
-	since    int64 // bytes of the events folded since
+	known    int64 // size of the state when it was last encoded or decoded
+	since    int64 // size of the events folded since then
 }
 
-// heldOverhead is about what an entity takes beside its key and state.
+// copyOverhead is the approximate size of an entityCopy, excluding its key and state.
 const heldOverhead = 256
 
 func (h *held[S]) weigh() int64 { return heldOverhead + int64(len(h.key)) + h.known + h.since }
 
-// take gives the copy that a task builds on, and marks it busy; nil when it is not there as the task needs it.
+// acquire returns the copy that a task operates on and marks it busy. It returns nil if no usable copy is cached.
 func (b *bound[S, C, E]) take(t *handling.Task) *held[S] {
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
 	old := b.helds[t.Key]
 	if t.Base == handling.Cold {
 		h := &held[S]{session: t.Session}
-		h.busy, h.key, h.owner = true, strings.Clone(t.Key), b // the text is a part of a frame
+		h.busy, h.key, h.owner = true, strings.Clone(t.Key), b // the key points into a frame buffer
 		if old != nil {
 			b.drop(old)
 		}
@@ -116,7 +116,7 @@ func (b *bound[S, C, E]) take(t *handling.Task) *held[S] {
 	return old
 }
 
-// put ends a task's use of a copy, which is kept if keep is true and no other has taken its place.
+// release ends a task's use of a copy. The copy stays cached if keep is true and it has not been replaced.
 func (b *bound[S, C, E]) put(h *held[S], keep bool) {
 	weight := h.weigh()
 	b.cache.mu.Lock()
@@ -132,7 +132,7 @@ func (b *bound[S, C, E]) put(h *held[S], keep bool) {
 	b.cache.keep(&h.spot, weight)
 }
 
-// drop forgets a copy; with the lock held.
+// drop removes a copy from the cache. The cache's lock must be held.
 func (b *bound[S, C, E]) drop(h *held[S]) {
 	b.cache.pull(&h.spot)
 	delete(b.helds, h.key)
@@ -140,7 +140,7 @@ func (b *bound[S, C, E]) drop(h *held[S]) {
 
 func (b *bound[S, C, E]) dropped(p *spot) { delete(b.helds, p.key) }
 
-// evict forgets a session.
+// evict removes the copy for key if it belongs to session.
 func (b *bound[S, C, E]) evict(key string, session uint64) {
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
@@ -149,7 +149,7 @@ func (b *bound[S, C, E]) evict(key string, session uint64) {
 	}
 }
 
-// clear forgets everything: the attachment that the sessions belong to has ended. What is in hand is dropped when it is put back.
+// clear removes all copies when their attachment has ended. Copies in use are discarded when they are released.
 func (b *bound[S, C, E]) clear() {
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()

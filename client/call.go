@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// call is one commit, or one command, on its way through its lane. Its fields below request are guarded by the lane's lock until it is done.
+// call is one commit or command in a lane. The lane's lock guards the fields below request until the call is done.
 type call struct {
 	home    *callPool
 	request []byte        // an encoded AppendRequest or ExecuteRequest
-	into    *Outcome      // of a command: gets what came of it, before done
-	done    chan struct{} // gets one value when a caller of do has an outcome
-	pending *Pending      // of a call that was started; nil for one that is waited for
-	expires time.Time     // when to give up; zero: the caller watches its own context
-	ends    time.Time     // what the server is told: expires, or the context's deadline
+	into    *Outcome      // receives a command's outcome before done is signaled
+	done    chan struct{} // signals the caller of lane.do that the call has completed
+	pending *Pending      // set for calls made with Start; nil for synchronous calls
+	expires time.Time     // when sweep abandons the call; zero if the caller's context has a deadline
+	ends    time.Time     // sent to the server: expires, or the context's deadline
 
 	state callState
 	slot  uint32
@@ -26,15 +26,15 @@ type callState uint8
 
 const (
 	callNew    callState = iota
-	callQueued           // waits for the sender
+	callQueued           // waiting for the sender
 	callSent             // occupies a slot of the session
-	callDone             // has an outcome, or nobody waits for it any more
+	callDone             // completed or abandoned
 )
 
-// callPool keeps the calls of one client for the next ones.
+// callPool recycles the calls of one client.
 type callPool struct{ pool sync.Pool }
 
-const keepRequest = 16 << 10 // bytes: a pooled call keeps the buffer of an ordinary commit, not that of a batch
+const keepRequest = 16 << 10 // bytes; retains the buffer of an ordinary commit, but not of a large batch
 
 func (p *callPool) get() *call {
 	if k, ok := p.pool.Get().(*call); ok {
@@ -43,7 +43,8 @@ func (p *callPool) get() *call {
 	return &call{home: p, done: make(chan struct{}, 1)}
 }
 
-// recycle gives the call back. Only for one that the receiver has answered: of any other the sender may still be reading.
+// recycle returns the call to its pool. It must be used only after the server has responded, because until then the
+// sender may still be reading the request.
 func (k *call) recycle() {
 	if cap(k.request) > keepRequest {
 		k.request = nil
@@ -52,7 +53,7 @@ func (k *call) recycle() {
 	k.home.pool.Put(k)
 }
 
-// encode prepares the request.
+// encode encodes an AppendRequest into k.request.
 func (k *call) encode(ctx context.Context, streams []Append, opts []AppendOption) *Error {
 	var o appendOptions
 	for _, opt := range opts {
@@ -65,17 +66,17 @@ func (k *call) encode(ctx context.Context, streams []Append, opts []AppendOption
 	return nil
 }
 
-// weight is what the call counts against the bytes under way.
+// weight returns the number of bytes that the call counts against maxInFlightBytes.
 func (k *call) weight() int { return len(k.request) }
 
-// framePool keeps the memory of sent frames; it is given to gRPC, which returns a frame when the transport has written it.
+// framePool recycles the buffers of outgoing frames. gRPC returns a buffer once the transport has written it.
 var framePool = &frames{}
 
 type frames struct{ pool sync.Pool }
 
 const keepFrame = 2 * frameTarget
 
-// Get is called with 0: a frame's size is known when it is written.
+// Get implements mem.BufferPool. This package passes 0, because a frame's size is not known in advance.
 func (f *frames) Get(n int) *[]byte {
 	if b, ok := f.pool.Get().(*[]byte); ok && cap(*b) >= n {
 		*b = (*b)[:n]

@@ -18,54 +18,57 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// Event is a fact as its producer states it. Type is required. An event without an ID gets one when it is sent; set it to be able to
-// repeat an append whose outcome is unknown.
+// Event is an event to append. Type is required. An event without an ID is assigned one when it is sent; set the ID
+// yourself to be able to retry an append whose outcome is unknown.
 type Event = eventwire.Event
 
-// Recorded is an event as the log keeps it, with its offset, revision, topic, key and recorded time.
+// Recorded is a stored event, with its offset, revision, topic, key and recorded time.
 type Recorded = eventwire.Recorded
 
-// DefaultAddr is where a server listens for gRPC when nothing else was said.
+// DefaultAddr is the default gRPC address of a server.
 const DefaultAddr = "127.0.0.1:7070"
 
-// DefaultTimeout is Options.Timeout when it is zero.
+// DefaultTimeout is the default of Options.Timeout.
 const DefaultTimeout = 10 * time.Second
 
-// passthrough leaves host names to the dialer: several addresses of one name are tried by it, several nodes by this package.
+// passthrough is the gRPC scheme that leaves name resolution to the dialer. The dialer tries the addresses of one host
+// name, and this package handles failover between nodes.
 const passthrough = "passthrough:///"
 
 const (
-	maxMessage   = 64 << 20  // bytes of one answer; the server's own limits are lower
-	streamWindow = 8 << 20   // bytes a server may send ahead of one slow reader
-	connWindow   = 16 << 20  // the same for all readers of a connection together
+	maxMessage   = 64 << 20  // bytes per message; the server's own limits are lower
+	streamWindow = 8 << 20   // flow control window per stream, in bytes
+	connWindow   = 16 << 20  // flow control window per connection, in bytes
 	ioBuffer     = 256 << 10 // bytes per system call, about a full frame
 )
 
-// Options says how to reach the servers. The zero value reaches a local one.
+// Options configures a Client. The zero value connects to a local server.
 type Options struct {
-	// Addrs are nodes of one cluster, each HOST:PORT; default DefaultAddr. One of them that answers is enough: the others are
-	// learned from it. Another node is tried when one is unavailable or has no leader.
+	// Addrs lists nodes of one cluster as HOST:PORT. The default is DefaultAddr. One reachable node is enough, because
+	// the client discovers the others. It fails over when a node is unavailable or has no leader.
 	Addrs []string
-	// TLS, when set, encrypts and verifies; nil: plain text.
+	// TLS enables TLS. If it is nil, connections are not encrypted.
 	TLS *tls.Config
-	// Token is sent as a bearer token. In plain text only to loopback addresses.
+	// Token is sent as a bearer token. Without TLS, it may be sent only to loopback addresses.
 	Token string
-	// TokenSource gives the token instead of Token, for one that is renewed: [TokenFile], or a function.
+	// TokenSource supplies a token that changes over time, for example [TokenFile]. It cannot be combined with Token.
 	TokenSource TokenSource
-	// LocalTokenSource gives what is sent when there is neither of them, to addresses of this machine (loopback) alone: the token of a node's
-	// own admin, which is of no use elsewhere.
+	// LocalTokenSource supplies a token if neither Token nor TokenSource is set. The token is sent only to loopback
+	// addresses. It is intended for a node's local admin token, which is not valid elsewhere.
 	LocalTokenSource TokenSource
-	// Timeout bounds every call whose context has no deadline, its retries included, and the time that a Reader which does not follow goes
-	// without contact before it gives up; default DefaultTimeout. A very long one outlives any outage.
+	// Timeout limits each call whose context has no deadline, including its retries. It also limits how long a Reader
+	// that does not follow waits without contact to a server. The default is DefaultTimeout. Set a very large value to
+	// wait out any outage.
 	Timeout time.Duration
-	// NoWait ends a question at once when the servers only say that they are still starting (CodeUnavailable, with the detail
-	// reason=starting), instead of asking again until one serves. Appends, reads and commands wait all the same.
+	// NoWait makes a call fail immediately if the servers are still starting (CodeUnavailable with the detail
+	// reason=starting), instead of retrying until one is ready. Appends, reads and commands always wait.
 	NoWait bool
-	// Dial connects to a node; nil: by TCP, through the proxy that HTTPS_PROXY and NO_PROXY name for it, if any.
+	// Dial connects to a node. The default uses TCP and honors HTTPS_PROXY and NO_PROXY.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// UserAgent names the program in the server's logs.
+	// UserAgent identifies the program in the server's logs.
 	UserAgent string
-	// Logger gets a line when readers that follow, or appends and commands, begin to wait for a server that is away; by default nobody does.
+	// Logger receives a message when following readers, appends or commands start waiting for an unavailable server. By
+	// default, nothing is logged.
 	Logger *slog.Logger
 }
 
@@ -73,12 +76,12 @@ type Options struct {
 type Client struct {
 	opts     Options
 	nodes    nodes
-	contact  atomic.Bool // some connection has stood once
-	answered atomic.Bool // some server of Gesta has answered once
+	contact  atomic.Bool // a connection has been established at least once
+	answered atomic.Bool // a Gesta server has responded at least once
 	member   *belonging
 	proof    *proof
 	learning sync.WaitGroup
-	one      sync.Mutex // held by whoever looks at the cluster
+	one      sync.Mutex // serializes refreshCluster
 	ctx      context.Context
 	stop     context.CancelFunc
 	watching *attention
@@ -88,7 +91,7 @@ type Client struct {
 	once     sync.Once
 }
 
-// New prepares a client; it connects on first use. Errors are [CodeInvalid].
+// New returns a client that connects on first use. It returns [CodeInvalid] for invalid options.
 func New(o Options) (*Client, error) {
 	if len(o.Addrs) == 0 {
 		o.Addrs = []string{DefaultAddr}
@@ -102,7 +105,7 @@ func New(o Options) (*Client, error) {
 		conn, err := newConnection(addr, o, member, shown)
 		if err != nil {
 			for _, c := range conns[:i] {
-				c.Close() // only tells that it was closed before
+				c.Close() // fails only if already closed
 			}
 			return nil, &Error{Code: CodeInvalid, Message: "invalid address " + addr + ": " + err.Error(), cause: err}
 		}
@@ -111,8 +114,8 @@ func New(o Options) (*Client, error) {
 	return over(o, member, shown, conns), nil
 }
 
-// Inside prepares a client of a node in the same process, which is reached by conn; o.Addrs has the one address by which others reach it. It
-// is for package gesta, which has such nodes.
+// Inside returns a client for a node in the same process, which it reaches through conn. o.Addrs must contain the
+// node's external address. It is intended for package gesta.
 func Inside(conn Conn, o Options) (*Client, error) {
 	o = o.orDefault()
 	if err := checkOptions(o); err != nil {
@@ -131,16 +134,16 @@ func (o Options) orDefault() Options {
 	return o
 }
 
-// String leaves out the secrets.
+// String describes the options without their secrets.
 func (o Options) String() string { return "client options for " + strings.Join(o.Addrs, ", ") }
 
-// GoString leaves them out too.
+// GoString is like String, so that %#v does not print secrets.
 func (o Options) GoString() string { return o.String() }
 
-// over is a client with a connection for each address.
+// newClient returns a client that uses conns[i] for o.Addrs[i], and starts its background goroutines.
 func over(o Options, member *belonging, shown *proof, conns []Conn) *Client {
 	c := &Client{opts: o, member: member, proof: shown}
-	// Lives until Close: what it carries outlives every caller's context.
+	// This context lasts until Close, because the shared streams outlive any one caller's context.
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	for i, conn := range conns {
 		c.nodes.given(o.Addrs[i], conn)
@@ -154,8 +157,8 @@ func over(o Options, member *belonging, shown *proof, conns []Conn) *Client {
 	return c
 }
 
-// Close ends the client. Appends and commands under way end with [CodeUnknownOutcome] if they had been sent, with [CodeUnavailable] if not;
-// reads end. It returns when everything has stopped.
+// Close closes the client and waits for its goroutines to exit. Appends and commands in flight fail with
+// [CodeUnknownOutcome] if they were sent, and with [CodeUnavailable] otherwise. Open reads fail.
 func (c *Client) Close() error {
 	c.once.Do(func() {
 		c.stop()
@@ -167,7 +170,7 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// met notes that a server has answered.
+// markResponded records that a server has responded.
 func (c *Client) met() {
 	if !c.answered.Load() {
 		c.contact.Store(true)
@@ -212,10 +215,10 @@ func dialOptions(o Options, member *belonging) []grpc.DialOption {
 		grpc.WithWriteBufferSize(ioBuffer),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
 		grpc.WithDisableServiceConfig(),
-		grpc.WithDisableRetry(), // retries are this package's: it knows what may be repeated
-		// Also without calls: the first one after a while of silence must not find a connection that has been forgotten on the way.
+		grpc.WithDisableRetry(), // only this package knows which calls are safe to retry
+		// Send keepalives on idle connections too, so that the next call does not use one that a firewall has dropped.
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second, PermitWithoutStream: true}),
-		// A server that restarts is back within a second or so: look for it often.
+		// A restarting server is back within about a second, so reconnect frequently.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 5 * time.Second,

@@ -7,37 +7,38 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// ClusterStatus is the cluster as one of its nodes sees it.
+// ClusterStatus is one node's view of the cluster.
 type ClusterStatus struct {
 	ClusterID string        `json:"cluster_id"`
-	NodeID    string        `json:"node_id"` // the node that answered
-	Feature   uint32        `json:"feature"` // the feature level that the cluster follows
+	NodeID    string        `json:"node_id"` // the node that responded
+	Feature   uint32        `json:"feature"` // the cluster's feature level
 	Nodes     []ClusterNode `json:"nodes"`
-	// Expected are nodes that were added and have not come yet.
+	// Expected lists the nodes that were added but have not joined yet.
 	Expected []ExpectedNode `json:"expected,omitempty"`
-	// Groups are the replicas of every shard, the meta group first.
+	// Groups lists the Raft group of every shard, starting with the meta group.
 	Groups []ClusterGroup `json:"groups"`
-	// Tolerates is how many nodes may fail now, whichever they are, and everything goes on: the least of the groups'. -1: not
-	// everything goes on now.
+	// Tolerates is the number of arbitrary nodes that can fail now without making any group unavailable. It is -1 if a
+	// group is already unavailable.
 	Tolerates int `json:"tolerates"`
 }
 
-// ExpectedNode was added to a cluster, or founded it, and has not come yet.
+// ExpectedNode is an added or initial member of the cluster that has not joined yet.
 type ExpectedNode struct {
 	NodeID      string    `json:"node_id"`
 	PeerAddress string    `json:"peer_address"`   // HOST:PORT
-	Added       time.Time `json:"added,omitzero"` // zero for a founder
+	Added       time.Time `json:"added,omitzero"` // zero for an initial member
 }
 
-// ClusterGroup is the replicas of a shard as their leader last told. Shard 0 is the meta group.
+// ClusterGroup describes the replicas of a shard, as last reported by its leader. Shard 0 is the meta group.
 type ClusterGroup struct {
 	Shard  uint32 `json:"shard"`
-	Leader string `json:"leader"` // empty while nobody is known to lead; then nothing else is known either
-	// Voters are the nodes whose replicas vote; those of Learners do not, for now or because they would make the number of voters even.
+	Leader string `json:"leader"` // empty if no leader is known; the fields below are then unknown too
+	// Voters lists the nodes whose replicas vote. Learners do not vote, either temporarily or because they would make
+	// the number of voters even.
 	Voters    []string `json:"voters"`
 	Learners  []string `json:"learners,omitempty"`
-	Tolerates int      `json:"tolerates"` // how many nodes may fail and it still decides; -1: it does not now
-	// Settled tells that the replicas are where they are to be, and that as many vote as are to.
+	Tolerates int      `json:"tolerates"` // node failures that the group survives; -1 if it has no quorum
+	// Settled reports whether the placement of replicas and the number of voters match the desired state.
 	Settled bool `json:"settled"`
 }
 
@@ -50,47 +51,49 @@ type ClusterNode struct {
 	HTTPAddress string    `json:"http_address"`
 	PeerAddress string    `json:"peer_address,omitempty"`
 	State       string    `json:"state"`             // ready, not_ready, draining, stopping or silent
-	Reasons     []string  `json:"reasons,omitempty"` // why it is not ready, and what is wrong with shards there
+	Reasons     []string  `json:"reasons,omitempty"` // why the node is not ready, and problems with its shards
 	Joined      time.Time `json:"joined"`
 	Started     time.Time `json:"started"`
-	// Heard is when it last told of itself; zero when it has not yet.
+	// Heard is the time of the node's last status report, or zero if there has been none.
 	Heard     time.Time `json:"heard"`
 	Connected bool      `json:"connected"`
-	// RoundTrip and ClockOffset are seen from the node that answered; ClockOffset is positive when this one's clock is ahead of that one's.
+	// RoundTrip and ClockOffset are measured by the responding node. ClockOffset is positive if this node's clock is
+	// ahead of the responding node's.
 	RoundTrip      time.Duration `json:"round_trip_nanos"`
 	ClockOffset    time.Duration `json:"clock_offset_nanos"`
 	DiskFreeBytes  uint64        `json:"disk_free_bytes"`
 	DiskFloorBytes uint64        `json:"disk_floor_bytes"`
 	MemoryBytes    uint64        `json:"memory_bytes"`
-	// AppendsPerSecond are those that it answered well, Processors how many it kept busy, on the average of the last seconds.
+	// AppendsPerSecond is the rate of successful appends, and Processors is the number of busy CPUs. Both are averaged
+	// over the last few seconds.
 	AppendsPerSecond float64          `json:"appends_per_second"`
 	Processors       float64          `json:"processors"`
 	Replicas         []ClusterReplica `json:"replicas"`
-	Feature          uint32           `json:"feature"` // the highest feature level that it can follow
+	Feature          uint32           `json:"feature"` // the highest feature level that the node supports
 }
 
-// ClusterReplica is a replica on a node, as that node told. Shard 0 is the meta group.
+// ClusterReplica describes a replica, as reported by its node. Shard 0 is the meta group.
 type ClusterReplica struct {
 	Shard   uint32 `json:"shard"`
 	Role    string `json:"role"` // leader, follower, candidate or learner
 	Term    uint64 `json:"term"`
 	Applied uint64 `json:"applied_index"`
-	Lag     uint64 `json:"lag_entries"`       // how many entries it was behind its leader
-	Stopped string `json:"stopped,omitempty"` // why it does not go on until its node is restarted; empty: it runs
-	Leader  string `json:"leader,omitempty"`  // the node that it takes for its group's leader
+	Lag     uint64 `json:"lag_entries"`       // entries behind the leader
+	Stopped string `json:"stopped,omitempty"` // why it is stopped until the node restarts; empty if running
+	Leader  string `json:"leader,omitempty"`  // the leader according to this replica
 }
 
-// Shard is a log of the cluster and where its replicas are to be.
+// Shard describes a shard and the desired placement of its replicas.
 type Shard struct {
 	Shard           uint32    `json:"shard"`
-	Factor          uint32    `json:"factor"` // replicas it is to have once there are nodes enough
-	Leader          string    `json:"leader"` // the node that leads it; empty when it is not known
+	Factor          uint32    `json:"factor"` // desired number of replicas, given enough nodes
+	Leader          string    `json:"leader"` // empty if unknown
 	PreferredLeader string    `json:"preferred_leader"`
 	NodeIDs         []string  `json:"node_ids"`
 	Created         time.Time `json:"created"`
 }
 
-// Cluster asks the node in use about all nodes of its cluster.
+// Cluster returns the status of all nodes, as seen by the node that the client is using.
 func (c *Client) Cluster(ctx context.Context) (ClusterStatus, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ClusterStatusResponse, error) {
 		return gestav1.NewClusterClient(conn).Status(ctx, &gestav1.ClusterStatusRequest{})
@@ -132,10 +135,12 @@ func clusterNode(m *gestav1.ClusterNode) ClusterNode {
 	return n
 }
 
-// AddNode expects a node: who joins the cluster under that name must come from that address (HOST:PORT, for other nodes), and one that
-// waits to be added comes in. Errors: CodeExists when a member has the name or the address; CodeInvalid when another node, or one of
-// another cluster, answers there; CodeUnsupported while a node of an older release is a member;
-// CodeUnknownOutcome when it may have been done: it may be asked for again.
+// AddNode allows a node with the given name and peer address (HOST:PORT) to join the cluster. A node that is already
+// waiting to be added then joins.
+//
+// Errors: CodeExists if a member has the name or the address; CodeInvalid if a different node, or a node of another
+// cluster, responds at the address; CodeUnsupported while a member runs an older release; CodeUnknownOutcome, after
+// which it is safe to retry.
 func (c *Client) AddNode(ctx context.Context, node, peerAddress string) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ClusterAddResponse, error) {
 		return gestav1.NewClusterClient(conn).Add(ctx, &gestav1.ClusterAddRequest{NodeId: node, PeerAddress: peerAddress})
@@ -143,30 +148,36 @@ func (c *Client) AddNode(ctx context.Context, node, peerAddress string) error {
 	return err
 }
 
-// RemoveNode takes a node out of the cluster for good, alive or dead, or expects it no more. It returns when that is decided; the node's
-// replicas move afterwards, see [ClusterGroup]. Errors: CodeNotFound; CodeConflict where the rest of the cluster could not decide without it, or
-// a group that it counts in has no leader.
+// RemoveNode permanently removes a running, failed or expected node from the cluster. It returns once the removal is
+// committed. The node's replicas move afterwards; see [ClusterGroup].
+//
+// Errors: CodeNotFound; CodeConflict if the remaining nodes would have no quorum, or if a group in which the node votes
+// has no leader.
 func (c *Client) RemoveNode(ctx context.Context, node string) error {
 	return c.removeNode(ctx, &gestav1.ClusterRemoveRequest{NodeId: node})
 }
 
-// RemoveLostNode is RemoveNode for a node that is lost for good, when a shard has no majority without it: what only lost nodes have of it is
-// lost as well, and the shard goes on with the best copy that is left, in a new history. Errors: those of RemoveNode, where CodeConflict also
-// says that the node answers, or that the cluster itself has no majority without it.
+// RemoveLostNode is like RemoveNode, for a permanently lost node without which a shard has no quorum. Events that exist
+// only on lost nodes are lost. The shard continues from the best remaining replica, in a new history.
+//
+// Errors: those of RemoveNode. CodeConflict also means that the node still responds, or that the cluster itself has no
+// quorum without it.
 func (c *Client) RemoveLostNode(ctx context.Context, node string) error {
 	return c.removeNode(ctx, &gestav1.ClusterRemoveRequest{NodeId: node, AcceptDataLoss: true})
 }
 
 func (c *Client) removeNode(ctx context.Context, q *gestav1.ClusterRemoveRequest) error {
-	c.look() // it may be the only node that is known: the others are asked when it has gone
+	c.look() // discover the other nodes first, in case this is the only known one
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ClusterRemoveResponse, error) {
 		return gestav1.NewClusterClient(conn).Remove(ctx, q)
 	})
 	return err
 }
 
-// DrainNode lets a node lead nothing and get no new replica; on false ends that. Errors: CodeNotFound; CodeNoLeader when nothing
-// was changed because the cluster has no leader; CodeUnknownOutcome when it may be done now or later: it may be asked for again.
+// DrainNode moves all leadership off a node and stops placing new replicas on it. Passing false for on ends the drain.
+//
+// Errors: CodeNotFound; CodeNoLeader, in which case nothing was changed; CodeUnknownOutcome if the change may have
+// taken effect or still may, after which it is safe to retry.
 func (c *Client) DrainNode(ctx context.Context, node string, on bool) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ClusterDrainResponse, error) {
 		return gestav1.NewClusterClient(conn).Drain(ctx, &gestav1.ClusterDrainRequest{NodeId: node, Draining: on})
@@ -174,9 +185,12 @@ func (c *Client) DrainNode(ctx context.Context, node string, on bool) error {
 	return err
 }
 
-// TransferShard lets a node lead a shard, until it drains or loses its replica; or shard 0, the meta group, whose leader is not kept. It
-// returns when that is asked for: see [Client.Cluster] for who leads. Errors: CodeNotFound, CodeInvalid when the node has no replica of the shard,
-// CodeNoLeader and CodeUnknownOutcome as of [Client.DrainNode].
+// TransferShard makes node the leader of a shard until the node drains or loses its replica. For shard 0, the meta
+// group, the preference is not stored. It returns once the transfer is requested; use [Client.Cluster] to see the
+// current leader.
+//
+// Errors: CodeNotFound; CodeInvalid if the node has no replica of the shard; CodeNoLeader and CodeUnknownOutcome as for
+// [Client.DrainNode].
 func (c *Client) TransferShard(ctx context.Context, shard uint32, node string) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ClusterTransferResponse, error) {
 		return gestav1.NewClusterClient(conn).Transfer(ctx, &gestav1.ClusterTransferRequest{Shard: shard, NodeId: node})
@@ -184,9 +198,11 @@ func (c *Client) TransferShard(ctx context.Context, shard uint32, node string) e
 	return err
 }
 
-// MoveShard lets one node hold a replica of a shard in the place of another: the new one catches up and votes before the old one is
-// dropped. It returns when that is asked for; see [ClusterGroup] for how far it is. Errors: CodeNotFound; CodeInvalid when from has no
-// replica or to has one; CodeConflict while the shard's replicas are changing, or have no majority.
+// MoveShard moves a replica of a shard from one node to another. The new replica catches up and becomes a voter before
+// the old one is removed. It returns once the move is requested; see [ClusterGroup] for its progress.
+//
+// Errors: CodeNotFound; CodeInvalid if from has no replica or to already has one; CodeConflict while the shard's
+// membership is changing or it has no quorum.
 func (c *Client) MoveShard(ctx context.Context, shard uint32, from, to string) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.MoveShardResponse, error) {
 		return gestav1.NewClusterClient(conn).MoveShard(ctx, &gestav1.MoveShardRequest{Shard: shard, FromNodeId: from, ToNodeId: to})
@@ -194,9 +210,11 @@ func (c *Client) MoveShard(ctx context.Context, shard uint32, from, to string) e
 	return err
 }
 
-// ReplicateShard changes how many replicas a shard is to have: 1, 3 or 5. It returns when that is asked for, with the nodes that are to hold
-// them: fewer while the cluster has no more. See [ClusterGroup] for how far it is. Errors: CodeNotFound, CodeInvalid; CodeConflict while the shard's
-// replicas are changing, or have no majority.
+// ReplicateShard sets the replication factor of a shard to 1, 3 or 5. It returns once the change is requested; see
+// [ClusterGroup] for its progress. The result lists the chosen nodes, which are fewer than factor if the cluster is too
+// small.
+//
+// Errors: CodeNotFound; CodeInvalid; CodeConflict while the shard's membership is changing or it has no quorum.
 func (c *Client) ReplicateShard(ctx context.Context, shard, factor uint32) (Shard, error) {
 	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ReplicateShardResponse, error) {
 		return gestav1.NewClusterClient(conn).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: shard, Factor: factor})
@@ -207,7 +225,7 @@ func (c *Client) ReplicateShard(ctx context.Context, shard, factor uint32) (Shar
 	return shardOf(m.GetShard()), nil
 }
 
-// Shards lists the shards by their numbers.
+// Shards lists the shards in numerical order.
 func (c *Client) Shards(ctx context.Context) ([]Shard, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListShardsResponse, error) {
 		return gestav1.NewClusterClient(conn).ListShards(ctx, &gestav1.ListShardsRequest{})
@@ -222,8 +240,8 @@ func (c *Client) Shards(ctx context.Context) ([]Shard, error) {
 	return shards, nil
 }
 
-// AddShard makes one more shard of so many replicas: 1, 3 or 5; 0 is what the node that answers was started with. Errors:
-// CodeInvalid, CodeTooLarge when there are as many as there may be, CodeUnknownOutcome.
+// AddShard creates a shard with a replication factor of 1, 3 or 5. A factor of 0 selects the default of the responding
+// node. Errors: CodeInvalid, CodeTooLarge if the shard limit is reached, CodeUnknownOutcome.
 func (c *Client) AddShard(ctx context.Context, factor uint32) (Shard, error) {
 	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.AddShardResponse, error) {
 		return gestav1.NewClusterClient(conn).AddShard(ctx, &gestav1.AddShardRequest{Factor: factor})

@@ -8,16 +8,17 @@ import (
 	"github.com/gesta-db/gesta/api/buffers"
 )
 
-// rawCodec hands over frames that are already encoded. It answers to protobuf's name, because on the wire that is what it is.
+// rawCodec is a gRPC codec that passes encoded frames through. It uses the name "proto" because the frames are Protobuf
+// on the wire.
 type rawCodec struct{}
 
-// received holds the frames of HTTP/2, which are 16 KiB at most, until their bytes are copied.
+// receivePool buffers incoming HTTP/2 frames, which are at most 16 KiB, until their bytes are copied.
 var received = buffers.New(4<<10, 16<<10)
 
-// outFrame is a frame to send; gRPC gives its memory back to framePool when the transport is done with it.
+// outFrame is a frame to send. gRPC returns its buffer to framePool once the transport has written it.
 type outFrame struct{ data *[]byte }
 
-// inFrame receives a frame. A frame with keep gets fresh memory each time, otherwise the memory is used again.
+// inFrame receives a frame. If keep is set, each frame gets a new buffer; otherwise the buffer is reused.
 type inFrame struct {
 	data []byte
 	keep bool

@@ -18,22 +18,22 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// connection is the one to a node. gRPC connects again by itself when a connection breaks, but cannot see one that is
-// silent: a firewall has forgotten it, or the address has moved. Such a one is replaced by renew. What gRPC reports as
-// text alone, why there is no connection, is kept as an error.
+// connection is the gRPC connection to one node. gRPC reconnects after a connection breaks, but cannot detect one that
+// has gone silent because a firewall dropped it or the address moved. renew replaces such a connection. connection also
+// retains the cause of a connection failure as an error, because gRPC reports it only as text.
 type connection struct {
 	addr    string
 	by      func(ctx context.Context, addr string) (net.Conn, error)
 	options []grpc.DialOption
 	conn    atomic.Pointer[grpc.ClientConn]
-	cause   atomic.Pointer[error] // why the node was not reached last, or its connection broke; nil: it is reached
+	cause   atomic.Pointer[error] // the last dial or transport error; nil while connected
 
-	mu       sync.Mutex // guards what follows, and changes of conn
+	mu       sync.Mutex // guards the fields below, and writes to conn
 	renewing bool
 	closed   bool
 }
 
-// newConnection prepares a connection; it connects when it is first used.
+// newConnection returns a connection that connects on first use.
 func newConnection(addr string, o Options, member *belonging, shown *proof) (*connection, error) {
 	w := &connection{addr: addr, by: o.Dial}
 	if w.by == nil {
@@ -52,16 +52,16 @@ func newConnection(addr string, o Options, member *belonging, shown *proof) (*co
 	return w, nil
 }
 
-// Target is the address, as gRPC writes it.
+// Target returns the address in gRPC's target syntax.
 func (w *connection) Target() string { return w.conn.Load().Target() }
 
-// GetState is that of the present connection.
+// GetState returns the state of the current gRPC connection.
 func (w *connection) GetState() connectivity.State { return w.conn.Load().GetState() }
 
-// Connect has it connect, if it does not yet.
+// Connect starts connecting if the connection is idle.
 func (w *connection) Connect() { w.conn.Load().Connect() }
 
-// Close ends the calls that are under way, and all later ones.
+// Close fails the calls in flight and all later calls.
 func (w *connection) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -69,12 +69,12 @@ func (w *connection) Close() error {
 	return w.conn.Load().Close()
 }
 
-// Invoke makes a call of one message each way.
+// Invoke makes a unary call.
 func (w *connection) Invoke(ctx context.Context, method string, request, response any, opts ...grpc.CallOption) error {
 	return w.explain(w.conn.Load().Invoke(ctx, method, request, response, opts...))
 }
 
-// NewStream begins a call of many messages.
+// NewStream starts a streaming call.
 func (w *connection) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	s, err := w.conn.Load().NewStream(ctx, desc, method, opts...)
 	if err != nil {
@@ -83,13 +83,13 @@ func (w *connection) NewStream(ctx context.Context, desc *grpc.StreamDesc, metho
 	return &wireStream{s, w}, nil
 }
 
-// wireStream is a stream whose end is explained.
+// connStream adds the cause of a connection failure to the errors of a stream.
 type wireStream struct {
 	grpc.ClientStream
 	wire *connection
 }
 
-// RecvMsg receives a message.
+// RecvMsg implements grpc.ClientStream.
 func (s *wireStream) RecvMsg(m any) error {
 	err := s.ClientStream.RecvMsg(m)
 	if err == nil || err == io.EOF {
@@ -98,8 +98,8 @@ func (s *wireStream) RecvMsg(m any) error {
 	return s.wire.explain(err)
 }
 
-// renew puts a new connection in the place of a silent one when the node answers on the new one before ctx ends. The
-// calls on the old one end then, as those of a broken connection do.
+// renew replaces the gRPC connection with a new one if the node responds on it before ctx is done. Calls on the old
+// connection then fail as if it had broken.
 func (w *connection) renew(ctx context.Context) {
 	w.mu.Lock()
 	busy := w.renewing || w.closed
@@ -118,40 +118,40 @@ func (w *connection) renew(ctx context.Context) {
 	}
 	w.mu.Unlock()
 	if spare != nil {
-		spare.Close() // only tells that it was closed before
+		spare.Close() // fails only if already closed
 	}
 }
 
-// answersOn reports whether a node gives a sign of life before ctx ends: whatever it answers.
+// respondsOn reports whether a node sends any response to a health check on conn before ctx is done.
 func answersOn(ctx context.Context, conn grpc.ClientConnInterface) bool {
 	_, err := healthv1.NewHealthClient(conn).Check(ctx, &healthv1.HealthCheckRequest{})
 	switch status.Code(err) {
 	case codes.DeadlineExceeded, codes.Unavailable, codes.Canceled:
 		e, named := errorOf("", err)
-		return named && e.Code == CodeUnavailable // it is starting, or draining
+		return named && e.Code == CodeUnavailable // the node is starting or draining
 	}
 	return true
 }
 
-// broken is a status of gRPC's own with the error behind it.
+// connError is a status generated by gRPC, together with the connection error that caused it.
 type broken struct {
 	error // the status
 	cause error
 }
 
-// GRPCStatus gives the status to package status.
+// GRPCStatus returns the status, for use by package status.
 func (b *broken) GRPCStatus() *status.Status { return status.Convert(b.error) }
 
-// Unwrap gives the error behind it.
+// Unwrap returns the connection error.
 func (b *broken) Unwrap() error { return b.cause }
 
-// explain adds why there is no connection to what gRPC makes of it.
+// withCause attaches the last connection error to an Unavailable status that gRPC generated.
 func (w *connection) explain(err error) error {
 	if err == nil {
 		return nil
 	}
 	//lint:ignore SA1019 its code alone is also that of a caller who has left
-	if err == grpc.ErrClientConnClosing { // it was replaced, or the client was closed; nobody's context has ended
+	if err == grpc.ErrClientConnClosing { // the connection was replaced or the client closed; no context was canceled
 		return status.Error(codes.Unavailable, "connection closed")
 	}
 	cause := w.cause.Load()
@@ -164,8 +164,8 @@ func (w *connection) explain(err error) error {
 	return &broken{err, *cause}
 }
 
-// failed keeps why the node cannot be reached. The end of a connection is not kept: to callers io.EOF means the end of
-// what they read.
+// recordFailure stores the reason why the node is unreachable. It ignores a normal close, because callers would mistake
+// a wrapped io.EOF for the end of a read.
 func (w *connection) failed(err error) {
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) && !errors.Is(err, context.Canceled) {
 		w.cause.Store(&err)
@@ -179,13 +179,13 @@ func credentialsOf(t *tls.Config) credentials.TransportCredentials {
 	return credentials.NewTLS(t)
 }
 
-// handshake keeps why one failed, and looks at what the other side says first.
+// handshake wraps transport credentials to record handshake errors and to inspect the server's first bytes.
 type handshake struct {
 	credentials.TransportCredentials
 	wire *connection
 }
 
-// ClientHandshake is that of credentials.TransportCredentials.
+// ClientHandshake implements credentials.TransportCredentials.
 func (h *handshake) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := h.TransportCredentials.ClientHandshake(ctx, authority, raw)
 	if err != nil {
@@ -195,7 +195,7 @@ func (h *handshake) ClientHandshake(ctx context.Context, authority string, raw n
 	return &greeted{Conn: conn, wire: h.wire, first: make(chan struct{}), secure: info.AuthType() == "tls"}, info, nil
 }
 
-// Clone is that of credentials.TransportCredentials.
+// Clone implements credentials.TransportCredentials.
 func (h *handshake) Clone() credentials.TransportCredentials {
 	return &handshake{h.TransportCredentials.Clone(), h.wire}
 }

@@ -8,23 +8,23 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Cursor is a position under a name: where a reader left off.
+// Cursor is a named position that the server stores for a reader.
 type Cursor struct {
 	Name     string    `json:"name"`
 	Position string    `json:"position"`
 	Updated  time.Time `json:"updated"`
 }
 
-// CursorOption is a condition on moving a cursor.
+// CursorOption is a precondition for [Client.SetCursor].
 type CursorOption func(*gestav1.SetCursorRequest)
 
-// From moves a cursor only from this position; empty: only when there is no such cursor yet. Two readers that share a cursor
-// move it so, and the slower one learns by CodeConflict that the other was there.
+// From moves a cursor only if it is at position, or, if position is empty, only if the cursor does not exist. When two
+// readers share a cursor, the slower one gets CodeConflict.
 func From(position string) CursorOption {
 	return func(r *gestav1.SetCursorRequest) { r.ExpectedPosition = &position }
 }
 
-// Cursor gives a cursor by its name. Errors: CodeNotFound.
+// Cursor returns the named cursor. Errors: CodeNotFound.
 func (c *Client) Cursor(ctx context.Context, name string) (Cursor, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.GetCursorResponse, error) {
 		return gestav1.NewCursorsClient(conn).GetCursor(ctx, &gestav1.GetCursorRequest{Name: name})
@@ -35,8 +35,8 @@ func (c *Client) Cursor(ctx context.Context, name string) (Cursor, error) {
 	return cursorOf(m.GetCursor()), nil
 }
 
-// SetCursor makes or moves a cursor, durably. Errors: CodeInvalid for a name or a position that is not of this cluster,
-// CodeConflict with From, CodeUnknownOutcome.
+// SetCursor durably creates or moves a cursor. Errors: CodeInvalid for an invalid name or a position from another
+// cluster, CodeConflict if the [From] condition is not met, CodeUnknownOutcome.
 func (c *Client) SetCursor(ctx context.Context, name, position string, opts ...CursorOption) (Cursor, error) {
 	req := &gestav1.SetCursorRequest{Name: name, Position: position}
 	for _, o := range opts {
@@ -51,7 +51,7 @@ func (c *Client) SetCursor(ctx context.Context, name, position string, opts ...C
 	return cursorOf(m.GetCursor()), nil
 }
 
-// DeleteCursor forgets a cursor. Errors: CodeNotFound, CodeUnknownOutcome.
+// DeleteCursor deletes a cursor. Errors: CodeNotFound, CodeUnknownOutcome.
 func (c *Client) DeleteCursor(ctx context.Context, name string) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.DeleteCursorResponse, error) {
 		return gestav1.NewCursorsClient(conn).DeleteCursor(ctx, &gestav1.DeleteCursorRequest{Name: name})
@@ -59,7 +59,7 @@ func (c *Client) DeleteCursor(ctx context.Context, name string) error {
 	return err
 }
 
-// Cursors yields the cursors whose names begin with prefix, in the order of their names. An error is yielded last.
+// Cursors yields the cursors whose names begin with prefix, sorted by name. It stops after yielding an error.
 func (c *Client) Cursors(ctx context.Context, prefix string) iter.Seq2[Cursor, error] {
 	return func(yield func(Cursor, error) bool) {
 		req := &gestav1.ListCursorsRequest{Prefix: prefix}

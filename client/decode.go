@@ -6,30 +6,30 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// outcome makes of a reply what the caller gets.
+// outcome converts a reply to the result or error for the caller.
 func outcome(r *wire.Reply, way *road, k *call) (Result, *Error) {
 	if e := r.Error; e != nil {
 		return Result{}, &Error{Code: Code(e.Code), Message: e.Message, Details: e.Details}
 	}
 	res, err := way.read(k, r.Response)
 	if err != nil {
-		// The commit is written; but where, this client cannot tell.
+		// The commit was written, but its position is unknown.
 		const text = "malformed response to a write"
 		return Result{}, &Error{Code: CodeUnknownOutcome, Message: text, cause: err, final: true}
 	}
 	return res, nil
 }
 
-// decodeResult reads an AppendResponse.
+// decodeResult decodes an AppendResponse.
 func decodeResult(b []byte) (Result, error) {
 	var r wire.AppendResponse
 	err := r.Read(b)
-	// The two types are the same but for the names of members in JSON.
+	// The two types differ only in their JSON tags.
 	streams := unsafe.Slice((*StreamResult)(unsafe.SliceData(r.Streams)), len(r.Streams))
 	return Result{Streams: streams, Position: r.Token, Repeated: r.Repeated, CreatedTopics: r.Created, Overtaken: r.Overtaken}, err
 }
 
-// decodeOutcome reads an ExecuteResponse. What it sets shares no memory with b.
+// decodeOutcome decodes an ExecuteResponse into o, which shares no memory with b afterwards.
 func decodeOutcome(b []byte, o *Outcome) error {
 	var r wire.ExecuteResponse
 	err := r.Read(b)

@@ -31,7 +31,8 @@ func addMessage(add func(proto.Message), v any) {
 	}
 }
 
-// descriptorSet gives the files of the messages of some kinds, each after those that it imports; nil when there are none.
+// descriptorSet returns an encoded FileDescriptorSet for the Protobuf messages of kinds, with each file after its
+// imports. It returns nil if there are no messages.
 func descriptorSet(kinds []Kind) ([]byte, error) {
 	files := map[string]protoreflect.FileDescriptor{}
 	for _, k := range kinds {

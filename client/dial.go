@@ -10,7 +10,7 @@ import (
 	"net/url"
 )
 
-// dial connects to an address as Options.Dial says. What goes wrong is kept.
+// dial connects to addr with the configured dialer and records any failure.
 func (w *connection) dial(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := w.by(ctx, addr)
 	if err != nil {
@@ -19,7 +19,7 @@ func (w *connection) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return conn, err
 }
 
-// dialProxied connects through the proxy that HTTPS_PROXY and NO_PROXY name for an address, if any.
+// dialProxied connects to addr, honoring HTTPS_PROXY and NO_PROXY.
 func dialProxied(ctx context.Context, addr string) (net.Conn, error) {
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: addr}})
 	if err != nil {
@@ -28,7 +28,7 @@ func dialProxied(ctx context.Context, addr string) (net.Conn, error) {
 	return dialBy(ctx, proxy, addr)
 }
 
-// dialBy connects to an address by a proxy; nil: directly.
+// dialVia connects to addr through proxy, or directly if proxy is nil.
 func dialBy(ctx context.Context, proxy *url.URL, addr string) (net.Conn, error) {
 	var d net.Dialer
 	if proxy == nil {
@@ -46,7 +46,7 @@ func dialBy(ctx context.Context, proxy *url.URL, addr string) (net.Conn, error) 
 	return through, nil
 }
 
-// proxyError is what is wrong between this process and a proxy.
+// proxyError is a failure to connect to or through a proxy.
 type proxyError struct {
 	proxy string
 	cause error
@@ -67,7 +67,7 @@ func hostPort(proxy *url.URL) string {
 	return net.JoinHostPort(proxy.Hostname(), port)
 }
 
-// tunnel asks a proxy for a connection to addr.
+// tunnel sends an HTTP CONNECT request for addr on conn.
 func tunnel(ctx context.Context, conn net.Conn, proxy *url.URL, addr string) (net.Conn, error) {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	q := &http.Request{Method: http.MethodConnect, URL: &url.URL{Host: addr}, Host: addr, Header: http.Header{}}
@@ -86,17 +86,17 @@ func tunnel(ctx context.Context, conn net.Conn, proxy *url.URL, addr string) (ne
 	if answer.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("CONNECT failed with status %s", answer.Status)
 	}
-	if read.Buffered() > 0 { // the server spoke first
+	if read.Buffered() > 0 { // the server has already sent data
 		return &buffered{conn, read}, nil
 	}
 	return conn, nil
 }
 
-// buffered is a connection of which some was read ahead.
+// buffered is a connection whose first bytes have been read into a buffer.
 type buffered struct {
 	net.Conn
 	read *bufio.Reader
 }
 
-// Read is that of net.Conn.
+// Read implements net.Conn.
 func (b *buffered) Read(p []byte) (int, error) { return b.read.Read(p) }

@@ -1,5 +1,5 @@
-// Package client talks to a Gesta server: it appends events to streams, reads them back, manages topics, and sends commands to
-// entities. With [Entity] and [Client.Serve] a program is also what decides about them.
+// Package client is the Go client for Gesta. It appends and reads events, sends commands to entities, and manages
+// topics and other resources. With [Entity] and [Client.Serve], a program can also act as the handler for entities.
 //
 //	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7070"}})
 //	…
@@ -8,41 +8,48 @@
 //		Events: []client.Event{{Type: "OrderPaid", Data: []byte(`{"amount":12}`)}},
 //	})
 //
-// A Client is safe for concurrent use and meant to be shared: the appends of many goroutines ride one batched stream, which is
-// what makes them fast. It connects on first use.
+// A Client is safe for concurrent use and should be shared, because it batches the appends of all goroutines on one
+// stream. It connects on first use.
 //
-// # Outcomes
+// # Errors and retries
 //
-// Every error is an [*Error] with a [Code] of the server's error table. A call is retried only where the table allows it
-// (no_leader, busy, unavailable, unknown_outcome and broken connections), with the same event ids, until its context ends or,
-// when that has no deadline, for Options.Timeout. An event without an id gets a random one before it is first sent, so that these
-// retries never write it twice. The answer is success, a failure that wrote nothing, or [CodeUnknownOutcome]: it may have been
-// written, and calling again with the same ids is safe. That needs ids which the caller knows: set Event.ID ([NewID] makes one), or
-// give the append a [CommandID]. Without either, a second call writes the events a second time.
+// Every error is an [*Error] with a [Code]. The client retries only after no_leader, busy, unavailable, unknown_outcome
+// and broken connections. It retries until the context is done or, if the context has no deadline, for Options.Timeout.
+// An event without an ID is assigned a random one before it is first sent, so these retries never write it twice.
 //
-// A client that has never reached a server does not wait for one: the first call fails at once when every address refuses.
+// A write either succeeds, fails without writing anything, or fails with [CodeUnknownOutcome]. In the last case it may
+// have been committed, and it is safe to call again with the same IDs. This requires IDs that the caller knows: set
+// Event.ID (see [NewID]) or pass a [CommandID]. Otherwise, a second call can write the events twice.
 //
-// # Order
+// A client that has never reached a server does not wait for one. Its first call fails immediately if every address
+// refuses the connection.
 //
-// Appends that wait for each other's results are ordered by that. Appends started with [Client.Start] without waiting keep, for
-// each stream, the order in which they were started, across retries and reconnects: while an earlier one is being retried, later
-// ones on the same stream wait behind it, and a conflict that only arose because it was missing is asked again. If the server
-// refuses an earlier one for a passing reason but has, or may have, accepted a later one, the earlier one is not slipped in
-// behind it: it fails with its reason and the detail overtaken=true. One thing a client cannot see: a server that refuses an
-// append, accepts a later one of the same stream, and loses the connection before either answer arrives. Appends whose order
-// must hold even then carry the revision that they expect; those can never be reordered. Calls on different streams are not
-// ordered, and neither are concurrent calls of different goroutines.
+// # Ordering
+//
+// An append that begins after another has returned is ordered after it. Appends made with [Client.Start] keep their
+// order within each stream, across retries and reconnects. While an earlier append is being retried, later appends to
+// the same stream wait, and a conflict that was caused only by the missing earlier append is retried. If the server
+// rejects an earlier append with a transient error but has, or may have, accepted a later one, the earlier append is
+// not retried. It fails with its error and the detail overtaken=true.
+//
+// The client cannot detect one case: the server rejects an append, accepts a later one for the same stream, and the
+// connection breaks before either response arrives. To guarantee the order even then, set an expected revision on each
+// append. Appends to different streams, and concurrent calls from different goroutines, are not ordered.
 //
 // # Entities
 //
-// An [Entity] is two pure functions over types of its user's, and what the server is to know about them. [Client.Serve] attaches
-// it: commands come batched over one stream, with what the process lacks of the state, and decisions go back. Nothing that is
-// decided is performed: events, reply and "no" are data until the server has stored them. [Client.Execute] is the other side.
+// An [Entity] consists of two pure functions, Decide and Fold, over your own types, plus settings for the server.
+// [Client.Serve] attaches it to a server, which streams batches of commands along with any state that the process
+// lacks, and receives the decisions. A decision has no side effects: its events, reply or rejection are only data until
+// the server has stored them. [Client.Execute] sends a command.
 //
 // # Read models
 //
-// [Client.Project] applies events to tables in the program's own database, once each. [Client.Subscribe] takes a share of a
-// subscription's events, with the state after each where that is declared; the server remembers which are done.
+// [Client.Project] applies events exactly once to tables in the program's own database. [Client.Subscribe] joins a
+// consumer group, for which the server tracks the acknowledged events. The subscription can include the state after
+// each event.
 //
-// Package entitytest tests entities without a server, package conformance tests handlers in any language.
+// # Testing
+//
+// Package entitytest tests entities without a server. Package conformance tests handlers written in any language.
 package client

@@ -10,19 +10,19 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// maxRequest bounds one commit before it is sent: four times the server's default, above any of its maxima for one
-// event. Without it a commit over gRPC's own limit would end the stream for everybody else's.
+// maxRequest limits the encoded size of one commit. It is four times the server's default limit, and above the server's
+// maximum for one event. Without it, a commit over gRPC's message limit would break the stream that all callers share.
 const maxRequest = 32 << 20
 
-// lacking is what events get that have none of their own.
+// eventDefaults holds the values to add to events that lack them.
 type lacking struct {
-	id          bool // a random id
+	id          bool // add a random ID
 	traceparent string
 }
 
-// appendRequest writes an AppendRequest. Events without a traceparent get the one given, if any. Those without an id
-// get one, unless the commit has a command id: the server then derives them from it, so that a repeat with that id
-// alone is the same commit.
+// appendRequest appends an encoded AppendRequest to dst. Events without a traceparent get the given one, if any. Events
+// without an ID get a random one, unless the commit has a command ID. The server then derives the IDs, so that a retry
+// with the same command ID is the same commit.
 func appendRequest(dst []byte, streams []Append, o appendOptions, traceparent string) []byte {
 	c := wire.Write(dst)
 	add := lacking{id: o.commandID == "", traceparent: traceparent}
@@ -51,7 +51,7 @@ func appendStream(c *wire.Codec, a *Append, add lacking) {
 	for i := range a.Events {
 		e := &a.Events[i]
 		c.Event(sizeEvent(e, add), func(dst []byte) []byte {
-			if add.id && e.ID == "" { // the id is the first field: what follows it is the event without one
+			if add.id && e.ID == "" { // the ID is the first field, so it can be prepended
 				dst = appendID(append(dst, 1<<3|2, idBytes))
 			}
 			return appendTrace(eventwire.AppendEvent(dst, e), e, add.traceparent)
@@ -60,7 +60,7 @@ func appendStream(c *wire.Codec, a *Append, add lacking) {
 	c.Close()
 }
 
-// sizeEvent is the event's size with what it gets.
+// sizeEvent returns the encoded size of e, including the defaults.
 func sizeEvent(e *Event, add lacking) int {
 	n := eventwire.SizeEvent(e) + sizeTrace(e, add.traceparent)
 	if add.id && e.ID == "" {
@@ -80,11 +80,11 @@ func (e Expect) onWire() wire.Expectation {
 }
 
 const (
-	idBytes    = 26 // 128 random bits, five in each character
+	idBytes    = 26 // 128 random bits, five per character
 	idAlphabet = "0123456789abcdefghjkmnpqrstvwxyz"
 )
 
-// appendID writes a random event id.
+// appendID appends a random event ID to dst.
 func appendID(dst []byte) []byte {
 	a, b := rand.Uint64(), rand.Uint64()
 	for range idBytes / 2 {
@@ -94,7 +94,7 @@ func appendID(dst []byte) []byte {
 	return dst
 }
 
-// NewID returns a random event id: 26 characters, 128 random bits.
+// NewID returns a random event ID of 26 characters, with 128 random bits.
 func NewID() string { return string(appendID(make([]byte, 0, idBytes))) }
 
 func tooLarge(n int) *Error {

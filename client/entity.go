@@ -4,106 +4,113 @@ import (
 	"time"
 )
 
-// Entity defines a kind of entities: what its commands cause, and what its events add up to. S is the state of one, C its
-// commands and E its events, mostly interfaces that the Go types of the commands and events fill.
+// Entity defines an entity kind: how commands produce events, and how events change the state. S is the state type, C
+// the command type and E the event type. C and E are usually interfaces that the concrete command and event types
+// implement.
 //
-// Decide and Fold are pure: what they give depends on what they are given alone, and they perform nothing. They may be asked
-// again about the same, on any machine. Decide does not change the state. Fold may change what it was given and return it. Both
-// are called for one entity at a time, for different ones at the same time. When one panics, the command fails with
-// [CodeInternal] and the panic is logged; what was decided before stays.
+// Decide and Fold must be pure: their results depend only on their arguments, and they have no side effects. They may
+// be called again with the same arguments, on any machine. Decide must not modify the state. Fold may modify its
+// argument and return it. Calls for one entity are sequential, and calls for different entities may be concurrent. If
+// either function panics, the panic is logged and the command fails with [CodeInternal]; earlier decisions are
+// unaffected.
 //
-// A value whose type is a Protobuf message is written as Protobuf, one of a byte slice's kind as it is, any other as JSON. What
-// is in fields that JSON leaves out is lost when a state or event is read again: package entitytest finds that.
+// Protobuf messages are encoded as Protobuf, byte slices are stored as is, and all other values are encoded as JSON.
+// Fields that JSON omits are lost when a state or event is decoded; package entitytest detects this.
 //
-// An Entity is used by its pointer, and not changed once it is in use.
+// Use an Entity through a pointer, and do not modify it after its first use.
 type Entity[S, C, E any] struct {
-	// Kind is the topic of the entities' streams: [a-z0-9._-], 1 to 128 bytes.
+	// Kind names the entity kind and the topic of its streams. It has 1 to 128 bytes of [a-z0-9._-].
 	Kind string
 
-	// Decide says what a command causes. An error is a [Rejection] (from [Reject]), a [Retry] (from [RetryAfter]), or a fault of the
-	// handler, which the caller gets as [CodeInternal]. about is valid during the call alone.
+	// Decide returns the events and the reply for a command. It can instead return a [Rejection] (see [Reject]) or a
+	// [Retry] (see [RetryAfter]). Any other error is a handler failure, which the caller receives as [CodeInternal].
+	// about is valid only during the call.
 	Decide func(state S, command C, about *About) (Decision[E], error)
 
-	// Fold gives the state after an event.
+	// Fold returns the state after an event.
 	Fold func(state S, event E) S
 
-	// New gives the state of an entity without events. By default it is the zero S, or a pointer to a zero value.
+	// New returns the state of an entity without events. The default is the zero S, or a pointer to a zero value if S
+	// is a pointer type.
 	New func() S
 
-	// Commands are the commands it takes.
+	// Commands registers the commands that the entity accepts.
 	Commands Commands[C]
 
-	// Events are the events it emits and reads. What is emitted is of the highest version with the value's type.
+	// Events registers the events that the entity emits and reads. An emitted event gets the highest schema version
+	// that is registered for its Go type.
 	Events Events[E]
 
-	// Ignored names events in the entities' streams that Fold is not given, for instance such as were appended by mistake, and their
-	// schema versions; without any: all that are not in Events. An entity with an event that is in neither is unavailable.
+	// Ignored maps event types to the schema versions that are not passed to Fold, for example because they were
+	// appended by mistake. An empty list ignores all versions that are not in Events. An entity is unavailable if its
+	// stream has an event that is in neither Events nor Ignored.
 	Ignored map[string][]uint32
 
-	// Replies names the Protobuf messages of replies, for each command that has one: HTTP then gives them as JSON.
+	// Replies maps command names to the Protobuf messages of their replies, so that the HTTP API can return them as
+	// JSON.
 	Replies map[string]any
 
-	// Envelope, when it is set, completes each event beside its type, version and data: with tags, metadata, an id. It is pure,
-	// too.
+	// Envelope, if set, is called for each emitted event to set fields other than its type, version and data, such as
+	// tags, metadata or the ID. It must be pure.
 	Envelope func(event E, about *About, e *Event)
 
-	// StateType names how states are written; by default the Protobuf message's full name, or the kind. A state of another type
-	// is not read.
+	// StateType is the type name stored with snapshots. The default is the full name of the Protobuf message, or Kind.
+	// Snapshots of another type are ignored.
 	StateType string
-	// StateVersion is the version of S: it is raised when older states no longer parse or mean something else. Older states that
-	// are not in OldStates are not read; the events are folded instead.
+	// StateVersion is the version of S. Increase it when older snapshots no longer decode or have a different meaning.
+	// Older snapshots without an entry in OldStates are ignored, and the events are folded instead.
 	StateVersion uint32
-	// OldStates reads states of older versions.
+	// OldStates maps older state versions to functions that decode them.
 	OldStates map[uint32]func(data []byte) (S, error)
 
-	// SnapshotEvery is how many events may be folded to load an entity: one commit in so many events carries the
-	// state. 1: the log keeps the state after each event, for subscriptions that deliver it. 0: the server's default,
-	// 100; negative: never.
+	// SnapshotEvery is the number of events between snapshots, which limits the events to fold when loading an entity.
+	// 1 stores the state after each event, for subscriptions that deliver states. 0 selects the server's default of
+	// 100, and a negative value disables snapshots.
 	SnapshotEvery int
-	// Idle is how long an entity without commands stays in memory; 0: the server's default, 2 minutes.
+	// Idle is how long an entity stays in memory without commands. 0 selects the server's default of 2 minutes.
 	Idle time.Duration
-	// NewLife lets a deleted entity begin anew.
+	// NewLife allows a deleted entity to be recreated.
 	NewLife bool
-	// CheckReplay has each carried state of StateVersion compared, when it is loaded, with what its events fold to. An entity that differs
-	// is not served.
+	// CheckReplay verifies each loaded snapshot of version StateVersion against the state folded from the events. An
+	// entity whose states differ is not served.
 	CheckReplay bool
-	// Timeout is how long a decision may take; 0: the server's default, 10 s.
+	// Timeout limits the duration of a decision. 0 selects the server's default of 10 seconds.
 	Timeout time.Duration
-	// Concurrency, Queue and EntityQueue bound how many entities are in hand at once, how many commands wait, and how many for one
-	// entity, each at one node; 0: the server's defaults, 1,024, 65,536 and 4,096.
+	// Concurrency limits the entities in progress, Queue the waiting commands, and EntityQueue the waiting commands for
+	// one entity. The limits apply per node. 0 selects the server's defaults of 1,024, 65,536 and 4,096.
 	Concurrency, Queue, EntityQueue uint32
 
 	made modelled[S, C, E]
 }
 
-// Commands names commands; each value says by its type what the command's data are read as.
+// Commands maps command names to sample values. A command's data is decoded into the type of its value.
 type Commands[C any] map[string]C
 
-// Events names events.
+// Events maps event types to their schema versions.
 type Events[E any] map[string]Versions[E]
 
-// Versions are the schema versions of an event; each value says by its type what the event's data are read as. Fold sees the
-// version by the type.
+// Versions maps the schema versions of an event to sample values. An event's data is decoded into the type of its
+// value, so Fold can distinguish versions by Go type.
 type Versions[E any] map[uint32]E
 
-// Decision is what a command causes: all of it is written together, or nothing. The zero value causes nothing and is a success.
+// Decision is the result of a command. It is written atomically. The zero value is a success that changes nothing.
 type Decision[E any] struct {
-	// Events happen, in this order.
+	// Events are appended in this order.
 	Events []E
-	// Reply is what the caller is answered: nil for nothing, else a value as for commands.
+	// Reply is returned to the caller, unless it is nil. It is encoded in the same way as a command.
 	Reply any
-	// Delete ends the entity after the events.
+	// Delete deletes the entity after the events are appended.
 	Delete bool
 }
 
-// About is what is known of a command beside its data.
+// About describes a command, apart from its data.
 type About struct {
 	Kind, Key string
 	Command   string
-	ID        string // the caller's, or the server's
-	// Revision is that of the state it is decided on.
+	ID        string // assigned by the caller or the server
+	// Revision is the revision of the state on which the command is decided.
 	Revision uint64
 	Metadata map[string]string
-	// Received is when the server got the command: what Decide should take for now.
+	// Received is the time at which the server received the command. Decide should use it as the current time.
 	Received time.Time
 }

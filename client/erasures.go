@@ -8,49 +8,50 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Erasure is what became of the events of a stream, or of one of them.
+// Erasure is the receipt for the deletion or erasure of a stream or a single event.
 type Erasure struct {
 	Topic string `json:"topic"`
 	Key   string `json:"key"`
-	// EventID is the event that was erased alone; empty: all that the stream had.
+	// EventID identifies a single erased event. It is empty if the whole stream was erased.
 	EventID string `json:"event_id,omitempty"`
-	// State is requested while readers are given the events for another moment, removed when nobody is, and erased when no file of a member
-	// holds them any more. It is empty where nothing was asked for.
+	// State is "requested" while the events are still readable, "removed" once they are not, and "erased" once no
+	// member's files contain them. It is empty if no removal was requested.
 	State string `json:"state,omitempty"`
-	// Events is how many there were, and Since when the first was recorded.
+	// Events is the number of affected events, and Since is the recorded time of the first.
 	Events uint64    `json:"events"`
 	Since  time.Time `json:"since,omitzero"`
-	// Requested is when somebody asked for it, and Due when files are rewritten for its sake: zero for a deletion.
+	// Requested is the time of the request. Due is when the files will be rewritten, or zero for a deletion.
 	Requested time.Time `json:"requested,omitzero"`
 	Due       time.Time `json:"due,omitzero"`
-	// Revision is that of the event of type gesta.deleted; 0: there is none.
+	// Revision is the revision of the gesta.deleted tombstone, or 0 if there is none.
 	Revision uint64 `json:"revision,omitempty"`
-	// Before: nothing was left to remove, and this is what became of the events when that was asked for before.
+	// Before is true if nothing was left to remove and the receipt describes an earlier request.
 	Before bool `json:"before,omitempty"`
-	// Holders may still have the events.
+	// Holders lists the places that may still have a copy of the events.
 	Holders []ErasureHolder `json:"holders,omitempty"`
 }
 
-// ErasureHolder is who may still hold what was erased.
+// ErasureHolder identifies a place that may still have a copy of erased events.
 type ErasureHolder struct {
-	// Kind is node, removed_node, subscription, or source: that of a derived topic.
+	// Kind is node, removed_node, subscription, or source (for a derived topic).
 	Kind   string `json:"kind"`
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
 }
 
-// EraseOptions say how events are erased. The zero value erases all that the streams have.
+// EraseOptions configures an erasure. The zero value erases all events of the streams.
 type EraseOptions struct {
-	// Events are the ids of the only events to be erased, of a single stream.
+	// Events restricts the erasure to these event IDs. It requires a single stream.
 	Events []string
-	// Now has files rewritten at once. Late repeats of the events' appends are then written again.
+	// Now rewrites the files immediately. A late retry of an erased event's append is then no longer recognized as a
+	// duplicate.
 	Now bool
-	// DryRun removes nothing, and says what would go.
+	// DryRun reports the events that would be erased, without removing them.
 	DryRun bool
 }
 
-// DeleteStream removes all events that a stream has; it goes on behind an event of type gesta.deleted. With dryRun nothing is removed. Errors:
-// CodeNotFound for a stream without events, CodeUnsupported.
+// DeleteStream removes all events of a stream and appends a gesta.deleted tombstone, after which the stream can
+// continue. With dryRun, nothing is removed. Errors: CodeNotFound if the stream has no events, CodeUnsupported.
 func (c *Client) DeleteStream(ctx context.Context, topic, key string, dryRun bool) (Erasure, error) {
 	req := &gestav1.DeleteStreamRequest{Topic: topic, Key: key, DryRun: dryRun, Id: NewID()}
 	m, err := unary(ctx, c, repeating, func(ctx context.Context, conn Conn) (*gestav1.DeleteStreamResponse, error) {
@@ -62,8 +63,9 @@ func (c *Client) DeleteStream(ctx context.Context, topic, key string, dryRun boo
 	return erasureOf(m.GetErasure()), nil
 }
 
-// Erase removes all events of up to 1,000 streams of a topic, or some events of one, from the files of every replica. Erasures says when that is
-// done. Errors: CodeInvalid, CodeNotFound for a topic or an event, CodeConflict for an event that must stay, CodeUnsupported.
+// Erase removes all events of up to 1,000 streams of a topic, or selected events of one stream, from the files of every
+// replica. Use [Client.Erasures] to check for completion. Errors: CodeInvalid, CodeNotFound for a missing topic or
+// event, CodeConflict for an event that cannot be erased, CodeUnsupported.
 func (c *Client) Erase(ctx context.Context, topic string, keys []string, o EraseOptions) ([]Erasure, error) {
 	req := &gestav1.EraseRequest{Topic: topic, Keys: keys, EventIds: o.Events, Now: o.Now, DryRun: o.DryRun, Id: NewID()}
 	m, err := unary(ctx, c, repeating, func(ctx context.Context, conn Conn) (*gestav1.EraseResponse, error) {
@@ -79,17 +81,17 @@ func (c *Client) Erase(ctx context.Context, topic string, keys []string, o Erase
 	return all, nil
 }
 
-// DeletedTopic is what a topic had that was deleted with its events.
+// DeletedTopic describes a topic that was deleted with its events.
 type DeletedTopic struct {
 	Events uint64 `json:"events"`
-	// UsedBy are the subscriptions and sources that name it, each by its kind and its name. They stay.
+	// UsedBy lists the kind and name of each subscription and source that refers to the topic. They are not deleted.
 	UsedBy []string `json:"used_by,omitempty"`
-	// Done: all events are gone for readers, and the name is free.
+	// Done is true once no event is readable and the name can be reused.
 	Done bool `json:"done"`
 }
 
-// DeleteTopicWithEvents deletes a topic with all its events. No append makes it again: CreateTopic does. With dryRun nothing is deleted. Errors:
-// CodeNotFound, CodeConflict when a source writes to it, CodeUnsupported.
+// DeleteTopicWithEvents deletes a topic and all of its events. Appends do not recreate the topic; use CreateTopic. With
+// dryRun, nothing is deleted. Errors: CodeNotFound, CodeConflict if a source writes to the topic, CodeUnsupported.
 func (c *Client) DeleteTopicWithEvents(ctx context.Context, name string, dryRun bool) (DeletedTopic, error) {
 	req := &gestav1.ErasuresDeleteTopicRequest{Topic: name, DryRun: dryRun}
 	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ErasuresDeleteTopicResponse, error) {
@@ -101,7 +103,8 @@ func (c *Client) DeleteTopicWithEvents(ctx context.Context, name string, dryRun 
 	return DeletedTopic{m.GetEvents(), m.GetUsedBy(), m.GetDone()}, nil
 }
 
-// Erasures yields the receipts of what was erased from a topic: of some keys, up to 1,000, or of all. An error is yielded last.
+// Erasures yields the erasure receipts for up to 1,000 keys of a topic, or for all keys if none is given. It stops
+// after yielding an error.
 func (c *Client) Erasures(ctx context.Context, topic string, keys ...string) iter.Seq2[Erasure, error] {
 	return func(yield func(Erasure, error) bool) {
 		req := &gestav1.ListErasuresRequest{Topic: topic, Keys: keys}

@@ -11,57 +11,58 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Code says what kind of failure an error is. The values are those of the server's error table.
+// Code classifies an error. The values are the server's error codes.
 type Code string
 
-// The codes, and what to do about them.
+// The error codes.
 const (
-	CodeInvalid         Code = "invalid"         // malformed or out of range; the detail field names what
-	CodeUnauthenticated Code = "unauthenticated" // no or wrong credentials
-	CodeForbidden       Code = "forbidden"       // not allowed to these credentials
-	CodeNotFound        Code = "not_found"       // never was
+	CodeInvalid         Code = "invalid"         // malformed or out of range; see the detail "field"
+	CodeUnauthenticated Code = "unauthenticated" // missing or invalid credentials
+	CodeForbidden       Code = "forbidden"       // permission denied
+	CodeNotFound        Code = "not_found"       // does not exist
 	CodeGone            Code = "gone"            // was deleted
-	CodeExists          Code = "exists"          // is there already
-	CodeConflict        Code = "conflict"        // the expectation does not hold: read again, decide again; carries actual_revision
-	CodeRejected        Code = "rejected"        // the handler said no
-	CodeTooLarge        Code = "too_large"       // over a limit, which it names
+	CodeExists          Code = "exists"          // already exists
+	CodeConflict        Code = "conflict"        // expectation not met; see the detail "actual_revision"
+	CodeRejected        Code = "rejected"        // the handler rejected the command
+	CodeTooLarge        Code = "too_large"       // exceeds the limit named in the error
 	CodeBusy            Code = "busy"            // a queue or quota is full; nothing was written; retried
-	CodeNoSpace         Code = "no_space"        // the server's disk is below its floor; nothing was written
-	CodeTrimmed         Code = "trimmed"         // the position is no longer kept; names the first that is
+	CodeNoSpace         Code = "no_space"        // the server is low on disk space; nothing was written
+	CodeTrimmed         Code = "trimmed"         // position no longer retained; names the first available one
 	CodeNoLeader        Code = "no_leader"       // nothing was written; retried
 	CodeUnavailable     Code = "unavailable"     // nothing was written; retried
-	CodeUnknownOutcome  Code = "unknown_outcome" // may have been written; send again with the same ids
-	CodeCorrupt         Code = "corrupt"         // damaged data; names file and offset
-	CodeUnsupported     Code = "unsupported"     // the server does not know this version or feature
-	CodeInternal        Code = "internal"        // a defect of the server or the client
+	CodeUnknownOutcome  Code = "unknown_outcome" // may have been written; retry with the same IDs
+	CodeCorrupt         Code = "corrupt"         // corrupt data; names the file and offset
+	CodeUnsupported     Code = "unsupported"     // the server does not support this version or feature
+	CodeInternal        Code = "internal"        // a bug in the server or the client
 )
 
-// Error is every error that this package returns, except io.EOF at the end of a read.
+// Error is the type of every error that this package returns, except io.EOF at the end of a read.
 type Error struct {
 	Code    Code
-	Message string            // a sentence for people
-	Details map[string]string // for machines: field, limit, actual_revision, …
+	Message string            // human-readable
+	Details map[string]string // machine-readable, for example field, limit or actual_revision
 
-	cause   error // for errors.Is: the context's error, or the transport's
-	final   bool  // not retried although the code is retryable
-	foreign bool  // what answers there is no server of Gesta
-	lacking bool  // the node does not know the call: another one may
+	cause   error // the context or transport error, for errors.Is
+	final   bool  // do not retry, even if the code is retryable
+	foreign bool  // the peer is not a Gesta server
+	lacking bool  // this node does not implement the call, but another may
 }
 
 // Error returns the code and the message.
 func (e *Error) Error() string { return string(e.Code) + ": " + e.Message }
 
-// Unwrap returns the context's or the transport's error, if one is the cause.
+// Unwrap returns the underlying context or transport error, if any.
 func (e *Error) Unwrap() error { return e.cause }
 
-// Because returns a copy of the error with a cause, which errors.Is and errors.As find behind it.
+// Because returns a copy of e that wraps cause, for use with errors.Is and errors.As.
 func (e *Error) Because(cause error) *Error {
 	c := *e
 	c.cause = cause
 	return &c
 }
 
-// CodeOf returns the code of the first *Error in err's chain; "" for nil, and [CodeInternal] when there is none.
+// CodeOf returns the code of the first *Error in err's chain. It returns "" for nil, and [CodeInternal] if the chain
+// has no *Error.
 func CodeOf(err error) Code {
 	if err == nil {
 		return ""
@@ -73,7 +74,7 @@ func CodeOf(err error) Code {
 	return CodeInternal
 }
 
-// retryable reports whether the table allows sending again what failed so.
+// retryable reports whether a call that failed with e may be retried.
 func (e *Error) retryable() bool {
 	if e.final {
 		return false
@@ -85,9 +86,10 @@ func (e *Error) retryable() bool {
 	return false
 }
 
-// judged reports whether no attempt of the call was written, nor will be: an earlier one without an answer may still be on its way. So it is
-// when the server looked at the call's ids and conditions and what it refuses holds for ever. What it refuses before that, for want of
-// space or of a permission, says nothing about an earlier attempt.
+// definitive reports whether e proves that no attempt of the call was or will be written, including an unanswered
+// attempt that is still in flight. This is true if the server has evaluated the call's IDs and conditions and the
+// rejection is permanent. A rejection before that point, such as for disk space or permissions, proves nothing about
+// earlier attempts.
 func (e *Error) judged() bool {
 	switch e.Code {
 	case CodeInvalid, CodeGone:
@@ -96,7 +98,7 @@ func (e *Error) judged() bool {
 	return e.Code == CodeConflict && e.Details["lasting"] != ""
 }
 
-// with returns a copy with one more detail.
+// with returns a copy of e with an additional detail.
 func (e *Error) with(key, value string) *Error {
 	c := *e
 	c.Details = maps.Clone(e.Details)
@@ -107,11 +109,11 @@ func (e *Error) with(key, value string) *Error {
 	return &c
 }
 
-// errorOf makes an *Error of what gRPC returned for a call that writes nothing. The bool tells whether the server itself
-// named the code; otherwise it is derived from the transport's.
+// errorOf converts the gRPC error of a read-only call to an *Error. The bool reports whether the server supplied the
+// code; otherwise the code is derived from the gRPC status.
 func errorOf(addr string, err error) (*Error, bool) {
 	if e, ok := err.(*Error); ok {
-		return e, true // see belonging
+		return e, true // from clusterAffinity.checkError
 	}
 	st, ok := status.FromError(err)
 	if !ok {
@@ -124,7 +126,7 @@ func errorOf(addr string, err error) (*Error, bool) {
 	}
 	e := &Error{Code: codeOfStatus(st.Code()), Message: hint(addr, st, err), cause: causeOf(st.Code(), err)}
 	switch {
-	case st.Code() == codes.Unauthenticated, st.Code() == codes.PermissionDenied: // a proxy's own answer
+	case st.Code() == codes.Unauthenticated, st.Code() == codes.PermissionDenied: // sent by a proxy
 	case isForeign(st):
 		e.Code, e.foreign = CodeUnavailable, true
 	case isTorn(st):
@@ -134,17 +136,17 @@ func errorOf(addr string, err error) (*Error, bool) {
 	return e, false
 }
 
-// isForeign reports whether the answer is that of an HTTP server which is none of gRPC. What a proxy says for a server behind it that is away,
-// or of a stream that takes too long (408), is not taken for one: the server may have had the call.
+// isForeign reports whether st came from an HTTP server that does not speak gRPC. It excludes a proxy's errors for an
+// unavailable backend or a timeout (408), because the server may have received those calls.
 func isForeign(st *status.Status) bool {
 	_, code, _ := strings.Cut(st.Message(), httpStatus)
 	return strings.HasPrefix(code, "200") || strings.HasPrefix(code, "4") && !strings.HasPrefix(code, "408") && st.Code() != codes.Unavailable
 }
 
-// httpStatus is what gRPC puts before the status of an HTTP server.
+// httpStatus is the prefix that gRPC uses to report an HTTP status.
 const httpStatus = "unexpected HTTP status code received from server: "
 
-// isTorn reports whether a stream was ended by what stands between this client and the server: the server's own errors have a reason.
+// isInterrupted reports whether an intermediary ended the stream. The server's own errors always carry a reason.
 func isTorn(st *status.Status) bool {
 	for _, sign := range []string{"terminated by RST_STREAM", "without sending trailers", "unexpected HTTP status code"} {
 		if strings.Contains(st.Message(), sign) {
@@ -154,8 +156,8 @@ func isTorn(st *status.Status) bool {
 	return false
 }
 
-// writeErrorOf is errorOf for a call that may have written: a transport's failure leaves the outcome open, unless the status is
-// one that is given before any handler runs.
+// writeErrorOf is like errorOf, for a call that may have written. A transport failure becomes CodeUnknownOutcome,
+// unless its status can occur only before the server's handler runs.
 func writeErrorOf(addr string, err error) *Error {
 	e, named := errorOf(addr, err)
 	if named || e.foreign {
@@ -180,7 +182,7 @@ func codeOfStatus(c codes.Code) Code {
 		return CodeUnauthenticated
 	case codes.PermissionDenied:
 		return CodeForbidden
-	case codes.ResourceExhausted: // without a reason it is gRPC's own: a message over the server's maximum
+	case codes.ResourceExhausted: // generated by gRPC for a message over the server's limit
 		return CodeTooLarge
 	case codes.Unimplemented:
 		return CodeUnsupported

@@ -12,54 +12,58 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// Command is something asked of an entity.
+// Command is a request to an entity.
 type Command struct {
 	Kind, Key string
-	Name      string // for instance Withdraw
+	Name      string // for example Withdraw
 	Payload   Payload
-	// ID names the command for idempotency among those of its entity: a repeat gets the first outcome that wrote
-	// something. By default a random one, so that only the client's own retries are repeats.
+	// ID is the idempotency key of the command within its entity. A duplicate returns the first outcome that wrote
+	// something. The default is a random ID, which deduplicates only the client's own retries.
 	ID string
-	// Expect is [Any] (the zero value), [None] or a [Revision]: when it does not hold, the command fails with
-	// [CodeConflict] undecided.
+	// Expect is [Any] (the zero value), [None] or a [Revision]. If it is not met, the command fails with [CodeConflict]
+	// and is not decided.
 	Expect Expect
-	// ReturnState also wants the state after the command.
+	// ReturnState requests the state after the command.
 	ReturnState bool
-	// AsJSON wants the reply and the state as JSON where they are Protobuf messages that the handler has described;
-	// others come as they are. A Payload in JSON is taken for a Protobuf message either way.
+	// AsJSON requests the reply and the state as JSON if they are Protobuf messages that the handler has described.
+	// Other data is returned unchanged. A JSON Payload is accepted for a Protobuf command regardless of this field.
 	AsJSON bool
-	// Metadata is handed to the handler and kept with the events.
+	// Metadata is passed to the handler and stored with the events.
 	Metadata map[string]string
 }
 
-// Outcome is what came of a command. All of it is on stable storage.
+// Outcome is the result of a command. Everything that it describes is on stable storage.
 type Outcome struct {
-	// Reply is what the handler answered, without content type when it answered nothing.
+	// Reply is the handler's reply. Its content type is empty if there was no reply.
 	Reply Payload `json:"reply"`
-	// Revision is the entity's after the command.
+	// Revision is the entity's revision after the command.
 	Revision uint64 `json:"revision"`
-	// Position is the token of the last event that the command caused, or of one not before the state that was decided
-	// on.
+	// Position is the position of the command's last event. If the command produced no events, it is at or after the
+	// state on which the command was decided.
 	Position string `json:"position"`
-	// State is set when it was wanted.
+	// State is set if Command.ReturnState was true.
 	State *EntityState `json:"state,omitempty"`
-	// Repeated is true when a command with this id had been executed before: this is its first outcome again.
+	// Repeated is true if a command with this ID was executed before. The outcome is then that of the original.
 	Repeated bool `json:"repeated"`
-	// Events is how many events the command caused: the last ones up to Revision.
+	// Events is the number of events that the command produced. The last of them is at Revision.
 	Events int `json:"events"`
-	// Overtaken is true when others had written to the entity's key in Kafka, which has the truth of its kind, while the command was decided.
-	// The event stands behind theirs, and State is not set.
+	// Overtaken is true if the kind's topic is Kafka-backed and another producer wrote to the entity's key while the
+	// command was being decided. The command's event follows that producer's events, and State is not set.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
-// Execute lets an entity decide about a command, and returns when what came of it is durable. Commands of many callers
-// ride one batched stream, as appends do.
+// Execute sends a command to an entity and returns when its outcome is durable. Like appends, the commands of all
+// callers are batched on one stream.
 //
-// Errors: CodeRejected when the handler said no (see [RejectionOf]), CodeConflict when Expect does not hold, CodeGone
-// when the entity was deleted, CodeInvalid for a command that the kind does not take or whose data cannot be read (the
-// detail field says what), CodeTooLarge, CodeInternal when the handler failed, CodeUnknownOutcome when the answer was
-// lost until ctx ended, and what could not be retried away until then (CodeUnavailable while no handler serves the
-// kind, CodeBusy, CodeNoLeader).
+// Errors:
+//   - CodeRejected if the handler rejected the command; see [RejectionOf].
+//   - CodeConflict if Expect is not met.
+//   - CodeGone if the entity was deleted.
+//   - CodeInvalid for an unknown command or data that cannot be decoded; see the detail "field".
+//   - CodeTooLarge if the command exceeds a limit.
+//   - CodeInternal if the handler failed.
+//   - CodeUnknownOutcome if no response arrived before ctx was done.
+//   - CodeBusy, CodeNoLeader or CodeUnavailable (no handler is attached) if retries did not succeed in time.
 func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) {
 	k := c.calls.get()
 	if err := k.encodeCommand(ctx, &command); err != nil {
@@ -90,10 +94,10 @@ func (k *call) encodeCommand(ctx context.Context, c *Command) error {
 	return nil
 }
 
-// appendExecute writes an ExecuteRequest. A command without an id gets one, and one without a traceparent the one
-// given, if any.
+// appendExecute appends an encoded ExecuteRequest to dst. A command without an ID gets a random one, and a command
+// without a traceparent gets the given one, if any.
 func appendExecute(dst []byte, c *Command, traceparent string) []byte {
-	var pairs [8]handling.Pair // on the stack, as the id
+	var pairs [8]handling.Pair // stack-allocated, like id
 	var id [idBytes]byte
 	r := wire.ExecuteRequest{
 		Kind: c.Kind, Key: c.Key, Command: c.Name, Payload: handling.Payload(c.Payload), ID: c.ID, Metadata: pairs[:0],
@@ -111,30 +115,30 @@ func appendExecute(dst []byte, c *Command, traceparent string) []byte {
 	return r.Append(dst)
 }
 
-// text is bytes as a text that shares their memory: it is good as long as they do not change.
+// unsafeString returns a string that shares memory with b. It is valid only while b is not modified.
 func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// StateOption says which state is wanted.
+// StateOption configures a [Client.State] call.
 type StateOption func(*gestav1.StateRequest)
 
-// AtRevision wants the state after that event of the stream.
+// AtRevision requests the state after the event with revision n.
 func AtRevision(n uint64) StateOption {
 	return func(r *gestav1.StateRequest) { r.Moment = &gestav1.StateRequest_Revision{Revision: n} }
 }
 
-// AtPoint wants the state at a point: N | pos:TOKEN | id:EVENTID | time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h. It
-// includes what was recorded up to then.
+// AtPoint requests the state that includes all events up to a point: N | pos:TOKEN | id:EVENTID | time:RFC3339 |
+// time:YYYY-MM-DD (UTC) | -2h.
 func AtPoint(point string) StateOption {
 	return func(r *gestav1.StateRequest) { r.Moment = &gestav1.StateRequest_At{At: point} }
 }
 
-// InJSON wants the state as JSON, as [Command.AsJSON] does.
+// InJSON requests the state as JSON; see [Command.AsJSON].
 func InJSON() StateOption {
 	return func(r *gestav1.StateRequest) { r.AsJson = true }
 }
 
-// FromEvents wants the state made of all events, and of no state that was kept: whoever compares the two finds out whether the kept one is right. It fails with
-// [CodeTrimmed] where some of the events are gone.
+// FromEvents requests a state folded from all events, without snapshots or cached states. Compare it with the normal
+// state to verify those. The call fails with [CodeTrimmed] if some events have been deleted.
 func FromEvents() StateOption {
 	return func(r *gestav1.StateRequest) { r.FromEvents = true }
 }
@@ -142,14 +146,14 @@ func FromEvents() StateOption {
 // StateResult is an entity's state.
 type StateResult struct {
 	EntityState
-	// Position is that of the event that the state ends with.
+	// Position is the position of the last event that the state includes.
 	Position string `json:"position"`
 }
 
-// State tells what an entity's events add up to, now or at an earlier point, as the attached handler folds them.
+// State returns the current or a past state of an entity, as folded by the attached handler.
 //
-// Errors: CodeNotFound when there were no events then, CodeGone when the entity was deleted then, CodeUnavailable when
-// no handler of the kind attaches in time.
+// Errors: CodeNotFound if the entity had no events at that point, CodeGone if it was deleted at that point,
+// CodeUnavailable if no handler for the kind attaches in time.
 func (c *Client) State(ctx context.Context, kind, key string, opts ...StateOption) (StateResult, error) {
 	req := &gestav1.StateRequest{Kind: kind, Key: key}
 	for _, o := range opts {
@@ -164,7 +168,7 @@ func (c *Client) State(ctx context.Context, kind, key string, opts ...StateOptio
 	return StateResult{EntityState: stateOf(m.GetState()), Position: m.GetPosition()}, nil
 }
 
-// Deletion asks for the end of an entity; its fields are as in [Command].
+// Deletion is a request to delete an entity. Its fields have the same meaning as in [Command].
 type Deletion struct {
 	Kind, Key string
 	ID        string
@@ -172,8 +176,9 @@ type Deletion struct {
 	Metadata  map[string]string
 }
 
-// DeleteEntity ends an entity with a tombstone: later commands fail with CodeGone, unless the kind allows a new life.
-// Its events stay. Outcome has the tombstone's revision and position. Errors are those of [Client.Execute].
+// DeleteEntity deletes an entity by appending a tombstone. Its events remain. Later commands fail with CodeGone, unless
+// the kind sets NewLife. The outcome has the tombstone's revision and position. It returns the same errors as
+// [Client.Execute].
 func (c *Client) DeleteEntity(ctx context.Context, d Deletion) (Outcome, error) {
 	req := &gestav1.DeleteRequest{Kind: d.Kind, Key: d.Key, Id: d.ID, Metadata: d.Metadata}
 	if d.ID == "" {
@@ -182,7 +187,7 @@ func (c *Client) DeleteEntity(ctx context.Context, d Deletion) (Outcome, error) 
 	if d.Expect.rule != ruleAny {
 		req.ExpectedRevision = &d.Expect.revision
 	}
-	// With its id a deletion may be asked for again, whatever became of it before.
+	// The ID makes the deletion idempotent, so it can be retried like a read.
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.DeleteResponse, error) {
 		return gestav1.NewEntitiesClient(conn).Delete(ctx, req)
 	})

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// Expect is a condition on a stream that must hold for an append to be written. It is judged linearizably by the server; when it
-// does not hold the append fails with [CodeConflict] and the detail actual_revision. The zero value accepts anything.
+// Expect is a precondition on a stream, for optimistic concurrency control. The server checks it linearizably. If it is
+// not met, the append fails with [CodeConflict] and the detail actual_revision. The zero value accepts any stream.
 type Expect struct {
 	rule     rule
 	revision uint64
@@ -21,7 +21,7 @@ const (
 	ruleRevision
 )
 
-// Any accepts whatever the stream holds; it is the zero value of Expect.
+// Any accepts a stream at any revision. It is the zero value of Expect.
 func Any() Expect { return Expect{} }
 
 // None expects a stream without events.
@@ -30,10 +30,11 @@ func None() Expect { return Expect{rule: ruleNone} }
 // Exists expects a stream with at least one event.
 func Exists() Expect { return Expect{rule: ruleExists} }
 
-// Revision expects the stream's newest revision to be n; 0 means that it has no events.
+// Revision expects the stream to be at revision n. A stream without events is at revision 0.
 func Revision(n uint64) Expect { return Expect{rule: ruleRevision, revision: n} }
 
-// ParseExpect reads any, none, exists or a revision, as String writes it. The error has the code [CodeInvalid].
+// ParseExpect parses "any", "none", "exists" or a revision, as returned by [Expect.String]. It returns [CodeInvalid]
+// for other input.
 func ParseExpect(s string) (Expect, error) {
 	switch s {
 	case "", "any":

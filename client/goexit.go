@@ -7,12 +7,12 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// The user's code may end its goroutine, as t.FailNow does, or a mock that was not expected. That is a failure like a
-// panic; but the runner ends with it, and another takes its place.
+// User code can call runtime.Goexit, for example through t.FailNow or an unexpected call to a mock. This is treated
+// like a panic, except that the runner's goroutine exits and a new runner replaces it.
 
 var errExited = errors.New("handler called runtime.Goexit (for example through t.FailNow)")
 
-// do does a job's task. When the user's code ends the goroutine, it does not return.
+// do executes one task of a job. It does not return if user code calls runtime.Goexit.
 func (r *runner) do(j *job, task int) (result *handling.Result, credit int) {
 	returned := false
 	defer func() {
@@ -25,7 +25,7 @@ func (r *runner) do(j *job, task int) (result *handling.Result, credit int) {
 	return result, credit
 }
 
-// exit answers the task that ended the runner, and has another one go on.
+// exit fails the task that called runtime.Goexit, and starts a new runner for the rest of the job.
 func (r *runner) exit(j *job, task int) {
 	a, t := r.a, j.frame.Tasks[task]
 	a.report(panicked{t.Kind, t.Key, "Decide or Fold", errExited, debug.Stack()})
@@ -40,7 +40,7 @@ func (r *runner) exit(j *job, task int) {
 	a.mu.Unlock()
 }
 
-// exited gives the result of a task that ended its goroutine; nil when more of it is to come.
+// exited returns the result of a task that called runtime.Goexit, or nil if more parts of the task are still to come.
 func (w *worker) exited(d *desk, f *frame, task int) (r *handling.Result, credit int) {
 	t := f.Tasks[task]
 	if l := f.load(task); l != nil {
@@ -53,7 +53,7 @@ func (w *worker) exited(d *desk, f *frame, task int) (r *handling.Result, credit
 	return d.answer.exited(len(t.Commands)), max(1, len(t.Commands))
 }
 
-// exited goes on with the parts of a load: what has come of it is lost.
+// exited discards the partially loaded copy after runtime.Goexit, and consumes the remaining parts.
 func (l *load) exited(w *worker, d *desk) (r *handling.Result, credit int) {
 	l.mu.Lock()
 	part := l.current
@@ -72,8 +72,8 @@ func (l *load) exited(w *worker, d *desk) (r *handling.Result, credit int) {
 	return d.answer.exited(len(part.Commands)), max(1, len(part.Commands))
 }
 
-// exited makes it the answer to a task that ended its goroutine. What was decided before stands; what follows is wanted
-// again, on a copy that is whole.
+// exited sets the result of a task that called runtime.Goexit. Earlier decisions stand, and later commands are returned
+// for a retry on an intact copy.
 func (a *answer) exited(commands int) *handling.Result {
 	n := len(a.Decisions)
 	if n == 0 {

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// greeted is a connection of which it is known whether the other side speaks gRPC's HTTP/2. gRPC sends no call before it has.
+// sniffedConn inspects the server's first bytes to detect a peer that does not speak HTTP/2. gRPC sends no call before
+// it has received those bytes.
 type greeted struct {
 	net.Conn
 	wire   *connection
@@ -19,10 +20,10 @@ type greeted struct {
 	first  chan struct{} // closed when the first read has returned; gRPC has one reader
 }
 
-// greetingTime is how long it may take to find out what the other side speaks.
+// sniffTimeout limits the time spent on detecting the peer's protocol.
 const greetingTime = time.Second
 
-// Read is that of net.Conn.
+// Read implements net.Conn.
 func (c *greeted) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if !c.met.Load() {
@@ -33,7 +34,7 @@ func (c *greeted) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// greet looks at the first bytes, or at why there are none.
+// sniff diagnoses the result of the first read.
 func (c *greeted) greet(b []byte, err error) {
 	select {
 	case <-c.first:
@@ -54,7 +55,8 @@ func (c *greeted) greet(b []byte, err error) {
 	}
 }
 
-// Write is that of net.Conn. One that fails before the other side has said anything waits for what it says: that tells why.
+// Write implements net.Conn. If a write fails before the peer has sent anything, it waits for the first read, which
+// reveals the cause.
 func (c *greeted) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	if err == nil || c.met.Load() {
@@ -72,7 +74,7 @@ var (
 	errTLS   = errors.New("server requires TLS")
 )
 
-// wantsTLS finds out whether a server that ends plain connections without a word takes those with TLS.
+// wantsTLS reports whether a server that silently closed a plaintext connection accepts TLS.
 func (w *connection) wantsTLS() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), greetingTime)
 	defer cancel()
@@ -81,7 +83,7 @@ func (w *connection) wantsTLS() bool {
 		return false
 	}
 	defer conn.Close()
-	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) // nothing is sent on it
+	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) // no data is sent
 	var alert tls.AlertError
 	return err == nil || errors.As(err, &alert)
 }

@@ -15,7 +15,7 @@ const (
 	ownCertificate = " requires a trusted client certificate (in Go: Options.TLS)"
 )
 
-// hints turn what a transport reports when it meets the wrong thing into what to do about it. The first match counts.
+// hints maps substrings of transport errors to advice for the user. The first match wins.
 var hints = []struct{ sign, says string }{
 	{"looked like an HTTP/1.1 header", httpPort},
 	{httpStatus + "401", " is behind a proxy that rejected the credentials; check that the token is correct and has not expired"},
@@ -25,7 +25,7 @@ var hints = []struct{ sign, says string }{
 	{"unexpected HTTP status code", httpPort},
 	{"unexpected content-type", httpPort},
 	{"connection refused", " refused the connection; check that a server is running there, or start one with: gesta serve"},
-	{"certificate signed by unknown authority", notTrusted}, // also where the system says it, without a type of its own
+	{"certificate signed by unknown authority", notTrusted}, // also matches untyped errors from the system verifier
 	{"certificate is not trusted", notTrusted},
 	{"tls: certificate required", ownCertificate},
 	{"tls: bad certificate", ownCertificate},
@@ -37,7 +37,7 @@ var hints = []struct{ sign, says string }{
 	{"unknown method", " runs an older version of Gesta that does not support this call; upgrade that node"},
 }
 
-// hint is the message for a status without a reason of its own.
+// hint returns the error message for a status that did not come from a Gesta server.
 func hint(addr string, st *status.Status, err error) string {
 	if says := hintOf(err); says != "" {
 		return addr + says
@@ -54,7 +54,7 @@ func hint(addr string, st *status.Status, err error) string {
 	return addr + ": " + st.Message()
 }
 
-// hintOf is the hint for errors that have types; empty: none.
+// hintOf returns advice for a typed error, or "" if there is none.
 func hintOf(err error) string {
 	var proxy *proxyError
 	var name x509.HostnameError

@@ -10,41 +10,43 @@ import (
 )
 
 const (
-	// frameTarget is the size, in bytes, at which a frame is sent although more waits: enough for some 3,000 small commits.
+	// frameTarget is the size, in bytes, at which a frame is sent even if more calls are queued. It fits about 3,000
+	// small commits.
 	frameTarget = 1 << 20
-	// sweepEvery is how often calls are given up whose time is over: a hundredth of the default timeout.
+	// sweepInterval is how often expired calls are abandoned. It is 1% of the default timeout.
 	sweepEvery = 100 * time.Millisecond
 )
 
-// lane carries the appends, or the commands, of all callers over one stream. Callers put calls into the queue; one sender takes what has
-// gathered and sends it as frames; one receiver per session hands out the outcomes. Only the sender opens and gives up sessions.
+// lane multiplexes the appends or the commands of all callers over one gRPC stream. Callers add calls to the queue, a
+// sender goroutine batches them into frames, and one receiver goroutine per session completes them. Only the sender
+// opens and closes sessions.
 type lane struct {
 	client *Client
 	road   *road
-	home   atomic.Pointer[node] // where it leads, as long as that node leads a shard; nil: to the one that leads most
-	// starting counts the lines, for who has not the lock.
+	home   atomic.Pointer[node] // the target while it leads a shard; nil selects the node that leads the most shards
+	// queueCount mirrors len(queues), so that it can be read without the lock.
 	starting atomic.Int32
 
 	mu       sync.Mutex
 	queue    []*call
-	session  *session // the one whose slots hold the calls that were sent
-	underway int      // bytes
-	live     int      // calls without outcome
+	session  *session // the current session, whose slots hold the sent calls
+	underway int      // total weight of the admitted calls
+	live     int      // number of incomplete calls
 	waiting  []*ticket
-	lines    map[lineKey]*line // streams with calls that were started
+	lines    map[lineKey]*line // streams that have calls made with Start in flight
 	pendings map[*Pending]struct{}
 	started  bool
 	closed   bool
 	sweeping bool
-	used     bool // a call was queued since busy was asked
-	silences int  // nodes that were left for their silence since the last reply
+	used     bool // a call was queued since the last call of busy
+	silences int  // sessions abandoned as unresponsive since the last reply
 	sweeper  *time.Timer
 
-	wake    chan struct{} // the queue is no longer empty
-	stopped chan struct{} // the sender has returned
-	taken   []*call       // the sender's
-	away    outage        // the sender's
-	refused refusals      // the sender's, and the receiver's while there is one
+	wake    chan struct{} // signals the sender
+	stopped chan struct{} // closed when the sender has returned
+	taken   []*call       // owned by the sender
+	away    outage        // owned by the sender
+	refused refusals      // owned by the receiver while one runs, otherwise by the sender
 }
 
 func newLane(c *Client, way *road) *lane {
@@ -54,7 +56,7 @@ func newLane(c *Client, way *road) *lane {
 	}
 }
 
-// do sends a call until it has an outcome that is not to be retried, or ctx ends.
+// do sends a call and retries it until it succeeds, fails permanently, or ctx is done.
 func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 	k.ends = k.expires
 	if d, ok := ctx.Deadline(); ok {
@@ -86,7 +88,7 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 	}
 }
 
-// rest is the pause after attempt n.
+// backOff sleeps after attempt n.
 func (l *lane) rest(ctx context.Context, k *call, n int) *Error {
 	if !k.expires.IsZero() {
 		var cancel context.CancelFunc
@@ -99,7 +101,7 @@ func (l *lane) rest(ctx context.Context, k *call, n int) *Error {
 	return nil
 }
 
-// submit queues a call as soon as there is room for it.
+// submit queues a call, waiting first if too many bytes are in flight.
 func (l *lane) submit(ctx context.Context, k *call) *Error {
 	l.mu.Lock()
 	if l.closed {
@@ -111,7 +113,7 @@ func (l *lane) submit(ctx context.Context, k *call) *Error {
 		return givenUp(false, err)
 	}
 	if !l.fits(k.weight()) {
-		if err := l.admit(ctx, k); err != nil { // unlocks
+		if err := l.admit(ctx, k); err != nil { // releases l.mu
 			return err
 		}
 		l.mu.Lock()
@@ -129,12 +131,12 @@ func (l *lane) submit(ctx context.Context, k *call) *Error {
 	return nil
 }
 
-// enqueue puts the call behind all others; with the lock held.
+// enqueue adds a call to the end of the queue. l.mu must be held.
 func (l *lane) enqueue(k *call) {
 	k.state, l.used = callQueued, true
 	l.queue = append(l.queue, k)
 	if len(l.queue) > 1 {
-		return // the sender knows
+		return // the sender has already been woken
 	}
 	if !l.started {
 		l.started = true
@@ -147,7 +149,7 @@ func (l *lane) enqueue(k *call) {
 	l.nudge()
 }
 
-// wait returns when the call has an outcome in k.res and k.err, which may be that ctx ended.
+// wait blocks until the call completes or ctx is done. The outcome is in k.res and k.err.
 func (l *lane) wait(ctx context.Context, k *call) {
 	if ctx.Done() == nil {
 		<-k.done
@@ -161,7 +163,7 @@ func (l *lane) wait(ctx context.Context, k *call) {
 	l.mu.Lock()
 	if k.state == callDone {
 		l.mu.Unlock()
-		<-k.done // its outcome is on the way
+		<-k.done // another goroutine is completing it
 		return
 	}
 	sent := k.state == callSent
@@ -170,7 +172,8 @@ func (l *lane) wait(ctx context.Context, k *call) {
 	k.err = givenUp(sent, ctx.Err())
 }
 
-// detach takes the call off the wire's books; with the lock held. The caller completes it.
+// detach removes a call from its slot and from the in-flight accounting. l.mu must be held. The caller must complete
+// the call.
 func (l *lane) detach(k *call) {
 	if s := l.session; k.state == callSent && s != nil && int(k.slot) < len(s.slots) && s.slots[k.slot] == k {
 		s.slots[k.slot] = gone
@@ -182,7 +185,7 @@ func (l *lane) detach(k *call) {
 	}
 }
 
-// complete gives a detached call its outcome.
+// complete delivers the outcome of a detached call.
 func (l *lane) complete(k *call, res Result, err *Error) {
 	if k.pending != nil {
 		l.settle(k.pending, res, err)
@@ -192,7 +195,7 @@ func (l *lane) complete(k *call, res Result, err *Error) {
 	k.done <- struct{}{}
 }
 
-// nudge has the sender look again.
+// wakeSender makes the sender check the queue and its target node.
 func (l *lane) nudge() {
 	select {
 	case l.wake <- struct{}{}:
@@ -200,7 +203,7 @@ func (l *lane) nudge() {
 	}
 }
 
-// busy reports whether calls are under way, or were since it was asked last.
+// busy reports whether calls are in flight, or have been since the previous call of busy.
 func (l *lane) busy() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -209,7 +212,7 @@ func (l *lane) busy() bool {
 	return used
 }
 
-// sweep gives up the calls whose time is over, and comes back while there are any.
+// sweep abandons expired calls and checks for an unresponsive node. It reschedules itself while calls are in flight.
 func (l *lane) sweep() {
 	now := time.Now()
 	var calls []*call
@@ -250,7 +253,7 @@ func (l *lane) sweep() {
 	}
 }
 
-// close ends everything and returns when nothing runs any more; the client's context has ended.
+// close fails all calls and waits for the sender to exit. The client's context must already be canceled.
 func (l *lane) close() {
 	l.mu.Lock()
 	l.closed = true
@@ -276,10 +279,10 @@ func (l *lane) close() {
 
 var errClosed = fmt.Errorf("client is closed: %w", net.ErrClosed)
 
-// closedError is what a call gets of a client that was closed; done says what the call has not done.
+// closedError returns the error for a call on a closed client, with suffix appended to its message.
 func closedError(done string) *Error {
 	return &Error{Code: CodeUnavailable, Message: "client is closed" + done, cause: errClosed, final: true}
 }
 
-// unwritten is what a write has not done for sure.
+// unwritten is the message suffix for a write that was certainly not sent.
 const unwritten = "; nothing was written"

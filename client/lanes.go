@@ -11,37 +11,37 @@ import (
 )
 
 const (
-	// topicsAtOnce bounds how many topics are asked about in one look at the cluster.
+	// maxTopicLookups limits the topics that are looked up in one cluster refresh.
 	topicsAtOnce = 32
-	// topicAgain is how long it is believed where a topic is: it never moves, but may be deleted and made anew elsewhere. One that is not
-	// there is asked about with every look: the next append makes it.
+	// topicCacheTTL is how long a topic's layout is cached. A topic never moves, but it can be deleted and recreated on
+	// other shards. A missing topic is looked up on every refresh, because the next append creates it.
 	topicAgain = time.Minute
 )
 
-// lanes are the ways of appends: one for all that nothing better is known of, which leads to the node that leads most shards, and, when
-// the shards' leaders are spread over nodes, one to each of these. What is sent to another node than the leader of its shard arrives as
-// well: that one forwards it.
+// lanes routes appends. The default lane targets the node that leads the most shards. If several nodes lead shards,
+// there is also one lane for each of them. Routing is only an optimization, because any node forwards an append to the
+// shard's leader.
 type lanes struct {
 	client *Client
 	first  *lane
-	all    atomic.Pointer[[]*lane] // first included; only a look at the cluster adds to it
-	places atomic.Pointer[places]  // nil: one node leads all shards, or it is not known who does
-	mu     sync.Mutex              // guards what follows
-	wanted map[string]struct{}     // topics that are to be asked about
+	all    atomic.Pointer[[]*lane] // includes defaultLane; extended only by a cluster refresh
+	places atomic.Pointer[places]  // nil if one node leads all shards or the leaders are unknown
+	mu     sync.Mutex              // guards the fields below
+	wanted map[string]struct{}     // topics to look up
 	closed bool
 }
 
-// places tells which lane is for which stream. It is never changed.
+// routingTable maps streams to lanes. It is immutable.
 type places struct {
-	lanes  map[uint32]*lane // by the shard
+	lanes  map[uint32]*lane // by shard
 	topics map[string]*layout
 }
 
-// layout is where a topic is.
+// topicLayout lists the shards of a topic.
 type layout struct {
-	shards []uint32 // empty: the topic is not there
+	shards []uint32 // empty if the topic does not exist
 	asked  time.Time
-	used   atomic.Bool // since it was asked about
+	used   atomic.Bool // used since the last lookup
 }
 
 func newLanes(c *Client) *lanes {
@@ -50,7 +50,8 @@ func newLanes(c *Client) *lanes {
 	return s
 }
 
-// lane is the one for a commit: that on which started calls of its streams are under way, or else the one to their leader.
+// lane returns the lane for a commit. If its streams have started calls in flight, that is their lane and ordered is
+// true. Otherwise it is the lane to the shard's leader.
 func (s *lanes) lane(ctx context.Context, streams []Append) (l *lane, ordered bool) {
 	for _, one := range *s.all.Load() {
 		if one.starting.Load() == 0 || !one.ordered(streams) {
@@ -60,7 +61,7 @@ func (s *lanes) lane(ctx context.Context, streams []Append) (l *lane, ordered bo
 			l = one
 			continue
 		}
-		one.drained(ctx, streams) // streams that have met now, after their leader moved
+		one.drained(ctx, streams) // the streams are on different lanes after a leader change
 	}
 	if l != nil {
 		return l, true
@@ -68,7 +69,7 @@ func (s *lanes) lane(ctx context.Context, streams []Append) (l *lane, ordered bo
 	return s.pick(streams), false
 }
 
-// pick is the lane to the leader of a commit's shard.
+// pick returns the lane to the leader of a commit's shard, or the default lane if that is unknown.
 func (s *lanes) pick(streams []Append) *lane {
 	p := s.places.Load()
 	if p == nil || len(streams) == 0 {
@@ -91,7 +92,7 @@ func (s *lanes) pick(streams []Append) *lane {
 	return s.first
 }
 
-// want has a topic asked about soon.
+// requestLookup schedules a lookup of a topic's layout.
 func (s *lanes) want(topic string) {
 	s.mu.Lock()
 	first := len(s.wanted) == 0
@@ -104,7 +105,8 @@ func (s *lanes) want(topic string) {
 	}
 }
 
-// follow takes in who leads the shards, and asks where the topics are that are used. Only a look at the cluster calls it, one at a time.
+// updateRoutes rebuilds the routing table for the given shard leaders, and looks up topics on n. It is called only by
+// refreshCluster, so calls are serialized.
 func (s *lanes) follow(ctx context.Context, n *node, leaders map[uint32]*node) {
 	if !spread(leaders) {
 		s.places.Store(nil)
@@ -120,7 +122,7 @@ func (s *lanes) follow(ctx context.Context, n *node, leaders map[uint32]*node) {
 	s.places.Store(p)
 }
 
-// spread tells that more than one node leads.
+// multipleLeaders reports whether more than one node leads a shard.
 func spread(leaders map[uint32]*node) bool {
 	var one *node
 	for _, n := range leaders {
@@ -132,7 +134,7 @@ func spread(leaders map[uint32]*node) bool {
 	return false
 }
 
-// to is the lane to a node. One whose node has left the cluster becomes that of another. Nil when the client is closed.
+// laneTo returns the lane to n, reusing the lane of a removed node if possible. It returns nil if the client is closed.
 func (s *lanes) to(n *node) *lane {
 	all := *s.all.Load()
 	var free *lane
@@ -160,7 +162,7 @@ func (s *lanes) to(n *node) *lane {
 	return l
 }
 
-// topics fills in where topics are: those that were known and are used, and those that are wanted.
+// lookUpTopics fills in p.topics with the cached topics that are still in use and the newly requested ones.
 func (s *lanes) topics(ctx context.Context, n *node, p *places) {
 	s.mu.Lock()
 	wanted := s.wanted
@@ -175,7 +177,7 @@ func (s *lanes) topics(ctx context.Context, n *node, p *places) {
 				p.topics[name] = t
 			case t.used.Load():
 				wanted[name] = struct{}{}
-				p.topics[name] = t // until there is an answer
+				p.topics[name] = t // keep the old layout in case the lookup fails
 			}
 		}
 	}
@@ -186,12 +188,12 @@ func (s *lanes) topics(ctx context.Context, n *node, p *places) {
 		} else if e, _ := errorOf(n.addr, err); e.Code == CodeNotFound {
 			p.topics[name] = &layout{asked: now}
 		} else if !e.retryable() || ctx.Err() != nil {
-			return // it is not for this client to ask, or there is no time: what is known still holds
+			return // not permitted or out of time; keep the cached layouts
 		}
 	}
 }
 
-// nudge has all lanes look again where to send.
+// wakeSenders makes every lane check its target node.
 func (s *lanes) nudge() {
 	for _, l := range *s.all.Load() {
 		l.nudge()
@@ -205,7 +207,7 @@ func (s *lanes) busy() (busy bool) {
 	return busy
 }
 
-// close ends all lanes.
+// close closes all lanes.
 func (s *lanes) close() {
 	s.mu.Lock()
 	s.closed = true

@@ -11,17 +11,19 @@ import (
 )
 
 const (
-	// lookAgain is how soon the cluster is asked again while it has no leader: a part of an election.
+	// discoveryRetryInterval is the initial delay between refreshes while a shard has no leader. It is a fraction of an
+	// election.
 	lookAgain = 100 * time.Millisecond
-	// lookEvery is how often it is asked while calls are under way: the leader may move without a failure.
+	// discoveryInterval is the delay between refreshes while the client is in use, since leadership can move without a
+	// failure.
 	lookEvery = 2 * time.Second
-	// lookTimeout bounds one question.
+	// discoveryTimeout limits one refresh.
 	lookTimeout = time.Second
-	// mostNodes bounds what is learned.
+	// maxNodes limits the number of known nodes.
 	mostNodes = 64
 )
 
-// learn keeps what the client knows of the cluster up to date, from the first answer of a server on, while it is in use.
+// runDiscovery refreshes the client's view of the cluster on request, and periodically while the client is in use.
 func (c *Client) learn() {
 	tick := time.NewTimer(lookEvery)
 	defer tick.Stop()
@@ -45,7 +47,7 @@ func (c *Client) learn() {
 		if !again {
 			rest = lookEvery
 		}
-		again = again && rest < lookEvery // an idle client does not ask for ever
+		again = again && rest < lookEvery // an idle client eventually stops retrying
 		tick.Reset(rest)
 	}
 }
@@ -55,7 +57,8 @@ func (c *Client) busy() bool {
 	return appends || executes
 }
 
-// look asks about the cluster. It returns true when it is to be asked again soon: there is no leader, or one that is not reached yet.
+// refreshCluster fetches the cluster's status and updates the nodes and routes. It returns true if it should be retried
+// soon, because a leader is unknown or not yet reachable.
 func (c *Client) look() (again bool) {
 	c.one.Lock()
 	defer c.one.Unlock()
@@ -73,11 +76,11 @@ func (c *Client) look() (again bool) {
 	s := clusterOf(m)
 	c.member.join(s.ClusterID)
 	if len(s.Nodes) < 2 {
-		return false // and what one node alone calls itself is not looked at: the address that it was reached by is better
+		return false // for a single node, the configured address is more reliable than the advertised one
 	}
 	dropped := c.nodes.update(s, c.dial)
 	for _, n := range dropped {
-		n.conn.Close() // only tells that it was closed before
+		n.conn.Close() // fails only if already closed
 	}
 	c.prove(ctx, s)
 	leaders, all := c.nodes.follow(s)
@@ -85,7 +88,7 @@ func (c *Client) look() (again bool) {
 	return !all
 }
 
-// dial makes a node of an address that the cluster told; nil when it cannot be used from here.
+// dial returns a node for a discovered address, or nil if this client cannot use the address.
 func (c *Client) dial(addr string) *node {
 	host, _, err := net.SplitHostPort(addr)
 	if ip := net.ParseIP(host); err != nil || host == "" || ip != nil && ip.IsUnspecified() {
@@ -101,7 +104,7 @@ func (c *Client) dial(addr string) *node {
 	return &node{addr: addr, conn: conn, learned: true}
 }
 
-// update takes in which nodes there are. It returns those that are no members any more.
+// update reconciles the known nodes with the cluster's members. It returns the nodes that are no longer members.
 func (s *nodes) update(told ClusterStatus, dial func(addr string) *node) (dropped []*node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -134,7 +137,7 @@ func (s *nodes) update(told ClusterStatus, dial func(addr string) *node) (droppe
 		}
 	}
 	for _, n := range s.all {
-		n.conn.Connect() // so that another can be asked at once when one is lost
+		n.conn.Connect() // connect in advance, for fast failover
 	}
 	return dropped
 }
@@ -146,7 +149,8 @@ func (s *nodes) find(addr string) *node {
 	return nil
 }
 
-// prove asks the nodes that were learned whether they are who the cluster says: an address may mean another server here.
+// verifyNodes checks the identity of discovered nodes, because an advertised address may lead to a different server
+// from the client's network.
 func (c *Client) prove(ctx context.Context, told ClusterStatus) {
 	var asking sync.WaitGroup
 	for _, t := range told.Nodes {
@@ -175,8 +179,8 @@ func (s *nodes) unproven(addr string) *node {
 	return nil
 }
 
-// follow takes in who leads, and gives the leaders that can be asked. All is false when that is not known of every shard, or one of them
-// cannot be asked.
+// updateLeaders records the shard leaders and returns the usable ones. all is false if any shard's leader is unknown or
+// unusable.
 func (s *nodes) follow(told ClusterStatus) (leaders map[uint32]*node, all bool) {
 	led := leadersOf(told)
 	s.mu.Lock()
@@ -216,8 +220,8 @@ func contains(leaders map[uint32]*node, n *node) bool {
 	return false
 }
 
-// leadersOf gives the address of each shard's leader; empty when it is not known. What a shard's newest term says counts: what others last
-// told may be old.
+// leadersOf returns the address of each shard's leader, or "" if it is unknown. It trusts the replica with the highest
+// term, since other reports may be stale.
 func leadersOf(s ClusterStatus) map[uint32]string {
 	newest, addrs := map[uint32]ClusterReplica{}, map[string]string{}
 	for _, n := range s.Nodes {
@@ -237,7 +241,8 @@ func leadersOf(s ClusterStatus) map[uint32]string {
 	return led
 }
 
-// mostOf gives the leader of most shards, of several the one that leads the first; empty when none is known.
+// mainLeader returns the address of the node that leads the most shards, or "" if no leader is known. The lowest shard
+// number breaks ties.
 func mostOf(led map[uint32]string) (best string) {
 	count, first := map[string]int{}, map[string]uint32{}
 	for shard, addr := range led {

@@ -6,26 +6,26 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// load is a task that comes in parts. Its parts are done in their order, by one at a time.
+// multipartTask is a task whose events span several frames. Its parts are executed in order, by one runner at a time.
 type load struct {
 	session uint64
 
 	mu    sync.Mutex
 	parts []*handling.Task
 	busy  bool
-	ended bool // no more parts come: the session is not wanted any more
+	ended bool // the session was evicted, so no more parts will arrive
 
-	// Of who is busy.
+	// The fields below are owned by the runner that set busy.
 	current *handling.Task
 	first   handling.Task
 	kind    kindWorker
 	held    any
-	lost    bool // the copy is missing
+	lost    bool // the handler has no copy of the entity
 	err     error
 	started bool
 }
 
-// add keeps a part, which is done when its frame's memory may be used again.
+// add queues a copy of a part, because the part may be executed after its frame has been reused.
 func (l *load) add(t *handling.Task) {
 	p := *t
 	p.Events = append([][]byte(nil), t.Events...)
@@ -43,7 +43,8 @@ func (l *load) add(t *handling.Task) {
 	l.mu.Unlock()
 }
 
-// next gives the next part; nil when another is busy with them, or there is none.
+// next returns the next part, or nil if there is none or another runner is executing the task. mine is true if the
+// caller executed the previous part.
 func (l *load) next(mine bool) *handling.Task {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -61,7 +62,7 @@ func (l *load) next(mine bool) *handling.Task {
 	return p
 }
 
-// end forgets a load that is not to be finished, as soon as nobody is busy with it.
+// end cancels the task. Its state is discarded as soon as no runner is executing it.
 func (l *load) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,7 +71,7 @@ func (l *load) end() {
 	}
 }
 
-// abandon forgets what there is of a load; with the lock held.
+// abandon discards the queued parts and the entity copy. l.mu must be held.
 func (l *load) abandon() {
 	l.parts = nil
 	if l.held != nil {
@@ -90,7 +91,7 @@ func (w *worker) doLoad(d *desk, l *load) (r *handling.Result, credit int) {
 	return r, credit
 }
 
-// part folds what a part brings.
+// part folds the events of one part.
 func (w *worker) part(d *desk, l *load, p *handling.Task) {
 	if !l.started {
 		l.started, l.first = true, *p
@@ -109,7 +110,7 @@ func (w *worker) part(d *desk, l *load, p *handling.Task) {
 	}
 }
 
-// finish decides what the last part brings.
+// finish decides the commands of the last part.
 func (l *load) finish(d *desk, p *handling.Task) *handling.Result {
 	d.answer = d.answer.begin(p.ID)
 	switch {

@@ -7,11 +7,11 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// Attach attaches a handler to a node in the same process. Its errors are those of [Client.Serve].
+// Attach attaches a handler to a node in the same process. It returns the same errors as [Client.Serve].
 type Attach func(ctx context.Context, hello *gestav1.Hello) (handling.Link, *gestav1.Welcome, error)
 
-// ServeLocal serves entities as [Client.Serve] does, without a connection: tasks and results are handed over as Go values. It is for
-// package gesta, which has nodes to attach to.
+// ServeLocal is like [Client.Serve], but passes tasks and results as Go values instead of over a connection. It is
+// intended for package gesta, which embeds nodes.
 func ServeLocal(ctx context.Context, attach Attach, s Service) error {
 	s = s.orDefault()
 	h, err := s.hello()
@@ -29,7 +29,7 @@ func ServeLocal(ctx context.Context, attach Attach, s Service) error {
 	})
 }
 
-// localLine hands over frames within the process.
+// localConn is a handlerConn to a node in the same process.
 type localLine struct{ link handling.Link }
 
 func (l localLine) receive(f *frame) error {

@@ -17,25 +17,25 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// model is an entity with its types looked up.
+// model is an Entity with its types resolved to codecs.
 type model[S, C, E any] struct {
 	*Entity[S, C, E]
 	commands map[string]*form
-	names    map[reflect.Type]string // of the commands
+	names    map[reflect.Type]string // command names by Go type
 	events   map[string]map[uint32]*form
 	emitted  map[reflect.Type]emitted
 	state    form
 	fresh    func() S
 }
 
-// emitted is what a Go type is written as.
+// emitted holds the event type, schema version and codec with which a Go type is written.
 type emitted struct {
 	name    string
 	version uint32
 	form    *form
 }
 
-// modelled is the model of an entity, made on first use.
+// lazyModel holds an entity's model, which is built on first use.
 type modelled[S, C, E any] struct {
 	once  sync.Once
 	model *model[S, C, E]
@@ -65,7 +65,7 @@ func newModel[S, C, E any](d *Entity[S, C, E]) (*model[S, C, E], error) {
 	return m, m.addEvents()
 }
 
-// newState is a zero S, or a pointer to a zero value.
+// newState returns the zero S, or a pointer to a zero value if S is a pointer type.
 func newState[S any]() (s S) {
 	if t := reflect.TypeFor[S](); t.Kind() == reflect.Pointer {
 		return reflect.New(t.Elem()).Interface().(S)
@@ -86,7 +86,7 @@ func (m *model[S, C, E]) addCommands() error {
 		}
 		m.commands[name] = &f
 		if _, twice := m.names[f.typ]; twice {
-			m.names[f.typ] = "" // which one is meant cannot be told by the type
+			m.names[f.typ] = "" // the type is ambiguous
 		} else {
 			m.names[f.typ] = name
 		}
@@ -125,7 +125,7 @@ func (m *model[S, C, E]) stateType() string {
 	return m.Kind
 }
 
-// readEvent makes an event of what the log keeps.
+// readEvent decodes a stored event.
 func (m *model[S, C, E]) readEvent(r *Recorded) (e E, err error) {
 	f := m.events[r.Type][r.SchemaVersion]
 	if f == nil {
@@ -138,13 +138,13 @@ func (m *model[S, C, E]) readEvent(r *Recorded) (e E, err error) {
 	return v.(E), nil
 }
 
-// ignores reports whether Fold is not given an event.
+// ignores reports whether an event is skipped instead of folded.
 func (m *model[S, C, E]) ignores(typ string, version uint32) bool {
 	versions, ok := m.Ignored[typ]
 	return ok && m.events[typ][version] == nil && (len(versions) == 0 || slices.Contains(versions, version))
 }
 
-// writeEvent sets type, version and data of into, the data to what it appends to data.
+// writeEvent appends the encoding of e to data, and sets the type, version and data of into.
 func (m *model[S, C, E]) writeEvent(e E, into *Event, data []byte) ([]byte, error) {
 	t := reflect.TypeOf(e)
 	x, ok := m.emitted[t]
@@ -159,7 +159,7 @@ func (m *model[S, C, E]) writeEvent(e E, into *Event, data []byte) ([]byte, erro
 	return data, nil
 }
 
-// readCommand makes a command of what a task brings.
+// readCommand decodes a command of a task.
 func (m *model[S, C, E]) readCommand(c *handling.Command) (name string, v C, err error) {
 	f := m.commands[c.Name]
 	if f == nil {
@@ -191,10 +191,10 @@ func (m *model[S, C, E]) readState(typ string, version uint32, contentType strin
 	if read == nil {
 		return s, fmt.Errorf("cannot decode state version %d: the handler uses version %d and has no matching entry in OldStates", version, m.StateVersion)
 	}
-	return read(bytes.Clone(data)) // the user's code may keep it
+	return read(bytes.Clone(data)) // user code may retain the slice
 }
 
-// describe is what the server is told of the entity.
+// describe returns the description of the entity kind for the Hello message.
 func (m *model[S, C, E]) describe() *gestav1.EntityKind {
 	k := &gestav1.EntityKind{
 		Name: m.Kind, NewLife: m.NewLife, CheckReplay: m.CheckReplay,

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 )
 
-// Conn is a connection to a node: a [*grpc.ClientConn], or one within the process.
+// Conn is a connection to a node: a [*grpc.ClientConn] or an in-process equivalent.
 type Conn interface {
 	grpc.ClientConnInterface
 	Target() string
@@ -22,39 +22,39 @@ type Conn interface {
 type node struct {
 	addr string
 	conn Conn
-	// learned from the cluster; the others were given by the caller.
+	// learned is true for a discovered node, and false for one from Options.Addrs.
 	learned bool
-	// proven: behind the address is the node that the cluster says is there. Of those that were given nothing is asked. Guarded by
-	// the lock of nodes.
+	// verified is true once the server at addr has confirmed its identity. Only discovered nodes are verified. Guarded
+	// by nodes.mu.
 	proven bool
-	heard  moment // when it sent something that was waited for
-	// leads: it leads a shard, and has not failed since that was told. Guarded by the lock of nodes.
+	heard  moment // when the node last sent an awaited message
+	// leads is true if the node leads a shard and has not failed since the last refresh. Guarded by nodes.mu.
 	leads bool
-	// gone: it is no member of the cluster any more.
+	// removed is true once the node is no longer a member of the cluster.
 	gone atomic.Bool
 }
 
-// connected reports whether a call would leave at once.
+// connected reports whether a call can be sent immediately.
 func (n *node) connected() bool { return n.conn.GetState() == connectivity.Ready }
 
-// usable reports whether n may be asked: one that was learned only over a connection that stands, because its address may mean
-// nothing here.
+// usable reports whether calls may be sent to n. A discovered node must be verified and connected, because its address
+// may be unreachable from the client's network.
 func (n *node) usable() bool { return !n.learned || n.proven && n.connected() }
 
-// nodes are the servers that the client knows, and which of them it uses. Calls go to the one in use until it fails; appends and
-// commands go to the leader while it is known.
+// nodes is the set of servers that the client knows. Calls go to the current node until it fails. Appends and commands
+// go to the leader if it is known.
 type nodes struct {
 	mu     sync.Mutex
-	all    []*node // those that were given come first
+	all    []*node // configured nodes first
 	inUse  *node
-	leader *node // nil: not known
+	leader *node // nil if unknown
 	closed bool
 
-	wanted chan struct{} // somebody wants to know the cluster anew
-	moved  func()        // a leader is another
+	wanted chan struct{} // requests a cluster refresh
+	moved  func()        // called when a leader changes
 }
 
-// given adds a node that the caller named.
+// addSeed adds a node from Options.Addrs.
 func (s *nodes) given(addr string, conn Conn) {
 	n := &node{addr: addr, conn: conn}
 	if s.all = append(s.all, n); s.inUse == nil {
@@ -69,15 +69,15 @@ func (s *nodes) count() int {
 	return len(s.all)
 }
 
-// use is the node that calls go to.
+// current returns the node to which calls are sent.
 func (s *nodes) use() *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.inUse
 }
 
-// append is the node that appends go to: the one that is meant, which may be nil, while it leads a shard and can be reached, or else the
-// leader, as far as it is known and can be reached.
+// writeTarget returns the node for appends and commands. It chooses preferred (which may be nil) if that is reachable
+// and leads a shard, then the leader if that is known and reachable, and then the current node.
 func (s *nodes) append(meant *node) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +90,7 @@ func (s *nodes) append(meant *node) *node {
 	return s.inUse
 }
 
-// leave takes a node out of use because it has failed, unless somebody already has.
+// markFailed stops using a failed node and requests a cluster refresh. It is idempotent.
 func (s *nodes) leave(n *node) {
 	s.pass(n)
 	s.ask()
@@ -108,7 +108,7 @@ func (s *nodes) pass(n *node) {
 	}
 }
 
-// skip has calls go to another node than n, which has not failed.
+// skip switches to another node without marking n as failed.
 func (s *nodes) skip(n *node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,7 +117,7 @@ func (s *nodes) skip(n *node) {
 	}
 }
 
-// after is the next node to try: one with a connection that has not failed, if there is any.
+// after returns the node to try after n, preferring one whose connection has not failed.
 func (s *nodes) after(n *node) *node {
 	at := slices.Index(s.all, n)
 	next := n
@@ -137,7 +137,7 @@ func (s *nodes) after(n *node) *node {
 	return next
 }
 
-// beside is another node than n that may be asked; nil when there is none.
+// alternative returns a usable node other than n, or nil if there is none.
 func (s *nodes) beside(n *node) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,7 +147,7 @@ func (s *nodes) beside(n *node) *node {
 	return nil
 }
 
-// others are the nodes beside n that can be reached now. One that was not called yet is called: it can be a moment later.
+// others returns the connected nodes other than n. It starts connecting to idle nodes, so a later call may return more.
 func (s *nodes) others(n *node) (reached []*node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -163,7 +163,7 @@ func (s *nodes) others(n *node) (reached []*node) {
 	return reached
 }
 
-// ask has the cluster looked at soon.
+// requestRefresh schedules a cluster refresh.
 func (s *nodes) ask() {
 	select {
 	case s.wanted <- struct{}{}:
@@ -171,12 +171,12 @@ func (s *nodes) ask() {
 	}
 }
 
-// close ends all connections.
+// close closes all connections.
 func (s *nodes) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
 	for _, n := range s.all {
-		n.conn.Close() // only tells that it was closed before
+		n.conn.Close() // fails only if already closed
 	}
 }

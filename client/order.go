@@ -6,29 +6,31 @@ import (
 	"time"
 )
 
-// lineKey names a stream.
+// streamKey identifies a stream.
 type lineKey struct{ topic, key string }
 
-// line is the started calls of one stream, in the order in which they were started. As long as nothing fails they are all on the
-// wire at once. When one fails for a passing reason it is held; what was started behind it waits until it has been sent again,
-// alone, and has an outcome.
+// streamQueue holds the started calls of one stream, in the order in which they were started. As long as nothing fails,
+// all of them are in flight together. A call that fails with a transient error is held, and the calls behind it wait
+// until it has been resent alone and has completed.
 //
-// Why that keeps the order: calls of one stream are judged in the order in which they arrive on one AppendStream. A call is only
-// sent when all before it in its lines are on the wire for the first time (they arrive before it on the same stream, or the
-// stream breaks and all of them fail), or when it is the first of its lines. A failed one is sent again only when it is the first
-// of its lines and nothing behind it is on the wire. What was behind it on the wire has then failed too and is held, or was
-// accepted, or may have been: then it has been overtaken and is not sent again at all. That leaves one case in which order is
-// lost unseen: a server refuses a call, accepts one behind it, and the connection breaks before either answer arrives.
+// This preserves order because the server evaluates the calls of one stream in their order of arrival on one
+// AppendStream. A call is sent only if it is first in its queues, or if all calls ahead of it are in flight for the
+// first time. In the second case they arrive before it on the same gRPC stream, or that stream breaks and all of them
+// fail. A failed call is resent only if it is first in its queues and no call behind it is in flight. By then, each
+// call that was in flight behind it has either failed and is held, or was (or may have been) accepted. In the latter
+// case, the failed call has been overtaken and is never resent. Order can be lost undetected in only one case: the
+// server rejects a call, accepts a later one, and the connection breaks before either response arrives.
 //
-// A stream keeps to its lane as long as calls of it are under way there, wherever its shard's leader has gone: the lane's node forwards.
+// A stream stays on its lane while it has calls in flight there, even if the shard's leader changes. The lane's node
+// forwards them.
 type line struct {
 	key   lineKey
 	calls []*Pending
-	front int // the first of calls that is not on the wire for the first time
-	sent  int // how many are on the wire
+	front int // index of the first call that is not in flight for the first time
+	sent  int // number of calls in flight
 }
 
-// ordered reports whether the streams have calls that were started and are under way: then others on them must queue behind.
+// ordered reports whether any of the streams has started calls in flight, which a new call must queue behind.
 func (l *lane) ordered(streams []Append) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -43,7 +45,7 @@ func (l *lane) ordered(streams []Append) bool {
 	return false
 }
 
-// drained waits until nothing is under way of what was started on the streams, or ctx ends.
+// waitForStreams waits until the started calls of the streams have completed, or ctx is done.
 func (l *lane) drained(ctx context.Context, streams []Append) {
 	var last []*Pending
 	l.mu.Lock()
@@ -61,7 +63,7 @@ func (l *lane) drained(ctx context.Context, streams []Append) {
 	}
 }
 
-// start is Client.Start.
+// start implements Client.Start.
 func (l *lane) start(ctx context.Context, streams []Append, opts []AppendOption) *Pending {
 	p := &Pending{done: make(chan struct{})}
 	k := &p.call
@@ -89,7 +91,7 @@ func (l *lane) start(ctx context.Context, streams []Append, opts []AppendOption)
 	return p
 }
 
-// enter waits for room and puts the call into its lines.
+// enter adds a call to the queues of its streams, waiting first if too many bytes are in flight.
 func (l *lane) enter(ctx context.Context, p *Pending, streams []Append) *Error {
 	if err := ctx.Err(); err != nil {
 		return givenUp(false, err)
@@ -99,7 +101,7 @@ func (l *lane) enter(ctx context.Context, p *Pending, streams []Append) *Error {
 		l.underway += p.call.weight()
 	} else {
 		p.call.expires = p.call.ends
-		if err := l.admit(ctx, &p.call); err != nil { // unlocks
+		if err := l.admit(ctx, &p.call); err != nil { // releases l.mu
 			return err
 		}
 		l.mu.Lock()
@@ -116,7 +118,7 @@ func (l *lane) enter(ctx context.Context, p *Pending, streams []Append) *Error {
 	return nil
 }
 
-// join appends the call to the lines of its streams; with the lock held, as everything below.
+// join appends a call to the queues of its streams. Like the methods below, it requires l.mu unless noted otherwise.
 func (l *lane) join(p *Pending, streams []Append) {
 	for i := range streams {
 		key := lineKey{streams[i].Topic, streams[i].Key}
@@ -127,7 +129,7 @@ func (l *lane) join(p *Pending, streams []Append) {
 			l.starting.Add(1)
 		}
 		if slices.Contains(p.lines, ln) {
-			continue // a stream given twice: the server refuses it
+			continue // duplicate stream, which the server will reject
 		}
 		ln.calls = append(ln.calls, p)
 		p.lines = append(p.lines, ln)
@@ -137,7 +139,7 @@ func (l *lane) join(p *Pending, streams []Append) {
 	}
 }
 
-// advance sends the call if its turn has come.
+// advance sends the call if it is its turn, and reports whether it did.
 func (l *lane) advance(p *Pending) bool {
 	switch p.state {
 	case pendingBehind:
@@ -165,8 +167,8 @@ func (l *lane) advance(p *Pending) bool {
 	return true
 }
 
-// pass moves the front over what is on the wire for the first time. A call that was sent again holds it: what is behind waits
-// for its outcome.
+// advanceFront moves front past the calls that are in flight for the first time. It stops at a resent call, so that
+// later calls wait for its outcome.
 func (ln *line) pass() {
 	for ln.front < len(ln.calls) {
 		if p := ln.calls[ln.front]; p.state != pendingSent || p.resent || p.lost {
@@ -176,7 +178,7 @@ func (ln *line) pass() {
 	}
 }
 
-// drain sends whatever may be sent of the lines.
+// sendReady sends every call in the queues whose turn has come.
 func (l *lane) drain(lines []*line) {
 	for i := 0; i < len(lines); i++ {
 		ln := lines[i]
@@ -186,13 +188,13 @@ func (l *lane) drain(lines []*line) {
 				break
 			}
 			if len(p.lines) > 1 {
-				lines = append(slices.Clip(lines), p.lines...) // what is behind it there may have its turn now
+				lines = append(slices.Clip(lines), p.lines...) // this may unblock calls in its other queues
 			}
 		}
 	}
 }
 
-// settle takes what an attempt came to; without the lock.
+// handleAttempt processes the outcome of one attempt. l.mu must not be held.
 func (l *lane) settle(p *Pending, res Result, err *Error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -224,20 +226,20 @@ func (l *lane) settle(p *Pending, res Result, err *Error) {
 	l.drain(lines)
 }
 
-// again reports whether a failed call is to be sent again.
+// shouldRetry reports whether a failed call should be resent.
 func (p *Pending) again(err *Error) bool {
 	if err.retryable() {
 		return !p.overtaken
 	}
 	switch err.Code {
 	case CodeConflict, CodeNotFound, CodeExists:
-		// Judged without the calls before it, which may still be written: it is asked again when they are.
+		// The server evaluated the call without the calls ahead of it, which may still succeed. Retry it after them.
 		return slices.ContainsFunc(p.lines, func(ln *line) bool { return ln.calls[0] != p })
 	}
 	return false
 }
 
-// refusal is the error of a call that is not sent again.
+// terminalError returns the error for a call that will not be resent.
 func (p *Pending) refusal(err *Error) *Error {
 	e := p.tried.verdict(err)
 	if p.overtaken && err.retryable() {
@@ -247,9 +249,9 @@ func (p *Pending) refusal(err *Error) *Error {
 	return e
 }
 
-// overtake is called when a call was accepted, or may have been: what was started before it and refused ends here. What was
-// started before it and has no answer yet is marked if the call was accepted for sure; if it was not, both were on the wire
-// when it broke, and they are sent again in order.
+// overtake handles a call that was accepted (surely is true) or may have been. Earlier calls that were rejected fail
+// now. Earlier calls without a response are marked as overtaken only if surely is true. Otherwise both calls were in
+// flight when the connection broke, and they are resent in order.
 func (l *lane) overtake(p *Pending, surely bool) {
 	var refused []*Pending
 	for _, ln := range p.lines {
@@ -258,7 +260,7 @@ func (l *lane) overtake(p *Pending, surely bool) {
 				break
 			}
 			if !slices.Contains(q.loose, ln) {
-				continue // its expectation keeps it in its place
+				continue // its expected revision prevents reordering
 			}
 			held := q.state == pendingHeld
 			if held && (surely || q.tried.last.Code != CodeUnknownOutcome) {
@@ -277,7 +279,7 @@ func (l *lane) overtake(p *Pending, surely bool) {
 	}
 }
 
-// doubted reports whether a call behind this one, which was on the wire with it, may have been accepted.
+// maybeOvertaken reports whether a later call that was in flight together with p may have been accepted.
 func (p *Pending) doubted() bool {
 	for _, ln := range p.loose {
 		for _, q := range ln.calls[slices.Index(ln.calls, p)+1:] {
@@ -289,8 +291,9 @@ func (p *Pending) doubted() bool {
 	return false
 }
 
-// recall takes started calls back from the queue when others were lost on the wire: what is behind those in a line must not overtake them. It
-// gives their lines, to be drained when it is known what becomes of the lost ones.
+// recall takes started calls back out of the send queue after the connection broke, so that they cannot overtake the
+// lost calls. It returns the affected stream queues, which the caller passes to sendReady after completing the lost
+// calls.
 func (l *lane) recall(lost []*call) (lines []*line) {
 	touched := map[*line]bool{}
 	for _, k := range lost {
@@ -328,7 +331,7 @@ func touch(lines map[*line]bool, p *Pending) {
 	}
 }
 
-// hold keeps a failed call until it is the first of its lines and its pause is over.
+// hold parks a failed call until it is first in its queues and its backoff has elapsed.
 func (l *lane) hold(p *Pending, err *Error) {
 	p.state, p.resent, p.lost, p.rested = pendingHeld, false, false, !err.retryable()
 	for _, ln := range p.lines {
@@ -345,7 +348,7 @@ func (l *lane) hold(p *Pending, err *Error) {
 	})
 }
 
-// abandon gives a call up, because its context or time is over; without the lock.
+// abandon fails a call whose context is done or whose deadline has passed. l.mu must not be held.
 func (l *lane) abandon(p *Pending, cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -353,7 +356,7 @@ func (l *lane) abandon(p *Pending, cause error) {
 		return
 	}
 	if p.state == pendingSent && p.call.state == callDone {
-		p.ended = cause // its outcome is on the way
+		p.ended = cause // another goroutine is completing it
 		return
 	}
 	sent := p.state == pendingSent && p.call.state == callSent
@@ -368,7 +371,7 @@ func (l *lane) abandon(p *Pending, cause error) {
 	l.drain(lines)
 }
 
-// finish gives the call its outcome and takes it out of its lines.
+// finish completes a call and removes it from its queues.
 func (l *lane) finish(p *Pending, res Result, err *Error) {
 	for _, ln := range p.lines {
 		ln.remove(p)

@@ -8,20 +8,22 @@ import (
 )
 
 const (
-	// longestPause is between two tries of one who waits for a server for as long as it takes: what a server that is back waits for at most.
+	// maxOutageBackoff is the longest delay between attempts during an outage, and thus the longest delay after the
+	// server returns.
 	longestPause = 2 * time.Second
-	// steady is how long things must go well for the next failure to begin a new outage.
+	// outageResetInterval is how long there must be no failure before the next one counts as a new outage.
 	steady = 10 * time.Second
 )
 
-// outage is the time without a server of one who waits for it: a reader that follows, a handler, appends.
+// outage tracks backoff and logging for a caller that is waiting for a server, such as a following reader, a handler or
+// a lane.
 type outage struct {
 	tries  int
-	tried  time.Time // when the last one was over
-	logged string    // what it waits for
+	tried  time.Time // end of the last attempt
+	logged string    // last logged message
 }
 
-// failed counts a try. The first one of an outage is logged as a warning, the others for debugging.
+// failed records a failed attempt. It logs the first failure of an outage as a warning, and later ones at debug level.
 func (o *outage) failed(log *slog.Logger, message string, why error) {
 	level := slog.LevelDebug
 	if o.tries == 0 || time.Since(o.tried) > steady || message != o.logged {
@@ -31,7 +33,7 @@ func (o *outage) failed(log *slog.Logger, message string, why error) {
 	o.tries, o.tried = o.tries+1, time.Now()
 }
 
-// wait counts a try, and is the pause before the next one, each longer than the one before. The error is that of ctx.
+// wait records a failed attempt and sleeps with exponential backoff. It returns ctx.Err() if ctx is done first.
 func (o *outage) wait(ctx context.Context, log *slog.Logger, message string, why error) error {
 	o.failed(log, message, why)
 	d := min(firstPause<<min(o.tries-1, 16), longestPause)

@@ -19,13 +19,13 @@ const (
 	typeBytes    = "application/octet-stream"
 )
 
-// form is how values of one Go type are written and read.
+// valueCodec encodes and decodes the values of one Go type.
 type form struct {
-	typ     reflect.Type // of the values
-	elem    reflect.Type // what a pointer points to; else typ
+	typ     reflect.Type // the value type
+	elem    reflect.Type // the element type if typ is a pointer, otherwise typ
 	how     notation
 	content string
-	message protoreflect.MessageDescriptor // of a Protobuf message
+	message protoreflect.MessageDescriptor // set for Protobuf messages
 }
 
 type notation uint8
@@ -41,7 +41,7 @@ var (
 	rawJSONType = reflect.TypeFor[json.RawMessage]()
 )
 
-// formOf tells how values of a type are written; an interface type has no form.
+// codecOf returns the codec for t, which must be a concrete type.
 func formOf(t reflect.Type) (form, error) {
 	if t == nil || t.Kind() == reflect.Interface {
 		return form{}, fmt.Errorf("type is nil or an interface; pass a value of a concrete type")
@@ -64,7 +64,7 @@ func formOf(t reflect.Type) (form, error) {
 	return f, nil
 }
 
-// name is the Protobuf message's full name, or "".
+// name returns the full name of the Protobuf message, or "" for other types.
 func (f *form) name() string {
 	if f.message == nil {
 		return ""
@@ -72,7 +72,7 @@ func (f *form) name() string {
 	return string(f.message.FullName())
 }
 
-// append writes a value, which has the form's type.
+// append appends the encoding of v, which must have type f.typ, to dst.
 func (f *form) append(dst []byte, v any) ([]byte, error) {
 	switch f.how {
 	case asProtobuf:
@@ -84,7 +84,7 @@ func (f *form) append(dst []byte, v any) ([]byte, error) {
 	return append(dst, data...), err
 }
 
-// read reads a value. The value shares no memory with data. Without data it is the type's zero, or a pointer to one.
+// read decodes a value that shares no memory with data. Empty data decodes to the zero value, or a pointer to it.
 func (f *form) read(contentType string, data []byte) (any, error) {
 	if f.how == asBytes {
 		return reflect.ValueOf(bytes.Clone(data)).Convert(f.typ).Interface(), nil
@@ -104,7 +104,7 @@ func (f *form) fill(contentType string, data []byte, into any) error {
 	isJSON := contentType == "" || jsondata.IsType(contentType)
 	if f.how == asProtobuf {
 		if isJSON && len(data) > 0 {
-			// What a newer program has added is passed over, as in Protobuf itself and in JSON without it.
+			// Ignore fields added by a newer program, as binary Protobuf and encoding/json do.
 			return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, into.(proto.Message))
 		}
 		return proto.Unmarshal(data, into.(proto.Message))
@@ -117,7 +117,7 @@ func (f *form) fill(contentType string, data []byte, into any) error {
 	}
 	err := json.Unmarshal(data, into)
 	if _, broken := err.(*json.SyntaxError); broken {
-		if text := jsondata.Value(data); text != nil { // it has a byte-order mark, or is in UTF-16
+		if text := jsondata.Value(data); text != nil { // handles a byte order mark and UTF-16
 			return json.Unmarshal(text, into)
 		}
 	}

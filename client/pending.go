@@ -5,41 +5,42 @@ import (
 	"time"
 )
 
-// Pending is a commit that was started.
+// Pending is a commit that was started with [Client.Start].
 type Pending struct {
 	call   call
-	stop   func() bool // ends the watch over the context it was started with
+	stop   func() bool // stops watching the context passed to Start
 	done   chan struct{}
 	result Result
 	err    error
 
 	// Guarded by the lane's lock.
 	lines     []*line
-	loose     []*line // those whose order only this package keeps: without the expectation of one exact revision
+	loose     []*line // queues for which the call has no exact expected revision
 	state     pendingState
-	resent    bool // on the wire again after a failure
-	lost      bool // it was on the wire when that broke, and has no outcome yet
-	rested    bool // held, and its pause is over
-	overtaken bool // a later call of one of its streams was accepted
+	resent    bool // in flight again after a failure
+	lost      bool // was in flight when the connection broke, and has no outcome yet
+	rested    bool // held, and its backoff has elapsed
+	overtaken bool // a later call on one of its streams was accepted
 	tried     attempts
-	ended     error // its context ended while an outcome was on the way
+	ended     error // set if its context was done while it was being completed
 	timer     *time.Timer
 }
 
 type pendingState uint8
 
 const (
-	pendingBehind pendingState = iota // waits for earlier calls of its streams
-	pendingSent                       // queued or on the wire
-	pendingHeld                       // to be sent again
+	pendingBehind pendingState = iota // waiting for earlier calls on its streams
+	pendingSent                       // queued or in flight
+	pendingHeld                       // waiting to be resent
 	pendingDone
 )
 
-// Done is closed when the outcome is known.
+// Done returns a channel that is closed when the commit has completed.
 func (p *Pending) Done() <-chan struct{} { return p.done }
 
-// Wait returns the outcome; errors are those of [Client.Append]. When ctx ends first, it returns [CodeUnknownOutcome], and the
-// commit goes on: Wait may be called again. Only the context given to Start gives the commit up.
+// Wait returns the result of the commit, with the same errors as [Client.Append]. If ctx is done first, it returns
+// [CodeUnknownOutcome]; the commit continues, and Wait can be called again. Only the context passed to Start cancels
+// the commit.
 func (p *Pending) Wait(ctx context.Context) (Result, error) {
 	select {
 	case <-p.done:
@@ -54,13 +55,13 @@ func (p *Pending) Wait(ctx context.Context) (Result, error) {
 	}
 }
 
-// outcome waits for a commit whose context is the waiter's own: when it ends, so does the commit.
+// outcome waits for a commit that was started with the caller's own context, so cancellation completes it.
 func (p *Pending) outcome() (Result, error) {
 	<-p.done
 	return p.result, p.err
 }
 
-// failedPending has its outcome already.
+// failedPending returns a Pending that has already failed with err.
 func failedPending(err *Error) *Pending {
 	p := &Pending{done: make(chan struct{}), err: err, state: pendingDone}
 	close(p.done)

@@ -6,24 +6,24 @@ import (
 	"io"
 )
 
-// batch is events that are handled together.
+// batch is a group of events that are processed together.
 type batch struct {
 	events   []*Recorded
-	position string // behind the events and what a filter left out; empty: unchanged
-	live     bool   // the read has caught up since the batch before
+	position string // after the events, including filtered ones; empty if unchanged
+	live     bool   // the read has caught up since the previous batch
 	size     int
 }
 
-// batchBytes is how large a batch is that gets no more events. The last frame that it got may be as large as an event.
+// batchBytes is the size at which a batch stops growing. Its last frame can exceed this by the size of one event.
 const batchBytes = 256 << 10
 
-// prefetcher reads while the batch before is handled. What arrives meanwhile becomes one batch: a large one for a
-// reader that is behind, and one without delay for a reader that is not. That the read has caught up is reported once
-// for each connection, so it cannot be what ends a batch.
+// prefetcher reads ahead while the previous batch is being processed, and merges the frames that arrive meanwhile into
+// one batch. A lagging reader thus gets large batches, and a caught-up reader gets events without delay. The caught-up
+// signal cannot delimit batches, because the server sends it only once per connection.
 type prefetcher struct {
 	reader  *Reader
-	batches chan batch // has room for one; closed at the end
-	err     error      // why it ended; nil: there are no more events. Valid once batches is closed.
+	batches chan batch // capacity 1; closed at the end
+	err     error      // nil at the end of the events; valid once batches is closed
 }
 
 func (c *Client) prefetch(ctx context.Context, scope Scope, o ReadOptions) *prefetcher {
@@ -48,12 +48,12 @@ func (c *Client) prefetch(ctx context.Context, scope Scope, o ReadOptions) *pref
 	return p
 }
 
-// put adds a batch to the one that waits, or waits until that one is taken.
+// put merges b into the waiting batch or, if that one is full, blocks until it has been taken.
 func (p *prefetcher) put(b batch) {
 	select {
 	case waiting := <-p.batches:
 		if waiting.size >= batchBytes {
-			p.batches <- waiting // nobody else puts
+			p.batches <- waiting // cannot block, since this is the only sender
 			break
 		}
 		b = waiting.with(b)
@@ -65,7 +65,7 @@ func (p *prefetcher) put(b batch) {
 	}
 }
 
-// with returns the two batches as one.
+// with returns b merged with next.
 func (b batch) with(next batch) batch {
 	b.events = append(b.events, next.events...)
 	b.position = cmp.Or(next.position, b.position)
@@ -74,15 +74,15 @@ func (b batch) with(next batch) batch {
 	return b
 }
 
-// close ends the read, and returns when it has ended.
+// close stops the read and waits for its goroutine to exit.
 func (p *prefetcher) close() {
 	_ = p.reader.Close()
-	for range p.batches { // what was read and not handled
+	for range p.batches { // discard unprocessed batches
 	}
 }
 
-// batch returns the events of the next frame. There are none in a frame that only says how far the read is, and when
-// the connection was lost: the next call continues at another node.
+// batch returns the events of the next frame. The batch is empty for a frame that only reports progress, and after a
+// lost connection, in which case the next call resumes on another node.
 func (r *Reader) batch() (b batch, err error) {
 	if err := r.fill(); err != nil {
 		r.fail(err)

@@ -8,40 +8,44 @@ import (
 	"time"
 )
 
-// Projection is a read model in a database of the program's own, which also keeps the position up to which events are
-// applied. The program makes the tables. That of the position must have a row with an empty text before
-// [Client.Project] is called for the first time.
+// Projection describes a read model in the program's own database, which also stores the position up to which events
+// have been applied. The program creates the tables. Before the first call of [Client.Project], the position row must
+// exist and contain an empty string.
 type Projection struct {
 	DB *sql.DB
 	// Position is a query that returns the position as one row with one column:
 	//
 	//	select position from progress where name = 'orders'
 	Position string
-	// Advance is a statement that replaces the position. Its first parameter is the new one, its second the one that
-	// must still be there, so that two processes never apply the same events:
+	// Advance is a statement that updates the position. Its first parameter is the new position and its second is the
+	// expected one, which prevents two processes from applying the same events:
 	//
 	//	update progress set position = $1 where name = 'orders' and position = $2
 	Advance string
-	// Apply changes the read model by some events, in the transaction that replaces the position. Project commits it,
-	// or rolls it back when Apply returns an error.
+	// Apply applies events to the read model, in the transaction that updates the position. Project commits the
+	// transaction, or rolls it back if Apply returns an error.
 	Apply func(ctx context.Context, tx *sql.Tx, events []*Recorded) error
 }
 
-// Project keeps a read model up to date: it continues from the model's position, and applies events in batches. Each
-// batch is a transaction that also replaces the position, so an event takes effect once, whatever crashes. A batch is
-// what has arrived while the one before was applied: a new event does not wait for others.
+// Project keeps a read model up to date. It resumes from the model's stored position and applies events in batches.
+// Each batch is one transaction that also updates the position, so every event takes effect exactly once, even after a
+// crash. A batch consists of the events that arrived while the previous one was being applied, so batching adds no
+// delay.
 //
-// With o.Follow, Project continues until ctx ends, and then returns nil; without, until all events are applied that
-// there are. o.From is where a model with an empty position begins. o.OnLive is called when the model has caught up.
-// Backwards and Limit are refused.
+// With o.Follow, Project runs until ctx is done and then returns nil; it waits while no server is available. Otherwise
+// it returns once all existing events have been applied. o.From is the starting point if the stored position is empty.
+// o.OnLive is called when the model has caught up. Backwards and Limit are not supported.
 //
-// While no server answers, a Project that follows waits. It ends with the first error of the database or of Apply; call
-// it again to continue. Several processes may keep one model: each batch is applied by one of them.
+// Project returns at the first error from the database or from Apply; call it again to resume. Several processes can
+// maintain the same model, and each batch is applied by only one of them.
 //
-// Errors: Apply's own, as it is. CodeInvalid for an incomplete Projection, and for a position that the log does not
-// have, which happens when the log was recovered or restored: the model may contain events that no longer exist, and
-// has to be rebuilt. CodeUnavailable when the database failed, CodeUnknownOutcome when it failed to commit. Otherwise
-// those of [Reader.Next].
+// Errors:
+//   - Any error from Apply, unchanged.
+//   - CodeInvalid for an incomplete Projection.
+//   - CodeInvalid for a position that is not in the log, after a forced recovery or a restore. The model may then
+//     contain events that no longer exist, and must be rebuilt.
+//   - CodeUnavailable if the database failed, or CodeUnknownOutcome if it failed during a commit.
+//   - The errors of [Reader.Next].
 func (c *Client) Project(ctx context.Context, scope Scope, p Projection, o ReadOptions) error {
 	if err := p.check(o); err != nil {
 		return err
@@ -57,11 +61,11 @@ func (c *Client) Project(ctx context.Context, scope Scope, p Projection, o ReadO
 	}
 }
 
-// idleMove is how often the position moves while a filter leaves everything out: often enough to search little again
-// after a restart, and seldom enough for a database that has nothing else to do.
+// idleCheckpointInterval is how often the position is stored while the filter excludes all events. It balances the
+// rescan after a restart against writes to an otherwise idle database.
 const idleMove = 10 * time.Second
 
-// errOvertaken: another process has moved the position.
+// errOvertaken means that another process has advanced the position.
 var errOvertaken = errors.New("another process already applied these events")
 
 func (p *Projection) check(o ReadOptions) error {
@@ -83,7 +87,7 @@ func (p *Projection) check(o ReadOptions) error {
 	return nil
 }
 
-// project applies events from the model's position on, until another process does.
+// project applies events from the stored position. It returns errOvertaken if another process advances the position.
 func (c *Client) project(ctx context.Context, scope Scope, p *Projection, o ReadOptions) error {
 	at, err := p.position(ctx)
 	if err != nil {
@@ -110,7 +114,7 @@ func (c *Client) project(ctx context.Context, scope Scope, p *Projection, o Read
 	return refusedPosition(at, r.err)
 }
 
-// refusedPosition says what to do about a position that the server does not take.
+// refusedPosition adds rebuild instructions to err if the server rejected the stored position.
 func refusedPosition(at string, err error) error {
 	var e *Error
 	if at == "" || !errors.As(err, &e) || e.Details["field"] != "from" {
@@ -134,19 +138,19 @@ func (p *Projection) position(ctx context.Context) (string, error) {
 	return at.String, nil
 }
 
-// commit applies a batch in a transaction, if the model is still at the position before it.
+// commit applies a batch in a transaction, provided that the stored position is still at.
 func (p *Projection) commit(ctx context.Context, at string, b batch) error {
 	tx, err := p.DB.BeginTx(ctx, nil)
 	if err != nil {
 		return databaseError("cannot begin a transaction on the read model's database", err)
 	}
-	defer func() { _ = tx.Rollback() }() // nothing is left to roll back after a commit
+	defer func() { _ = tx.Rollback() }() // no effect after a commit
 	moved, err := p.advance(ctx, tx, at, b.position)
 	if err != nil {
 		return err
 	}
 	if !moved {
-		_ = tx.Rollback() // the database may have one connection
+		_ = tx.Rollback() // release the connection, which may be the only one
 		return p.overtaken(ctx, at)
 	}
 	if len(b.events) > 0 {
@@ -161,7 +165,7 @@ func (p *Projection) commit(ctx context.Context, at string, b batch) error {
 	return nil
 }
 
-// advance replaces the position before anything else is changed: another process that does the same waits for it.
+// advance updates the position. It runs first in the transaction, so that a competing process blocks on the row lock.
 func (p *Projection) advance(ctx context.Context, tx *sql.Tx, from, to string) (moved bool, err error) {
 	var rows int64
 	result, err := tx.ExecContext(ctx, p.Advance, to, from)
@@ -178,7 +182,7 @@ func (p *Projection) advance(ctx context.Context, tx *sql.Tx, from, to string) (
 	return rows == 1, nil
 }
 
-// overtaken is why no row had the position.
+// overtaken returns the error that explains why Advance changed no row.
 func (p *Projection) overtaken(ctx context.Context, at string) error {
 	now, err := p.position(ctx)
 	if err == nil && now == at {

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// Scope is what a read covers.
+// Scope selects the stream, topic or shard to read.
 type Scope struct {
 	kind  scopeKind
 	topic string
@@ -30,100 +30,102 @@ const (
 	scopeStream
 )
 
-// StreamScope is the events of one stream, in order.
+// StreamScope selects the events of one stream, in order.
 func StreamScope(topic, key string) Scope { return Scope{kind: scopeStream, topic: topic, key: key} }
 
-// TopicScope is the events of a topic, in shard order; those of several shards as they come, unless ByTime.
+// TopicScope selects the events of a topic, in order within each shard. Events of different shards are interleaved
+// arbitrarily, unless [ReadOptions.ByTime] is set.
 func TopicScope(topic string) Scope { return Scope{kind: scopeTopic, topic: topic} }
 
-// ShardScope is every event of a shard, in order.
+// ShardScope selects all events of a shard, in order.
 func ShardScope(shard uint32) Scope { return Scope{kind: scopeShard, shard: shard} }
 
-// ReadOptions says where to start, what to leave out and when to end. The zero value reads everything from the start.
+// ReadOptions sets the starting point, filter and end of a read. The zero value reads all events from the start.
 type ReadOptions struct {
-	// From is a starting point: start | end | N | pos:TOKEN | id:EVENTID | time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h.
-	// N is a revision of a stream or an offset of a shard. pos continues after the position. Default: start, or end when
-	// reading backwards.
+	// From is the starting point: start | end | N | pos:TOKEN | id:EVENTID | time:RFC3339 | time:YYYY-MM-DD (UTC) |
+	// -2h. N is a revision for a stream and an offset for a shard. pos resumes after the position. The default is
+	// start, or end when reading backwards.
 	From string
-	// Backwards reads the newest first.
+	// Backwards reads the newest events first.
 	Backwards bool
-	// Follow waits at the end for what comes. Not with Backwards.
+	// Follow keeps the read open and waits for new events. It cannot be combined with Backwards.
 	Follow bool
-	// Stale begins with what the node has, without asking the leader: quicker, also while there is no leader, and perhaps behind.
+	// Stale reads the node's local data without contacting the leader. It is faster and works without a leader, but may
+	// miss recent events.
 	Stale bool
-	// ByTime reads a topic of several partitions in the order of recorded times instead of as it comes; each shard stays in its order. Not
-	// with Follow.
+	// ByTime merges the partitions of a topic by recorded time, preserving the order within each shard. It cannot be
+	// combined with Follow.
 	ByTime bool
-	// Limit ends the read after so many events; 0: no limit.
+	// Limit is the maximum number of events, or 0 for no limit.
 	Limit uint64
-	// Types keeps events of these types; empty: of all.
+	// Types selects events of these types. If it is empty, all types match.
 	Types []string
-	// KeyPrefix keeps events whose key begins with it.
+	// KeyPrefix selects events whose key begins with this prefix.
 	KeyPrefix string
-	// Tags keeps events that carry all of these; up to 32.
+	// Tags selects events that have all of these tags, up to 32.
 	Tags []string
-	// Where keeps events of which this expression of CEL is true, up to 4 KiB: it sees id, type, topic, key, revision, offset, source,
-	// time, recorded, content_type, schema_version, tags, metadata and, as data, a JSON payload. What it leaves out is read by the
-	// server all the same: narrow by the other parts where they do.
+	// Where selects events for which this CEL expression, of up to 4 KiB, is true. It can use id, type, topic, key,
+	// revision, offset, source, time, recorded, content_type, schema_version, tags, metadata and, for a JSON payload,
+	// data. The server still has to read the events that it excludes, so prefer the other filters where possible.
 	Where string
-	// WithStates sets State of the events whose commits carried one. Each event costs the server a look-up. One that does not
-	// know it refuses the read: CodeUnsupported.
+	// WithStates sets State on events that were committed with a snapshot. It costs the server one lookup per event. A
+	// server that does not support it returns CodeUnsupported.
 	WithStates bool
-	// JSON has data that are a Protobuf message, and that a schema describes, come as JSON. A server that does not know it gives
-	// them as they are stored.
+	// JSON converts Protobuf payloads that a schema describes to JSON. A server that does not support it returns them
+	// as stored.
 	JSON bool
-	// Latest has events come in the form to which the migrations of their schemas lead, which is also what the filter sees: their
-	// type, data and schema version are the newest. Unmigrated says of how many that failed. A server that does not know it
-	// refuses the read: CodeUnsupported.
+	// Latest applies schema migrations (upcasting), so that events have their latest type, data and schema version.
+	// Filters see the migrated events. [Reader.Unmigrated] counts the failed migrations. A server that does not support
+	// it returns CodeUnsupported.
 	Latest bool
-	// OnLive, when following, is called by Next when the read has caught up, before it waits, and again after each
-	// reconnect.
+	// OnLive is called by Next when a following read has caught up, before it waits for new events, and again after
+	// each reconnect.
 	OnLive func()
 }
 
-// Reader reads events. It resumes by itself after the last event returned when a connection breaks, without gap or repeat. One that
-// follows does so for as long as its context lasts, however long the server is away. Not for concurrent use, but for Close.
+// Reader reads events. If its connection breaks, it resumes after the last returned event, without gaps or duplicates.
+// A following Reader keeps reconnecting until its context is done. Only Close is safe for concurrent use.
 type Reader struct {
 	client *Client
 	scope  Scope
 	opts   ReadOptions
-	ctx    context.Context // of the whole read, as in database/sql.Rows: Next takes none
+	ctx    context.Context // covers the whole read, as in database/sql.Rows
 	stop   context.CancelFunc
-	closed atomic.Bool // all else belongs to whoever calls Next
+	closed atomic.Bool // all other fields are owned by the caller of Next
 
 	stream   grpc.ClientStream
 	cancel   context.CancelFunc
-	met      bool // the node has answered on this stream
+	met      bool // the node has responded on this stream
 	addr     string
 	node     *node
 	in       inFrame
 	frame    wire.ReadResponse
-	events   [][]byte   // of the frame, not yet decoded
-	unread   bool       // the frame's end was not yet reached
-	chunk    []Recorded // memory for the next events
-	from     string     // where to resume
+	events   [][]byte   // the frame's events that are not yet decoded
+	unread   bool       // the frame has not been fully consumed
+	chunk    []Recorded // preallocated space for the next events
+	from     string     // starting point of the next stream
 	at       position.Position
-	known    bool // at is known: the server has named shard and history
-	ended    bool // the current stream has ended well
+	known    bool // the server has sent the shard and history of at
+	ended    bool // the stream ended normally
 	live     bool
 	read     uint64
 	resolved uint64
-	position string // the frame's, used when its events have all been returned
-	// Of a topic of several partitions: where the frame is in the other shards, the position before the frame, and whether none of its
-	// events has been returned.
+	position string // the frame's position, valid once all of its events are returned
+	// For a partitioned topic, others holds the frame's positions in the other shards, before is the position before
+	// the frame, and fresh is true until the frame's first event is returned.
 	others  position.List
 	before  string
 	fresh   bool
 	tried   attempts
 	outage  outage
-	shown   *secret // the token that the stream was opened with
+	shown   *secret // the token with which the stream was opened
 	refused refusals
-	// unmigrated counts events that came as they are stored, and failure says why the first did.
+	// unmigrated counts the events whose migration failed, and failure describes the first of them.
 	unmigrated uint64
 	failure    string
-	accepted   bool        // a server has answered this read
-	quiet      time.Time   // since when there has been no contact
-	late       *time.Timer // ends a stream that brings nothing in time; nil once it has
+	accepted   bool        // a server has responded to this read
+	quiet      time.Time   // start of the current period without contact
+	late       *time.Timer // cancels a stream whose first frame is overdue; nil afterwards
 	err        error
 }
 
@@ -132,7 +134,8 @@ const chunkEvents = 64
 
 var readDesc = grpc.StreamDesc{StreamName: "Read", ServerStreams: true}
 
-// Read prepares a read, which ends with ctx. It sends nothing before the first Next. Close it.
+// Read returns a Reader that is valid until ctx is done. No request is sent before the first call of Next. The caller
+// must close the Reader.
 func (c *Client) Read(ctx context.Context, scope Scope, o ReadOptions) *Reader {
 	r := &Reader{client: c, scope: scope, opts: o, from: o.From}
 	r.in.keep = true
@@ -140,12 +143,17 @@ func (c *Client) Read(ctx context.Context, scope Scope, o ReadOptions) *Reader {
 	return r
 }
 
-// Next returns the next event, and io.EOF after the last one. The event is the caller's; its Data and strings share memory with
-// those of its neighbours, so that keeping a few of very many is done with [Clone].
+// Next returns the next event, or io.EOF after the last one. The caller owns the event, but its Data and strings share
+// memory with neighboring events; use [Clone] to retain a few events out of many. After an error, every call returns
+// the same error.
 //
-// Errors: CodeInvalid for a starting point or filter the server does not take, CodeTooLarge for an expression that takes too much, CodeNotFound for an id or topic that is not
-// there, CodeTrimmed for a start that is no longer kept, CodeCorrupt, and CodeUnavailable when there was no contact for
-// Options.Timeout; a read that follows waits for the server, and for a topic that is not there yet. After an error, every Next returns it again.
+// Errors:
+//   - CodeInvalid for an invalid starting point or filter.
+//   - CodeTooLarge for an expression that is too expensive.
+//   - CodeNotFound for a missing event ID or topic. A following read waits for the topic instead.
+//   - CodeTrimmed for a starting point that is no longer retained.
+//   - CodeCorrupt for corrupt data.
+//   - CodeUnavailable after Options.Timeout without contact to a server. A following read waits instead.
 func (r *Reader) Next() (*Recorded, error) {
 	for r.err == nil {
 		if r.closed.Load() {
@@ -165,7 +173,7 @@ func (r *Reader) Next() (*Recorded, error) {
 	return nil, r.err
 }
 
-// All yields the events until the end; an error is yielded last. It closes the reader.
+// All yields the remaining events and then closes the reader. It stops after yielding an error.
 func (r *Reader) All() iter.Seq2[*Recorded, error] {
 	return func(yield func(*Recorded, error) bool) {
 		defer r.Close()
@@ -181,8 +189,8 @@ func (r *Reader) All() iter.Seq2[*Recorded, error] {
 	}
 }
 
-// Position is the token after the last event returned: a later read from "pos:" + Position continues there. Empty before the
-// first event, unless the server has said where an empty read ended.
+// Position returns the position after the last returned event. A later read from "pos:" + Position resumes there. It is
+// empty before the first event, unless the server has reported where an empty read ended.
 func (r *Reader) Position() string {
 	if !r.unread && r.position != "" {
 		return r.position
@@ -199,21 +207,21 @@ func (r *Reader) Position() string {
 	return r.at.String()
 }
 
-// Shard is that of the last event returned, or of what comes next; 0 before the server has said.
+// Shard returns the shard of the last returned event or of the next one. It is 0 until the server has responded.
 func (r *Reader) Shard() uint32 { return r.at.Shard }
 
-// Live reports whether a following read has caught up, and every event that Next returns from now on was recorded since.
+// Live reports whether a following read has caught up, so that Next returns only events recorded since then.
 func (r *Reader) Live() bool { return r.live }
 
-// Resolved is the offset of the first event when the starting point fell into a gap; 0 when it did not. Known after the first
-// Next.
+// Resolved returns the offset of the first event if the starting point fell into a gap, and 0 otherwise. It is valid
+// after the first call of Next.
 func (r *Reader) Resolved() uint64 { return r.resolved }
 
-// Unmigrated says how many events could not be given their latest form, up to where the read is: they came as they are stored, or
-// were left out by the filter as such. First names the first, and says why. It is for reads with [ReadOptions.Latest].
+// Unmigrated returns the number of events so far that [ReadOptions.Latest] could not migrate. Such events are filtered
+// and returned as stored. first identifies the first of them and gives the reason.
 func (r *Reader) Unmigrated() (events uint64, first string) { return r.unmigrated, r.failure }
 
-// Close ends the read, and a Next that waits. It may be called by any goroutine, and twice.
+// Close ends the read and unblocks Next. It can be called from any goroutine, and more than once.
 func (r *Reader) Close() error {
 	r.closed.Store(true)
 	r.stop()

@@ -16,14 +16,14 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 )
 
-// fail keeps the error that ends the read.
+// fail ends the read with err.
 func (r *Reader) fail(err error) {
 	r.err = err
 	r.stop()
 	r.hangUp()
 }
 
-// hangUp lets go of the stream.
+// closeStream cancels the current stream, if any.
 func (r *Reader) hangUp() {
 	if r.stream != nil {
 		r.cancel()
@@ -31,7 +31,7 @@ func (r *Reader) hangUp() {
 	}
 }
 
-// decode returns the next event of the frame; nil at its end, or when the event is broken.
+// decode returns the next event of the frame. It returns nil at the end of the frame or for a malformed event.
 func (r *Reader) decode() *Recorded {
 	if r.unread = len(r.events) > 0; !r.unread {
 		return nil
@@ -49,12 +49,12 @@ func (r *Reader) decode() *Recorded {
 	r.fresh = false
 	r.at.Offset = e.Offset
 	if r.opts.Backwards {
-		r.at.Offset-- // read backwards, a position is read itself
+		r.at.Offset-- // a backward read includes the event at its starting position
 	}
 	return e
 }
 
-// fill receives the next frame, on a new stream if need be.
+// fill receives the next frame, opening a new stream if necessary.
 func (r *Reader) fill() error {
 	if r.ended || r.opts.Limit > 0 && r.read >= r.opts.Limit {
 		return io.EOF
@@ -79,13 +79,13 @@ func (r *Reader) fill() error {
 	r.client.member.works()
 	if r.node.heard.now(); r.opts.Follow && !r.met {
 		r.met = true
-		r.client.nodes.ask() // should this node be lost, the others must be known
+		r.client.nodes.ask() // discover the other nodes, for failover
 	}
 	r.tried, r.quiet, r.refused, r.accepted = attempts{}, time.Time{}, 0, true
 	return r.accept(r.in.data)
 }
 
-// accept takes in what a frame says beside its events.
+// accept parses a frame and updates the reader's position and status.
 func (r *Reader) accept(frame []byte) error {
 	f := &r.frame
 	if err := f.Read(frame); err != nil {
@@ -103,7 +103,7 @@ func (r *Reader) accept(frame []byte) error {
 	}
 	if len(f.Events) > 0 || f.Token != "" {
 		r.before, r.fresh = r.position, true
-		r.position = strings.Clone(f.Token) // a frame with neither leaves the read where it was
+		r.position = strings.Clone(f.Token) // a frame with neither leaves the position unchanged
 		r.place()
 	}
 	if f.Live {
@@ -115,7 +115,7 @@ func (r *Reader) accept(frame []byte) error {
 	return nil
 }
 
-// place notes where the frame is in the shards of a topic that it is not of.
+// updateOtherShards records the frame's positions in the topic's other shards.
 func (r *Reader) place() {
 	r.others = r.others[:0]
 	if r.scope.kind != scopeTopic {
@@ -123,7 +123,7 @@ func (r *Reader) place() {
 	}
 	list, err := position.ParseList(r.position)
 	if err != nil {
-		return // the server says so when it is given back
+		return // the server reports the error if the position is used
 	}
 	for _, p := range list {
 		if p.Shard != r.at.Shard {
@@ -132,7 +132,7 @@ func (r *Reader) place() {
 	}
 }
 
-// open starts a stream where the last one ended.
+// open starts a stream that resumes where the previous one ended.
 func (r *Reader) open() *Error {
 	if token := r.Position(); token != "" {
 		r.from = "pos:" + token
@@ -160,8 +160,8 @@ func (r *Reader) open() *Error {
 	return nil
 }
 
-// limit ends the stream when it brings nothing within the client's timeout: a node without a leader keeps silent for a while. A read that
-// follows waits as long as its caller does.
+// startTimer cancels the stream if no frame arrives within the client's timeout, since a node without a leader stays
+// silent for a while. A following read has no timeout.
 func (r *Reader) limit() {
 	if r.quiet.IsZero() {
 		r.quiet = time.Now()
@@ -171,26 +171,26 @@ func (r *Reader) limit() {
 	}
 }
 
-// inTime ends that limit, and tells whether it was kept.
+// stopTimer stops the timer and reports whether it had not yet fired.
 func (r *Reader) inTime() bool {
 	kept := r.late == nil || r.late.Stop()
 	r.late = nil
 	return kept
 }
 
-// ask sends the request.
+// sendRequest sends the ReadRequest.
 func (r *Reader) ask() error {
 	data, err := r.request()
 	if err != nil {
 		return err
 	}
-	if err := r.stream.SendMsg(&outFrame{&data}); err != nil && err != io.EOF { // EOF: RecvMsg tells why
+	if err := r.stream.SendMsg(&outFrame{&data}); err != nil && err != io.EOF { // on io.EOF, RecvMsg returns the cause
 		return err
 	}
 	return r.stream.CloseSend()
 }
 
-// again decides after a failure whether the read goes on: nil when it does.
+// handleFailure returns nil if the read should be retried after e, and the final error otherwise.
 func (r *Reader) again(e *Error) error {
 	late := !r.inTime()
 	r.hangUp()
@@ -207,7 +207,7 @@ func (r *Reader) again(e *Error) error {
 			Message: fmt.Sprintf("%s did not respond within %v, possibly because it has no leader; retry, or use a stale read", r.node.addr, r.client.opts.Timeout),
 		})
 	case r.opts.JSON && e.Code == CodeUnsupported && !r.accepted:
-		r.opts.JSON = false // an older server
+		r.opts.JSON = false // fall back for an older server
 		return nil
 	case r.early(e):
 		return r.awaitTopic(e)
@@ -233,7 +233,7 @@ func (r *Reader) again(e *Error) error {
 	return nil
 }
 
-// pause is what comes after all nodes have failed n times. That it ended early, with the context, by the context is seen by the next attempt.
+// backOff sleeps after all nodes have failed n times. If the context is done meanwhile, the next attempt detects it.
 func (r *Reader) pause(e *Error, n int) {
 	if r.opts.Follow {
 		_ = r.outage.wait(r.ctx, r.client.opts.Logger, "reader lost its connection; reconnecting", e)
@@ -242,14 +242,14 @@ func (r *Reader) pause(e *Error, n int) {
 	_ = sleep(r.ctx, pause(n))
 }
 
-// early reports whether a read that follows has come before its topic.
+// topicMissing reports whether a following read failed because its topic has not been created yet.
 func (r *Reader) early(e *Error) bool {
 	return r.opts.Follow && e.Code == CodeNotFound && e.Details["topic"] != "" && r.Position() == "" &&
 		!strings.HasPrefix(r.from, "pos:") && !strings.HasPrefix(r.from, "id:")
 }
 
-// awaitTopic waits a moment for the topic to be made. A read from the end then
-// begins at the start: all that is in it was recorded since.
+// awaitTopic waits briefly for the topic to be created. A read from the end then begins at the start, because all
+// events of the new topic are newer than the read.
 func (r *Reader) awaitTopic(e *Error) error {
 	if r.tried, r.quiet = (attempts{}), (time.Time{}); r.from == "end" {
 		r.from = "start"
@@ -264,7 +264,7 @@ func (r *Reader) awaitTopic(e *Error) error {
 	return nil
 }
 
-// request is the encoded ReadRequest for what is left to read.
+// request returns the encoded ReadRequest for the rest of the read.
 func (r *Reader) request() ([]byte, error) {
 	m := &gestav1.ReadRequest{From: r.from, Backwards: r.opts.Backwards, Follow: r.opts.Follow, Stale: r.opts.Stale, WithStates: r.opts.WithStates, Json: r.opts.JSON,
 		Latest: r.opts.Latest}
@@ -288,7 +288,7 @@ func (r *Reader) request() ([]byte, error) {
 	return proto.Marshal(m)
 }
 
-// Clone returns a copy of the event that shares no memory with any other.
+// Clone returns a deep copy of an event.
 func Clone(r *Recorded) *Recorded {
 	c := *r
 	c.ID, c.Type, c.ContentType, c.Source = strings.Clone(r.ID), strings.Clone(r.Type), strings.Clone(r.ContentType), strings.Clone(r.Source)

@@ -8,14 +8,14 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// Bounds of what a decision says, so that an error of any length is told, cut, instead of refused.
+// Limits on the fields of a decision. Values are clamped to them, so that the server does not reject the decision.
 const (
 	mostMessage = 4 << 10
 	leastRetry  = time.Millisecond
 	mostRetry   = time.Minute
 )
 
-// refusal is the decision that Decide returned as an error.
+// errorDecision converts an error from Decide to a decision.
 func refusal(err error) handling.Decision {
 	var rejection *Rejection
 	var retry *Retry
@@ -39,7 +39,7 @@ func rejected(r *Rejection) handling.Decision {
 	return d
 }
 
-// later asks for the command again.
+// retryDecision returns a decision that asks the server to retry the command after a delay.
 func later(after time.Duration, message string) handling.Decision {
 	return handling.Decision{Verdict: handling.Later, After: min(max(after, leastRetry), mostRetry), Message: shortText(message)}
 }
@@ -48,7 +48,7 @@ func failedDecision(err error) handling.Decision {
 	return handling.Decision{Verdict: handling.Failed, Message: shortText(err.Error())}
 }
 
-// shortText is valid UTF-8 of a bounded length.
+// truncateText returns s as valid UTF-8 of at most maxDecisionText bytes.
 func shortText(s string) string {
 	if len(s) > mostMessage {
 		s = s[:mostMessage]

@@ -8,20 +8,21 @@ import (
 	"time"
 )
 
-// Rejection is a handler's "no" to a command. Nothing is written; the caller gets it as an error with [CodeRejected]; with [CodeInvalid]
-// when its code is invalid and the detail field names what of the command is malformed.
+// Rejection is a handler's refusal of a command. Nothing is written, and the caller receives an error with
+// [CodeRejected]. If the rejection's code is "invalid" and the detail "field" names the malformed part of the command,
+// the caller receives [CodeInvalid] instead.
 type Rejection struct {
-	Code    string            // for programs, for instance insufficient_funds
-	Message string            // for people
-	Details map[string]string // for programs
+	Code    string            // machine-readable, for example insufficient_funds
+	Message string            // human-readable
+	Details map[string]string // machine-readable
 }
 
-// Reject is the error with which Decide refuses a command.
+// Reject returns the error with which Decide rejects a command.
 func Reject(code, format string, values ...any) *Rejection {
 	return &Rejection{Code: code, Message: fmt.Sprintf(format, values...)}
 }
 
-// With returns the rejection with one more detail.
+// With returns a copy of the rejection with an additional detail.
 func (r *Rejection) With(name, value string) *Rejection {
 	c := *r
 	c.Details = maps.Clone(r.Details)
@@ -35,10 +36,10 @@ func (r *Rejection) With(name, value string) *Rejection {
 // Error returns the code and the message.
 func (r *Rejection) Error() string { return r.Code + ": " + r.Message }
 
-// rejectionCode is the detail of an error that has the handler's code.
+// rejectionCode is the error detail that holds the handler's rejection code.
 const rejectionCode = "rejection_code"
 
-// misfit names what of a command's data cannot be read, as the server does.
+// invalidField returns the path of the command field that could not be decoded, in the server's notation.
 func misfit(err error) string {
 	var wrong *json.UnmarshalTypeError
 	if errors.As(err, &wrong) && wrong.Field != "" {
@@ -47,7 +48,7 @@ func misfit(err error) string {
 	return "data"
 }
 
-// RejectionOf gives the handler's "no" that a caller got as an error; nil when the error is none.
+// RejectionOf returns the handler's rejection that err represents, or nil if err is not a rejection.
 func RejectionOf(err error) *Rejection {
 	var own *Rejection
 	if errors.As(err, &own) {
@@ -62,14 +63,14 @@ func RejectionOf(err error) *Rejection {
 	return r
 }
 
-// Retry is the error with which Decide asks for the command again, later.
+// Retry is an error with which Decide asks the server to retry the command later.
 type Retry struct {
 	After   time.Duration // from 1 ms to 1 min
-	Message string        // why, for people
+	Message string        // human-readable reason
 }
 
-// RetryAfter is the error with which Decide asks for the command again, later. The command waits at most as long as its caller
-// does.
+// RetryAfter returns an error with which Decide asks the server to retry the command after d. The command is retried
+// only as long as its caller is waiting.
 func RetryAfter(d time.Duration, format string, values ...any) *Retry {
 	return &Retry{After: d, Message: fmt.Sprintf(format, values...)}
 }

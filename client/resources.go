@@ -8,58 +8,58 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Resource is one that is declared: a topic, or a subscription with what it delivers to.
+// Resource is an applied resource, such as a topic or a subscription with its sink.
 type Resource struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
-	// Change made this version; the changes of all resources are counted together.
+	// Change is the number of the change that created this version. All resources share one sequence of changes.
 	Change uint64    `json:"change"`
 	Time   time.Time `json:"time"`
-	// Actor is who declared it; empty: not known.
+	// Actor is the subject that applied it, or empty if unknown.
 	Actor string `json:"actor,omitempty"`
-	// Paused: nothing goes out until somebody resumes it.
+	// Paused is true if the resource is paused until it is explicitly resumed.
 	Paused bool `json:"paused,omitempty"`
-	// Spec is what was declared, without what has its default.
+	// Spec is the applied specification, without default values.
 	Spec json.RawMessage `json:"spec"`
 }
 
-// ResourceVersion is what a resource was from a change on.
+// ResourceVersion is one version in the history of a resource.
 type ResourceVersion struct {
 	Change uint64          `json:"change"`
 	Time   time.Time       `json:"time"`
 	Actor  string          `json:"actor,omitempty"`
 	Spec   json.RawMessage `json:"spec"`
-	// Differences are those from the version before it.
+	// Differences lists the changes from the previous version.
 	Differences []Difference `json:"differences,omitempty"`
 }
 
-// ResourceEffect is what became of a resource, or would.
+// ResourceEffect describes the effect that an apply had, or would have, on a resource.
 type ResourceEffect struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
 	// Action is created, changed, renamed or unchanged.
 	Action      string       `json:"action"`
 	Differences []Difference `json:"differences,omitempty"`
-	// Events is how many events a new subscription has before it, at most: its filter may leave some out.
+	// Events is an upper bound on the backlog of a new subscription. Its filter may exclude some of the events.
 	Events uint64 `json:"events,omitempty"`
-	// Notes are what should be known, and does not stand in the way.
+	// Notes lists warnings that do not prevent the change.
 	Notes []string `json:"notes,omitempty"`
 }
 
-// Difference is a field of a declaration that is another one. Its values are JSON; nil: it is not there.
+// Difference is a changed field of a resource. Its values are JSON, or nil if the field is absent.
 type Difference struct {
 	Field string          `json:"field"`
 	Was   json.RawMessage `json:"was,omitempty"`
 	Now   json.RawMessage `json:"now,omitempty"`
 }
 
-// Declarations is a text with declarations in YAML or JSON; several are parted by ---. Name is for messages, and may be empty.
+// Declarations is a file of YAML or JSON resources, separated by ---. Name is optional and appears in error messages.
 type Declarations struct {
 	Name string
 	Text []byte
 }
 
-// ApplyOption changes how resources are declared.
+// ApplyOption configures a change to resources.
 type ApplyOption func(*applying)
 
 type applying struct {
@@ -68,19 +68,21 @@ type applying struct {
 	attached        []*gestav1.ResourceFile
 }
 
-// DryRun changes nothing: the answer says what would change.
+// DryRun reports the effects without changing anything.
 func DryRun() ApplyOption { return func(a *applying) { a.dry = true } }
 
-// ExpectChange declares only if this is the newest change of any resource; otherwise it fails with CodeConflict.
+// ExpectChange makes the call fail with CodeConflict unless n is the latest change to any resource.
 func ExpectChange(n uint64) ApplyOption { return func(a *applying) { a.expect = &n } }
 
 // Immediately enforces retention policies without the one-hour grace period or any delay after a clock jump.
 func Immediately() ApplyOption { return func(a *applying) { a.now = true } }
 
-// Force declares also what does not work now: a secret that is missing, a system that does not answer.
+// Force applies resources even if they cannot work yet, for example because a secret is missing or an external system
+// is unreachable.
 func Force() ApplyOption { return func(a *applying) { a.force = true } }
 
-// Attachments sends the files that schemas name with an @. Their names are those, as seen from where the declaration's own file is.
+// Attachments sends the files that schemas refer to with @. Their names must match those references, relative to the
+// resource file.
 func Attachments(files ...Declarations) ApplyOption {
 	return func(a *applying) {
 		for _, f := range files {
@@ -96,9 +98,11 @@ func applyingOf(opts []ApplyOption) (a applying) {
 	return a
 }
 
-// Apply declares resources; all of it holds, or nothing. It gives what became of each, and the number of the newest change. What a
-// declaration leaves out has its default, and what is not named stays. Errors: CodeInvalid lists every problem, one a line, with file and
-// line; CodeConflict, CodeUnavailable, CodeUnknownOutcome: declaring the same again is safe.
+// Apply atomically creates or updates resources. It returns the effect on each and the number of the latest change.
+// Omitted fields take their defaults, and resources that are not mentioned are left unchanged.
+//
+// Errors: CodeInvalid, with one line for each problem that gives its file and line number; CodeConflict;
+// CodeUnavailable; CodeUnknownOutcome, after which it is safe to apply the same resources again.
 func (c *Client) Apply(ctx context.Context, texts []Declarations, opts ...ApplyOption) ([]ResourceEffect, uint64, error) {
 	a := applyingOf(opts)
 	req := &gestav1.ApplyResourcesRequest{DryRun: a.dry, Force: a.force, Now: a.now, Expect: a.expect, Attachments: a.attached}
@@ -118,7 +122,7 @@ func (c *Client) Apply(ctx context.Context, texts []Declarations, opts ...ApplyO
 	return effects, m.GetChange(), nil
 }
 
-// Resources lists what is declared of a kind, or of all with "", and gives the number of the newest change.
+// Resources returns the resources of a kind, or of all kinds if kind is empty, and the number of the latest change.
 func (c *Client) Resources(ctx context.Context, kind string) ([]Resource, uint64, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListResourcesResponse, error) {
 		return gestav1.NewResourcesClient(conn).ListResources(ctx, &gestav1.ListResourcesRequest{Kind: kind})
@@ -133,7 +137,7 @@ func (c *Client) Resources(ctx context.Context, kind string) ([]Resource, uint64
 	return all, m.GetChange(), nil
 }
 
-// Resource gives one that is declared. Errors: CodeNotFound.
+// Resource returns one resource. Errors: CodeNotFound.
 func (c *Client) Resource(ctx context.Context, kind, name string) (Resource, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.GetResourceResponse, error) {
 		return gestav1.NewResourcesClient(conn).GetResource(ctx, &gestav1.GetResourceRequest{Kind: kind, Name: name})
@@ -144,7 +148,7 @@ func (c *Client) Resource(ctx context.Context, kind, name string) (Resource, err
 	return resourceOf(m.GetResource()), nil
 }
 
-// ResourceVersions lists the versions of a resource that are kept, up to 20, the newest first. Errors: CodeNotFound.
+// ResourceVersions returns up to 20 retained versions of a resource, newest first. Errors: CodeNotFound.
 func (c *Client) ResourceVersions(ctx context.Context, kind, name string) ([]ResourceVersion, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListResourceVersionsResponse, error) {
 		return gestav1.NewResourcesClient(conn).ListResourceVersions(ctx, &gestav1.ListResourceVersionsRequest{Kind: kind, Name: name})
@@ -161,7 +165,8 @@ func (c *Client) ResourceVersions(ctx context.Context, kind, name string) ([]Res
 	return all, nil
 }
 
-// RollbackResource declares a resource as it was from a change on; 0: as it was before. Errors: CodeNotFound, CodeConflict.
+// RollbackResource restores the version of a resource that the given change created, or the previous version if change
+// is 0. Errors: CodeNotFound, CodeConflict.
 func (c *Client) RollbackResource(ctx context.Context, kind, name string, change uint64, opts ...ApplyOption) (ResourceEffect, uint64, error) {
 	a := applyingOf(opts)
 	req := &gestav1.RollbackResourceRequest{Kind: kind, Name: name, Change: change, DryRun: a.dry, Expect: a.expect}
@@ -174,10 +179,11 @@ func (c *Client) RollbackResource(ctx context.Context, kind, name string, change
 	return resourceEffectOf(m.GetEffect()), m.GetChange(), nil
 }
 
-// DeleteResource forgets a resource, with the places up to which its events went out; a topic must be empty. What a
-// source has made in the other system is dropped first; Force deletes the source though that fails, and a schema by which events
-// are read. Of the options only Force and ExpectChange have a meaning. Errors: CodeNotFound, CodeInvalid, CodeConflict,
-// CodeUnavailable.
+// DeleteResource deletes a resource and its checkpoints. A topic must be empty. For a source, the objects that it
+// created upstream are dropped first. [Force] deletes a source even if that fails, and a schema even if it is used to
+// read events. Options other than Force and [ExpectChange] are ignored.
+//
+// Errors: CodeNotFound, CodeInvalid, CodeConflict, CodeUnavailable.
 func (c *Client) DeleteResource(ctx context.Context, kind, name string, opts ...ApplyOption) error {
 	a := applyingOf(opts)
 	req := &gestav1.DeleteResourceRequest{Kind: kind, Name: name, Expect: a.expect, Force: a.force}
@@ -187,7 +193,7 @@ func (c *Client) DeleteResource(ctx context.Context, kind, name string, opts ...
 	return err
 }
 
-// ResourceSchema gives the JSON Schema of what can be declared of a kind, or of all with "".
+// ResourceSchema returns the JSON Schema for resources of a kind, or of all kinds if kind is empty.
 func (c *Client) ResourceSchema(ctx context.Context, kind string) ([]byte, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.GetResourceSchemaResponse, error) {
 		return gestav1.NewResourcesClient(conn).GetResourceSchema(ctx, &gestav1.GetResourceSchemaRequest{Kind: kind})

@@ -11,15 +11,16 @@ import (
 )
 
 const (
-	firstPause = 10 * time.Millisecond // a few commits' time: what was busy may be free again
+	firstPause = 10 * time.Millisecond // about the duration of a few commits
 	lastPause  = 500 * time.Millisecond
 )
 
-// ahead is how much earlier than the caller, who waits for so long, the server stops: so that it can say what it waited for.
+// deadlineMargin returns how much earlier than the caller the server should give up, given the remaining time. The
+// margin lets the server report the reason for the delay.
 func ahead(rest time.Duration) time.Duration { return min(rest/8, 250*time.Millisecond) }
 
-// pause is how long to wait before attempt n+1 (n counts from 1): doubling, the second half of it random so that callers that
-// failed together do not return together.
+// retryDelay returns the delay after attempt n, counting from 1. It grows exponentially, with jitter so that callers
+// that failed together do not retry together.
 func pause(n int) time.Duration {
 	d := lastPause
 	if n < 7 {
@@ -28,7 +29,7 @@ func pause(n int) time.Duration {
 	return d/2 + rand.N(d/2)
 }
 
-// sleep waits for d, or less when ctx ends.
+// sleep waits for d, or until ctx is done.
 func sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -40,16 +41,17 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// attempts is what is known from the attempts so far of one call.
+// attempts accumulates the failed attempts of one call.
 type attempts struct {
 	n       int
-	unknown *Error // an attempt that may have written
-	last    *Error // the newest refusal
+	unknown *Error // an attempt that may have been written
+	last    *Error // the most recent failure
 }
 
 func (a *attempts) failed(e *Error) {
 	a.n++
-	if a.last == nil || !e.final || e.Details["reason"] == eventwire.Cluster { // that time was up says less than the refusal before
+	// a timeout is less informative than the failure before it
+	if a.last == nil || !e.final || e.Details["reason"] == eventwire.Cluster {
 		a.last = e
 	}
 	if e.Code == CodeUnknownOutcome {
@@ -57,8 +59,8 @@ func (a *attempts) failed(e *Error) {
 	}
 }
 
-// verdict is the error to return when the last thing that happened is e and nothing more will be tried. An attempt whose outcome
-// is open makes the whole outcome open, unless the server has judged the call since: it knows the ids.
+// finalError returns the error to report when e ends the call. If any attempt had an unknown outcome, so does the call,
+// unless the server has since rejected it definitively.
 func (a *attempts) verdict(e *Error) *Error {
 	settled := e.cause == nil && !e.retryable() && !e.final
 	if settled && (a.unknown == nil || e.judged()) {
@@ -86,15 +88,15 @@ func (a *attempts) verdict(e *Error) *Error {
 	return &out
 }
 
-// late is the error of an attempt that is the last, because the time is nearly over: one more would say less, only that the time was up, or
-// that it may have been written.
+// withDeadlineExceeded marks e as the last attempt because the deadline is near. Another attempt could only end in a
+// timeout or an unknown outcome, which is less informative.
 func (e *Error) late() *Error {
 	c := *e
 	c.cause = errors.Join(e.cause, context.DeadlineExceeded)
 	return &c
 }
 
-// givenUp is the error of an attempt that the caller no longer waits for.
+// abandonedError returns the error for an attempt that the caller has stopped waiting for.
 func givenUp(sent bool, cause error) *Error {
 	if sent {
 		return &Error{
@@ -105,7 +107,7 @@ func givenUp(sent bool, cause error) *Error {
 	return &Error{Code: CodeUnavailable, cause: cause, final: true, Message: "timed out before the request was sent; nothing was written"}
 }
 
-// timeout bounds ctx by d, unless it has a deadline.
+// timeout limits ctx to d, unless it already has a deadline.
 func timeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}

@@ -5,21 +5,23 @@ import (
 	"slices"
 )
 
-// maxUnderway bounds the bytes of calls that have no outcome: what a server reads ahead from one connection.
+// maxInFlightBytes limits the total size of a lane's incomplete calls. It matches the server's read-ahead per
+// connection.
 const maxUnderway = 16 << 20
 
-// ticket is a caller that waits for room.
+// waiter is a caller that is waiting for in-flight capacity.
 type ticket struct {
 	bytes   int
 	granted chan struct{}
 }
 
-// fits reports whether there is room; with the lock held. Whoever came first goes first, and one call always fits alone.
+// fits reports whether n more bytes can be admitted now. Admission is first in, first out, and a single call always
+// fits on an idle lane. l.mu must be held.
 func (l *lane) fits(n int) bool {
 	return len(l.waiting) == 0 && (l.underway == 0 || l.underway+n <= maxUnderway)
 }
 
-// admit waits for room; it is called with the lock held and returns without it.
+// admit waits for capacity for k. It must be called with l.mu held, and releases it.
 func (l *lane) admit(ctx context.Context, k *call) *Error {
 	t := &ticket{bytes: k.weight(), granted: make(chan struct{})}
 	l.waiting = append(l.waiting, t)
@@ -49,7 +51,7 @@ func (l *lane) admit(ctx context.Context, k *call) *Error {
 	return closedError(unwritten)
 }
 
-// release returns bytes of room; with the lock held.
+// release frees n bytes of capacity and admits the waiters that fit. l.mu must be held.
 func (l *lane) release(n int) {
 	l.underway -= n
 	for len(l.waiting) > 0 {

@@ -9,47 +9,47 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// runner receives frames and does their tasks.
+// runner is a goroutine that receives frames and executes their tasks.
 type runner struct {
 	a    *attachment
 	desk desk
 	job  *job
 
-	doing atomic.Pointer[job] // nil while it waits
+	doing atomic.Pointer[job] // nil while waiting for a frame
 
-	// Of the watch.
+	// The fields below are owned by the watchdog.
 	seen  int64
-	beats int // for so long nothing has moved
+	beats int // watchdog ticks without progress
 }
 
-// job is a frame that is being done. Results gather in it, so that another can send them when its runner hangs.
+// job is a frame in progress. Results accumulate in the job, so that the watchdog can send them if its runner stalls.
 type job struct {
 	frame frame
 
 	mu     sync.Mutex
-	next   int // of the frame's tasks
+	next   int // index of the next task
 	out    outbox
-	moved  int64 // tasks begun and ended
-	shared bool  // another runner has taken part: the job is not used again
+	moved  int64 // incremented whenever a task starts or ends
+	shared bool  // another runner has taken part, so the job must not be reused
 }
 
-// outbox is what has gathered to be sent: results in the one form or the other, as the line takes them.
+// outbox holds results that are waiting to be sent, either encoded or by reference, depending on the connection.
 type outbox struct {
-	data   *[]byte // encoded
+	data   *[]byte // encoded results
 	kept   []*handling.Result
 	credit int
 }
 
 func (o *outbox) empty() bool { return o.data == nil && len(o.kept) == 0 }
 
-// drop lets go of what nobody takes.
+// drop releases the buffer of results that will not be sent.
 func (o *outbox) drop() {
 	if o.data != nil {
 		framePool.Put(o.data)
 	}
 }
 
-// startRunner lets one more wait for frames, after it has done what is left of j if that is not nil.
+// startRunner starts a runner. If j is not nil, the runner executes its remaining tasks before waiting for frames.
 func (a *attachment) startRunner(j *job) {
 	r := &runner{a: a, desk: desk{answer: newAnswer(a.line.lasting())}}
 	r.desk.report = a.report
@@ -84,14 +84,15 @@ func (r *runner) run(j *job) {
 	a.mu.Unlock()
 }
 
-// wanted reports whether the runner is to wait for a frame: there are more than enough when others that hung have come back.
+// needed reports whether the runner should wait for another frame. There is a surplus after stalled runners have
+// resumed.
 func (r *runner) wanted() bool {
 	r.a.mu.Lock()
 	defer r.a.mu.Unlock()
 	return r.a.idle < r.a.service.Workers
 }
 
-// fresh gives the job for the next frame.
+// nextJob returns the job for the next frame, reusing the previous one if possible.
 func (r *runner) fresh() *job {
 	r.a.mu.Lock()
 	defer r.a.mu.Unlock()
@@ -102,7 +103,7 @@ func (r *runner) fresh() *job {
 	return r.job
 }
 
-// finish does what is left of a job, and sends the results.
+// finish executes the remaining tasks of a job and sends the results.
 func (r *runner) finish(j *job) {
 	a := r.a
 	for i := j.claim(); i >= 0; {
@@ -116,7 +117,7 @@ func (r *runner) finish(j *job) {
 	r.doing.Store(nil)
 }
 
-// claim gives the next task; -1 when there is none.
+// claim returns the index of the next task, or -1 if there is none.
 func (j *job) claim() int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -132,7 +133,8 @@ func (j *job) advance() int {
 	return j.next - 1
 }
 
-// add adds a task's result, unless it has none yet, and gives the next task. full tells that enough has gathered to be sent.
+// add records a task's result, which may be nil, and claims the next task. full reports whether the results should be
+// flushed.
 func (j *job) add(r *handling.Result, credit int, lasting bool) (next int, full bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -140,7 +142,7 @@ func (j *job) add(r *handling.Result, credit int, lasting bool) (next int, full 
 	return j.advance(), full
 }
 
-// put adds a result to those that gather; with the lock held.
+// put adds a result to the outbox. j.mu must be held.
 func (j *job) put(r *handling.Result, credit int, lasting bool) (full bool) {
 	switch o := &j.out; {
 	case r == nil:
@@ -159,7 +161,7 @@ func (j *job) put(r *handling.Result, credit int, lasting bool) (full bool) {
 	return full
 }
 
-// flush sends the results that have gathered.
+// flush sends the accumulated results of a job.
 func (a *attachment) flush(j *job) {
 	j.mu.Lock()
 	out := j.out
@@ -170,7 +172,7 @@ func (a *attachment) flush(j *job) {
 	}
 }
 
-// watch looks after runners that hang, and says goodbye when a draining handler has nothing left to do.
+// watch is the watchdog. It replaces stalled runners, and sends Goodbye when a draining handler is idle.
 func (a *attachment) watch(stop <-chan struct{}) {
 	every := time.NewTicker(beat)
 	defer every.Stop()
@@ -198,9 +200,9 @@ func (a *attachment) drains() (draining, told bool) {
 	return a.draining, a.told
 }
 
-// look starts runners for those that hang, and tells whether anything is in hand.
+// checkRunners starts replacements for stalled runners, and reports whether any job is in progress.
 func (a *attachment) look() (busy bool) {
-	var hung, left []*job // left: of which something is to be done yet; nil: to wait for frames alone
+	var hung, left []*job // left has one entry per new runner: its job, or nil if it only waits for frames
 	a.mu.Lock()
 	for r := range a.runners {
 		j := r.doing.Load()
@@ -226,7 +228,7 @@ func (a *attachment) look() (busy bool) {
 	return busy
 }
 
-// hangs tells, once, that nothing has moved for two beats.
+// stalled reports whether j has made no progress for two ticks. It returns true only once per stall.
 func (r *runner) hangs(j *job) bool {
 	j.mu.Lock()
 	moved := j.moved

@@ -7,13 +7,13 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// SchemaStatus is a schema that is declared, and how events fit it.
+// SchemaStatus describes a schema and its violations.
 type SchemaStatus struct {
-	// Name is the schema's; empty: what no schema describes in a topic that requires schemas.
+	// Name is the name of the schema. It is empty for events without a schema in a topic that requires one.
 	Name  string `json:"name"`
 	Topic string `json:"topic"`
 	Type  string `json:"type"`
-	// Mode is observe, which counts what does not fit, or enforce, which refuses it.
+	// Mode is "observe", which counts violations, or "enforce", which rejects them.
 	Mode     string            `json:"mode,omitempty"`
 	Versions []uint32          `json:"versions,omitempty"`
 	Misfits  []SchemaViolation `json:"misfits,omitempty"`
@@ -23,23 +23,24 @@ type SchemaStatus struct {
 // keep the counts in memory.
 type SchemaViolation struct {
 	Version uint32 `json:"version"`
-	// Field is the place, from data on: data.items[].price. Rule is what was wrong with the last one.
+	// Field is the path of the field, for example data.items[].price. Rule describes the most recent violation.
 	Field string `json:"field"`
 	Rule  string `json:"rule,omitempty"`
-	// Written counts events that were written all the same, Refused those that were not.
+	// Written counts the violating events that were written, and Refused counts those that were rejected.
 	Written uint64 `json:"written"`
 	Refused uint64 `json:"refused"`
-	// LastPosition is where the last one is that was written, and LastTime when any came.
+	// LastPosition is the position of the last written violation. LastTime is the time of the last violation, written
+	// or not.
 	LastPosition string    `json:"last_position,omitempty"`
 	LastTime     time.Time `json:"last_time,omitzero"`
-	// FirstKey and FirstRevision name the first event, where CheckSchema has asked those that there are.
+	// FirstKey and FirstRevision identify the first violating event. Only CheckSchema sets them.
 	FirstKey      string `json:"first_key,omitempty"`
 	FirstRevision uint64 `json:"first_revision,omitempty"`
 }
 
-// CheckSchema holds events that there are against their schema: for some seconds, from the start or behind a position
-// that a call before has given as next. It gives how many there were, and what does not fit; an empty next says that
-// there are no more. Errors: CodeNotFound.
+// CheckSchema validates stored events against a schema for a few seconds. Pass an empty from to begin at the start, or
+// the next position of the previous call to continue. It returns the number of events checked and their violations.
+// next is empty when all events have been checked. Errors: CodeNotFound.
 func (c *Client) CheckSchema(ctx context.Context, name, from string) (events uint64, misfits []SchemaViolation,
 	next string, err error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.CheckSchemaResponse, error) {
@@ -48,17 +49,17 @@ func (c *Client) CheckSchema(ctx context.Context, name, from string) (events uin
 	return m.GetEvents(), misfitsOf(m.GetMisfits()), m.GetNext(), err
 }
 
-// DescribedEvent is a type of event whose data are a Protobuf message.
+// DescribedEvent describes an event type whose data is a Protobuf message.
 type DescribedEvent struct {
 	Type string `json:"type"`
 	// Versions are the schema versions that the handler reads.
 	Versions []uint32 `json:"versions,omitempty"`
-	// Message is the message's full name, and Descriptors a google.protobuf.FileDescriptorSet with it.
+	// Message is the full name of the message, and Descriptors is a google.protobuf.FileDescriptorSet that contains it.
 	Message     string `json:"message"`
 	Descriptors []byte `json:"descriptors,omitempty"`
 }
 
-// DescribedEvents gives the Protobuf messages of a topic's events, as its handlers describe them.
+// DescribedEvents returns the Protobuf messages of a topic's events, as described by its handlers.
 func (c *Client) DescribedEvents(ctx context.Context, topic string) (all []DescribedEvent, err error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.DescribeEventsResponse, error) {
 		return gestav1.NewSchemasClient(conn).DescribeEvents(ctx, &gestav1.DescribeEventsRequest{Topic: topic})
@@ -79,7 +80,7 @@ func misfitsOf(ms []*gestav1.SchemaMisfit) (all []SchemaViolation) {
 	return all
 }
 
-// Schemas says how events fit the schemas that are declared; an empty name stands for all. Errors: CodeNotFound.
+// Schemas returns the status of the named schema, or of all schemas if name is empty. Errors: CodeNotFound.
 func (c *Client) Schemas(ctx context.Context, name string) ([]SchemaStatus, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListSchemasResponse, error) {
 		return gestav1.NewSchemasClient(conn).ListSchemas(ctx, &gestav1.ListSchemasRequest{Name: name})

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// run is the sender.
+// run is the sender goroutine.
 func (l *lane) run() {
 	defer close(l.stopped)
 	var s *session
@@ -20,11 +20,11 @@ func (l *lane) run() {
 		}
 		select {
 		case <-l.wake:
-			runtime.Gosched() // callers that were answered together come back together: one frame for all of them
+			runtime.Gosched() // let callers that completed together enqueue again, so that they share a frame
 			s = l.flush(s)
 		case <-ended:
 			l.lost(s)
-			s = l.flush(nil) // what was queued while the session was to be left: nobody else wakes the sender for it
+			s = l.flush(nil) // nothing else wakes the sender for calls queued during a migration
 		case <-l.client.ctx.Done():
 			if s != nil {
 				l.lost(s)
@@ -34,7 +34,7 @@ func (l *lane) run() {
 	}
 }
 
-// flush sends the queue and returns the session it ended with.
+// flush sends all queued calls, opening sessions as needed. It returns the current session, or nil.
 func (l *lane) flush(s *session) *session {
 	for l.client.ctx.Err() == nil {
 		if s == nil && !l.queued() {
@@ -61,7 +61,7 @@ func (l *lane) flush(s *session) *session {
 			return s
 		}
 		if err := l.send(s, calls); err != nil {
-			if err != io.EOF { // EOF: the stream has ended, and the receiver is about to learn why
+			if err != io.EOF { // on io.EOF, the stream has ended and the receiver will get the cause
 				s.cancel()
 			}
 			l.lost(s)
@@ -71,8 +71,9 @@ func (l *lane) flush(s *session) *session {
 	return s
 }
 
-// move ends a session with a node that is no longer the one to append at, or with a token that is no longer accepted. The order within a stream
-// is that of one session, so it waits until everything that was sent is answered.
+// migrate closes a session whose node is no longer the target or whose token is stale. Order within a stream is
+// guaranteed only within one session, so it returns wait until all sent calls have been answered. left is true if it
+// closed the session.
 func (l *lane) move(s *session) (wait, left bool) {
 	elsewhere := l.target() != s.node
 	l.mu.Lock()
@@ -87,7 +88,7 @@ func (l *lane) move(s *session) (wait, left bool) {
 	return false, true
 }
 
-// target is the node to send to.
+// target returns the node to which the lane should send.
 func (l *lane) target() *node { return l.client.nodes.append(l.home.Load()) }
 
 func (l *lane) queued() bool {
@@ -96,7 +97,7 @@ func (l *lane) queued() bool {
 	return len(l.queue) > 0
 }
 
-// take moves what fits into one frame from the queue into slots.
+// take moves up to one frame of calls from the queue into the session's slots.
 func (l *lane) take(s *session) []*call {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -107,7 +108,7 @@ func (l *lane) take(s *session) []*call {
 		k := l.queue[n]
 		n++
 		if k.state != callQueued {
-			continue // given up while it waited
+			continue // abandoned while queued
 		}
 		if size > 0 && size+k.weight() > frameTarget {
 			n--
@@ -122,10 +123,10 @@ func (l *lane) take(s *session) []*call {
 	return l.taken
 }
 
-// longestWait is how long a server may be told to try; a call that waits for longer is sent again.
+// maxServerTimeout is the longest timeout sent to the server. A call with a later deadline is resent.
 const longestWait = 10 * time.Minute
 
-// send writes one frame. What it reads of the calls does not change before they are answered or lost.
+// send writes one frame. The fields that it reads do not change until the calls are answered or lost.
 func (l *lane) send(s *session, calls []*call) error {
 	data := framePool.Get(0)
 	now := time.Now()
@@ -137,7 +138,7 @@ func (l *lane) send(s *session, calls []*call) error {
 	return s.stream.SendMsg(&outFrame{data})
 }
 
-// refuse fails everything in the queue: nothing of it was sent.
+// failQueued fails all queued calls, none of which has been sent.
 func (l *lane) refuse(err *Error) {
 	l.mu.Lock()
 	var calls []*call

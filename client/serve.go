@@ -11,30 +11,31 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Service is what a process serves.
+// Service describes a handler process and the entity kinds that it serves.
 type Service struct {
-	// Name names the service that the process is one of: [a-z0-9._-], 1 to 128 bytes. A kind is served by one service.
+	// Name is the name of the service, which all of its processes share. It has 1 to 128 bytes of [a-z0-9._-]. Each
+	// kind is served by only one service.
 	Name string
-	// Build names the program's version, for people.
+	// Build is the program's version, for display.
 	Build string
-	// Process names this process among those of the service; by default the server names it.
+	// Process identifies this process within the service. By default, the server assigns a name.
 	Process string
-	// Kinds are the entities that it serves.
+	// Kinds lists the entity kinds to serve.
 	Kinds []Kind
-	// Credit is how many commands it takes at once; default 1,024.
+	// Credit is the maximum number of commands in flight to this process. The default is 1,024.
 	Credit int
-	// CacheBytes bounds the states kept in memory, by an estimate; default 256 MiB. What is over it is loaded again when it is
-	// needed.
+	// CacheBytes limits the estimated size of the states kept in memory. Evicted states are reloaded on demand. The
+	// default is 256 MiB.
 	CacheBytes int64
-	// Workers is how many commands are decided at the same time; default 1. One that takes long never holds up the others: when
-	// nothing has moved for 50 ms, the next ones are taken up beside it.
+	// Workers is the number of commands that are decided concurrently. The default is 1. A slow command never blocks
+	// the others: after 50 ms without progress, an additional worker takes them over.
 	Workers int
-	// DrainTimeout is how long Serve goes on after its context has ended, so that what is in hand is finished and its entities
-	// move to others; default 10 s.
+	// DrainTimeout is how long Serve may continue after its context is done, to finish the commands in progress and let
+	// its entities move to other processes. The default is 10 seconds.
 	DrainTimeout time.Duration
-	// Logger gets panics, faults and reconnects; by default nobody does.
+	// Logger receives panics, faults and reconnects. By default, nothing is logged.
 	Logger *slog.Logger
-	// OnAttach is called each time that a server has taken the handler, with the node's id.
+	// OnAttach is called with the node's ID each time a server accepts the handler.
 	OnAttach func(node string)
 }
 
@@ -64,10 +65,10 @@ func (s Service) orDefault() Service {
 	return s
 }
 
-// protocolVersion is that of gesta.v1.Runtime.
+// protocolVersion is the version of the gesta.v1.Runtime protocol.
 const protocolVersion = 1
 
-// hello is what an attachment begins with.
+// hello returns the first message of an attachment.
 func (s *Service) hello() (*gestav1.Hello, error) {
 	h := &gestav1.Hello{Service: s.Name, Build: s.Build, Process: s.Process, Protocol: protocolVersion, Credit: uint32(s.Credit)}
 	for _, k := range s.Kinds {
@@ -82,13 +83,15 @@ func (s *Service) hello() (*gestav1.Hello, error) {
 	return h, err
 }
 
-// Serve attaches to a server and serves entities until ctx ends, and then until what is in hand is finished. It attaches again,
-// to the next node, when the connection breaks or the node wants to stop, for as long as it takes; it also waits for a server
-// that is not there yet.
+// Serve attaches to a server and serves entities until ctx is done. It then finishes the commands in progress and
+// returns nil. If the connection breaks or the node drains, it reattaches to the next node, retrying indefinitely. It
+// also waits for a server that has not started yet.
 //
-// Errors are those with which a server refuses the handler: CodeInvalid, CodeTooLarge, CodeUnauthenticated, CodeForbidden, CodeExists when
-// another service serves the kind, CodeUnsupported when the log has events that the handler cannot read (the message lists them), or the
-// server does not speak its protocol. nil after ctx has ended.
+// It returns an error if a server rejects the handler:
+//   - CodeInvalid, CodeTooLarge, CodeUnauthenticated or CodeForbidden.
+//   - CodeExists if another service serves the kind.
+//   - CodeUnsupported if the log has events that the handler cannot read (the message lists them), or if the server
+//     does not support the protocol version.
 func (c *Client) Serve(ctx context.Context, s Service) error {
 	s = s.orDefault()
 	h, err := s.hello()
@@ -112,7 +115,7 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 	return s.attach(ctx, c.ctx, renewed, func(ctx context.Context) (carrier, *gestav1.Welcome, string, error) {
 		if n != nil {
 			c.nodes.leave(n)
-			c.proof.refresh(ctx) // the server may have asked for it since the token ends soon
+			c.proof.refresh(ctx) // the server may have drained the handler because its token expires soon
 		}
 		n, shown = c.nodes.use(), c.proof.ready(ctx)
 		ctx, hangUp := context.WithCancel(ctx)
@@ -121,8 +124,8 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 	})
 }
 
-// attach keeps the service attached until ctx ends, or life does. renewed gets a newer token after one was refused, and reports whether it is to
-// be tried; welcomed: the refused one had been accepted.
+// attach keeps the service attached until ctx or life is done. After an error, it calls renewed, which refreshes a
+// rejected token and reports whether to retry. welcomed is true if the failed attachment had completed its handshake.
 func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welcomed bool) bool, open reach) error {
 	w, err := newWorker(s.Kinds, s.CacheBytes)
 	if err != nil {
@@ -158,7 +161,7 @@ func reasonOf(err error) string {
 	return err.Error()
 }
 
-// again reports whether the end of an attachment is a passing one.
+// shouldRetry reports whether the error that ended an attachment is transient.
 func (a *attachment) again(err error) bool {
 	var e *Error
 	if !errors.As(err, &e) {

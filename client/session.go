@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// session is one stream of a lane: from its opening to the first error. The lane's lock guards slots and free.
+// session is one gRPC stream of a lane. It lasts until the first error. The lane's lock guards slots and free.
 type session struct {
 	stream  grpc.ClientStream
 	cancel  context.CancelFunc
@@ -20,32 +20,34 @@ type session struct {
 	node    *node
 	slots   []*call
 	free    []uint32
-	ended   chan struct{} // closed by the receiver, after err
+	ended   chan struct{} // closed by the receiver after it sets err
 	err     error
-	shown   *secret // the token that it was opened with
-	renewed bool    // it ended for its token, and there is a newer one
-	dated   bool    // a call was refused for its token, and there is a newer one; guarded by the lane's lock
-	leave   bool    // the node is not the one to ask; written by the receiver before ended is closed
-	moving  bool    // the sender opens another as soon as all calls here are answered; guarded by the lane's lock
+	shown   *secret // the token with which it was opened
+	renewed bool    // it ended because of its token, and a newer token is available
+	dated   bool    // a call was rejected and a newer token is available; guarded by the lane's lock
+	leave   bool    // switch to another node; set by the receiver before it closes ended
+	moving  bool    // the sender replaces the session once it is idle; guarded by the lane's lock
 
 	// Guarded by the lane's lock.
-	heard  time.Time // when the oldest silence began: at the last reply, or when a call was sent after none was under way
-	doubt  bool      // it is being found out why nothing comes
-	silent bool      // given up, because nothing came for too long
+	heard  time.Time // time of the last reply, or of the first call after being idle
+	doubt  bool      // checkUnresponsive is probing the node
+	silent bool      // abandoned as unresponsive
 }
 
-// gone stands in a slot whose caller no longer waits: the slot is free when the server has answered.
+// abandonedCall occupies the slot of a call whose caller has stopped waiting, until the server responds.
 var gone = &call{}
 
-// road is the call that a lane's frames are sent with. Their messages have the same fields, but for the request and the response.
+// streamRPC describes the streaming RPC that a lane uses. The frames of both RPCs differ only in their request and
+// response types.
 type road struct {
 	method string
 	desc   grpc.StreamDesc
-	// silence is how long a node may leave all calls unanswered before another is asked, which must be longer than an election.
+	// silence is how long a node may leave all calls unanswered before the lane fails over. It must exceed the duration
+	// of an election.
 	silence time.Duration
-	// leaves reports whether an unavailable answer means that another node should be asked.
+	// failsOver reports whether a CodeUnavailable reply should cause a switch to another node.
 	leaves func(e *Error) bool
-	// read makes of a reply's response what the caller gets, for a call that is answered.
+	// read decodes the response to a successful call.
 	read func(k *call, response []byte) (Result, error)
 }
 
@@ -60,16 +62,18 @@ var (
 	executeRoad = road{
 		method:  gestav1.Entities_ExecuteStream_FullMethodName,
 		desc:    grpc.StreamDesc{StreamName: "ExecuteStream", ClientStreams: true, ServerStreams: true},
-		silence: 5 * time.Second,                                                  // a handler may think
-		leaves:  func(e *Error) bool { return e.Details["reason"] == "draining" }, // not for want of a handler: commands of other kinds are under way
-		read:    func(k *call, response []byte) (Result, error) { return Result{}, decodeOutcome(response, k.into) },
+		silence: 5 * time.Second, // handlers can be slow
+		// a missing handler must not disrupt other kinds
+		leaves: func(e *Error) bool { return e.Details["reason"] == "draining" },
+		read:   func(k *call, response []byte) (Result, error) { return Result{}, decodeOutcome(response, k.into) },
 	}
 )
 
-// open starts a session with the node in use. The error says that nothing was sent.
+// open starts a session with the target node. After an error, nothing has been sent.
 func (l *lane) open() (*session, *Error) {
 	n, shown := l.target(), l.client.proof.ready(l.client.ctx)
-	ctx, cancel := context.WithCancel(context.WithValue(l.client.ctx, looking{}, true)) // what it means for calls is judged when there are some
+	// closeSession checks the error if calls are affected
+	ctx, cancel := context.WithCancel(context.WithValue(l.client.ctx, looking{}, true))
 	stream, err := n.conn.NewStream(ctx, &l.road.desc, l.road.method, grpc.ForceCodecV2(rawCodec{}))
 	if err != nil {
 		cancel()
@@ -99,7 +103,7 @@ func (l *lane) connect() (*session, *Error) {
 	return nil, e
 }
 
-// take gives the call a slot.
+// take assigns a slot to a call.
 func (s *session) take(k *call) {
 	if s.idle() {
 		s.heard = time.Now()
@@ -113,7 +117,7 @@ func (s *session) take(k *call) {
 	s.slots = append(s.slots, k)
 }
 
-// answered frees the slot of a reply and returns its call: nil for one that nobody waits for.
+// answered frees the slot of a reply and returns its call, or nil if the call was abandoned.
 func (s *session) answered(id uint64) (*call, error) {
 	if id >= uint64(len(s.slots)) || s.slots[id] == nil {
 		return nil, wire.ErrMalformed
@@ -127,7 +131,7 @@ func (s *session) answered(id uint64) (*call, error) {
 	return k, nil
 }
 
-// receive completes calls until the stream ends.
+// receive is the receiver goroutine. It completes calls until the stream ends.
 func (l *lane) receive(s *session) {
 	defer close(s.ended)
 	defer s.cancel()
@@ -155,7 +159,7 @@ func (l *lane) receive(s *session) {
 	}
 }
 
-// answered takes the calls of the replies out of their slots.
+// answered frees the slots of replies and appends their calls, nil if abandoned, to calls.
 func (l *lane) answered(s *session, replies []wire.Reply, calls []*call) ([]*call, error) {
 	l.client.met()
 	s.node.heard.now()
@@ -175,7 +179,7 @@ func (l *lane) answered(s *session, replies []wire.Reply, calls []*call) ([]*cal
 	return calls, nil
 }
 
-// deliver hands a call its outcome, and tells whether another node should be asked from now on.
+// deliver completes a call with its reply, and reports whether the lane should switch to another node.
 func (l *lane) deliver(s *session, k *call, r *wire.Reply) (leave bool) {
 	res, err := outcome(r, l.road, k)
 	if err == nil {
@@ -184,7 +188,8 @@ func (l *lane) deliver(s *session, k *call, r *wire.Reply) (leave bool) {
 	if err != nil && l.client.nodes.count() > 1 {
 		leave = err.Code == CodeNoLeader || err.Code == CodeUnavailable && l.road.leaves(err)
 	}
-	if err != nil && l.refused.goOn(l.client.ctx, l.client, err, s.shown, false) { // it goes out again by a session with the newer token
+	// retry on a session with the new token
+	if err != nil && l.refused.goOn(l.client.ctx, l.client, err, s.shown, false) {
 		err = &Error{Code: CodeUnavailable, Message: err.Message}
 		l.mu.Lock()
 		s.dated = true
@@ -194,10 +199,10 @@ func (l *lane) deliver(s *session, k *call, r *wire.Reply) (leave bool) {
 	return leave
 }
 
-// idle reports whether all calls of the session are answered; with the lock held.
+// idle reports whether all calls of the session have been answered. The lane's lock must be held.
 func (s *session) idle() bool { return len(s.free) == len(s.slots) }
 
-// emptied wakes the sender when it waits for the session's last answer.
+// wakeIfIdle wakes the sender if it is waiting for the session's last reply in order to migrate.
 func (l *lane) emptied(s *session) {
 	l.mu.Lock()
 	wake := s.moving && s.idle()
@@ -207,7 +212,7 @@ func (l *lane) emptied(s *session) {
 	}
 }
 
-// lost is called by the sender when the session has ended: what was under way has an open outcome.
+// closeSession waits for the receiver to exit and fails the calls that were still in flight. Only the sender calls it.
 func (l *lane) lost(s *session) {
 	<-s.ended
 	if !s.moving && !s.refused() {
@@ -239,7 +244,7 @@ func (l *lane) lost(s *session) {
 	l.mu.Unlock()
 }
 
-// refused reports whether the session ended for its token.
+// refused reports whether the session ended because its token was rejected.
 func (s *session) refused() bool {
 	if s.err == nil {
 		return false
@@ -248,7 +253,7 @@ func (s *session) refused() bool {
 	return e.Code == CodeUnauthenticated
 }
 
-// failure is what the end of the session means for a call that had been sent.
+// failure returns the error for a call that was in flight when the session ended.
 func (s *session) failure(k *call) *Error {
 	if s.silent {
 		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " stopped responding; the write may have been committed"}
@@ -260,11 +265,11 @@ func (s *session) failure(k *call) *Error {
 		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " sent a frame that this client cannot decode", cause: s.err, final: true}
 	}
 	e := writeErrorOf(s.addr, s.err)
-	if s.renewed { // the server has answered all that it took before it ended the stream
+	if s.renewed { // the server answered every call that it accepted before it ended the stream
 		return &Error{Code: CodeUnavailable, Message: e.Message}
 	}
 	if e.Code == CodeTooLarge && k.weight() < frameTarget {
-		// Another commit was over the server's limit and took this one with it.
+		// A different commit exceeded the server's limit and broke the shared stream.
 		e.Code = CodeUnknownOutcome
 	}
 	return e

@@ -7,37 +7,39 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// SourceStatus is how a source is at the place where it works: beside the leader of a shard.
+// SourceStatus is the status of a source on one shard. A source runs on the shard's leader.
 type SourceStatus struct {
 	Source string `json:"source"`
 	Shard  uint32 `json:"shard"`
-	// State is running, retrying, stopped, paused or starting; Reason why nothing comes in, and what to do.
+	// State is running, retrying, stopped, paused or starting. Reason explains why the source is stalled and how to fix
+	// it.
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"`
-	// Phase is what the source does over there: reading what is there already, or streaming what happens.
+	// Phase reports whether the source is taking its initial snapshot or streaming changes.
 	Phase string `json:"phase,omitempty"`
-	// RowsRead is how many rows were read, RowsTotal about how many there are; 0: unknown.
+	// RowsRead is the number of rows read. RowsTotal is the estimated total, or 0 if unknown.
 	RowsRead  uint64 `json:"rows_read"`
 	RowsTotal uint64 `json:"rows_total"`
-	// Position is where the source is, in the other system's words. It is behind by LagBytes of that system's log, and by LagSeconds from a
-	// fact's commit over there to its own here.
+	// Position is the source position, in the upstream system's notation. LagBytes is the lag in bytes of the upstream
+	// log, and LagSeconds is the delay between an upstream commit and its commit in Gesta.
 	Position   string  `json:"position"`
 	LagBytes   uint64  `json:"lag_bytes"`
 	LagSeconds float64 `json:"lag_seconds"`
-	// HeldBytes is how much of its log the other system keeps for this source.
+	// HeldBytes is the amount of log that the upstream system retains for this source.
 	HeldBytes uint64 `json:"held_bytes"`
-	// What was written since the shard has this leader. Refused are facts that could not be events.
+	// Counters since the shard's last leader change. Refused counts changes that could not be converted to events.
 	Commits uint64 `json:"commits"`
 	Events  uint64 `json:"events"`
 	Refused uint64 `json:"refused"`
-	// LastError is the last failure, and Failed when it was.
+	// LastError is the most recent error, and Failed is its time.
 	LastError string    `json:"last_error,omitempty"`
 	Failed    time.Time `json:"failed,omitzero"`
-	// Warnings are what a person should know although facts come in.
+	// Warnings lists problems that need attention but do not stop ingestion.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Sources says how a source is, in each shard where it works; an empty name stands for all sources. Errors: CodeNotFound.
+// Sources returns the status of the named source on each of its shards, or of all sources if name is empty. Errors:
+// CodeNotFound.
 func (c *Client) Sources(ctx context.Context, name string) ([]SourceStatus, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListSourcesResponse, error) {
 		return gestav1.NewSourcesClient(conn).ListSources(ctx, &gestav1.ListSourcesRequest{Name: name})
@@ -57,8 +59,8 @@ func (c *Client) Sources(ctx context.Context, name string) ([]SourceStatus, erro
 	return all, nil
 }
 
-// PauseSource lets nothing of a source come in until it is resumed. With drain, what has happened over there up to now comes in first. Errors:
-// CodeNotFound, CodeUnavailable.
+// PauseSource pauses ingestion until the source is resumed. With drain, it first ingests all upstream changes made so
+// far. Errors: CodeNotFound, CodeUnavailable.
 func (c *Client) PauseSource(ctx context.Context, name string, drain bool) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.PauseSourceResponse, error) {
 		return gestav1.NewSourcesClient(conn).PauseSource(ctx, &gestav1.PauseSourceRequest{Name: name, Drain: drain})
@@ -66,8 +68,9 @@ func (c *Client) PauseSource(ctx context.Context, name string, drain bool) error
 	return err
 }
 
-// ResumeSource lets a source go on that was paused, or try again at once. With acceptHistory it goes on with what the other system has: the
-// caller knows that nothing is missing. Errors: CodeNotFound, CodeNoLeader.
+// ResumeSource resumes a paused source, or makes a failing one retry immediately. With acceptHistory, the source
+// continues with the upstream system's current history, and the caller asserts that no changes are missing. Errors:
+// CodeNotFound, CodeNoLeader.
 func (c *Client) ResumeSource(ctx context.Context, name string, acceptHistory bool) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ResumeSourceResponse, error) {
 		return gestav1.NewSourcesClient(conn).ResumeSource(ctx, &gestav1.ResumeSourceRequest{Name: name, AcceptHistory: acceptHistory})
@@ -86,7 +89,7 @@ func (c *Client) ConfirmSourceExclusions(ctx context.Context, name string) error
 	return err
 }
 
-// ResyncSource has a source read everything anew. Errors: CodeNotFound, CodeInvalid, CodeNoLeader.
+// ResyncSource makes a source read all upstream data again. Errors: CodeNotFound, CodeInvalid, CodeNoLeader.
 func (c *Client) ResyncSource(ctx context.Context, name string) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ResyncSourceResponse, error) {
 		return gestav1.NewSourcesClient(conn).ResyncSource(ctx, &gestav1.ResyncSourceRequest{Name: name})

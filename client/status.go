@@ -8,39 +8,39 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Status is what a node says about itself.
+// Status is the status of one node.
 type Status struct {
-	Addr           string        `json:"addr"` // as the client knows the node
+	Addr           string        `json:"addr"` // the address that the client uses
 	NodeID         string        `json:"node_id"`
 	ClusterID      string        `json:"cluster_id"`
 	Version        string        `json:"version"`
 	Uptime         time.Duration `json:"uptime_nanos"`
 	Ready          bool          `json:"ready"`
-	Reasons        []string      `json:"reasons,omitempty"` // why it is not ready, or what is to be known although it is
+	Reasons        []string      `json:"reasons,omitempty"` // why the node is not ready, or warnings if it is
 	DiskFreeBytes  uint64        `json:"disk_free_bytes"`
 	DiskFloorBytes uint64        `json:"disk_floor_bytes"`
 	Topics         uint32        `json:"topics"`
 	Shards         []ShardStatus `json:"shards"`
 }
 
-// ShardStatus is one shard as that node sees it.
+// ShardStatus is one node's view of a shard.
 type ShardStatus struct {
 	Shard            uint32 `json:"shard"`
 	History          uint64 `json:"history"`
 	Role             string `json:"role"`   // leader, follower or candidate
-	Leader           string `json:"leader"` // node id, when known
+	Leader           string `json:"leader"` // node ID, if known
 	Term             uint64 `json:"term"`
 	LastIndex        uint64 `json:"last_index"`
 	CommitIndex      uint64 `json:"commit_index"`
 	AppliedIndex     uint64 `json:"applied_index"`
-	LastOffset       uint64 `json:"last_offset"` // of the newest event
+	LastOffset       uint64 `json:"last_offset"` // offset of the newest event
 	Segments         uint64 `json:"segments"`
 	UnsealedSegments uint64 `json:"unsealed_segments"`
 	LogBytes         uint64 `json:"log_bytes"`
 	IndexBytes       uint64 `json:"index_bytes"`
 }
 
-// Status asks the node in use about itself.
+// Status returns the status of the node that the client is using.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	addr := ""
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.StatusResponse, error) {

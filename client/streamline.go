@@ -14,20 +14,20 @@ import (
 
 var attachDesc = grpc.StreamDesc{StreamName: "Attach", ClientStreams: true, ServerStreams: true}
 
-// streamLine carries frames over a stream of gesta.v1.Runtime.
+// streamConn is a handlerConn over a gesta.v1.Runtime stream.
 type streamLine struct {
 	addr   string
 	stream grpc.ClientStream
 }
 
-// attachTo says hello to a node and waits for the welcome.
+// attachTo sends Hello to a node and waits for its Welcome.
 func attachTo(ctx context.Context, n *node, hello []byte) (carrier, *gestav1.Welcome, string, error) {
 	l := &streamLine{addr: n.addr}
 	stream, err := n.conn.NewStream(ctx, &attachDesc, gestav1.Runtime_Attach_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
 	if err == nil {
 		l.stream = stream
 		if err = stream.SendMsg(&outFrame{&hello}); err == io.EOF {
-			err = nil // receiving tells why
+			err = nil // receive returns the cause
 		}
 	}
 	if err != nil {
@@ -68,11 +68,11 @@ func (l *streamLine) failure(err error) error {
 	return e
 }
 
-// send writes a frame whose results are encoded.
+// send appends the returned credit to the encoded results and sends them as one frame.
 func (l *streamLine) send(o *outbox) {
 	last := wire.HandlerFrame{Credit: uint64(o.credit)}
 	*o.data = last.Append(*o.data)
-	_ = l.stream.SendMsg(&outFrame{o.data}) // receiving tells of the stream's end
+	_ = l.stream.SendMsg(&outFrame{o.data}) // receive reports a broken stream
 }
 
 func (l *streamLine) drain(reason string) { l.say(wire.HandlerFrame{Drain: &reason}) }

@@ -6,38 +6,43 @@ import (
 	"time"
 )
 
-// Delivery is an event that a subscription has brought.
+// Delivery is an event delivered by a subscription.
 type Delivery struct {
 	*Recorded
-	// State is what the event's stream amounts to after it, where the subscription is declared with_state; nil after a deletion.
+	// State is the stream's state after the event, if the subscription sets with_state. It is nil after a deletion.
 	State *EntityState
-	// Failures is how often the event has failed before.
+	// Failures is the number of earlier failed attempts for this event.
 	Failures int
-	// Restart is when somebody had the subscription go back the last time, in milliseconds since 1970; 0: never. Who keeps the newest pair
-	// of Restart and Revision for each stream knows what it had before.
+	// Restart is the time of the subscription's last restart in Unix milliseconds, or 0 if there was none. A consumer
+	// can detect duplicates by storing the highest pair of Restart and Revision for each stream.
 	Restart int64
-	// Repeated: it came before somebody had the subscription go back.
+	// Repeated is true if the event was already delivered before the subscription was restarted.
 	Repeated bool
-	// Late: it was parked alone, so later events of its stream may have come before.
+	// Late is true if the event was parked individually, so later events of its stream may have been delivered first.
 	Late bool
 }
 
-// SubscribeOptions says how a program takes its share of a subscription. The zero value takes one event at a time.
+// SubscribeOptions configures a consumer. The zero value handles one event at a time.
 type SubscribeOptions struct {
-	// Concurrency is how many events are handled at the same time, up to 1,000; default 1. Those of a stream come one after the other.
+	// Concurrency is the number of events that are handled concurrently, up to 1,000. The default is 1. Events of one
+	// stream are always handled sequentially.
 	Concurrency int
 }
 
-// Subscribe handles events of a subscription that is declared without `to`, until ctx ends. All programs that subscribe to it share its events:
-// each comes to one of them, at least once, and after the one before it in its stream is done.
+// Subscribe joins the consumer group of a subscription that has no `to` field, and handles events until ctx is done.
+// The consumers share the events. Each event is delivered to one of them, at least once, and only after the previous
+// event of its stream has been acknowledged.
 //
-// What handle returns decides what becomes of the event. With nil it is done. With an error it comes again: the server looks at other streams to
-// learn whether the event is to blame, and parks its stream after the attempts that the subscription declares. [Park] does that at once, and
-// [RetryAfter] says when the event, with its stream behind it, is to come again. handle's context ends with ctx, and when the event has gone back to the server,
-// since the connection was lost.
+// If handle returns nil, the event is acknowledged. If it returns an error, the event is redelivered. The server checks
+// whether other streams succeed to determine whether the event itself is at fault, and parks its stream after the
+// configured number of attempts. Return [Park] to park the stream immediately, or [RetryAfter] to delay the event and
+// the rest of its stream. The context passed to handle is canceled when ctx is done, or when the server takes the event
+// back because the connection was lost.
 //
-// When the connection breaks, or its server stops, Subscribe goes on at another, for as long as it takes. It returns nil after ctx has ended and
-// what is in hand is finished. Errors: CodeNotFound when there is no such subscription, CodeInvalid for one that the server delivers elsewhere.
+// If the connection breaks or the server stops, Subscribe reconnects to another node, retrying indefinitely. Once ctx
+// is done, it waits for the events in progress and returns nil.
+//
+// Errors: CodeNotFound if the subscription does not exist, CodeInvalid if it has a sink.
 func (c *Client) Subscribe(ctx context.Context, name string, handle func(context.Context, *Delivery) error, o SubscribeOptions) error {
 	var away outage
 	var refused refusals
@@ -47,7 +52,7 @@ func (c *Client) Subscribe(ctx context.Context, name string, handle func(context
 		s := &subscriber{client: c, node: n, handle: handle, most: max(o.Concurrency, 1), ready: make(chan struct{}, 1), tasks: map[string]context.CancelFunc{}}
 		began := time.Now()
 		err := s.run(ctx, name)
-		if s.met || time.Since(began) > steady { // where nothing happens, nothing is sent
+		if s.met || time.Since(began) > steady { // an idle subscription sends nothing
 			refused, accepted = 0, true
 		}
 		switch e := (*Error)(nil); {
@@ -67,8 +72,8 @@ func (c *Client) Subscribe(ctx context.Context, name string, handle func(context
 	}
 }
 
-// Park is what a handler returns when no other try can help: the event's stream waits, and the others go on, until somebody replays it or skips the
-// event. The reason is stored, up to 200 bytes of it.
+// Park returns an error that tells the server not to retry the event. The event's stream is parked until an operator
+// replays it or skips the event, while other streams continue. Up to 200 bytes of reason are stored.
 func Park(reason string) error { return &parked{reason} }
 
 type parked struct{ reason string }

@@ -19,30 +19,30 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// subscriber is a subscription's connection to one node.
+// subscriber is a consumer's connection to one node.
 type subscriber struct {
 	client *Client
 	node   *node
 	handle func(context.Context, *Delivery) error
 	most   int
 	stream grpc.ClientStream
-	met    bool // the server has sent something
+	met    bool // the server has sent a message
 
 	working sync.WaitGroup
-	ready   chan struct{} // there are verdicts, or the subscriber leaves
+	ready   chan struct{} // signals new verdicts or a shutdown
 
 	mu       sync.Mutex
 	verdicts []*gestav1.Verdict
-	tasks    map[string]context.CancelFunc // by their attempts
+	tasks    map[string]context.CancelFunc // by attempt ID
 	leaving  bool
 }
 
 var consumeDesc = grpc.StreamDesc{StreamName: "Consume", ClientStreams: true, ServerStreams: true}
 
-// lastWords is how long the server may take for the last verdicts.
+// finalAckTimeout is how long the server has to process the final verdicts.
 const lastWords = 2 * time.Second
 
-// run handles what comes until ctx ends or the connection does. What is in hand is finished then.
+// run handles deliveries until ctx is done or the connection closes, and then waits for the running handlers.
 func (s *subscriber) run(ctx context.Context, name string) error {
 	life, hangUp := context.WithCancel(telling(context.WithoutCancel(ctx)))
 	defer hangUp()
@@ -82,7 +82,7 @@ func (s *subscriber) failure(err error) error {
 	return e
 }
 
-// leave takes no more, finishes what is in hand, and ends the stream.
+// leave stops accepting deliveries, waits for the running handlers, and closes the stream.
 func (s *subscriber) leave(hangUp func()) {
 	s.mu.Lock()
 	s.leaving = true
@@ -104,13 +104,13 @@ func (s *subscriber) send(q *gestav1.ConsumeRequest) error {
 	if err != nil {
 		return err
 	}
-	if err := s.stream.SendMsg(&outFrame{&data}); err != io.EOF { // EOF: RecvMsg tells why
+	if err := s.stream.SendMsg(&outFrame{&data}); err != io.EOF { // on io.EOF, RecvMsg returns the cause
 		return err
 	}
 	return nil
 }
 
-// sendAll sends verdicts as they come, together when they come faster, until the stream ends.
+// sendAll sends verdicts until the stream ends, batching those that accumulate during a send.
 func (s *subscriber) sendAll(life context.Context) {
 	for {
 		select {
@@ -123,7 +123,7 @@ func (s *subscriber) sendAll(life context.Context) {
 		s.verdicts = nil
 		s.mu.Unlock()
 		if len(q.GetVerdicts()) > 0 {
-			_ = s.send(q) // receiving tells why
+			_ = s.send(q) // receive reports a broken stream
 		}
 		if last {
 			_ = s.stream.CloseSend()
@@ -148,7 +148,7 @@ func (s *subscriber) receive(ctx context.Context) error {
 	}
 }
 
-// accept begins to handle the events of a gesta.v1.ConsumeResponse, and ends what is not the subscriber's any more.
+// accept processes a gesta.v1.ConsumeResponse. It starts handlers for new deliveries and cancels revoked ones.
 func (s *subscriber) accept(ctx context.Context, frame []byte) error {
 	for len(frame) > 0 {
 		var f wire.Field
@@ -211,7 +211,7 @@ func readDelivery(b []byte) (attempt string, d *Delivery, err error) {
 	return attempt, d, nil
 }
 
-// begin handles an event beside the others, unless the subscriber leaves.
+// begin handles a delivery in a new goroutine, unless the subscriber is shutting down.
 func (s *subscriber) begin(ctx context.Context, attempt string, d *Delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -230,7 +230,7 @@ func (s *subscriber) begin(ctx context.Context, attempt string, d *Delivery) {
 	})
 }
 
-// guarded makes an error of a panic.
+// callHandler calls the user's handler and converts a panic to an error.
 func (s *subscriber) guarded(ctx context.Context, d *Delivery) (err error) {
 	defer func() {
 		if why := recover(); why != nil {
@@ -242,7 +242,8 @@ func (s *subscriber) guarded(ctx context.Context, d *Delivery) (err error) {
 	return s.handle(ctx, d)
 }
 
-// finish sends a verdict. What was interrupted and is not done goes back, which is no failure.
+// finish queues a verdict. It sends none for an interrupted attempt that failed, so that the event is redelivered
+// without counting as a failure.
 func (s *subscriber) finish(v *gestav1.Verdict, interrupted bool) {
 	s.mu.Lock()
 	delete(s.tasks, v.GetAttempt())
@@ -253,7 +254,7 @@ func (s *subscriber) finish(v *gestav1.Verdict, interrupted bool) {
 	s.wake()
 }
 
-// longestReason is what the server keeps of one.
+// maxReasonBytes is the length of the longest reason that the server stores.
 const longestReason = 200
 
 func verdictOf(attempt string, err error) *gestav1.Verdict {

@@ -7,49 +7,52 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// SubscriptionLane is how far a subscription is with the streams of a shard, or with a part of them.
+// SubscriptionLane is the status of one lane of a subscription. A lane delivers all or some of the streams of a shard.
 type SubscriptionLane struct {
 	Subscription string `json:"subscription"`
 	Shard        uint32 `json:"shard"`
 	Lane         uint32 `json:"lane"`
-	// State is running, retrying, stopped, paused or starting; Reason why nothing goes out, and what to do.
+	// State is running, retrying, stopped, paused or starting. Reason explains why the lane is stalled and how to fix
+	// it.
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"`
-	// Everything up to Position is handled, but for what is held.
+	// Position is the checkpoint. All events up to it have been handled, except those in Held.
 	Position string `json:"position"`
 	Offset   uint64 `json:"offset"`
-	// NewestHandled is the offset of the newest event that was handled; 0: none was.
+	// NewestHandled is the offset of the newest handled event, or 0 if there is none.
 	NewestHandled uint64 `json:"newest_handled"`
-	// Head is the offset of the shard's newest event, Lag how many events before it are not handled.
+	// Head is the offset of the shard's newest event, and Lag is the number of unhandled events up to it.
 	Head uint64 `json:"head"`
 	Lag  uint64 `json:"lag"`
-	// WaitingSince is when the oldest event was recorded that waits; zero: none does.
+	// WaitingSince is the recorded time of the oldest waiting event, or zero if there is none.
 	WaitingSince time.Time `json:"waiting_since,omitzero"`
-	// What happened since the lane has this leader. Unanswered are events for which the condition had no answer.
+	// Counters since the last leader change. Unanswered counts events for which the filter expression could not be
+	// evaluated.
 	Delivered  uint64 `json:"delivered"`
 	Failures   uint64 `json:"failures"`
 	Skipped    uint64 `json:"skipped"`
 	Unanswered uint64 `json:"unanswered"`
-	// UnansweredTypes are the types of those, at most ten; LastUnanswered is the last one, with the reason.
+	// UnansweredTypes lists up to ten types of those events. LastUnanswered identifies the last one and gives the
+	// reason.
 	UnansweredTypes []string `json:"unanswered_types,omitempty"`
 	LastUnanswered  string   `json:"last_unanswered,omitempty"`
-	// Rate is how many events go out per second, as an average over the last seconds.
+	// Rate is the number of events delivered per second, averaged over the last few seconds.
 	Rate float64 `json:"rate"`
-	// LastError is the last failure in the receiver's own words.
+	// LastError is the most recent error, as reported by the sink.
 	LastError string `json:"last_error,omitempty"`
-	// PolicyHeld: what the declaration's on_error says is held back, and what fails is tried again for as long as it takes.
+	// PolicyHeld is true while the on_error policy is suspended, so that failures are retried indefinitely.
 	PolicyHeld bool         `json:"policy_held,omitempty"`
 	Held       []HeldStream `json:"held,omitempty"`
 }
 
-// HeldStream is a stream, or one event of it, that waits while the others go on.
+// HeldStream is a stream or a single event that is held back while other streams continue.
 type HeldStream struct {
 	Topic string `json:"topic"`
 	Key   string `json:"key"`
-	// Revision is the event that it waits at. Alone: later ones of the stream go out.
+	// Revision is the revision of the held event. If Alone is true, later events of the stream are still delivered.
 	Revision uint64 `json:"revision"`
 	Alone    bool   `json:"alone,omitempty"`
-	// Parked: nothing is tried until it is replayed or skipped.
+	// Parked is true if delivery is not retried until the event is replayed or skipped.
 	Parked bool      `json:"parked"`
 	Tries  uint32    `json:"tries"`
 	Since  time.Time `json:"since,omitzero"`
@@ -57,8 +60,8 @@ type HeldStream struct {
 	Reason string    `json:"reason,omitempty"`
 }
 
-// SubscriptionLanes says how a subscription is, in each shard that it reads; an empty name stands for all subscriptions. Errors:
-// CodeNotFound.
+// SubscriptionLanes returns the status of all lanes of the named subscription, or of all subscriptions if name is
+// empty. Errors: CodeNotFound.
 func (c *Client) SubscriptionLanes(ctx context.Context, name string) ([]SubscriptionLane, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListSubscriptionsResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: name})
@@ -90,41 +93,42 @@ func laneOf(l *gestav1.SubscriptionLane) SubscriptionLane {
 	return lane
 }
 
-// PauseSubscription lets nothing of a subscription go out until it is resumed. Errors: CodeNotFound.
+// PauseSubscription pauses delivery until the subscription is resumed. Errors: CodeNotFound.
 func (c *Client) PauseSubscription(ctx context.Context, name string) error {
 	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true})
 }
 
-// ResumeSubscription lets a subscription go on that was paused, or has stopped by itself, in all of its lanes. Errors: CodeNotFound.
+// ResumeSubscription resumes all lanes of a paused or stopped subscription. Errors: CodeNotFound.
 func (c *Client) ResumeSubscription(ctx context.Context, name string) error {
 	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name})
 }
 
-// PauseLane lets nothing go out in one lane of a subscription until it is resumed. Errors: CodeNotFound, CodeInvalid.
+// PauseLane pauses one lane of a subscription until it is resumed. Errors: CodeNotFound, CodeInvalid.
 func (c *Client) PauseLane(ctx context.Context, name string, lane uint32) error {
 	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true, Lane: &lane})
 }
 
-// ResumeLane lets one lane go on. If the whole subscription was paused, the others stay so. Errors: CodeNotFound, CodeInvalid.
+// ResumeLane resumes one lane. If the whole subscription was paused, the other lanes stay paused. Errors: CodeNotFound,
+// CodeInvalid.
 func (c *Client) ResumeLane(ctx context.Context, name string, lane uint32) error {
 	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, Lane: &lane})
 }
 
-// PauseWithoutPolicy pauses a subscription, and holds back what its on_error says: when it goes on, what fails is tried again for as long
-// as it takes, until ResumeWithPolicy. Errors: CodeNotFound.
+// PauseWithoutPolicy pauses a subscription and suspends its on_error policy. Once it is resumed, failures are retried
+// indefinitely, until ResumeWithPolicy is called. Errors: CodeNotFound.
 func (c *Client) PauseWithoutPolicy(ctx context.Context, name string) error {
 	with := false
 	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true, WithPolicy: &with})
 }
 
-// ResumeWithoutPolicy is ResumeSubscription, and holds back what the subscription's on_error says, until ResumeWithPolicy. One that is declared
-// with disabled: true goes on so once it is declared without that. Errors: CodeNotFound.
+// ResumeWithoutPolicy is like ResumeSubscription, and suspends the on_error policy until ResumeWithPolicy is called.
+// For a subscription with disabled: true, it takes effect once that setting is removed. Errors: CodeNotFound.
 func (c *Client) ResumeWithoutPolicy(ctx context.Context, name string) error {
 	with := false
 	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, WithPolicy: &with})
 }
 
-// ResumeWithPolicy is ResumeSubscription; from then on what the declaration's on_error says holds. Errors: CodeNotFound.
+// ResumeWithPolicy is like ResumeSubscription, and restores the on_error policy. Errors: CodeNotFound.
 func (c *Client) ResumeWithPolicy(ctx context.Context, name string) error {
 	with := true
 	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, WithPolicy: &with})
@@ -137,22 +141,23 @@ func (c *Client) pause(ctx context.Context, q *gestav1.PauseSubscriptionRequest)
 	return err
 }
 
-// SubscriptionRestart is where a subscription is to go on.
+// SubscriptionRestart describes where to restart a subscription.
 type SubscriptionRestart struct {
-	// From is a starting point as `gesta read --from` takes it; empty: the start.
+	// From is a starting point, as in [ReadOptions.From]. The default is the start.
 	From string
-	// Shard is one alone; nil: all.
+	// Shard restricts the restart to one shard. nil selects all shards.
 	Shard *uint32
-	// DryRun changes nothing.
+	// DryRun counts the events without changing anything.
 	DryRun bool
-	// Emptied: the subscription is paused, and the tables that its own statements write were emptied since.
+	// Emptied asserts that the subscription is paused, and that the tables written by its custom statements have been
+	// emptied since.
 	Emptied bool
-	// Lane is one alone, in every shard; nil: all.
+	// Lane restricts the restart to one lane of every shard. nil selects all lanes.
 	Lane *uint32
 }
 
-// RestartSubscription has what went out go out again, and gives how many events there are from there on, at most. Errors:
-// CodeNotFound, CodeInvalid, CodeUnknownOutcome.
+// RestartSubscription moves a subscription to a starting point, so that events are delivered again from there. It
+// returns an upper bound on their number. Errors: CodeNotFound, CodeInvalid, CodeUnknownOutcome.
 func (c *Client) RestartSubscription(ctx context.Context, name string, r SubscriptionRestart) (events uint64, err error) {
 	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.RestartSubscriptionResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).RestartSubscription(ctx, &gestav1.RestartSubscriptionRequest{
@@ -162,24 +167,25 @@ func (c *Client) RestartSubscription(ctx context.Context, name string, r Subscri
 	return m.GetEvents(), err
 }
 
-// SubscriptionRebuild is what it takes to rebuild a table.
+// SubscriptionRebuild describes the rebuild of a table.
 type SubscriptionRebuild struct {
-	// Name is the subscription that fills the new table: its lanes say how far that is. It is gone when the table in use has the
-	// result.
+	// Name is the temporary subscription that fills the new table. Its lanes report the progress. It is deleted once
+	// the live table has the result.
 	Name string `json:"rebuild"`
-	// Events is how many there are, at most.
+	// Events is an upper bound on the number of events to deliver.
 	Events uint64 `json:"events"`
-	// Notes say what does not follow by itself.
+	// Notes lists the things that the rebuild does not handle automatically.
 	Notes []string `json:"notes,omitempty"`
 }
 
-// RebuildSubscription fills the table of a subscription anew, beside the one that is in use, which gets the result in one step. It
-// returns when that has begun; a dry run only says what it takes. Errors: CodeNotFound, CodeInvalid, CodeUnavailable.
+// RebuildSubscription rebuilds a subscription's table in a separate table, and then atomically publishes the result in
+// the live one. It returns once the rebuild has started. With dryRun, it only describes the rebuild. Errors:
+// CodeNotFound, CodeInvalid, CodeUnavailable.
 func (c *Client) RebuildSubscription(ctx context.Context, name string, dryRun bool) (SubscriptionRebuild, error) {
 	return c.rebuild(ctx, &gestav1.RebuildSubscriptionRequest{Name: name, DryRun: dryRun})
 }
 
-// CancelRebuild gives up what RebuildSubscription has begun. The table in use stays as it is. Errors: CodeNotFound, CodeUnavailable.
+// CancelRebuild cancels a rebuild and leaves the live table unchanged. Errors: CodeNotFound, CodeUnavailable.
 func (c *Client) CancelRebuild(ctx context.Context, name string) error {
 	_, err := c.rebuild(ctx, &gestav1.RebuildSubscriptionRequest{Name: name, Cancel: true})
 	return err
@@ -192,7 +198,7 @@ func (c *Client) rebuild(ctx context.Context, q *gestav1.RebuildSubscriptionRequ
 	return SubscriptionRebuild{Name: m.GetRebuild(), Events: m.GetEvents(), Notes: m.GetNotes()}, err
 }
 
-// ReplaySubscription tries again at once what a stream holds back; without a topic, everything that is held. Errors:
+// ReplaySubscription immediately retries the held events of a stream, or of all streams if topic is empty. Errors:
 // CodeNotFound, CodeUnknownOutcome.
 func (c *Client) ReplaySubscription(ctx context.Context, name, topic, key string) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ReplaySubscriptionResponse, error) {
@@ -201,7 +207,7 @@ func (c *Client) ReplaySubscription(ctx context.Context, name, topic, key string
 	return err
 }
 
-// SkipEvent passes over the event of a stream that fails, and no other. Errors: CodeNotFound, CodeConflict, CodeUnknownOutcome.
+// SkipEvent skips one failing event of a stream. Errors: CodeNotFound, CodeConflict, CodeUnknownOutcome.
 func (c *Client) SkipEvent(ctx context.Context, name, topic, key string, revision uint64) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.SkipEventResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).SkipEvent(ctx, &gestav1.SkipEventRequest{Name: name, Topic: topic, Key: key, Revision: revision})
@@ -209,7 +215,7 @@ func (c *Client) SkipEvent(ctx context.Context, name, topic, key string, revisio
 	return err
 }
 
-// SkipFailing passes over the event that fails in a lane, whichever it is. Errors: CodeNotFound where none does, CodeInvalid,
+// SkipFailing skips the event that is currently failing in a lane. Errors: CodeNotFound if there is none, CodeInvalid,
 // CodeUnknownOutcome.
 func (c *Client) SkipFailing(ctx context.Context, name string, lane uint32) error {
 	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.SkipEventResponse, error) {
@@ -218,8 +224,9 @@ func (c *Client) SkipFailing(ctx context.Context, name string, lane uint32) erro
 	return err
 }
 
-// WaitForSubscription returns when everything up to a position is handled: it has its effect, or was not wanted. An empty
-// position is the end of the log. Errors: CodeNotFound, CodeRejected for what is parked before it, CodeUnavailable.
+// WaitForSubscription waits until all events up to position have been delivered or filtered out. An empty position
+// means the end of the log. Errors: CodeNotFound, CodeRejected if an event before the position is parked,
+// CodeUnavailable.
 func (c *Client) WaitForSubscription(ctx context.Context, name, position string) error {
 	_, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.WaitForSubscriptionResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).WaitForSubscription(ctx, &gestav1.WaitForSubscriptionRequest{Name: name, Position: position})

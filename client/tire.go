@@ -10,15 +10,16 @@ import (
 )
 
 const (
-	// mostSilences bounds by how much a lane becomes more patient with every node that it left for its silence: all may be slow.
+	// maxSilences limits how often a lane doubles its silence timeout. It doubles after each failover, because all
+	// nodes may be slow.
 	mostSilences = 3
-	// wordIn is how long a node has that answers no call to say at least how its cluster is.
+	// leaderProbeTimeout is how long an unresponsive node has to return the cluster status.
 	wordIn = 500 * time.Millisecond
 )
 
-// tire has a session looked at whose node has answered nothing for too long although calls wait: it may be frozen, cut off from the other
-// nodes, or gone without a word. Where no other node can be reached it is waited for, as long as its connection is good: it may be the last one
-// that runs, and say at the end that it found no leader. With the lane's lock held.
+// checkUnresponsive probes a node that has pending calls and has not responded in time, because it may be frozen,
+// partitioned or gone. If no other node is reachable, the lane keeps waiting as long as the connection works: the node
+// may be the last one running and eventually report that it has no leader. l.mu must be held.
 func (l *lane) tire(s *session, now time.Time) {
 	if s.doubt || s.silent || s.idle() || now.Sub(s.heard) <= l.road.silence<<l.silences {
 		return
@@ -32,15 +33,16 @@ func (l *lane) tire(s *session, now time.Time) {
 	})
 }
 
-// decide ends a session for its silence, unless its node waits for a leader that nobody knows. That node alone can say in the end that
-// nothing was written: what is sent and left has an open outcome, and would only wait elsewhere.
+// resolveUnresponsive closes a silent session, unless its node is waiting for a leader that no node knows. Only that
+// node can eventually confirm that nothing was written. Failing over would make the outcomes unknown, and the calls
+// would merely wait elsewhere.
 func (l *lane) decide(s *session, leaderless bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
 	s.doubt = false
 	switch {
-	case l.session != s || s.idle() || now.Sub(s.heard) <= l.road.silence<<l.silences: // it has ended, or answered meanwhile
+	case l.session != s || s.idle() || now.Sub(s.heard) <= l.road.silence<<l.silences: // closed or responded meanwhile
 	case leaderless:
 		s.heard = now
 	default:
@@ -50,7 +52,8 @@ func (l *lane) decide(s *session, leaderless bool) {
 	}
 }
 
-// leaderless tells that a node answers, and knows no leader of some shard, nor do the others.
+// leaderless reports whether n responds and lacks a leader for some shard, and none of the others knows a leader that n
+// lacks.
 func (c *Client) leaderless(n *node, others []*node) bool {
 	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, looking{}, true), wordIn)
 	defer cancel()
@@ -72,7 +75,7 @@ func (c *Client) leaderless(n *node, others []*node) bool {
 	return !slices.ContainsFunc(here, func(g ClusterGroup) bool { return missing(g) && led[g.Shard] })
 }
 
-// groupsBy asks a node who leads; nil when it does not say.
+// fetchGroups returns n's view of the Raft groups, or nil if the call fails.
 func groupsBy(ctx context.Context, n *node) []ClusterGroup {
 	m, err := gestav1.NewClusterClient(n.conn).Status(ctx, &gestav1.ClusterStatusRequest{})
 	if err != nil {

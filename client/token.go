@@ -16,11 +16,12 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// TokenSource gives the token that a client sends, as it is now. It is asked each minute, and after each answer that the token is not accepted.
-// While it fails, the last token stays. An empty one is not sent.
+// TokenSource returns the current bearer token. The client calls it once a minute, and whenever a server rejects the
+// token. If it fails, the client keeps the previous token. An empty token is not sent.
 type TokenSource func(ctx context.Context) (string, error)
 
-// TokenFile is a TokenSource that reads a file, which somebody else renews: Kubernetes does so for the tokens of its pods.
+// TokenFile returns a TokenSource that reads a file which another process renews, as Kubernetes does for service
+// account tokens.
 func TokenFile(name string) TokenSource {
 	return func(context.Context) (string, error) {
 		text, err := os.ReadFile(name)
@@ -35,31 +36,31 @@ func TokenFile(name string) TokenSource {
 	}
 }
 
-// askEvery is how often a source is asked while its tokens are accepted.
+// tokenRefreshInterval is how often the TokenSource is called while its tokens are accepted.
 const askEvery = time.Minute
 
-// secret is a token as the client keeps it. Its address says which one it is, and nothing prints it.
+// secret holds a token and keeps it from being printed. Tokens are compared by pointer.
 type secret struct{ text string }
 
-// String hides it.
+// String returns a placeholder.
 func (*secret) String() string { return "(hidden)" }
 
-// GoString hides it too.
+// GoString returns a placeholder.
 func (*secret) GoString() string { return "(hidden)" }
 
-// proof is what a client shows of itself. A nil one shows nothing.
+// tokenCache holds and refreshes the client's token. A nil tokenCache has no token.
 type proof struct {
-	source  TokenSource // nil: the token stays as it is
-	local   bool        // it is for servers on this machine alone
+	source  TokenSource // nil for a static token
+	local   bool        // send the token only to loopback addresses
 	timeout time.Duration
 	log     *slog.Logger
 
-	token  atomic.Pointer[secret] // nil: the source has given none yet
-	asking chan struct{}          // has one while the source is asked
-	asked  atomic.Uint64          // how often that was begun
+	token  atomic.Pointer[secret] // nil until the source has returned a token
+	asking chan struct{}          // semaphore held while calling the source
+	asked  atomic.Uint64          // number of calls of the source that have started
 }
 
-// proofOf is that of a client with these options.
+// newTokenCache returns the tokenCache for o, or nil if o has no credentials.
 func proofOf(o Options) *proof {
 	p := &proof{source: o.TokenSource, timeout: o.Timeout, log: o.Logger, asking: make(chan struct{}, 1)}
 	switch {
@@ -74,7 +75,8 @@ func proofOf(o Options) *proof {
 	return p
 }
 
-// sentTo reports whether servers at a host get the token, and whether they may: it is for this machine alone, or travels by TLS.
+// sentTo reports whether the token would be sent to host, and whether that is allowed. It is allowed over TLS or
+// loopback.
 func (p *proof) sentTo(host string, secure bool) (sent, may bool) {
 	if p == nil || p.local && !loopback(host) {
 		return false, true
@@ -82,8 +84,8 @@ func (p *proof) sentTo(host string, secure bool) (sent, may bool) {
 	return true, secure || loopback(host)
 }
 
-// countsAt reports whether a node that describes itself takes the client for whom the others do. The token of one node's admin proves nothing at
-// another, and a closed cluster tells a stranger no more than names.
+// validAt reports whether the node that returned s accepts the client's identity. A local admin token is valid only at
+// its own node, and in enforced mode a node returns only its names, without the uptime, to an unauthenticated caller.
 func (p *proof) countsAt(s *gestav1.StatusResponse) bool {
 	if p == nil || !p.local || s.GetUptime() != nil {
 		return true
@@ -92,7 +94,8 @@ func (p *proof) countsAt(s *gestav1.StatusResponse) bool {
 	return token == nil || token.text == ""
 }
 
-// ready is now for who is about to call: it asks for the first token. Why there is none is said by the call.
+// ensure returns the current token, fetching the first one if necessary. A failure is reported by the call that needs
+// the token.
 func (p *proof) ready(ctx context.Context) *secret {
 	if p != nil && p.now() == nil {
 		_ = p.ask(ctx)
@@ -100,14 +103,14 @@ func (p *proof) ready(ctx context.Context) *secret {
 	return p.now()
 }
 
-// refresh gets the token from its source again. While that fails, the last one stays.
+// refresh fetches the token again. On failure, it keeps the previous one.
 func (p *proof) refresh(ctx context.Context) {
 	if p != nil && p.source != nil {
 		_ = p.ask(ctx)
 	}
 }
 
-// now is the token that is sent with the calls of this moment; nil: none was asked for yet.
+// current returns the token that is sent with new calls, or nil if none has been fetched.
 func (p *proof) now() *secret {
 	if p == nil {
 		return nil
@@ -115,7 +118,7 @@ func (p *proof) now() *secret {
 	return p.token.Load()
 }
 
-// keep asks the source each minute until ctx ends.
+// runRefresh refreshes the token periodically until ctx is done.
 func (p *proof) keep(ctx context.Context) {
 	if p == nil || p.source == nil {
 		return
@@ -129,7 +132,7 @@ func (p *proof) keep(ctx context.Context) {
 		case <-every.C:
 		}
 		if p.now() == nil {
-			continue // nobody has called yet
+			continue // no call has been made yet
 		}
 		if err := p.ask(ctx); err != nil && ctx.Err() == nil {
 			p.log.Warn("failed to refresh token; using the previous one", "reason", err)
@@ -137,7 +140,7 @@ func (p *proof) keep(ctx context.Context) {
 	}
 }
 
-// newer reports whether there is another token than the one that was refused, and gets it. Those who ask at the same time ask the source once.
+// renew fetches the token and reports whether it differs from the rejected one. Concurrent callers share one fetch.
 func (p *proof) newer(ctx context.Context, refused *secret) bool {
 	if p == nil || p.source == nil {
 		return false
@@ -148,7 +151,7 @@ func (p *proof) newer(ctx context.Context, refused *secret) bool {
 	return p.now() != refused
 }
 
-// ask gets the token from the source, unless somebody else does so in the meantime.
+// fetch calls the source, unless another goroutine starts a fetch while this one is waiting.
 func (p *proof) ask(ctx context.Context) error {
 	before := p.asked.Load()
 	select {
@@ -182,7 +185,7 @@ type bearer struct {
 	secure bool
 }
 
-// GetRequestMetadata is that of credentials.PerRPCCredentials.
+// GetRequestMetadata implements credentials.PerRPCCredentials.
 func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
 	if b.proof.now() == nil {
 		if err := b.proof.ask(ctx); err != nil {
@@ -196,7 +199,7 @@ func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string
 	return map[string]string{"authorization": "Bearer " + token.text}, nil
 }
 
-// RequireTransportSecurity is that of credentials.PerRPCCredentials.
+// RequireTransportSecurity implements credentials.PerRPCCredentials.
 func (b bearer) RequireTransportSecurity() bool { return b.secure }
 
 const (
@@ -204,12 +207,13 @@ const (
 	longestRefusal = time.Minute
 )
 
-// refusals are the answers in a row that a token is not accepted, to a call that goes on for as long as its caller wants.
+// authFailures counts the consecutive authentication failures of a call.
 type refusals int
 
-// goOn reports whether a call that ended with e is made again, with a newer token: at once, and after pauses that grow while those are refused
-// too. lasting is false for who has not been accepted yet: what is refused then is more likely a mistake, and is returned. That ctx has ended is
-// seen by the next attempt.
+// shouldRetry reports whether a call that failed with e should be retried with a refreshed token. The first retry is
+// immediate, and later ones back off exponentially. established is false if the call has never been accepted; a
+// repeated failure is then probably a misconfiguration and is returned to the caller. If ctx is done meanwhile, the
+// next attempt detects it.
 func (n *refusals) goOn(ctx context.Context, c *Client, e *Error, used *secret, lasting bool) bool {
 	p := c.proof
 	if e.Code != CodeUnauthenticated || p == nil || p.source == nil {

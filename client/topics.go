@@ -16,75 +16,80 @@ type Topic struct {
 	Name    string    `json:"name"`
 	Created time.Time `json:"created"`
 	Shard   uint32    `json:"shard"`
-	// Partitions are all shards that it is on, Shard the first of them: a key's stream is in the one at the place XXH64(key, seed 0) mod
-	// their number.
+	// Partitions lists the topic's shards, and Shard is the first of them. A key's stream is on Partitions[XXH64(key,
+	// seed 0) % len(Partitions)].
 	Partitions []uint32 `json:"partitions"`
-	Events     uint64   `json:"events"` // in it now
-	// Kafka is the topic there that has the truth of this one; empty: the events are Gesta's own. Sources says how far it has come in.
+	Events     uint64   `json:"events"` // currently stored
+	// Kafka is the Kafka topic behind a Kafka-backed topic, and empty for other topics. [Client.Sources] reports its
+	// ingestion progress.
 	Kafka string `json:"kafka,omitempty"`
-	// Keep says how much of the topic is kept; nil: everything.
+	// Keep is the retention policy, or nil if events are retained forever.
 	Keep *TopicRetention `json:"keep,omitempty"`
 }
 
 // TopicRetention is a topic's retention policy and its status.
 type TopicRetention struct {
-	// Rule is what was declared.
+	// Rule is the policy as it was applied.
 	Rule json.RawMessage `json:"rule"`
-	// From is when the rule is followed first.
+	// From is when the policy takes effect.
 	From time.Time `json:"from"`
-	// Shards say how it stands on each shard whose leader answers; Topics leaves that out.
+	// Shards has the status on each shard whose leader responds. [Client.Topics] does not set it.
 	Shards []ShardRetention `json:"shards,omitempty"`
 }
 
 // ShardRetention is the retention status of a shard. Retention deletes whole segments from the start of its log.
 type ShardRetention struct {
 	Shard uint32 `json:"shard"`
-	// Trimmed is when events went last; zero: that is not known. Oldest is when the oldest event of the shard was recorded.
+	// Trimmed is the time of the last deletion, or zero if unknown. Oldest is the recorded time of the shard's oldest
+	// event.
 	Trimmed time.Time `json:"trimmed,omitzero"`
 	Oldest  time.Time `json:"oldest,omitzero"`
-	// Bytes is what the shard's log takes, and Due what of it goes next.
+	// Bytes is the size of the shard's log, and Due is the number of bytes that will be deleted next.
 	Bytes uint64 `json:"bytes"`
 	Due   uint64 `json:"due_bytes"`
-	// Waits says why no more of the topic goes; empty: it may.
+	// Waits explains why deletion is blocked for the topic. It is empty if deletion can proceed.
 	Waits string `json:"waits,omitempty"`
-	// ClockJumped is when the clock did: events go later by as much by their age, until ClockTrusted. Zero: it is trusted.
+	// ClockJumped is the time of a clock jump, or zero if the clock is trusted. Until ClockTrusted, age-based deletion
+	// is delayed by the size of the jump.
 	ClockJumped  time.Time `json:"clock_jumped,omitzero"`
 	ClockTrusted time.Time `json:"clock_trusted,omitzero"`
-	// Holders keep events that the rules let go.
+	// Holders lists the retention holds that block the deletion of expired events.
 	Holders []RetentionHold `json:"holders,omitempty"`
 }
 
 // RetentionHold is a topic, subscription or source that blocks the deletion of expired events on a shard.
 type RetentionHold struct {
-	// Kind is topic, for one that keeps everything, subscription or source.
+	// Kind is topic (for a topic without a retention policy), subscription or source.
 	Kind string `json:"kind"`
 	Name string `json:"name"`
-	// Bytes is 0 for events that newer ones or states have replaced: how many those are is known when they go.
+	// Bytes is the size of the held events. It is 0 for superseded events, whose size is known only at compaction.
 	Bytes uint64 `json:"bytes"`
-	// Since is when the first of the events was recorded, and Until when they go without a reader having had them; zero for a topic.
+	// Since is the recorded time of the first held event. Until is when the hold expires and the events are deleted
+	// unread; it is zero for a topic.
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until,omitzero"`
 }
 
-// TopicOption says where a new topic is to be, which never changes. Without one it is on shard 1.
+// TopicOption sets the placement of a new topic, which cannot be changed later. The default is shard 1.
 type TopicOption func(*gestav1.CreateTopicRequest)
 
-// OnShards puts a topic on these shards, in this order; keys are divided among several.
+// OnShards places a topic on the given shards, in this order. Keys are hashed across them.
 func OnShards(shards ...uint32) TopicOption {
 	return func(r *gestav1.CreateTopicRequest) { r.Shards = shards }
 }
 
-// Partitioned puts a topic on this many shards, which the cluster chooses: those with the fewest topics.
+// Partitioned places a topic on the n shards that have the fewest topics.
 func Partitioned(n uint32) TopicOption {
 	return func(r *gestav1.CreateTopicRequest) { r.Partitions = n }
 }
 
-// ColocatedWith puts a topic where another is: streams of the same key are then in the same shard, and one commit can span them.
+// ColocatedWith places a topic on the same shards as another. Streams with the same key then share a shard, so one
+// commit can span them.
 func ColocatedWith(topic string) TopicOption {
 	return func(r *gestav1.CreateTopicRequest) { r.Colocate = topic }
 }
 
-// Stream is a stream of a topic and where it ends.
+// Stream describes a stream of a topic and its newest event.
 type Stream struct {
 	Key          string    `json:"key"`
 	Revision     uint64    `json:"revision"`
@@ -92,16 +97,17 @@ type Stream struct {
 	RecordedTime time.Time `json:"recorded_time"`
 }
 
-// Head is where a stream ends; all zero but Position for a stream without events.
+// Head describes the newest event of a stream. For a stream without events, only Position is set.
 type Head struct {
 	Revision     uint64    `json:"revision"`
 	Offset       uint64    `json:"offset"`
 	RecordedTime time.Time `json:"recorded_time"`
-	// Position is a place in the shard at which this was the head.
+	// Position is a position in the shard at which this was the head.
 	Position string `json:"position"`
 }
 
-// Head tells the newest revision of a stream, linearizably: after every append that was acknowledged before it was asked.
+// Head returns the newest revision of a stream. It is linearizable, so it reflects every append acknowledged before the
+// call.
 func (c *Client) Head(ctx context.Context, topic, key string) (Head, error) {
 	req := &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: topic, Key: key}}
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.HeadResponse, error) {
@@ -113,8 +119,8 @@ func (c *Client) Head(ctx context.Context, topic, key string) (Head, error) {
 	return Head{m.GetRevision(), m.GetOffset(), timeOf(m.GetRecordedTime()), m.GetPosition()}, nil
 }
 
-// CreateTopic makes a topic. Errors: CodeInvalid for its name or where it is to be, CodeNotFound for a shard, CodeExists,
-// CodeUnknownOutcome.
+// CreateTopic creates a topic. Errors: CodeInvalid for an invalid name or placement, CodeNotFound for a missing shard,
+// CodeExists, CodeUnknownOutcome.
 func (c *Client) CreateTopic(ctx context.Context, name string, where ...TopicOption) (Topic, error) {
 	req := &gestav1.CreateTopicRequest{Name: name}
 	for _, set := range where {
@@ -148,7 +154,7 @@ func (c *Client) DeleteTopic(ctx context.Context, name string) error {
 	return err
 }
 
-// Topics yields the topics whose names begin with prefix, in the order of their names. An error is yielded last.
+// Topics yields the topics whose names begin with prefix, sorted by name. It stops after yielding an error.
 func (c *Client) Topics(ctx context.Context, prefix string) iter.Seq2[Topic, error] {
 	return func(yield func(Topic, error) bool) {
 		req := &gestav1.ListTopicsRequest{Prefix: prefix}
@@ -171,7 +177,8 @@ func (c *Client) Topics(ctx context.Context, prefix string) iter.Seq2[Topic, err
 	}
 }
 
-// Streams yields the streams of a topic whose keys begin with prefix, in the byte order of their keys. An error is yielded last.
+// Streams yields the streams of a topic whose keys begin with prefix, in byte order of their keys. It stops after
+// yielding an error.
 func (c *Client) Streams(ctx context.Context, topic, prefix string) iter.Seq2[Stream, error] {
 	return func(yield func(Stream, error) bool) {
 		req := &gestav1.ListStreamsRequest{Topic: topic, Prefix: prefix}
@@ -194,27 +201,27 @@ func (c *Client) Streams(ctx context.Context, topic, prefix string) iter.Seq2[St
 	}
 }
 
-// CountsOptions says over which time events are counted, and how finely. Times are recorded times: time:RFC3339, time:YYYY-MM-DD
-// (UTC), -2h, start (when the topic was created) or end (now); "time:" may be left out.
+// CountsOptions sets the range and resolution of [Client.Counts]. The range refers to recorded times, written as
+// time:RFC3339, time:YYYY-MM-DD (UTC), -2h, start (the topic's creation) or end (now). The prefix "time:" is optional.
 type CountsOptions struct {
-	// From is where the time begins; default: 24 hours before To.
+	// From is the start of the range. The default is 24 hours before To.
 	From string
-	// To is where it ends; default: the end of the present hour.
+	// To is the end of the range. The default is the end of the current hour.
 	To string
-	// Buckets is into how many parts it is divided, at most 10,000; 0: 24.
+	// Buckets is the number of buckets, at most 10,000. The default is 24.
 	Buckets uint32
 }
 
-// Counts are events in even parts of the time from From (included) to To (excluded).
+// Counts is a histogram of events, with buckets of equal width from From (inclusive) to To (exclusive).
 type Counts struct {
 	From   time.Time     `json:"from"`
-	To     time.Time     `json:"to"` // at or after the end that was asked for, so that all parts are equally wide
+	To     time.Time     `json:"to"` // rounded up so that all buckets have the same width
 	Width  time.Duration `json:"width"`
 	Counts []uint64      `json:"counts"`
 }
 
-// Counts tells how many events of a topic were recorded over time. It counts every append that was acknowledged before it was
-// asked. Errors: CodeInvalid for a time, CodeTooLarge for too many buckets, CodeNotFound.
+// Counts returns a histogram of a topic's events by recorded time. It includes every append acknowledged before the
+// call. Errors: CodeInvalid for an invalid time, CodeTooLarge for too many buckets, CodeNotFound.
 func (c *Client) Counts(ctx context.Context, topic string, o CountsOptions) (Counts, error) {
 	req := &gestav1.CountsRequest{Topic: topic, From: o.From, To: o.To, Buckets: o.Buckets}
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.CountsResponse, error) {
@@ -248,7 +255,7 @@ func topicKeepOf(k *gestav1.TopicKeep) *TopicRetention {
 	return keep
 }
 
-// timeOf is the zero time for an absent one.
+// timeOf converts t, and returns the zero time for nil.
 func timeOf(t *timestamppb.Timestamp) time.Time {
 	if t == nil {
 		return time.Time{}

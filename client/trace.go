@@ -10,14 +10,13 @@ import (
 
 type traceKey struct{}
 
-// WithTraceparent gives a context whose calls belong to a trace: a W3C traceparent (of the header of that name, or of a
-// span) such as 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01.
+// WithTraceparent returns a context whose calls belong to the trace identified by a W3C traceparent, such as
+// 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01. A malformed value is ignored.
 //
-// Events that are appended with it keep it in their metadata under "traceparent", unless they bring their own: so
-// whoever reads them can go on with the trace. Other calls tell it to the server, whose spans then belong to the trace.
-// One that is malformed changes nothing.
+// Events appended with the context store it in their metadata under "traceparent", unless they already have one, so
+// that readers can continue the trace. Other calls send it to the server, whose spans then join the trace.
 //
-// With OpenTelemetry the traceparent of a span is
+// To use the current OpenTelemetry span:
 //
 //	carrier := propagation.MapCarrier{}
 //	propagation.TraceContext{}.Inject(ctx, carrier)
@@ -34,7 +33,7 @@ func traceparentOf(ctx context.Context) string {
 	return s
 }
 
-// telling gives a context whose calls tell the server their trace.
+// withTraceMetadata adds the context's traceparent, if any, to its outgoing gRPC metadata.
 func telling(ctx context.Context) context.Context {
 	if t := traceparentOf(ctx); t != "" {
 		return metadata.AppendToOutgoingContext(ctx, eventwire.Traceparent, t)
@@ -42,7 +41,7 @@ func telling(ctx context.Context) context.Context {
 	return ctx
 }
 
-// sizeTrace is what an event grows by when it is given the traceparent.
+// sizeTrace returns the number of bytes that appendTrace adds to an event.
 func sizeTrace(e *Event, traceparent string) int {
 	if _, own := e.Metadata[eventwire.Traceparent]; own || traceparent == "" {
 		return 0
@@ -52,7 +51,7 @@ func sizeTrace(e *Event, traceparent string) int {
 
 const sizeTraceEntry = 2 + len(eventwire.Traceparent) + 2 + eventwire.TraceparentSize
 
-// appendTrace gives an event the traceparent: an entry more of its metadata, whose order is free on the wire.
+// appendTrace appends the traceparent to an encoded event as a metadata entry. Protobuf allows fields in any order.
 func appendTrace(dst []byte, e *Event, traceparent string) []byte {
 	if sizeTrace(e, traceparent) == 0 {
 		return dst

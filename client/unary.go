@@ -10,16 +10,16 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// effect tells what a lost answer leaves open.
+// callKind determines how a call is retried after its response is lost.
 type effect uint8
 
 const (
-	reading   effect = iota // nothing: it is asked again, if need be while another node still works on it
-	repeating               // nothing, as long as it is asked again only after that: the call has an id
-	writing                 // whether it was done: that is for the caller to find out, as these calls have no ids
+	reading   effect = iota // safe to retry, even while another node is still processing it
+	repeating               // has an ID, so it is safe to retry after the previous attempt has ended
+	writing                 // has no ID, so an unknown outcome is returned to the caller
 )
 
-// unary makes a call until it has an answer that is not to be retried, or its time is over.
+// unary makes a unary call and retries it until it succeeds, fails permanently, or times out.
 func unary[M any](ctx context.Context, c *Client, kind effect, call func(context.Context, Conn) (M, error)) (M, error) {
 	ctx, cancel := timeout(telling(ctx), c.opts.Timeout)
 	defer cancel()
@@ -28,7 +28,7 @@ func unary[M any](ctx context.Context, c *Client, kind effect, call func(context
 	var none M
 	var tried attempts
 	var refused refusals
-	older := 0 // nodes that did not know the call
+	older := 0 // nodes that do not implement the call
 	for {
 		if c.ctx.Err() != nil {
 			return none, tried.verdict(closedError(""))
@@ -45,7 +45,7 @@ func unary[M any](ctx context.Context, c *Client, kind effect, call func(context
 			continue
 		}
 		if e.lacking {
-			if older++; older < c.nodes.count() { // while a cluster is upgraded, another one may
+			if older++; older < c.nodes.count() { // during a rolling upgrade, another node may implement it
 				c.nodes.skip(n)
 				continue
 			}
@@ -70,17 +70,18 @@ func unary[M any](ctx context.Context, c *Client, kind effect, call func(context
 	}
 }
 
-// misled reports whether what answers the client, at all its addresses, was never a server of Gesta: then a wrong one was given, and trying
-// again does not help.
+// wrongServer reports whether all addresses have been tried and only servers other than Gesta have ever responded. The
+// addresses are then wrong, and retrying cannot help.
 func (c *Client) misled(e *Error, tries int) bool {
 	return e.foreign && !c.answered.Load() && tries >= c.nodes.count()
 }
 
-// silence is how long a node may leave a question unanswered before another is asked too, which is longer than an election.
+// hedgeDelay is how long a node may take to respond before the call is also sent to another. It exceeds the duration of
+// an election.
 const silence = 1500 * time.Millisecond
 
-// once makes one attempt, and tells which node it was that answered. When a node that is read from is silent, another is asked as well,
-// and the first answer counts: the node may be frozen, or cut off from the others.
+// attemptOnce makes one attempt and returns the node that responded. A read is hedged: if the node stays silent, for
+// example because it is frozen or partitioned, a second node is tried and the first response wins.
 func once[M any](ctx context.Context, c *Client, kind effect, n *node, call func(context.Context, Conn) (M, error)) (M, *node, error) {
 	if kind != reading {
 		defer time.AfterFunc(silence, func() { c.check(n) }).Stop()
@@ -92,7 +93,7 @@ func once[M any](ctx context.Context, c *Client, kind effect, n *node, call func
 		node *node
 		err  error
 	}
-	var other answer // is there when answered is done and ctx is not
+	var other answer // set if answered is done and ctx is not
 	answered, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	late := time.AfterFunc(silence, func() {
@@ -113,7 +114,7 @@ func once[M any](ctx context.Context, c *Client, kind effect, n *node, call func
 	return other.m, other.node, other.err
 }
 
-// failure is the error of one attempt.
+// failure converts the error of one attempt.
 func (c *Client) failure(ctx context.Context, addr string, kind effect, err error) *Error {
 	e, named := errorOf(addr, err)
 	if named {
@@ -126,16 +127,16 @@ func (c *Client) failure(ctx context.Context, addr string, kind effect, err erro
 	if cause := ctx.Err(); cause != nil {
 		e.cause, e.final = cause, true
 	}
-	// The server measures the call's time as well, and may say that it is over a moment before ctx does.
+	// The server also enforces the deadline, and may report its expiry just before ctx does.
 	e.final = e.final || errors.Is(e.cause, context.DeadlineExceeded)
 	return e
 }
 
-// undialled reports whether the call never left, because there was no connection.
+// undialled reports whether a call was never sent because there was no connection.
 func undialled(err error) bool {
 	st, _ := status.FromError(err)
 	return st.Code() == codes.Unavailable && strings.HasPrefix(st.Message(), unconnected)
 }
 
-// unconnected is how gRPC begins to say that there is no connection.
+// unconnected is the prefix of gRPC's message for a failed connection.
 const unconnected = "connection error"

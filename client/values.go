@@ -8,17 +8,17 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Payload is what a command, a reply or a state says.
+// Payload is the encoded data of a command, a reply or a state.
 type Payload struct {
-	// ContentType is application/json, application/protobuf, or any other media type; empty: application/json.
+	// ContentType is application/json (the default), application/protobuf, or any other media type.
 	ContentType string `json:"content_type,omitempty"`
-	// Type names the data's type, for Protobuf the message's full name.
+	// Type is the name of the data's type. For Protobuf, it is the full name of the message.
 	Type string `json:"type,omitempty"`
 	Data []byte `json:"data,omitempty"`
 }
 
-// PayloadOf writes a value: a Protobuf message as Protobuf, bytes as they are, anything else as JSON. nil is nothing. The error
-// has [CodeInvalid].
+// PayloadOf encodes a value: a Protobuf message as Protobuf, a byte slice as is, and anything else as JSON. It returns
+// an empty Payload for nil. Errors have [CodeInvalid].
 func PayloadOf(v any) (Payload, error) {
 	if v == nil {
 		return Payload{}, nil
@@ -38,8 +38,8 @@ func unwritable(err error) *Error {
 	return &Error{Code: CodeInvalid, Message: "cannot encode value: " + err.Error(), cause: err}
 }
 
-// Into reads the payload into what v points to: a Protobuf message, or anything that JSON can be read into. The error has
-// [CodeInvalid].
+// Into decodes the payload into v, which must be a Protobuf message or a pointer to a value that JSON can decode.
+// Errors have [CodeInvalid].
 func (p Payload) Into(v any) error { return readInto(p.ContentType, p.Data, v) }
 
 func readInto(contentType string, data []byte, v any) error {
@@ -56,25 +56,25 @@ func readInto(contentType string, data []byte, v any) error {
 	return nil
 }
 
-// EntityState is what an entity's events add up to, as the handler wrote it.
+// EntityState is an entity's state, as encoded by its handler.
 type EntityState struct {
 	Type        string `json:"type,omitempty"`
 	Version     uint32 `json:"version,omitempty"`
 	ContentType string `json:"content_type,omitempty"`
 	Data        []byte `json:"data,omitempty"`
-	// Revision is that of the event after which it is the state.
+	// Revision is the revision of the last event that the state includes.
 	Revision uint64 `json:"revision"`
 }
 
-// Into reads the state as [Payload.Into] does.
+// Into decodes the state, like [Payload.Into].
 func (s EntityState) Into(v any) error { return readInto(s.ContentType, s.Data, v) }
 
 func stateOf(m *gestav1.EntityState) EntityState {
 	return EntityState{Type: m.GetType(), Version: m.GetVersion(), ContentType: m.GetContentType(), Data: m.GetData(), Revision: m.GetRevision()}
 }
 
-// Command makes a command of a value of one of the registered types, to be completed and given to [Client.Execute]. The error has
-// [CodeInvalid].
+// Command encodes a value of a registered command type, for use with [Client.Execute]. The caller can set further
+// fields on the result. Errors have [CodeInvalid].
 func (d *Entity[S, C, E]) Command(key string, command C) (Command, error) {
 	m, err := d.modelOf()
 	if err != nil {
@@ -89,8 +89,8 @@ func (d *Entity[S, C, E]) Command(key string, command C) (Command, error) {
 	return Command{Kind: m.Kind, Key: key, Name: name, Payload: p}, err
 }
 
-// Send lets an entity decide about a command. id names it for idempotency; "" leaves that to the client's own retries. Errors are
-// those of [Client.Execute].
+// Send encodes and executes a command. id is its idempotency key; if it is empty, only the client's own retries are
+// deduplicated. It returns the same errors as [Client.Execute].
 func (d *Entity[S, C, E]) Send(ctx context.Context, c *Client, key string, command C, id string) (Outcome, error) {
 	ask, err := d.Command(key, command)
 	if err != nil {
@@ -100,7 +100,7 @@ func (d *Entity[S, C, E]) Send(ctx context.Context, c *Client, key string, comma
 	return c.Execute(ctx, ask)
 }
 
-// State tells an entity's state and its revision. Errors are those of [Client.State].
+// State returns an entity's decoded state and its revision. It returns the same errors as [Client.State].
 func (d *Entity[S, C, E]) State(ctx context.Context, c *Client, key string, opts ...StateOption) (s S, revision uint64, err error) {
 	r, err := c.State(ctx, d.Kind, key, opts...)
 	if err != nil {
@@ -110,7 +110,7 @@ func (d *Entity[S, C, E]) State(ctx context.Context, c *Client, key string, opts
 	return s, r.Revision, err
 }
 
-// ReadState reads a state that was written by this or an older version. The error has [CodeInvalid].
+// ReadState decodes a state of the current or an older version. Errors have [CodeInvalid].
 func (d *Entity[S, C, E]) ReadState(from EntityState) (s S, err error) {
 	m, err := d.modelOf()
 	if err != nil {
@@ -122,7 +122,7 @@ func (d *Entity[S, C, E]) ReadState(from EntityState) (s S, err error) {
 	return s, nil
 }
 
-// WriteState writes a state as a snapshot has it.
+// WriteState encodes a state as it is stored in a snapshot.
 func (d *Entity[S, C, E]) WriteState(s S) (EntityState, error) {
 	m, err := d.modelOf()
 	if err != nil {
@@ -135,8 +135,8 @@ func (d *Entity[S, C, E]) WriteState(s S) (EntityState, error) {
 	return EntityState{Type: m.stateType(), Version: m.StateVersion, ContentType: m.state.content, Data: data}, nil
 }
 
-// ReadEvent reads an event of the entity's stream, for instance in a read model that follows the topic. The error has
-// [CodeInvalid]; a tombstone (type gesta.deleted) is none of the entity's events.
+// ReadEvent decodes an event of the entity's stream, for example in a read model that follows the topic. It fails for a
+// tombstone (type gesta.deleted). Errors have [CodeInvalid].
 func (d *Entity[S, C, E]) ReadEvent(r *Recorded) (e E, err error) {
 	m, err := d.modelOf()
 	if err != nil {
@@ -148,7 +148,7 @@ func (d *Entity[S, C, E]) ReadEvent(r *Recorded) (e E, err error) {
 	return e, nil
 }
 
-// WriteEvent writes an event as the handler emits it, without an envelope.
+// WriteEvent encodes an event as the handler does, without calling Envelope.
 func (d *Entity[S, C, E]) WriteEvent(e E) (into Event, err error) {
 	m, err := d.modelOf()
 	if err != nil {
@@ -160,7 +160,7 @@ func (d *Entity[S, C, E]) WriteEvent(e E) (into Event, err error) {
 	return into, nil
 }
 
-// NewState is the state of an entity without events.
+// NewState returns the state of an entity without events.
 func (d *Entity[S, C, E]) NewState() (s S, err error) {
 	m, err := d.modelOf()
 	if err != nil {

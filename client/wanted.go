@@ -2,23 +2,24 @@ package client
 
 import "github.com/gesta-db/gesta/api/handling"
 
-// mostStates bounds, in bytes, the states that a task's decisions bring along only because the log is to keep every
-// one: the default of what a commit may have.
+// maxStateBytes limits the states that are attached to a task's decisions only because the kind stores every state. It
+// equals the default size limit of a commit.
 const mostStates = 4 << 20
 
-// wantedStates are the states that the decisions of a task are to bring along, beside those that callers want.
+// wantedStates describes the snapshots that the server has requested for a task, apart from the states that callers
+// request.
 type wantedStates struct {
-	at    uint64 // the first one at this revision or beyond; 0: none
-	every bool   // those after each event, while there is room
-	room  int    // in bytes
+	at    uint64 // the first state at or after this revision; 0 for none
+	every bool   // the state after each event, while the budget lasts
+	room  int    // remaining budget in bytes
 }
 
-// last reports whether the state after a decision is wanted, which led to a revision.
+// last reports whether to attach the state after a decision that produced the given events and revision.
 func (w *wantedStates) last(events int, revision uint64) bool {
 	return w.at != 0 && revision >= w.at || w.every && w.room > 0 && events > 0
 }
 
-// brought takes note of a state that came along.
+// record accounts for an attached state.
 func (w *wantedStates) brought(s *handling.State, revision uint64) {
 	if s == nil {
 		return

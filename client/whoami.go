@@ -7,24 +7,26 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Self is who a client is to its servers.
+// Self is the client's identity as seen by a server.
 type Self struct {
-	// Subject is the name by which rules know the client, such as token:billing; empty: nobody in particular.
+	// Subject is the name by which rules refer to the client, such as token:billing. It is empty for an anonymous
+	// client.
 	Subject string   `json:"subject"`
 	Groups  []string `json:"groups,omitempty"`
-	// By is what proved it, and Until when that ends; zero: it does not by itself.
+	// By is the authentication method. Until is when the credentials expire, or zero if they do not.
 	By    string    `json:"by,omitempty"`
 	Until time.Time `json:"until,omitzero"`
-	// Rules are those that name the client, Actions what it may do somewhere.
+	// Rules lists the rules that match the client, and Actions the actions that it may perform on at least one
+	// resource.
 	Rules   []string `json:"rules"`
 	Actions []string `json:"actions"`
-	// Closed: what no rule allows is refused. Otherwise everybody may do everything.
+	// Closed is true in enforced mode, which denies requests that no rule allows. Permissive mode allows all requests.
 	Closed bool `json:"closed"`
-	// Problem is what is wrong with the credential that the client sends; empty: nothing.
+	// Problem explains why the client's credentials are invalid. It is empty if there is no problem.
 	Problem string `json:"problem,omitempty"`
 }
 
-// WhoAmI asks a server who the client is to it.
+// WhoAmI returns the client's identity and permissions.
 func (c *Client) WhoAmI(ctx context.Context) (Self, error) {
 	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.WhoAmIResponse, error) {
 		return gestav1.NewAccessClient(conn).WhoAmI(ctx, &gestav1.WhoAmIRequest{})

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// Kind is a kind of entities that a handler serves: an [*Entity].
+// Kind is an entity kind that a handler serves. It is implemented by [*Entity].
 type Kind interface {
 	kindName() string
 	describe() (*gestav1.EntityKind, error)
@@ -35,10 +35,11 @@ func (d *Entity[S, C, E]) bind(c *cache) (kindWorker, error) {
 	return &bound[S, C, E]{model: m, cache: c, helds: map[string]*held[S]{}}, nil
 }
 
-// worker does what frames ask for. It knows no connection: frames come in, results go out.
+// worker executes the tasks of frames and produces results. It is independent of the connection.
 type worker struct {
 	kinds map[string]kindWorker
-	// loads are the tasks that come in parts. Only accept uses them, and accept is called for one frame after the other.
+	// multiparts holds the incomplete multipart tasks by task ID. Only accept uses it, and calls of accept are
+	// serialized.
 	loads map[uint64]*load
 }
 
@@ -58,7 +59,7 @@ func newWorker(kinds []Kind, budget int64) (*worker, error) {
 	return w, nil
 }
 
-// reset forgets what belongs to an attachment.
+// reset discards all state that belongs to an attachment.
 func (w *worker) reset() {
 	clear(w.loads)
 	for _, k := range w.kinds {
@@ -66,7 +67,8 @@ func (w *worker) reset() {
 	}
 }
 
-// accept takes in a frame before its tasks are done: frames are accepted in the order in which they come.
+// accept processes a frame's evictions and registers its multipart tasks. It must be called in the order of arrival,
+// before the frame's tasks are executed.
 func (w *worker) accept(f *frame) {
 	for i := range f.Evicts {
 		e := &f.Evicts[i]
@@ -95,17 +97,17 @@ func (w *worker) accept(f *frame) {
 		}
 		l.add(t)
 		f.loads = append(f.loads, loading{i, l})
-		f.memory = nil // the parts are parts of it
+		f.memory = nil // the parts point into the buffer, so it cannot be reused
 	}
 }
 
-// loading tells that a task of a frame is a part of a load.
+// partRef links a task of a frame to the multipart task that it is a part of.
 type loading struct {
 	task int
 	load *load
 }
 
-// load gives the load that a task is a part of; nil: it came whole.
+// multipart returns the multipart task that a task belongs to, or nil if the task is complete in itself.
 func (f *frame) load(task int) *load {
 	for _, l := range f.loads {
 		if l.task == task {
@@ -115,8 +117,8 @@ func (f *frame) load(task int) *load {
 	return nil
 }
 
-// do does a task of a frame, and gives its result; nil when more of it is to come. credit is how many commands it took. The result is
-// good until the desk does the next.
+// do executes a task of a frame and returns its result, or nil if more parts are to come. credit is the credit that the
+// task consumed. The result is valid until d is used for the next task.
 func (w *worker) do(d *desk, f *frame, task int) (r *handling.Result, credit int) {
 	if l := f.load(task); l != nil {
 		return w.doLoad(d, l)
@@ -138,7 +140,7 @@ func (w *worker) whole(d *desk, t *handling.Task) (r *handling.Result) {
 	case held == nil:
 		return d.answer.missing()
 	}
-	d.copy = held // until the user's code has returned
+	d.copy = held // lets exited discard it if user code calls runtime.Goexit
 	if err = k.fold(d, held, t.Events); err == nil {
 		r = k.finish(d, held, t, d.answer)
 	} else {

@@ -11,7 +11,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// compare tells how a result differs from what is wanted; nil: not at all.
+// compare returns an error that describes how got differs from want, or nil if it matches.
 func compare(want map[string]any, got *gestav1.Result) error {
 	text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(got)
 	if err != nil {
@@ -23,13 +23,13 @@ func compare(want map[string]any, got *gestav1.Result) error {
 	}
 	fromBytes(is)
 	if err := like("result", want, is); err != nil {
-		shown, _ := json.Marshal(is) // it was JSON
+		shown, _ := json.Marshal(is) // cannot fail for decoded JSON
 		return fmt.Errorf("%w; full result: %s", err, shown)
 	}
 	return nil
 }
 
-// like tells where is differs from want.
+// match returns an error for the first difference between got and the pattern want.
 func like(where string, want, is any) error {
 	if want == "*" {
 		if is == nil {
@@ -70,14 +70,14 @@ func like(where string, want, is any) error {
 	return nil
 }
 
-// plain is a scalar as text. Numbers of 64 bits are texts in Protobuf's JSON, and what is zero is left out there.
+// scalarText formats a scalar for comparison. Protobuf JSON encodes 64-bit numbers as strings and omits zero values.
 func plain(v any) string {
 	switch v {
 	case nil, false, 0.0, "", "0":
 		return "nothing"
 	}
 	if n, ok := v.(float64); ok {
-		text, _ := json.Marshal(n) // a number is always JSON
+		text, _ := json.Marshal(n) // cannot fail for a number
 		return string(text)
 	}
 	return fmt.Sprint(v)

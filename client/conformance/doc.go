@@ -1,19 +1,21 @@
-// Package conformance holds a handler against the protocol, whatever language it is written in.
+// Package conformance tests whether a handler, written in any language, implements the handler protocol.
 //
-// It plays the server: a handler attaches to it (service gesta.v1.Runtime), gets the frames of a script, and its results are
-// compared with those of the script. The scripts that come with it are about the kind "account" that docs/guides/testing-handlers.md
-// describes; the examples in Go, Python and TypeScript serve it. Scripts for other kinds are read with [Parse].
+// It acts as the server. A handler attaches to it through gesta.v1.Runtime and receives the frames of a script, and its
+// results are compared with the expected ones. The built-in scripts use the kind "account", which
+// docs/guides/testing-handlers.md describes and the Go, Python and TypeScript examples implement. Use [Parse] to load
+// scripts for other kinds.
 //
-// A script is lines of text:
+// A script has one step per line:
 //
 //	# …           a comment
-//	> FRAME       sends a ServerFrame in JSON
-//	< RESULT      the Result of its task_id has come, or comes, and is like this
-//	credit N      the handler has granted, or grants, N credits in all beside those of its hello; not more
-//	drain         asks the handler to finish: it says goodbye, or ends its side
-//	end           breaks the connection: the handler attaches again
+//	> FRAME       sends a ServerFrame, written as JSON
+//	< RESULT      waits for the Result with this task_id, which must match
+//	credit N      waits until the handler has granted exactly N credits in addition to those in its Hello
+//	drain         asks the handler to drain; it must send Goodbye or close its side of the stream
+//	end           closes the connection; the handler must attach again
 //
-// In JSON, names are as in the .proto files. What is at "data" is the JSON that the bytes are; other bytes are given in base64 as
-// {"base64": "…"}. A result is like the expected one when what is there is the same: members that are not named are free, lists
-// have the same length, and "*" stands for anything but nothing. A script that ends without drain or end ends as with end.
+// JSON members are named as in the .proto files. The value of a "data" member is the JSON that the bytes contain; other
+// bytes are written as {"base64": "…"}. A result matches if it has all expected members with the same values.
+// Additional members are allowed, lists must have the same length, and "*" matches any value that is present. A script
+// that does not finish with drain or end has an implicit end.
 package conformance

@@ -18,7 +18,7 @@ import (
 //go:embed scripts/*.txt
 var scripts embed.FS
 
-// Script is frames to send, and results to expect.
+// Script is a sequence of frames to send and results to expect.
 type Script struct {
 	Name  string
 	steps []step
@@ -43,7 +43,7 @@ const (
 	stepEnd
 )
 
-// Scripts are those for the kind "account", in the order in which they are best read.
+// Scripts returns the built-in scripts for the kind "account", in the recommended reading order.
 func Scripts() ([]Script, error) {
 	files, err := fs.Glob(scripts, "scripts/*.txt")
 	if err != nil {
@@ -64,7 +64,7 @@ func Scripts() ([]Script, error) {
 	return all, nil
 }
 
-// Parse reads a script. The error names the line.
+// Parse parses a script. Errors include the line number.
 func Parse(name, text string) (Script, error) {
 	s := Script{Name: name}
 	for i, line := range strings.Split(text, "\n") {
@@ -114,7 +114,7 @@ func parseStep(line string) (st step, err error) {
 func parseFrame(text string) (*gestav1.ServerFrame, error) {
 	var v any
 	d := json.NewDecoder(strings.NewReader(text))
-	d.UseNumber() // 64 bits
+	d.UseNumber() // preserve 64-bit integers
 	if err := d.Decode(&v); err != nil {
 		return nil, err
 	}
@@ -129,7 +129,7 @@ func parseFrame(text string) (*gestav1.ServerFrame, error) {
 	return frame, protojson.Unmarshal(plain, frame)
 }
 
-// toBytes writes what is at "data" as protojson wants bytes.
+// toBytes replaces the values of "data" members with the base64 strings that protojson expects.
 func toBytes(v any) error {
 	switch v := v.(type) {
 	case []any:
@@ -160,7 +160,7 @@ func toBytes(v any) error {
 	return nil
 }
 
-// fromBytes is the opposite: bytes that are JSON are shown as that.
+// fromBytes reverses toBytes. Bytes that contain JSON are shown as JSON.
 func fromBytes(v any) {
 	switch v := v.(type) {
 	case []any:

@@ -14,9 +14,9 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Server is the side of the server, for one handler. It listens on loopback from New to Close.
+// Server is a scripted server for one handler. It listens on a loopback address until it is closed.
 type Server struct {
-	// Patience is how long the handler may take for each step; default 10 s.
+	// Patience is the timeout for each step. The default is 10 seconds.
 	Patience time.Duration
 
 	addr     string
@@ -27,7 +27,7 @@ type Server struct {
 
 const defaultPatience = 10 * time.Second
 
-// New gives a server at a free port.
+// New starts a server on a free port.
 func New() (*Server, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -35,20 +35,20 @@ func New() (*Server, error) {
 	}
 	s := &Server{Patience: defaultPatience, addr: l.Addr().String(), server: grpc.NewServer(), attached: make(chan *attachment)}
 	gestav1.RegisterRuntimeServer(s.server, &runtime{Server: s})
-	s.served.Go(func() { _ = s.server.Serve(l) }) // ends with Close
+	s.served.Go(func() { _ = s.server.Serve(l) }) // returns on Close
 	return s, nil
 }
 
-// Addr is where the handler is to attach: HOST:PORT.
+// Addr returns the HOST:PORT to which the handler must attach.
 func (s *Server) Addr() string { return s.addr }
 
-// Close ends the server.
+// Close stops the server.
 func (s *Server) Close() {
 	s.server.Stop()
 	s.served.Wait()
 }
 
-// runtime hides the service's methods from the Server's.
+// runtime implements the gRPC service, keeping its methods out of Server's API.
 type runtime struct {
 	gestav1.UnimplementedRuntimeServer
 	*Server
@@ -58,7 +58,7 @@ type runtime struct {
 type attachment struct {
 	stream grpc.BidiStreamingServer[gestav1.HandlerFrame, gestav1.ServerFrame]
 	hello  *gestav1.Hello
-	over   chan struct{} // closed by who plays the script
+	over   chan struct{} // closed when the script has finished
 
 	mu      sync.Mutex
 	grown   chan struct{} // closed and replaced with each frame
@@ -69,7 +69,7 @@ type attachment struct {
 	ended   bool
 }
 
-// Attach takes the handler's stream, and keeps it until its script is over.
+// Attach accepts the handler's stream and keeps it open until its script has finished.
 func (r *runtime) Attach(stream grpc.BidiStreamingServer[gestav1.HandlerFrame, gestav1.ServerFrame]) error {
 	first, err := stream.Recv()
 	if err != nil {
@@ -124,7 +124,7 @@ func (a *attachment) take(f *gestav1.HandlerFrame) {
 	a.goodbye = a.goodbye || f.GetGoodbye() != nil
 }
 
-// until waits until ready holds, which is asked with the lock held.
+// until waits for ready to return true or an error. It calls ready with a.mu held.
 func (a *attachment) until(ctx context.Context, ready func() (bool, error)) error {
 	for {
 		a.mu.Lock()
@@ -148,7 +148,7 @@ func (a *attachment) until(ctx context.Context, ready func() (bool, error)) erro
 	}
 }
 
-// Play waits for the handler to attach, and plays a script. The error names the line that the handler does not fulfil.
+// Play waits for the handler to attach and runs a script. An error includes the line number of the failed step.
 func (s *Server) Play(ctx context.Context, script Script) error {
 	a, err := s.wait(ctx)
 	if err != nil {
@@ -164,7 +164,7 @@ func (s *Server) Play(ctx context.Context, script Script) error {
 	return nil
 }
 
-// wait gives the next attachment, welcomed.
+// wait waits for the next attachment and sends its Welcome.
 func (s *Server) wait(ctx context.Context) (*attachment, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()

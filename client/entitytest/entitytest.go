@@ -1,4 +1,4 @@
-// Package entitytest tests entities without a server: given events, when a command, then events, a reply or a rejection.
+// Package entitytest tests entities without a server, in given-when-then style.
 //
 //	entitytest.For(t, account.Entity).
 //		Given(account.Opened{Owner: "Ann"}, account.Deposited{Amount: 50}).
@@ -6,10 +6,10 @@
 //		Then(account.Withdrawn{Amount: 20}).
 //		Replies(account.Summary{Balance: 30, Available: 30})
 //
-// Each command is decided several times: twice on one state, on one that was folded from events as the log gives them back, and on
-// one that was read from a snapshot. A test fails when Decide changes the state, when Decide or Fold are not deterministic, and
-// when something that Decide needs is lost on the way through the log. It does not find what depends on the machine's clock or on
-// the network as long as that stays the same.
+// Each command is decided four times: twice on the same state, once on a state folded from encoded and decoded events,
+// and once on a state restored from a snapshot. A test fails if Decide modifies the state, if Decide or Fold is not
+// deterministic, or if encoding loses data that Decide needs. It cannot detect a dependency on the clock or the network
+// that returns the same result each time.
 package entitytest
 
 import (
@@ -26,34 +26,35 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// Case is an entity with a history.
+// Case is an entity with a history of events.
 type Case[S, C, E any] struct {
 	t      testing.TB
 	entity *client.Entity[S, C, E]
-	events []E    // of the present life
-	before uint64 // events of earlier lives, with their ends
+	events []E    // events since the last deletion
+	before uint64 // number of earlier events, including tombstones
 	about  client.About
-	told   client.About // what Decide is told of the present command
+	told   client.About // passed to Decide for the current command
 }
 
-// For begins with an entity that has no events.
+// For returns a Case for an entity without events.
 func For[S, C, E any](t testing.TB, d *client.Entity[S, C, E]) Case[S, C, E] {
 	return Case[S, C, E]{t: t, entity: d, about: client.About{Kind: d.Kind, Key: "key", ID: "command", Received: time.Unix(1_700_000_000, 0).UTC()}}
 }
 
-// Given has more events happen before the command.
+// Given returns the case with events added to its history.
 func (c Case[S, C, E]) Given(events ...E) Case[S, C, E] {
 	c.events = append(append([]E(nil), c.events...), events...)
 	return c
 }
 
-// Asked sets what Decide is told of the command beside its data. Kind and Revision are set by the case, and so is an empty Command.
+// Asked sets the About that is passed to Decide. The case overrides Kind and Revision, and fills in Command if it is
+// empty.
 func (c Case[S, C, E]) Asked(about client.About) Case[S, C, E] {
 	c.about = about
 	return c
 }
 
-// State gives what the events fold to, and checks that it survives a snapshot.
+// State returns the state folded from the history, and checks that it can be written to and read from a snapshot.
 func (c Case[S, C, E]) State() S {
 	c.t.Helper()
 	s := c.fold(c.events)
@@ -61,7 +62,7 @@ func (c Case[S, C, E]) State() S {
 	return s
 }
 
-// When decides about a command.
+// When decides a command and returns the result.
 func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 	c.t.Helper()
 	if c.before > 0 && !c.entity.NewLife {
@@ -84,7 +85,7 @@ func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 	return a
 }
 
-// tell sets what Decide is told.
+// prepareAbout sets the About for a command.
 func (c *Case[S, C, E]) tell(command C) {
 	c.t.Helper()
 	c.told = c.about
@@ -98,7 +99,7 @@ func (c *Case[S, C, E]) tell(command C) {
 	}
 }
 
-// again decides once more, and fails when something else comes of it.
+// checkSameDecision decides the command again on s, and fails the test if the decision differs.
 func (c Case[S, C, E]) again(a *Answer[S, C, E], how string, s S, command C) {
 	c.t.Helper()
 	d, err := c.decide(s, command)
@@ -134,7 +135,7 @@ func (c Case[S, C, E]) fold(events []E) S {
 	return s
 }
 
-// write gives an event as it is written, with what Envelope adds.
+// write encodes an event and applies Envelope.
 func (c Case[S, C, E]) write(e E) (client.Event, error) {
 	c.t.Helper()
 	written, err := c.entity.WriteEvent(e)
@@ -146,7 +147,7 @@ func (c Case[S, C, E]) write(e E) (client.Event, error) {
 	return written, err
 }
 
-// throughLog writes events and reads them again.
+// throughLog encodes and decodes events.
 func (c Case[S, C, E]) throughLog(events []E) []E {
 	c.t.Helper()
 	read := make([]E, len(events))
@@ -175,7 +176,7 @@ func (c Case[S, C, E]) throughSnapshot(s S) S {
 	return read
 }
 
-// written gives the events of a decision as they are written.
+// written encodes the events of a decision and checks for duplicate IDs.
 func (c Case[S, C, E]) written(events []E) []client.Event {
 	c.t.Helper()
 	all := make([]client.Event, len(events))
@@ -191,7 +192,7 @@ func (c Case[S, C, E]) written(events []E) []client.Event {
 	return all
 }
 
-// describe is a decision as text, with what would be written.
+// describe formats a decision, including its encoded events and reply.
 func (c Case[S, C, E]) describe(d client.Decision[E], err error) string {
 	c.t.Helper()
 	if err != nil {
@@ -223,7 +224,7 @@ func (c Case[S, C, E]) show(s S) string {
 	return fmt.Sprintf("%+v, encoded as %s", s, written.Data)
 }
 
-// same compares Protobuf messages by what they say, anything else by all that is in it.
+// same compares Protobuf messages with proto.Equal, and other values with reflect.DeepEqual.
 func same(a, b any) bool {
 	x, isMessage := a.(proto.Message)
 	y, both := b.(proto.Message)
@@ -233,14 +234,15 @@ func same(a, b any) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// Answer is what came of a command. Its methods fail the test when something else was expected, and return it for the next.
+// Answer is the result of a command. Its assertion methods fail the test on a mismatch, and return the Answer for
+// chaining.
 type Answer[S, C, E any] struct {
-	Case     Case[S, C, E] // with the events that were decided
+	Case     Case[S, C, E] // includes the decided events
 	decision client.Decision[E]
 	err      error
 }
 
-// apply goes on with what was decided.
+// apply adds the decision to the case's history.
 func (a *Answer[S, C, E]) apply() {
 	if a.err == nil {
 		a.Case = a.Case.Given(a.decision.Events...)
@@ -251,7 +253,7 @@ func (a *Answer[S, C, E]) apply() {
 	}
 }
 
-// Then expects exactly these events, and a success; none: nothing happened.
+// Then asserts that the command succeeded and produced exactly these events, which may be none.
 func (a *Answer[S, C, E]) Then(events ...E) *Answer[S, C, E] {
 	a.Case.t.Helper()
 	want := client.Decision[E]{Events: events, Reply: a.decision.Reply, Delete: a.decision.Delete}
@@ -261,7 +263,7 @@ func (a *Answer[S, C, E]) Then(events ...E) *Answer[S, C, E] {
 	return a
 }
 
-// Replies expects this reply; nil: none.
+// Replies asserts that the command returned this reply, or no reply if it is nil.
 func (a *Answer[S, C, E]) Replies(reply any) *Answer[S, C, E] {
 	a.Case.t.Helper()
 	want := client.Decision[E]{Events: a.decision.Events, Reply: reply, Delete: a.decision.Delete}
@@ -271,7 +273,7 @@ func (a *Answer[S, C, E]) Replies(reply any) *Answer[S, C, E] {
 	return a
 }
 
-// Rejects expects a "no" of this code.
+// Rejects asserts that the command was rejected with this code.
 func (a *Answer[S, C, E]) Rejects(code string) *Answer[S, C, E] {
 	a.Case.t.Helper()
 	if r := client.RejectionOf(a.err); r == nil || r.Code != code {
@@ -280,7 +282,7 @@ func (a *Answer[S, C, E]) Rejects(code string) *Answer[S, C, E] {
 	return a
 }
 
-// Retries expects that the command is wanted again, later.
+// Retries asserts that Decide asked for a retry.
 func (a *Answer[S, C, E]) Retries() *Answer[S, C, E] {
 	a.Case.t.Helper()
 	var r *client.Retry
@@ -290,7 +292,7 @@ func (a *Answer[S, C, E]) Retries() *Answer[S, C, E] {
 	return a
 }
 
-// Deletes expects that the entity ends.
+// Deletes asserts that the command deleted the entity.
 func (a *Answer[S, C, E]) Deletes() *Answer[S, C, E] {
 	a.Case.t.Helper()
 	if a.err != nil || !a.decision.Delete {
@@ -299,14 +301,14 @@ func (a *Answer[S, C, E]) Deletes() *Answer[S, C, E] {
 	return a
 }
 
-// Written gives the decided events as they are written, with the tags, metadata and ids that Envelope adds. What it leaves empty the server
-// sets.
+// Written returns the encoded events of the decision, with the tags, metadata and IDs that Envelope added. The server
+// would fill in the fields that are still empty.
 func (a *Answer[S, C, E]) Written() []client.Event {
 	a.Case.t.Helper()
 	return a.Case.written(a.decision.Events)
 }
 
-// State expects that the entity's state is now this.
+// State asserts that the entity's state after the command equals want.
 func (a *Answer[S, C, E]) State(want S) *Answer[S, C, E] {
 	a.Case.t.Helper()
 	if got := a.Case.State(); !same(want, got) {
@@ -315,5 +317,5 @@ func (a *Answer[S, C, E]) State(want S) *Answer[S, C, E] {
 	return a
 }
 
-// And goes on with what was decided, for the next command.
+// And returns the case after the decision, for testing the next command.
 func (a *Answer[S, C, E]) And() Case[S, C, E] { return a.Case }
