@@ -60,8 +60,8 @@ type Block struct {
 // Access returns the access control status. It includes the denials within the period since, or within the last day if
 // since is 0.
 func (c *Client) Access(ctx context.Context, since time.Duration) (AccessStatus, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.GetAccessResponse, error) {
-		return gestav1.NewAccessClient(conn).GetAccess(ctx, &gestav1.GetAccessRequest{Since: lasting(since)})
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.GetAccessResponse, error) {
+		return gestav1.NewAccessClient(conn).GetAccess(ctx, &gestav1.GetAccessRequest{Since: durationProto(since)})
 	})
 	if err != nil {
 		return AccessStatus{}, err
@@ -88,7 +88,7 @@ func (c *Client) Access(ctx context.Context, since time.Duration) (AccessStatus,
 }
 
 // durationProto converts d for use in a request. It returns nil for 0.
-func lasting(d time.Duration) *durationpb.Duration {
+func durationProto(d time.Duration) *durationpb.Duration {
 	if d == 0 {
 		return nil
 	}
@@ -99,15 +99,15 @@ func lasting(d time.Duration) *durationpb.Duration {
 // returns the nodes that have not confirmed the change. Unless force is set, it fails with [CodeConflict] if a recent
 // caller would be locked out; the message lists the reasons. since is how far back to check, or 0 for one day.
 func (c *Client) EnableAccessControl(ctx context.Context, since time.Duration, force bool) (silent []string, err error) {
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.CloseAccessResponse, error) {
-		return gestav1.NewAccessClient(conn).CloseAccess(ctx, &gestav1.CloseAccessRequest{Since: lasting(since), Force: force})
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.CloseAccessResponse, error) {
+		return gestav1.NewAccessClient(conn).CloseAccess(ctx, &gestav1.CloseAccessRequest{Since: durationProto(since), Force: force})
 	})
 	return m.GetSilentNodes(), err
 }
 
 // DisableAccessControl switches the cluster to permissive mode. It returns the nodes that have not confirmed the change.
 func (c *Client) DisableAccessControl(ctx context.Context) (silent []string, err error) {
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.OpenAccessResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.OpenAccessResponse, error) {
 		return gestav1.NewAccessClient(conn).OpenAccess(ctx, &gestav1.OpenAccessRequest{})
 	})
 	return m.GetSilentNodes(), err
@@ -124,7 +124,7 @@ type Permission struct {
 // CheckAccess reports whether subject, as a member of groups, may perform action in enforced mode. topic names a topic,
 // an entity kind or a subscription; if it is empty, the check covers all of them.
 func (c *Client) CheckAccess(ctx context.Context, subject, action, topic string, groups ...string) (Permission, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.CheckAccessResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.CheckAccessResponse, error) {
 		return gestav1.NewAccessClient(conn).CheckAccess(ctx, &gestav1.CheckAccessRequest{Subject: subject, Action: action, Topic: topic, Groups: groups})
 	})
 	return Permission{Allowed: m.GetAllowed(), By: m.GetBy(), Closed: m.GetClosed()}, err
@@ -133,7 +133,7 @@ func (c *Client) CheckAccess(ctx context.Context, subject, action, topic string,
 // BlockSubject immediately denies all requests of a subject, regardless of the rules. It returns the nodes that have
 // not confirmed the change.
 func (c *Client) BlockSubject(ctx context.Context, subject string) (silent []string, err error) {
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.BlockSubjectResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.BlockSubjectResponse, error) {
 		return gestav1.NewAccessClient(conn).BlockSubject(ctx, &gestav1.BlockSubjectRequest{Subject: subject})
 	})
 	return m.GetSilentNodes(), err
@@ -141,7 +141,7 @@ func (c *Client) BlockSubject(ctx context.Context, subject string) (silent []str
 
 // UnblockSubject removes a block. Errors: CodeNotFound.
 func (c *Client) UnblockSubject(ctx context.Context, subject string) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.UnblockSubjectResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.UnblockSubjectResponse, error) {
 		return gestav1.NewAccessClient(conn).UnblockSubject(ctx, &gestav1.UnblockSubjectRequest{Subject: subject})
 	})
 	return err
@@ -159,7 +159,7 @@ type IssuedToken struct {
 
 // Tokens lists the tokens of the cluster.
 func (c *Client) Tokens(ctx context.Context) ([]IssuedToken, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListTokensResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListTokensResponse, error) {
 		return gestav1.NewAccessClient(conn).ListTokens(ctx, &gestav1.ListTokensRequest{})
 	})
 	all := make([]IssuedToken, len(m.GetTokens()))
@@ -193,8 +193,8 @@ func (t NewToken) GoString() string { return t.String() }
 // CreateToken creates a token that is valid for lifetime, or until it is revoked if lifetime is 0. If the response is
 // lost, the token may exist; revoke it and create another. Errors: CodeExists.
 func (c *Client) CreateToken(ctx context.Context, name string, lifetime time.Duration) (NewToken, error) {
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.CreateTokenResponse, error) {
-		return gestav1.NewAccessClient(conn).CreateToken(ctx, &gestav1.CreateTokenRequest{Name: name, Lifetime: lasting(lifetime)})
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.CreateTokenResponse, error) {
+		return gestav1.NewAccessClient(conn).CreateToken(ctx, &gestav1.CreateTokenRequest{Name: name, Lifetime: durationProto(lifetime)})
 	})
 	if err != nil {
 		return NewToken{}, err
@@ -205,7 +205,7 @@ func (c *Client) CreateToken(ctx context.Context, name string, lifetime time.Dur
 // RevokeToken revokes a token and terminates the open calls that use it. It returns the nodes that have not confirmed
 // the change and the rules that still refer to the token. Errors: CodeNotFound.
 func (c *Client) RevokeToken(ctx context.Context, name string) (silent, rules []string, err error) {
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.RevokeTokenResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.RevokeTokenResponse, error) {
 		return gestav1.NewAccessClient(conn).RevokeToken(ctx, &gestav1.RevokeTokenRequest{Name: name})
 	})
 	return m.GetSilentNodes(), m.GetRules(), err

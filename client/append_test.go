@@ -127,7 +127,7 @@ func TestASilentNodeIsLeft(t *testing.T) {
 	if err != nil || res.Streams[0].LastRevision != 1 {
 		t.Fatalf("%+v %v", res, err)
 	}
-	if took := time.Since(began); took < appendRoad.silence || took > 4*appendRoad.silence {
+	if took := time.Since(began); took < appendRPC.silence || took > 4*appendRPC.silence {
 		t.Errorf("it took %v", took)
 	}
 	frozen.mu.Lock()
@@ -147,7 +147,7 @@ func TestTheLastNodeIsNotLeft(t *testing.T) {
 		<-time.After(call.GetTimeout().AsDuration())
 		return action{refuse: "no_leader"}
 	}
-	c := newClient(t, Options{Timeout: appendRoad.silence + time.Second}, alone, dead)
+	c := newClient(t, Options{Timeout: appendRPC.silence + time.Second}, alone, dead)
 	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
 		t.Error(err)
 	}
@@ -283,8 +283,8 @@ func TestManyCallers(t *testing.T) {
 	if len(f.log) != callers*each {
 		t.Errorf("%d events are in the log", len(f.log))
 	}
-	if l := c.appends.first; l.live != 0 || l.underway != 0 || len(l.queue) != 0 {
-		t.Errorf("left over: %d calls, %d bytes, %d queued", l.live, l.underway, len(l.queue))
+	if l := c.appends.defaultLane; l.live != 0 || l.inFlightBytes != 0 || len(l.queue) != 0 {
+		t.Errorf("left over: %d calls, %d bytes, %d queued", l.live, l.inFlightBytes, len(l.queue))
 	}
 }
 
@@ -292,14 +292,14 @@ func TestBytesUnderwayAreBounded(t *testing.T) {
 	f := newFake(t)
 	f.script = func(int, *gestav1.AppendCall) action { return action{silent: true} }
 	c := newClient(t, Options{}, f)
-	big := []Event{{Type: "T", Data: make([]byte, maxUnderway/4)}}
+	big := []Event{{Type: "T", Data: make([]byte, maxInFlightBytes/4)}}
 	ctx, cancel := context.WithCancel(t.Context())
 	for i := range 3 {
 		c.Start(ctx, []Append{{Topic: "t", Key: strconv.Itoa(i), Events: big}})
 	}
 	short, done := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer done()
-	_, err := c.Append(short, Append{Topic: "t", Key: "more", Events: []Event{{Type: "T", Data: make([]byte, maxUnderway/2)}}})
+	_, err := c.Append(short, Append{Topic: "t", Key: "more", Events: []Event{{Type: "T", Data: make([]byte, maxInFlightBytes/2)}}})
 	if CodeOf(err) != CodeUnavailable || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a call over the bound: %v", err)
 	}

@@ -10,21 +10,21 @@ import (
 )
 
 // handlerConn carries the frames of an attachment, over gRPC or within the process.
-type carrier interface {
+type handlerConn interface {
 	// receive waits for the next frame. It returns io.EOF at the end of the stream.
 	receive(f *frame) error
 	// send sends results and takes ownership of their memory.
 	send(o *outbox)
-	drain(reason string)
+	sendReady(reason string)
 	// goodbye closes the connection from the handler's side.
 	goodbye(reason string)
 	// retainsResults reports whether results are passed by reference and retained by the server.
-	lasting() bool
+	retainsResults() bool
 }
 
 // connectFunc opens a connection that lasts until ctx is done, and performs the Hello/Welcome handshake. from
 // identifies the server.
-type reach func(ctx context.Context) (l carrier, w *gestav1.Welcome, from string, err error)
+type connectFunc func(ctx context.Context) (l handlerConn, w *gestav1.Welcome, from string, err error)
 
 // attachment is a handler's connection to a server, from the handshake until it closes.
 //
@@ -34,7 +34,7 @@ type reach func(ctx context.Context) (l carrier, w *gestav1.Welcome, from string
 type attachment struct {
 	service  *Service
 	worker   *worker
-	line     carrier
+	conn     handlerConn
 	cancel   context.CancelFunc
 	welcomed bool
 
@@ -43,35 +43,35 @@ type attachment struct {
 	sending   sync.Mutex
 	goodbye   bool // nothing more may be sent; guarded by sending
 
-	mu       sync.Mutex
-	runners  map[*runner]struct{}
-	idle     int // number of runners waiting for a frame
-	all      sync.WaitGroup
-	over     chan struct{} // closed when no more frames will arrive
-	err      error
-	draining bool
-	told     bool // the server has announced that it will send no more tasks
-	bye      *time.Timer
+	mu             sync.Mutex
+	runners        map[*runner]struct{}
+	idle           int // number of runners waiting for a frame
+	all            sync.WaitGroup
+	done           chan struct{} // closed when no more frames will arrive
+	err            error
+	draining       bool
+	serverDraining bool // the server has announced that it will send no more tasks
+	drainTimer     *time.Timer
 }
 
 const (
-	beat = 25 * time.Millisecond // how often runners are checked for stalls
+	watchdogInterval = 25 * time.Millisecond // how often runners are checked for stalls
 	// drainQuietPeriod is how long a draining handler must be idle before it sends Goodbye, so that a frame in flight
 	// can still arrive. The server reassigns a later frame to another handler.
-	lull = 100 * time.Millisecond
+	drainQuietPeriod = 100 * time.Millisecond
 	// maxRunners limits the number of concurrently stalled commands. At the limit, the process accepts no more.
-	mostRunners = 1024
+	maxRunners = 1024
 	// resultTarget is the size, in bytes, at which results are sent even if the frame has more tasks.
 	resultTarget = 256 << 10
 	// retainedResultTarget is the equivalent count for results passed by reference. It is large enough to amortize the
 	// handoff, and small enough to keep both sides busy.
-	keptTarget = 64
+	retainedResultTarget = 64
 )
 
 // run serves until the connection closes. Canceling ctx starts a drain; canceling life closes the connection.
-func (a *attachment) run(ctx, life context.Context, open reach) error {
+func (a *attachment) run(ctx, life context.Context, open connectFunc) error {
 	lineCtx, cancel := context.WithCancel(life)
-	a.cancel, a.runners, a.over = cancel, map[*runner]struct{}{}, make(chan struct{})
+	a.cancel, a.runners, a.done = cancel, map[*runner]struct{}{}, make(chan struct{})
 	defer cancel()
 	stopDialling := context.AfterFunc(ctx, cancel) // before the handshake, there is nothing to drain
 	defer stopDialling()
@@ -79,12 +79,12 @@ func (a *attachment) run(ctx, life context.Context, open reach) error {
 	if err != nil {
 		return err
 	}
-	a.line, a.welcomed = l, true
+	a.conn, a.welcomed = l, true
 	a.service.Logger.Info("handler attached", "node", w.GetNodeId(), "addr", from, "process", w.GetProcess())
 	if !stopDialling() {
 		return ctx.Err()
 	}
-	defer context.AfterFunc(ctx, func() { a.drain(true) })()
+	defer context.AfterFunc(ctx, func() { a.sendReady(true) })()
 	stopWatch := make(chan struct{})
 	watched := make(chan struct{})
 	go func() { defer close(watched); a.watch(stopWatch) }()
@@ -94,23 +94,23 @@ func (a *attachment) run(ctx, life context.Context, open reach) error {
 	if a.service.OnAttach != nil {
 		a.service.OnAttach(w.GetNodeId())
 	}
-	<-a.over
+	<-a.done
 	close(stopWatch)
 	<-watched
-	a.settle()
+	a.waitForRunners()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.bye != nil {
-		a.bye.Stop()
+	if a.drainTimer != nil {
+		a.drainTimer.Stop()
 	}
 	return a.err
 }
 
 // waitForRunners waits briefly for the runners to exit. It does not wait for stalled ones.
-func (a *attachment) settle() {
+func (a *attachment) waitForRunners() {
 	settled := make(chan struct{})
 	go func() { defer close(settled); a.all.Wait() }()
-	late := time.NewTimer(lull)
+	late := time.NewTimer(drainQuietPeriod)
 	defer late.Stop()
 	select {
 	case <-settled:
@@ -120,14 +120,14 @@ func (a *attachment) settle() {
 
 // next receives a frame and passes it to the worker. It returns false at the end of the stream.
 func (a *attachment) next(f *frame) bool {
-	a.waiting(1)
+	a.addIdle(1)
 	a.receiving.Lock()
 	defer a.receiving.Unlock()
-	defer a.waiting(-1)
+	defer a.addIdle(-1)
 	if a.ended {
 		return false
 	}
-	if err := a.line.receive(f); err != nil {
+	if err := a.conn.receive(f); err != nil {
 		a.end(err)
 		return false
 	}
@@ -137,12 +137,12 @@ func (a *attachment) next(f *frame) bool {
 		a.service.Logger.Error("server rejected a handler result", "kind", t.Kind, "key", t.Key, "reason", t.Err)
 	}
 	if f.Drain != "" {
-		a.drain(false)
+		a.sendReady(false)
 	}
 	return true
 }
 
-func (a *attachment) waiting(n int) {
+func (a *attachment) addIdle(n int) {
 	a.mu.Lock()
 	a.idle += n
 	a.mu.Unlock()
@@ -158,7 +158,7 @@ func (a *attachment) end(err error) {
 	a.err = err
 	a.mu.Unlock()
 	a.cancel()
-	close(a.over)
+	close(a.done)
 }
 
 // send sends results, or drops them if Goodbye has been sent.
@@ -169,41 +169,41 @@ func (a *attachment) send(o *outbox) {
 		o.drop()
 		return
 	}
-	a.line.send(o)
+	a.conn.send(o)
 }
 
-// drain starts a graceful shutdown: the handler sends Goodbye once it has been idle briefly. own is true if the handler
+// sendReady starts a graceful shutdown: the handler sends Goodbye once it has been idle briefly. own is true if the handler
 // rather than the server initiated the drain.
-func (a *attachment) drain(own bool) {
+func (a *attachment) sendReady(own bool) {
 	a.mu.Lock()
 	begun := a.draining
 	a.draining = true
-	a.told = a.told || !own
+	a.serverDraining = a.serverDraining || !own
 	if !begun {
-		a.bye = time.AfterFunc(a.service.DrainTimeout, a.hangUp)
+		a.drainTimer = time.AfterFunc(a.service.DrainTimeout, a.abort)
 	}
 	a.mu.Unlock()
 	if own {
-		a.say(false, "process is shutting down")
+		a.sendControl(false, "process is shutting down")
 	}
 }
 
 // abort closes an attachment whose drain timed out.
-func (a *attachment) hangUp() {
-	a.say(true, "drain timed out")
+func (a *attachment) abort() {
+	a.sendControl(true, "drain timed out")
 	a.cancel()
 }
 
 // sendControl sends Goodbye if last is true, and a drain request otherwise.
-func (a *attachment) say(last bool, reason string) {
+func (a *attachment) sendControl(last bool, reason string) {
 	a.sending.Lock()
 	defer a.sending.Unlock()
 	switch {
 	case a.goodbye:
 	case last:
 		a.goodbye = true
-		a.line.goodbye(reason)
+		a.conn.goodbye(reason)
 	default:
-		a.line.drain(reason)
+		a.conn.sendReady(reason)
 	}
 }

@@ -14,18 +14,18 @@ type cache struct {
 	budget int64
 	used   int64
 	n      int
-	oldest spot // ring sentinel: next is the oldest entry, prev the newest
+	oldest cacheEntry // ring sentinel: next is the oldest entry, prev the newest
 }
 
 // cacheEntry is an entity's entry in the cache. Using an entry sets a flag instead of moving it in the ring, so that a
 // hot entity does not touch the memory of other entries.
-type spot struct {
-	prev, next *spot
+type cacheEntry struct {
+	prev, next *cacheEntry
 	weight     int64
 	busy       bool // in use by a task
-	again      bool // used since it was last linked
+	referenced bool // used since it was last linked
 	key        string
-	owner      interface{ dropped(p *spot) } // removes the entry from its kind's map; called with mu held
+	owner      interface{ dropped(p *cacheEntry) } // removes the entry from its kind's map; called with mu held
 }
 
 func newCache(budget int64) *cache {
@@ -35,17 +35,17 @@ func newCache(budget int64) *cache {
 }
 
 // put inserts p or marks it as referenced, and then evicts entries until the cache is within budget. c.mu must be held.
-func (c *cache) keep(p *spot, weight int64) {
+func (c *cache) put(p *cacheEntry, weight int64) {
 	c.used += weight - p.weight
 	p.weight = weight
-	if p.again = p.next != nil; !p.again {
+	if p.referenced = p.next != nil; !p.referenced {
 		c.link(p)
 	}
 	for turns := 2 * c.n; c.used > c.budget && turns > 0; turns-- {
 		old := c.oldest.next
 		c.unlink(old)
-		if old.busy || old.again {
-			old.again = false
+		if old.busy || old.referenced {
+			old.referenced = false
 			c.link(old)
 			continue
 		}
@@ -56,20 +56,20 @@ func (c *cache) keep(p *spot, weight int64) {
 }
 
 // link inserts p as the newest entry.
-func (c *cache) link(p *spot) {
+func (c *cache) link(p *cacheEntry) {
 	p.prev, p.next = c.oldest.prev, &c.oldest
 	p.prev.next, p.next.prev = p, p
 	c.n++
 }
 
-func (c *cache) unlink(p *spot) {
+func (c *cache) unlink(p *cacheEntry) {
 	p.prev.next, p.next.prev = p.next, p.prev
 	p.prev, p.next = nil, nil
 	c.n--
 }
 
 // remove removes p from the ring if it is linked. c.mu must be held.
-func (c *cache) pull(p *spot) {
+func (c *cache) remove(p *cacheEntry) {
 	if p.next == nil {
 		return
 	}
@@ -79,33 +79,35 @@ func (c *cache) pull(p *spot) {
 }
 
 // entityCopy is the handler's in-memory copy of an entity. The protocol calls it a session.
-type held[S any] struct {
-	spot
-	session  uint64
-	revision uint64
-	state    S
-	known    int64 // size of the state when it was last encoded or decoded
-	since    int64 // size of the events folded since then
+type entityCopy[S any] struct {
+	cacheEntry
+	session     uint64
+	revision    uint64
+	state       S
+	stateBytes  int64 // size of the state when it was last encoded or decoded
+	foldedBytes int64 // size of the events folded since then
 }
 
 // copyOverhead is the approximate size of an entityCopy, excluding its key and state.
-const heldOverhead = 256
+const copyOverhead = 256
 
-func (h *held[S]) weigh() int64 { return heldOverhead + int64(len(h.key)) + h.known + h.since }
+func (h *entityCopy[S]) weigh() int64 {
+	return copyOverhead + int64(len(h.key)) + h.stateBytes + h.foldedBytes
+}
 
 // acquire returns the copy that a task operates on and marks it busy. It returns nil if no usable copy is cached.
-func (b *bound[S, C, E]) take(t *handling.Task) *held[S] {
+func (b *boundEntity[S, C, E]) acquire(t *handling.Task) *entityCopy[S] {
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
-	old := b.helds[t.Key]
+	old := b.copies[t.Key]
 	if t.Base == handling.Cold {
-		h := &held[S]{session: t.Session}
+		h := &entityCopy[S]{session: t.Session}
 		h.busy, h.key, h.owner = true, strings.Clone(t.Key), b // the key points into a frame buffer
 		if old != nil {
 			b.drop(old)
 		}
 		if t.Session != 0 {
-			b.helds[h.key] = h
+			b.copies[h.key] = h
 		}
 		return h
 	}
@@ -117,44 +119,44 @@ func (b *bound[S, C, E]) take(t *handling.Task) *held[S] {
 }
 
 // release ends a task's use of a copy. The copy stays cached if keep is true and it has not been replaced.
-func (b *bound[S, C, E]) put(h *held[S], keep bool) {
+func (b *boundEntity[S, C, E]) release(h *entityCopy[S], keep bool) {
 	weight := h.weigh()
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
 	h.busy = false
-	if b.helds[h.key] != h {
+	if b.copies[h.key] != h {
 		return
 	}
 	if !keep {
 		b.drop(h)
 		return
 	}
-	b.cache.keep(&h.spot, weight)
+	b.cache.put(&h.cacheEntry, weight)
 }
 
 // drop removes a copy from the cache. The cache's lock must be held.
-func (b *bound[S, C, E]) drop(h *held[S]) {
-	b.cache.pull(&h.spot)
-	delete(b.helds, h.key)
+func (b *boundEntity[S, C, E]) drop(h *entityCopy[S]) {
+	b.cache.remove(&h.cacheEntry)
+	delete(b.copies, h.key)
 }
 
-func (b *bound[S, C, E]) dropped(p *spot) { delete(b.helds, p.key) }
+func (b *boundEntity[S, C, E]) dropped(p *cacheEntry) { delete(b.copies, p.key) }
 
 // evict removes the copy for key if it belongs to session.
-func (b *bound[S, C, E]) evict(key string, session uint64) {
+func (b *boundEntity[S, C, E]) evict(key string, session uint64) {
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
-	if h := b.helds[key]; h != nil && h.session == session {
+	if h := b.copies[key]; h != nil && h.session == session {
 		b.drop(h)
 	}
 }
 
 // clear removes all copies when their attachment has ended. Copies in use are discarded when they are released.
-func (b *bound[S, C, E]) clear() {
+func (b *boundEntity[S, C, E]) clear() {
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
-	for _, h := range b.helds {
-		b.cache.pull(&h.spot)
+	for _, h := range b.copies {
+		b.cache.remove(&h.cacheEntry)
 	}
-	b.helds = map[string]*held[S]{}
+	b.copies = map[string]*entityCopy[S]{}
 }

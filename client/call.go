@@ -8,13 +8,13 @@ import (
 
 // call is one commit or command in a lane. The lane's lock guards the fields below request until the call is done.
 type call struct {
-	home    *callPool
-	request []byte        // an encoded AppendRequest or ExecuteRequest
-	into    *Outcome      // receives a command's outcome before done is signaled
-	done    chan struct{} // signals the caller of lane.do that the call has completed
-	pending *Pending      // set for calls made with Start; nil for synchronous calls
-	expires time.Time     // when sweep abandons the call; zero if the caller's context has a deadline
-	ends    time.Time     // sent to the server: expires, or the context's deadline
+	pool     *callPool
+	request  []byte        // an encoded AppendRequest or ExecuteRequest
+	into     *Outcome      // receives a command's outcome before done is signaled
+	done     chan struct{} // signals the caller of lane.do that the call has completed
+	pending  *Pending      // set for calls made with Start; nil for synchronous calls
+	expires  time.Time     // when sweep abandons the call; zero if the caller's context has a deadline
+	deadline time.Time     // sent to the server: expires, or the context's deadline
 
 	state callState
 	slot  uint32
@@ -34,23 +34,23 @@ const (
 // callPool recycles the calls of one client.
 type callPool struct{ pool sync.Pool }
 
-const keepRequest = 16 << 10 // bytes; retains the buffer of an ordinary commit, but not of a large batch
+const maxPooledRequest = 16 << 10 // bytes; retains the buffer of an ordinary commit, but not of a large batch
 
 func (p *callPool) get() *call {
 	if k, ok := p.pool.Get().(*call); ok {
 		return k
 	}
-	return &call{home: p, done: make(chan struct{}, 1)}
+	return &call{pool: p, done: make(chan struct{}, 1)}
 }
 
 // recycle returns the call to its pool. It must be used only after the server has responded, because until then the
 // sender may still be reading the request.
 func (k *call) recycle() {
-	if cap(k.request) > keepRequest {
+	if cap(k.request) > maxPooledRequest {
 		k.request = nil
 	}
-	*k = call{home: k.home, request: k.request[:0], done: k.done}
-	k.home.pool.Put(k)
+	*k = call{pool: k.pool, request: k.request[:0], done: k.done}
+	k.pool.pool.Put(k)
 }
 
 // encode encodes an AppendRequest into k.request.
@@ -70,14 +70,14 @@ func (k *call) encode(ctx context.Context, streams []Append, opts []AppendOption
 func (k *call) weight() int { return len(k.request) }
 
 // framePool recycles the buffers of outgoing frames. gRPC returns a buffer once the transport has written it.
-var framePool = &frames{}
+var framePool = &frameBufferPool{}
 
-type frames struct{ pool sync.Pool }
+type frameBufferPool struct{ pool sync.Pool }
 
-const keepFrame = 2 * frameTarget
+const maxPooledFrame = 2 * frameTarget
 
 // Get implements mem.BufferPool. This package passes 0, because a frame's size is not known in advance.
-func (f *frames) Get(n int) *[]byte {
+func (f *frameBufferPool) Get(n int) *[]byte {
 	if b, ok := f.pool.Get().(*[]byte); ok && cap(*b) >= n {
 		*b = (*b)[:n]
 		return b
@@ -86,8 +86,8 @@ func (f *frames) Get(n int) *[]byte {
 	return &b
 }
 
-func (f *frames) Put(b *[]byte) {
-	if cap(*b) <= keepFrame {
+func (f *frameBufferPool) Put(b *[]byte) {
+	if cap(*b) <= maxPooledFrame {
 		f.pool.Put(b)
 	}
 }

@@ -74,21 +74,21 @@ type Options struct {
 
 // Client is a connection to a Gesta cluster.
 type Client struct {
-	opts     Options
-	nodes    nodes
-	contact  atomic.Bool // a connection has been established at least once
-	answered atomic.Bool // a Gesta server has responded at least once
-	member   *belonging
-	proof    *proof
-	learning sync.WaitGroup
-	one      sync.Mutex // serializes refreshCluster
-	ctx      context.Context
-	stop     context.CancelFunc
-	watching *attention
-	appends  *lanes
-	executes *lane
-	calls    callPool
-	once     sync.Once
+	opts          Options
+	nodes         nodes
+	everConnected atomic.Bool // a connection has been established at least once
+	everResponded atomic.Bool // a Gesta server has responded at least once
+	affinity      *clusterAffinity
+	tokens        *tokenCache
+	background    sync.WaitGroup
+	refreshMu     sync.Mutex // serializes refreshCluster
+	ctx           context.Context
+	stop          context.CancelFunc
+	health        *healthChecker
+	appends       *lanes
+	executes      *lane
+	calls         callPool
+	once          sync.Once
 }
 
 // New returns a client that connects on first use. It returns [CodeInvalid] for invalid options.
@@ -96,13 +96,13 @@ func New(o Options) (*Client, error) {
 	if len(o.Addrs) == 0 {
 		o.Addrs = []string{DefaultAddr}
 	}
-	o = o.orDefault()
+	o = o.withDefaults()
 	if err := checkOptions(o); err != nil {
 		return nil, err
 	}
-	member, shown, conns := &belonging{}, proofOf(o), make([]Conn, len(o.Addrs))
+	affinity, tokens, conns := &clusterAffinity{}, newTokenCache(o), make([]Conn, len(o.Addrs))
 	for i, addr := range o.Addrs {
-		conn, err := newConnection(addr, o, member, shown)
+		conn, err := newConnection(addr, o, affinity, tokens)
 		if err != nil {
 			for _, c := range conns[:i] {
 				c.Close() // fails only if already closed
@@ -111,20 +111,20 @@ func New(o Options) (*Client, error) {
 		}
 		conns[i] = conn
 	}
-	return over(o, member, shown, conns), nil
+	return newWithConns(o, affinity, tokens, conns), nil
 }
 
 // Inside returns a client for a node in the same process, which it reaches through conn. o.Addrs must contain the
 // node's external address. It is intended for package gesta.
 func Inside(conn Conn, o Options) (*Client, error) {
-	o = o.orDefault()
+	o = o.withDefaults()
 	if err := checkOptions(o); err != nil {
 		return nil, err
 	}
-	return over(o, &belonging{}, nil, []Conn{conn}), nil
+	return newWithConns(o, &clusterAffinity{}, nil, []Conn{conn}), nil
 }
 
-func (o Options) orDefault() Options {
+func (o Options) withDefaults() Options {
 	if o.Timeout <= 0 {
 		o.Timeout = DefaultTimeout
 	}
@@ -140,20 +140,20 @@ func (o Options) String() string { return "client options for " + strings.Join(o
 // GoString is like String, so that %#v does not print secrets.
 func (o Options) GoString() string { return o.String() }
 
-// newClient returns a client that uses conns[i] for o.Addrs[i], and starts its background goroutines.
-func over(o Options, member *belonging, shown *proof, conns []Conn) *Client {
-	c := &Client{opts: o, member: member, proof: shown}
+// newWithConns returns a client that uses conns[i] for o.Addrs[i], and starts its background goroutines.
+func newWithConns(o Options, affinity *clusterAffinity, tokens *tokenCache, conns []Conn) *Client {
+	c := &Client{opts: o, affinity: affinity, tokens: tokens}
 	// This context lasts until Close, because the shared streams outlive any one caller's context.
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	for i, conn := range conns {
-		c.nodes.given(o.Addrs[i], conn)
+		c.nodes.addSeed(o.Addrs[i], conn)
 	}
-	c.appends, c.executes = newLanes(c), newLane(c, &executeRoad)
-	c.nodes.moved = func() { c.appends.nudge(); c.executes.nudge() }
-	c.watching = newAttention(c)
-	c.learning.Go(c.learn)
-	c.learning.Go(func() { c.proof.keep(c.ctx) })
-	c.learning.Go(c.watching.run)
+	c.appends, c.executes = newLanes(c), newLane(c, &executeRPC)
+	c.nodes.onLeaderChange = func() { c.appends.wakeSenders(); c.executes.wakeSender() }
+	c.health = newHealthChecker(c)
+	c.background.Go(c.runDiscovery)
+	c.background.Go(func() { c.tokens.runRefresh(c.ctx) })
+	c.background.Go(c.health.run)
 	return c
 }
 
@@ -164,17 +164,17 @@ func (c *Client) Close() error {
 		c.stop()
 		c.appends.close()
 		c.executes.close()
-		c.learning.Wait()
+		c.background.Wait()
 		c.nodes.close()
 	})
 	return nil
 }
 
 // markResponded records that a server has responded.
-func (c *Client) met() {
-	if !c.answered.Load() {
-		c.contact.Store(true)
-		c.answered.Store(true)
+func (c *Client) markResponded() {
+	if !c.everResponded.Load() {
+		c.everConnected.Store(true)
+		c.everResponded.Store(true)
 	}
 }
 
@@ -187,7 +187,7 @@ func checkOptions(o Options) error {
 		if err != nil {
 			return &Error{Code: CodeInvalid, Message: "invalid address " + addr + " (expected HOST:PORT): " + err.Error(), cause: err}
 		}
-		if _, may := proofOf(o).sentTo(host, o.TLS != nil); !may {
+		if _, may := newTokenCache(o).sentTo(host, o.TLS != nil); !may {
 			return &Error{Code: CodeInvalid, Message: "refusing to send a token in plain text to " + addr + "; use TLS"}
 		}
 	}
@@ -199,18 +199,18 @@ func loopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-func dialOptions(o Options, member *belonging) []grpc.DialOption {
+func dialOptions(o Options, affinity *clusterAffinity) []grpc.DialOption {
 	agent := o.UserAgent
 	if agent == "" {
 		agent = "gesta-go"
 	}
 	return []grpc.DialOption{
 		grpc.WithUserAgent(agent),
-		grpc.WithUnaryInterceptor(member.call),
-		grpc.WithStreamInterceptor(member.open),
+		grpc.WithUnaryInterceptor(affinity.interceptUnary),
+		grpc.WithStreamInterceptor(affinity.interceptStream),
 		grpc.WithInitialWindowSize(streamWindow),
 		grpc.WithInitialConnWindowSize(connWindow),
-		experimental.WithBufferPool(received),
+		experimental.WithBufferPool(receivePool),
 		grpc.WithReadBufferSize(ioBuffer),
 		grpc.WithWriteBufferSize(ioBuffer),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),

@@ -95,7 +95,7 @@ type Shard struct {
 
 // Cluster returns the status of all nodes, as seen by the node that the client is using.
 func (c *Client) Cluster(ctx context.Context) (ClusterStatus, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ClusterStatusResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ClusterStatusResponse, error) {
 		return gestav1.NewClusterClient(conn).Status(ctx, &gestav1.ClusterStatusRequest{})
 	})
 	if err != nil {
@@ -142,7 +142,7 @@ func clusterNode(m *gestav1.ClusterNode) ClusterNode {
 // cluster, responds at the address; CodeUnsupported while a member runs an older release; CodeUnknownOutcome, after
 // which it is safe to retry.
 func (c *Client) AddNode(ctx context.Context, node, peerAddress string) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ClusterAddResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ClusterAddResponse, error) {
 		return gestav1.NewClusterClient(conn).Add(ctx, &gestav1.ClusterAddRequest{NodeId: node, PeerAddress: peerAddress})
 	})
 	return err
@@ -167,8 +167,8 @@ func (c *Client) RemoveLostNode(ctx context.Context, node string) error {
 }
 
 func (c *Client) removeNode(ctx context.Context, q *gestav1.ClusterRemoveRequest) error {
-	c.look() // discover the other nodes first, in case this is the only known one
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ClusterRemoveResponse, error) {
+	c.refreshCluster() // discover the other nodes first, in case this is the only known one
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ClusterRemoveResponse, error) {
 		return gestav1.NewClusterClient(conn).Remove(ctx, q)
 	})
 	return err
@@ -179,7 +179,7 @@ func (c *Client) removeNode(ctx context.Context, q *gestav1.ClusterRemoveRequest
 // Errors: CodeNotFound; CodeNoLeader, in which case nothing was changed; CodeUnknownOutcome if the change may have
 // taken effect or still may, after which it is safe to retry.
 func (c *Client) DrainNode(ctx context.Context, node string, on bool) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ClusterDrainResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ClusterDrainResponse, error) {
 		return gestav1.NewClusterClient(conn).Drain(ctx, &gestav1.ClusterDrainRequest{NodeId: node, Draining: on})
 	})
 	return err
@@ -192,7 +192,7 @@ func (c *Client) DrainNode(ctx context.Context, node string, on bool) error {
 // Errors: CodeNotFound; CodeInvalid if the node has no replica of the shard; CodeNoLeader and CodeUnknownOutcome as for
 // [Client.DrainNode].
 func (c *Client) TransferShard(ctx context.Context, shard uint32, node string) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ClusterTransferResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ClusterTransferResponse, error) {
 		return gestav1.NewClusterClient(conn).Transfer(ctx, &gestav1.ClusterTransferRequest{Shard: shard, NodeId: node})
 	})
 	return err
@@ -204,7 +204,7 @@ func (c *Client) TransferShard(ctx context.Context, shard uint32, node string) e
 // Errors: CodeNotFound; CodeInvalid if from has no replica or to already has one; CodeConflict while the shard's
 // membership is changing or it has no quorum.
 func (c *Client) MoveShard(ctx context.Context, shard uint32, from, to string) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.MoveShardResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.MoveShardResponse, error) {
 		return gestav1.NewClusterClient(conn).MoveShard(ctx, &gestav1.MoveShardRequest{Shard: shard, FromNodeId: from, ToNodeId: to})
 	})
 	return err
@@ -216,7 +216,7 @@ func (c *Client) MoveShard(ctx context.Context, shard uint32, from, to string) e
 //
 // Errors: CodeNotFound; CodeInvalid; CodeConflict while the shard's membership is changing or it has no quorum.
 func (c *Client) ReplicateShard(ctx context.Context, shard, factor uint32) (Shard, error) {
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ReplicateShardResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ReplicateShardResponse, error) {
 		return gestav1.NewClusterClient(conn).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: shard, Factor: factor})
 	})
 	if err != nil {
@@ -227,7 +227,7 @@ func (c *Client) ReplicateShard(ctx context.Context, shard, factor uint32) (Shar
 
 // Shards lists the shards in numerical order.
 func (c *Client) Shards(ctx context.Context) ([]Shard, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListShardsResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListShardsResponse, error) {
 		return gestav1.NewClusterClient(conn).ListShards(ctx, &gestav1.ListShardsRequest{})
 	})
 	if err != nil {
@@ -243,7 +243,7 @@ func (c *Client) Shards(ctx context.Context) ([]Shard, error) {
 // AddShard creates a shard with a replication factor of 1, 3 or 5. A factor of 0 selects the default of the responding
 // node. Errors: CodeInvalid, CodeTooLarge if the shard limit is reached, CodeUnknownOutcome.
 func (c *Client) AddShard(ctx context.Context, factor uint32) (Shard, error) {
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.AddShardResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.AddShardResponse, error) {
 		return gestav1.NewClusterClient(conn).AddShard(ctx, &gestav1.AddShardRequest{Factor: factor})
 	})
 	if err != nil {

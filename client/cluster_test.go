@@ -130,7 +130,7 @@ func TestTheClientLearnsTheLeader(t *testing.T) {
 		testkit.Eventually(t, "appends go to the leader", func() bool {
 			leader = c.leader(cl) // it may move while the cluster settles
 			_, err := cl.Append(t.Context(), Append{Topic: "orders", Key: name, Events: []Event{{Type: "T"}}})
-			return err == nil && cl.nodes.count() == 3 && cl.nodes.append(nil).addr == c.nodes[leader].addr
+			return err == nil && cl.nodes.count() == 3 && cl.nodes.writeTarget(nil).addr == c.nodes[leader].addr
 		})
 		next := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]
 		if err := cl.TransferShard(t.Context(), 1, next); err != nil {
@@ -138,7 +138,7 @@ func TestTheClientLearnsTheLeader(t *testing.T) {
 		}
 		testkit.Eventually(t, "appends go to "+next, func() bool {
 			_, err := cl.Append(t.Context(), Append{Topic: "orders", Key: name, Events: []Event{{Type: "T"}}})
-			return err == nil && cl.nodes.append(nil).addr == c.nodes[next].addr
+			return err == nil && cl.nodes.writeTarget(nil).addr == c.nodes[next].addr
 		})
 	}
 }

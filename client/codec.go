@@ -13,7 +13,7 @@ import (
 type rawCodec struct{}
 
 // receivePool buffers incoming HTTP/2 frames, which are at most 16 KiB, until their bytes are copied.
-var received = buffers.New(4<<10, 16<<10)
+var receivePool = buffers.New(4<<10, 16<<10)
 
 // outFrame is a frame to send. gRPC returns its buffer to framePool once the transport has written it.
 type outFrame struct{ data *[]byte }

@@ -26,7 +26,7 @@ func From(position string) CursorOption {
 
 // Cursor returns the named cursor. Errors: CodeNotFound.
 func (c *Client) Cursor(ctx context.Context, name string) (Cursor, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.GetCursorResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.GetCursorResponse, error) {
 		return gestav1.NewCursorsClient(conn).GetCursor(ctx, &gestav1.GetCursorRequest{Name: name})
 	})
 	if err != nil {
@@ -42,7 +42,7 @@ func (c *Client) SetCursor(ctx context.Context, name, position string, opts ...C
 	for _, o := range opts {
 		o(req)
 	}
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.SetCursorResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.SetCursorResponse, error) {
 		return gestav1.NewCursorsClient(conn).SetCursor(ctx, req)
 	})
 	if err != nil {
@@ -53,7 +53,7 @@ func (c *Client) SetCursor(ctx context.Context, name, position string, opts ...C
 
 // DeleteCursor deletes a cursor. Errors: CodeNotFound, CodeUnknownOutcome.
 func (c *Client) DeleteCursor(ctx context.Context, name string) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.DeleteCursorResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.DeleteCursorResponse, error) {
 		return gestav1.NewCursorsClient(conn).DeleteCursor(ctx, &gestav1.DeleteCursorRequest{Name: name})
 	})
 	return err
@@ -64,7 +64,7 @@ func (c *Client) Cursors(ctx context.Context, prefix string) iter.Seq2[Cursor, e
 	return func(yield func(Cursor, error) bool) {
 		req := &gestav1.ListCursorsRequest{Prefix: prefix}
 		for more := true; more; {
-			m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListCursorsResponse, error) {
+			m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListCursorsResponse, error) {
 				return gestav1.NewCursorsClient(conn).ListCursors(ctx, req)
 			})
 			if err != nil {

@@ -7,11 +7,11 @@ import (
 )
 
 // outcome converts a reply to the result or error for the caller.
-func outcome(r *wire.Reply, way *road, k *call) (Result, *Error) {
+func outcome(r *wire.Reply, rpc *streamRPC, k *call) (Result, *Error) {
 	if e := r.Error; e != nil {
 		return Result{}, &Error{Code: Code(e.Code), Message: e.Message, Details: e.Details}
 	}
-	res, err := way.read(k, r.Response)
+	res, err := rpc.read(k, r.Response)
 	if err != nil {
 		// The commit was written, but its position is unknown.
 		const text = "malformed response to a write"

@@ -12,9 +12,9 @@ import (
 
 // dial connects to addr with the configured dialer and records any failure.
 func (w *connection) dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := w.by(ctx, addr)
+	conn, err := w.dialer(ctx, addr)
 	if err != nil {
-		w.failed(err)
+		w.recordFailure(err)
 	}
 	return conn, err
 }
@@ -25,11 +25,11 @@ func dialProxied(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, &proxyError{"HTTPS_PROXY", err}
 	}
-	return dialBy(ctx, proxy, addr)
+	return dialVia(ctx, proxy, addr)
 }
 
 // dialVia connects to addr through proxy, or directly if proxy is nil.
-func dialBy(ctx context.Context, proxy *url.URL, addr string) (net.Conn, error) {
+func dialVia(ctx context.Context, proxy *url.URL, addr string) (net.Conn, error) {
 	var d net.Dialer
 	if proxy == nil {
 		return d.DialContext(ctx, "tcp", addr)

@@ -58,7 +58,7 @@ func TestProxy(t *testing.T) {
 	defer echo.Close()
 	proxy := proxying(t)
 	proxy.User = url.UserPassword("ann", "secret")
-	conn, err := dialBy(t.Context(), proxy, echo.Listener.Addr().String())
+	conn, err := dialVia(t.Context(), proxy, echo.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,8 +75,8 @@ func TestAProxyInTheWayIsNamed(t *testing.T) {
 	stranger := proxying(t)
 	nobody := &url.URL{Scheme: "http", Host: echoless(t)}
 	for want, proxy := range map[string]*url.URL{"407 Proxy Authentication Required": stranger, "connection refused": nobody} {
-		_, err := dialBy(t.Context(), proxy, "db.example.org:7070")
-		said := hint("db.example.org:7070", status.New(codes.Unavailable, "connection error"), &broken{errors.New("x"), err})
+		_, err := dialVia(t.Context(), proxy, "db.example.org:7070")
+		said := hint("db.example.org:7070", status.New(codes.Unavailable, "connection error"), &connError{errors.New("x"), err})
 		if !strings.Contains(said, "through proxy "+proxy.Host) || !strings.Contains(said, want) || !strings.Contains(said, "NO_PROXY") {
 			t.Error(said)
 		}

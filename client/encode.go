@@ -15,7 +15,7 @@ import (
 const maxRequest = 32 << 20
 
 // eventDefaults holds the values to add to events that lack them.
-type lacking struct {
+type eventDefaults struct {
 	id          bool // add a random ID
 	traceparent string
 }
@@ -25,7 +25,7 @@ type lacking struct {
 // with the same command ID is the same commit.
 func appendRequest(dst []byte, streams []Append, o appendOptions, traceparent string) []byte {
 	c := wire.Write(dst)
-	add := lacking{id: o.commandID == "", traceparent: traceparent}
+	add := eventDefaults{id: o.commandID == "", traceparent: traceparent}
 	for i := range streams {
 		appendStream(&c, &streams[i], add)
 	}
@@ -33,7 +33,7 @@ func appendRequest(dst []byte, streams []Append, o appendOptions, traceparent st
 	return c.Bytes()
 }
 
-func appendStream(c *wire.Codec, a *Append, add lacking) {
+func appendStream(c *wire.Codec, a *Append, add eventDefaults) {
 	size := len(a.Topic) + len(a.Key)
 	for i := range a.Events {
 		size += sizeEvent(&a.Events[i], add)
@@ -61,7 +61,7 @@ func appendStream(c *wire.Codec, a *Append, add lacking) {
 }
 
 // sizeEvent returns the encoded size of e, including the defaults.
-func sizeEvent(e *Event, add lacking) int {
+func sizeEvent(e *Event, add eventDefaults) int {
 	n := eventwire.SizeEvent(e) + sizeTrace(e, add.traceparent)
 	if add.id && e.ID == "" {
 		n += 2 + idBytes

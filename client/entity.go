@@ -80,7 +80,7 @@ type Entity[S, C, E any] struct {
 	// one entity. The limits apply per node. 0 selects the server's defaults of 1,024, 65,536 and 4,096.
 	Concurrency, Queue, EntityQueue uint32
 
-	made modelled[S, C, E]
+	lazy lazyModel[S, C, E]
 }
 
 // Commands maps command names to sample values. A command's data is decoded into the type of its value.

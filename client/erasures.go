@@ -54,7 +54,7 @@ type EraseOptions struct {
 // continue. With dryRun, nothing is removed. Errors: CodeNotFound if the stream has no events, CodeUnsupported.
 func (c *Client) DeleteStream(ctx context.Context, topic, key string, dryRun bool) (Erasure, error) {
 	req := &gestav1.DeleteStreamRequest{Topic: topic, Key: key, DryRun: dryRun, Id: NewID()}
-	m, err := unary(ctx, c, repeating, func(ctx context.Context, conn Conn) (*gestav1.DeleteStreamResponse, error) {
+	m, err := unary(ctx, c, idempotentCall, func(ctx context.Context, conn Conn) (*gestav1.DeleteStreamResponse, error) {
 		return gestav1.NewErasuresClient(conn).DeleteStream(ctx, req)
 	})
 	if err != nil {
@@ -68,7 +68,7 @@ func (c *Client) DeleteStream(ctx context.Context, topic, key string, dryRun boo
 // event, CodeConflict for an event that cannot be erased, CodeUnsupported.
 func (c *Client) Erase(ctx context.Context, topic string, keys []string, o EraseOptions) ([]Erasure, error) {
 	req := &gestav1.EraseRequest{Topic: topic, Keys: keys, EventIds: o.Events, Now: o.Now, DryRun: o.DryRun, Id: NewID()}
-	m, err := unary(ctx, c, repeating, func(ctx context.Context, conn Conn) (*gestav1.EraseResponse, error) {
+	m, err := unary(ctx, c, idempotentCall, func(ctx context.Context, conn Conn) (*gestav1.EraseResponse, error) {
 		return gestav1.NewErasuresClient(conn).Erase(ctx, req)
 	})
 	if err != nil {
@@ -94,7 +94,7 @@ type DeletedTopic struct {
 // dryRun, nothing is deleted. Errors: CodeNotFound, CodeConflict if a source writes to the topic, CodeUnsupported.
 func (c *Client) DeleteTopicWithEvents(ctx context.Context, name string, dryRun bool) (DeletedTopic, error) {
 	req := &gestav1.ErasuresDeleteTopicRequest{Topic: name, DryRun: dryRun}
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ErasuresDeleteTopicResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ErasuresDeleteTopicResponse, error) {
 		return gestav1.NewErasuresClient(conn).DeleteTopic(ctx, req)
 	})
 	if err != nil {
@@ -109,7 +109,7 @@ func (c *Client) Erasures(ctx context.Context, topic string, keys ...string) ite
 	return func(yield func(Erasure, error) bool) {
 		req := &gestav1.ListErasuresRequest{Topic: topic, Keys: keys}
 		for more := true; more; more = req.After != "" {
-			m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListErasuresResponse, error) {
+			m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListErasuresResponse, error) {
 				return gestav1.NewErasuresClient(conn).ListErasures(ctx, req)
 			})
 			if err != nil {

@@ -42,10 +42,10 @@ type Error struct {
 	Message string            // human-readable
 	Details map[string]string // machine-readable, for example field, limit or actual_revision
 
-	cause   error // the context or transport error, for errors.Is
-	final   bool  // do not retry, even if the code is retryable
-	foreign bool  // the peer is not a Gesta server
-	lacking bool  // this node does not implement the call, but another may
+	cause         error // the context or transport error, for errors.Is
+	final         bool  // do not retry, even if the code is retryable
+	foreign       bool  // the peer is not a Gesta server
+	unimplemented bool  // this node does not implement the call, but another may
 }
 
 // Error returns the code and the message.
@@ -90,7 +90,7 @@ func (e *Error) retryable() bool {
 // attempt that is still in flight. This is true if the server has evaluated the call's IDs and conditions and the
 // rejection is permanent. A rejection before that point, such as for disk space or permissions, proves nothing about
 // earlier attempts.
-func (e *Error) judged() bool {
+func (e *Error) definitive() bool {
 	switch e.Code {
 	case CodeInvalid, CodeGone:
 		return true
@@ -129,10 +129,10 @@ func errorOf(addr string, err error) (*Error, bool) {
 	case st.Code() == codes.Unauthenticated, st.Code() == codes.PermissionDenied: // sent by a proxy
 	case isForeign(st):
 		e.Code, e.foreign = CodeUnavailable, true
-	case isTorn(st):
+	case isInterrupted(st):
 		e.Code = CodeUnavailable
 	}
-	e.lacking = st.Code() == codes.Unimplemented
+	e.unimplemented = st.Code() == codes.Unimplemented
 	return e, false
 }
 
@@ -147,9 +147,9 @@ func isForeign(st *status.Status) bool {
 const httpStatus = "unexpected HTTP status code received from server: "
 
 // isInterrupted reports whether an intermediary ended the stream. The server's own errors always carry a reason.
-func isTorn(st *status.Status) bool {
-	for _, sign := range []string{"terminated by RST_STREAM", "without sending trailers", "unexpected HTTP status code"} {
-		if strings.Contains(st.Message(), sign) {
+func isInterrupted(st *status.Status) bool {
+	for _, substring := range []string{"terminated by RST_STREAM", "without sending trailers", "unexpected HTTP status code"} {
+		if strings.Contains(st.Message(), substring) {
 			return true
 		}
 	}

@@ -27,7 +27,7 @@ func everyState(t *testing.T, play player) {
 		},
 		Fold: func(s sum, e added) sum {
 			if s.N += e.N; e.N == 100 {
-				s.Text = string(make([]byte, mostStates/18)) // six bytes each in JSON
+				s.Text = string(make([]byte, maxStateBytes/18)) // six bytes each in JSON
 			}
 			return s
 		},

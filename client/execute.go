@@ -104,7 +104,7 @@ func appendExecute(dst []byte, c *Command, traceparent string) []byte {
 		Expected: c.Expect.revision, Expects: c.Expect.rule != ruleAny, ReturnState: c.ReturnState, AsJSON: c.AsJSON,
 	}
 	if r.ID == "" {
-		r.ID = text(appendID(id[:0]))
+		r.ID = unsafeString(appendID(id[:0]))
 	}
 	for name, value := range c.Metadata {
 		r.Metadata = append(r.Metadata, handling.Pair{Name: name, Value: value})
@@ -116,7 +116,7 @@ func appendExecute(dst []byte, c *Command, traceparent string) []byte {
 }
 
 // unsafeString returns a string that shares memory with b. It is valid only while b is not modified.
-func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // StateOption configures a [Client.State] call.
 type StateOption func(*gestav1.StateRequest)
@@ -159,7 +159,7 @@ func (c *Client) State(ctx context.Context, kind, key string, opts ...StateOptio
 	for _, o := range opts {
 		o(req)
 	}
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.StateResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.StateResponse, error) {
 		return gestav1.NewEntitiesClient(conn).State(ctx, req)
 	})
 	if err != nil {
@@ -188,7 +188,7 @@ func (c *Client) DeleteEntity(ctx context.Context, d Deletion) (Outcome, error) 
 		req.ExpectedRevision = &d.Expect.revision
 	}
 	// The ID makes the deletion idempotent, so it can be retried like a read.
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.DeleteResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.DeleteResponse, error) {
 		return gestav1.NewEntitiesClient(conn).Delete(ctx, req)
 	})
 	if err != nil {

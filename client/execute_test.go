@@ -144,7 +144,7 @@ func BenchmarkWorker(b *testing.B) {
 		b.Fatal(err)
 	}
 	const many = 64
-	d := desk{answer: newAnswer(false)}
+	d := scratch{buffer: newResultBuffer(false)}
 	cold, hot := &gestav1.ServerFrame{}, &gestav1.ServerFrame{}
 	command := []*gestav1.Command{{Id: "0123456789abcdefghijklmnop", Name: "Add", Payload: &gestav1.Payload{ContentType: typeJSON, Data: []byte(`{"N":0}`)}}}
 	for i := range many {

@@ -220,7 +220,7 @@ func (f *fake) judge(r *gestav1.AppendRequest, reply *gestav1.AppendReply) {
 		return
 	}
 	for _, s := range r.GetStreams() {
-		if !met(s.GetExpectation(), f.heads[nameOf(s)]) {
+		if !responded(s.GetExpectation(), f.heads[nameOf(s)]) {
 			refuse("conflict", map[string]string{"actual_revision": "9"})
 			return
 		}
@@ -232,7 +232,7 @@ func (f *fake) judge(r *gestav1.AppendRequest, reply *gestav1.AppendReply) {
 	reply.Outcome = &gestav1.AppendReply_Response{Response: res}
 }
 
-func met(x *gestav1.Expectation, head uint64) bool {
+func responded(x *gestav1.Expectation, head uint64) bool {
 	switch rule := x.GetRule().(type) {
 	case *gestav1.Expectation_Revision:
 		return head == rule.Revision

@@ -20,7 +20,7 @@ func (r *runner) do(j *job, task int) (result *handling.Result, credit int) {
 			r.exit(j, task)
 		}
 	}()
-	result, credit = r.a.worker.do(&r.desk, &j.frame, task)
+	result, credit = r.a.worker.do(&r.scratch, &j.frame, task)
 	returned = true
 	return result, credit
 }
@@ -28,10 +28,10 @@ func (r *runner) do(j *job, task int) (result *handling.Result, credit int) {
 // exit fails the task that called runtime.Goexit, and starts a new runner for the rest of the job.
 func (r *runner) exit(j *job, task int) {
 	a, t := r.a, j.frame.Tasks[task]
-	a.report(panicked{t.Kind, t.Key, "Decide or Fold", errExited, debug.Stack()})
-	result, credit := a.worker.exited(&r.desk, &j.frame, task)
+	a.report(panicError{t.Kind, t.Key, "Decide or Fold", errExited, debug.Stack()})
+	result, credit := a.worker.exited(&r.scratch, &j.frame, task)
 	j.mu.Lock()
-	j.put(result, credit, r.desk.answer.lasting)
+	j.put(result, credit, r.scratch.buffer.retained)
 	j.mu.Unlock()
 	a.flush(j)
 	a.startRunner(j)
@@ -41,47 +41,47 @@ func (r *runner) exit(j *job, task int) {
 }
 
 // exited returns the result of a task that called runtime.Goexit, or nil if more parts of the task are still to come.
-func (w *worker) exited(d *desk, f *frame, task int) (r *handling.Result, credit int) {
+func (w *worker) exited(d *scratch, f *frame, task int) (r *handling.Result, credit int) {
 	t := f.Tasks[task]
-	if l := f.load(task); l != nil {
+	if l := f.multipart(task); l != nil {
 		return l.exited(w, d)
 	}
 	if d.copy != nil {
 		w.kinds[t.Kind].abandon(d.copy)
 		d.copy = nil
 	}
-	return d.answer.exited(len(t.Commands)), max(1, len(t.Commands))
+	return d.buffer.exited(len(t.Commands)), max(1, len(t.Commands))
 }
 
 // exited discards the partially loaded copy after runtime.Goexit, and consumes the remaining parts.
-func (l *load) exited(w *worker, d *desk) (r *handling.Result, credit int) {
+func (l *multipartTask) exited(w *worker, d *scratch) (r *handling.Result, credit int) {
 	l.mu.Lock()
 	part := l.current
-	if l.err = errExited; l.held != nil {
-		l.kind.abandon(l.held)
-		l.held = nil
+	if l.err = errExited; l.copy != nil {
+		l.kind.abandon(l.copy)
+		l.copy = nil
 	}
 	l.busy = false
 	l.mu.Unlock()
 	if part.More {
-		return w.doLoad(d, l)
+		return w.doParts(d, l)
 	}
-	if d.answer.TaskID != part.ID {
-		d.answer = d.answer.begin(part.ID)
+	if d.buffer.TaskID != part.ID {
+		d.buffer = d.buffer.reset(part.ID)
 	}
-	return d.answer.exited(len(part.Commands)), max(1, len(part.Commands))
+	return d.buffer.exited(len(part.Commands)), max(1, len(part.Commands))
 }
 
 // exited sets the result of a task that called runtime.Goexit. Earlier decisions stand, and later commands are returned
 // for a retry on an intact copy.
-func (a *answer) exited(commands int) *handling.Result {
+func (a *resultBuffer) exited(commands int) *handling.Result {
 	n := len(a.Decisions)
 	if n == 0 {
 		return a.failed(errExited)
 	}
 	a.Decisions[n-1] = failedDecision(errExited)
 	for range commands - n {
-		a.Decisions = append(a.Decisions, later(leastRetry, "the previous command invalidated the entity's state"))
+		a.Decisions = append(a.Decisions, retryDecision(minRetryDelay, "the previous command invalidated the entity's state"))
 	}
 	a.Kept, a.State = false, nil
 	return &a.Result

@@ -16,7 +16,7 @@ const (
 )
 
 // hints maps substrings of transport errors to advice for the user. The first match wins.
-var hints = []struct{ sign, says string }{
+var hints = []struct{ substring, advice string }{
 	{"looked like an HTTP/1.1 header", httpPort},
 	{httpStatus + "401", " is behind a proxy that rejected the credentials; check that the token is correct and has not expired"},
 	{httpStatus + "403", " is behind a proxy that denied the request"},
@@ -39,16 +39,16 @@ var hints = []struct{ sign, says string }{
 
 // hint returns the error message for a status that did not come from a Gesta server.
 func hint(addr string, st *status.Status, err error) string {
-	if says := hintOf(err); says != "" {
-		return addr + says
+	if advice := hintOf(err); advice != "" {
+		return addr + advice
 	}
 	text := st.Message()
-	if b, ok := err.(*broken); ok {
+	if b, ok := err.(*connError); ok {
 		text += ": " + b.cause.Error()
 	}
 	for _, h := range hints {
-		if strings.Contains(text, h.sign) {
-			return addr + h.says
+		if strings.Contains(text, h.substring) {
+			return addr + h.advice
 		}
 	}
 	return addr + ": " + st.Message()

@@ -14,59 +14,59 @@ const (
 	// small commits.
 	frameTarget = 1 << 20
 	// sweepInterval is how often expired calls are abandoned. It is 1% of the default timeout.
-	sweepEvery = 100 * time.Millisecond
+	sweepInterval = 100 * time.Millisecond
 )
 
 // lane multiplexes the appends or the commands of all callers over one gRPC stream. Callers add calls to the queue, a
 // sender goroutine batches them into frames, and one receiver goroutine per session completes them. Only the sender
 // opens and closes sessions.
 type lane struct {
-	client *Client
-	road   *road
-	home   atomic.Pointer[node] // the target while it leads a shard; nil selects the node that leads the most shards
+	client    *Client
+	rpc       *streamRPC
+	preferred atomic.Pointer[node] // the target while it leads a shard; nil selects the node that leads the most shards
 	// queueCount mirrors len(queues), so that it can be read without the lock.
-	starting atomic.Int32
+	queueCount atomic.Int32
 
-	mu       sync.Mutex
-	queue    []*call
-	session  *session // the current session, whose slots hold the sent calls
-	underway int      // total weight of the admitted calls
-	live     int      // number of incomplete calls
-	waiting  []*ticket
-	lines    map[lineKey]*line // streams that have calls made with Start in flight
-	pendings map[*Pending]struct{}
-	started  bool
-	closed   bool
-	sweeping bool
-	used     bool // a call was queued since the last call of busy
-	silences int  // sessions abandoned as unresponsive since the last reply
-	sweeper  *time.Timer
+	mu            sync.Mutex
+	queue         []*call
+	session       *session // the current session, whose slots hold the sent calls
+	inFlightBytes int      // total weight of the admitted calls
+	live          int      // number of incomplete calls
+	waiting       []*waiter
+	queues        map[streamKey]*streamQueue // streams that have calls made with Start in flight
+	pendings      map[*Pending]struct{}
+	started       bool
+	closed        bool
+	sweeping      bool
+	used          bool // a call was queued since the last call of busy
+	silences      int  // sessions abandoned as unresponsive since the last reply
+	sweeper       *time.Timer
 
-	wake    chan struct{} // signals the sender
-	stopped chan struct{} // closed when the sender has returned
-	taken   []*call       // owned by the sender
-	away    outage        // owned by the sender
-	refused refusals      // owned by the receiver while one runs, otherwise by the sender
+	wake         chan struct{} // signals the sender
+	stopped      chan struct{} // closed when the sender has returned
+	taken        []*call       // owned by the sender
+	outageState  outage        // owned by the sender
+	authFailures authFailures  // owned by the receiver while one runs, otherwise by the sender
 }
 
-func newLane(c *Client, way *road) *lane {
+func newLane(c *Client, rpc *streamRPC) *lane {
 	return &lane{
-		client: c, road: way, wake: make(chan struct{}, 1), stopped: make(chan struct{}),
-		lines: map[lineKey]*line{}, pendings: map[*Pending]struct{}{},
+		client: c, rpc: rpc, wake: make(chan struct{}, 1), stopped: make(chan struct{}),
+		queues: map[streamKey]*streamQueue{}, pendings: map[*Pending]struct{}{},
 	}
 }
 
 // do sends a call and retries it until it succeeds, fails permanently, or ctx is done.
 func (l *lane) do(ctx context.Context, k *call) (Result, error) {
-	k.ends = k.expires
+	k.deadline = k.expires
 	if d, ok := ctx.Deadline(); ok {
-		k.ends = d
+		k.deadline = d
 	}
-	last := ahead(time.Until(k.ends))
+	last := deadlineMargin(time.Until(k.deadline))
 	var tried attempts
 	for {
 		if err := l.submit(ctx, k); err != nil {
-			return Result{}, tried.verdict(err)
+			return Result{}, tried.finalError(err)
 		}
 		l.wait(ctx, k)
 		res, err := k.res, k.err
@@ -75,28 +75,28 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 			return res, nil
 		}
 		tried.failed(err)
-		if !err.retryable() || l.client.misled(err, tried.n) {
-			return Result{}, tried.verdict(err)
+		if !err.retryable() || l.client.wrongServer(err, tried.n) {
+			return Result{}, tried.finalError(err)
 		}
-		if time.Until(k.ends) < last {
-			return Result{}, tried.verdict(err.late())
+		if time.Until(k.deadline) < last {
+			return Result{}, tried.finalError(err.withDeadlineExceeded())
 		}
-		if err := l.rest(ctx, k, tried.n); err != nil {
-			return Result{}, tried.verdict(err)
+		if err := l.backOff(ctx, k, tried.n); err != nil {
+			return Result{}, tried.finalError(err)
 		}
 		k.state, k.err = callNew, nil
 	}
 }
 
 // backOff sleeps after attempt n.
-func (l *lane) rest(ctx context.Context, k *call, n int) *Error {
+func (l *lane) backOff(ctx context.Context, k *call, n int) *Error {
 	if !k.expires.IsZero() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, k.expires)
 		defer cancel()
 	}
-	if err := sleep(ctx, pause(n)); err != nil {
-		return givenUp(false, err)
+	if err := sleep(ctx, retryDelay(n)); err != nil {
+		return abandonedError(false, err)
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func (l *lane) submit(ctx context.Context, k *call) *Error {
 	}
 	if err := ctx.Err(); err != nil {
 		l.mu.Unlock()
-		return givenUp(false, err)
+		return abandonedError(false, err)
 	}
 	if !l.fits(k.weight()) {
 		if err := l.admit(ctx, k); err != nil { // releases l.mu
@@ -123,7 +123,7 @@ func (l *lane) submit(ctx context.Context, k *call) *Error {
 			return closedError(unwritten)
 		}
 	} else {
-		l.underway += k.weight()
+		l.inFlightBytes += k.weight()
 	}
 	l.live++
 	l.enqueue(k)
@@ -144,9 +144,9 @@ func (l *lane) enqueue(k *call) {
 	}
 	if !l.sweeping {
 		l.sweeping = true
-		l.sweeper = time.AfterFunc(sweepEvery, l.sweep)
+		l.sweeper = time.AfterFunc(sweepInterval, l.sweep)
 	}
-	l.nudge()
+	l.wakeSender()
 }
 
 // wait blocks until the call completes or ctx is done. The outcome is in k.res and k.err.
@@ -169,14 +169,14 @@ func (l *lane) wait(ctx context.Context, k *call) {
 	sent := k.state == callSent
 	l.detach(k)
 	l.mu.Unlock()
-	k.err = givenUp(sent, ctx.Err())
+	k.err = abandonedError(sent, ctx.Err())
 }
 
 // detach removes a call from its slot and from the in-flight accounting. l.mu must be held. The caller must complete
 // the call.
 func (l *lane) detach(k *call) {
 	if s := l.session; k.state == callSent && s != nil && int(k.slot) < len(s.slots) && s.slots[k.slot] == k {
-		s.slots[k.slot] = gone
+		s.slots[k.slot] = abandonedCall
 	}
 	k.state = callDone
 	if k.pending == nil {
@@ -188,7 +188,7 @@ func (l *lane) detach(k *call) {
 // complete delivers the outcome of a detached call.
 func (l *lane) complete(k *call, res Result, err *Error) {
 	if k.pending != nil {
-		l.settle(k.pending, res, err)
+		l.handleAttempt(k.pending, res, err)
 		return
 	}
 	k.res, k.err = res, err
@@ -196,7 +196,7 @@ func (l *lane) complete(k *call, res Result, err *Error) {
 }
 
 // wakeSender makes the sender check the queue and its target node.
-func (l *lane) nudge() {
+func (l *lane) wakeSender() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -218,7 +218,7 @@ func (l *lane) sweep() {
 	var calls []*call
 	late := func(k *call) {
 		if k != nil && k.pending == nil && k.state != callDone && !k.expires.IsZero() && now.After(k.expires) {
-			k.err = givenUp(k.state == callSent, context.DeadlineExceeded)
+			k.err = abandonedError(k.state == callSent, context.DeadlineExceeded)
 			l.detach(k)
 			calls = append(calls, k)
 		}
@@ -229,7 +229,7 @@ func (l *lane) sweep() {
 	}
 	if s := l.session; s != nil {
 		if !l.closed {
-			l.tire(s, now)
+			l.checkUnresponsive(s, now)
 		}
 		for _, k := range s.slots {
 			late(k)
@@ -237,12 +237,12 @@ func (l *lane) sweep() {
 	}
 	var ended []*Pending
 	for p := range l.pendings {
-		if now.After(p.call.ends) {
+		if now.After(p.call.deadline) {
 			ended = append(ended, p)
 		}
 	}
 	if l.sweeping = l.live > 0 && !l.closed; l.sweeping {
-		l.sweeper.Reset(sweepEvery)
+		l.sweeper.Reset(sweepInterval)
 	}
 	l.mu.Unlock()
 	for _, k := range calls {
@@ -265,7 +265,7 @@ func (l *lane) close() {
 	if started {
 		<-l.stopped
 	}
-	l.refuse(closedError(unwritten))
+	l.failQueued(closedError(unwritten))
 	l.mu.Lock()
 	pendings := make([]*Pending, 0, len(l.pendings))
 	for p := range l.pendings {
@@ -280,8 +280,8 @@ func (l *lane) close() {
 var errClosed = fmt.Errorf("client is closed: %w", net.ErrClosed)
 
 // closedError returns the error for a call on a closed client, with suffix appended to its message.
-func closedError(done string) *Error {
-	return &Error{Code: CodeUnavailable, Message: "client is closed" + done, cause: errClosed, final: true}
+func closedError(suffix string) *Error {
+	return &Error{Code: CodeUnavailable, Message: "client is closed" + suffix, cause: errClosed, final: true}
 }
 
 // unwritten is the message suffix for a write that was certainly not sent.

@@ -12,41 +12,41 @@ import (
 
 const (
 	// maxTopicLookups limits the topics that are looked up in one cluster refresh.
-	topicsAtOnce = 32
+	maxTopicLookups = 32
 	// topicCacheTTL is how long a topic's layout is cached. A topic never moves, but it can be deleted and recreated on
 	// other shards. A missing topic is looked up on every refresh, because the next append creates it.
-	topicAgain = time.Minute
+	topicCacheTTL = time.Minute
 )
 
 // lanes routes appends. The default lane targets the node that leads the most shards. If several nodes lead shards,
 // there is also one lane for each of them. Routing is only an optimization, because any node forwards an append to the
 // shard's leader.
 type lanes struct {
-	client *Client
-	first  *lane
-	all    atomic.Pointer[[]*lane] // includes defaultLane; extended only by a cluster refresh
-	places atomic.Pointer[places]  // nil if one node leads all shards or the leaders are unknown
-	mu     sync.Mutex              // guards the fields below
-	wanted map[string]struct{}     // topics to look up
-	closed bool
+	client      *Client
+	defaultLane *lane
+	all         atomic.Pointer[[]*lane]      // includes defaultLane; extended only by a cluster refresh
+	routes      atomic.Pointer[routingTable] // nil if one node leads all shards or the leaders are unknown
+	mu          sync.Mutex                   // guards the fields below
+	wanted      map[string]struct{}          // topics to look up
+	closed      bool
 }
 
 // routingTable maps streams to lanes. It is immutable.
-type places struct {
+type routingTable struct {
 	lanes  map[uint32]*lane // by shard
-	topics map[string]*layout
+	topics map[string]*topicLayout
 }
 
 // topicLayout lists the shards of a topic.
-type layout struct {
-	shards []uint32 // empty if the topic does not exist
-	asked  time.Time
-	used   atomic.Bool // used since the last lookup
+type topicLayout struct {
+	shards    []uint32 // empty if the topic does not exist
+	fetchedAt time.Time
+	used      atomic.Bool // used since the last lookup
 }
 
 func newLanes(c *Client) *lanes {
-	s := &lanes{client: c, first: newLane(c, &appendRoad), wanted: map[string]struct{}{}}
-	s.all.Store(&[]*lane{s.first})
+	s := &lanes{client: c, defaultLane: newLane(c, &appendRPC), wanted: map[string]struct{}{}}
+	s.all.Store(&[]*lane{s.defaultLane})
 	return s
 }
 
@@ -54,14 +54,14 @@ func newLanes(c *Client) *lanes {
 // true. Otherwise it is the lane to the shard's leader.
 func (s *lanes) lane(ctx context.Context, streams []Append) (l *lane, ordered bool) {
 	for _, one := range *s.all.Load() {
-		if one.starting.Load() == 0 || !one.ordered(streams) {
+		if one.queueCount.Load() == 0 || !one.ordered(streams) {
 			continue
 		}
 		if l == nil {
 			l = one
 			continue
 		}
-		one.drained(ctx, streams) // the streams are on different lanes after a leader change
+		one.waitForStreams(ctx, streams) // the streams are on different lanes after a leader change
 	}
 	if l != nil {
 		return l, true
@@ -71,59 +71,59 @@ func (s *lanes) lane(ctx context.Context, streams []Append) (l *lane, ordered bo
 
 // pick returns the lane to the leader of a commit's shard, or the default lane if that is unknown.
 func (s *lanes) pick(streams []Append) *lane {
-	p := s.places.Load()
+	p := s.routes.Load()
 	if p == nil || len(streams) == 0 {
-		return s.first
+		return s.defaultLane
 	}
 	t := p.topics[streams[0].Topic]
 	if t == nil {
-		s.want(streams[0].Topic)
-		return s.first
+		s.requestLookup(streams[0].Topic)
+		return s.defaultLane
 	}
 	if !t.used.Load() {
 		t.used.Store(true)
 	}
 	if len(t.shards) == 0 {
-		return s.first
+		return s.defaultLane
 	}
 	if l := p.lanes[t.shards[partition.Of([]byte(streams[0].Key), len(t.shards))]]; l != nil {
 		return l
 	}
-	return s.first
+	return s.defaultLane
 }
 
 // requestLookup schedules a lookup of a topic's layout.
-func (s *lanes) want(topic string) {
+func (s *lanes) requestLookup(topic string) {
 	s.mu.Lock()
 	first := len(s.wanted) == 0
-	if len(s.wanted) < topicsAtOnce {
+	if len(s.wanted) < maxTopicLookups {
 		s.wanted[topic] = struct{}{}
 	}
 	s.mu.Unlock()
 	if first {
-		s.client.nodes.ask()
+		s.client.nodes.requestRefresh()
 	}
 }
 
 // updateRoutes rebuilds the routing table for the given shard leaders, and looks up topics on n. It is called only by
 // refreshCluster, so calls are serialized.
-func (s *lanes) follow(ctx context.Context, n *node, leaders map[uint32]*node) {
-	if !spread(leaders) {
-		s.places.Store(nil)
+func (s *lanes) updateRoutes(ctx context.Context, n *node, leaders map[uint32]*node) {
+	if !multipleLeaders(leaders) {
+		s.routes.Store(nil)
 		return
 	}
-	p := &places{lanes: map[uint32]*lane{}, topics: map[string]*layout{}}
+	p := &routingTable{lanes: map[uint32]*lane{}, topics: map[string]*topicLayout{}}
 	for shard, n := range leaders {
-		if l := s.to(n); l != nil {
+		if l := s.laneTo(n); l != nil {
 			p.lanes[shard] = l
 		}
 	}
-	s.topics(ctx, n, p)
-	s.places.Store(p)
+	s.lookUpTopics(ctx, n, p)
+	s.routes.Store(p)
 }
 
 // multipleLeaders reports whether more than one node leads a shard.
-func spread(leaders map[uint32]*node) bool {
+func multipleLeaders(leaders map[uint32]*node) bool {
 	var one *node
 	for _, n := range leaders {
 		if one != nil && n != one {
@@ -135,19 +135,19 @@ func spread(leaders map[uint32]*node) bool {
 }
 
 // laneTo returns the lane to n, reusing the lane of a removed node if possible. It returns nil if the client is closed.
-func (s *lanes) to(n *node) *lane {
+func (s *lanes) laneTo(n *node) *lane {
 	all := *s.all.Load()
 	var free *lane
 	for _, l := range all[1:] {
-		switch home := l.home.Load(); {
+		switch home := l.preferred.Load(); {
 		case home == n:
 			return l
-		case home.gone.Load():
+		case home.removed.Load():
 			free = l
 		}
 	}
 	if free != nil {
-		free.home.Store(n)
+		free.preferred.Store(n)
 		return free
 	}
 	s.mu.Lock()
@@ -155,25 +155,25 @@ func (s *lanes) to(n *node) *lane {
 	if s.closed {
 		return nil
 	}
-	l := newLane(s.client, &appendRoad)
-	l.home.Store(n)
+	l := newLane(s.client, &appendRPC)
+	l.preferred.Store(n)
 	all = append(all[:len(all):len(all)], l)
 	s.all.Store(&all)
 	return l
 }
 
 // lookUpTopics fills in p.topics with the cached topics that are still in use and the newly requested ones.
-func (s *lanes) topics(ctx context.Context, n *node, p *places) {
+func (s *lanes) lookUpTopics(ctx context.Context, n *node, p *routingTable) {
 	s.mu.Lock()
 	wanted := s.wanted
 	s.wanted = map[string]struct{}{}
 	s.mu.Unlock()
 	now := time.Now()
-	if was := s.places.Load(); was != nil {
+	if was := s.routes.Load(); was != nil {
 		for name, t := range was.topics {
-			age := now.Sub(t.asked)
+			age := now.Sub(t.fetchedAt)
 			switch {
-			case age < topicAgain && len(t.shards) > 0 || len(wanted) >= topicsAtOnce:
+			case age < topicCacheTTL && len(t.shards) > 0 || len(wanted) >= maxTopicLookups:
 				p.topics[name] = t
 			case t.used.Load():
 				wanted[name] = struct{}{}
@@ -184,9 +184,9 @@ func (s *lanes) topics(ctx context.Context, n *node, p *places) {
 	for name := range wanted {
 		m, err := gestav1.NewTopicsClient(n.conn).GetTopic(ctx, &gestav1.GetTopicRequest{Name: name})
 		if err == nil {
-			p.topics[name] = &layout{shards: topicOf(m.GetTopic()).Partitions, asked: now}
+			p.topics[name] = &topicLayout{shards: topicOf(m.GetTopic()).Partitions, fetchedAt: now}
 		} else if e, _ := errorOf(n.addr, err); e.Code == CodeNotFound {
-			p.topics[name] = &layout{asked: now}
+			p.topics[name] = &topicLayout{fetchedAt: now}
 		} else if !e.retryable() || ctx.Err() != nil {
 			return // not permitted or out of time; keep the cached layouts
 		}
@@ -194,9 +194,9 @@ func (s *lanes) topics(ctx context.Context, n *node, p *places) {
 }
 
 // wakeSenders makes every lane check its target node.
-func (s *lanes) nudge() {
+func (s *lanes) wakeSenders() {
 	for _, l := range *s.all.Load() {
-		l.nudge()
+		l.wakeSender()
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 // leads tells by what c learned which node's lane a stream's appends take; empty: that of all.
 func (c *Client) leads(topic, key string) string {
-	n := c.appends.pick([]Append{{Topic: topic, Key: key}}).home.Load()
+	n := c.appends.pick([]Append{{Topic: topic, Key: key}}).preferred.Load()
 	if n == nil {
 		return ""
 	}

@@ -13,31 +13,31 @@ type Attach func(ctx context.Context, hello *gestav1.Hello) (handling.Link, *ges
 // ServeLocal is like [Client.Serve], but passes tasks and results as Go values instead of over a connection. It is
 // intended for package gesta, which embeds nodes.
 func ServeLocal(ctx context.Context, attach Attach, s Service) error {
-	s = s.orDefault()
+	s = s.withDefaults()
 	h, err := s.hello()
 	if err != nil {
 		return err
 	}
 	never := func(*Error, bool) bool { return false }
-	return s.attach(ctx, context.Background(), never, func(ctx context.Context) (carrier, *gestav1.Welcome, string, error) {
+	return s.attach(ctx, context.Background(), never, func(ctx context.Context) (handlerConn, *gestav1.Welcome, string, error) {
 		link, w, err := attach(ctx, h)
 		if err != nil {
 			return nil, nil, "", err
 		}
 		context.AfterFunc(ctx, func() { link.Detach("handler detached") })
-		return localLine{link}, w, "this process", nil
+		return localConn{link}, w, "this process", nil
 	})
 }
 
 // localConn is a handlerConn to a node in the same process.
-type localLine struct{ link handling.Link }
+type localConn struct{ link handling.Link }
 
-func (l localLine) receive(f *frame) error {
-	f.loads = f.loads[:0]
+func (l localConn) receive(f *frame) error {
+	f.parts = f.parts[:0]
 	return l.link.Receive(&f.Frame)
 }
 
-func (l localLine) send(o *outbox)        { l.link.Results(o.kept, o.credit) }
-func (l localLine) drain(reason string)   { l.link.Drain(reason) }
-func (l localLine) goodbye(reason string) { l.link.Detach(reason) }
-func (localLine) lasting() bool           { return true }
+func (l localConn) send(o *outbox)          { l.link.Results(o.results, o.credit) }
+func (l localConn) sendReady(reason string) { l.link.Drain(reason) }
+func (l localConn) goodbye(reason string)   { l.link.Detach(reason) }
+func (localConn) retainsResults() bool      { return true }

@@ -20,44 +20,44 @@ import (
 // model is an Entity with its types resolved to codecs.
 type model[S, C, E any] struct {
 	*Entity[S, C, E]
-	commands map[string]*form
-	names    map[reflect.Type]string // command names by Go type
-	events   map[string]map[uint32]*form
-	emitted  map[reflect.Type]emitted
-	state    form
-	fresh    func() S
+	commands     map[string]*valueCodec
+	names        map[reflect.Type]string // command names by Go type
+	events       map[string]map[uint32]*valueCodec
+	emitted      map[reflect.Type]emitted
+	state        valueCodec
+	initialState func() S
 }
 
 // emitted holds the event type, schema version and codec with which a Go type is written.
 type emitted struct {
 	name    string
 	version uint32
-	form    *form
+	codec   *valueCodec
 }
 
 // lazyModel holds an entity's model, which is built on first use.
-type modelled[S, C, E any] struct {
+type lazyModel[S, C, E any] struct {
 	once  sync.Once
 	model *model[S, C, E]
 	err   error
 }
 
 func (d *Entity[S, C, E]) modelOf() (*model[S, C, E], error) {
-	d.made.once.Do(func() { d.made.model, d.made.err = newModel(d) })
-	return d.made.model, d.made.err
+	d.lazy.once.Do(func() { d.lazy.model, d.lazy.err = newModel(d) })
+	return d.lazy.model, d.lazy.err
 }
 
 func newModel[S, C, E any](d *Entity[S, C, E]) (*model[S, C, E], error) {
-	m := &model[S, C, E]{Entity: d, commands: map[string]*form{}, names: map[reflect.Type]string{}, events: map[string]map[uint32]*form{}, emitted: map[reflect.Type]emitted{}, fresh: d.New}
+	m := &model[S, C, E]{Entity: d, commands: map[string]*valueCodec{}, names: map[reflect.Type]string{}, events: map[string]map[uint32]*valueCodec{}, emitted: map[reflect.Type]emitted{}, initialState: d.New}
 	if d.Decide == nil || d.Fold == nil {
-		return nil, m.wrong("Decide and Fold are required")
+		return nil, m.invalid("Decide and Fold are required")
 	}
-	if m.fresh == nil {
-		m.fresh = newState[S]
+	if m.initialState == nil {
+		m.initialState = newState[S]
 	}
 	var err error
-	if m.state, err = formOf(reflect.TypeOf(m.fresh())); err != nil {
-		return nil, m.wrong("unsupported state type: %w", err)
+	if m.state, err = codecOf(reflect.TypeOf(m.initialState())); err != nil {
+		return nil, m.invalid("unsupported state type: %w", err)
 	}
 	if err := m.addCommands(); err != nil {
 		return nil, err
@@ -73,16 +73,16 @@ func newState[S any]() (s S) {
 	return s
 }
 
-func (m *model[S, C, E]) wrong(format string, values ...any) error {
+func (m *model[S, C, E]) invalid(format string, values ...any) error {
 	err := fmt.Errorf(format, values...)
 	return &Error{Code: CodeInvalid, Message: fmt.Sprintf("invalid entity %q: %v", m.Kind, err), Details: map[string]string{"field": "kind"}, cause: errors.Unwrap(err)}
 }
 
 func (m *model[S, C, E]) addCommands() error {
 	for _, name := range slices.Sorted(maps.Keys(m.Commands)) {
-		f, err := formOf(reflect.TypeOf(m.Commands[name]))
+		f, err := codecOf(reflect.TypeOf(m.Commands[name]))
 		if err != nil {
-			return m.wrong("command %s: %w", name, err)
+			return m.invalid("command %s: %w", name, err)
 		}
 		m.commands[name] = &f
 		if _, twice := m.names[f.typ]; twice {
@@ -97,17 +97,17 @@ func (m *model[S, C, E]) addCommands() error {
 func (m *model[S, C, E]) addEvents() error {
 	for _, name := range slices.Sorted(maps.Keys(m.Events)) {
 		if strings.HasPrefix(name, "gesta.") {
-			return m.wrong("event %s: the prefix gesta. is reserved", name)
+			return m.invalid("event %s: the prefix gesta. is reserved", name)
 		}
-		m.events[name] = map[uint32]*form{}
+		m.events[name] = map[uint32]*valueCodec{}
 		for _, version := range slices.Sorted(maps.Keys(m.Events[name])) {
-			f, err := formOf(reflect.TypeOf(m.Events[name][version]))
+			f, err := codecOf(reflect.TypeOf(m.Events[name][version]))
 			if err != nil {
-				return m.wrong("event %s: %w", name, err)
+				return m.invalid("event %s: %w", name, err)
 			}
 			m.events[name][version] = &f
 			if other, taken := m.emitted[f.typ]; taken && other.name != name {
-				return m.wrong("type %v is registered for both events %s and %s; use a separate type for each", f.typ, other.name, name)
+				return m.invalid("type %v is registered for both events %s and %s; use a separate type for each", f.typ, other.name, name)
 			}
 			m.emitted[f.typ] = emitted{name, version, &f}
 		}
@@ -151,11 +151,11 @@ func (m *model[S, C, E]) writeEvent(e E, into *Event, data []byte) ([]byte, erro
 	if !ok {
 		return data, fmt.Errorf("%v is not a registered event type of %s", t, m.Kind)
 	}
-	data, err := x.form.append(data, e)
+	data, err := x.codec.append(data, e)
 	if err != nil {
 		return data, fmt.Errorf("cannot encode event %s: %w", x.name, err)
 	}
-	into.Type, into.SchemaVersion, into.ContentType, into.Data = x.name, x.version, x.form.content, data
+	into.Type, into.SchemaVersion, into.ContentType, into.Data = x.name, x.version, x.codec.content, data
 	return data, nil
 }
 
@@ -171,7 +171,7 @@ func (m *model[S, C, E]) readCommand(c *handling.Command) (name string, v C, err
 	}
 	read, err := f.read(p.ContentType, p.Data)
 	if err != nil {
-		return "", v, Reject(string(CodeInvalid), "cannot decode data of command %s: %v", c.Name, err).With("field", misfit(err))
+		return "", v, Reject(string(CodeInvalid), "cannot decode data of command %s: %v", c.Name, err).With("field", invalidField(err))
 	}
 	return c.Name, read.(C), nil
 }

@@ -26,12 +26,12 @@ type node struct {
 	learned bool
 	// verified is true once the server at addr has confirmed its identity. Only discovered nodes are verified. Guarded
 	// by nodes.mu.
-	proven bool
-	heard  moment // when the node last sent an awaited message
+	verified     bool
+	lastResponse atomicTime // when the node last sent an awaited message
 	// leads is true if the node leads a shard and has not failed since the last refresh. Guarded by nodes.mu.
 	leads bool
 	// removed is true once the node is no longer a member of the cluster.
-	gone atomic.Bool
+	removed atomic.Bool
 }
 
 // connected reports whether a call can be sent immediately.
@@ -39,7 +39,7 @@ func (n *node) connected() bool { return n.conn.GetState() == connectivity.Ready
 
 // usable reports whether calls may be sent to n. A discovered node must be verified and connected, because its address
 // may be unreachable from the client's network.
-func (n *node) usable() bool { return !n.learned || n.proven && n.connected() }
+func (n *node) usable() bool { return !n.learned || n.verified && n.connected() }
 
 // nodes is the set of servers that the client knows. Calls go to the current node until it fails. Appends and commands
 // go to the leader if it is known.
@@ -50,16 +50,16 @@ type nodes struct {
 	leader *node // nil if unknown
 	closed bool
 
-	wanted chan struct{} // requests a cluster refresh
-	moved  func()        // called when a leader changes
+	refresh        chan struct{} // requests a cluster refresh
+	onLeaderChange func()        // called when a leader changes
 }
 
 // addSeed adds a node from Options.Addrs.
-func (s *nodes) given(addr string, conn Conn) {
+func (s *nodes) addSeed(addr string, conn Conn) {
 	n := &node{addr: addr, conn: conn}
 	if s.all = append(s.all, n); s.inUse == nil {
 		s.inUse = n
-		s.wanted = make(chan struct{}, 1)
+		s.refresh = make(chan struct{}, 1)
 	}
 }
 
@@ -70,7 +70,7 @@ func (s *nodes) count() int {
 }
 
 // current returns the node to which calls are sent.
-func (s *nodes) use() *node {
+func (s *nodes) current() *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.inUse
@@ -78,11 +78,11 @@ func (s *nodes) use() *node {
 
 // writeTarget returns the node for appends and commands. It chooses preferred (which may be nil) if that is reachable
 // and leads a shard, then the leader if that is known and reachable, and then the current node.
-func (s *nodes) append(meant *node) *node {
+func (s *nodes) writeTarget(preferred *node) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if meant != nil && meant.leads && meant.usable() && meant.conn.GetState() != connectivity.TransientFailure {
-		return meant
+	if preferred != nil && preferred.leads && preferred.usable() && preferred.conn.GetState() != connectivity.TransientFailure {
+		return preferred
 	}
 	if s.leader != nil && s.leader.usable() && s.leader.conn.GetState() != connectivity.TransientFailure {
 		return s.leader
@@ -91,12 +91,12 @@ func (s *nodes) append(meant *node) *node {
 }
 
 // markFailed stops using a failed node and requests a cluster refresh. It is idempotent.
-func (s *nodes) leave(n *node) {
-	s.pass(n)
-	s.ask()
+func (s *nodes) markFailed(n *node) {
+	s.stopUsing(n)
+	s.requestRefresh()
 }
 
-func (s *nodes) pass(n *node) {
+func (s *nodes) stopUsing(n *node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n.leads = false
@@ -138,7 +138,7 @@ func (s *nodes) after(n *node) *node {
 }
 
 // alternative returns a usable node other than n, or nil if there is none.
-func (s *nodes) beside(n *node) *node {
+func (s *nodes) alternative(n *node) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if m := s.after(n); m != n {
@@ -152,7 +152,7 @@ func (s *nodes) others(n *node) (reached []*node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.all {
-		if m == n || m.learned && !m.proven {
+		if m == n || m.learned && !m.verified {
 			continue
 		}
 		m.conn.Connect()
@@ -164,9 +164,9 @@ func (s *nodes) others(n *node) (reached []*node) {
 }
 
 // requestRefresh schedules a cluster refresh.
-func (s *nodes) ask() {
+func (s *nodes) requestRefresh() {
 	select {
-	case s.wanted <- struct{}{}:
+	case s.refresh <- struct{}{}:
 	default:
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // streamKey identifies a stream.
-type lineKey struct{ topic, key string }
+type streamKey struct{ topic, key string }
 
 // streamQueue holds the started calls of one stream, in the order in which they were started. As long as nothing fails,
 // all of them are in flight together. A call that fails with a transient error is held, and the calls behind it wait
@@ -23,8 +23,8 @@ type lineKey struct{ topic, key string }
 //
 // A stream stays on its lane while it has calls in flight there, even if the shard's leader changes. The lane's node
 // forwards them.
-type line struct {
-	key   lineKey
+type streamQueue struct {
+	key   streamKey
 	calls []*Pending
 	front int // index of the first call that is not in flight for the first time
 	sent  int // number of calls in flight
@@ -34,11 +34,11 @@ type line struct {
 func (l *lane) ordered(streams []Append) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.lines) == 0 {
+	if len(l.queues) == 0 {
 		return false
 	}
 	for i := range streams {
-		if l.lines[lineKey{streams[i].Topic, streams[i].Key}] != nil {
+		if l.queues[streamKey{streams[i].Topic, streams[i].Key}] != nil {
 			return true
 		}
 	}
@@ -46,12 +46,12 @@ func (l *lane) ordered(streams []Append) bool {
 }
 
 // waitForStreams waits until the started calls of the streams have completed, or ctx is done.
-func (l *lane) drained(ctx context.Context, streams []Append) {
+func (l *lane) waitForStreams(ctx context.Context, streams []Append) {
 	var last []*Pending
 	l.mu.Lock()
 	for i := range streams {
-		if ln := l.lines[lineKey{streams[i].Topic, streams[i].Key}]; ln != nil {
-			last = append(last, ln.calls...)
+		if sq := l.queues[streamKey{streams[i].Topic, streams[i].Key}]; sq != nil {
+			last = append(last, sq.calls...)
 		}
 	}
 	l.mu.Unlock()
@@ -72,9 +72,9 @@ func (l *lane) start(ctx context.Context, streams []Append, opts []AppendOption)
 		return failedPending(err)
 	}
 	if d, ok := ctx.Deadline(); ok {
-		k.ends = d
+		k.deadline = d
 	} else {
-		k.ends = time.Now().Add(l.client.opts.Timeout)
+		k.deadline = time.Now().Add(l.client.opts.Timeout)
 	}
 	if err := l.enter(ctx, p, streams); err != nil {
 		return failedPending(err)
@@ -94,13 +94,13 @@ func (l *lane) start(ctx context.Context, streams []Append, opts []AppendOption)
 // enter adds a call to the queues of its streams, waiting first if too many bytes are in flight.
 func (l *lane) enter(ctx context.Context, p *Pending, streams []Append) *Error {
 	if err := ctx.Err(); err != nil {
-		return givenUp(false, err)
+		return abandonedError(false, err)
 	}
 	l.mu.Lock()
 	if l.fits(p.call.weight()) {
-		l.underway += p.call.weight()
+		l.inFlightBytes += p.call.weight()
 	} else {
-		p.call.expires = p.call.ends
+		p.call.expires = p.call.deadline
 		if err := l.admit(ctx, &p.call); err != nil { // releases l.mu
 			return err
 		}
@@ -121,20 +121,20 @@ func (l *lane) enter(ctx context.Context, p *Pending, streams []Append) *Error {
 // join appends a call to the queues of its streams. Like the methods below, it requires l.mu unless noted otherwise.
 func (l *lane) join(p *Pending, streams []Append) {
 	for i := range streams {
-		key := lineKey{streams[i].Topic, streams[i].Key}
-		ln := l.lines[key]
-		if ln == nil {
-			ln = &line{key: key}
-			l.lines[key] = ln
-			l.starting.Add(1)
+		key := streamKey{streams[i].Topic, streams[i].Key}
+		sq := l.queues[key]
+		if sq == nil {
+			sq = &streamQueue{key: key}
+			l.queues[key] = sq
+			l.queueCount.Add(1)
 		}
-		if slices.Contains(p.lines, ln) {
+		if slices.Contains(p.queues, sq) {
 			continue // duplicate stream, which the server will reject
 		}
-		ln.calls = append(ln.calls, p)
-		p.lines = append(p.lines, ln)
+		sq.calls = append(sq.calls, p)
+		p.queues = append(p.queues, sq)
 		if r := streams[i].Expect.rule; r != ruleRevision && r != ruleNone {
-			p.loose = append(p.loose, ln)
+			p.unguarded = append(p.unguarded, sq)
 		}
 	}
 }
@@ -143,14 +143,14 @@ func (l *lane) join(p *Pending, streams []Append) {
 func (l *lane) advance(p *Pending) bool {
 	switch p.state {
 	case pendingBehind:
-		for _, ln := range p.lines {
-			if ln.calls[ln.front] != p {
+		for _, sq := range p.queues {
+			if sq.calls[sq.front] != p {
 				return false
 			}
 		}
 	case pendingHeld:
-		for _, ln := range p.lines {
-			if !p.rested || ln.calls[0] != p || ln.sent > 0 {
+		for _, sq := range p.queues {
+			if !p.backoffDone || sq.calls[0] != p || sq.sent > 0 {
 				return false
 			}
 		}
@@ -159,9 +159,9 @@ func (l *lane) advance(p *Pending) bool {
 		return false
 	}
 	p.state = pendingSent
-	for _, ln := range p.lines {
-		ln.sent++
-		ln.pass()
+	for _, sq := range p.queues {
+		sq.sent++
+		sq.advanceFront()
 	}
 	l.enqueue(&p.call)
 	return true
@@ -169,45 +169,45 @@ func (l *lane) advance(p *Pending) bool {
 
 // advanceFront moves front past the calls that are in flight for the first time. It stops at a resent call, so that
 // later calls wait for its outcome.
-func (ln *line) pass() {
-	for ln.front < len(ln.calls) {
-		if p := ln.calls[ln.front]; p.state != pendingSent || p.resent || p.lost {
+func (sq *streamQueue) advanceFront() {
+	for sq.front < len(sq.calls) {
+		if p := sq.calls[sq.front]; p.state != pendingSent || p.resent || p.lost {
 			return
 		}
-		ln.front++
+		sq.front++
 	}
 }
 
 // sendReady sends every call in the queues whose turn has come.
-func (l *lane) drain(lines []*line) {
-	for i := 0; i < len(lines); i++ {
-		ln := lines[i]
-		for ln.front < len(ln.calls) {
-			p := ln.calls[ln.front]
+func (l *lane) sendReady(queues []*streamQueue) {
+	for i := 0; i < len(queues); i++ {
+		sq := queues[i]
+		for sq.front < len(sq.calls) {
+			p := sq.calls[sq.front]
 			if !l.advance(p) {
 				break
 			}
-			if len(p.lines) > 1 {
-				lines = append(slices.Clip(lines), p.lines...) // this may unblock calls in its other queues
+			if len(p.queues) > 1 {
+				queues = append(slices.Clip(queues), p.queues...) // this may unblock calls in its other queues
 			}
 		}
 	}
 }
 
 // handleAttempt processes the outcome of one attempt. l.mu must not be held.
-func (l *lane) settle(p *Pending, res Result, err *Error) {
+func (l *lane) handleAttempt(p *Pending, res Result, err *Error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if p.state == pendingDone {
 		return
 	}
-	for _, ln := range p.lines {
-		ln.sent--
+	for _, sq := range p.queues {
+		sq.sent--
 	}
-	lines := p.lines
+	queues := p.queues
 	if err == nil || err.Code == CodeUnknownOutcome {
 		l.overtake(p, err == nil)
-	} else if err.retryable() && !p.resent && p.doubted() {
+	} else if err.retryable() && !p.resent && p.maybeOvertaken() {
 		p.overtaken = true
 	}
 	switch {
@@ -215,33 +215,33 @@ func (l *lane) settle(p *Pending, res Result, err *Error) {
 		l.finish(p, res, nil)
 	case p.ended != nil:
 		p.tried.failed(err)
-		l.finish(p, Result{}, p.tried.verdict(givenUp(false, p.ended)))
-	case p.again(err) && !l.client.misled(err, p.tried.n+1):
+		l.finish(p, Result{}, p.tried.finalError(abandonedError(false, p.ended)))
+	case p.shouldRetry(err) && !l.client.wrongServer(err, p.tried.n+1):
 		p.tried.failed(err)
 		l.hold(p, err)
 	default:
 		p.tried.failed(err)
-		l.finish(p, Result{}, p.refusal(err))
+		l.finish(p, Result{}, p.terminalError(err))
 	}
-	l.drain(lines)
+	l.sendReady(queues)
 }
 
 // shouldRetry reports whether a failed call should be resent.
-func (p *Pending) again(err *Error) bool {
+func (p *Pending) shouldRetry(err *Error) bool {
 	if err.retryable() {
 		return !p.overtaken
 	}
 	switch err.Code {
 	case CodeConflict, CodeNotFound, CodeExists:
 		// The server evaluated the call without the calls ahead of it, which may still succeed. Retry it after them.
-		return slices.ContainsFunc(p.lines, func(ln *line) bool { return ln.calls[0] != p })
+		return slices.ContainsFunc(p.queues, func(sq *streamQueue) bool { return sq.calls[0] != p })
 	}
 	return false
 }
 
 // terminalError returns the error for a call that will not be resent.
-func (p *Pending) refusal(err *Error) *Error {
-	e := p.tried.verdict(err)
+func (p *Pending) terminalError(err *Error) *Error {
+	e := p.tried.finalError(err)
 	if p.overtaken && err.retryable() {
 		e = e.with("overtaken", "true")
 		e.Message += "; not retried, because a later append to the same stream may already have been committed"
@@ -254,12 +254,12 @@ func (p *Pending) refusal(err *Error) *Error {
 // flight when the connection broke, and they are resent in order.
 func (l *lane) overtake(p *Pending, surely bool) {
 	var refused []*Pending
-	for _, ln := range p.lines {
-		for _, q := range ln.calls {
+	for _, sq := range p.queues {
+		for _, q := range sq.calls {
 			if q == p {
 				break
 			}
-			if !slices.Contains(q.loose, ln) {
+			if !slices.Contains(q.unguarded, sq) {
 				continue // its expected revision prevents reordering
 			}
 			held := q.state == pendingHeld
@@ -272,17 +272,17 @@ func (l *lane) overtake(p *Pending, surely bool) {
 	for _, q := range refused {
 		if q.state == pendingHeld {
 			q.overtaken = true
-			lines := q.lines
-			l.finish(q, Result{}, q.refusal(q.tried.last))
-			l.drain(lines)
+			queues := q.queues
+			l.finish(q, Result{}, q.terminalError(q.tried.last))
+			l.sendReady(queues)
 		}
 	}
 }
 
 // maybeOvertaken reports whether a later call that was in flight together with p may have been accepted.
-func (p *Pending) doubted() bool {
-	for _, ln := range p.loose {
-		for _, q := range ln.calls[slices.Index(ln.calls, p)+1:] {
+func (p *Pending) maybeOvertaken() bool {
+	for _, sq := range p.unguarded {
+		for _, q := range sq.calls[slices.Index(sq.calls, p)+1:] {
 			if q.state == pendingHeld && q.tried.last.Code == CodeUnknownOutcome {
 				return true
 			}
@@ -294,8 +294,8 @@ func (p *Pending) doubted() bool {
 // recall takes started calls back out of the send queue after the connection broke, so that they cannot overtake the
 // lost calls. It returns the affected stream queues, which the caller passes to sendReady after completing the lost
 // calls.
-func (l *lane) recall(lost []*call) (lines []*line) {
-	touched := map[*line]bool{}
+func (l *lane) recall(lost []*call) (queues []*streamQueue) {
+	touched := map[*streamQueue]bool{}
 	for _, k := range lost {
 		if k.pending != nil {
 			k.pending.lost = true
@@ -311,40 +311,40 @@ func (l *lane) recall(lost []*call) (lines []*line) {
 			return false
 		}
 		k.state, p.state = callNew, pendingBehind
-		for _, ln := range p.lines {
-			ln.sent--
+		for _, sq := range p.queues {
+			sq.sent--
 		}
 		touch(touched, p)
 		return true
 	})
-	for ln := range touched {
-		ln.front = 0
-		ln.pass()
-		lines = append(lines, ln)
+	for sq := range touched {
+		sq.front = 0
+		sq.advanceFront()
+		queues = append(queues, sq)
 	}
-	return lines
+	return queues
 }
 
-func touch(lines map[*line]bool, p *Pending) {
-	for _, ln := range p.lines {
-		lines[ln] = true
+func touch(queues map[*streamQueue]bool, p *Pending) {
+	for _, sq := range p.queues {
+		queues[sq] = true
 	}
 }
 
 // hold parks a failed call until it is first in its queues and its backoff has elapsed.
 func (l *lane) hold(p *Pending, err *Error) {
-	p.state, p.resent, p.lost, p.rested = pendingHeld, false, false, !err.retryable()
-	for _, ln := range p.lines {
-		ln.front = min(ln.front, slices.Index(ln.calls, p))
+	p.state, p.resent, p.lost, p.backoffDone = pendingHeld, false, false, !err.retryable()
+	for _, sq := range p.queues {
+		sq.front = min(sq.front, slices.Index(sq.calls, p))
 	}
-	if p.rested {
+	if p.backoffDone {
 		return
 	}
-	p.timer = time.AfterFunc(pause(p.tried.n), func() {
+	p.timer = time.AfterFunc(retryDelay(p.tried.n), func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		p.rested = true
-		l.drain(p.lines)
+		p.backoffDone = true
+		l.sendReady(p.queues)
 	})
 }
 
@@ -361,23 +361,23 @@ func (l *lane) abandon(p *Pending, cause error) {
 	}
 	sent := p.state == pendingSent && p.call.state == callSent
 	if p.state == pendingSent {
-		for _, ln := range p.lines {
-			ln.sent--
+		for _, sq := range p.queues {
+			sq.sent--
 		}
 		l.detach(&p.call)
 	}
-	lines := p.lines
-	l.finish(p, Result{}, p.tried.verdict(givenUp(sent, cause)))
-	l.drain(lines)
+	queues := p.queues
+	l.finish(p, Result{}, p.tried.finalError(abandonedError(sent, cause)))
+	l.sendReady(queues)
 }
 
 // finish completes a call and removes it from its queues.
 func (l *lane) finish(p *Pending, res Result, err *Error) {
-	for _, ln := range p.lines {
-		ln.remove(p)
-		if len(ln.calls) == 0 {
-			delete(l.lines, ln.key)
-			l.starting.Add(-1)
+	for _, sq := range p.queues {
+		sq.remove(p)
+		if len(sq.calls) == 0 {
+			delete(l.queues, sq.key)
+			l.queueCount.Add(-1)
 		}
 	}
 	p.state = pendingDone
@@ -397,16 +397,16 @@ func (l *lane) finish(p *Pending, res Result, err *Error) {
 	close(p.done)
 }
 
-func (ln *line) remove(p *Pending) {
-	i := slices.Index(ln.calls, p)
+func (sq *streamQueue) remove(p *Pending) {
+	i := slices.Index(sq.calls, p)
 	if i == 0 {
-		ln.calls[0] = nil
-		ln.calls = ln.calls[1:]
+		sq.calls[0] = nil
+		sq.calls = sq.calls[1:]
 	} else {
-		ln.calls = slices.Delete(ln.calls, i, i+1)
+		sq.calls = slices.Delete(sq.calls, i, i+1)
 	}
-	if i < ln.front {
-		ln.front--
+	if i < sq.front {
+		sq.front--
 	}
-	ln.pass()
+	sq.advanceFront()
 }

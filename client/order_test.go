@@ -39,8 +39,8 @@ func TestPipelinedExpectationsSurviveFailures(t *testing.T) {
 		if got := f.stream("t/"); !slices.Equal(got, want) {
 			t.Errorf("%s: the stream is %v", name, got)
 		}
-		if l := c.appends.first; len(l.lines) != 0 || len(l.pendings) != 0 || l.live != 0 || l.underway != 0 {
-			t.Errorf("%s: left over: %d lines, %d pendings, %d calls, %d bytes", name, len(l.lines), len(l.pendings), l.live, l.underway)
+		if l := c.appends.defaultLane; len(l.queues) != 0 || len(l.pendings) != 0 || l.live != 0 || l.inFlightBytes != 0 {
+			t.Errorf("%s: left over: %d lines, %d pendings, %d calls, %d bytes", name, len(l.queues), len(l.pendings), l.live, l.inFlightBytes)
 		}
 	}
 }
@@ -192,7 +192,7 @@ func orderUnderFailures(t *testing.T, r *rand.Rand) {
 			t.Errorf("stream %d: %v", k, ids)
 		}
 	}
-	if l := c.appends.first; len(l.lines) != 0 || len(l.pendings) != 0 || l.live != 0 || l.underway != 0 {
-		t.Errorf("left over: %d lines, %d pendings, %d calls, %d bytes", len(l.lines), len(l.pendings), l.live, l.underway)
+	if l := c.appends.defaultLane; len(l.queues) != 0 || len(l.pendings) != 0 || l.live != 0 || l.inFlightBytes != 0 {
+		t.Errorf("left over: %d lines, %d pendings, %d calls, %d bytes", len(l.queues), len(l.pendings), l.live, l.inFlightBytes)
 	}
 }

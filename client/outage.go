@@ -10,9 +10,9 @@ import (
 const (
 	// maxOutageBackoff is the longest delay between attempts during an outage, and thus the longest delay after the
 	// server returns.
-	longestPause = 2 * time.Second
+	maxOutageBackoff = 2 * time.Second
 	// outageResetInterval is how long there must be no failure before the next one counts as a new outage.
-	steady = 10 * time.Second
+	outageResetInterval = 10 * time.Second
 )
 
 // outage tracks backoff and logging for a caller that is waiting for a server, such as a following reader, a handler or
@@ -24,19 +24,19 @@ type outage struct {
 }
 
 // failed records a failed attempt. It logs the first failure of an outage as a warning, and later ones at debug level.
-func (o *outage) failed(log *slog.Logger, message string, why error) {
+func (o *outage) failed(log *slog.Logger, message string, cause error) {
 	level := slog.LevelDebug
-	if o.tries == 0 || time.Since(o.tried) > steady || message != o.logged {
+	if o.tries == 0 || time.Since(o.tried) > outageResetInterval || message != o.logged {
 		o.tries, o.logged, level = 0, message, slog.LevelWarn
 	}
-	log.Log(context.Background(), level, message, "reason", reasonOf(why))
+	log.Log(context.Background(), level, message, "reason", reasonOf(cause))
 	o.tries, o.tried = o.tries+1, time.Now()
 }
 
 // wait records a failed attempt and sleeps with exponential backoff. It returns ctx.Err() if ctx is done first.
-func (o *outage) wait(ctx context.Context, log *slog.Logger, message string, why error) error {
-	o.failed(log, message, why)
-	d := min(firstPause<<min(o.tries-1, 16), longestPause)
+func (o *outage) wait(ctx context.Context, log *slog.Logger, message string, cause error) error {
+	o.failed(log, message, cause)
+	d := min(minBackoff<<min(o.tries-1, 16), maxOutageBackoff)
 	err := sleep(ctx, d/2+rand.N(d/2))
 	o.tried = time.Now()
 	return err

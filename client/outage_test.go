@@ -16,19 +16,19 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// lines counts what is logged.
-type lines struct {
+// queues counts what is logged.
+type queues struct {
 	mu  sync.Mutex
 	all bytes.Buffer
 }
 
-func (l *lines) Write(b []byte) (int, error) {
+func (l *queues) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.all.Write(b)
 }
 
-func (l *lines) count(text string) int {
+func (l *queues) count(text string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return strings.Count(l.all.String(), text)
@@ -38,7 +38,7 @@ func TestAFollowerOutlivesItsServer(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	f.fill("t", "a", 1)
-	var log lines
+	var log queues
 	c := newClient(t, Options{Timeout: 20 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, f)
 	r := c.Read(t.Context(), TopicScope("t"), ReadOptions{Follow: true})
 	defer r.Close()

@@ -20,18 +20,18 @@ const (
 )
 
 // valueCodec encodes and decodes the values of one Go type.
-type form struct {
-	typ     reflect.Type // the value type
-	elem    reflect.Type // the element type if typ is a pointer, otherwise typ
-	how     notation
-	content string
-	message protoreflect.MessageDescriptor // set for Protobuf messages
+type valueCodec struct {
+	typ      reflect.Type // the value type
+	elem     reflect.Type // the element type if typ is a pointer, otherwise typ
+	encoding valueEncoding
+	content  string
+	message  protoreflect.MessageDescriptor // set for Protobuf messages
 }
 
-type notation uint8
+type valueEncoding uint8
 
 const (
-	asJSON notation = iota
+	asJSON valueEncoding = iota
 	asProtobuf
 	asBytes
 )
@@ -42,22 +42,22 @@ var (
 )
 
 // codecOf returns the codec for t, which must be a concrete type.
-func formOf(t reflect.Type) (form, error) {
+func codecOf(t reflect.Type) (valueCodec, error) {
 	if t == nil || t.Kind() == reflect.Interface {
-		return form{}, fmt.Errorf("type is nil or an interface; pass a value of a concrete type")
+		return valueCodec{}, fmt.Errorf("type is nil or an interface; pass a value of a concrete type")
 	}
-	f := form{typ: t, elem: t, content: typeJSON}
+	f := valueCodec{typ: t, elem: t, content: typeJSON}
 	if t.Kind() == reflect.Pointer {
 		f.elem = t.Elem()
 	}
 	switch {
 	case t.Implements(messageType):
-		f.how, f.content = asProtobuf, typeProtobuf
+		f.encoding, f.content = asProtobuf, typeProtobuf
 		f.message = reflect.Zero(t).Interface().(proto.Message).ProtoReflect().Descriptor()
 	case t == rawJSONType:
-		f.how = asBytes
+		f.encoding = asBytes
 	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		f.how, f.content = asBytes, typeBytes
+		f.encoding, f.content = asBytes, typeBytes
 	case reflect.PointerTo(t).Implements(messageType):
 		return f, fmt.Errorf("%v is a Protobuf message; pass a pointer to it", t)
 	}
@@ -65,7 +65,7 @@ func formOf(t reflect.Type) (form, error) {
 }
 
 // name returns the full name of the Protobuf message, or "" for other types.
-func (f *form) name() string {
+func (f *valueCodec) name() string {
 	if f.message == nil {
 		return ""
 	}
@@ -73,8 +73,8 @@ func (f *form) name() string {
 }
 
 // append appends the encoding of v, which must have type f.typ, to dst.
-func (f *form) append(dst []byte, v any) ([]byte, error) {
-	switch f.how {
+func (f *valueCodec) append(dst []byte, v any) ([]byte, error) {
+	switch f.encoding {
 	case asProtobuf:
 		return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, v.(proto.Message))
 	case asBytes:
@@ -85,8 +85,8 @@ func (f *form) append(dst []byte, v any) ([]byte, error) {
 }
 
 // read decodes a value that shares no memory with data. Empty data decodes to the zero value, or a pointer to it.
-func (f *form) read(contentType string, data []byte) (any, error) {
-	if f.how == asBytes {
+func (f *valueCodec) read(contentType string, data []byte) (any, error) {
+	if f.encoding == asBytes {
 		return reflect.ValueOf(bytes.Clone(data)).Convert(f.typ).Interface(), nil
 	}
 	into := reflect.New(f.elem)
@@ -100,9 +100,9 @@ func (f *form) read(contentType string, data []byte) (any, error) {
 	return into.Elem().Interface(), nil
 }
 
-func (f *form) fill(contentType string, data []byte, into any) error {
+func (f *valueCodec) fill(contentType string, data []byte, into any) error {
 	isJSON := contentType == "" || jsondata.IsType(contentType)
-	if f.how == asProtobuf {
+	if f.encoding == asProtobuf {
 		if isJSON && len(data) > 0 {
 			// Ignore fields added by a newer program, as binary Protobuf and encoding/json do.
 			return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, into.(proto.Message))

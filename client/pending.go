@@ -14,16 +14,16 @@ type Pending struct {
 	err    error
 
 	// Guarded by the lane's lock.
-	lines     []*line
-	loose     []*line // queues for which the call has no exact expected revision
-	state     pendingState
-	resent    bool // in flight again after a failure
-	lost      bool // was in flight when the connection broke, and has no outcome yet
-	rested    bool // held, and its backoff has elapsed
-	overtaken bool // a later call on one of its streams was accepted
-	tried     attempts
-	ended     error // set if its context was done while it was being completed
-	timer     *time.Timer
+	queues      []*streamQueue
+	unguarded   []*streamQueue // queues for which the call has no exact expected revision
+	state       pendingState
+	resent      bool // in flight again after a failure
+	lost        bool // was in flight when the connection broke, and has no outcome yet
+	backoffDone bool // held, and its backoff has elapsed
+	overtaken   bool // a later call on one of its streams was accepted
+	tried       attempts
+	ended       error // set if its context was done while it was being completed
+	timer       *time.Timer
 }
 
 type pendingState uint8

@@ -63,7 +63,7 @@ func (c *Client) Project(ctx context.Context, scope Scope, p Projection, o ReadO
 
 // idleCheckpointInterval is how often the position is stored while the filter excludes all events. It balances the
 // rescan after a restart against writes to an otherwise idle database.
-const idleMove = 10 * time.Second
+const idleCheckpointInterval = 10 * time.Second
 
 // errOvertaken means that another process has advanced the position.
 var errOvertaken = errors.New("another process already applied these events")
@@ -81,7 +81,7 @@ func (p *Projection) check(o ReadOptions) error {
 		{"Limit", "Limit is not supported for projections; cancel the context to stop one", o.Limit > 0},
 	} {
 		if f.wrong {
-			return misused(f.name, f.message)
+			return invalidProjection(f.name, f.message)
 		}
 	}
 	return nil
@@ -100,7 +100,7 @@ func (c *Client) project(ctx context.Context, scope Scope, p *Projection, o Read
 	defer r.close()
 	var moved time.Time
 	for b := range r.batches {
-		due := len(b.events) > 0 || b.live || time.Since(moved) > idleMove
+		due := len(b.events) > 0 || b.live || time.Since(moved) > idleCheckpointInterval
 		if due && b.position != "" && b.position != at {
 			if err := p.commit(ctx, at, b); err != nil {
 				return err
@@ -130,7 +130,7 @@ func (p *Projection) position(ctx context.Context) (string, error) {
 	var at sql.NullString
 	err := p.DB.QueryRowContext(ctx, p.Position).Scan(&at)
 	if errors.Is(err, sql.ErrNoRows) || err == nil && !at.Valid {
-		return "", misused("Position", "the Position query returned no row or NULL; initialize the position to an empty string")
+		return "", invalidProjection("Position", "the Position query returned no row or NULL; initialize the position to an empty string")
 	}
 	if err != nil {
 		return "", databaseError("cannot load the read model's position", err)
@@ -177,7 +177,7 @@ func (p *Projection) advance(ctx context.Context, tx *sql.Tx, from, to string) (
 	}
 	if rows > 1 {
 		const text = "the Advance statement changed %d rows and was rolled back; it must update only the row that Position reads"
-		return false, misused("Advance", fmt.Sprintf(text, rows))
+		return false, invalidProjection("Advance", fmt.Sprintf(text, rows))
 	}
 	return rows == 1, nil
 }
@@ -186,7 +186,7 @@ func (p *Projection) advance(ctx context.Context, tx *sql.Tx, from, to string) (
 func (p *Projection) overtaken(ctx context.Context, at string) error {
 	now, err := p.position(ctx)
 	if err == nil && now == at {
-		return misused("Advance", "the Advance statement changed no rows; it must set the position to its first parameter where the position equals its second")
+		return invalidProjection("Advance", "the Advance statement changed no rows; it must set the position to its first parameter where the position equals its second")
 	}
 	if err != nil {
 		return err
@@ -194,7 +194,7 @@ func (p *Projection) overtaken(ctx context.Context, at string) error {
 	return errOvertaken
 }
 
-func misused(field, message string) error {
+func invalidProjection(field, message string) error {
 	return &Error{Code: CodeInvalid, Message: message, Details: map[string]string{"field": field}}
 }
 

@@ -93,39 +93,39 @@ type Reader struct {
 	stop   context.CancelFunc
 	closed atomic.Bool // all other fields are owned by the caller of Next
 
-	stream   grpc.ClientStream
-	cancel   context.CancelFunc
-	met      bool // the node has responded on this stream
-	addr     string
-	node     *node
-	in       inFrame
-	frame    wire.ReadResponse
-	events   [][]byte   // the frame's events that are not yet decoded
-	unread   bool       // the frame has not been fully consumed
-	chunk    []Recorded // preallocated space for the next events
-	from     string     // starting point of the next stream
-	at       position.Position
-	known    bool // the server has sent the shard and history of at
-	ended    bool // the stream ended normally
-	live     bool
-	read     uint64
-	resolved uint64
-	position string // the frame's position, valid once all of its events are returned
+	stream    grpc.ClientStream
+	cancel    context.CancelFunc
+	responded bool // the node has responded on this stream
+	addr      string
+	node      *node
+	in        inFrame
+	frame     wire.ReadResponse
+	events    [][]byte   // the frame's events that are not yet decoded
+	unread    bool       // the frame has not been fully consumed
+	chunk     []Recorded // preallocated space for the next events
+	from      string     // starting point of the next stream
+	at        position.Position
+	known     bool // the server has sent the shard and history of at
+	ended     bool // the stream ended normally
+	live      bool
+	read      uint64
+	resolved  uint64
+	position  string // the frame's position, valid once all of its events are returned
 	// For a partitioned topic, others holds the frame's positions in the other shards, before is the position before
 	// the frame, and fresh is true until the frame's first event is returned.
-	others  position.List
-	before  string
-	fresh   bool
-	tried   attempts
-	outage  outage
-	shown   *secret // the token with which the stream was opened
-	refused refusals
+	others       position.List
+	before       string
+	fresh        bool
+	tried        attempts
+	outage       outage
+	token        *secret // the token with which the stream was opened
+	authFailures authFailures
 	// unmigrated counts the events whose migration failed, and failure describes the first of them.
 	unmigrated uint64
 	failure    string
 	accepted   bool        // a server has responded to this read
-	quiet      time.Time   // start of the current period without contact
-	late       *time.Timer // cancels a stream whose first frame is overdue; nil afterwards
+	quietSince time.Time   // start of the current period without contact
+	timer      *time.Timer // cancels a stream whose first frame is overdue; nil afterwards
 	err        error
 }
 

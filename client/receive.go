@@ -20,11 +20,11 @@ import (
 func (r *Reader) fail(err error) {
 	r.err = err
 	r.stop()
-	r.hangUp()
+	r.closeStream()
 }
 
 // closeStream cancels the current stream, if any.
-func (r *Reader) hangUp() {
+func (r *Reader) closeStream() {
 	if r.stream != nil {
 		r.cancel()
 		r.stream = nil
@@ -61,27 +61,27 @@ func (r *Reader) fill() error {
 	}
 	if r.stream == nil {
 		if err := r.open(); err != nil {
-			return r.again(err)
+			return r.handleFailure(err)
 		}
 	}
 	err := r.stream.RecvMsg(&r.in)
 	if err == io.EOF {
 		r.ended = true
-		r.hangUp()
+		r.closeStream()
 		return io.EOF
 	}
 	if err != nil {
 		e, _ := errorOf(r.addr, err)
-		return r.again(e)
+		return r.handleFailure(e)
 	}
-	r.inTime()
-	r.client.met()
-	r.client.member.works()
-	if r.node.heard.now(); r.opts.Follow && !r.met {
-		r.met = true
-		r.client.nodes.ask() // discover the other nodes, for failover
+	r.stopTimer()
+	r.client.markResponded()
+	r.client.affinity.succeeded()
+	if r.node.lastResponse.touch(); r.opts.Follow && !r.responded {
+		r.responded = true
+		r.client.nodes.requestRefresh() // discover the other nodes, for failover
 	}
-	r.tried, r.quiet, r.refused, r.accepted = attempts{}, time.Time{}, 0, true
+	r.tried, r.quietSince, r.authFailures, r.accepted = attempts{}, time.Time{}, 0, true
 	return r.accept(r.in.data)
 }
 
@@ -104,7 +104,7 @@ func (r *Reader) accept(frame []byte) error {
 	if len(f.Events) > 0 || f.Token != "" {
 		r.before, r.fresh = r.position, true
 		r.position = strings.Clone(f.Token) // a frame with neither leaves the position unchanged
-		r.place()
+		r.updateOtherShards()
 	}
 	if f.Live {
 		r.live = true
@@ -116,7 +116,7 @@ func (r *Reader) accept(frame []byte) error {
 }
 
 // updateOtherShards records the frame's positions in the topic's other shards.
-func (r *Reader) place() {
+func (r *Reader) updateOtherShards() {
 	r.others = r.others[:0]
 	if r.scope.kind != scopeTopic {
 		return
@@ -137,23 +137,23 @@ func (r *Reader) open() *Error {
 	if token := r.Position(); token != "" {
 		r.from = "pos:" + token
 	}
-	n := r.client.nodes.use()
-	r.shown = r.client.proof.ready(r.ctx)
+	n := r.client.nodes.current()
+	r.token = r.client.tokens.ensure(r.ctx)
 	var ctx context.Context
-	ctx, r.cancel = context.WithCancel(telling(r.ctx))
-	r.limit()
+	ctx, r.cancel = context.WithCancel(withTraceMetadata(r.ctx))
+	r.startTimer()
 	stream, err := n.conn.NewStream(ctx, &readDesc, gestav1.Log_Read_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
 	if err == nil {
 		r.stream, r.addr, r.node, r.live = stream, n.addr, n, false
-		r.met = false
-		context.AfterFunc(ctx, r.client.watching.watch(n, r.cancel))
-		err = r.ask()
+		r.responded = false
+		context.AfterFunc(ctx, r.client.health.watch(n, r.cancel))
+		err = r.sendRequest()
 	}
 	if err != nil {
-		r.hangUp()
+		r.closeStream()
 		r.cancel()
 		e, _ := errorOf(n.addr, err)
-		e.final = e.final || e.Code == CodeUnavailable && !r.client.contact.Load() && r.tried.n+1 >= r.client.nodes.count()
+		e.final = e.final || e.Code == CodeUnavailable && !r.client.everConnected.Load() && r.tried.n+1 >= r.client.nodes.count()
 		r.node = n
 		return e
 	}
@@ -162,24 +162,24 @@ func (r *Reader) open() *Error {
 
 // startTimer cancels the stream if no frame arrives within the client's timeout, since a node without a leader stays
 // silent for a while. A following read has no timeout.
-func (r *Reader) limit() {
-	if r.quiet.IsZero() {
-		r.quiet = time.Now()
+func (r *Reader) startTimer() {
+	if r.quietSince.IsZero() {
+		r.quietSince = time.Now()
 	}
 	if !r.opts.Follow {
-		r.late = time.AfterFunc(r.client.opts.Timeout-time.Since(r.quiet), r.cancel)
+		r.timer = time.AfterFunc(r.client.opts.Timeout-time.Since(r.quietSince), r.cancel)
 	}
 }
 
 // stopTimer stops the timer and reports whether it had not yet fired.
-func (r *Reader) inTime() bool {
-	kept := r.late == nil || r.late.Stop()
-	r.late = nil
+func (r *Reader) stopTimer() bool {
+	kept := r.timer == nil || r.timer.Stop()
+	r.timer = nil
 	return kept
 }
 
 // sendRequest sends the ReadRequest.
-func (r *Reader) ask() error {
+func (r *Reader) sendRequest() error {
 	data, err := r.request()
 	if err != nil {
 		return err
@@ -191,9 +191,9 @@ func (r *Reader) ask() error {
 }
 
 // handleFailure returns nil if the read should be retried after e, and the final error otherwise.
-func (r *Reader) again(e *Error) error {
-	late := !r.inTime()
-	r.hangUp()
+func (r *Reader) handleFailure(e *Error) error {
+	late := !r.stopTimer()
+	r.closeStream()
 	switch {
 	case r.closed.Load():
 		return errReaderClosed
@@ -202,48 +202,48 @@ func (r *Reader) again(e *Error) error {
 	case r.client.ctx.Err() != nil:
 		return closedError("")
 	case late:
-		return r.tried.verdict(&Error{
+		return r.tried.finalError(&Error{
 			Code: CodeUnavailable, cause: context.DeadlineExceeded, final: true,
 			Message: fmt.Sprintf("%s did not respond within %v, possibly because it has no leader; retry, or use a stale read", r.node.addr, r.client.opts.Timeout),
 		})
 	case r.opts.JSON && e.Code == CodeUnsupported && !r.accepted:
 		r.opts.JSON = false // fall back for an older server
 		return nil
-	case r.early(e):
+	case r.topicMissing(e):
 		return r.awaitTopic(e)
-	case r.refused.goOn(r.ctx, r.client, e, r.shown, r.opts.Follow && r.accepted):
+	case r.authFailures.shouldRetry(r.ctx, r.client, e, r.token, r.opts.Follow && r.accepted):
 		return nil
 	case !e.retryable():
 		return e
 	}
-	if r.quiet.IsZero() {
-		r.quiet = time.Now()
+	if r.quietSince.IsZero() {
+		r.quietSince = time.Now()
 	}
 	r.tried.failed(e)
-	if r.client.misled(e, r.tried.n) {
+	if r.client.wrongServer(e, r.tried.n) {
 		return e
 	}
-	if !r.opts.Follow && time.Since(r.quiet) > r.client.opts.Timeout {
-		return r.tried.verdict(givenUp(false, context.DeadlineExceeded))
+	if !r.opts.Follow && time.Since(r.quietSince) > r.client.opts.Timeout {
+		return r.tried.finalError(abandonedError(false, context.DeadlineExceeded))
 	}
-	r.client.nodes.leave(r.node)
+	r.client.nodes.markFailed(r.node)
 	if nodes := r.client.nodes.count(); r.tried.n%nodes == 0 {
-		r.pause(e, r.tried.n/nodes)
+		r.backOff(e, r.tried.n/nodes)
 	}
 	return nil
 }
 
 // backOff sleeps after all nodes have failed n times. If the context is done meanwhile, the next attempt detects it.
-func (r *Reader) pause(e *Error, n int) {
+func (r *Reader) backOff(e *Error, n int) {
 	if r.opts.Follow {
 		_ = r.outage.wait(r.ctx, r.client.opts.Logger, "reader lost its connection; reconnecting", e)
 		return
 	}
-	_ = sleep(r.ctx, pause(n))
+	_ = sleep(r.ctx, retryDelay(n))
 }
 
 // topicMissing reports whether a following read failed because its topic has not been created yet.
-func (r *Reader) early(e *Error) bool {
+func (r *Reader) topicMissing(e *Error) bool {
 	return r.opts.Follow && e.Code == CodeNotFound && e.Details["topic"] != "" && r.Position() == "" &&
 		!strings.HasPrefix(r.from, "pos:") && !strings.HasPrefix(r.from, "id:")
 }
@@ -251,7 +251,7 @@ func (r *Reader) early(e *Error) bool {
 // awaitTopic waits briefly for the topic to be created. A read from the end then begins at the start, because all
 // events of the new topic are newer than the read.
 func (r *Reader) awaitTopic(e *Error) error {
-	if r.tried, r.quiet = (attempts{}), (time.Time{}); r.from == "end" {
+	if r.tried, r.quietSince = (attempts{}), (time.Time{}); r.from == "end" {
 		r.from = "start"
 	}
 	if !r.live {

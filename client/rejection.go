@@ -40,7 +40,7 @@ func (r *Rejection) Error() string { return r.Code + ": " + r.Message }
 const rejectionCode = "rejection_code"
 
 // invalidField returns the path of the command field that could not be decoded, in the server's notation.
-func misfit(err error) string {
+func invalidField(err error) string {
 	var wrong *json.UnmarshalTypeError
 	if errors.As(err, &wrong) && wrong.Field != "" {
 		return "data." + wrong.Field

@@ -60,38 +60,38 @@ type Declarations struct {
 }
 
 // ApplyOption configures a change to resources.
-type ApplyOption func(*applying)
+type ApplyOption func(*applyOptions)
 
-type applying struct {
+type applyOptions struct {
 	dry, force, now bool
 	expect          *uint64
 	attached        []*gestav1.ResourceFile
 }
 
 // DryRun reports the effects without changing anything.
-func DryRun() ApplyOption { return func(a *applying) { a.dry = true } }
+func DryRun() ApplyOption { return func(a *applyOptions) { a.dry = true } }
 
 // ExpectChange makes the call fail with CodeConflict unless n is the latest change to any resource.
-func ExpectChange(n uint64) ApplyOption { return func(a *applying) { a.expect = &n } }
+func ExpectChange(n uint64) ApplyOption { return func(a *applyOptions) { a.expect = &n } }
 
 // Immediately enforces retention policies without the one-hour grace period or any delay after a clock jump.
-func Immediately() ApplyOption { return func(a *applying) { a.now = true } }
+func Immediately() ApplyOption { return func(a *applyOptions) { a.now = true } }
 
 // Force applies resources even if they cannot work yet, for example because a secret is missing or an external system
 // is unreachable.
-func Force() ApplyOption { return func(a *applying) { a.force = true } }
+func Force() ApplyOption { return func(a *applyOptions) { a.force = true } }
 
 // Attachments sends the files that schemas refer to with @. Their names must match those references, relative to the
 // resource file.
 func Attachments(files ...Declarations) ApplyOption {
-	return func(a *applying) {
+	return func(a *applyOptions) {
 		for _, f := range files {
 			a.attached = append(a.attached, &gestav1.ResourceFile{Name: f.Name, Text: f.Text})
 		}
 	}
 }
 
-func applyingOf(opts []ApplyOption) (a applying) {
+func applyOptionsOf(opts []ApplyOption) (a applyOptions) {
 	for _, o := range opts {
 		o(&a)
 	}
@@ -104,12 +104,12 @@ func applyingOf(opts []ApplyOption) (a applying) {
 // Errors: CodeInvalid, with one line for each problem that gives its file and line number; CodeConflict;
 // CodeUnavailable; CodeUnknownOutcome, after which it is safe to apply the same resources again.
 func (c *Client) Apply(ctx context.Context, texts []Declarations, opts ...ApplyOption) ([]ResourceEffect, uint64, error) {
-	a := applyingOf(opts)
+	a := applyOptionsOf(opts)
 	req := &gestav1.ApplyResourcesRequest{DryRun: a.dry, Force: a.force, Now: a.now, Expect: a.expect, Attachments: a.attached}
 	for _, t := range texts {
 		req.Files = append(req.Files, &gestav1.ResourceFile{Name: t.Name, Text: t.Text})
 	}
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ApplyResourcesResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ApplyResourcesResponse, error) {
 		return gestav1.NewResourcesClient(conn).ApplyResources(ctx, req)
 	})
 	if err != nil {
@@ -124,7 +124,7 @@ func (c *Client) Apply(ctx context.Context, texts []Declarations, opts ...ApplyO
 
 // Resources returns the resources of a kind, or of all kinds if kind is empty, and the number of the latest change.
 func (c *Client) Resources(ctx context.Context, kind string) ([]Resource, uint64, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListResourcesResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListResourcesResponse, error) {
 		return gestav1.NewResourcesClient(conn).ListResources(ctx, &gestav1.ListResourcesRequest{Kind: kind})
 	})
 	if err != nil {
@@ -139,7 +139,7 @@ func (c *Client) Resources(ctx context.Context, kind string) ([]Resource, uint64
 
 // Resource returns one resource. Errors: CodeNotFound.
 func (c *Client) Resource(ctx context.Context, kind, name string) (Resource, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.GetResourceResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.GetResourceResponse, error) {
 		return gestav1.NewResourcesClient(conn).GetResource(ctx, &gestav1.GetResourceRequest{Kind: kind, Name: name})
 	})
 	if err != nil {
@@ -150,7 +150,7 @@ func (c *Client) Resource(ctx context.Context, kind, name string) (Resource, err
 
 // ResourceVersions returns up to 20 retained versions of a resource, newest first. Errors: CodeNotFound.
 func (c *Client) ResourceVersions(ctx context.Context, kind, name string) ([]ResourceVersion, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListResourceVersionsResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListResourceVersionsResponse, error) {
 		return gestav1.NewResourcesClient(conn).ListResourceVersions(ctx, &gestav1.ListResourceVersionsRequest{Kind: kind, Name: name})
 	})
 	if err != nil {
@@ -168,9 +168,9 @@ func (c *Client) ResourceVersions(ctx context.Context, kind, name string) ([]Res
 // RollbackResource restores the version of a resource that the given change created, or the previous version if change
 // is 0. Errors: CodeNotFound, CodeConflict.
 func (c *Client) RollbackResource(ctx context.Context, kind, name string, change uint64, opts ...ApplyOption) (ResourceEffect, uint64, error) {
-	a := applyingOf(opts)
+	a := applyOptionsOf(opts)
 	req := &gestav1.RollbackResourceRequest{Kind: kind, Name: name, Change: change, DryRun: a.dry, Expect: a.expect}
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.RollbackResourceResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.RollbackResourceResponse, error) {
 		return gestav1.NewResourcesClient(conn).RollbackResource(ctx, req)
 	})
 	if err != nil {
@@ -185,9 +185,9 @@ func (c *Client) RollbackResource(ctx context.Context, kind, name string, change
 //
 // Errors: CodeNotFound, CodeInvalid, CodeConflict, CodeUnavailable.
 func (c *Client) DeleteResource(ctx context.Context, kind, name string, opts ...ApplyOption) error {
-	a := applyingOf(opts)
+	a := applyOptionsOf(opts)
 	req := &gestav1.DeleteResourceRequest{Kind: kind, Name: name, Expect: a.expect, Force: a.force}
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.DeleteResourceResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.DeleteResourceResponse, error) {
 		return gestav1.NewResourcesClient(conn).DeleteResource(ctx, req)
 	})
 	return err
@@ -195,7 +195,7 @@ func (c *Client) DeleteResource(ctx context.Context, kind, name string, opts ...
 
 // ResourceSchema returns the JSON Schema for resources of a kind, or of all kinds if kind is empty.
 func (c *Client) ResourceSchema(ctx context.Context, kind string) ([]byte, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.GetResourceSchemaResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.GetResourceSchemaResponse, error) {
 		return gestav1.NewResourcesClient(conn).GetResourceSchema(ctx, &gestav1.GetResourceSchemaRequest{Kind: kind})
 	})
 	return m.GetSchemaJson(), err

@@ -11,20 +11,20 @@ import (
 )
 
 const (
-	firstPause = 10 * time.Millisecond // about the duration of a few commits
-	lastPause  = 500 * time.Millisecond
+	minBackoff = 10 * time.Millisecond // about the duration of a few commits
+	maxBackoff = 500 * time.Millisecond
 )
 
 // deadlineMargin returns how much earlier than the caller the server should give up, given the remaining time. The
 // margin lets the server report the reason for the delay.
-func ahead(rest time.Duration) time.Duration { return min(rest/8, 250*time.Millisecond) }
+func deadlineMargin(rest time.Duration) time.Duration { return min(rest/8, 250*time.Millisecond) }
 
 // retryDelay returns the delay after attempt n, counting from 1. It grows exponentially, with jitter so that callers
 // that failed together do not retry together.
-func pause(n int) time.Duration {
-	d := lastPause
+func retryDelay(n int) time.Duration {
+	d := maxBackoff
 	if n < 7 {
-		d = min(firstPause<<(n-1), lastPause)
+		d = min(minBackoff<<(n-1), maxBackoff)
 	}
 	return d/2 + rand.N(d/2)
 }
@@ -61,43 +61,43 @@ func (a *attempts) failed(e *Error) {
 
 // finalError returns the error to report when e ends the call. If any attempt had an unknown outcome, so does the call,
 // unless the server has since rejected it definitively.
-func (a *attempts) verdict(e *Error) *Error {
+func (a *attempts) finalError(e *Error) *Error {
 	settled := e.cause == nil && !e.retryable() && !e.final
-	if settled && (a.unknown == nil || e.judged()) {
+	if settled && (a.unknown == nil || e.definitive()) {
 		return e
 	}
-	why := e
+	cause := e
 	if a.last != nil {
-		why = a.last
+		cause = a.last
 	}
 	if a.unknown != nil {
-		why = a.unknown
+		cause = a.unknown
 	}
 	if e.Code == CodeUnknownOutcome {
-		why = e
+		cause = e
 	}
-	if a.n < 2 && why == e {
+	if a.n < 2 && cause == e {
 		return e
 	}
-	out := *why
+	out := *cause
 	out.cause = e.cause
 	out.final = true
 	if a.n > 1 {
-		out.Message = fmt.Sprintf("%s (gave up after %d attempts)", why.Message, a.n)
+		out.Message = fmt.Sprintf("%s (gave up after %d attempts)", cause.Message, a.n)
 	}
 	return &out
 }
 
 // withDeadlineExceeded marks e as the last attempt because the deadline is near. Another attempt could only end in a
 // timeout or an unknown outcome, which is less informative.
-func (e *Error) late() *Error {
+func (e *Error) withDeadlineExceeded() *Error {
 	c := *e
 	c.cause = errors.Join(e.cause, context.DeadlineExceeded)
 	return &c
 }
 
 // abandonedError returns the error for an attempt that the caller has stopped waiting for.
-func givenUp(sent bool, cause error) *Error {
+func abandonedError(sent bool, cause error) *Error {
 	if sent {
 		return &Error{
 			Code: CodeUnknownOutcome, cause: cause, final: true,

@@ -20,10 +20,10 @@ func TestVerdictKeepsDoubt(t *testing.T) {
 		tried.failed(&Error{Code: c.first, Message: "first"})
 		last := &Error{Code: c.second, Message: "second"}
 		tried.failed(last)
-		if got := tried.verdict(last); got.Code != c.want {
+		if got := tried.finalError(last); got.Code != c.want {
 			t.Errorf("%s, then %s: %s, want %s", c.first, c.second, got.Code, c.want)
 		}
-		if got := tried.verdict(last.with("lasting", "true")); c.second == CodeConflict && got.Code != CodeConflict {
+		if got := tried.finalError(last.with("lasting", "true")); c.second == CodeConflict && got.Code != CodeConflict {
 			t.Errorf("%s, then a conflict for ever: %s", c.first, got.Code)
 		}
 	}

@@ -11,36 +11,36 @@ import (
 
 // runner is a goroutine that receives frames and executes their tasks.
 type runner struct {
-	a    *attachment
-	desk desk
-	job  *job
+	a       *attachment
+	scratch scratch
+	job     *job
 
 	doing atomic.Pointer[job] // nil while waiting for a frame
 
 	// The fields below are owned by the watchdog.
-	seen  int64
-	beats int // watchdog ticks without progress
+	seen      int64
+	idleTicks int // watchdog ticks without progress
 }
 
 // job is a frame in progress. Results accumulate in the job, so that the watchdog can send them if its runner stalls.
 type job struct {
 	frame frame
 
-	mu     sync.Mutex
-	next   int // index of the next task
-	out    outbox
-	moved  int64 // incremented whenever a task starts or ends
-	shared bool  // another runner has taken part, so the job must not be reused
+	mu       sync.Mutex
+	next     int // index of the next task
+	out      outbox
+	progress int64 // incremented whenever a task starts or ends
+	shared   bool  // another runner has taken part, so the job must not be reused
 }
 
 // outbox holds results that are waiting to be sent, either encoded or by reference, depending on the connection.
 type outbox struct {
-	data   *[]byte // encoded results
-	kept   []*handling.Result
-	credit int
+	data    *[]byte // encoded results
+	results []*handling.Result
+	credit  int
 }
 
-func (o *outbox) empty() bool { return o.data == nil && len(o.kept) == 0 }
+func (o *outbox) empty() bool { return o.data == nil && len(o.results) == 0 }
 
 // drop releases the buffer of results that will not be sent.
 func (o *outbox) drop() {
@@ -51,8 +51,8 @@ func (o *outbox) drop() {
 
 // startRunner starts a runner. If j is not nil, the runner executes its remaining tasks before waiting for frames.
 func (a *attachment) startRunner(j *job) {
-	r := &runner{a: a, desk: desk{answer: newAnswer(a.line.lasting())}}
-	r.desk.report = a.report
+	r := &runner{a: a, scratch: scratch{buffer: newResultBuffer(a.conn.retainsResults())}}
+	r.scratch.report = a.report
 	r.doing.Store(j)
 	a.mu.Lock()
 	a.runners[r] = struct{}{}
@@ -61,7 +61,7 @@ func (a *attachment) startRunner(j *job) {
 	go r.run(j)
 }
 
-func (a *attachment) report(p panicked) {
+func (a *attachment) report(p panicError) {
 	a.service.Logger.Error("handler panicked", "kind", p.kind, "key", p.key, "in", p.where, "panic", p.value, "stack", string(p.stack))
 }
 
@@ -71,8 +71,8 @@ func (r *runner) run(j *job) {
 	if j != nil {
 		r.finish(j)
 	}
-	for r.wanted() {
-		j := r.fresh()
+	for r.needed() {
+		j := r.nextJob()
 		if !a.next(&j.frame) {
 			break
 		}
@@ -86,14 +86,14 @@ func (r *runner) run(j *job) {
 
 // needed reports whether the runner should wait for another frame. There is a surplus after stalled runners have
 // resumed.
-func (r *runner) wanted() bool {
+func (r *runner) needed() bool {
 	r.a.mu.Lock()
 	defer r.a.mu.Unlock()
 	return r.a.idle < r.a.service.Workers
 }
 
 // nextJob returns the job for the next frame, reusing the previous one if possible.
-func (r *runner) fresh() *job {
+func (r *runner) nextJob() *job {
 	r.a.mu.Lock()
 	defer r.a.mu.Unlock()
 	if r.job == nil || r.job.shared {
@@ -109,7 +109,7 @@ func (r *runner) finish(j *job) {
 	for i := j.claim(); i >= 0; {
 		result, credit := r.do(j, i)
 		full := false
-		if i, full = j.add(result, credit, r.desk.answer.lasting); full {
+		if i, full = j.add(result, credit, r.scratch.buffer.retained); full {
 			a.flush(j)
 		}
 	}
@@ -125,7 +125,7 @@ func (j *job) claim() int {
 }
 
 func (j *job) advance() int {
-	j.moved++
+	j.progress++
 	if j.next == len(j.frame.Tasks) {
 		return -1
 	}
@@ -135,21 +135,21 @@ func (j *job) advance() int {
 
 // add records a task's result, which may be nil, and claims the next task. full reports whether the results should be
 // flushed.
-func (j *job) add(r *handling.Result, credit int, lasting bool) (next int, full bool) {
+func (j *job) add(r *handling.Result, credit int, retained bool) (next int, full bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	full = j.put(r, credit, lasting)
+	full = j.put(r, credit, retained)
 	return j.advance(), full
 }
 
 // put adds a result to the outbox. j.mu must be held.
-func (j *job) put(r *handling.Result, credit int, lasting bool) (full bool) {
+func (j *job) put(r *handling.Result, credit int, retained bool) (full bool) {
 	switch o := &j.out; {
 	case r == nil:
-	case lasting:
-		o.kept = append(o.kept, r)
+	case retained:
+		o.results = append(o.results, r)
 		o.credit += credit
-		full = len(o.kept) >= keptTarget
+		full = len(o.results) >= retainedResultTarget
 	default:
 		if o.data == nil {
 			o.data = framePool.Get(0)
@@ -174,7 +174,7 @@ func (a *attachment) flush(j *job) {
 
 // watch is the watchdog. It replaces stalled runners, and sends Goodbye when a draining handler is idle.
 func (a *attachment) watch(stop <-chan struct{}) {
-	every := time.NewTicker(beat)
+	every := time.NewTicker(watchdogInterval)
 	defer every.Stop()
 	quiet := time.Duration(0)
 	for {
@@ -183,35 +183,35 @@ func (a *attachment) watch(stop <-chan struct{}) {
 			return
 		case <-every.C:
 		}
-		busy := a.look()
-		draining, told := a.drains()
-		if quiet += beat; busy || !draining {
+		busy := a.checkRunners()
+		draining, serverDraining := a.drainState()
+		if quiet += watchdogInterval; busy || !draining {
 			quiet = 0
 		}
-		if quiet >= lull || quiet > 0 && told {
-			a.say(true, "finished")
+		if quiet >= drainQuietPeriod || quiet > 0 && serverDraining {
+			a.sendControl(true, "finished")
 		}
 	}
 }
 
-func (a *attachment) drains() (draining, told bool) {
+func (a *attachment) drainState() (draining, serverDraining bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.draining, a.told
+	return a.draining, a.serverDraining
 }
 
 // checkRunners starts replacements for stalled runners, and reports whether any job is in progress.
-func (a *attachment) look() (busy bool) {
+func (a *attachment) checkRunners() (busy bool) {
 	var hung, left []*job // left has one entry per new runner: its job, or nil if it only waits for frames
 	a.mu.Lock()
 	for r := range a.runners {
 		j := r.doing.Load()
 		busy = busy || j != nil
-		if j == nil || !r.hangs(j) || len(a.runners)+len(left) >= mostRunners {
+		if j == nil || !r.stalled(j) || len(a.runners)+len(left) >= maxRunners {
 			continue
 		}
 		hung = append(hung, j)
-		if j.rest() {
+		if j.hasRemaining() {
 			j.shared = true
 			left = append(left, j)
 		} else if a.idle == 0 {
@@ -229,19 +229,19 @@ func (a *attachment) look() (busy bool) {
 }
 
 // stalled reports whether j has made no progress for two ticks. It returns true only once per stall.
-func (r *runner) hangs(j *job) bool {
+func (r *runner) stalled(j *job) bool {
 	j.mu.Lock()
-	moved := j.moved
+	moved := j.progress
 	j.mu.Unlock()
 	if moved != r.seen {
-		r.seen, r.beats = moved, 0
+		r.seen, r.idleTicks = moved, 0
 		return false
 	}
-	r.beats++
-	return r.beats == 2
+	r.idleTicks++
+	return r.idleTicks == 2
 }
 
-func (j *job) rest() bool {
+func (j *job) hasRemaining() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.next < len(j.frame.Tasks)

@@ -43,10 +43,10 @@ type SchemaViolation struct {
 // next is empty when all events have been checked. Errors: CodeNotFound.
 func (c *Client) CheckSchema(ctx context.Context, name, from string) (events uint64, misfits []SchemaViolation,
 	next string, err error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.CheckSchemaResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.CheckSchemaResponse, error) {
 		return gestav1.NewSchemasClient(conn).CheckSchema(ctx, &gestav1.CheckSchemaRequest{Name: name, From: from})
 	})
-	return m.GetEvents(), misfitsOf(m.GetMisfits()), m.GetNext(), err
+	return m.GetEvents(), violationsOf(m.GetMisfits()), m.GetNext(), err
 }
 
 // DescribedEvent describes an event type whose data is a Protobuf message.
@@ -61,7 +61,7 @@ type DescribedEvent struct {
 
 // DescribedEvents returns the Protobuf messages of a topic's events, as described by its handlers.
 func (c *Client) DescribedEvents(ctx context.Context, topic string) (all []DescribedEvent, err error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.DescribeEventsResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.DescribeEventsResponse, error) {
 		return gestav1.NewSchemasClient(conn).DescribeEvents(ctx, &gestav1.DescribeEventsRequest{Topic: topic})
 	})
 	for _, e := range m.GetEvents() {
@@ -70,7 +70,7 @@ func (c *Client) DescribedEvents(ctx context.Context, topic string) (all []Descr
 	return all, err
 }
 
-func misfitsOf(ms []*gestav1.SchemaMisfit) (all []SchemaViolation) {
+func violationsOf(ms []*gestav1.SchemaMisfit) (all []SchemaViolation) {
 	for _, f := range ms {
 		all = append(all, SchemaViolation{
 			Version: f.GetVersion(), Field: f.GetField(), Rule: f.GetRule(), Written: f.GetWritten(), Refused: f.GetRefused(),
@@ -82,7 +82,7 @@ func misfitsOf(ms []*gestav1.SchemaMisfit) (all []SchemaViolation) {
 
 // Schemas returns the status of the named schema, or of all schemas if name is empty. Errors: CodeNotFound.
 func (c *Client) Schemas(ctx context.Context, name string) ([]SchemaStatus, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListSchemasResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListSchemasResponse, error) {
 		return gestav1.NewSchemasClient(conn).ListSchemas(ctx, &gestav1.ListSchemasRequest{Name: name})
 	})
 	if err != nil {
@@ -92,7 +92,7 @@ func (c *Client) Schemas(ctx context.Context, name string) ([]SchemaStatus, erro
 	for i, s := range m.GetSchemas() {
 		all[i] = SchemaStatus{Name: s.GetName(), Topic: s.GetTopic(), Type: s.GetType(), Mode: s.GetMode(),
 			Versions: s.GetVersions()}
-		all[i].Misfits = misfitsOf(s.GetMisfits())
+		all[i].Misfits = violationsOf(s.GetMisfits())
 	}
 	return all, nil
 }

@@ -23,11 +23,11 @@ func (l *lane) run() {
 			runtime.Gosched() // let callers that completed together enqueue again, so that they share a frame
 			s = l.flush(s)
 		case <-ended:
-			l.lost(s)
+			l.closeSession(s)
 			s = l.flush(nil) // nothing else wakes the sender for calls queued during a migration
 		case <-l.client.ctx.Done():
 			if s != nil {
-				l.lost(s)
+				l.closeSession(s)
 			}
 			return
 		}
@@ -43,14 +43,14 @@ func (l *lane) flush(s *session) *session {
 		if s == nil {
 			var err *Error
 			if s, err = l.connect(); err != nil {
-				l.refuse(err)
+				l.failQueued(err)
 				return nil
 			}
 			l.mu.Lock()
 			l.session = s
 			l.mu.Unlock()
 		}
-		if wait, left := l.move(s); wait {
+		if wait, left := l.migrate(s); wait {
 			return s
 		} else if left {
 			s = nil
@@ -64,7 +64,7 @@ func (l *lane) flush(s *session) *session {
 			if err != io.EOF { // on io.EOF, the stream has ended and the receiver will get the cause
 				s.cancel()
 			}
-			l.lost(s)
+			l.closeSession(s)
 			s = nil
 		}
 	}
@@ -74,22 +74,22 @@ func (l *lane) flush(s *session) *session {
 // migrate closes a session whose node is no longer the target or whose token is stale. Order within a stream is
 // guaranteed only within one session, so it returns wait until all sent calls have been answered. left is true if it
 // closed the session.
-func (l *lane) move(s *session) (wait, left bool) {
+func (l *lane) migrate(s *session) (wait, left bool) {
 	elsewhere := l.target() != s.node
 	l.mu.Lock()
-	s.moving = elsewhere || s.dated
-	moving, idle := s.moving, s.idle()
+	s.migrating = elsewhere || s.staleToken
+	moving, idle := s.migrating, s.idle()
 	l.mu.Unlock()
 	if !moving || !idle {
 		return moving, false
 	}
 	s.cancel()
-	l.lost(s)
+	l.closeSession(s)
 	return false, true
 }
 
 // target returns the node to which the lane should send.
-func (l *lane) target() *node { return l.client.nodes.append(l.home.Load()) }
+func (l *lane) target() *node { return l.client.nodes.writeTarget(l.preferred.Load()) }
 
 func (l *lane) queued() bool {
 	l.mu.Lock()
@@ -124,22 +124,22 @@ func (l *lane) take(s *session) []*call {
 }
 
 // maxServerTimeout is the longest timeout sent to the server. A call with a later deadline is resent.
-const longestWait = 10 * time.Minute
+const maxServerTimeout = 10 * time.Minute
 
 // send writes one frame. The fields that it reads do not change until the calls are answered or lost.
 func (l *lane) send(s *session, calls []*call) error {
 	data := framePool.Get(0)
 	now := time.Now()
 	for _, k := range calls {
-		rest := k.ends.Sub(now)
-		rest = min(max(rest-ahead(rest), time.Millisecond), longestWait)
+		rest := k.deadline.Sub(now)
+		rest = min(max(rest-deadlineMargin(rest), time.Millisecond), maxServerTimeout)
 		*data = wire.AppendCall(*data, uint64(k.slot), k.request, rest)
 	}
 	return s.stream.SendMsg(&outFrame{data})
 }
 
 // failQueued fails all queued calls, none of which has been sent.
-func (l *lane) refuse(err *Error) {
+func (l *lane) failQueued(err *Error) {
 	l.mu.Lock()
 	var calls []*call
 	for _, k := range l.queue {

@@ -46,7 +46,7 @@ const (
 	defaultDrainTimeout = 10 * time.Second
 )
 
-func (s Service) orDefault() Service {
+func (s Service) withDefaults() Service {
 	if s.Credit <= 0 {
 		s.Credit = defaultCredit
 	}
@@ -93,7 +93,7 @@ func (s *Service) hello() (*gestav1.Hello, error) {
 //   - CodeUnsupported if the log has events that the handler cannot read (the message lists them), or if the server
 //     does not support the protocol version.
 func (c *Client) Serve(ctx context.Context, s Service) error {
-	s = s.orDefault()
+	s = s.withDefaults()
 	h, err := s.hello()
 	if err != nil {
 		return err
@@ -103,35 +103,35 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 		return unwritable(err)
 	}
 	var n *node
-	var shown *secret
-	var refused refusals
+	var token *secret
+	var refused authFailures
 	accepted := false
 	renewed := func(e *Error, welcomed bool) bool {
 		if welcomed {
 			refused, accepted = 0, true
 		}
-		return refused.goOn(ctx, c, e, shown, accepted)
+		return refused.shouldRetry(ctx, c, e, token, accepted)
 	}
-	return s.attach(ctx, c.ctx, renewed, func(ctx context.Context) (carrier, *gestav1.Welcome, string, error) {
+	return s.attach(ctx, c.ctx, renewed, func(ctx context.Context) (handlerConn, *gestav1.Welcome, string, error) {
 		if n != nil {
-			c.nodes.leave(n)
-			c.proof.refresh(ctx) // the server may have drained the handler because its token expires soon
+			c.nodes.markFailed(n)
+			c.tokens.refresh(ctx) // the server may have drained the handler because its token expires soon
 		}
-		n, shown = c.nodes.use(), c.proof.ready(ctx)
-		ctx, hangUp := context.WithCancel(ctx)
-		context.AfterFunc(ctx, c.watching.watch(n, hangUp))
+		n, token = c.nodes.current(), c.tokens.ensure(ctx)
+		ctx, cancel := context.WithCancel(ctx)
+		context.AfterFunc(ctx, c.health.watch(n, cancel))
 		return attachTo(ctx, n, first)
 	})
 }
 
 // attach keeps the service attached until ctx or life is done. After an error, it calls renewed, which refreshes a
 // rejected token and reports whether to retry. welcomed is true if the failed attachment had completed its handshake.
-func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welcomed bool) bool, open reach) error {
+func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welcomed bool) bool, open connectFunc) error {
 	w, err := newWorker(s.Kinds, s.CacheBytes)
 	if err != nil {
 		return err
 	}
-	var away outage
+	var outageState outage
 	for {
 		a := &attachment{service: s, worker: w}
 		err := a.run(ctx, life, open)
@@ -145,10 +145,10 @@ func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welco
 		if e := (*Error)(nil); errors.As(err, &e) && renewed(e, a.welcomed) {
 			continue
 		}
-		if err != nil && !a.again(err) {
+		if err != nil && !a.shouldRetry(err) {
 			return err
 		}
-		if away.wait(ctx, s.Logger, "handler detached; reconnecting", err) != nil {
+		if outageState.wait(ctx, s.Logger, "handler detached; reconnecting", err) != nil {
 			return nil
 		}
 	}
@@ -162,7 +162,7 @@ func reasonOf(err error) string {
 }
 
 // shouldRetry reports whether the error that ended an attachment is transient.
-func (a *attachment) again(err error) bool {
+func (a *attachment) shouldRetry(err error) bool {
 	var e *Error
 	if !errors.As(err, &e) {
 		return false

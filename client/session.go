@@ -14,74 +14,74 @@ import (
 
 // session is one gRPC stream of a lane. It lasts until the first error. The lane's lock guards slots and free.
 type session struct {
-	stream  grpc.ClientStream
-	cancel  context.CancelFunc
-	addr    string
-	node    *node
-	slots   []*call
-	free    []uint32
-	ended   chan struct{} // closed by the receiver after it sets err
-	err     error
-	shown   *secret // the token with which it was opened
-	renewed bool    // it ended because of its token, and a newer token is available
-	dated   bool    // a call was rejected and a newer token is available; guarded by the lane's lock
-	leave   bool    // switch to another node; set by the receiver before it closes ended
-	moving  bool    // the sender replaces the session once it is idle; guarded by the lane's lock
+	stream     grpc.ClientStream
+	cancel     context.CancelFunc
+	addr       string
+	node       *node
+	slots      []*call
+	free       []uint32
+	ended      chan struct{} // closed by the receiver after it sets err
+	err        error
+	token      *secret // the token with which it was opened
+	renewed    bool    // it ended because of its token, and a newer token is available
+	staleToken bool    // a call was rejected and a newer token is available; guarded by the lane's lock
+	leave      bool    // switch to another node; set by the receiver before it closes ended
+	migrating  bool    // the sender replaces the session once it is idle; guarded by the lane's lock
 
 	// Guarded by the lane's lock.
-	heard  time.Time // time of the last reply, or of the first call after being idle
-	doubt  bool      // checkUnresponsive is probing the node
-	silent bool      // abandoned as unresponsive
+	lastResponse time.Time // time of the last reply, or of the first call after being idle
+	probing      bool      // checkUnresponsive is probing the node
+	silent       bool      // abandoned as unresponsive
 }
 
 // abandonedCall occupies the slot of a call whose caller has stopped waiting, until the server responds.
-var gone = &call{}
+var abandonedCall = &call{}
 
 // streamRPC describes the streaming RPC that a lane uses. The frames of both RPCs differ only in their request and
 // response types.
-type road struct {
+type streamRPC struct {
 	method string
 	desc   grpc.StreamDesc
 	// silence is how long a node may leave all calls unanswered before the lane fails over. It must exceed the duration
 	// of an election.
 	silence time.Duration
 	// failsOver reports whether a CodeUnavailable reply should cause a switch to another node.
-	leaves func(e *Error) bool
+	failsOver func(e *Error) bool
 	// read decodes the response to a successful call.
 	read func(k *call, response []byte) (Result, error)
 }
 
 var (
-	appendRoad = road{
-		method:  gestav1.Log_AppendStream_FullMethodName,
-		desc:    grpc.StreamDesc{StreamName: "AppendStream", ClientStreams: true, ServerStreams: true},
-		silence: 1500 * time.Millisecond,
-		leaves:  func(*Error) bool { return true },
-		read:    func(_ *call, response []byte) (Result, error) { return decodeResult(response) },
+	appendRPC = streamRPC{
+		method:    gestav1.Log_AppendStream_FullMethodName,
+		desc:      grpc.StreamDesc{StreamName: "AppendStream", ClientStreams: true, ServerStreams: true},
+		silence:   1500 * time.Millisecond,
+		failsOver: func(*Error) bool { return true },
+		read:      func(_ *call, response []byte) (Result, error) { return decodeResult(response) },
 	}
-	executeRoad = road{
+	executeRPC = streamRPC{
 		method:  gestav1.Entities_ExecuteStream_FullMethodName,
 		desc:    grpc.StreamDesc{StreamName: "ExecuteStream", ClientStreams: true, ServerStreams: true},
 		silence: 5 * time.Second, // handlers can be slow
 		// a missing handler must not disrupt other kinds
-		leaves: func(e *Error) bool { return e.Details["reason"] == "draining" },
-		read:   func(k *call, response []byte) (Result, error) { return Result{}, decodeOutcome(response, k.into) },
+		failsOver: func(e *Error) bool { return e.Details["reason"] == "draining" },
+		read:      func(k *call, response []byte) (Result, error) { return Result{}, decodeOutcome(response, k.into) },
 	}
 )
 
 // open starts a session with the target node. After an error, nothing has been sent.
 func (l *lane) open() (*session, *Error) {
-	n, shown := l.target(), l.client.proof.ready(l.client.ctx)
+	n, token := l.target(), l.client.tokens.ensure(l.client.ctx)
 	// closeSession checks the error if calls are affected
-	ctx, cancel := context.WithCancel(context.WithValue(l.client.ctx, looking{}, true))
-	stream, err := n.conn.NewStream(ctx, &l.road.desc, l.road.method, grpc.ForceCodecV2(rawCodec{}))
+	ctx, cancel := context.WithCancel(context.WithValue(l.client.ctx, internalCall{}, true))
+	stream, err := n.conn.NewStream(ctx, &l.rpc.desc, l.rpc.method, grpc.ForceCodecV2(rawCodec{}))
 	if err != nil {
 		cancel()
 		e, _ := errorOf(n.addr, err)
-		l.client.nodes.leave(n)
+		l.client.nodes.markFailed(n)
 		return nil, e
 	}
-	s := &session{stream: stream, cancel: cancel, addr: n.addr, node: n, shown: shown, ended: make(chan struct{})}
+	s := &session{stream: stream, cancel: cancel, addr: n.addr, node: n, token: token, ended: make(chan struct{})}
 	go l.receive(s)
 	return s, nil
 }
@@ -92,13 +92,13 @@ func (l *lane) connect() (*session, *Error) {
 	for range l.client.nodes.count() {
 		var s *session
 		if s, e = l.open(); e == nil {
-			l.client.contact.Store(true)
-			l.client.nodes.ask()
+			l.client.everConnected.Store(true)
+			l.client.nodes.requestRefresh()
 			return s, nil
 		}
 	}
-	if e.final = e.Code == CodeUnavailable && !l.client.contact.Load(); !e.final {
-		l.away.failed(l.client.opts.Logger, "server is unavailable; calls are waiting to reconnect", e)
+	if e.final = e.Code == CodeUnavailable && !l.client.everConnected.Load(); !e.final {
+		l.outageState.failed(l.client.opts.Logger, "server is unavailable; calls are waiting to reconnect", e)
 	}
 	return nil, e
 }
@@ -106,7 +106,7 @@ func (l *lane) connect() (*session, *Error) {
 // take assigns a slot to a call.
 func (s *session) take(k *call) {
 	if s.idle() {
-		s.heard = time.Now()
+		s.lastResponse = time.Now()
 	}
 	if n := len(s.free); n > 0 {
 		k.slot, s.free = s.free[n-1], s.free[:n-1]
@@ -125,7 +125,7 @@ func (s *session) answered(id uint64) (*call, error) {
 	k := s.slots[id]
 	s.slots[id] = nil
 	s.free = append(s.free, uint32(id))
-	if k == gone {
+	if k == abandonedCall {
 		return nil, nil
 	}
 	return k, nil
@@ -152,7 +152,7 @@ func (l *lane) receive(s *session) {
 			}
 		}
 		clear(calls)
-		l.emptied(s)
+		l.wakeIfIdle(s)
 		if s.leave {
 			return
 		}
@@ -161,11 +161,11 @@ func (l *lane) receive(s *session) {
 
 // answered frees the slots of replies and appends their calls, nil if abandoned, to calls.
 func (l *lane) answered(s *session, replies []wire.Reply, calls []*call) ([]*call, error) {
-	l.client.met()
-	s.node.heard.now()
+	l.client.markResponded()
+	s.node.lastResponse.touch()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s.heard, l.silences, l.refused = time.Now(), 0, 0
+	s.lastResponse, l.silences, l.authFailures = time.Now(), 0, 0
 	for i := range replies {
 		k, err := s.answered(replies[i].ID)
 		if err != nil {
@@ -181,18 +181,18 @@ func (l *lane) answered(s *session, replies []wire.Reply, calls []*call) ([]*cal
 
 // deliver completes a call with its reply, and reports whether the lane should switch to another node.
 func (l *lane) deliver(s *session, k *call, r *wire.Reply) (leave bool) {
-	res, err := outcome(r, l.road, k)
+	res, err := outcome(r, l.rpc, k)
 	if err == nil {
-		l.client.member.works()
+		l.client.affinity.succeeded()
 	}
 	if err != nil && l.client.nodes.count() > 1 {
-		leave = err.Code == CodeNoLeader || err.Code == CodeUnavailable && l.road.leaves(err)
+		leave = err.Code == CodeNoLeader || err.Code == CodeUnavailable && l.rpc.failsOver(err)
 	}
 	// retry on a session with the new token
-	if err != nil && l.refused.goOn(l.client.ctx, l.client, err, s.shown, false) {
+	if err != nil && l.authFailures.shouldRetry(l.client.ctx, l.client, err, s.token, false) {
 		err = &Error{Code: CodeUnavailable, Message: err.Message}
 		l.mu.Lock()
-		s.dated = true
+		s.staleToken = true
 		l.mu.Unlock()
 	}
 	l.complete(k, res, err)
@@ -203,44 +203,44 @@ func (l *lane) deliver(s *session, k *call, r *wire.Reply) (leave bool) {
 func (s *session) idle() bool { return len(s.free) == len(s.slots) }
 
 // wakeIfIdle wakes the sender if it is waiting for the session's last reply in order to migrate.
-func (l *lane) emptied(s *session) {
+func (l *lane) wakeIfIdle(s *session) {
 	l.mu.Lock()
-	wake := s.moving && s.idle()
+	wake := s.migrating && s.idle()
 	l.mu.Unlock()
 	if wake {
-		l.nudge()
+		l.wakeSender()
 	}
 }
 
 // closeSession waits for the receiver to exit and fails the calls that were still in flight. Only the sender calls it.
-func (l *lane) lost(s *session) {
+func (l *lane) closeSession(s *session) {
 	<-s.ended
-	if !s.moving && !s.refused() {
-		l.client.nodes.leave(s.node)
+	if !s.migrating && !s.refused() {
+		l.client.nodes.markFailed(s.node)
 	}
 	l.mu.Lock()
 	l.session = nil
 	var calls []*call
 	for _, k := range s.slots {
-		if k != nil && k != gone {
+		if k != nil && k != abandonedCall {
 			l.detach(k)
 			calls = append(calls, k)
 		}
 	}
-	lines := l.recall(calls)
+	queues := l.recall(calls)
 	l.mu.Unlock()
 	if len(calls) > 0 {
-		s.err = l.client.member.judge(l.client.ctx, l.road.method, s.err)
+		s.err = l.client.affinity.checkError(l.client.ctx, l.rpc.method, s.err)
 	}
 	if len(calls) > 0 && s.refused() {
 		e, _ := errorOf(s.addr, s.err)
-		s.renewed = l.refused.goOn(l.client.ctx, l.client, e, s.shown, false)
+		s.renewed = l.authFailures.shouldRetry(l.client.ctx, l.client, e, s.token, false)
 	}
 	for _, k := range calls {
 		l.complete(k, Result{}, s.failure(k))
 	}
 	l.mu.Lock()
-	l.drain(lines)
+	l.sendReady(queues)
 	l.mu.Unlock()
 }
 

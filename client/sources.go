@@ -41,7 +41,7 @@ type SourceStatus struct {
 // Sources returns the status of the named source on each of its shards, or of all sources if name is empty. Errors:
 // CodeNotFound.
 func (c *Client) Sources(ctx context.Context, name string) ([]SourceStatus, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListSourcesResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListSourcesResponse, error) {
 		return gestav1.NewSourcesClient(conn).ListSources(ctx, &gestav1.ListSourcesRequest{Name: name})
 	})
 	if err != nil {
@@ -62,7 +62,7 @@ func (c *Client) Sources(ctx context.Context, name string) ([]SourceStatus, erro
 // PauseSource pauses ingestion until the source is resumed. With drain, it first ingests all upstream changes made so
 // far. Errors: CodeNotFound, CodeUnavailable.
 func (c *Client) PauseSource(ctx context.Context, name string, drain bool) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.PauseSourceResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.PauseSourceResponse, error) {
 		return gestav1.NewSourcesClient(conn).PauseSource(ctx, &gestav1.PauseSourceRequest{Name: name, Drain: drain})
 	})
 	return err
@@ -72,7 +72,7 @@ func (c *Client) PauseSource(ctx context.Context, name string, drain bool) error
 // continues with the upstream system's current history, and the caller asserts that no changes are missing. Errors:
 // CodeNotFound, CodeNoLeader.
 func (c *Client) ResumeSource(ctx context.Context, name string, acceptHistory bool) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ResumeSourceResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ResumeSourceResponse, error) {
 		return gestav1.NewSourcesClient(conn).ResumeSource(ctx, &gestav1.ResumeSourceRequest{Name: name, AcceptHistory: acceptHistory})
 	})
 	return err
@@ -82,7 +82,7 @@ func (c *Client) ResumeSource(ctx context.Context, name string, acceptHistory bo
 // data. It confirms that exclude_columns is correct for the tables as they are now, and does not accept a gap.
 // Errors: CodeNotFound, CodeInvalid, CodeNoLeader.
 func (c *Client) ConfirmSourceExclusions(ctx context.Context, name string) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ResumeSourceResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ResumeSourceResponse, error) {
 		request := &gestav1.ResumeSourceRequest{Name: name, ConfirmExclusions: true}
 		return gestav1.NewSourcesClient(conn).ResumeSource(ctx, request)
 	})
@@ -91,7 +91,7 @@ func (c *Client) ConfirmSourceExclusions(ctx context.Context, name string) error
 
 // ResyncSource makes a source read all upstream data again. Errors: CodeNotFound, CodeInvalid, CodeNoLeader.
 func (c *Client) ResyncSource(ctx context.Context, name string) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ResyncSourceResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ResyncSourceResponse, error) {
 		return gestav1.NewSourcesClient(conn).ResyncSource(ctx, &gestav1.ResyncSourceRequest{Name: name})
 	})
 	return err

@@ -43,7 +43,7 @@ type ShardStatus struct {
 // Status returns the status of the node that the client is using.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	addr := ""
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.StatusResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.StatusResponse, error) {
 		addr = strings.TrimPrefix(conn.Target(), passthrough)
 		return gestav1.NewNodeClient(conn).Status(ctx, &gestav1.StatusRequest{})
 	})

@@ -44,15 +44,15 @@ type SubscribeOptions struct {
 //
 // Errors: CodeNotFound if the subscription does not exist, CodeInvalid if it has a sink.
 func (c *Client) Subscribe(ctx context.Context, name string, handle func(context.Context, *Delivery) error, o SubscribeOptions) error {
-	var away outage
-	var refused refusals
+	var outageState outage
+	var refused authFailures
 	accepted := false
 	for tries := 1; ; tries++ {
-		n, shown := c.nodes.use(), c.proof.ready(ctx)
-		s := &subscriber{client: c, node: n, handle: handle, most: max(o.Concurrency, 1), ready: make(chan struct{}, 1), tasks: map[string]context.CancelFunc{}}
+		n, token := c.nodes.current(), c.tokens.ensure(ctx)
+		s := &subscriber{client: c, node: n, handle: handle, concurrency: max(o.Concurrency, 1), ready: make(chan struct{}, 1), tasks: map[string]context.CancelFunc{}}
 		began := time.Now()
 		err := s.run(ctx, name)
-		if s.met || time.Since(began) > steady { // an idle subscription sends nothing
+		if s.responded || time.Since(began) > outageResetInterval { // an idle subscription sends nothing
 			refused, accepted = 0, true
 		}
 		switch e := (*Error)(nil); {
@@ -60,13 +60,13 @@ func (c *Client) Subscribe(ctx context.Context, name string, handle func(context
 			return nil
 		case c.ctx.Err() != nil:
 			return closedError("")
-		case errors.As(err, &e) && refused.goOn(ctx, c, e, shown, accepted):
+		case errors.As(err, &e) && refused.shouldRetry(ctx, c, e, token, accepted):
 			continue
-		case errors.As(err, &e) && (!e.retryable() || c.misled(e, tries)):
+		case errors.As(err, &e) && (!e.retryable() || c.wrongServer(e, tries)):
 			return err
 		}
-		c.nodes.leave(n)
-		if away.wait(ctx, c.opts.Logger, "subscriber lost its connection; reconnecting to another node", err) != nil {
+		c.nodes.markFailed(n)
+		if outageState.wait(ctx, c.opts.Logger, "subscriber lost its connection; reconnecting to another node", err) != nil {
 			return nil
 		}
 	}

@@ -21,12 +21,12 @@ import (
 
 // subscriber is a consumer's connection to one node.
 type subscriber struct {
-	client *Client
-	node   *node
-	handle func(context.Context, *Delivery) error
-	most   int
-	stream grpc.ClientStream
-	met    bool // the server has sent a message
+	client      *Client
+	node        *node
+	handle      func(context.Context, *Delivery) error
+	concurrency int
+	stream      grpc.ClientStream
+	responded   bool // the server has sent a message
 
 	working sync.WaitGroup
 	ready   chan struct{} // signals new verdicts or a shutdown
@@ -40,18 +40,18 @@ type subscriber struct {
 var consumeDesc = grpc.StreamDesc{StreamName: "Consume", ClientStreams: true, ServerStreams: true}
 
 // finalAckTimeout is how long the server has to process the final verdicts.
-const lastWords = 2 * time.Second
+const finalAckTimeout = 2 * time.Second
 
 // run handles deliveries until ctx is done or the connection closes, and then waits for the running handlers.
 func (s *subscriber) run(ctx context.Context, name string) error {
-	life, hangUp := context.WithCancel(telling(context.WithoutCancel(ctx)))
-	defer hangUp()
-	defer s.client.watching.watch(s.node, hangUp)()
-	defer context.AfterFunc(s.client.ctx, hangUp)()
+	life, cancel := context.WithCancel(withTraceMetadata(context.WithoutCancel(ctx)))
+	defer cancel()
+	defer s.client.health.watch(s.node, cancel)()
+	defer context.AfterFunc(s.client.ctx, cancel)()
 	var err error
 	s.stream, err = s.node.conn.NewStream(life, &consumeDesc, gestav1.Subscriptions_Consume_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
 	if err == nil {
-		err = s.send(&gestav1.ConsumeRequest{Name: name, Max: proto.Uint32(uint32(s.most))})
+		err = s.send(&gestav1.ConsumeRequest{Name: name, Max: proto.Uint32(uint32(s.concurrency))})
 	}
 	if err != nil {
 		return s.failure(err)
@@ -62,11 +62,11 @@ func (s *subscriber) run(ctx context.Context, name string) error {
 		defer close(sent)
 		s.sendAll(life)
 	}()
-	defer context.AfterFunc(ctx, func() { s.leave(hangUp) })()
+	defer context.AfterFunc(ctx, func() { s.leave(cancel) })()
 	err = s.receive(tasks)
 	end()
 	s.working.Wait()
-	hangUp()
+	cancel()
 	<-sent
 	return s.failure(err)
 }
@@ -77,19 +77,19 @@ func (s *subscriber) failure(err error) error {
 	}
 	e, named := errorOf(s.node.addr, err)
 	if named {
-		s.client.met()
+		s.client.markResponded()
 	}
 	return e
 }
 
 // leave stops accepting deliveries, waits for the running handlers, and closes the stream.
-func (s *subscriber) leave(hangUp func()) {
+func (s *subscriber) leave(cancel func()) {
 	s.mu.Lock()
 	s.leaving = true
 	s.mu.Unlock()
 	s.working.Wait()
 	s.wake()
-	time.AfterFunc(lastWords, hangUp)
+	time.AfterFunc(finalAckTimeout, cancel)
 }
 
 func (s *subscriber) wake() {
@@ -138,10 +138,10 @@ func (s *subscriber) receive(ctx context.Context) error {
 		if err := s.stream.RecvMsg(&in); err != nil {
 			return err
 		}
-		s.met = true
-		s.client.met()
-		s.client.member.works()
-		s.node.heard.now()
+		s.responded = true
+		s.client.markResponded()
+		s.client.affinity.succeeded()
+		s.node.lastResponse.touch()
 		if err := s.accept(ctx, in.data); err != nil {
 			return err
 		}
@@ -162,7 +162,7 @@ func (s *subscriber) accept(ctx context.Context, frame []byte) error {
 			if err != nil {
 				return err
 			}
-			s.begin(ctx, attempt, d)
+			s.reset(ctx, attempt, d)
 		case f.Is(2, wire.Bytes):
 			s.mu.Lock()
 			if end := s.tasks[string(f.Bytes)]; end != nil {
@@ -211,8 +211,8 @@ func readDelivery(b []byte) (attempt string, d *Delivery, err error) {
 	return attempt, d, nil
 }
 
-// begin handles a delivery in a new goroutine, unless the subscriber is shutting down.
-func (s *subscriber) begin(ctx context.Context, attempt string, d *Delivery) {
+// reset handles a delivery in a new goroutine, unless the subscriber is shutting down.
+func (s *subscriber) reset(ctx context.Context, attempt string, d *Delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.leaving {
@@ -226,17 +226,17 @@ func (s *subscriber) begin(ctx context.Context, attempt string, d *Delivery) {
 			s.finish(v, ctx.Err() != nil)
 			end()
 		}()
-		v = verdictOf(attempt, s.guarded(ctx, d))
+		v = verdictOf(attempt, s.callHandler(ctx, d))
 	})
 }
 
 // callHandler calls the user's handler and converts a panic to an error.
-func (s *subscriber) guarded(ctx context.Context, d *Delivery) (err error) {
+func (s *subscriber) callHandler(ctx context.Context, d *Delivery) (err error) {
 	defer func() {
-		if why := recover(); why != nil {
-			err = fmt.Errorf("panic: %v", why)
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("panic: %v", cause)
 			s.client.opts.Logger.Error("subscription handler panicked; the event will be redelivered", "topic", d.Topic, "key", d.Key,
-				"revision", d.Revision, "panic", why, "stack", string(debug.Stack()))
+				"revision", d.Revision, "panic", cause, "stack", string(debug.Stack()))
 		}
 	}()
 	return s.handle(ctx, d)
@@ -255,7 +255,7 @@ func (s *subscriber) finish(v *gestav1.Verdict, interrupted bool) {
 }
 
 // maxReasonBytes is the length of the longest reason that the server stores.
-const longestReason = 200
+const maxReasonBytes = 200
 
 func verdictOf(attempt string, err error) *gestav1.Verdict {
 	v := &gestav1.Verdict{Attempt: attempt}
@@ -271,6 +271,6 @@ func verdictOf(attempt string, err error) *gestav1.Verdict {
 	default:
 		v.Retry, v.Reason = true, err.Error()
 	}
-	v.Reason = strings.ToValidUTF8(v.Reason[:min(len(v.Reason), longestReason)], "")
+	v.Reason = strings.ToValidUTF8(v.Reason[:min(len(v.Reason), maxReasonBytes)], "")
 	return v
 }

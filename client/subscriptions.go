@@ -63,7 +63,7 @@ type HeldStream struct {
 // SubscriptionLanes returns the status of all lanes of the named subscription, or of all subscriptions if name is
 // empty. Errors: CodeNotFound.
 func (c *Client) SubscriptionLanes(ctx context.Context, name string) ([]SubscriptionLane, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListSubscriptionsResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListSubscriptionsResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: name})
 	})
 	if err != nil {
@@ -135,7 +135,7 @@ func (c *Client) ResumeWithPolicy(ctx context.Context, name string) error {
 }
 
 func (c *Client) pause(ctx context.Context, q *gestav1.PauseSubscriptionRequest) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.PauseSubscriptionResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.PauseSubscriptionResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).PauseSubscription(ctx, q)
 	})
 	return err
@@ -159,7 +159,7 @@ type SubscriptionRestart struct {
 // RestartSubscription moves a subscription to a starting point, so that events are delivered again from there. It
 // returns an upper bound on their number. Errors: CodeNotFound, CodeInvalid, CodeUnknownOutcome.
 func (c *Client) RestartSubscription(ctx context.Context, name string, r SubscriptionRestart) (events uint64, err error) {
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.RestartSubscriptionResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.RestartSubscriptionResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).RestartSubscription(ctx, &gestav1.RestartSubscriptionRequest{
 			Name: name, Shard: r.Shard, From: r.From, DryRun: r.DryRun, Emptied: r.Emptied, Lane: r.Lane,
 		})
@@ -192,7 +192,7 @@ func (c *Client) CancelRebuild(ctx context.Context, name string) error {
 }
 
 func (c *Client) rebuild(ctx context.Context, q *gestav1.RebuildSubscriptionRequest) (SubscriptionRebuild, error) {
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.RebuildSubscriptionResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.RebuildSubscriptionResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).RebuildSubscription(ctx, q)
 	})
 	return SubscriptionRebuild{Name: m.GetRebuild(), Events: m.GetEvents(), Notes: m.GetNotes()}, err
@@ -201,7 +201,7 @@ func (c *Client) rebuild(ctx context.Context, q *gestav1.RebuildSubscriptionRequ
 // ReplaySubscription immediately retries the held events of a stream, or of all streams if topic is empty. Errors:
 // CodeNotFound, CodeUnknownOutcome.
 func (c *Client) ReplaySubscription(ctx context.Context, name, topic, key string) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.ReplaySubscriptionResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ReplaySubscriptionResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).ReplaySubscription(ctx, &gestav1.ReplaySubscriptionRequest{Name: name, Topic: topic, Key: key})
 	})
 	return err
@@ -209,7 +209,7 @@ func (c *Client) ReplaySubscription(ctx context.Context, name, topic, key string
 
 // SkipEvent skips one failing event of a stream. Errors: CodeNotFound, CodeConflict, CodeUnknownOutcome.
 func (c *Client) SkipEvent(ctx context.Context, name, topic, key string, revision uint64) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.SkipEventResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.SkipEventResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).SkipEvent(ctx, &gestav1.SkipEventRequest{Name: name, Topic: topic, Key: key, Revision: revision})
 	})
 	return err
@@ -218,7 +218,7 @@ func (c *Client) SkipEvent(ctx context.Context, name, topic, key string, revisio
 // SkipFailing skips the event that is currently failing in a lane. Errors: CodeNotFound if there is none, CodeInvalid,
 // CodeUnknownOutcome.
 func (c *Client) SkipFailing(ctx context.Context, name string, lane uint32) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.SkipEventResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.SkipEventResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).SkipEvent(ctx, &gestav1.SkipEventRequest{Name: name, Lane: &lane})
 	})
 	return err
@@ -228,7 +228,7 @@ func (c *Client) SkipFailing(ctx context.Context, name string, lane uint32) erro
 // means the end of the log. Errors: CodeNotFound, CodeRejected if an event before the position is parked,
 // CodeUnavailable.
 func (c *Client) WaitForSubscription(ctx context.Context, name, position string) error {
-	_, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.WaitForSubscriptionResponse, error) {
+	_, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.WaitForSubscriptionResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).WaitForSubscription(ctx, &gestav1.WaitForSubscriptionRequest{Name: name, Position: position})
 	})
 	return err

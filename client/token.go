@@ -37,7 +37,7 @@ func TokenFile(name string) TokenSource {
 }
 
 // tokenRefreshInterval is how often the TokenSource is called while its tokens are accepted.
-const askEvery = time.Minute
+const tokenRefreshInterval = time.Minute
 
 // secret holds a token and keeps it from being printed. Tokens are compared by pointer.
 type secret struct{ text string }
@@ -49,20 +49,20 @@ func (*secret) String() string { return "(hidden)" }
 func (*secret) GoString() string { return "(hidden)" }
 
 // tokenCache holds and refreshes the client's token. A nil tokenCache has no token.
-type proof struct {
+type tokenCache struct {
 	source  TokenSource // nil for a static token
 	local   bool        // send the token only to loopback addresses
 	timeout time.Duration
 	log     *slog.Logger
 
-	token  atomic.Pointer[secret] // nil until the source has returned a token
-	asking chan struct{}          // semaphore held while calling the source
-	asked  atomic.Uint64          // number of calls of the source that have started
+	token    atomic.Pointer[secret] // nil until the source has returned a token
+	fetching chan struct{}          // semaphore held while calling the source
+	fetches  atomic.Uint64          // number of calls of the source that have started
 }
 
 // newTokenCache returns the tokenCache for o, or nil if o has no credentials.
-func proofOf(o Options) *proof {
-	p := &proof{source: o.TokenSource, timeout: o.Timeout, log: o.Logger, asking: make(chan struct{}, 1)}
+func newTokenCache(o Options) *tokenCache {
+	p := &tokenCache{source: o.TokenSource, timeout: o.Timeout, log: o.Logger, fetching: make(chan struct{}, 1)}
 	switch {
 	case o.Token != "":
 		p.token.Store(&secret{o.Token})
@@ -77,7 +77,7 @@ func proofOf(o Options) *proof {
 
 // sentTo reports whether the token would be sent to host, and whether that is allowed. It is allowed over TLS or
 // loopback.
-func (p *proof) sentTo(host string, secure bool) (sent, may bool) {
+func (p *tokenCache) sentTo(host string, secure bool) (sent, may bool) {
 	if p == nil || p.local && !loopback(host) {
 		return false, true
 	}
@@ -86,32 +86,32 @@ func (p *proof) sentTo(host string, secure bool) (sent, may bool) {
 
 // validAt reports whether the node that returned s accepts the client's identity. A local admin token is valid only at
 // its own node, and in enforced mode a node returns only its names, without the uptime, to an unauthenticated caller.
-func (p *proof) countsAt(s *gestav1.StatusResponse) bool {
+func (p *tokenCache) validAt(s *gestav1.StatusResponse) bool {
 	if p == nil || !p.local || s.GetUptime() != nil {
 		return true
 	}
-	token := p.now()
+	token := p.current()
 	return token == nil || token.text == ""
 }
 
 // ensure returns the current token, fetching the first one if necessary. A failure is reported by the call that needs
 // the token.
-func (p *proof) ready(ctx context.Context) *secret {
-	if p != nil && p.now() == nil {
-		_ = p.ask(ctx)
+func (p *tokenCache) ensure(ctx context.Context) *secret {
+	if p != nil && p.current() == nil {
+		_ = p.fetch(ctx)
 	}
-	return p.now()
+	return p.current()
 }
 
 // refresh fetches the token again. On failure, it keeps the previous one.
-func (p *proof) refresh(ctx context.Context) {
+func (p *tokenCache) refresh(ctx context.Context) {
 	if p != nil && p.source != nil {
-		_ = p.ask(ctx)
+		_ = p.fetch(ctx)
 	}
 }
 
 // current returns the token that is sent with new calls, or nil if none has been fetched.
-func (p *proof) now() *secret {
+func (p *tokenCache) current() *secret {
 	if p == nil {
 		return nil
 	}
@@ -119,11 +119,11 @@ func (p *proof) now() *secret {
 }
 
 // runRefresh refreshes the token periodically until ctx is done.
-func (p *proof) keep(ctx context.Context) {
+func (p *tokenCache) runRefresh(ctx context.Context) {
 	if p == nil || p.source == nil {
 		return
 	}
-	every := time.NewTicker(askEvery)
+	every := time.NewTicker(tokenRefreshInterval)
 	defer every.Stop()
 	for {
 		select {
@@ -131,41 +131,41 @@ func (p *proof) keep(ctx context.Context) {
 			return
 		case <-every.C:
 		}
-		if p.now() == nil {
+		if p.current() == nil {
 			continue // no call has been made yet
 		}
-		if err := p.ask(ctx); err != nil && ctx.Err() == nil {
+		if err := p.fetch(ctx); err != nil && ctx.Err() == nil {
 			p.log.Warn("failed to refresh token; using the previous one", "reason", err)
 		}
 	}
 }
 
 // renew fetches the token and reports whether it differs from the rejected one. Concurrent callers share one fetch.
-func (p *proof) newer(ctx context.Context, refused *secret) bool {
+func (p *tokenCache) renew(ctx context.Context, refused *secret) bool {
 	if p == nil || p.source == nil {
 		return false
 	}
-	if err := p.ask(ctx); err != nil && ctx.Err() == nil {
+	if err := p.fetch(ctx); err != nil && ctx.Err() == nil {
 		p.log.Warn("token was rejected and could not be refreshed", "reason", err)
 	}
-	return p.now() != refused
+	return p.current() != refused
 }
 
 // fetch calls the source, unless another goroutine starts a fetch while this one is waiting.
-func (p *proof) ask(ctx context.Context) error {
-	before := p.asked.Load()
+func (p *tokenCache) fetch(ctx context.Context) error {
+	before := p.fetches.Load()
 	select {
-	case p.asking <- struct{}{}:
-		defer func() { <-p.asking }()
+	case p.fetching <- struct{}{}:
+		defer func() { <-p.fetching }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if p.asked.Load() != before {
+	if p.fetches.Load() != before {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
-	p.asked.Add(1)
+	p.fetches.Add(1)
 	text, err := p.source(ctx)
 	if err != nil {
 		return err
@@ -173,7 +173,7 @@ func (p *proof) ask(ctx context.Context) error {
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return errors.New("token contains whitespace or other invalid characters")
 	}
-	if was := p.now(); was == nil || was.text != text {
+	if was := p.current(); was == nil || was.text != text {
 		p.token.Store(&secret{text})
 	}
 	return nil
@@ -181,18 +181,18 @@ func (p *proof) ask(ctx context.Context) error {
 
 // bearer sends a client's token with every call.
 type bearer struct {
-	proof  *proof
+	tokens *tokenCache
 	secure bool
 }
 
 // GetRequestMetadata implements credentials.PerRPCCredentials.
 func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
-	if b.proof.now() == nil {
-		if err := b.proof.ask(ctx); err != nil {
+	if b.tokens.current() == nil {
+		if err := b.tokens.fetch(ctx); err != nil {
 			return nil, status.Error(codes.Unauthenticated, "cannot get a token: "+err.Error())
 		}
 	}
-	token := b.proof.now()
+	token := b.tokens.current()
 	if token == nil || token.text == "" {
 		return nil, nil
 	}
@@ -203,32 +203,32 @@ func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string
 func (b bearer) RequireTransportSecurity() bool { return b.secure }
 
 const (
-	firstRefusal   = time.Second
-	longestRefusal = time.Minute
+	minAuthBackoff = time.Second
+	maxAuthBackoff = time.Minute
 )
 
 // authFailures counts the consecutive authentication failures of a call.
-type refusals int
+type authFailures int
 
 // shouldRetry reports whether a call that failed with e should be retried with a refreshed token. The first retry is
 // immediate, and later ones back off exponentially. established is false if the call has never been accepted; a
 // repeated failure is then probably a misconfiguration and is returned to the caller. If ctx is done meanwhile, the
 // next attempt detects it.
-func (n *refusals) goOn(ctx context.Context, c *Client, e *Error, used *secret, lasting bool) bool {
-	p := c.proof
+func (n *authFailures) shouldRetry(ctx context.Context, c *Client, e *Error, used *secret, established bool) bool {
+	p := c.tokens
 	if e.Code != CodeUnauthenticated || p == nil || p.source == nil {
 		return false
 	}
-	renewed, first := p.newer(ctx, used), *n == 0
+	renewed, first := p.renew(ctx, used), *n == 0
 	*n++
 	if renewed && first {
 		return true
 	}
-	if !lasting {
+	if !established {
 		*n = 0
 		return false
 	}
-	d := min(firstRefusal<<min(*n-1, 6), longestRefusal)
+	d := min(minAuthBackoff<<min(*n-1, 6), maxAuthBackoff)
 	p.log.Warn("token was rejected; waiting for a new one", "reason", e, "pause", d)
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()

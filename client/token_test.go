@@ -183,7 +183,7 @@ func TestTokenSourceThatFails(t *testing.T) {
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.proof.ask(t.Context()); err == nil {
+	if err := c.tokens.fetch(t.Context()); err == nil {
 		t.Error("a file that is not there has a token")
 	}
 	if _, err := c.CreateTopic(t.Context(), "b"); err != nil {
@@ -195,21 +195,21 @@ func TestTokenSourceThatFails(t *testing.T) {
 func TestTokenIsAskedForEachMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
-		p := proofOf(Options{Timeout: time.Second, Logger: slog.New(slog.DiscardHandler), TokenSource: func(context.Context) (string, error) {
+		p := newTokenCache(Options{Timeout: time.Second, Logger: slog.New(slog.DiscardHandler), TokenSource: func(context.Context) (string, error) {
 			if asked++; asked == 2 {
 				return "", errors.New("away")
 			}
 			return fmt.Sprint("token-", asked), nil
 		}})
-		go p.keep(t.Context())
-		if m, err := (bearer{proof: p}).GetRequestMetadata(t.Context()); err != nil || m["authorization"] != "Bearer token-1" {
+		go p.runRefresh(t.Context())
+		if m, err := (bearer{tokens: p}).GetRequestMetadata(t.Context()); err != nil || m["authorization"] != "Bearer token-1" {
 			t.Fatal(m, err)
 		}
 		for _, want := range []string{"token-1", "token-3"} {
-			<-time.After(askEvery)
+			<-time.After(tokenRefreshInterval)
 			synctest.Wait()
-			if p.now().text != want {
-				t.Error(p.now().text, "is not", want)
+			if p.current().text != want {
+				t.Error(p.current().text, "is not", want)
 			}
 		}
 	})
@@ -217,7 +217,7 @@ func TestTokenIsAskedForEachMinute(t *testing.T) {
 
 // TestLocalTokenStaysHere: the token of a node's admin is sent to this machine alone.
 func TestLocalTokenStaysHere(t *testing.T) {
-	p := proofOf(Options{LocalTokenSource: func(context.Context) (string, error) { return "admin", nil }})
+	p := newTokenCache(Options{LocalTokenSource: func(context.Context) (string, error) { return "admin", nil }})
 	for host, want := range map[string]bool{"127.0.0.1": true, "localhost": true, "::1": true, "10.0.0.1": false, "example.org": false} {
 		if sent, may := p.sentTo(host, false); sent != want || !may {
 			t.Error(host, sent, may)
@@ -240,10 +240,10 @@ func TestLocalTokenStaysAtItsNode(t *testing.T) {
 		"a token of all nodes":  {Options{TokenSource: give("gesta_x")}, true},
 		"nobody":                {Options{}, true},
 	} {
-		p := proofOf(c.o.orDefault())
-		p.ready(t.Context())
-		if !p.countsAt(open) || p.countsAt(closed) != c.want {
-			t.Errorf("%s: open %v, closed %v", name, p.countsAt(open), p.countsAt(closed))
+		p := newTokenCache(c.o.withDefaults())
+		p.ensure(t.Context())
+		if !p.validAt(open) || p.validAt(closed) != c.want {
+			t.Errorf("%s: open %v, closed %v", name, p.validAt(open), p.validAt(closed))
 		}
 	}
 }
@@ -251,13 +251,13 @@ func TestLocalTokenStaysAtItsNode(t *testing.T) {
 // TestTokenIsNotPrinted prints what has a token, in all ways that logs do.
 func TestTokenIsNotPrinted(t *testing.T) {
 	o := Options{Addrs: []string{"127.0.0.1:7070"}, Token: "gesta_marked"}
-	p := proofOf(o)
+	p := newTokenCache(o)
 	var log strings.Builder
 	for _, h := range []slog.Handler{slog.NewTextHandler(&log, nil), slog.NewJSONHandler(&log, nil)} {
-		slog.New(h).Info("connecting", "options", o, "address", &o, "proof", p.now(), "bearer", bearer{proof: p})
+		slog.New(h).Info("connecting", "options", o, "address", &o, "proof", p.current(), "bearer", bearer{tokens: p})
 	}
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s"} {
-		_, _ = fmt.Fprintf(&log, verb+verb+verb, o, &o, p.now())
+		_, _ = fmt.Fprintf(&log, verb+verb+verb, o, &o, p.current())
 	}
 	if strings.Contains(log.String(), "marked") {
 		t.Error(log.String())

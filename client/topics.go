@@ -110,7 +110,7 @@ type Head struct {
 // call.
 func (c *Client) Head(ctx context.Context, topic, key string) (Head, error) {
 	req := &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: topic, Key: key}}
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.HeadResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.HeadResponse, error) {
 		return gestav1.NewLogClient(conn).Head(ctx, req)
 	})
 	if err != nil {
@@ -126,7 +126,7 @@ func (c *Client) CreateTopic(ctx context.Context, name string, where ...TopicOpt
 	for _, set := range where {
 		set(req)
 	}
-	m, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.CreateTopicResponse, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.CreateTopicResponse, error) {
 		return gestav1.NewTopicsClient(conn).CreateTopic(ctx, req)
 	})
 	if err != nil {
@@ -137,7 +137,7 @@ func (c *Client) CreateTopic(ctx context.Context, name string, where ...TopicOpt
 
 // Topic describes a topic. Errors: CodeNotFound.
 func (c *Client) Topic(ctx context.Context, name string) (Topic, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.GetTopicResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.GetTopicResponse, error) {
 		return gestav1.NewTopicsClient(conn).GetTopic(ctx, &gestav1.GetTopicRequest{Name: name})
 	})
 	if err != nil {
@@ -148,7 +148,7 @@ func (c *Client) Topic(ctx context.Context, name string) (Topic, error) {
 
 // DeleteTopic deletes a topic that has no events. Errors: CodeNotFound, CodeConflict when it has events, CodeUnknownOutcome.
 func (c *Client) DeleteTopic(ctx context.Context, name string) error {
-	_, err := unary(ctx, c, writing, func(ctx context.Context, conn Conn) (*gestav1.DeleteTopicResponse, error) {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.DeleteTopicResponse, error) {
 		return gestav1.NewTopicsClient(conn).DeleteTopic(ctx, &gestav1.DeleteTopicRequest{Name: name})
 	})
 	return err
@@ -159,7 +159,7 @@ func (c *Client) Topics(ctx context.Context, prefix string) iter.Seq2[Topic, err
 	return func(yield func(Topic, error) bool) {
 		req := &gestav1.ListTopicsRequest{Prefix: prefix}
 		for more := true; more; {
-			m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListTopicsResponse, error) {
+			m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListTopicsResponse, error) {
 				return gestav1.NewTopicsClient(conn).ListTopics(ctx, req)
 			})
 			if err != nil {
@@ -183,7 +183,7 @@ func (c *Client) Streams(ctx context.Context, topic, prefix string) iter.Seq2[St
 	return func(yield func(Stream, error) bool) {
 		req := &gestav1.ListStreamsRequest{Topic: topic, Prefix: prefix}
 		for more := true; more; {
-			m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.ListStreamsResponse, error) {
+			m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListStreamsResponse, error) {
 				return gestav1.NewTopicsClient(conn).ListStreams(ctx, req)
 			})
 			if err != nil {
@@ -224,7 +224,7 @@ type Counts struct {
 // call. Errors: CodeInvalid for an invalid time, CodeTooLarge for too many buckets, CodeNotFound.
 func (c *Client) Counts(ctx context.Context, topic string, o CountsOptions) (Counts, error) {
 	req := &gestav1.CountsRequest{Topic: topic, From: o.From, To: o.To, Buckets: o.Buckets}
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.CountsResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.CountsResponse, error) {
 		return gestav1.NewTopicsClient(conn).Counts(ctx, req)
 	})
 	if err != nil {
@@ -234,10 +234,10 @@ func (c *Client) Counts(ctx context.Context, topic string, o CountsOptions) (Cou
 }
 
 func topicOf(t *gestav1.Topic) Topic {
-	return Topic{t.GetName(), timeOf(t.GetCreated()), t.GetShard(), t.GetPartitions(), t.GetEvents(), t.GetKafka(), topicKeepOf(t.GetKeep())}
+	return Topic{t.GetName(), timeOf(t.GetCreated()), t.GetShard(), t.GetPartitions(), t.GetEvents(), t.GetKafka(), topicRetentionOf(t.GetKeep())}
 }
 
-func topicKeepOf(k *gestav1.TopicKeep) *TopicRetention {
+func topicRetentionOf(k *gestav1.TopicKeep) *TopicRetention {
 	if k == nil {
 		return nil
 	}

@@ -34,7 +34,7 @@ func traceparentOf(ctx context.Context) string {
 }
 
 // withTraceMetadata adds the context's traceparent, if any, to its outgoing gRPC metadata.
-func telling(ctx context.Context) context.Context {
+func withTraceMetadata(ctx context.Context) context.Context {
 	if t := traceparentOf(ctx); t != "" {
 		return metadata.AppendToOutgoingContext(ctx, eventwire.Traceparent, t)
 	}

@@ -48,11 +48,11 @@ func TestEventsKeepTheTraceparent(t *testing.T) {
 
 // The node-wide test shows that the server's spans belong to the trace; here it is told at all.
 func TestCallsTellTheTraceparent(t *testing.T) {
-	ctx := telling(WithTraceparent(t.Context(), someTrace))
+	ctx := withTraceMetadata(WithTraceparent(t.Context(), someTrace))
 	if m, _ := metadata.FromOutgoingContext(ctx); len(m["traceparent"]) != 1 || m["traceparent"][0] != someTrace {
 		t.Error(m)
 	}
-	if telling(t.Context()) != t.Context() {
+	if withTraceMetadata(t.Context()) != t.Context() {
 		t.Error("something is told without a trace")
 	}
 }

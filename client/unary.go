@@ -11,97 +11,97 @@ import (
 )
 
 // callKind determines how a call is retried after its response is lost.
-type effect uint8
+type callKind uint8
 
 const (
-	reading   effect = iota // safe to retry, even while another node is still processing it
-	repeating               // has an ID, so it is safe to retry after the previous attempt has ended
-	writing                 // has no ID, so an unknown outcome is returned to the caller
+	readCall       callKind = iota // safe to retry, even while another node is still processing it
+	idempotentCall                 // has an ID, so it is safe to retry after the previous attempt has ended
+	writeCall                      // has no ID, so an unknown outcome is returned to the caller
 )
 
 // unary makes a unary call and retries it until it succeeds, fails permanently, or times out.
-func unary[M any](ctx context.Context, c *Client, kind effect, call func(context.Context, Conn) (M, error)) (M, error) {
-	ctx, cancel := timeout(telling(ctx), c.opts.Timeout)
+func unary[M any](ctx context.Context, c *Client, kind callKind, call func(context.Context, Conn) (M, error)) (M, error) {
+	ctx, cancel := timeout(withTraceMetadata(ctx), c.opts.Timeout)
 	defer cancel()
-	ends, _ := ctx.Deadline()
-	last := ahead(time.Until(ends))
+	deadline, _ := ctx.Deadline()
+	last := deadlineMargin(time.Until(deadline))
 	var none M
 	var tried attempts
-	var refused refusals
+	var refused authFailures
 	older := 0 // nodes that do not implement the call
 	for {
 		if c.ctx.Err() != nil {
-			return none, tried.verdict(closedError(""))
+			return none, tried.finalError(closedError(""))
 		}
-		n, shown := c.nodes.use(), c.proof.ready(ctx)
-		m, n, err := once(ctx, c, kind, n, call)
+		n, token := c.nodes.current(), c.tokens.ensure(ctx)
+		m, n, err := attemptOnce(ctx, c, kind, n, call)
 		if err == nil {
-			c.met()
-			c.member.works()
+			c.markResponded()
+			c.affinity.succeeded()
 			return m, nil
 		}
 		e := c.failure(ctx, n.addr, kind, err)
-		if refused.goOn(ctx, c, e, shown, false) {
+		if refused.shouldRetry(ctx, c, e, token, false) {
 			continue
 		}
-		if e.lacking {
+		if e.unimplemented {
 			if older++; older < c.nodes.count() { // during a rolling upgrade, another node may implement it
 				c.nodes.skip(n)
 				continue
 			}
 		}
 		tried.failed(e)
-		if !e.retryable() || kind == writing && e.Code == CodeUnknownOutcome {
-			return none, tried.verdict(e)
+		if !e.retryable() || kind == writeCall && e.Code == CodeUnknownOutcome {
+			return none, tried.finalError(e)
 		}
-		if time.Until(ends) < last {
-			return none, tried.verdict(e.late())
+		if time.Until(deadline) < last {
+			return none, tried.finalError(e.withDeadlineExceeded())
 		}
-		c.nodes.leave(n)
+		c.nodes.markFailed(n)
 		if tried.n%c.nodes.count() != 0 {
 			continue
 		}
-		if !c.contact.Load() || c.misled(e, tried.n) || c.opts.NoWait && e.Details["reason"] == "starting" {
+		if !c.everConnected.Load() || c.wrongServer(e, tried.n) || c.opts.NoWait && e.Details["reason"] == "starting" {
 			return none, e
 		}
-		if err := sleep(ctx, pause(tried.n/c.nodes.count())); err != nil {
-			return none, tried.verdict(&Error{Code: CodeUnavailable, Message: "timed out waiting for a response", cause: err, final: true})
+		if err := sleep(ctx, retryDelay(tried.n/c.nodes.count())); err != nil {
+			return none, tried.finalError(&Error{Code: CodeUnavailable, Message: "timed out waiting for a response", cause: err, final: true})
 		}
 	}
 }
 
 // wrongServer reports whether all addresses have been tried and only servers other than Gesta have ever responded. The
 // addresses are then wrong, and retrying cannot help.
-func (c *Client) misled(e *Error, tries int) bool {
-	return e.foreign && !c.answered.Load() && tries >= c.nodes.count()
+func (c *Client) wrongServer(e *Error, tries int) bool {
+	return e.foreign && !c.everResponded.Load() && tries >= c.nodes.count()
 }
 
 // hedgeDelay is how long a node may take to respond before the call is also sent to another. It exceeds the duration of
 // an election.
-const silence = 1500 * time.Millisecond
+const hedgeDelay = 1500 * time.Millisecond
 
 // attemptOnce makes one attempt and returns the node that responded. A read is hedged: if the node stays silent, for
 // example because it is frozen or partitioned, a second node is tried and the first response wins.
-func once[M any](ctx context.Context, c *Client, kind effect, n *node, call func(context.Context, Conn) (M, error)) (M, *node, error) {
-	if kind != reading {
-		defer time.AfterFunc(silence, func() { c.check(n) }).Stop()
+func attemptOnce[M any](ctx context.Context, c *Client, kind callKind, n *node, call func(context.Context, Conn) (M, error)) (M, *node, error) {
+	if kind != readCall {
+		defer time.AfterFunc(hedgeDelay, func() { c.checkConnection(n) }).Stop()
 		m, err := call(ctx, n.conn)
 		return m, n, err
 	}
-	type answer struct {
+	type attemptResult struct {
 		m    M
 		node *node
 		err  error
 	}
-	var other answer // set if answered is done and ctx is not
+	var other attemptResult // set if answered is done and ctx is not
 	answered, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	late := time.AfterFunc(silence, func() {
-		if other.node = c.nodes.beside(n); other.node == nil {
-			c.check(n)
+	late := time.AfterFunc(hedgeDelay, func() {
+		if other.node = c.nodes.alternative(n); other.node == nil {
+			c.checkConnection(n)
 			return
 		}
-		c.nodes.leave(n)
+		c.nodes.markFailed(n)
 		other.m, other.err = call(ctx, other.node.conn)
 		if other.err == nil || !c.failure(ctx, other.node.addr, kind, other.err).retryable() {
 			giveUp()
@@ -115,13 +115,13 @@ func once[M any](ctx context.Context, c *Client, kind effect, n *node, call func
 }
 
 // failure converts the error of one attempt.
-func (c *Client) failure(ctx context.Context, addr string, kind effect, err error) *Error {
+func (c *Client) failure(ctx context.Context, addr string, kind callKind, err error) *Error {
 	e, named := errorOf(addr, err)
 	if named {
-		c.met()
+		c.markResponded()
 		return e
 	}
-	if kind == writing && !undialled(err) {
+	if kind == writeCall && !undialled(err) {
 		e = writeErrorOf(addr, err)
 	}
 	if cause := ctx.Err(); cause != nil {

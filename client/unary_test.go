@@ -166,7 +166,7 @@ func TestAStartingNodeIsWaitedFor(t *testing.T) {
 }
 
 // everyCall makes one call of each kind and wants the hint in all errors, soon.
-func everyCall(t *testing.T, name string, o Options, sign string) {
+func everyCall(t *testing.T, name string, o Options, substring string) {
 	t.Helper()
 	c := newClient(t, o)
 	began := time.Now()
@@ -176,7 +176,7 @@ func everyCall(t *testing.T, name string, o Options, sign string) {
 	_, asked := c.Status(t.Context())
 	_, created := c.CreateTopic(t.Context(), "t")
 	for i, err := range []error{appended, started, read, asked, created} {
-		if err == nil || !strings.Contains(err.Error(), sign) || CodeOf(err) == CodeUnknownOutcome {
+		if err == nil || !strings.Contains(err.Error(), substring) || CodeOf(err) == CodeUnknownOutcome {
 			t.Errorf("%s, call %d: %v", name, i, err)
 		}
 	}
@@ -200,7 +200,7 @@ func TestTheLastWordStands(t *testing.T) {
 			defer cancel()
 			leaderless := failure(codes.Unavailable, "no_leader", "nobody leads", nil)
 			f.refuseRead = []error{leaderless, leaderless}
-			f.refused = func(int) { <-time.After(limit - ahead(limit)) }
+			f.refused = func(int) { <-time.After(limit - deadlineMargin(limit)) }
 			if err := call(ctx, c); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
 				t.Error(err)
 			}

@@ -23,7 +23,7 @@ func PayloadOf(v any) (Payload, error) {
 	if v == nil {
 		return Payload{}, nil
 	}
-	f, err := replyForm(reflect.TypeOf(v))
+	f, err := cachedCodec(reflect.TypeOf(v))
 	if err != nil {
 		return Payload{}, unwritable(err)
 	}
@@ -43,7 +43,7 @@ func unwritable(err error) *Error {
 func (p Payload) Into(v any) error { return readInto(p.ContentType, p.Data, v) }
 
 func readInto(contentType string, data []byte, v any) error {
-	f, err := replyForm(reflect.TypeOf(v))
+	f, err := cachedCodec(reflect.TypeOf(v))
 	if err == nil && f.typ.Kind() != reflect.Pointer {
 		err = fmt.Errorf("%v is not a pointer", f.typ)
 	}
@@ -166,7 +166,7 @@ func (d *Entity[S, C, E]) NewState() (s S, err error) {
 	if err != nil {
 		return s, err
 	}
-	return m.fresh(), nil
+	return m.initialState(), nil
 }
 
 func unreadable(err error) *Error {

@@ -28,7 +28,7 @@ type Self struct {
 
 // WhoAmI returns the client's identity and permissions.
 func (c *Client) WhoAmI(ctx context.Context) (Self, error) {
-	m, err := unary(ctx, c, reading, func(ctx context.Context, conn Conn) (*gestav1.WhoAmIResponse, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.WhoAmIResponse, error) {
 		return gestav1.NewAccessClient(conn).WhoAmI(ctx, &gestav1.WhoAmIRequest{})
 	})
 	if err != nil {

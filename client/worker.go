@@ -32,7 +32,7 @@ func (d *Entity[S, C, E]) bind(c *cache) (kindWorker, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &bound[S, C, E]{model: m, cache: c, helds: map[string]*held[S]{}}, nil
+	return &boundEntity[S, C, E]{model: m, cache: c, copies: map[string]*entityCopy[S]{}}, nil
 }
 
 // worker executes the tasks of frames and produces results. It is independent of the connection.
@@ -40,11 +40,11 @@ type worker struct {
 	kinds map[string]kindWorker
 	// multiparts holds the incomplete multipart tasks by task ID. Only accept uses it, and calls of accept are
 	// serialized.
-	loads map[uint64]*load
+	multiparts map[uint64]*multipartTask
 }
 
 func newWorker(kinds []Kind, budget int64) (*worker, error) {
-	w := &worker{kinds: map[string]kindWorker{}, loads: map[uint64]*load{}}
+	w := &worker{kinds: map[string]kindWorker{}, multiparts: map[uint64]*multipartTask{}}
 	c := newCache(budget)
 	for _, k := range kinds {
 		bound, err := k.bind(c)
@@ -61,7 +61,7 @@ func newWorker(kinds []Kind, budget int64) (*worker, error) {
 
 // reset discards all state that belongs to an attachment.
 func (w *worker) reset() {
-	clear(w.loads)
+	clear(w.multiparts)
 	for _, k := range w.kinds {
 		k.clear()
 	}
@@ -75,43 +75,43 @@ func (w *worker) accept(f *frame) {
 		if k := w.kinds[e.Kind]; k != nil {
 			k.evict(e.Key, e.Session)
 		}
-		for id, l := range w.loads {
+		for id, l := range w.multiparts {
 			if l.session == e.Session {
-				delete(w.loads, id)
+				delete(w.multiparts, id)
 				l.end()
 			}
 		}
 	}
-	f.loads = f.loads[:0]
+	f.parts = f.parts[:0]
 	for i, t := range f.Tasks {
-		l := w.loads[t.ID]
+		l := w.multiparts[t.ID]
 		if l == nil && !t.More {
 			continue
 		}
 		if l == nil {
-			l = &load{session: t.Session}
-			w.loads[t.ID] = l
+			l = &multipartTask{session: t.Session}
+			w.multiparts[t.ID] = l
 		}
 		if !t.More {
-			delete(w.loads, t.ID)
+			delete(w.multiparts, t.ID)
 		}
 		l.add(t)
-		f.loads = append(f.loads, loading{i, l})
+		f.parts = append(f.parts, partRef{i, l})
 		f.memory = nil // the parts point into the buffer, so it cannot be reused
 	}
 }
 
 // partRef links a task of a frame to the multipart task that it is a part of.
-type loading struct {
-	task int
-	load *load
+type partRef struct {
+	task      int
+	multipart *multipartTask
 }
 
 // multipart returns the multipart task that a task belongs to, or nil if the task is complete in itself.
-func (f *frame) load(task int) *load {
-	for _, l := range f.loads {
+func (f *frame) multipart(task int) *multipartTask {
+	for _, l := range f.parts {
 		if l.task == task {
-			return l.load
+			return l.multipart
 		}
 	}
 	return nil
@@ -119,33 +119,33 @@ func (f *frame) load(task int) *load {
 
 // do executes a task of a frame and returns its result, or nil if more parts are to come. credit is the credit that the
 // task consumed. The result is valid until d is used for the next task.
-func (w *worker) do(d *desk, f *frame, task int) (r *handling.Result, credit int) {
-	if l := f.load(task); l != nil {
-		return w.doLoad(d, l)
+func (w *worker) do(d *scratch, f *frame, task int) (r *handling.Result, credit int) {
+	if l := f.multipart(task); l != nil {
+		return w.doParts(d, l)
 	}
 	t := f.Tasks[task]
 	return w.whole(d, t), max(1, len(t.Commands))
 }
 
-func (w *worker) whole(d *desk, t *handling.Task) (r *handling.Result) {
-	d.answer = d.answer.begin(t.ID)
+func (w *worker) whole(d *scratch, t *handling.Task) (r *handling.Result) {
+	d.buffer = d.buffer.reset(t.ID)
 	k := w.kinds[t.Kind]
 	if k == nil {
-		return d.answer.failed(errNotServed(t))
+		return d.buffer.failed(errNotServed(t))
 	}
-	held, err := k.begin(d, t)
+	held, err := k.reset(d, t)
 	switch {
 	case err != nil:
-		return d.answer.failed(err)
+		return d.buffer.failed(err)
 	case held == nil:
-		return d.answer.missing()
+		return d.buffer.missing()
 	}
 	d.copy = held // lets exited discard it if user code calls runtime.Goexit
 	if err = k.fold(d, held, t.Events); err == nil {
-		r = k.finish(d, held, t, d.answer)
+		r = k.finish(d, held, t, d.buffer)
 	} else {
 		k.abandon(held)
-		r = d.answer.failed(err)
+		r = d.buffer.failed(err)
 	}
 	d.copy = nil
 	return r

@@ -17,61 +17,61 @@ func compare(want map[string]any, got *gestav1.Result) error {
 	if err != nil {
 		return err
 	}
-	var is map[string]any
-	if err := json.Unmarshal(text, &is); err != nil {
+	var decoded map[string]any
+	if err := json.Unmarshal(text, &decoded); err != nil {
 		return err
 	}
-	fromBytes(is)
-	if err := like("result", want, is); err != nil {
-		shown, _ := json.Marshal(is) // cannot fail for decoded JSON
+	fromBytes(decoded)
+	if err := match("result", want, decoded); err != nil {
+		shown, _ := json.Marshal(decoded) // cannot fail for decoded JSON
 		return fmt.Errorf("%w; full result: %s", err, shown)
 	}
 	return nil
 }
 
 // match returns an error for the first difference between got and the pattern want.
-func like(where string, want, is any) error {
+func match(where string, want, got any) error {
 	if want == "*" {
-		if is == nil {
+		if got == nil {
 			return fmt.Errorf("%s is missing", where)
 		}
 		return nil
 	}
 	switch want := want.(type) {
 	case map[string]any:
-		given, ok := is.(map[string]any)
-		if !ok && is != nil {
-			return fmt.Errorf("%s is %v, want an object", where, is)
+		given, ok := got.(map[string]any)
+		if !ok && got != nil {
+			return fmt.Errorf("%s is %v, want an object", where, got)
 		}
 		if !ok {
 			return fmt.Errorf("%s is missing", where)
 		}
 		for _, name := range slices.Sorted(maps.Keys(want)) {
-			if err := like(where+"."+name, want[name], given[name]); err != nil {
+			if err := match(where+"."+name, want[name], given[name]); err != nil {
 				return err
 			}
 		}
 		return nil
 	case []any:
-		given, _ := is.([]any)
+		given, _ := got.([]any)
 		if len(given) != len(want) {
 			return fmt.Errorf("%s has %d elements, want %d", where, len(given), len(want))
 		}
 		for i := range want {
-			if err := like(fmt.Sprintf("%s[%d]", where, i), want[i], given[i]); err != nil {
+			if err := match(fmt.Sprintf("%s[%d]", where, i), want[i], given[i]); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	if plain(want) != plain(is) {
-		return fmt.Errorf("%s is %s, want %s", where, plain(is), plain(want))
+	if scalarText(want) != scalarText(got) {
+		return fmt.Errorf("%s is %s, want %s", where, scalarText(got), scalarText(want))
 	}
 	return nil
 }
 
 // scalarText formats a scalar for comparison. Protobuf JSON encodes 64-bit numbers as strings and omits zero values.
-func plain(v any) string {
+func scalarText(v any) string {
 	switch v {
 	case nil, false, 0.0, "", "0":
 		return "nothing"

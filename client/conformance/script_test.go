@@ -33,10 +33,10 @@ func TestBadScripts(t *testing.T) {
 }
 
 func TestLike(t *testing.T) {
-	is := map[string]any{"n": "5", "list": []any{"a"}, "object": map[string]any{"x": 1.0}, "zero": "0"}
+	got := map[string]any{"n": "5", "list": []any{"a"}, "object": map[string]any{"x": 1.0}, "zero": "0"}
 	for _, c := range []struct {
-		want map[string]any
-		like bool
+		want  map[string]any
+		match bool
 	}{
 		{map[string]any{"n": 5.0, "list": []any{"*"}, "object": map[string]any{}, "zero": 0.0, "not there": false}, true},
 		{map[string]any{"n": 6.0}, false},
@@ -48,7 +48,7 @@ func TestLike(t *testing.T) {
 		{map[string]any{"other": "*"}, false},
 		{map[string]any{"other": map[string]any{}}, false},
 	} {
-		if err := like("it", c.want, is); (err == nil) != c.like {
+		if err := match("it", c.want, got); (err == nil) != c.match {
 			t.Errorf("%v: %v", c.want, err)
 		}
 	}

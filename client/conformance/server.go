@@ -25,7 +25,7 @@ type Server struct {
 	attached chan *attachment
 }
 
-const defaultPatience = 10 * time.Second
+const defaultStepTimeout = 10 * time.Second
 
 // New starts a server on a free port.
 func New() (*Server, error) {
@@ -33,7 +33,7 @@ func New() (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{Patience: defaultPatience, addr: l.Addr().String(), server: grpc.NewServer(), attached: make(chan *attachment)}
+	s := &Server{Patience: defaultStepTimeout, addr: l.Addr().String(), server: grpc.NewServer(), attached: make(chan *attachment)}
 	gestav1.RegisterRuntimeServer(s.server, &runtime{Server: s})
 	s.served.Go(func() { _ = s.server.Serve(l) }) // returns on Close
 	return s, nil
@@ -58,14 +58,14 @@ type runtime struct {
 type attachment struct {
 	stream grpc.BidiStreamingServer[gestav1.HandlerFrame, gestav1.ServerFrame]
 	hello  *gestav1.Hello
-	over   chan struct{} // closed when the script has finished
+	done   chan struct{} // closed when the script has finished
 
 	mu      sync.Mutex
-	grown   chan struct{} // closed and replaced with each frame
+	changed chan struct{} // closed and replaced with each frame
 	results map[uint64]*gestav1.Result
 	credit  uint64
 	goodbye bool
-	wrong   error
+	err     error
 	ended   bool
 }
 
@@ -75,7 +75,7 @@ func (r *runtime) Attach(stream grpc.BidiStreamingServer[gestav1.HandlerFrame, g
 	if err != nil {
 		return err
 	}
-	a := &attachment{stream: stream, hello: first.GetHello(), over: make(chan struct{}), grown: make(chan struct{}), results: map[uint64]*gestav1.Result{}}
+	a := &attachment{stream: stream, hello: first.GetHello(), done: make(chan struct{}), changed: make(chan struct{}), results: map[uint64]*gestav1.Result{}}
 	select {
 	case r.attached <- a:
 	case <-stream.Context().Done():
@@ -83,7 +83,7 @@ func (r *runtime) Attach(stream grpc.BidiStreamingServer[gestav1.HandlerFrame, g
 	}
 	go a.receive()
 	select {
-	case <-a.over:
+	case <-a.done:
 	case <-stream.Context().Done():
 	}
 	return nil
@@ -98,11 +98,11 @@ func (a *attachment) receive() {
 		} else {
 			a.ended = true
 			if !errors.Is(err, io.EOF) && a.stream.Context().Err() == nil {
-				a.wrong = err
+				a.err = err
 			}
 		}
-		close(a.grown)
-		a.grown = make(chan struct{})
+		close(a.changed)
+		a.changed = make(chan struct{})
 		a.mu.Unlock()
 		if err != nil {
 			return
@@ -112,11 +112,11 @@ func (a *attachment) receive() {
 
 func (a *attachment) take(f *gestav1.HandlerFrame) {
 	if f.GetHello() != nil {
-		a.wrong = errors.New("duplicate hello; it belongs only in the first frame")
+		a.err = errors.New("duplicate hello; it belongs only in the first frame")
 	}
 	for _, r := range f.GetResults() {
 		if a.results[r.GetTaskId()] != nil {
-			a.wrong = fmt.Errorf("duplicate result for task %d", r.GetTaskId())
+			a.err = fmt.Errorf("duplicate result for task %d", r.GetTaskId())
 		}
 		a.results[r.GetTaskId()] = r
 	}
@@ -129,10 +129,10 @@ func (a *attachment) until(ctx context.Context, ready func() (bool, error)) erro
 	for {
 		a.mu.Lock()
 		ok, err := ready()
-		if a.wrong != nil {
-			err = a.wrong
+		if a.err != nil {
+			err = a.err
 		}
-		grown, ended := a.grown, a.ended
+		changed, ended := a.changed, a.ended
 		a.mu.Unlock()
 		switch {
 		case ok || err != nil:
@@ -141,7 +141,7 @@ func (a *attachment) until(ctx context.Context, ready func() (bool, error)) erro
 			return errors.New("handler closed the stream")
 		}
 		select {
-		case <-grown:
+		case <-changed:
 		case <-ctx.Done():
 			return errors.New("timed out waiting for the handler")
 		}
@@ -154,7 +154,7 @@ func (s *Server) Play(ctx context.Context, script Script) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", script.Name, err)
 	}
-	defer close(a.over)
+	defer close(a.done)
 	for _, st := range script.steps {
 		err := s.do(ctx, a, st)
 		if err != nil {
@@ -171,7 +171,7 @@ func (s *Server) wait(ctx context.Context) (*attachment, error) {
 	select {
 	case a := <-s.attached:
 		if err := checkHello(a.hello); err != nil {
-			close(a.over)
+			close(a.done)
 			return nil, err
 		}
 		return a, a.stream.Send(&gestav1.ServerFrame{Welcome: &gestav1.Welcome{Protocol: 1, NodeId: "conformance", Process: "the-handler"}})

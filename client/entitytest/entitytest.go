@@ -28,12 +28,12 @@ import (
 
 // Case is an entity with a history of events.
 type Case[S, C, E any] struct {
-	t      testing.TB
-	entity *client.Entity[S, C, E]
-	events []E    // events since the last deletion
-	before uint64 // number of earlier events, including tombstones
-	about  client.About
-	told   client.About // passed to Decide for the current command
+	t       testing.TB
+	entity  *client.Entity[S, C, E]
+	events  []E    // events since the last deletion
+	before  uint64 // number of earlier events, including tombstones
+	about   client.About
+	current client.About // passed to Decide for the current command
 }
 
 // For returns a Case for an entity without events.
@@ -68,7 +68,7 @@ func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 	if c.before > 0 && !c.entity.NewLife {
 		c.t.Fatalf("entity is deleted; the server returns gone unless the kind sets NewLife")
 	}
-	c.tell(command)
+	c.prepareAbout(command)
 	state, untouched := c.fold(c.events), c.fold(c.events)
 	if !same(state, untouched) {
 		c.t.Fatalf("Fold is not deterministic: the same events produced\n%s\nand\n%s", c.show(state), c.show(untouched))
@@ -78,29 +78,29 @@ func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 		c.t.Fatalf("Decide modified the state; before:\n%s\nafter:\n%s", c.show(untouched), c.show(state))
 	}
 	a := &Answer[S, C, E]{Case: c, decision: d, err: err}
-	c.again(a, "on a second call with the same state (Decide is not deterministic)", state, command)
-	c.again(a, "on a state folded from encoded and decoded events", c.fold(c.throughLog(c.events)), command)
-	c.again(a, "on a state restored from a snapshot", c.throughSnapshot(untouched), command)
+	c.checkSameDecision(a, "on a second call with the same state (Decide is not deterministic)", state, command)
+	c.checkSameDecision(a, "on a state folded from encoded and decoded events", c.fold(c.throughLog(c.events)), command)
+	c.checkSameDecision(a, "on a state restored from a snapshot", c.throughSnapshot(untouched), command)
 	a.apply()
 	return a
 }
 
 // prepareAbout sets the About for a command.
-func (c *Case[S, C, E]) tell(command C) {
+func (c *Case[S, C, E]) prepareAbout(command C) {
 	c.t.Helper()
-	c.told = c.about
-	c.told.Kind, c.told.Revision = c.entity.Kind, c.before+uint64(len(c.events))
-	if c.told.Command == "" {
-		named, err := c.entity.Command(c.told.Key, command)
+	c.current = c.about
+	c.current.Kind, c.current.Revision = c.entity.Kind, c.before+uint64(len(c.events))
+	if c.current.Command == "" {
+		named, err := c.entity.Command(c.current.Key, command)
 		if err != nil {
 			c.t.Fatalf("the server would reject this command; register its type, or name it with Asked: %v", err)
 		}
-		c.told.Command = named.Name
+		c.current.Command = named.Name
 	}
 }
 
 // checkSameDecision decides the command again on s, and fails the test if the decision differs.
-func (c Case[S, C, E]) again(a *Answer[S, C, E], how string, s S, command C) {
+func (c Case[S, C, E]) checkSameDecision(a *Answer[S, C, E], how string, s S, command C) {
 	c.t.Helper()
 	d, err := c.decide(s, command)
 	if first, now := c.describe(a.decision, a.err), c.describe(d, err); first != now {
@@ -110,12 +110,12 @@ func (c Case[S, C, E]) again(a *Answer[S, C, E], how string, s S, command C) {
 
 func (c Case[S, C, E]) decide(s S, command C) (d client.Decision[E], err error) {
 	c.t.Helper()
-	defer c.caught("Decide")
-	about := c.told
+	defer c.failOnPanic("Decide")
+	about := c.current
 	return c.entity.Decide(s, command, &about)
 }
 
-func (c Case[S, C, E]) caught(where string) {
+func (c Case[S, C, E]) failOnPanic(where string) {
 	c.t.Helper()
 	if v := recover(); v != nil {
 		c.t.Fatalf("%s panicked: %v", where, v)
@@ -124,7 +124,7 @@ func (c Case[S, C, E]) caught(where string) {
 
 func (c Case[S, C, E]) fold(events []E) S {
 	c.t.Helper()
-	defer c.caught("Fold")
+	defer c.failOnPanic("Fold")
 	s, err := c.entity.NewState()
 	if err != nil {
 		c.t.Fatal(err)
@@ -140,8 +140,8 @@ func (c Case[S, C, E]) write(e E) (client.Event, error) {
 	c.t.Helper()
 	written, err := c.entity.WriteEvent(e)
 	if err == nil && c.entity.Envelope != nil {
-		defer c.caught("Envelope")
-		about := c.told
+		defer c.failOnPanic("Envelope")
+		about := c.current
 		c.entity.Envelope(e, &about, &written)
 	}
 	return written, err

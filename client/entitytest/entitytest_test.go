@@ -73,9 +73,9 @@ func TestLives(t *testing.T) {
 	}
 	mortal := entity(sound)
 	mortal.NewLife = false
-	told := caught(func(t testing.TB) { For(t, mortal).When(put{Name: "end"}).And().When(put{Name: "a"}) })
-	if !strings.Contains(told, "gone") {
-		t.Errorf("told is %q", told)
+	current := failOnPanic(func(t testing.TB) { For(t, mortal).When(put{Name: "end"}).And().When(put{Name: "a"}) })
+	if !strings.Contains(current, "gone") {
+		t.Errorf("told is %q", current)
 	}
 }
 
@@ -98,8 +98,8 @@ func TestEnvelope(t *testing.T) {
 			return client.Decision[was]{Events: []was{{Name: "a"}, {Name: "b"}}}, nil
 		})
 		e.Envelope = envelope
-		if told := caught(func(t testing.TB) { For(t, e).When(put{Name: "a"}) }); !strings.Contains(told, want) {
-			t.Errorf("told is %q, not %q", told, want)
+		if current := failOnPanic(func(t testing.TB) { For(t, e).When(put{Name: "a"}) }); !strings.Contains(current, want) {
+			t.Errorf("told is %q, not %q", current, want)
 		}
 	}
 }
@@ -142,9 +142,9 @@ func TestUnsound(t *testing.T) {
 		},
 		"Decide panicked: oh": func(*bag, put, *client.About) (client.Decision[was], error) { panic("oh") },
 	} {
-		told := caught(func(t testing.TB) { For(t, entity(decide)).Given(was{"a", "note"}).When(put{Name: "b"}) })
-		if !strings.Contains(told, want) {
-			t.Errorf("told is %q, not %q", told, want)
+		current := failOnPanic(func(t testing.TB) { For(t, entity(decide)).Given(was{"a", "note"}).When(put{Name: "b"}) })
+		if !strings.Contains(current, want) {
+			t.Errorf("told is %q, not %q", current, want)
 		}
 	}
 }
@@ -159,14 +159,14 @@ func TestExpectations(t *testing.T) {
 		func(a *Answer[*bag, put, was]) { a.Deletes() },
 		func(a *Answer[*bag, put, was]) { a.State(&bag{}) },
 	} {
-		if told := caught(func(t testing.TB) { wrong(For(t, entity(sound)).When(put{Name: "b"})) }); told == "" {
+		if current := failOnPanic(func(t testing.TB) { wrong(For(t, entity(sound)).When(put{Name: "b"})) }); current == "" {
 			t.Errorf("expectation %d holds", i)
 		}
 	}
 }
 
-// caught gives what a test is told that fails; "" when it does not.
-func caught(test func(testing.TB)) (said string) {
+// failOnPanic gives what a test is told that fails; "" when it does not.
+func failOnPanic(test func(testing.TB)) (said string) {
 	f := &failing{}
 	defer func() {
 		if v := recover(); v != nil && v != any(f) {

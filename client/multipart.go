@@ -7,7 +7,7 @@ import (
 )
 
 // multipartTask is a task whose events span several frames. Its parts are executed in order, by one runner at a time.
-type load struct {
+type multipartTask struct {
 	session uint64
 
 	mu    sync.Mutex
@@ -19,14 +19,14 @@ type load struct {
 	current *handling.Task
 	first   handling.Task
 	kind    kindWorker
-	held    any
-	lost    bool // the handler has no copy of the entity
+	copy    any
+	missing bool // the handler has no copy of the entity
 	err     error
 	started bool
 }
 
 // add queues a copy of a part, because the part may be executed after its frame has been reused.
-func (l *load) add(t *handling.Task) {
+func (l *multipartTask) add(t *handling.Task) {
 	p := *t
 	p.Events = append([][]byte(nil), t.Events...)
 	p.Commands = make([]*handling.Command, len(t.Commands))
@@ -45,7 +45,7 @@ func (l *load) add(t *handling.Task) {
 
 // next returns the next part, or nil if there is none or another runner is executing the task. mine is true if the
 // caller executed the previous part.
-func (l *load) next(mine bool) *handling.Task {
+func (l *multipartTask) next(mine bool) *handling.Task {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.busy && !mine {
@@ -63,7 +63,7 @@ func (l *load) next(mine bool) *handling.Task {
 }
 
 // end cancels the task. Its state is discarded as soon as no runner is executing it.
-func (l *load) end() {
+func (l *multipartTask) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ended = true; !l.busy {
@@ -72,15 +72,15 @@ func (l *load) end() {
 }
 
 // abandon discards the queued parts and the entity copy. l.mu must be held.
-func (l *load) abandon() {
+func (l *multipartTask) abandon() {
 	l.parts = nil
-	if l.held != nil {
-		l.kind.abandon(l.held)
-		l.held = nil
+	if l.copy != nil {
+		l.kind.abandon(l.copy)
+		l.copy = nil
 	}
 }
 
-func (w *worker) doLoad(d *desk, l *load) (r *handling.Result, credit int) {
+func (w *worker) doParts(d *scratch, l *multipartTask) (r *handling.Result, credit int) {
 	for p := l.next(false); p != nil; p = l.next(true) {
 		l.current = p
 		w.part(d, l, p)
@@ -92,35 +92,35 @@ func (w *worker) doLoad(d *desk, l *load) (r *handling.Result, credit int) {
 }
 
 // part folds the events of one part.
-func (w *worker) part(d *desk, l *load, p *handling.Task) {
+func (w *worker) part(d *scratch, l *multipartTask, p *handling.Task) {
 	if !l.started {
 		l.started, l.first = true, *p
 		if l.kind = w.kinds[p.Kind]; l.kind == nil {
 			l.err = errNotServed(p)
 			return
 		}
-		l.held, l.err = l.kind.begin(d, p)
-		l.lost = l.held == nil && l.err == nil
+		l.copy, l.err = l.kind.reset(d, p)
+		l.missing = l.copy == nil && l.err == nil
 	}
-	if l.err != nil || l.lost {
+	if l.err != nil || l.missing {
 		return
 	}
-	if l.err = l.kind.fold(d, l.held, p.Events); l.err != nil {
-		l.kind.abandon(l.held)
+	if l.err = l.kind.fold(d, l.copy, p.Events); l.err != nil {
+		l.kind.abandon(l.copy)
 	}
 }
 
 // finish decides the commands of the last part.
-func (l *load) finish(d *desk, p *handling.Task) *handling.Result {
-	d.answer = d.answer.begin(p.ID)
+func (l *multipartTask) finish(d *scratch, p *handling.Task) *handling.Result {
+	d.buffer = d.buffer.reset(p.ID)
 	switch {
 	case l.err != nil:
-		return d.answer.failed(l.err)
-	case l.lost:
-		return d.answer.missing()
+		return d.buffer.failed(l.err)
+	case l.missing:
+		return d.buffer.missing()
 	}
 	t := l.first
 	t.StateAt, t.WantState, t.Commands = max(t.StateAt, p.StateAt), t.WantState || p.WantState, p.Commands
 	t.EveryState = t.EveryState || p.EveryState
-	return l.kind.finish(d, l.held, &t, d.answer)
+	return l.kind.finish(d, l.copy, &t, d.buffer)
 }

@@ -19,7 +19,7 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 		_, err := cl.Append(t.Context(), Append{Topic: "orders", Key: "a", Events: []Event{{Type: "T"}}})
 		return err
 	}
-	testkit.Eventually(t, "the client knows its cluster", func() bool { return put() == nil && cl.member.cluster.Load() != nil })
+	testkit.Eventually(t, "the client knows its cluster", func() bool { return put() == nil && cl.affinity.cluster.Load() != nil })
 
 	c.kill("n3")
 	c.forceRecovery("n3")
@@ -34,7 +34,7 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 			cl.nodes.mu.Lock()
 			n := cl.nodes.find(c.nodes[name].addr)
 			cl.nodes.mu.Unlock()
-			cl.nodes.pass(n)
+			cl.nodes.stopUsing(n)
 		}
 		if err := put(); err != nil {
 			t.Fatal(err)
@@ -49,8 +49,8 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 
 	c.kill("n1")
 	c.kill("n2")
-	for end := time.Now().Add(patience + time.Second); time.Now().Before(end); { // refusals of which no call learns change nothing
-		s, err := cl.appends.first.open()
+	for end := time.Now().Add(clusterSwitchTimeout + time.Second); time.Now().Before(end); { // refusals of which no call learns change nothing
+		s, err := cl.appends.defaultLane.open()
 		if err != nil {
 			continue
 		}

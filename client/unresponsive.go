@@ -12,42 +12,42 @@ import (
 const (
 	// maxSilences limits how often a lane doubles its silence timeout. It doubles after each failover, because all
 	// nodes may be slow.
-	mostSilences = 3
+	maxSilences = 3
 	// leaderProbeTimeout is how long an unresponsive node has to return the cluster status.
-	wordIn = 500 * time.Millisecond
+	leaderProbeTimeout = 500 * time.Millisecond
 )
 
 // checkUnresponsive probes a node that has pending calls and has not responded in time, because it may be frozen,
 // partitioned or gone. If no other node is reachable, the lane keeps waiting as long as the connection works: the node
 // may be the last one running and eventually report that it has no leader. l.mu must be held.
-func (l *lane) tire(s *session, now time.Time) {
-	if s.doubt || s.silent || s.idle() || now.Sub(s.heard) <= l.road.silence<<l.silences {
+func (l *lane) checkUnresponsive(s *session, now time.Time) {
+	if s.probing || s.silent || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.silences {
 		return
 	}
-	s.doubt = true
+	s.probing = true
 	others := l.client.nodes.others(s.node)
-	l.client.learning.Go(func() {
+	l.client.background.Go(func() {
 		alone := len(others) == 0
-		l.decide(s, alone || l.client.leaderless(s.node, others))
-		l.client.check(s.node)
+		l.resolveUnresponsive(s, alone || l.client.leaderless(s.node, others))
+		l.client.checkConnection(s.node)
 	})
 }
 
 // resolveUnresponsive closes a silent session, unless its node is waiting for a leader that no node knows. Only that
 // node can eventually confirm that nothing was written. Failing over would make the outcomes unknown, and the calls
 // would merely wait elsewhere.
-func (l *lane) decide(s *session, leaderless bool) {
+func (l *lane) resolveUnresponsive(s *session, leaderless bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	s.doubt = false
+	s.probing = false
 	switch {
-	case l.session != s || s.idle() || now.Sub(s.heard) <= l.road.silence<<l.silences: // closed or responded meanwhile
+	case l.session != s || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.silences: // closed or responded meanwhile
 	case leaderless:
-		s.heard = now
+		s.lastResponse = now
 	default:
 		s.silent = true
-		l.silences = min(l.silences+1, mostSilences)
+		l.silences = min(l.silences+1, maxSilences)
 		s.cancel()
 	}
 }
@@ -55,28 +55,28 @@ func (l *lane) decide(s *session, leaderless bool) {
 // leaderless reports whether n responds and lacks a leader for some shard, and none of the others knows a leader that n
 // lacks.
 func (c *Client) leaderless(n *node, others []*node) bool {
-	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, looking{}, true), wordIn)
+	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, internalCall{}, true), leaderProbeTimeout)
 	defer cancel()
 	missing := func(g ClusterGroup) bool { return g.Leader == "" }
-	here := groupsBy(ctx, n)
+	here := fetchGroups(ctx, n)
 	if !slices.ContainsFunc(here, missing) {
 		return false
 	}
-	told := make([][]ClusterGroup, len(others))
+	status := make([][]ClusterGroup, len(others))
 	var asking sync.WaitGroup
 	for i, m := range others {
-		asking.Go(func() { told[i] = groupsBy(ctx, m) })
+		asking.Go(func() { status[i] = fetchGroups(ctx, m) })
 	}
 	asking.Wait()
 	led := map[uint32]bool{}
-	for _, g := range slices.Concat(told...) {
+	for _, g := range slices.Concat(status...) {
 		led[g.Shard] = led[g.Shard] || !missing(g)
 	}
 	return !slices.ContainsFunc(here, func(g ClusterGroup) bool { return missing(g) && led[g.Shard] })
 }
 
 // fetchGroups returns n's view of the Raft groups, or nil if the call fails.
-func groupsBy(ctx context.Context, n *node) []ClusterGroup {
+func fetchGroups(ctx context.Context, n *node) []ClusterGroup {
 	m, err := gestav1.NewClusterClient(n.conn).Status(ctx, &gestav1.ClusterStatusRequest{})
 	if err != nil {
 		return nil

@@ -10,26 +10,26 @@ import (
 
 // Limits on the fields of a decision. Values are clamped to them, so that the server does not reject the decision.
 const (
-	mostMessage = 4 << 10
-	leastRetry  = time.Millisecond
-	mostRetry   = time.Minute
+	maxDecisionText = 4 << 10
+	minRetryDelay   = time.Millisecond
+	maxRetryDelay   = time.Minute
 )
 
 // errorDecision converts an error from Decide to a decision.
-func refusal(err error) handling.Decision {
+func errorDecision(err error) handling.Decision {
 	var rejection *Rejection
 	var retry *Retry
 	switch {
 	case errors.As(err, &rejection):
 		return rejected(rejection)
 	case errors.As(err, &retry):
-		return later(retry.After, retry.Message)
+		return retryDecision(retry.After, retry.Message)
 	}
 	return failedDecision(err)
 }
 
 func rejected(r *Rejection) handling.Decision {
-	d := handling.Decision{Verdict: handling.Rejected, Code: strings.ToValidUTF8(r.Code, "?"), Message: shortText(r.Message)}
+	d := handling.Decision{Verdict: handling.Rejected, Code: strings.ToValidUTF8(r.Code, "?"), Message: truncateText(r.Message)}
 	if len(r.Details) > 0 {
 		d.Details = make(map[string]string, len(r.Details))
 	}
@@ -40,18 +40,18 @@ func rejected(r *Rejection) handling.Decision {
 }
 
 // retryDecision returns a decision that asks the server to retry the command after a delay.
-func later(after time.Duration, message string) handling.Decision {
-	return handling.Decision{Verdict: handling.Later, After: min(max(after, leastRetry), mostRetry), Message: shortText(message)}
+func retryDecision(after time.Duration, message string) handling.Decision {
+	return handling.Decision{Verdict: handling.Later, After: min(max(after, minRetryDelay), maxRetryDelay), Message: truncateText(message)}
 }
 
 func failedDecision(err error) handling.Decision {
-	return handling.Decision{Verdict: handling.Failed, Message: shortText(err.Error())}
+	return handling.Decision{Verdict: handling.Failed, Message: truncateText(err.Error())}
 }
 
 // truncateText returns s as valid UTF-8 of at most maxDecisionText bytes.
-func shortText(s string) string {
-	if len(s) > mostMessage {
-		s = s[:mostMessage]
+func truncateText(s string) string {
+	if len(s) > maxDecisionText {
+		s = s[:maxDecisionText]
 	}
 	return strings.ToValidUTF8(s, "?")
 }

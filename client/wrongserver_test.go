@@ -94,10 +94,10 @@ func TestWhatIsWrongWithAnAddressIsNamed(t *testing.T) {
 	}
 	nobody.Close()
 	for name, want := range map[string]struct {
-		addr  string
-		tls   *tls.Config
-		says  string
-		cause func(error) bool
+		addr   string
+		tls    *tls.Config
+		advice string
+		cause  func(error) bool
 	}{
 		"nobody":               {nobody.Addr().String(), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
 		"plain to HTTP":        {pages(t, nil), nil, "looks like an HTTP port", nil},
@@ -133,7 +133,7 @@ func TestWhatIsWrongWithAnAddressIsNamed(t *testing.T) {
 				if took := time.Since(began); took > 5*time.Second {
 					t.Errorf("%s took %v", call, took)
 				}
-				if CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), want.says) {
+				if CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), want.advice) {
 					t.Errorf("%s: %v", call, err)
 				}
 				if want.cause != nil && !want.cause(err) {

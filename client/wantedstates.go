@@ -4,27 +4,27 @@ import "github.com/gesta-db/gesta/api/handling"
 
 // maxStateBytes limits the states that are attached to a task's decisions only because the kind stores every state. It
 // equals the default size limit of a commit.
-const mostStates = 4 << 20
+const maxStateBytes = 4 << 20
 
 // wantedStates describes the snapshots that the server has requested for a task, apart from the states that callers
 // request.
 type wantedStates struct {
-	at    uint64 // the first state at or after this revision; 0 for none
-	every bool   // the state after each event, while the budget lasts
-	room  int    // remaining budget in bytes
+	at     uint64 // the first state at or after this revision; 0 for none
+	every  bool   // the state after each event, while the budget lasts
+	budget int    // remaining budget in bytes
 }
 
 // last reports whether to attach the state after a decision that produced the given events and revision.
 func (w *wantedStates) last(events int, revision uint64) bool {
-	return w.at != 0 && revision >= w.at || w.every && w.room > 0 && events > 0
+	return w.at != 0 && revision >= w.at || w.every && w.budget > 0 && events > 0
 }
 
 // record accounts for an attached state.
-func (w *wantedStates) brought(s *handling.State, revision uint64) {
+func (w *wantedStates) record(s *handling.State, revision uint64) {
 	if s == nil {
 		return
 	}
-	if w.room -= len(s.Data); revision >= w.at {
+	if w.budget -= len(s.Data); revision >= w.at {
 		w.at = 0
 	}
 }

@@ -13,7 +13,7 @@ func TestLoadGivenUp(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := desk{answer: newAnswer(false)}
+		d := scratch{buffer: newResultBuffer(false)}
 		part := frame{}
 		part.Tasks = []*handling.Task{{ID: 1, Kind: "counter", Key: "k", Session: 7, Base: handling.Cold, More: true}}
 		w.accept(&part)
@@ -26,8 +26,8 @@ func TestLoadGivenUp(t *testing.T) {
 		if !doneFirst {
 			w.do(&d, &part, 0)
 		}
-		if kept := w.kinds["counter"].(*bound[counter, add, added]).helds; len(w.loads) != 0 || len(kept) != 0 {
-			t.Errorf("%d loads and %d copies are left, done first: %v", len(w.loads), len(kept), doneFirst)
+		if kept := w.kinds["counter"].(*boundEntity[counter, add, added]).copies; len(w.multiparts) != 0 || len(kept) != 0 {
+			t.Errorf("%d loads and %d copies are left, done first: %v", len(w.multiparts), len(kept), doneFirst)
 		}
 	}
 }

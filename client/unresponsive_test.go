@@ -33,15 +33,15 @@ func TestANodeIsNotLeftForWantOfALeader(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			says := func(leader string) func(*grpc.Server) {
+			advice := func(leader string) func(*grpc.Server) {
 				return func(s *grpc.Server) { gestav1.RegisterClusterServer(s, teller{leader: leader}) }
 			}
-			waits, other := newFakeWith(t, says(c.here)), newFakeWith(t, says(c.there))
+			waits, other := newFakeWith(t, advice(c.here)), newFakeWith(t, advice(c.there))
 			waits.script = func(_ int, call *gestav1.AppendCall) action {
 				<-time.After(call.GetTimeout().AsDuration())
 				return action{refuse: "no_leader"}
 			}
-			client := newClient(t, Options{Timeout: 2*appendRoad.silence + time.Second}, waits, other)
+			client := newClient(t, Options{Timeout: 2*appendRPC.silence + time.Second}, waits, other)
 			_, err := client.Append(t.Context(), Append{Topic: "t", Events: one("a")})
 			if CodeOf(err) != c.want || err != nil && !errors.Is(err, context.DeadlineExceeded) {
 				t.Error(err)

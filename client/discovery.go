@@ -13,41 +13,41 @@ import (
 const (
 	// discoveryRetryInterval is the initial delay between refreshes while a shard has no leader. It is a fraction of an
 	// election.
-	lookAgain = 100 * time.Millisecond
+	discoveryRetryInterval = 100 * time.Millisecond
 	// discoveryInterval is the delay between refreshes while the client is in use, since leadership can move without a
 	// failure.
-	lookEvery = 2 * time.Second
+	discoveryInterval = 2 * time.Second
 	// discoveryTimeout limits one refresh.
-	lookTimeout = time.Second
+	discoveryTimeout = time.Second
 	// maxNodes limits the number of known nodes.
-	mostNodes = 64
+	maxNodes = 64
 )
 
 // runDiscovery refreshes the client's view of the cluster on request, and periodically while the client is in use.
-func (c *Client) learn() {
-	tick := time.NewTimer(lookEvery)
+func (c *Client) runDiscovery() {
+	tick := time.NewTimer(discoveryInterval)
 	defer tick.Stop()
-	rest, again := lookEvery, false
+	rest, again := discoveryInterval, false
 	for {
 		wanted, used := false, false
 		select {
 		case <-c.ctx.Done():
 			return
-		case <-c.nodes.wanted:
+		case <-c.nodes.refresh:
 			wanted = true
 		case <-tick.C:
 			used = c.busy()
 		}
 		switch {
 		case wanted:
-			again, rest = c.look(), lookAgain
+			again, rest = c.refreshCluster(), discoveryRetryInterval
 		case again, used:
-			again, rest = c.look(), min(2*rest, lookEvery)
+			again, rest = c.refreshCluster(), min(2*rest, discoveryInterval)
 		}
 		if !again {
-			rest = lookEvery
+			rest = discoveryInterval
 		}
-		again = again && rest < lookEvery // an idle client eventually stops retrying
+		again = again && rest < discoveryInterval // an idle client eventually stops retrying
 		tick.Reset(rest)
 	}
 }
@@ -59,22 +59,22 @@ func (c *Client) busy() bool {
 
 // refreshCluster fetches the cluster's status and updates the nodes and routes. It returns true if it should be retried
 // soon, because a leader is unknown or not yet reachable.
-func (c *Client) look() (again bool) {
-	c.one.Lock()
-	defer c.one.Unlock()
-	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, looking{}, true), lookTimeout)
+func (c *Client) refreshCluster() (again bool) {
+	c.refreshMu.Lock()
+	defer c.refreshMu.Unlock()
+	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, internalCall{}, true), discoveryTimeout)
 	defer cancel()
-	n := c.nodes.use()
+	n := c.nodes.current()
 	m, err := gestav1.NewClusterClient(n.conn).Status(ctx, &gestav1.ClusterStatusRequest{})
 	if err != nil {
 		e, _ := errorOf(n.addr, err)
 		if e.retryable() {
-			c.nodes.pass(n)
+			c.nodes.stopUsing(n)
 		}
 		return e.retryable()
 	}
 	s := clusterOf(m)
-	c.member.join(s.ClusterID)
+	c.affinity.pin(s.ClusterID)
 	if len(s.Nodes) < 2 {
 		return false // for a single node, the configured address is more reliable than the advertised one
 	}
@@ -82,9 +82,9 @@ func (c *Client) look() (again bool) {
 	for _, n := range dropped {
 		n.conn.Close() // fails only if already closed
 	}
-	c.prove(ctx, s)
-	leaders, all := c.nodes.follow(s)
-	c.appends.follow(ctx, n, leaders)
+	c.verifyNodes(ctx, s)
+	leaders, all := c.nodes.updateLeaders(s)
+	c.appends.updateRoutes(ctx, n, leaders)
 	return !all
 }
 
@@ -94,10 +94,10 @@ func (c *Client) dial(addr string) *node {
 	if ip := net.ParseIP(host); err != nil || host == "" || ip != nil && ip.IsUnspecified() {
 		return nil
 	}
-	if _, may := c.proof.sentTo(host, c.opts.TLS != nil); !may {
+	if _, may := c.tokens.sentTo(host, c.opts.TLS != nil); !may {
 		return nil
 	}
-	conn, err := newConnection(addr, c.opts, c.member, c.proof)
+	conn, err := newConnection(addr, c.opts, c.affinity, c.tokens)
 	if err != nil {
 		return nil
 	}
@@ -105,16 +105,16 @@ func (c *Client) dial(addr string) *node {
 }
 
 // update reconciles the known nodes with the cluster's members. It returns the nodes that are no longer members.
-func (s *nodes) update(told ClusterStatus, dial func(addr string) *node) (dropped []*node) {
+func (s *nodes) update(status ClusterStatus, dial func(addr string) *node) (dropped []*node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return nil
 	}
 	member := map[string]bool{}
-	for _, t := range told.Nodes {
+	for _, t := range status.Nodes {
 		member[t.GRPCAddress] = true
-		if s.find(t.GRPCAddress) == nil && len(s.all) < mostNodes {
+		if s.find(t.GRPCAddress) == nil && len(s.all) < maxNodes {
 			if n := dial(t.GRPCAddress); n != nil {
 				s.all = append(s.all, n)
 			}
@@ -123,7 +123,7 @@ func (s *nodes) update(told ClusterStatus, dial func(addr string) *node) (droppe
 	s.all = slices.DeleteFunc(s.all, func(n *node) bool {
 		gone := n.learned && !member[n.addr]
 		if gone {
-			n.gone.Store(true)
+			n.removed.Store(true)
 			dropped = append(dropped, n)
 		}
 		return gone
@@ -151,18 +151,18 @@ func (s *nodes) find(addr string) *node {
 
 // verifyNodes checks the identity of discovered nodes, because an advertised address may lead to a different server
 // from the client's network.
-func (c *Client) prove(ctx context.Context, told ClusterStatus) {
+func (c *Client) verifyNodes(ctx context.Context, status ClusterStatus) {
 	var asking sync.WaitGroup
-	for _, t := range told.Nodes {
-		n := c.nodes.unproven(t.GRPCAddress)
+	for _, t := range status.Nodes {
+		n := c.nodes.unverified(t.GRPCAddress)
 		if n == nil || t.State == "silent" {
 			continue
 		}
 		asking.Go(func() {
 			m, err := gestav1.NewNodeClient(n.conn).Status(ctx, &gestav1.StatusRequest{})
-			if err == nil && m.GetClusterId() == told.ClusterID && m.GetNodeId() == t.NodeID && c.proof.countsAt(m) {
+			if err == nil && m.GetClusterId() == status.ClusterID && m.GetNodeId() == t.NodeID && c.tokens.validAt(m) {
 				c.nodes.mu.Lock()
-				n.proven = true
+				n.verified = true
 				c.nodes.mu.Unlock()
 			}
 		})
@@ -170,10 +170,10 @@ func (c *Client) prove(ctx context.Context, told ClusterStatus) {
 	asking.Wait()
 }
 
-func (s *nodes) unproven(addr string) *node {
+func (s *nodes) unverified(addr string) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n := s.find(addr); n != nil && n.learned && !n.proven {
+	if n := s.find(addr); n != nil && n.learned && !n.verified {
 		return n
 	}
 	return nil
@@ -181,8 +181,8 @@ func (s *nodes) unproven(addr string) *node {
 
 // updateLeaders records the shard leaders and returns the usable ones. all is false if any shard's leader is unknown or
 // unusable.
-func (s *nodes) follow(told ClusterStatus) (leaders map[uint32]*node, all bool) {
-	led := leadersOf(told)
+func (s *nodes) updateLeaders(status ClusterStatus) (leaders map[uint32]*node, all bool) {
+	led := leadersOf(status)
 	s.mu.Lock()
 	was := s.leader
 	moved := false
@@ -200,13 +200,13 @@ func (s *nodes) follow(told ClusterStatus) (leaders map[uint32]*node, all bool) 
 	for _, n := range s.all {
 		n.leads = n.leads && contains(leaders, n)
 	}
-	if n := s.find(mostOf(led)); n != nil && n.usable() {
+	if n := s.find(mainLeader(led)); n != nil && n.usable() {
 		s.leader = n
 	}
 	moved = moved || s.leader != was
 	s.mu.Unlock()
 	if moved {
-		s.moved()
+		s.onLeaderChange()
 	}
 	return leaders, all
 }
@@ -243,7 +243,7 @@ func leadersOf(s ClusterStatus) map[uint32]string {
 
 // mainLeader returns the address of the node that leads the most shards, or "" if no leader is known. The lowest shard
 // number breaks ties.
-func mostOf(led map[uint32]string) (best string) {
+func mainLeader(led map[uint32]string) (best string) {
 	count, first := map[string]int{}, map[string]uint32{}
 	for shard, addr := range led {
 		count[addr]++

@@ -7,10 +7,10 @@ import (
 
 // maxInFlightBytes limits the total size of a lane's incomplete calls. It matches the server's read-ahead per
 // connection.
-const maxUnderway = 16 << 20
+const maxInFlightBytes = 16 << 20
 
 // waiter is a caller that is waiting for in-flight capacity.
-type ticket struct {
+type waiter struct {
 	bytes   int
 	granted chan struct{}
 }
@@ -18,12 +18,12 @@ type ticket struct {
 // fits reports whether n more bytes can be admitted now. Admission is first in, first out, and a single call always
 // fits on an idle lane. l.mu must be held.
 func (l *lane) fits(n int) bool {
-	return len(l.waiting) == 0 && (l.underway == 0 || l.underway+n <= maxUnderway)
+	return len(l.waiting) == 0 && (l.inFlightBytes == 0 || l.inFlightBytes+n <= maxInFlightBytes)
 }
 
 // admit waits for capacity for k. It must be called with l.mu held, and releases it.
 func (l *lane) admit(ctx context.Context, k *call) *Error {
-	t := &ticket{bytes: k.weight(), granted: make(chan struct{})}
+	t := &waiter{bytes: k.weight(), granted: make(chan struct{})}
 	l.waiting = append(l.waiting, t)
 	l.mu.Unlock()
 	if !k.expires.IsZero() {
@@ -46,21 +46,21 @@ func (l *lane) admit(ctx context.Context, k *call) *Error {
 		l.release(t.bytes)
 	}
 	if err := ctx.Err(); err != nil {
-		return givenUp(false, err)
+		return abandonedError(false, err)
 	}
 	return closedError(unwritten)
 }
 
 // release frees n bytes of capacity and admits the waiters that fit. l.mu must be held.
 func (l *lane) release(n int) {
-	l.underway -= n
+	l.inFlightBytes -= n
 	for len(l.waiting) > 0 {
 		t := l.waiting[0]
-		if l.underway > 0 && l.underway+t.bytes > maxUnderway {
+		if l.inFlightBytes > 0 && l.inFlightBytes+t.bytes > maxInFlightBytes {
 			return
 		}
 		l.waiting = l.waiting[1:]
-		l.underway += t.bytes
+		l.inFlightBytes += t.bytes
 		close(t.granted)
 	}
 }

@@ -15,14 +15,14 @@ import (
 var attachDesc = grpc.StreamDesc{StreamName: "Attach", ClientStreams: true, ServerStreams: true}
 
 // streamConn is a handlerConn over a gesta.v1.Runtime stream.
-type streamLine struct {
+type streamConn struct {
 	addr   string
 	stream grpc.ClientStream
 }
 
 // attachTo sends Hello to a node and waits for its Welcome.
-func attachTo(ctx context.Context, n *node, hello []byte) (carrier, *gestav1.Welcome, string, error) {
-	l := &streamLine{addr: n.addr}
+func attachTo(ctx context.Context, n *node, hello []byte) (handlerConn, *gestav1.Welcome, string, error) {
+	l := &streamConn{addr: n.addr}
 	stream, err := n.conn.NewStream(ctx, &attachDesc, gestav1.Runtime_Attach_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
 	if err == nil {
 		l.stream = stream
@@ -45,11 +45,11 @@ func attachTo(ctx context.Context, n *node, hello []byte) (carrier, *gestav1.Wel
 }
 
 // receive reads the next frame.
-func (l *streamLine) receive(f *frame) error {
+func (l *streamConn) receive(f *frame) error {
 	in := inFrame{data: f.memory}
 	err := l.stream.RecvMsg(&in)
 	if err == nil {
-		if f.memory = in.data; cap(f.memory) > keepFrame {
+		if f.memory = in.data; cap(f.memory) > maxPooledFrame {
 			f.memory = nil
 		}
 		err = f.parse(in.data)
@@ -57,7 +57,7 @@ func (l *streamLine) receive(f *frame) error {
 	return l.failure(err)
 }
 
-func (l *streamLine) failure(err error) error {
+func (l *streamConn) failure(err error) error {
 	if err == nil || err == io.EOF {
 		return err
 	}
@@ -69,22 +69,22 @@ func (l *streamLine) failure(err error) error {
 }
 
 // send appends the returned credit to the encoded results and sends them as one frame.
-func (l *streamLine) send(o *outbox) {
+func (l *streamConn) send(o *outbox) {
 	last := wire.HandlerFrame{Credit: uint64(o.credit)}
 	*o.data = last.Append(*o.data)
 	_ = l.stream.SendMsg(&outFrame{o.data}) // receive reports a broken stream
 }
 
-func (l *streamLine) drain(reason string) { l.say(wire.HandlerFrame{Drain: &reason}) }
+func (l *streamConn) sendReady(reason string) { l.sendControl(wire.HandlerFrame{Drain: &reason}) }
 
-func (l *streamLine) goodbye(reason string) {
-	l.say(wire.HandlerFrame{Goodbye: &reason})
+func (l *streamConn) goodbye(reason string) {
+	l.sendControl(wire.HandlerFrame{Goodbye: &reason})
 	_ = l.stream.CloseSend()
 }
 
-func (l *streamLine) say(f wire.HandlerFrame) {
+func (l *streamConn) sendControl(f wire.HandlerFrame) {
 	frame := f.Append(nil)
 	_ = l.stream.SendMsg(&outFrame{&frame})
 }
 
-func (*streamLine) lasting() bool { return false }
+func (*streamConn) retainsResults() bool { return false }

@@ -72,18 +72,18 @@ func (r *relay) carry(ctx context.Context, in net.Conn, frozen <-chan struct{}) 
 	defer out.Close()
 	defer context.AfterFunc(ctx, func() { _, _ = in.Close(), out.Close() })()
 	var ways sync.WaitGroup
-	for _, way := range [][2]net.Conn{{in, out}, {out, in}} {
+	for _, rpc := range [][2]net.Conn{{in, out}, {out, in}} {
 		ways.Go(func() {
 			buffer := make([]byte, 32<<10)
 			for {
-				n, err := way[0].Read(buffer)
+				n, err := rpc[0].Read(buffer)
 				select {
 				case <-frozen:
 					<-ctx.Done()
 					return
 				default:
 				}
-				if _, werr := way[1].Write(buffer[:n]); err != nil || werr != nil {
+				if _, werr := rpc[1].Write(buffer[:n]); err != nil || werr != nil {
 					_, _ = in.Close(), out.Close()
 					return
 				}
@@ -146,7 +146,7 @@ func TestAnIdleReaderStaysAtANodeThatAnswers(t *testing.T) {
 		t.Error("the reader began anew")
 	case err := <-ended:
 		t.Error(err)
-	case <-time.After(lookIn + answerIn + lookIn/2): // two looks
+	case <-time.After(healthCheckInterval + healthCheckTimeout + healthCheckInterval/2): // two looks
 	}
 	_ = c.Close()
 	<-ended
@@ -172,7 +172,7 @@ func TestAQuestionIsAskedElsewhereWhenANodeIsFrozen(t *testing.T) {
 	if took := time.Since(began); found != 1 || took > within {
 		t.Errorf("%d topics after %v", found, took)
 	}
-	if c.nodes.use().addr != second.addr {
+	if c.nodes.current().addr != second.addr {
 		t.Error("the frozen node is still in use")
 	}
 }
@@ -274,14 +274,14 @@ func TestWhatWaitsForAMoveIsSentWhenTheOldSessionBreaks(t *testing.T) {
 	c.nodes.mu.Lock()
 	c.nodes.leader = c.nodes.all[1]
 	c.nodes.mu.Unlock()
-	c.nodes.moved()
+	c.nodes.onLeaderChange()
 	for _, key := range []string{"b", "c"} {
 		go send(key)
 	}
 	for queued := 0; queued < 2; {
-		c.appends.first.mu.Lock()
-		queued = len(c.appends.first.queue)
-		c.appends.first.mu.Unlock()
+		c.appends.defaultLane.mu.Lock()
+		queued = len(c.appends.defaultLane.queue)
+		c.appends.defaultLane.mu.Unlock()
 		runtime.Gosched()
 	}
 	first.server.Stop()

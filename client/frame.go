@@ -7,11 +7,11 @@ import "github.com/gesta-db/gesta/api/wire"
 type frame struct {
 	wire.ServerFrame
 	memory []byte    // the receive buffer
-	loads  []loading // the tasks that are parts of multipart tasks
+	parts  []partRef // the tasks that are parts of multipart tasks
 }
 
 // parse decodes a ServerFrame.
 func (f *frame) parse(b []byte) error {
-	f.loads = f.loads[:0]
+	f.parts = f.parts[:0]
 	return f.Read(b)
 }

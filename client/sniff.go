@@ -12,30 +12,30 @@ import (
 
 // sniffedConn inspects the server's first bytes to detect a peer that does not speak HTTP/2. gRPC sends no call before
 // it has received those bytes.
-type greeted struct {
+type sniffedConn struct {
 	net.Conn
-	wire   *connection
-	secure bool
-	met    atomic.Bool
-	first  chan struct{} // closed when the first read has returned; gRPC has one reader
+	wire      *connection
+	secure    bool
+	confirmed atomic.Bool
+	first     chan struct{} // closed when the first read has returned; gRPC has one reader
 }
 
 // sniffTimeout limits the time spent on detecting the peer's protocol.
-const greetingTime = time.Second
+const sniffTimeout = time.Second
 
 // Read implements net.Conn.
-func (c *greeted) Read(b []byte) (int, error) {
+func (c *sniffedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if !c.met.Load() {
-		c.greet(b[:n], err)
+	if !c.confirmed.Load() {
+		c.sniff(b[:n], err)
 	} else if err != nil {
-		c.wire.failed(err)
+		c.wire.recordFailure(err)
 	}
 	return n, err
 }
 
 // sniff diagnoses the result of the first read.
-func (c *greeted) greet(b []byte, err error) {
+func (c *sniffedConn) sniff(b []byte, err error) {
 	select {
 	case <-c.first:
 		return
@@ -44,27 +44,27 @@ func (c *greeted) greet(b []byte, err error) {
 	defer close(c.first)
 	switch {
 	case len(b) >= 5 && string(b[:5]) == "HTTP/":
-		c.wire.failed(errHTTP1)
+		c.wire.recordFailure(errHTTP1)
 	case len(b) > 0:
 		c.wire.cause.Store(nil)
-		c.met.Store(true)
+		c.confirmed.Store(true)
 	case !c.secure && c.wire.wantsTLS():
-		c.wire.failed(errTLS)
+		c.wire.recordFailure(errTLS)
 	default:
-		c.wire.failed(err)
+		c.wire.recordFailure(err)
 	}
 }
 
 // Write implements net.Conn. If a write fails before the peer has sent anything, it waits for the first read, which
 // reveals the cause.
-func (c *greeted) Write(b []byte) (int, error) {
+func (c *sniffedConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
-	if err == nil || c.met.Load() {
+	if err == nil || c.confirmed.Load() {
 		return n, err
 	}
 	select {
 	case <-c.first:
-	case <-time.After(greetingTime):
+	case <-time.After(sniffTimeout):
 	}
 	return n, fmt.Errorf(unconnected+": %w", err)
 }
@@ -76,7 +76,7 @@ var (
 
 // wantsTLS reports whether a server that silently closed a plaintext connection accepts TLS.
 func (w *connection) wantsTLS() bool {
-	ctx, cancel := context.WithTimeout(context.Background(), greetingTime)
+	ctx, cancel := context.WithTimeout(context.Background(), sniffTimeout)
 	defer cancel()
 	conn, err := dialProxied(ctx, w.addr)
 	if err != nil {
