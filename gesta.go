@@ -1,4 +1,4 @@
-// Package gesta runs a node of Gesta inside of a Go program.
+// Package gesta embeds a Gesta node in a Go program.
 //
 //	n, err := gesta.Open(ctx, gesta.Options{Data: "data"})
 //	…
@@ -7,17 +7,18 @@
 //	…
 //	out, err := account.Entity.Send(ctx, n.Client(), "ann", account.Deposit{Amount: 10}, "")
 //
-// It is the node that `gesta serve` runs: the same data folder, settings, promises and doors, so that other programs, the command
-// line and other nodes of a cluster reach it as any other. What is decided by [Node.Handle] is decided in the process: the
-// dispatcher calls the entities' functions with the states that it keeps, as Go values. They are the entities that client.Serve attaches,
-// and whatever one does wrong is contained in the same way; only what ends the process (a fatal error of the runtime, os.Exit) ends
-// the node with it.
+// An embedded node is the same as one started by `gesta serve`. It has the same data directory format, settings,
+// guarantees and listeners, so other programs, the CLI and other cluster nodes can connect to it.
 //
-// The program's own pages stay its own: a node serves its profiles, metrics and API at its own addresses, not on http.DefaultServeMux. Of the
-// libraries in it, gRPC puts /debug/requests and /debug/events there, for callers on the machine itself, and Prometheus's client /debug/vars, as
-// in every program that has them: serve pages that others reach with a mux of your own.
+// [Node.Handle] runs entity handlers in the same process, passing tasks and results as Go values. It accepts the same
+// entities as client.Client.Serve, and isolates their failures in the same way. Only a failure that ends the process,
+// such as a fatal runtime error or os.Exit, also stops the node.
 //
-// The package knows the house and the client; nothing else knows it but programs.
+// The node serves its API, metrics and profiles on its own listeners, not on http.DefaultServeMux. However, as in any
+// program that imports them, gRPC registers /debug/requests and /debug/events there (for local callers only), and the
+// Prometheus client registers /debug/vars. Use your own ServeMux for public HTTP endpoints.
+//
+// The package is a thin layer over the node and package client. No internal package depends on it.
 package gesta
 
 import (
@@ -37,20 +38,21 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// Options says what a node is made of.
+// Options configures a node.
 type Options struct {
-	// Data is the folder of the log. It is made when there is none.
+	// Data is the data directory. It is created if it does not exist.
 	Data string
-	// GRPC and HTTP are where the node listens, HOST:PORT; by default at free ports of this machine alone.
+	// GRPC and HTTP are the listen addresses, as HOST:PORT. The default is a free port on the loopback interface.
 	GRPC, HTTP string
-	// Settings are others by their names in docs/reference/configuration.md, for instance "limits.entity_cache_bytes": "64MiB".
-	// They win over the fields above. Nothing is read from the environment or from a file.
+	// Settings holds other settings by their names in docs/reference/configuration.md, for example
+	// "limits.entity_cache_bytes": "64MiB". They override the fields above. Environment variables and configuration
+	// files are not read.
 	Settings map[string]string
-	// Logger gets what the node logs; by default nobody does.
+	// Logger receives the node's log. By default, nothing is logged.
 	Logger *slog.Logger
 }
 
-// loopback is where a node listens unless told otherwise: at a free port.
+// loopback is the default listen address: a free port on the loopback interface.
 const loopback = "127.0.0.1:0"
 
 func (o *Options) config() (node.Config, error) {
@@ -83,7 +85,7 @@ type Node struct {
 	client *client.Client
 	log    *slog.Logger
 
-	life    context.Context // of the handlers
+	life    context.Context // lifetime of the handlers
 	stop    context.CancelFunc
 	mu      sync.Mutex
 	closed  bool
@@ -91,15 +93,17 @@ type Node struct {
 	failed  chan error
 
 	closing sync.Once
-	drain   context.Context // what is under way may finish until it ends
+	drain   context.Context // canceled to stop waiting for work in flight
 	hurry   context.CancelFunc
-	gone    chan struct{} // closed when the node is, after err
+	gone    chan struct{} // closed once the node has stopped and err is set
 	err     error
 }
 
-// Open opens the data folder and starts the node. It returns when appends are taken, or with the first thing that is wrong, and has
-// then left nothing open. Errors are [*client.Error]: CodeInvalid for options, CodeUnavailable when an address or the folder is in
-// use, CodeCorrupt for damage that cannot be repaired.
+// Open opens the data directory and starts a node. It returns once the node accepts appends. On failure, it releases
+// all resources.
+//
+// Errors are of type [*client.Error]: CodeInvalid for invalid options, CodeUnavailable if an address or the directory
+// is in use, CodeCorrupt for corruption that cannot be repaired.
 func Open(ctx context.Context, o Options) (*Node, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -128,7 +132,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// version is the one of this module in the program.
+// version returns the version of this module in the running program.
 func version() string {
 	const module = "github.com/gesta-db/gesta"
 	b, ok := debug.ReadBuildInfo()
@@ -143,7 +147,7 @@ func version() string {
 	return "embedded"
 }
 
-// inside makes the client of a node. Its calls reach the node within the process; the other nodes of its cluster are dialled.
+// newClient returns a client that calls n within the process, and dials the other nodes of its cluster.
 func inside(c *node.Config, n *node.Node) (*client.Client, error) {
 	security, err := c.ClientTLS()
 	if err != nil {
@@ -152,31 +156,35 @@ func inside(c *node.Config, n *node.Node) (*client.Client, error) {
 	return client.Inside(n.Connect(), client.Options{Addrs: []string{n.Addr()}, TLS: security, UserAgent: "gesta-embedded"})
 }
 
-// Client is a client of this node, and of its cluster. Its calls reach the node without a connection. Close closes it.
+// Client returns a client for this node and its cluster. Its calls to this node bypass the network. [Node.Close] closes
+// it.
 func (n *Node) Client() *client.Client { return n.client }
 
-// Addr is where the node listens for gRPC, HTTPAddr for HTTP: HOST:PORT.
+// Addr returns the node's gRPC address, as HOST:PORT.
 func (n *Node) Addr() string { return n.node.Addr() }
 
-// HTTPAddr is where the node listens for HTTP.
+// HTTPAddr returns the node's HTTP address, as HOST:PORT.
 func (n *Node) HTTPAddr() string { return n.node.HTTPAddr() }
 
-// ID is the node's name.
+// ID returns the node's ID.
 func (n *Node) ID() string { return n.node.ID() }
 
-// Failed gives an error when the node, or a service that was taken, cannot go on by itself: Close is what is left to do.
+// Failed returns a channel that receives an error if the node or an attached service fails permanently. The caller
+// should then call Close.
 func (n *Node) Failed() <-chan error { return n.failed }
 
 func (n *Node) fail(err error) {
 	select {
 	case n.failed <- err:
-	default: // the first one is enough
+	default: // only the first error is reported
 	}
 }
 
-// Handle lets the node's own process decide about entities, from its return until Close. It waits until the node has taken them, or
-// ctx ends; that may be called for several services, each for kinds of its own. Errors are those with which [client.Client.Serve] ends, and
-// CodeUnavailable when ctx ended first or the node was closed. What ends a service later is told by [Node.Failed].
+// Handle serves entities in the node's own process until the node is closed. It returns once the service is attached,
+// or when ctx is done. It can be called for several services with distinct kinds. Later failures of a service are
+// reported by [Node.Failed].
+//
+// Errors: those of [client.Client.Serve], and CodeUnavailable if ctx is done first or the node is closed.
 func (n *Node) Handle(ctx context.Context, s client.Service) error {
 	attached, own := make(chan struct{}), s.OnAttach
 	var once sync.Once
@@ -193,7 +201,7 @@ func (n *Node) Handle(ctx context.Context, s client.Service) error {
 	ended := make(chan error, 1)
 	if !n.begin(func() {
 		err := error(&client.Error{Code: client.CodeInternal, Message: "OnAttach of service " + s.Name + " called runtime.Goexit"})
-		defer func() { stop(); ended <- err }() // also then
+		defer func() { stop(); ended <- err }() // also runs on runtime.Goexit
 		err = n.serve(life, s, attached)
 	}) {
 		stop()
@@ -218,7 +226,7 @@ func errClosed() error {
 	return (&client.Error{Code: client.CodeUnavailable, Message: "node is closed"}).Because(net.ErrClosed)
 }
 
-// begin starts what Close waits for; false: it was closed.
+// begin runs work in a goroutine that Close waits for. It returns false if the node is closed.
 func (n *Node) begin(work func()) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -249,7 +257,7 @@ func (n *Node) attach(ctx context.Context, hello *gestav1.Hello) (handling.Link,
 	return link{l}, w, nil
 }
 
-// link tells errors in the client's words.
+// link converts the errors of a handling.Link to client errors.
 type link struct{ handling.Link }
 
 func (l link) Receive(f *handling.Frame) error {
@@ -260,22 +268,23 @@ func (l link) Receive(f *handling.Frame) error {
 	return told(err)
 }
 
-// told makes an error of the client of one of the house.
+// clientError converts an internal error to a *client.Error.
 func told(err error) error {
 	e := errs.As(err)
 	return (&client.Error{Code: client.Code(e.Code), Message: forPrograms(e.Message), Details: e.Details}).Because(err)
 }
 
-// lastSteps is how long Close goes on after its context has ended: what was cut off ends at once, and the log is closed well.
+// closeGracePeriod is how long Close keeps waiting after its context is done, so that canceled work can exit and the
+// log can be closed cleanly.
 const lastSteps = 2 * time.Second
 
-// Close drains and closes the node: new work is refused, what is under way finishes within the setting drain_timeout or until ctx
-// ends, whichever is first, and is cut off then. The folder can be opened again afterwards. The error tells what went wrong with
-// closing the log.
+// Close drains and stops the node. New requests are rejected. Requests in flight may finish until the drain_timeout
+// setting elapses or ctx is done, and are then canceled. Afterwards, the data directory can be opened again. Close
+// returns any error from closing the log.
 //
-// It may be called by anyone, also by a handler of the node, and by several at once: the first context that ends cuts off for all. Where even
-// that does not end what is under way, because a handler hangs, or waits for Close, it returns CodeUnavailable soon after ctx has ended, and the
-// node closes when it can.
+// Close can be called concurrently, including from one of the node's handlers. The first context that is done ends the
+// drain for all callers. If the node still cannot stop, because a handler hangs or is waiting for Close, Close returns
+// CodeUnavailable shortly after ctx is done, and the node finishes closing in the background.
 func (n *Node) Close(ctx context.Context) error {
 	n.closing.Do(func() { go n.close() })
 	defer context.AfterFunc(ctx, n.hurry)()
@@ -305,7 +314,7 @@ func (n *Node) close() {
 		n.err = told(err)
 	}
 	if n.client != nil {
-		_ = n.client.Close() // has nothing to tell
+		_ = n.client.Close() // always returns nil
 	}
 	n.stop()
 	n.serving.Wait()

@@ -7,10 +7,11 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// flagIn finds what messages name for those who type commands: a flag, also where it stands behind the setting's name in parentheses.
+// flagPattern matches a command-line flag in a message, including the form "setting (--flag)".
 var flagIn = regexp.MustCompile(`(?:\b[a-z][a-z0-9_.]* \()?--([a-z][a-z0-9-]*[a-z0-9])\)?`)
 
-// forPrograms names options where a message names settings and flags: a program has no command line that could be changed.
+// replaceFlags replaces the settings and flags in a message with the corresponding Options fields, because an embedded
+// node has no command line.
 func forPrograms(message string) string {
 	return flagIn.ReplaceAllStringFunc(message, func(found string) string {
 		name := flagIn.FindStringSubmatch(found)[1]
@@ -20,7 +21,7 @@ func forPrograms(message string) string {
 			}
 			option := optionOf(f.Name)
 			if strings.HasSuffix(found, ")") && !strings.Contains(found, "(") {
-				option += ")" // it closes what begins before
+				option += ")" // the opening parenthesis precedes the match
 			}
 			return option
 		}
@@ -28,7 +29,7 @@ func forPrograms(message string) string {
 	})
 }
 
-// optionOf is where a program gives a setting.
+// optionOf returns the Go expression that configures a setting.
 func optionOf(setting string) string {
 	switch setting {
 	case "data":

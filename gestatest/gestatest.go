@@ -1,4 +1,4 @@
-// Package gestatest gives tests a node of their own.
+// Package gestatest starts an in-process Gesta node for a test.
 //
 //	func TestOrders(t *testing.T) {
 //		n := gestatest.Open(t)
@@ -6,11 +6,12 @@
 //		…
 //	}
 //
-// It is the node that `gesta serve` runs, inside of the test's process, with a new folder and free ports: other programs reach it at n.Addr()
-// and n.HTTPAddr(). It starts in a fraction of a second, takes a few MiB of disk, and is gone when the test ends. Only the limits are lower than
-// usual: an event may have 256 KiB, a commit 512 KiB and 256 events.
+// The node is the same as one started by `gesta serve`, with a temporary data directory and free ports. Other programs
+// can connect to it at n.Addr() and n.HTTPAddr(). It starts in a fraction of a second, uses a few MiB of disk, and is
+// removed when the test ends. Its limits are lower than the defaults: 256 KiB per event, and 512 KiB and 256 events per
+// commit.
 //
-// For an entity's own code no node is needed: see client/entitytest.
+// To test an entity's logic without a node, use client/entitytest.
 package gestatest
 
 import (
@@ -22,13 +23,13 @@ import (
 	"github.com/gesta-db/gesta"
 )
 
-// small are limits with which a folder is small, and soon made.
+// small holds limits that keep the data directory small and quick to create.
 var small = map[string]string{
 	"limits.event_bytes": "256KiB", "limits.state_bytes": "256KiB", "limits.commit_bytes": "512KiB", "limits.commit_events": "256", "limits.segment_bytes": "5MiB",
 }
 
-// Open starts a node that lives as long as the test. Each change may alter what it is made of, for instance to give it the folder of another
-// one that was closed, or other settings; those that are not named stay small. What the node warns of is in the test's output.
+// Open starts a node and closes it when the test ends. Each of changes can modify the options, for example to reuse the
+// data directory of a closed node or to override individual settings. The node's warnings go to the test's output.
 func Open(t testing.TB, changes ...func(*gesta.Options)) *gesta.Node {
 	t.Helper()
 	o := gesta.Options{Settings: maps.Clone(small), Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))}

@@ -8,54 +8,54 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Attachment is a handler's process as the core sees it.
+// Attachment is the core's record of an attached handler process.
 type Attachment struct {
 	hello    *Hello
 	id       uint64
-	name     string // of the process, unlike any other's
+	name     string // unique among the processes of its kinds
 	hash     uint64
 	seats    []*seat
 	credit   int
 	tasks    map[uint64]*inHand
-	heard    int64            // when it answered last, in nanoseconds
-	stalled  bool             // it answers nothing: others are preferred
-	late     map[uint64]Evict // what it is to forget when it answers a task after its time; by the task
+	heard    int64            // time of the last result, in Unix nanoseconds
+	stalled  bool             // unresponsive, so other processes are preferred
+	late     map[uint64]Evict // by task ID: sessions to evict when a timed-out task returns
 	draining bool
 	gone     bool
-	lost     bool // its process ended, or the way to it
+	lost     bool // the process crashed or its connection broke
 	dirty    bool
-	frame    Frame      // to be sent
-	pieces   []*Loading // whose last piece is on its way
+	frame    Frame      // the next frame to send
+	pieces   []*Loading // loads waiting for their latest part to be sent
 
-	handler Handler // for the dispatcher
+	handler Handler // used only by the dispatcher
 }
 
-// Name is what the process is called in logs: its service, build and own name.
+// Name returns the name of the process, as used in logs.
 func (a *Attachment) Name() string { return a.name }
 
-// inHand is a task that a handler has.
+// activeTask is a task that has been sent to a handler and not yet answered.
 type inHand struct {
 	id       uint64
 	seat     *seat
-	e        *entity // nil: of a fold
+	e        *entity // nil for a fold
 	f        *fold
 	session  uint64
-	began    int64 // nanoseconds
+	began    int64 // Unix nanoseconds
 	commands list
 	n        int
-	credit   int  // what was taken for it
-	cold     bool // it brings events
-	loads    bool // it has no commands: the handler loads an entity
+	credit   int  // credit consumed by the task
+	cold     bool // the task includes events to fold
+	loads    bool // the task has no commands and only loads the entity
 }
 
-// take gives what is to be sent.
+// take returns the pending frame and starts a new one.
 func (a *Attachment) take() Frame {
 	f := a.frame
 	a.frame = Frame{}
 	return f
 }
 
-// Attach lets a handler serve. The error is exists when another service serves one of its kinds.
+// Attach registers a handler. It returns errs.Exists if another service serves one of its kinds.
 func (c *Core) Attach(h *Hello) (*Attachment, error) {
 	for i := range h.Kinds {
 		if k := c.kinds[h.Kinds[i].Name]; k != nil && k.attached > 0 && k.service != h.Service {
@@ -85,8 +85,8 @@ func (c *Core) Attach(h *Hello) (*Attachment, error) {
 	return a, nil
 }
 
-// nameOf names a process unlike any other that serves one of its kinds: the same each time that it comes back, so that the same
-// keys go to it.
+// uniqueName returns a name for a process that no other process of its kinds has. A process that reattaches with the
+// same Hello.Process keeps its name, and therefore its keys.
 func (c *Core) nameOf(a *Attachment) string {
 	name := a.hello.Process
 	if name == "" {
@@ -102,8 +102,8 @@ func (c *Core) nameOf(a *Attachment) string {
 	return name
 }
 
-// reseat lets every entity of a kind choose its home again, and those that waited for one begin. The kind is configured as the newest of
-// those that serve it says; without any it stays as it was.
+// rebalance makes every entity of a kind choose its handler again, and resumes those that were waiting for one. The
+// kind takes the configuration of its newest handler, or keeps its configuration if it has none.
 func (c *Core) reseat(k *kind) {
 	k.epoch++
 	if n := len(k.seats); n > 0 {
@@ -123,7 +123,8 @@ func (c *Core) reseat(k *kind) {
 	}
 }
 
-// Drain gives a handler no more tasks: its entities move as they come to rest. It is told so behind the last one.
+// Drain stops sending tasks to a handler, and notifies it after the last one. Its entities move to other handlers as
+// their tasks finish.
 func (c *Core) Drain(a *Attachment, reason string) {
 	if a.draining || a.gone {
 		return
@@ -135,7 +136,7 @@ func (c *Core) Drain(a *Attachment, reason string) {
 	defer c.attachments()
 	c.cfg.Logger.Info("draining handler", "process", a.name, "reason", reason)
 	c.unseat(a)
-	a.frame.Drain = reason // behind the last task
+	a.frame.Drain = reason // delivered after the frame's tasks
 	c.touch(a)
 }
 
@@ -146,13 +147,13 @@ func (c *Core) unseat(a *Attachment) {
 	c.reconsider(a)
 }
 
-// Lost is Detach for a handler that ended without a word: what it had in hand may be why.
+// Lost is like Detach, for a handler that disconnected unexpectedly. Its tasks in flight are suspected of crashing it.
 func (c *Core) Lost(a *Attachment, reason string) {
 	a.lost = true
 	c.Detach(a, reason)
 }
 
-// Detach forgets a handler: what it had in hand is decided again, elsewhere.
+// Detach removes a handler and requeues its tasks in flight for other handlers.
 func (c *Core) Detach(a *Attachment, reason string) {
 	if a.gone {
 		return
@@ -190,7 +191,7 @@ func (c *Core) Detach(a *Attachment, reason string) {
 	}
 	for _, s := range a.seats {
 		c.tellBreaker(s, false)
-		c.pumpKind(s) // it holds up nobody any more
+		c.pumpKind(s) // its concurrency slots are free now
 		c.nextTrial(s.kind)
 		s.kind.attached--
 		c.forgetKind(s.kind)
@@ -199,7 +200,7 @@ func (c *Core) Detach(a *Attachment, reason string) {
 	c.attachments()
 }
 
-// Displace ends the attachments that serve a kind for another service than the one that has it in the cluster.
+// Displace detaches the handlers of a kind unless they belong to service, which owns the kind in the cluster.
 func (c *Core) Displace(kind, service string) {
 	k := c.kinds[kind]
 	if k == nil || k.attached == 0 || k.service == service {
@@ -214,12 +215,13 @@ func (c *Core) Displace(kind, service string) {
 	}
 }
 
-// ErrServed refuses a service a kind that another one serves.
+// ErrServed returns the error for the service other, which tried to attach to a kind that the service by already
+// serves.
 func ErrServed(kind, by, other string) error {
 	return errs.New(errs.Exists, "entity kind %s is already served by service %s, so service %s cannot attach; stop the first service, or rename the kind", kind, by, other).With("kind", kind).With("service", by)
 }
 
-// inOrder gives a handler's tasks in the order in which they were sent.
+// sortedTasks returns a handler's active tasks in the order in which they were sent.
 func (c *Core) inOrder(a *Attachment) []*inHand {
 	tasks := make([]*inHand, 0, len(a.tasks))
 	for _, t := range a.tasks {
@@ -229,7 +231,7 @@ func (c *Core) inOrder(a *Attachment) []*inHand {
 	return tasks
 }
 
-// lost takes back a task whose handler is gone.
+// requeueTask requeues the work of a task whose handler is gone.
 func (c *Core) lost(t *inHand) {
 	c.takeBack(t)
 	if t.f != nil {
@@ -242,7 +244,7 @@ func (c *Core) lost(t *inHand) {
 	c.poke(e)
 }
 
-// takeBack ends a task; its commands are still in it.
+// removeTask removes a task from the active tasks. Its commands stay in t.commands.
 func (c *Core) takeBack(t *inHand) {
 	delete(t.seat.att.tasks, t.id)
 	t.seat.kind.inHand--
@@ -251,7 +253,7 @@ func (c *Core) takeBack(t *inHand) {
 	}
 }
 
-// Grant lets a handler be sent so many more commands.
+// Grant adds credit, allowing that many more commands to be sent to a handler.
 func (c *Core) Grant(a *Attachment, credit int) {
 	if a.gone {
 		return
@@ -260,14 +262,15 @@ func (c *Core) Grant(a *Attachment, credit int) {
 	c.pump(a)
 }
 
-// pump goes on with what waits for a handler's credit.
+// scheduleAttachment resumes the work that is waiting for a handler's credit.
 func (c *Core) pump(a *Attachment) {
 	for _, s := range a.seats {
 		c.pumpSeat(s)
 	}
 }
 
-// pumpKind goes on with what waits because as many entities of a kind were in hand as may be: at any handler, the next one first.
+// scheduleKind resumes the work that is waiting for a concurrency slot of a kind. It visits all handlers in turn,
+// starting with the one that follows after.
 func (c *Core) pumpKind(after *seat) {
 	seats := after.kind.seats
 	at := slices.Index(seats, after)
@@ -276,7 +279,8 @@ func (c *Core) pumpKind(after *seat) {
 	}
 }
 
-// passOn gives what a load has taken to others: a place of its kind at any handler, and credit at its own for any kind.
+// scheduleAfterLoad reassigns the resources of a finished load: its concurrency slot to any handler of the kind, and
+// its credit to any kind of the handler.
 func (c *Core) passOn(l *Loading) {
 	c.pumpKind(l.seat)
 	c.pump(l.seat.att)
@@ -299,11 +303,11 @@ func (c *Core) pumpSeat(s *seat) {
 	}
 }
 
-// free reports whether an entity may begin a task.
+// hasCapacity reports whether there is credit and a concurrency slot for a new task.
 func (s *seat) free() bool { return s.att.credit > 0 && s.kind.inHand < s.kind.concurrency() }
 
-// choose gives the home of a key among those that can serve it, and answer: the one with the highest number made of both. When one joins or leaves,
-// only the keys that it has, or will have, move. nil: there is none.
+// choose selects the handler for a key by rendezvous hashing, so that a joining or leaving handler moves only its own
+// keys. It considers handlers that meet n, and prefers those that are not stalled. It returns nil if there is none.
 func (k *kind) choose(hash uint64, n needs) *seat {
 	var best *seat
 	var most uint64

@@ -6,14 +6,14 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// breaker holds back what fails again and again.
+// breaker is a circuit breaker with exponential backoff.
 type breaker struct {
-	failures int // in a row
+	failures int // consecutive
 	backoff  time.Duration
-	openTo   time.Time // zero: it is closed
+	openTo   time.Time // zero while closed
 }
 
-// fail counts a failure, and tells whether the breaker is open.
+// fail records a failure and reports whether the breaker is open.
 func (b *breaker) fail(now time.Time) bool {
 	if b.failures++; b.failures < breakAfter {
 		return false
@@ -23,20 +23,21 @@ func (b *breaker) fail(now time.Time) bool {
 	return true
 }
 
-// trouble is what is remembered of an entity whose last task failed. It has a breaker of its own, so that it holds up no other.
+// entityBreaker is the circuit breaker of an entity whose last task failed. It is separate from the handler's, so that
+// one failing entity does not block others.
 type trouble struct {
 	breaker
-	row uint64 // of its handler's failures, in which it was counted
+	row uint64 // the handler's failure streak in which the entity was last counted
 }
 
-// succeeded closes a handler's breaker.
+// succeeded closes a handler's circuit breaker.
 func (c *Core) succeeded(s *seat) {
 	s.breaker = breaker{}
 	c.tellBreaker(s, false)
 }
 
-// failed counts the failure of an entity's task. In a row of its handler's failures an entity counts once: what it alone fails at says
-// nothing about the others. Of an open breaker's only task each counts.
+// failed records the failure of an entity's task. An entity counts only once in a handler's failure streak, because its
+// repeated failures say nothing about other entities. The trial task of an open breaker always counts.
 func (c *Core) failed(s *seat, e *entity) {
 	if e.trouble == nil {
 		e.trouble = &trouble{}
@@ -56,7 +57,7 @@ func (c *Core) failed(s *seat, e *entity) {
 	}
 }
 
-// heldBack tells why nothing may be sent to an entity's handler; nil: it may.
+// checkBreakers returns an error if the circuit breaker of the entity or of its handler is open.
 func (c *Core) heldBack(e *entity, s *seat) error {
 	if e.trouble != nil && c.now.Before(e.trouble.openTo) {
 		return errOpen(&e.trouble.breaker, "%s/%s at handler %s", e.kind.name, e.key, s.att.name)
@@ -72,8 +73,8 @@ func errOpen(b *breaker, what string, args ...any) error {
 	return errs.New(errs.Unavailable, "the circuit breaker for "+what+" is open after %d consecutive task failures; the command was not executed; retry after %s", args...).With("reason", "circuit_breaker")
 }
 
-// isOpen reports whether nothing may be sent to a seat. When the time is over one task is tried; until it is answered the breaker is
-// open still.
+// isOpen reports whether a binding's circuit breaker blocks a task. After the backoff, it admits one trial task and
+// stays open until that task is answered.
 func (c *Core) isOpen(s *seat) bool {
 	if s.openTo.IsZero() {
 		return false

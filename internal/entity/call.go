@@ -9,37 +9,37 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Call is a command on its way, or a question for a state. What it points to stays as it is until Done.
+// Call is a command or a state query. The memory that it refers to must not change until Done is called.
 type Call struct {
 	Kind, Key string
-	// Command is what is asked; empty: the state alone.
+	// Command is the name of the command, or empty for a state query.
 	Command string
 	Payload event.Payload
-	// ID names the command for idempotency; empty: it gets one, and is not idempotent.
+	// ID is the idempotency key. If it is empty, the command gets a generated ID and is not deduplicated.
 	ID string
-	// Metadata are sorted by their names, no name twice.
+	// Metadata is sorted by name and has no duplicate names.
 	Metadata []event.Pair
-	// Aside is what the handler is told beside the command, in words that its callers share with it. It is no part of
-	// the command: a repeat may have another one, and nothing of it is stored.
+	// Aside is opaque request context, such as headers, that is passed from the caller to the handler. It is not part
+	// of the command: it is not stored, and may differ on a retry.
 	Aside []byte
-	// Expected is the revision that the entity must have, when Expects.
+	// Expected is the revision that the entity must have, if Expects is set.
 	Expected uint64
 	Expects  bool
-	// ReturnState wants the state after the command.
+	// ReturnState requests the state after the command.
 	ReturnState bool
-	// JSON wants the reply and the state as JSON where they are Protobuf messages that the handler has described.
+	// JSON requests the reply and the state as JSON if they are Protobuf messages that the handler has described.
 	JSON bool
-	// FromEvents wants the state made of all events, and of none that was carried.
+	// FromEvents requests a state folded from all events, without snapshots.
 	FromEvents bool
-	// Forwarded tells that another node sent it: it is not sent on.
+	// Forwarded is true if the call came from another node. It is not forwarded again.
 	Forwarded bool
-	// Losses is how many handler processes have ended over it at other nodes.
+	// Losses is the number of handler processes that the command has crashed on other nodes.
 	Losses int
-	// Received is when it came, Deadline when its caller stops waiting.
+	// Received is the arrival time, and Deadline is when the caller stops waiting.
 	Received, Deadline time.Time
-	// Done is called once, from the dispatcher's goroutine, with what follows set. It must not block.
+	// Done is called once, on the dispatcher's goroutine, after Outcome and Err are set. It must not block.
 	Done func(*Call)
-	// User belongs to whoever makes the call.
+	// User is for the caller's own use.
 	User any
 
 	Outcome Outcome
@@ -48,10 +48,10 @@ type Call struct {
 	left atomic.Bool
 }
 
-// Leave tells that nobody waits for the call any more: it is not begun then. What is under way goes on.
+// Cancel marks the call as abandoned by its caller, so that it is not started. A call in progress continues.
 func (c *Call) Leave() { c.left.Store(true) }
 
-// until is the deadline in nanoseconds since 1970; 0: there is none.
+// deadlineNanos returns the deadline in Unix nanoseconds, or 0 if there is none.
 func (c *Call) until() int64 {
 	if c.Deadline.IsZero() {
 		return 0
@@ -59,35 +59,35 @@ func (c *Call) until() int64 {
 	return c.Deadline.UnixNano()
 }
 
-// Outcome is what came of a command.
+// Outcome is the result of a call.
 type Outcome struct {
 	Reply    *event.Payload
 	Revision uint64
 	Position position.Position
-	State    *event.State // with ReturnState, or without Command
+	State    *event.State // set for ReturnState and for state queries
 	Events   int
 	Repeated bool
-	// Overtaken: others had written while the command was decided. There is no State then.
+	// Overtaken is true if another producer wrote to the stream while the command was being decided. State is then nil.
 	Overtaken bool
 }
 
-// What is said to a handler and by it; nobody changes it after it was sent.
+// The messages of the handler protocol. They must not be modified after they are sent.
 type (
-	// Task is what a handler is asked to do.
+	// Task is a unit of work for a handler.
 	Task = handling.Task
-	// Command is what a handler is told of a call.
+	// Command is a call as it is presented to a handler.
 	Command = handling.Command
-	// Result is what a handler answers to a task.
+	// Result is a handler's response to a task.
 	Result = handling.Result
-	// Decision is what came of a command.
+	// Decision is a handler's response to one command.
 	Decision = handling.Decision
-	// Verdict is what kind of decision one is.
+	// Verdict classifies a decision.
 	Verdict = handling.Verdict
-	// Frame is what a handler is sent at once.
+	// Frame is a batch of messages for a handler.
 	Frame = handling.Frame
-	// Evict tells a handler to forget a session.
+	// Evict instructs a handler to discard a session.
 	Evict = handling.Evict
-	// Fault is what was wrong with a result.
+	// Fault describes an invalid result.
 	Fault = handling.Fault
 )
 

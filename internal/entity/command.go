@@ -6,58 +6,58 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// phase is where a command is.
+// phase is the stage of a command's lifecycle.
 type phase uint8
 
 const (
-	queued  phase = iota // to be sent
-	inTask               // the handler has it
-	settled              // it is decided; it waits for what it rests on
-	delayed              // the handler wants it again later
-	ended                // nothing is left of it
+	queued  phase = iota // waiting to be sent
+	inTask               // sent to the handler
+	settled              // waiting until the state that it was decided on is stored
+	delayed              // waiting for a retry that the handler requested
+	ended                // removed from the core
 )
 
-// command is a call on its way through the core.
+// command is the core's state for one call.
 type command struct {
 	call    *Call
 	e       *entity
 	phase   phase
-	told    bool // its caller has an answer: the rest is done for the sake of the log
-	suspect bool // a process has ended with it in hand
+	told    bool // the caller has its response; any remaining work only settles the log
+	suspect bool // was in flight when a handler process crashed
 	tries   int
-	id      string // the caller's, or the one it got
+	id      string // the caller's ID, or a generated one
 	digest  [32]byte
 	twins   []*Call
-	next    *command // in the entity's queue, task or decided list
+	next    *command // link in the entity's queue, task or decided list
 
-	before, after *command // among the pending ones
+	before, after *command // links in Core.pending
 
-	// the decision
-	write    *write // nil: it writes nothing
-	revision uint64 // of the entity after it
+	// The fields below describe the decision.
+	write    *write // nil if the decision writes nothing
+	revision uint64 // the entity's revision after the command
 	events   int
 	reply    *event.Payload
 	state    *event.State
 	err      error
-	asked    *Confirm     // that covers it
-	known    *event.Known // what it had come to before
-	proved   bool         // it needs no asking
-	redo     bool         // it was not decided: it stands in order with those that are decided again
+	asked    *Confirm     // the confirmation that covers it
+	known    *event.Known // the original outcome, if the command is a duplicate
+	proved   bool         // can be answered without a further confirmation
+	redo     bool         // not decided; only keeps its place among the commands to redo
 	due      time.Time
 }
 
-// write is a commit of a decision, in one piece of memory.
+// write is the commit of a decision, in a single allocation.
 type write struct {
 	call   event.Call
 	commit event.Commit
 	append [1]event.Append
 	event  [1]event.Prepared
-	id     [40]byte // of the command, if it fits
+	id     [40]byte // backing store for a short command ID
 	cmd    *command
-	known  bool // the outcome is there
+	known  bool // the log has reported the outcome
 }
 
-// list is a queue of commands.
+// commandQueue is an intrusive FIFO queue of commands.
 type list struct{ first, last *command }
 
 func (l *list) push(c *command) {
@@ -82,7 +82,7 @@ func (l *list) pop() *command {
 	return c
 }
 
-// unpop puts other commands in front, in their order.
+// pushFront moves the commands of other to the front of l, preserving their order.
 func (l *list) unpop(other *list) {
 	if other.first == nil {
 		return
@@ -94,7 +94,7 @@ func (l *list) unpop(other *list) {
 	*other = list{}
 }
 
-// commands are all that have no outcome, oldest first.
+// pendingList is an intrusive doubly linked list of commands, oldest first.
 type commands struct{ first, last *command }
 
 func (l *commands) add(c *command) {
@@ -121,7 +121,7 @@ func (l *commands) remove(c *command) {
 	c.before, c.after = nil, nil
 }
 
-// end finishes a command: its caller and those who sent the same get the outcome, unless they have one already.
+// end answers a command and its duplicates, unless they have already been answered, and removes it from the core.
 func (c *Core) end(cmd *command, o Outcome, err error) {
 	if !cmd.told {
 		cmd.told, cmd.call.Outcome = true, o
@@ -138,7 +138,7 @@ func (c *Core) end(cmd *command, o Outcome, err error) {
 	c.drop(cmd)
 }
 
-// drop forgets a command that is in no list of its entity.
+// drop removes a command from the core. It must not be in any of its entity's queues.
 func (c *Core) drop(cmd *command) {
 	cmd.phase = ended
 	c.pending.remove(cmd)

@@ -9,188 +9,194 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Config is what a core is made of.
+// Config configures a Core.
 type Config struct {
 	Limits   limits.Limits
 	Logger   *slog.Logger
 	Listener *Listener
-	// IDs begins the ids of commands that come without one; no two cores may have the same.
+	// IDs is the prefix of generated command IDs. It must be unique to this core.
 	IDs string
-	// Elsewhere reports whether a kind is served at another node, so that nobody need wait for a handler here; nil: there are no others.
+	// Elsewhere reports whether another node has a handler for a kind, so that commands need not wait for one here. It
+	// is nil on a single node.
 	Elsewhere func(kind string) bool
-	// EveryState reports whether commits may carry the state after each of their events, where a kind wants that; nil:
-	// they may not.
+	// EveryState reports whether commits may store a snapshot for each of their events. nil means false.
 	EveryState func() bool
-	// Migrations are those that hold now; nil: there are none.
+	// Migrations returns the current schema migrations. It may be nil.
 	Migrations func() Migrations
-	// Kept says what the topic of a kind keeps; nil: everything.
+	// Kept returns the compaction policy of a kind's topic. If it is nil, topics retain all events.
 	Kept func(kind string) Kept
-	// Again takes back a call that was given up because its entity is run elsewhere now; nil, or false: the caller gets the error.
+	// Redispatch takes over a call whose entity now runs on another node. If it is nil or returns false, the caller
+	// gets the error.
 	Again func(*Call) bool
 }
 
-// Moved is the reason of the error of a call that is to be made at another node.
+// Moved is the "reason" detail of the error for a call that must be sent to another node.
 const Moved = "moved"
 
-// Losses is the detail of an error that says how many processes have ended over a command.
+// Losses is the error detail that holds the number of handler processes that a command has crashed.
 const Losses = "losses"
 
-// Bounds of the core; each has its reason beside it.
+// Limits and timings of the core.
 const (
-	// waitForHandler is how long a command waits for a handler of its kind: long enough for one that is restarted.
+	// waitForHandler is how long a command waits for a handler of its kind. It is long enough for a restart.
 	waitForHandler = 5 * time.Second
-	// batchCommands and batchBytes bound the commands of one task: more would only make an entity's others wait.
+	// batchCommands and batchBytes limit the commands of one task. Larger batches would only add latency.
 	batchCommands = 64
 	batchBytes    = 256 * limits.KiB
-	// pieceBytes is how much of an entity is read, and sent, at once.
+	// partBytes is the amount of an entity's history that is read and sent at once.
 	pieceBytes = limits.MiB
-	// mostTries is how often a command is decided anew because others write the entity's stream.
+	// maxConflictRetries is how often a command is decided again because of concurrent writes to its stream.
 	mostTries = 16
-	// mostMissing is how often a handler may say in a row that it lacks what it was given.
+	// maxMissing is how many consecutive times a handler may report that it lacks an entity's session.
 	mostMissing = 3
-	// mostLate bounds the sessions that a handler is to forget when it answers at last: one that hangs so often keeps what it has.
+	// maxLateEvictions limits the sessions that are tracked for eviction after a timeout. Beyond it, the handler keeps
+	// them.
 	mostLate = 4096
-	// mostLines are logged of a kind's faults in linesPer.
+	// maxLogLines is the number of fault messages that are logged per kind in each logWindow.
 	mostLines = 10
 	linesPer  = 10 * time.Second
-	// breakAfter failures in a row open a circuit breaker, for breakFor at first and at most breakLongest.
+	// A circuit breaker opens after breakerThreshold consecutive failures, for between minBreakerBackoff and
+	// maxBreakerBackoff.
 	breakAfter   = 16
 	breakFor     = time.Second
 	breakLongest = 30 * time.Second
-	// entityBytes is what an entity is taken to cost beside its key and state.
+	// entityBytes is the estimated size of an entity, excluding its key and state.
 	entityBytes = 640
-	// TickEvery is how often Tick is due.
+	// TickInterval is how often Tick must be called.
 	TickEvery = 100 * time.Millisecond
-	longest   = time.Minute // of a retry
+	longest   = time.Minute // longest delay that a handler can request
 )
 
-// Step is what must happen outside after a step.
+// Step lists the I/O that the core needs its caller to perform.
 type Step struct {
-	// Send are attachments that have something for their handlers; take it with Attachment.take.
+	// Send lists the attachments with a pending frame, which Attachment.take returns.
 	Send []*Attachment
-	// Commits are to be submitted to the log in this order; hand their outcomes to Committed.
+	// Commits must be submitted to the log in this order, and their outcomes passed to Committed.
 	Commits []*event.Call
-	// Loads are to be read; hand what came of them to Loaded.
+	// Loads must be read from the log and passed to Loaded.
 	Loads []*Loading
-	// Confirms are to be asked of the log; hand the answers to Confirmed.
+	// Confirms must be checked against the log and passed to Confirmed.
 	Confirms []*Confirm
-	// Done are calls that have their outcome.
+	// Done lists the completed calls.
 	Done []*Call
-	// End are attachments that were ended, and why.
+	// End lists the attachments that the core has detached.
 	End []Ending
 }
 
-// Ending is the end of an attachment.
+// Ending is a detached attachment and the reason for detaching it.
 type Ending struct {
 	Attachment *Attachment
 	Err        error
 }
 
-// Loading is a part of an entity that is to be read.
+// Loading is a request to read part of an entity's history.
 type Loading struct {
 	Spec event.LoadSpec
-	// Barrier wants everything acknowledged before to be counted: what was read last was not the newest.
+	// Barrier requests a linearizable read, because an earlier read was stale.
 	Barrier bool
-	// Got and Err are set by who reads.
+	// Got and Err are set by the reader.
 	Got event.Loaded
 	Err error
 
-	e       *entity // nil: for a fold
+	e       *entity // nil for a fold
 	f       *fold
 	seat    *seat
-	task    uint64 // begun to be sent; 0: not yet
+	task    uint64 // ID of the multipart task, or 0 until the first part is sent
 	session uint64
-	warm    uint64 // the session that lacks only what is read
+	warm    uint64 // the session that lacks only these events, or 0
 	began   time.Time
 	events  int
 
 	migrations Migrations // those applied to Got; nil if the handler gets events as stored
 }
 
-// Confirm asks whether an entity is still where answers were judged that write nothing.
+// Confirm is a linearizable check that an entity is still at the revision on which some non-writing responses were
+// decided.
 type Confirm struct {
 	event.Look
-	Err error // set by who asks
+	Err error // set by the reader
 
 	e        *entity
 	revision uint64
 	commands []*command
 }
 
-// Core decides what goes where and when; it has no clock, disk, network or goroutine.
+// Core is the deterministic state machine that schedules commands, tasks and commits. It has no clock, I/O or
+// goroutines, and is not safe for concurrent use.
 type Core struct {
 	cfg   Config
 	now   time.Time
 	kinds map[string]*kind
-	atts  []*Attachment // in the order of their coming
+	atts  []*Attachment // in order of attachment
 	out   Step
-	dirty []*Attachment // that have something to be sent
+	dirty []*Attachment // attachments with a pending frame
 
-	pending   commands // all that wait for an outcome, oldest first
+	pending   commands // all unfinished commands, oldest first
 	byID      map[idKey]*command
 	delayed   []*command
-	nextID    uint64 // of commands, tasks, sessions, attachments
-	bytes     int64  // of the entities known
+	nextID    uint64 // shared by commands, tasks, sessions and attachments
+	bytes     int64  // estimated size of the entities in memory
 	entities  int
 	folds     map[*fold]bool
 	foldCache foldCache
 	losses    losses
 	stamper   event.Stamper
-	leaving   string // why all handlers are to go when nothing is under way
+	leaving   string // if set, all handlers are drained once the core is idle
 
-	configured func(*KindConfig) // told how a kind is served from now on
+	configured func(*KindConfig) // called when a kind's configuration is set
 }
 
-// idKey names a command that came with an id.
+// idKey identifies a command by its entity and caller-supplied ID.
 type idKey struct {
 	e  *entity
 	id string
 }
 
-// kind is a kind of entities as it is served now.
+// kind is the runtime state of an entity kind.
 type kind struct {
 	name     string
 	topic    []byte
 	service  string
-	since    time.Time   // that the service serves it here
-	conf     *KindConfig // the newest seat's; nil before the first
+	since    time.Time   // when the service began serving it on this node
+	conf     *KindConfig // from the newest binding; nil before the first
 	seats    []*seat     // one for each attachment that is not draining
-	attached int         // those that drain included
-	epoch    uint64      // counts changes of seats
+	attached int         // number of attachments, including draining ones
+	epoch    uint64      // incremented when bindings change
 	entities map[string]*entity
 	idle     entities
-	waiting  []*entity // for a handler that can serve them
-	folds    []*fold   // the same
-	queued   int       // commands without an outcome
-	inHand   int       // entities with a task or being loaded
+	waiting  []*entity // entities waiting for a suitable handler
+	folds    []*fold   // likewise for folds
+	queued   int       // number of unfinished commands
+	inHand   int       // number of active tasks and loads
 
-	trial     *command  // the suspect that is tried, and holds up the next ones
-	trialEnds time.Time // for so long at most
-	suspects  []*entity // whose next command is suspect, and waits for that
-	ended     int       // processes that ended with tasks in hand while another went on, since one attached
-	endedAt   time.Time // the last of them
+	trial     *command  // the suspect on trial, which blocks the other suspects
+	trialEnds time.Time // when the trial stops blocking them
+	suspects  []*entity // entities whose next command is a suspect waiting for its trial
+	ended     int       // processes that crashed with work in flight while others remained, since the last attach
+	endedAt   time.Time // time of the last such crash
 
 	lines lines
 }
 
-// seat is an attachment's place at a kind.
+// binding connects an attachment to one of the kinds that it serves.
 type seat struct {
 	att   *Attachment
 	kind  *kind
 	conf  *KindConfig
-	ready []*entity // that wait for credit, or for the kind's concurrency
-	folds []*fold   // the same
+	ready []*entity // entities waiting for credit or a concurrency slot
+	folds []*fold   // likewise for folds
 	breaker
-	row  uint64 // names the present failures in a row
-	open bool   // the breaker: it was told so
-	// misnamed tells that the handler was told that it writes states as it did not say.
+	row  uint64 // identifies the current failure streak
+	open bool   // the breaker state that was last reported
+	// stateMismatchReported is true once the handler has been notified that its states differ from the declared type or
+	// version.
 	misnamed bool
-	// stateless tells that the handler keeps no sessions: states are kept here for it.
+	// stateless is true if the handler keeps no sessions. The core then caches states for it.
 	stateless bool
 	manner
 }
 
-// New gives a core without handlers.
+// New returns a Core without handlers.
 func New(cfg Config) *Core {
 	if cfg.Listener == nil {
 		cfg.Listener = &Listener{}
@@ -198,10 +204,10 @@ func New(cfg Config) *Core {
 	return &Core{cfg: cfg, kinds: map[string]*kind{}, byID: map[idKey]*command{}, folds: map[*fold]bool{}, configured: func(*KindConfig) {}}
 }
 
-// At tells the time of the steps that follow.
+// At sets the current time for the following calls.
 func (c *Core) At(now time.Time) { c.now = now }
 
-// Take gives what must happen outside, and forgets it.
+// Take returns and clears the pending I/O.
 func (c *Core) Take() Step {
 	c.leave()
 	for _, a := range c.dirty {
@@ -215,7 +221,7 @@ func (c *Core) Take() Step {
 	return out
 }
 
-// touch marks an attachment that has something to be sent.
+// markDirty records that an attachment has a pending frame.
 func (c *Core) touch(a *Attachment) {
 	if !a.dirty {
 		a.dirty = true
@@ -228,7 +234,7 @@ func (c *Core) id() uint64 {
 	return c.nextID
 }
 
-// Execute takes a call: a command, or a question for a state.
+// Execute queues a command or a state query.
 func (c *Core) Execute(call *Call) {
 	k := c.kind(call.Kind)
 	if err := c.admit(k, call); err != nil {
@@ -265,7 +271,7 @@ func (c *Core) Execute(call *Call) {
 	c.poke(e)
 }
 
-// join lets a command wait for another of the same id: it gets the same outcome.
+// join makes a command share the outcome of an unfinished one with the same ID.
 func (c *Core) join(first, cmd *command) {
 	if first.digest != cmd.digest {
 		c.answer(cmd.call, errSameID(cmd.call.ID))
@@ -278,7 +284,7 @@ func errSameID(id string) error {
 	return errs.New(errs.Invalid, "command ID %q was already used with different content; use a new ID for a new command, and send retries unchanged", id).With("field", "id")
 }
 
-// admit refuses what cannot be decided, before anything is kept of it.
+// admit rejects a call if the kind's queue is full or no handler supports the command.
 func (c *Core) admit(k *kind, call *Call) error {
 	switch {
 	case k.queued >= k.queue():
@@ -298,7 +304,7 @@ func (c *Core) kind(name string) *kind {
 	return k
 }
 
-// forgetKind drops what is known of a kind that nobody serves and nobody waits for.
+// forgetKind removes a kind that has no handlers, commands or entities.
 func (c *Core) forgetKind(k *kind) {
 	if k.attached == 0 && k.queued == 0 && len(k.entities) == 0 {
 		c.tellLeftOut(k)
@@ -327,7 +333,7 @@ func (k *kind) concurrency() int {
 	return k.conf.Concurrency
 }
 
-// answer gives a call its outcome.
+// answer completes a call with err.
 func (c *Core) answer(call *Call, err error) {
 	call.Err = err
 	if told := c.cfg.Listener.Executed; told != nil {

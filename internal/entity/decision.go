@@ -7,13 +7,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// newest is the id of the last event of a write.
+// lastEventID returns the ID of the write's last event.
 func (w *write) newest() []byte {
 	events := w.append[0].Events
 	return events[len(events)-1].ID
 }
 
-// accept makes a commit of a decision.
+// accept processes an accepted decision and submits its commit, if it has one. It returns false if it discarded a write
+// that the handler has already applied to its session.
 func (c *Core) accept(s *seat, e *entity, cmd *command, d *Decision) bool {
 	if err := c.checkDecision(d, cmd.call.ReturnState); err != nil {
 		c.faulty(s, e, cmd, err)
@@ -41,7 +42,7 @@ func (c *Core) accept(s *seat, e *entity, cmd *command, d *Decision) bool {
 	if e.last != nil {
 		w.commit.RestsOn = e.last.write.newest()
 	} else if e.deleted {
-		w.commit.RestsOn = e.end // a new life begins
+		w.commit.RestsOn = e.end // the entity is being recreated
 	}
 	e.revision += uint64(n)
 	e.deleted = d.Delete
@@ -56,7 +57,7 @@ func (c *Core) accept(s *seat, e *entity, cmd *command, d *Decision) bool {
 	return true
 }
 
-// prepare makes the commit's parts.
+// prepare fills in the events, reply and snapshots of a commit.
 func (c *Core) prepare(s *seat, e *entity, cmd *command, d *Decision, w *write) error {
 	stamp := event.Stamp{ID: cmd.id, Time: cmd.call.Received, Metadata: cmd.call.Metadata, Cause: cmd.id}
 	if s.conf.Events != nil {
@@ -87,7 +88,7 @@ func (c *Core) prepare(s *seat, e *entity, cmd *command, d *Decision, w *write) 
 	return nil
 }
 
-// carries gives the state that a commit is to carry, if there is room for it; nil: none.
+// snapshotFor returns the snapshot to store with a commit, or nil if none is due or it does not fit in room bytes.
 func (c *Core) carries(s *seat, e *entity, d *Decision, revision uint64, room int) *event.State {
 	if d.Delete {
 		return &event.State{Payload: event.Payload{Type: event.Tombstone}}
@@ -98,17 +99,16 @@ func (c *Core) carries(s *seat, e *entity, d *Decision, revision uint64, room in
 	switch {
 	case !s.conf.writes(d.State):
 		c.misnamed(s, e, d.State)
-		e.carriedAt = revision // it is tried again after as many events as if there was one
+		e.carriedAt = revision // wait a full snapshot interval before trying again
 		return nil
 	case len(d.State.Data) > room:
-		return nil // the next commit may have it
+		return nil // it may fit in the next commit
 	}
 	return d.State
 }
 
-// carryEarlier has a commit carry the states after its events before the last too, where the kind wants every
-// state: all of them, or none when one is missing or there is no room. Those are made of the events when somebody
-// asks.
+// addEarlierStates adds the states after the commit's other events, for a kind that stores every state. It adds none if
+// any is missing or they do not fit; they are then folded on demand.
 func (c *Core) carryEarlier(s *seat, d *Decision, w *write) {
 	if s.conf.Every != 1 || len(w.append[0].Events) == 1 || c.cfg.EveryState == nil || !c.cfg.EveryState() {
 		return
@@ -133,7 +133,8 @@ func (c *Core) carryEarlier(s *seat, d *Decision, w *write) {
 	}
 }
 
-// misnamed tells that a state cannot be carried, because nobody could begin with it.
+// reportStateMismatch reports a state whose type or version was not declared. No handler could load it, so it is not
+// stored.
 func (c *Core) misnamed(s *seat, e *entity, is *event.State) {
 	c.count(e.kind, "state")
 	if s.misnamed {
@@ -143,19 +144,20 @@ func (c *Core) misnamed(s *seat, e *entity, is *event.State) {
 	c.fault(s, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the state is %.80q version %d, but the handler declared %q version %d; no snapshot is stored, so loading replays all events; return the declared type and version", is.Type, is.Version, s.conf.State, s.conf.Version)})
 }
 
-// checkSnapshot drops a state that is too large to be carried or kept. The decision holds without it, and loading takes longer.
+// checkSnapshot drops a state that is too large to store or cache. The decision remains valid, but loading takes
+// longer.
 func (c *Core) checkSnapshot(e *entity, d *Decision) {
 	err := c.checkState(d.State)
 	if err == nil {
 		return
 	}
 	d.State = nil
-	e.carriedAt = e.revision + uint64(len(d.Events)) // as above
+	e.carriedAt = e.revision + uint64(len(d.Events)) // wait a full snapshot interval before trying again
 	c.count(e.kind, "state")
 	c.warn(e.kind, "entity snapshot not stored, so loading replays all events; reduce the size of the state", "key", e.key, "revision", e.carriedAt, "error", err)
 }
 
-// checkDecision holds a decision against the limits. A state that the caller has not asked for is not a part of it.
+// checkDecision validates a decision against the limits. The state is checked only if the caller requested it.
 func (c *Core) checkDecision(d *Decision, wantsState bool) error {
 	if d.Actions > 0 {
 		return errs.New(errs.Unsupported, "the decision contains actions, which this version does not support; nothing was written; upgrade Gesta, or remove the actions").With("field", "actions")
@@ -181,8 +183,8 @@ func (c *Core) checkState(s *event.State) error {
 	return nil
 }
 
-// badDecision tells a caller what was wrong with the handler's decision: too_large and unsupported stay what they are, for they say
-// what to do; anything else is the handler's mistake.
+// badDecision converts a validation error for the caller. too_large and unsupported are actionable and keep their
+// codes; anything else becomes an internal handler fault.
 func badDecision(err error) error {
 	e := errs.As(err)
 	if e.Code == errs.TooLarge || e.Code == errs.Unsupported {

@@ -10,36 +10,36 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Log is what entities need of the log.
+// Log is the interface through which the dispatcher reads and writes events.
 type Log interface {
-	// Submit queues commits of entities, in order; done is called once for each, and must not block. It waits for nothing but looking
-	// things up, and keeps the calls, not their slice. Several goroutines may call it, each with entities of its own.
+	// Submit queues commits in order, and calls done once for each; done must not block. Submit blocks only for
+	// lookups, and retains the calls but not the slice. It may be called concurrently for disjoint sets of entities.
 	Submit(calls []*event.Call, done func(*event.Call))
-	// Load reads an entity. It may read the disk, and ask another node.
+	// Load reads an entity's snapshot and events. It may access the disk or another node.
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
-	// Shard tells where an entity's events are.
+	// Shard returns the shard of an entity's stream.
 	Shard(topic, key []byte) uint32
-	// Look tells where streams of one shard end, and what became of commands, when everything acknowledged before the call is counted.
+	// Look returns the heads of streams on one shard and the outcomes of command IDs. It is linearizable.
 	Look(ctx context.Context, shard uint32, looks []*event.Look) error
-	// Command finds the newest outcome of a command id, and the digest of what was asked for then, as far as it is known on this node: it
-	// asks nobody, and what it does not find may be there. It keeps nothing of what it is given.
+	// Command returns the latest outcome and request digest for a command ID. It uses only local data, so it can miss a
+	// committed command. It does not retain its arguments.
 	Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error)
-	// Prepare makes a kind's topic exist.
+	// Prepare creates a kind's topic if it does not exist.
 	Prepare(ctx context.Context, kind string) error
-	// Versions gives the type and version of each event that a topic holds behind a position, empty for all, with its encoding, and the
-	// position up to which it came, also when it fails. It may take long.
+	// Versions calls found with the type, version and encoding of each event of a topic after a position, or from the
+	// start if after is empty. It returns the position that it reached, even on error. It may take a long time.
 	Versions(ctx context.Context, topic, after string, found func(typ []byte, version uint32, event []byte)) (upTo string, err error)
 }
 
-// Handler is what an attached process is reached by.
+// Handler is the dispatcher's connection to an attached process.
 type Handler interface {
-	// Send takes a frame; it must not block. After it went out, Attachment.Sent is to be called.
+	// Send queues a frame and must not block. Once the frame has been sent, the implementation calls Attached.Sent.
 	Send(Frame)
-	// End tells that nothing more comes, and why.
+	// End closes the connection with the given reason.
 	End(err error)
 }
 
-// Dispatcher runs one Core.
+// Dispatcher runs a Core on one goroutine and performs its I/O.
 type Dispatcher struct {
 	cfg   Config
 	log   Log
@@ -62,10 +62,10 @@ type Dispatcher struct {
 	end   context.CancelFunc
 
 	seen versions
-	told sync.Map // by kind's name, the *KindConfig by which it is served
+	told sync.Map // kind name → current *KindConfig
 }
 
-// inbox is what others have left for the loop.
+// inbox collects input for the loop from other goroutines.
 type inbox struct {
 	calls     []*Call
 	committed []*event.Call
@@ -78,10 +78,10 @@ func (in *inbox) empty() bool {
 	return len(in.calls)+len(in.committed)+len(in.loaded)+len(in.confirmed)+len(in.do) == 0
 }
 
-// readers is how many entities are read from disk at once.
+// readers is the number of pooled goroutines that read from the log.
 const readers = 8
 
-// Open begins to run.
+// Open starts a dispatcher.
 func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 	d := &Dispatcher{cfg: cfg, log: log, clock: cl, core: New(cfg), wake: make(chan struct{}, 1), stop: make(chan struct{}), reads: make(chan func(), 1024)}
 	d.core.configured = func(k *KindConfig) { d.told.Store(k.Name, k) }
@@ -97,7 +97,7 @@ func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 	return d
 }
 
-// Execute takes calls in the order in which commands of one entity are to be decided. What was executed before is answered at once.
+// Execute queues calls. Commands for one entity are decided in this order. Known duplicates are answered immediately.
 func (d *Dispatcher) Execute(calls []*Call) {
 	fresh := make([]*Call, 0, len(calls))
 	var room [512]byte
@@ -110,8 +110,8 @@ func (d *Dispatcher) Execute(calls []*Call) {
 	d.post(func(in *inbox) { in.calls = append(in.calls, fresh...) })
 }
 
-// repeat answers a command that was executed before. What is not found here may still be: the log's judgement decides. names is memory
-// for what is looked up, which most commands pay for nothing.
+// answerDuplicate answers a command that has already been executed, and reports whether it did. It can miss a
+// duplicate, which the log then detects. names is a scratch buffer that avoids allocating for the lookup.
 func (d *Dispatcher) repeat(call *Call, names *[]byte) bool {
 	b := append(append(append((*names)[:0], call.Kind...), call.Key...), call.ID...)
 	*names = b
@@ -134,7 +134,7 @@ func (d *Dispatcher) repeat(call *Call, names *[]byte) bool {
 	return true
 }
 
-// Fold takes a question for a state at a revision.
+// Fold queues a query for the state at a revision.
 func (d *Dispatcher) Fold(call *Call, at uint64) {
 	if !d.do(func(c *Core) { c.Fold(call, at) }) {
 		call.Err = d.why()
@@ -142,7 +142,7 @@ func (d *Dispatcher) Fold(call *Call, at uint64) {
 	}
 }
 
-// post leaves something for the loop. After the end, calls get the reason.
+// post adds to the inbox and wakes the loop. After shutdown, it fails the posted calls instead.
 func (d *Dispatcher) post(put func(*inbox)) {
 	d.mu.Lock()
 	put(&d.inbox)
@@ -165,7 +165,7 @@ func (d *Dispatcher) post(put func(*inbox)) {
 	}
 }
 
-// do lets the loop do something; false: it has ended.
+// do runs f on the loop's goroutine. It returns false if the dispatcher has stopped.
 func (d *Dispatcher) do(f func(*Core)) bool {
 	d.mu.Lock()
 	if d.stopped != nil {
@@ -246,7 +246,7 @@ func (d *Dispatcher) feed(in *inbox) {
 	d.spare = inbox{in.calls[:0], in.committed[:0], in.loaded[:0], in.confirmed[:0], in.do[:0]}
 }
 
-// give does what a step asks for. Commits go first: the log is what is waited for.
+// perform carries out a step. Commits go first, because the log is on the critical path.
 func (d *Dispatcher) give(s Step) {
 	if len(s.Commits) > 0 {
 		d.submitters.add(s.Commits)
@@ -272,12 +272,12 @@ func (d *Dispatcher) give(s Step) {
 	}
 }
 
-// again gives up a call whose entity is run at another node now.
+// redispatch hands off a call whose entity has moved to another node, and reports whether it did.
 func (d *Dispatcher) again(call *Call) bool {
 	return d.cfg.Again != nil && !call.Forwarded && errs.As(call.Err).Details["reason"] == Moved && d.cfg.Again(call)
 }
 
-// later lets a reader do something; when all are busy, a further one.
+// runRead runs f on a pooled reader, or on a new goroutine if the readers' queue is full.
 func (d *Dispatcher) later(f func()) {
 	select {
 	case d.reads <- f:
@@ -297,7 +297,7 @@ func (d *Dispatcher) read() {
 	}
 }
 
-// committed is every commit's Done.
+// committed is the completion callback of every commit.
 func (d *Dispatcher) committed(call *event.Call) {
 	d.post(func(in *inbox) { in.committed = append(in.committed, call) })
 }
@@ -311,7 +311,7 @@ func (d *Dispatcher) load(l *Loading) {
 	d.post(func(in *inbox) { in.loaded = append(in.loaded, l) })
 }
 
-// byShard divides questions by where they are to be asked.
+// byShard groups confirmations by shard.
 func (d *Dispatcher) byShard(qs []*Confirm) (groups [][]*Confirm) {
 	place := map[uint32]int{}
 	for _, q := range qs {
@@ -326,7 +326,7 @@ func (d *Dispatcher) byShard(qs []*Confirm) (groups [][]*Confirm) {
 	return groups
 }
 
-// confirm asks about all, which are of one shard, with one barrier.
+// confirm checks the confirmations of one shard with a single barrier.
 func (d *Dispatcher) confirm(qs []*Confirm) {
 	looks := make([]*event.Look, len(qs))
 	for i, q := range qs {
@@ -339,7 +339,7 @@ func (d *Dispatcher) confirm(qs []*Confirm) {
 	d.post(func(in *inbox) { in.confirmed = append(in.confirmed, qs...) })
 }
 
-// halt answers all that waits: what was being stored may have been written.
+// halt fails all unfinished calls. Commits in flight get an unknown outcome.
 func (d *Dispatcher) halt() {
 	why := errs.New(errs.Unavailable, "the node is shutting down; the command was not executed; retry, or use another node").With("reason", "draining")
 	d.mu.Lock()
@@ -368,12 +368,12 @@ func (d *Dispatcher) halt() {
 	}
 }
 
-// Drain asks every handler to finish and go, once no command is under way any more.
+// Drain drains all handlers as soon as no command is in flight.
 func (d *Dispatcher) Drain(reason string) {
 	d.do(func(c *Core) { c.DrainWhenIdle(reason) })
 }
 
-// Close ends everything: the callers that are left are told so.
+// Close stops the dispatcher and fails all unfinished calls.
 func (d *Dispatcher) Close() {
 	d.once.Do(func() {
 		close(d.stop)
@@ -382,7 +382,7 @@ func (d *Dispatcher) Close() {
 	})
 }
 
-// Stats tells how much there is.
+// Stats returns the current statistics, or the zero value after Close.
 func (d *Dispatcher) Stats() Stats {
 	got := make(chan Stats, 1)
 	if !d.do(func(c *Core) { got <- c.Stats() }) {

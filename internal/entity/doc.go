@@ -1,25 +1,28 @@
-// Package entity runs entities: it hands commands to handlers, and what they decide to the log.
+// Package entity is the entity runtime. It sends commands to handlers and commits their decisions to the log.
 //
-// # What it promises
+// The gateway routes each command to a node and calls [Dispatcher.Execute]. The packages under handler connect handler
+// processes. This package does not know how handlers are reached, how the log is stored, which node owns an entity, or
+// what commands mean.
 //
-//   - Commands of one entity are decided one after another, in the order in which they came; entities in parallel.
-//   - What is answered is true of the log: an acceptance when its commit is stored; a rejection, a reply without events or a state
-//     when everything it was judged on is stored, and nobody else had written by then.
-//   - A command id has at most one effect, also when handlers, this node or the caller die and come back: the log's judgement
-//     decides, not what is remembered here.
-//   - What a handler does wrong (it hangs, panics, answers twice, for another task, or with what it has not declared) ends at worst
-//     the commands that it was asked about.
-//   - Everything is bounded: commands of a kind and of an entity, entities in hand, memory of idle entities; past a bound the answer
-//     is busy at once, or the entity that was idle for longest is forgotten.
+// # Guarantees
 //
-// # What it does not know
+//   - Commands for one entity are decided sequentially, in order of arrival. Different entities run in parallel.
+//   - Every response is consistent with the log. An accepted command is answered once its commit is stored. A
+//     rejection, a reply without events or a state is returned once the state that it was based on is stored and
+//     known to have been current.
+//   - A command ID takes effect at most once, even if handlers, this node or the caller restart. The log enforces
+//     this, not in-memory state.
+//   - A misbehaving handler (one that hangs, panics, answers twice or for the wrong task, or returns undeclared
+//     events) can at worst fail the commands that it was sent.
+//   - Queued commands per kind and per entity, entities in flight, and the memory of idle entities are bounded. At a
+//     limit, commands fail immediately with busy, or the least recently used entity is evicted.
 //
-// How handlers are reached, how the log is kept, which node an entity belongs to, and what commands mean.
+// # Structure
 //
-// # How it is built
+// [Core] contains all scheduling logic. It runs on one goroutine and receives the time, log outcomes and handler
+// results as arguments, so tests can drive it deterministically from a seed. [Dispatcher] performs the I/O for one
+// Core. Its submitters pass commits to the log, which looks up stream heads and IDs as it accepts them.
 //
-// Core is all of the deciding about who gets what and when; it is stepped by one goroutine, and takes time, the log's outcomes and
-// the handlers' results as arguments, so that tests drive it from a seed. Dispatcher is the runtime around one Core; its
-// submitters bring what was decided to the log, which looks heads and ids up while it takes a commit. DESIGN.md tells the life of an
-// entity, and why it is safe to send the next task before the last decision is stored.
+// To follow a command, read Core.Execute (core.go), advance (send.go), Result (result.go) and Committed (settle.go).
+// DESIGN.md describes an entity's lifecycle, and why a task can be sent before the previous decision is stored.
 package entity

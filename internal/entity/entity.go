@@ -8,54 +8,54 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// entity is a stream with behaviour that is known here: because it has work, or because a handler has a copy of it.
+// entity is the in-memory state of an entity that has work pending or is cached by a handler.
 type entity struct {
 	kind  *kind
 	key   string
-	bytes []byte // the key
+	bytes []byte // key as a byte slice
 	hash  uint64
 
-	home    *seat  // whose handler has the session
-	epoch   uint64 // of the kind's seats, when home was chosen
-	session uint64 // 0: the next task is cold
-	behind  uint64 // the session lacks the newest events, which others wrote: the next task is warm; 0, or another session's: it does not
-	// revision is that of the session: what was decided counts, stored or not.
+	home    *seat  // the handler that has the session
+	epoch   uint64 // kind.epoch when home was chosen
+	session uint64 // 0 if the next task must be cold
+	behind  uint64 // equals session if the session lacks events from other writers, so the next task is warm
+	// revision is the session's revision, including decisions that are not stored yet.
 	revision  uint64
-	durable   position.Position // of the newest event known to be stored
-	carriedAt uint64            // the newest state in the log, or about to be
+	durable   position.Position // position of the newest event known to be stored
+	carriedAt uint64            // revision of the newest stored or pending snapshot
 	deleted   bool
-	end       []byte       // the id of the event that deleted it
-	holds     []version    // events of it that not all handlers read
-	kept      *event.State // for a handler that keeps nothing: the state at revision
+	end       []byte       // ID of the event that deleted the entity
+	holds     []version    // event versions in the stream that some handlers cannot read
+	kept      *event.State // the state at revision, cached for a stateless handler
 	keptBytes int64
 
-	queue     list     // to be sent
-	task      *inHand  // what the handler has
-	loading   *Loading // what is being read
-	decided   list     // in the order of decision, until answered
-	unknown   int      // writes among them without an outcome
+	queue     list     // commands waiting to be sent
+	task      *inHand  // the task in flight
+	loading   *Loading // the load in progress
+	decided   list     // unanswered commands, in order of decision
+	unknown   int      // number of writes in decided without an outcome
 	last      *command // the newest write without an outcome
-	confirm   *Confirm // that was asked and not answered
-	broken    bool     // something it rested on was lost: what follows is decided again
-	barrier   bool     // the next load must count everything
-	checking  bool     // its carried state is made again, to compare
-	checked   uint64   // the revision of the carried state that was
-	ready     bool     // it stands in a seat's list
-	waits     bool     // it stands in the kind's list
-	held      bool     // it stands among the kind's suspects
-	trouble   *trouble // nil: its last task was answered
-	slow      bool     // folding its events took its handler too long
-	missing   int      // times in a row that the handler lacked its base
-	count     int      // commands of it without an outcome
-	idle      bool     // it stands in the kind's idle list
-	forgotten bool     // it is known no more: the next command makes another
+	confirm   *Confirm // the confirmation in progress
+	broken    bool     // an earlier write was lost, so later commands must be decided again
+	barrier   bool     // the next load must be linearizable
+	checking  bool     // its snapshot is being verified
+	checked   uint64   // revision of the last verified snapshot
+	ready     bool     // listed in binding.ready
+	waits     bool     // listed in kind.waiting
+	held      bool     // listed in kind.suspects
+	trouble   *trouble // nil if the last task succeeded
+	slow      bool     // the handler timed out while folding its events
+	missing   int      // consecutive times that the handler lacked the session
+	count     int      // number of unfinished commands
+	idle      bool     // listed in kind.idle
+	forgotten bool     // removed from the kind; the next command creates a new entity
 	lastUsed  time.Time
 	prev      *entity
 	next      *entity
 }
 
 func (c *Core) newEntity(k *kind, key string) *entity {
-	key = strings.Clone(key) // it may be a part of something large
+	key = strings.Clone(key) // do not pin a large request buffer
 	e := &entity{kind: k, key: key, bytes: []byte(key), hash: hashOf(key)}
 	k.entities[key] = e
 	c.entities++
@@ -65,7 +65,7 @@ func (c *Core) newEntity(k *kind, key string) *entity {
 
 func (e *entity) size() int64 { return entityBytes + int64(2*len(e.key)) }
 
-// keep sets the state that is kept for a handler that keeps none; nil forgets it.
+// cacheState caches an entity's state for a stateless handler. nil clears the cache.
 func (c *Core) keep(e *entity, s *event.State) {
 	c.bytes -= e.keptBytes
 	e.kept, e.keptBytes = s, 0
@@ -75,19 +75,19 @@ func (c *Core) keep(e *entity, s *event.State) {
 	c.bytes += e.keptBytes
 }
 
-// working reports whether anything of the entity is under way.
+// working reports whether the entity has any work pending or in flight.
 func (e *entity) working() bool {
 	return e.task != nil || e.loading != nil || e.confirm != nil || e.queue.first != nil || e.decided.first != nil || e.count > 0
 }
 
-// awake takes an entity out of the idle ones.
+// markActive removes an entity from the idle list.
 func (c *Core) awake(e *entity) {
 	if e.idle {
 		e.kind.idle.remove(e)
 	}
 }
 
-// rest puts an entity without work to the idle ones, or forgets one that no handler has.
+// markIdle adds an entity without work to the idle list, or removes it if nothing is cached for it.
 func (c *Core) rest(e *entity) {
 	switch {
 	case e.idle || e.forgotten || e.working():
@@ -100,7 +100,7 @@ func (c *Core) rest(e *entity) {
 	}
 }
 
-// forget drops an entity, and tells its handler.
+// forget removes an entity from memory and evicts its session.
 func (c *Core) forget(e *entity, why string) {
 	c.awake(e)
 	e.forgotten = true
@@ -115,7 +115,8 @@ func (c *Core) forget(e *entity, why string) {
 	c.forgetKind(e.kind)
 }
 
-// dropSession forgets a handler's copy, and has it do so: it would keep it for ever. Nothing of the entity is in hand there.
+// dropSession ends an entity's session and sends the handler an eviction, without which the handler would keep its copy
+// indefinitely. The entity must have no task in flight.
 func (c *Core) dropSession(e *entity) {
 	if e.session != 0 {
 		c.evict(e.home.att, e, e.session)
@@ -130,7 +131,7 @@ func (c *Core) evict(a *Attachment, e *entity, session uint64) {
 	}
 }
 
-// shrink forgets the entities that were idle for longest while there are more than the budget allows.
+// shrink evicts the least recently used idle entities until memory is within the budget.
 func (c *Core) shrink() {
 	for c.bytes > c.cfg.Limits.EntityCacheBytes {
 		var oldest *entity
@@ -146,7 +147,7 @@ func (c *Core) shrink() {
 	}
 }
 
-// passivate forgets entities that have been idle for as long as their kind allows.
+// passivate evicts the entities that have exceeded their kind's idle timeout.
 func (c *Core) passivate() {
 	for _, k := range c.kinds {
 		idle := time.Duration(defaultIdle)
@@ -159,7 +160,7 @@ func (c *Core) passivate() {
 	}
 }
 
-// entities is a list of entities, the one that was idle for longest first.
+// idleList is an intrusive list of idle entities, least recently used first.
 type entities struct{ first, last *entity }
 
 func (l *entities) add(e *entity) {
@@ -186,7 +187,7 @@ func (l *entities) remove(e *entity) {
 	e.idle, e.prev, e.next = false, nil, nil
 }
 
-// hashOf is the same on every node and in every run: where a key goes depends on it.
+// hashOf returns a hash that is stable across nodes and restarts, because it determines the placement of keys.
 func hashOf(s string) uint64 {
 	h := uint64(14695981039346656037)
 	for i := range len(s) {
@@ -195,7 +196,7 @@ func hashOf(s string) uint64 {
 	return mix(h)
 }
 
-// mix spreads a number over all bits (the finaliser of splitmix64).
+// mix is the splitmix64 finalizer.
 func mix(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb

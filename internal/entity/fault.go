@@ -6,16 +6,16 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// faulty answers a command whose decision was not valid, and tells the handler.
+// rejectDecision fails a command whose decision is invalid, and notifies the handler.
 func (c *Core) faulty(s *seat, e *entity, cmd *command, err error) {
 	c.fault(s, Fault{Kind: e.kind.name, Key: e.key, Err: err})
 	cmd.err, cmd.proved = err, true
 	c.decide(e, cmd)
 }
 
-// fault tells a handler's people what was wrong, and ours.
+// fault sends a fault to the handler, logs it and counts it.
 func (c *Core) fault(s *seat, f Fault) {
-	const most = 64 // in one frame: a handler that is wrong about everything hears enough
+	const most = 64 // per frame, in case every result is invalid
 	a := s.att
 	if len(a.frame.Faults) < most {
 		a.frame.Faults = append(a.frame.Faults, f)
@@ -31,13 +31,13 @@ func (c *Core) count(k *kind, fault string) {
 	}
 }
 
-// lines bounds what is logged of a kind's faults: a handler that fails at everything does so thousands of times a second.
+// logLimiter rate-limits the fault messages of a kind. A broken handler can fail thousands of times per second.
 type lines struct {
 	since time.Time
 	n     int
 }
 
-// warn logs a fault, unless there were many just now: tellLeftOut tells then how many are missing.
+// warn logs a fault unless the rate limit is exceeded. logSuppressed later reports how many were dropped.
 func (c *Core) warn(k *kind, text string, args ...any) {
 	if k.lines.n == 0 {
 		k.lines.since = c.now
@@ -59,20 +59,21 @@ func (c *Core) tellFault(e *entity, err error) {
 	c.count(e.kind, "failure")
 }
 
-// wrong ends a task whose result cannot be read as one.
+// rejectResult fails a task whose result is malformed.
 func (c *Core) wrong(t *inHand, format string, args ...any) {
 	err := errs.New(errs.Internal, "the handler's result "+format, args...).With("reason", "handler_fault")
 	c.fault(t.seat, Fault{TaskID: t.id, Kind: t.e.kind.name, Key: t.e.key, Err: err})
 	c.endTask(t, err)
 }
 
-// failTask ends a task that failed as a whole.
+// failTask logs and ends a task that failed as a whole.
 func (c *Core) failTask(t *inHand, err error) {
 	c.tellFault(t.e, err)
 	c.endTask(t, err)
 }
 
-// endTask answers a task's commands with an error that writes nothing; the session is not to be trusted any more.
+// endTask fails a task's commands with err without writing anything, and drops the session, which can no longer be
+// trusted.
 func (c *Core) endTask(t *inHand, err error) {
 	c.failed(t.seat, t.e)
 	c.dropSession(t.e)

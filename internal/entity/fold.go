@@ -17,8 +17,8 @@ type fold struct {
 	all    bool   // start from the first event, not from a snapshot
 	over   bool
 	losses int       // handler processes that crashed while working on it
-	waits  bool      // for a handler that can compute it
-	holds  []version // events that not all handlers read
+	waits  bool      // waiting for a suitable handler
+	holds  []version // event versions that some handlers cannot read
 
 	// Fields of a check (snapshotcheck.go).
 	want  *event.State                // the snapshot to reproduce
@@ -34,7 +34,7 @@ type fold struct {
 	noCloserSnapshot bool        // no snapshot is closer to the revision than the cached result
 }
 
-// Fold takes a question for a state at a revision.
+// Fold queues a query for the state at a revision.
 func (c *Core) Fold(call *Call, at uint64) {
 	k := c.kind(call.Kind)
 	if k.queued >= k.queue() {
@@ -85,7 +85,7 @@ func (c *Core) planFold(f *fold, s *seat) event.LoadSpec {
 	return spec
 }
 
-// foldAgain begins a fold again whose handler is gone.
+// restartFold restarts a fold whose handler is gone.
 func (c *Core) foldAgain(f *fold) { c.startFold(f) }
 
 func (c *Core) endFold(f *fold, o *Outcome, err error) {
@@ -157,14 +157,15 @@ func (c *Core) foldLoaded(l *Loading) {
 	c.cutShort(l)
 }
 
-// cutShort ends a fold's task that was begun in pieces, if it was, and is not wanted any more: the handler keeps them until the last one.
+// abortParts sends an empty final part for a multipart fold that is no longer needed, because the handler keeps its
+// partial state until then.
 func (c *Core) cutShort(l *Loading) {
 	if l.task != 0 && !l.seat.att.gone {
 		c.emitFold(l.seat, &fold{call: l.f.call, kind: l.f.kind, over: true}, &Task{ID: l.task, Kind: l.f.kind.name, Key: l.f.call.Key, Follows: true})
 	}
 }
 
-// sendFold sends a fold's task, or the last piece of it.
+// sendFold sends a fold's task, or its last part.
 func (c *Core) sendFold(l *Loading) {
 	f, got := l.f, &l.Got
 	t := &Task{ID: l.task, Kind: f.kind.name, Key: f.call.Key, Revision: got.Revision, Events: got.Events, WantState: true, Follows: l.task != 0}
@@ -204,12 +205,13 @@ func (c *Core) foldResult(t *inHand, r *Result) {
 	}
 }
 
-// unchecked tells that a load begins with a carried state that is to be made again first. One of another version cannot be made any more.
+// unchecked reports whether a load starts from a snapshot that check_replay must verify first. A snapshot of another
+// state version cannot be recomputed.
 func (l *Loading) unchecked() bool {
 	return l.seat.conf.CheckReplay && l.task == 0 && l.e.checked != l.Got.Base && l.seat.conf.writes(l.Got.Carried)
 }
 
-// check makes an entity's newest carried state again, from the one before it.
+// check verifies an entity's newest snapshot by recomputing it from the previous one.
 func (c *Core) check(e *entity, l *Loading) {
 	e.checking = true
 	call := &Call{Kind: e.kind.name, Key: e.key, Received: c.now, Deadline: c.now.Add(l.seat.conf.Timeout)}

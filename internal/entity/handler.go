@@ -7,16 +7,17 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Attached is a handler's way to give what it has.
+// Attached is the handle through which an attached handler calls the dispatcher.
 type Attached struct {
 	d *Dispatcher
 	a *Attachment
-	// Name is what the process is called.
+	// Name is the unique name of the process.
 	Name string
 }
 
-// Attach lets a handler serve, after its kinds' topics were made and what they hold was compared with what it reads. Errors: exists
-// when another service serves a kind; unsupported when a handler has decided events that it does not read, or when its topic keeps a state that it does not read.
+// Attach creates the topics of a handler's kinds, checks that the handler can read their contents, and registers it. It
+// returns errs.Exists if another service serves a kind, and errs.Unsupported if the handler cannot read events that a
+// handler produced or the snapshots of a compacted topic.
 func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*Attached, error) {
 	for i := range h.Kinds {
 		h.Kinds[i].migrations = d.cfg.Migrations
@@ -59,7 +60,7 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 	}
 }
 
-// Results gives results to the dispatcher, which keeps them.
+// Results passes results and credit to the dispatcher, which retains the results.
 func (h *Attached) Results(rs []*Result, credit int) {
 	h.d.do(func(c *Core) {
 		for _, r := range rs {
@@ -71,30 +72,30 @@ func (h *Attached) Results(rs []*Result, credit int) {
 	})
 }
 
-// Sent tells that everything given to Handler.Send went out.
+// Sent reports that all frames passed to Handler.Send have been sent.
 func (h *Attached) Sent() { h.d.do(func(c *Core) { c.Sent(h.a) }) }
 
-// Drain takes no more tasks: a frame that says so comes behind the last one.
+// Drain stops new tasks for the handler. A drain message follows the last task.
 func (h *Attached) Drain(reason string) {
 	h.d.do(func(c *Core) { c.Drain(h.a, reason) })
 }
 
-// Detach ends it: what the handler had in hand goes to others.
+// Detach removes the handler and reassigns its tasks in flight.
 func (h *Attached) Detach(reason string) {
 	h.d.do(func(c *Core) { c.Detach(h.a, reason) })
 }
 
-// Lost ends it when its process has ended without a word, or the way to it has.
+// Lost is like Detach, for a process that crashed or whose connection broke.
 func (h *Attached) Lost(reason string) {
 	h.d.do(func(c *Core) { c.Lost(h.a, reason) })
 }
 
-// Displace ends the attachments that serve a kind for another service than one: that has it in the cluster.
+// Displace detaches the handlers of a kind unless they belong to service, which owns the kind in the cluster.
 func (d *Dispatcher) Displace(kind, service string) {
 	d.do(func(c *Core) { c.Displace(kind, service) })
 }
 
-// DrainWhenIdle asks every handler to finish and go as soon as nothing waits for one.
+// DrainWhenIdle drains all handlers as soon as no command or fold is pending.
 func (c *Core) DrainWhenIdle(reason string) {
 	c.leaving = reason
 	c.leave()
@@ -109,7 +110,8 @@ func (c *Core) leave() {
 	}
 }
 
-// Halt answers everything that waits: with why where nothing was decided, else that nobody knows.
+// Halt fails all unfinished calls. Commands that may have been committed get an unknown outcome, and the others get
+// cause.
 func (c *Core) Halt(why error) {
 	for cmd := c.pending.first; cmd != nil; cmd = cmd.after {
 		err := why

@@ -14,10 +14,10 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// Protocol is the newest version of the handlers' protocol that is spoken.
+// Protocol is the newest supported version of the handler protocol.
 const Protocol = 1
 
-// Bounds and defaults of a hello.
+// Limits and defaults for the fields of a Hello.
 const (
 	mostKinds          = 256
 	mostNames          = 1024
@@ -37,27 +37,27 @@ const (
 	mostQueue          = 1 << 20
 )
 
-// Hello says who attaches and what it serves, checked and with defaults.
+// Hello identifies a handler process and the kinds that it serves. It is validated and has its defaults filled in.
 type Hello struct {
 	Service, Build, Process string
 	Credit                  int
 	Kinds                   []KindConfig
 }
 
-// KindConfig is how a handler serves a kind.
+// KindConfig is a handler's configuration for one kind.
 type KindConfig struct {
 	Name string
-	// Commands are those it takes, with the names of their types; nil: any.
+	// Commands lists the supported commands. nil accepts any command.
 	Commands map[string]CommandType
-	// Events are those it reads and may emit, with their versions; nil: any.
+	// Events lists the events that the handler reads and may emit. nil accepts any event.
 	Events map[string]EventType
-	// Ignored are others that may be in the log, and that it passes over; without versions: in all that it does not read.
+	// Ignored lists the events that the handler skips. An empty list of versions covers all versions not in Events.
 	Ignored map[string][]uint32
-	// State and Version are how it writes states, States which it reads.
+	// State and Version identify the states that the handler writes, and States those that it reads.
 	State   string
 	Version uint32
 	States  event.States
-	// Every is after how many events a commit carries a state; 0: never.
+	// Every is the snapshot interval in events. 0 disables snapshots.
 	Every       uint64
 	Idle        time.Duration
 	Timeout     time.Duration
@@ -66,27 +66,27 @@ type KindConfig struct {
 	Concurrency int
 	Queue       int
 	EntityQueue int
-	// Schema describes the kind's Protobuf messages; nil: the handler told nothing of them.
+	// Schema describes the kind's Protobuf messages. It is nil if the handler sent no descriptors.
 	Schema *schema.Set
 
 	migrations func() Migrations // Config.Migrations
 }
 
-// CommandType names the Protobuf types of a command; empty when they are not Protobuf.
+// CommandType names the Protobuf messages of a command and its reply. The names are empty for other encodings.
 type CommandType struct{ Type, ReplyType string }
 
-// EventType tells which versions of an event are read, and its Protobuf type.
+// EventType lists the readable versions of an event and names its Protobuf message.
 type EventType struct {
 	Versions []uint32
 	Type     string
 }
 
-// writes reports whether a state is as the handler writes them now; none is not.
+// writes reports whether s is not nil and has the type and version that the handler writes.
 func (k *KindConfig) writes(s *event.State) bool {
 	return s != nil && s.Type == k.State && s.Version == k.Version
 }
 
-// reads reports whether an event of a type and version is among those declared. A tombstone is the server's own.
+// reads reports whether the handler declared an event type and version. Tombstones are always readable.
 func (k *KindConfig) reads(typ []byte, version uint32) bool {
 	if k.Events == nil || string(typ) == event.Tombstone {
 		return true
@@ -95,20 +95,20 @@ func (k *KindConfig) reads(typ []byte, version uint32) bool {
 	return ok && slices.Contains(t.Versions, version)
 }
 
-// ignores reports whether a type and version are among those that are passed over.
+// ignores reports whether the handler skips an event type and version.
 func (k *KindConfig) ignores(typ []byte, version uint32) bool {
 	versions, ok := k.Ignored[string(typ)]
 	return ok && (len(versions) == 0 || slices.Contains(versions, version)) && !slices.Contains(k.Events[string(typ)].Versions, version)
 }
 
-// Ignores reports whether the handler passes over an event, an encoding of gesta.v1.RecordedEvent.
+// Ignores reports whether the handler skips an encoded gesta.v1.RecordedEvent.
 func (k *KindConfig) Ignores(recorded []byte) bool {
 	var v eventwire.View
 	return len(k.Ignored) > 0 && eventwire.ViewRecorded(recorded, &v) == nil && k.ignores(v.Type, eventwire.ViewVersion(v.Event))
 }
 
-// ReadHello checks what a handler says of itself. Errors: invalid and too_large name the field; unsupported for a protocol that is
-// not spoken.
+// ReadHello validates a handler's Hello message. It returns errs.Invalid or errs.TooLarge with the offending field, or
+// errs.Unsupported for an unknown protocol version.
 func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 	if m == nil {
 		return nil, bad("hello", "is missing; a handler's first frame must be a hello")

@@ -6,11 +6,11 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// A long history takes a handler longer to fold than a caller waits. So it is a task of its own, without commands: what
-// the handler has folded when the caller gives up is there for the next one.
+// Folding a long history can take longer than a caller is willing to wait. It is therefore sent as a separate task
+// without commands, so that the handler keeps its progress for the next caller.
 
-// staysHome reports whether an entity goes on at the handler that it is loaded for. Once some of it was sent, a better
-// home does not count.
+// keepsBinding reports whether an entity stays with the handler for which it is being loaded. Once a part has been
+// sent, rebalancing does not move it.
 func (c *Core) staysHome(l *Loading) bool {
 	e, k := l.e, l.e.kind
 	switch {
@@ -22,7 +22,7 @@ func (c *Core) staysHome(l *Loading) bool {
 	return e.epoch == k.epoch
 }
 
-// sendHistory sends the last part of what was loaded, or all of it, without commands.
+// sendHistory sends the whole loaded history, or its last part, as a task without commands.
 func (c *Core) sendHistory(e *entity, s *seat, t *Task) {
 	if t.ID == 0 {
 		t.ID = c.id()
@@ -35,14 +35,14 @@ func (c *Core) sendHistory(e *entity, s *seat, t *Task) {
 	c.emit(s.att, t)
 }
 
-// historyFolded takes the answer to a task without commands.
+// historyFolded processes the result of a task without commands.
 func (c *Core) historyFolded(t *inHand, r *Result) {
 	e := t.e
 	switch {
 	case e.broken || t.session != e.session:
 	case r.Missing:
 		c.dropSession(e)
-	case r.Failed && t.seat.stateless: // it makes states with decisions alone: the next task brings everything again
+	case r.Failed && t.seat.stateless: // it returns states only with decisions, so the next task resends the history
 		c.dropSession(e)
 	case r.Failed:
 		err := errFailed(r)
@@ -60,7 +60,7 @@ func (c *Core) historyFolded(t *inHand, r *Result) {
 	c.poke(e)
 }
 
-// errFailed is what the callers of a task are told that failed as a whole.
+// errFailed returns the error for the callers of a task that failed as a whole.
 func errFailed(r *Result) error {
 	if e := errs.As(r.Err); r.Err != nil && e.Code == errs.TooLarge {
 		return e

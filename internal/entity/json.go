@@ -12,12 +12,13 @@ const (
 	typeProtobuf = "application/protobuf"
 )
 
-// isJSON reports whether a content type is JSON's; none is.
+// isJSON reports whether a content type is JSON, which is the default.
 func isJSON(contentType string) bool { return contentType == "" || jsondata.IsType(contentType) }
 
-// worded is a command's data as the handler takes it: a Protobuf message where it says so and described the message, though the caller
-// wrote JSON. typ is what the handler says that it takes. It is made anew for each handler, since two builds may describe it differently; what names the command for idempotency
-// is what the caller wrote. The error is invalid and names the field.
+// encodePayload returns a command's payload in the encoding that the handler expects. It converts JSON to the Protobuf
+// message typ if the handler has described that message. The conversion is repeated for each handler, since builds may
+// describe the message differently; deduplication uses the caller's original payload. An error is errs.Invalid and
+// names the field.
 func (s *seat) worded(call *Call, typ string) (*event.Payload, error) {
 	if typ == "" || !isJSON(call.Payload.ContentType) {
 		return &call.Payload, nil
@@ -29,8 +30,8 @@ func (s *seat) worded(call *Call, typ string) (*event.Payload, error) {
 	return &event.Payload{ContentType: typeProtobuf, Type: typ, Data: data}, err
 }
 
-// InJSON writes the reply and the state of a call's outcome as JSON where they are Protobuf messages that the kind's newest handler has
-// described; others stay as they are.
+// InJSON converts the reply and the state of a call's outcome to JSON if they are Protobuf messages that the kind's
+// newest handler has described. It leaves other payloads unchanged.
 func (d *Dispatcher) InJSON(call *Call) {
 	told, ok := d.told.Load(call.Kind)
 	if !ok {
@@ -50,13 +51,14 @@ func (d *Dispatcher) InJSON(call *Call) {
 	}
 }
 
-// AllowsNewLife reports whether the newest handler of a kind lets deleted entities begin anew.
+// AllowsNewLife reports whether the newest handler of a kind allows deleted entities to be recreated.
 func (d *Dispatcher) AllowsNewLife(kind string) bool {
 	told, ok := d.told.Load(kind)
 	return ok && told.(*KindConfig).NewLife
 }
 
-// Writes names the type and version of the states that the newest handler of a kind writes; empty: none is known.
+// Writes returns the type and version of the states that the newest handler of a kind writes, or zero values if
+// unknown.
 func (d *Dispatcher) Writes(kind string) (state string, version uint32) {
 	if k, ok := d.told.Load(kind); ok {
 		return k.(*KindConfig).State, k.(*KindConfig).Version
@@ -64,7 +66,7 @@ func (d *Dispatcher) Writes(kind string) (state string, version uint32) {
 	return "", 0
 }
 
-// Described gives the Protobuf messages of a kind's events, as its newest handler describes them.
+// Described returns the Protobuf messages of a kind's events, as described by its newest handler.
 func (d *Dispatcher) Described(kind string) (all []*gestav1.DescribedEvent) {
 	k, ok := d.told.Load(kind)
 	if !ok {
@@ -82,7 +84,8 @@ func (d *Dispatcher) Described(kind string) (all []*gestav1.DescribedEvent) {
 	return all
 }
 
-// StateInJSON is a state as JSON, where it is that or a Protobuf message that the kind's newest handler has described.
+// StateInJSON returns a state as JSON. It returns false unless the state is JSON or a Protobuf message that the kind's
+// newest handler has described.
 func (d *Dispatcher) StateInJSON(kind string, s *event.State) (*event.State, bool) {
 	if isJSON(s.ContentType) {
 		return s, true

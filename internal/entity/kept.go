@@ -2,16 +2,17 @@ package entity
 
 import "github.com/gesta-db/gesta/internal/errs"
 
-// Kept is what a topic keeps of its entities; the zero value: everything.
+// Kept is the compaction policy of an entity topic. The zero value retains all events.
 type Kept struct {
-	// Newest is just the newest event of each.
+	// Newest is true if only the newest event of each stream is retained.
 	Newest bool
-	// State and Version name the state that is kept, with all that follows it. From then on it is the truth, and not what was before.
+	// State and Version identify the snapshot that is retained together with all later events. It is authoritative,
+	// since earlier events are deleted.
 	State   string
 	Version uint32
 }
 
-// loadable refuses a handler that could not load the entities of a kind from what its topic keeps.
+// checkCompaction rejects a handler that could not load a kind's entities from the compacted topic.
 func (d *Dispatcher) loadable(k *KindConfig, h *Hello) error {
 	if d.cfg.Kept == nil {
 		return nil

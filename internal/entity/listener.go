@@ -2,21 +2,21 @@ package entity
 
 import "time"
 
-// Listener hears what entities do, for metrics. Every field may be nil; none may block.
+// Listener receives notifications for metrics. Any field may be nil, and no callback may block.
 type Listener struct {
-	// Executed tells of each command and question for a state that came to an end.
+	// Executed is called for each completed command and state query.
 	Executed func(kind string, took time.Duration, repeated bool, err error)
-	// Loaded tells that an entity was loaded: how many events it took, and how long.
+	// Loaded is called after an entity is loaded, with the number of events and the duration.
 	Loaded func(kind string, events int, took time.Duration)
-	// Forgotten tells that an entity left the memory, because it was idle or over the budget.
+	// Forgotten is called when an entity is evicted from memory, with the reason "idle" or "budget".
 	Forgotten func(kind, why string)
-	// Reset tells that an entity had to begin again from what is stored.
+	// Reset is called when an entity must be reloaded from the log.
 	Reset func(kind string)
-	// Faulted tells of a handler's fault: result (it could not be taken), failure (it said so, or did not answer) or state (one that was to be
-	// kept could not be).
+	// Faulted is called for each handler fault: "result" for an invalid result, "failure" for a reported failure or a
+	// timeout, and "state" for a snapshot that could not be stored.
 	Faulted func(kind, what string)
-	// Breaker tells that a circuit breaker opened or closed.
+	// Breaker is called when a circuit breaker opens or closes.
 	Breaker func(kind string, open bool)
-	// Attached tells how many handlers there are, when one has come, or gone, or takes no more tasks.
+	// Attached is called with the number of handlers whenever one attaches, detaches or starts draining.
 	Attached func(n int)
 }

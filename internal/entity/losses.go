@@ -11,52 +11,53 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// A command may end the process that decides about it: it runs out of memory, or meets a fault in a native library.
-// Handed to the next process, and to the next, it would end them all. So what was in hand at a process that ended is
-// suspect. It is tried again, one suspect after the other; the one with which a second process ends is refused from
-// then on, however often it is asked again.
+// A command can crash the process that decides it, for example by exhausting memory or through a fault in a native
+// library. Retrying it on one process after another would crash them all. Commands that were in flight during a crash
+// therefore become suspects, which are retried one at a time. A suspect that crashes a second process is quarantined:
+// it is rejected no matter how often it is resent.
 
 const (
-	// mostLosses is how many processes may end over a command before it is refused. The first may have ended for
-	// another reason.
+	// maxCrashes is how many handler processes a command may crash before it is quarantined. The first crash may have
+	// had another cause.
 	mostLosses = 2
-	// refuseFor is how long it is refused then; twice as long after each further loss, up to refuseLongest.
+	// minQuarantine is the initial duration of a quarantine. It doubles with each further crash, up to maxQuarantine.
 	refuseFor     = 2 * time.Minute
 	refuseLongest = 30 * time.Minute
-	// holdNames is how long all commands of a name are held back when so many processes have ended over them, of
-	// whichever entities, and none was answered; twice as long after each further one.
+	// minNameQuarantine is how long all commands with one name are rejected after maxCrashes crashes without a success,
+	// across all entities. It doubles with each further crash.
 	holdNames = 5 * time.Second
-	// rememberLosses is how long after the last one losses are counted together.
+	// crashWindow is how long crashes are remembered after the last one.
 	rememberLosses = time.Hour
-	// mostSuspects bounds the entities whose losses are remembered.
+	// maxSuspects limits the number of crash records.
 	mostSuspects = 16_384
-	// trialTime is how long a suspect holds up the next one: what ends a process mostly does so at once.
+	// trialTime is how long a suspect blocks the next one. Most crashes happen immediately.
 	trialTime = 50 * time.Millisecond
-	// spareLast is how long suspects are kept from the last process of a kind when several have just ended.
+	// protectLastProcess is how long suspects are kept away from a kind's last process after several others have
+	// crashed.
 	spareLast = time.Minute
 )
 
-// losses remembers over which commands processes ended. It is safe for concurrent use: the gateway asks for what it
-// sends to other nodes.
+// crashTracker records the commands that were in flight when processes crashed. It is safe for concurrent use, because
+// the gateway queries it when it forwards commands.
 type losses struct {
-	some atomic.Bool // nearly always false, and then nothing else is looked at
+	some atomic.Bool // fast path: almost always false
 	mu   sync.Mutex
 	of   map[subject]*suspicion
 }
 
-// subject names an entity, or, without a key, the commands of a kind that have one name: they share their code.
+// subject identifies an entity or, if key is empty, all commands of a kind with one name, since they share code.
 type subject struct{ kind, key, command string }
 
-// suspicion is what is remembered of an entity.
+// crashRecord is the crash history of a subject.
 type suspicion struct {
-	// row counts the entity's tasks that were lost since one was answered: loading it may be what ends processes.
+	// streak counts the tasks lost since the last answered one. For an entity, loading it may be the cause.
 	row      int
 	last     time.Time
-	builds   []string // of the processes that ended
+	builds   []string // builds of the crashed processes
 	commands map[[32]byte]int
 }
 
-// add counts the loss of a task with these commands. Of a single one it may say that so many were counted elsewhere.
+// add records the loss of a task with the given command digests.
 func (l *losses) add(who subject, build string, now time.Time, commands ...[32]byte) {
 	l.change(who, now, func(s *suspicion) {
 		s.row++
@@ -69,7 +70,7 @@ func (l *losses) add(who subject, build string, now time.Time, commands ...[32]b
 	})
 }
 
-// raise takes over what another node has counted.
+// raise raises a command's crash count to at least n, as reported by another node.
 func (l *losses) raise(who subject, command [32]byte, n int, now time.Time) {
 	l.change(who, now, func(s *suspicion) { s.commands[command] = max(s.commands[command], n) })
 }
@@ -88,7 +89,7 @@ func (l *losses) change(who subject, now time.Time, f func(*suspicion)) {
 	l.some.Store(true)
 }
 
-// makeRoom forgets what is old, and when that is not enough, any.
+// makeRoom evicts expired records, and arbitrary ones as necessary, if the tracker is full.
 func (l *losses) makeRoom(now time.Time) {
 	if l.of == nil {
 		l.of = map[subject]*suspicion{}
@@ -103,16 +104,16 @@ func (l *losses) makeRoom(now time.Time) {
 	}
 }
 
-// suspect is what is known of a command when it is to be tried.
+// crashStats summarizes the crashes that concern one command.
 type suspect struct {
-	named     int // processes that ended over commands of its name, since one was answered
+	named     int // crashes during commands with its name since one was answered
 	namedLast time.Time
-	losses    int // processes that ended over it
-	row       int // tasks of its entity that were lost in a row
+	losses    int // crashes during this command
+	row       int // consecutive lost tasks of its entity
 	last      time.Time
 }
 
-// about gives what is known of a command; the zero value: nothing.
+// lookup returns the crash statistics of a command, or the zero value if there are none.
 func (l *losses) about(who subject, name string, command func() [32]byte, now time.Time) (found suspect) {
 	if !l.some.Load() {
 		return found
@@ -128,7 +129,7 @@ func (l *losses) about(who subject, name string, command func() [32]byte, now ti
 	return found
 }
 
-// clear forgets the losses of a command that was answered at last, and those of its entity in a row.
+// clear forgets the crashes of a command that has been answered, and resets the streaks of its entity and name.
 func (l *losses) clear(who subject, name string, command [32]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -142,7 +143,7 @@ func (l *losses) clear(who subject, name string, command [32]byte) {
 	l.some.Store(len(l.of) > 0)
 }
 
-// forgive gives the commands of a kind another chance that ended processes of builds which are gone.
+// clearReplacedBuilds forgets the crashes of a kind that occurred only in builds which are no longer attached.
 func (l *losses) forgive(k *kind) {
 	if !l.some.Load() {
 		return
@@ -157,13 +158,14 @@ func (l *losses) forgive(k *kind) {
 	l.some.Store(len(l.of) > 0)
 }
 
-// suspicious tells that a command is to be tried with care.
+// suspicious reports whether a command must be tried in isolation.
 func (s *suspect) suspicious() bool { return s.losses > 0 || s.row >= mostLosses || s.named > 0 }
 
-// refused tells until when a command is refused, and why; the zero time: it may be tried.
+// quarantine returns the end of a command's quarantine, or the zero time if there is none. entity is true if the
+// quarantine covers the whole entity.
 func (s *suspect) refused(now time.Time) (until time.Time, entity bool) {
 	n := s.losses - mostLosses
-	if row := s.row - mostLosses - 1; row > n { // one more: the first that were lost may have been to blame
+	if row := s.row - mostLosses - 1; row > n { // allow one more, since the first losses may be a command's fault
 		n, entity = row, true
 	}
 	if n < 0 {
@@ -175,7 +177,7 @@ func (s *suspect) refused(now time.Time) (until time.Time, entity bool) {
 	return until, entity
 }
 
-// contents names what a command asks, whatever its id: who repeats it may give it a new one.
+// contents returns the digest of a command's name and payload. It excludes the ID, because a retry may use a new one.
 func (cmd *command) contents() [32]byte {
 	if cmd.digest == ([32]byte{}) {
 		cmd.digest = event.RequestDigest(cmd.call.Command, &cmd.call.Payload)
@@ -185,7 +187,7 @@ func (cmd *command) contents() [32]byte {
 
 func (e *entity) subject() subject { return subject{kind: e.kind.name, key: e.key} }
 
-// isSuspect reports whether a command is to be tried alone.
+// isSuspect reports whether a command must be sent in a task of its own.
 func (c *Core) isSuspect(cmd *command) bool {
 	s := c.aboutLosses(cmd)
 	cmd.suspect = s.suspicious()
@@ -196,7 +198,7 @@ func (c *Core) aboutLosses(cmd *command) suspect {
 	return c.losses.about(cmd.e.subject(), cmd.call.Command, cmd.contents, c.now)
 }
 
-// refusal is the error of a command that may not be tried; nil: it may.
+// quarantineError returns the error for a quarantined command, or nil if it may be tried.
 func (c *Core) refusal(cmd *command, s *suspect) error {
 	until, whole := s.refused(c.now)
 	at := until.UTC().Format(time.RFC3339)
@@ -236,7 +238,8 @@ func errLost(kind, key, command string, losses int, until string) error {
 		With("reason", "handler_failed").With(Losses, strconv.Itoa(losses))
 }
 
-// tried lets an entity go on whose next command is suspect: one of a kind at a time, and none that may not be tried.
+// admitSuspect reports whether an entity's next command may be sent. It rejects quarantined commands, and admits one
+// suspect per kind at a time.
 func (c *Core) tried(e *entity) bool {
 	if !c.losses.some.Load() {
 		return true
@@ -267,17 +270,18 @@ func (c *Core) tried(e *entity) bool {
 	return true
 }
 
-// trying tells that a suspect holds up the others.
+// trialActive reports whether a suspect on trial is blocking the others.
 func (k *kind) trying(now time.Time) bool {
 	return k.trial != nil && k.trial.phase <= inTask && now.Before(k.trialEnds)
 }
 
-// spared tells that suspects are kept from the only process that is left: others ended over them moments ago.
+// protectsLastProcess reports whether suspects must be kept away from the only remaining process, because others have
+// just crashed.
 func (k *kind) spared(now time.Time) bool {
 	return len(k.seats) == 1 && k.ended >= mostLosses && now.Sub(k.endedAt) < spareLast
 }
 
-// nextTrial lets the next suspects go on.
+// nextTrial resumes waiting suspects until one of them goes on trial.
 func (c *Core) nextTrial(k *kind) {
 	for len(k.suspects) > 0 && !k.trying(c.now) {
 		e := k.suspects[0]
@@ -290,14 +294,14 @@ func (c *Core) nextTrial(k *kind) {
 	}
 }
 
-// blame is what was counted of what one process had in hand.
+// blame tracks the charges made for one crash, across all tasks of the process.
 type blame struct {
 	suspected bool
-	names     []string // of commands
+	names     []string // command names that have been charged
 }
 
-// lose counts a task that a process had in hand when it ended, or hung. Of several suspects there the first is taken to
-// be the cause.
+// recordCrash records a task that was in flight when its process crashed or hung. If the process had several suspects,
+// only the first is charged.
 func (c *Core) lose(t *inHand, b *blame) {
 	if t.e == nil && t.f.over {
 		return
@@ -318,7 +322,7 @@ func (c *Core) lose(t *inHand, b *blame) {
 			}
 			b.suspected = true
 		}
-		// What has ended a process before is to blame itself, not its name.
+		// A command that has caused a crash before is charged individually, not by its name.
 		if name := cmd.call.Command; name != "" && !slices.Contains(b.names, name) && c.aboutLosses(cmd).losses == 0 {
 			b.names = append(b.names, name)
 			c.losses.add(subject{kind: t.e.kind.name, command: name}, t.seat.att.hello.Build, c.now)
@@ -331,7 +335,7 @@ func (c *Core) lose(t *inHand, b *blame) {
 	c.tellFault(t.e, errs.New(errs.Internal, "process %s crashed or hung while the task was in flight", t.seat.att.name))
 }
 
-// loseLoad counts an entity of which a process had a part in hand when it ended.
+// recordLoadCrash records a multipart load that was in progress when its process crashed.
 func (c *Core) loseLoad(l *Loading) {
 	if l.task == 0 || !l.seat.att.lost {
 		return
@@ -344,20 +348,21 @@ func (c *Core) loseLoad(l *Loading) {
 	}
 }
 
-// Losses is how many handler processes have ended over what a call asks, as far as is known here: at this node, or told
-// by others.
+// Losses returns the number of handler processes that a call's command has crashed, including those reported by other
+// nodes.
 func (d *Dispatcher) Losses(call *Call) int {
 	contents := func() [32]byte { return event.RequestDigest(call.Command, &call.Payload) }
 	s := d.core.losses.about(subject{kind: call.Kind, key: call.Key}, "", contents, d.clock.Now())
 	return s.losses
 }
 
-// Lost takes over how many another node has counted.
+// Lost records the crash count that another node reported for a call.
 func (d *Dispatcher) Lost(call *Call, losses int) {
 	d.core.losses.raise(subject{kind: call.Kind, key: call.Key}, event.RequestDigest(call.Command, &call.Payload), losses, d.clock.Now())
 }
 
-// foldMayBegin reports whether the state of an entity may be made now: loading it may be what ends processes.
+// foldMayBegin reports whether a fold may start, given that loading the entity may crash processes. Otherwise it fails
+// the fold or makes it wait.
 func (c *Core) foldMayBegin(f *fold) bool {
 	s := c.losses.about(subject{kind: f.kind.name, key: f.call.Key}, "", func() (none [32]byte) { return none }, c.now)
 	until, _ := s.refused(c.now)
@@ -376,7 +381,7 @@ func (c *Core) foldMayBegin(f *fold) bool {
 	return false
 }
 
-// countEnded counts a process that ended while others of its kinds go on.
+// countCrash counts a crash for each of the process's kinds that still has other processes.
 func (c *Core) countEnded(a *Attachment) {
 	for _, s := range a.seats {
 		if k := s.kind; len(k.seats) > 0 {

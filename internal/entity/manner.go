@@ -2,18 +2,19 @@ package entity
 
 import "github.com/gesta-db/gesta/internal/errs"
 
-// Handlers that attach in this process say by further methods how they are to be treated.
+// A Handler can declare capabilities by implementing these marker interfaces.
 type (
 	// Stateless is a Handler that keeps no sessions.
 	Stateless interface{ Stateless() }
-	// OneByOne is a Handler that takes one command of an entity at a time: callers do not wait for what others asked.
+	// OneByOne is a Handler that accepts one command per task, so that a caller does not wait for the commands of
+	// others.
 	OneByOne interface{ OneByOne() }
-	// FoldsOnce is a Handler that folds an event when it decides it, and never again. So each event's state is stored
-	// with it, or none of a decision is; and no state is made of stored events.
+	// FoldsOnce is a Handler that folds an event only when deciding it. A decision is stored only with a state for each
+	// of its events, and states are never recomputed from stored events.
 	FoldsOnce interface{ FoldsOnce() }
 )
 
-// manner is how a seat's handler is to be treated.
+// capabilities records the marker interfaces that a binding's handler implements.
 type manner struct{ oneByOne, foldsOnce bool }
 
 func (s *seat) treat(h Handler) {
@@ -22,12 +23,12 @@ func (s *seat) treat(h Handler) {
 	_, s.foldsOnce = h.(FoldsOnce)
 }
 
-// whole reports whether a commit has the state after each of its events.
+// hasAllStates reports whether a commit has a state for each of its events.
 func (w *write) whole() bool {
 	return w.commit.State != nil && len(w.commit.EarlierStates) == len(w.append[0].Events)-1
 }
 
-// errIncomplete refuses a decision whose events would be stored without their states.
+// errIncomplete returns the error for a decision whose events cannot all be stored with their states.
 func (c *Core) errIncomplete() error {
 	if c.cfg.EveryState == nil || !c.cfg.EveryState() {
 		return errs.New(errs.Unavailable, "cannot store a state for each event of a multi-event decision until all nodes are upgraded; retry after the upgrade")

@@ -5,18 +5,19 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Migrations bring events into versions that handlers read, as the schemas have it that are declared at one time. They are
-// safe for concurrent use. Values must be comparable, and equal only if they migrate events in the same way.
+// Migrations upcasts events to versions that handlers can read, according to one version of the schemas.
+// Implementations must be safe for concurrent use. Values must be comparable, and equal only if they migrate events in
+// the same way.
 type Migrations interface {
-	// For gives a recorded event, of which v is the view, in the first version on its way of whose type and version reads is
-	// true, and v is the view of that. One that reads is true of, or that has no way there, is returned as it is.
+	// For migrates a recorded event, whose view is v, to the first type and version that reads accepts, and updates v.
+	// It returns the event unchanged if reads already accepts it or no migration leads to an accepted version.
 	For(recorded []byte, v *eventwire.View, reads func(typ []byte, version uint32) bool) ([]byte, error)
-	// Leads reports whether For finds a version for events of a type and version that are none themselves.
+	// Leads reports whether For can migrate a type and version to one that reads accepts.
 	Leads(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool
 }
 
-// migrate brings what was loaded into versions that the handler reads. A handler that declares no events gets them as
-// they are stored.
+// migrate upcasts the loaded events to versions that the handler reads. A handler that declares no events gets them as
+// stored.
 func (d *Dispatcher) migrate(l *Loading) error {
 	conf := l.seat.conf
 	if conf.migrations == nil || conf.Events == nil {
@@ -27,7 +28,7 @@ func (d *Dispatcher) migrate(l *Loading) error {
 	for i, recorded := range l.Got.Events {
 		var v eventwire.View
 		if eventwire.ViewRecorded(recorded, &v) != nil {
-			continue // whoever folds it finds that
+			continue // the handler reports the malformed event
 		}
 		made, err := by.For(recorded, &v, conf.takes)
 		if err != nil {

@@ -12,13 +12,14 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// While a deploy rolls, the builds of a service differ in the commands that they take and the events that they read. So an entity goes to
-// one that can serve it, and that is known where it costs nothing: of a command when it is put into a task, of events when they are loaded.
+// During a rolling deployment, the builds of a service support different commands and events, so each entity must be
+// routed to a build that can serve it. The checks run where they are free: for a command when it is added to a task,
+// and for events when they are loaded.
 
-// needs is what a handler must be able to do to serve an entity now.
+// needs lists the requirements that an entity currently places on a handler.
 type needs struct {
-	command string    // to take this one; empty: none
-	events  []version // to read these
+	command string    // the command to support, if any
+	events  []version // the event versions to read
 }
 
 func (k *KindConfig) meets(n needs) bool {
@@ -26,23 +27,24 @@ func (k *KindConfig) meets(n needs) bool {
 	return takes && !slices.ContainsFunc(n.events, func(v version) bool { return !k.passes([]byte(v.typ), v.version) })
 }
 
-// passes reports whether an entity with an event can be served: the handler takes it, or what a migration makes of it.
+// canLoad reports whether the handler accepts an event directly or after migration.
 func (k *KindConfig) passes(typ []byte, version uint32) bool {
 	return k.takes(typ, version) || k.migrations != nil && k.migrations().Leads([]byte(k.Name), typ, version, k.takes)
 }
 
-// takes reports whether a handler can be given an event: it is folded, or passed over.
+// accepts reports whether the handler folds or skips an event.
 func (k *KindConfig) takes(typ []byte, version uint32) bool {
 	return k.reads(typ, version) || k.ignores(typ, version)
 }
 
-// command gives the types of a command; false: it is not taken. The empty one, which asks for the state, always is.
+// command returns the types of a command, and whether the handler supports it. The empty name, a state query, is always
+// supported.
 func (k *KindConfig) command(name string) (CommandType, bool) {
 	t, ok := k.Commands[name]
 	return t, ok || k.Commands == nil || name == ""
 }
 
-// unread gives those of an entity's events that a handler does not read, each once. They were migrated for it.
+// unread returns the distinct versions among already migrated events that the handler does not accept.
 func (k *KindConfig) unread(events [][]byte) (missing []version) {
 	if k.Events == nil {
 		return nil
@@ -50,7 +52,7 @@ func (k *KindConfig) unread(events [][]byte) (missing []version) {
 	for _, e := range events {
 		var view eventwire.View
 		if eventwire.ViewRecorded(e, &view) != nil {
-			continue // whoever folds it finds that
+			continue // the handler reports the malformed event
 		}
 		number := eventwire.ViewVersion(view.Event)
 		if k.takes(view.Type, number) {
@@ -63,7 +65,7 @@ func (k *KindConfig) unread(events [][]byte) (missing []version) {
 	return missing
 }
 
-// listed tells of versions, in order and not of too many.
+// formatVersions returns a sorted, truncated list of versions.
 func listed(versions []version) string {
 	texts := make([]string, len(versions))
 	for i, v := range versions {
@@ -73,7 +75,7 @@ func listed(versions []version) string {
 	return some(texts)
 }
 
-// some lists texts, and says how many there are beyond the first ones.
+// joinTruncated joins the first 32 texts and appends the number of the rest.
 func some(texts []string) string {
 	const most = 32
 	if more := len(texts) - most; more > 0 {
@@ -82,7 +84,7 @@ func some(texts []string) string {
 	return strings.Join(texts, ", ")
 }
 
-// takes reports whether any of those that serve a kind takes a command.
+// supports reports whether any handler of the kind supports a command.
 func (k *kind) takes(command string) bool {
 	for _, s := range k.seats {
 		if _, ok := s.conf.command(command); ok {
@@ -103,7 +105,7 @@ func errNoCommand(k *kind, command string) error {
 		With("field", "command")
 }
 
-// errNoHandler tells why nobody can serve an entity that holds certain events.
+// errNoHandler returns the error that explains why no handler can serve an entity with the given event versions.
 func errNoHandler(k *kind, key string, holds []version) error {
 	if len(k.seats) == 0 {
 		return errs.New(errs.Unavailable, "no handler is attached for entity kind %s; the command was not executed; start a handler for it (see docs/concepts/entities-and-snapshots.md)", k.name).With("reason", "no_handler").With("kind", k.name)

@@ -10,16 +10,16 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// A rejection goes to callers in places that are small, as headers are. What is beyond these bounds is left out: a "no"
-// that says too much is still one.
+// Rejections must fit in small transports such as headers. Text beyond these limits is dropped, so that an oversized
+// rejection is still delivered.
 const (
-	rejectionBytes = 16 * limits.KiB // of all its texts
+	rejectionBytes = 16 * limits.KiB // total of all strings
 	mostDetails    = 64
 	longestCode    = 256
 )
 
-// rejection is a handler's "no". With the code invalid and a field it says that the command cannot be read, which has
-// one code, whether the server finds it or the handler.
+// rejection converts a handler's rejection to an error. A rejection with the code "invalid" and a field becomes
+// errs.Invalid, so that a malformed command has the same code whether the server or the handler detects it.
 func rejection(d *Decision) error {
 	code := cut(d.Code, longestCode)
 	e := &errs.Error{Code: errs.Rejected, Message: cut(d.Message, rejectionBytes/2), Details: make(map[string]string, min(len(d.Details), mostDetails)+1)}
@@ -43,7 +43,7 @@ func rejection(d *Decision) error {
 	return e
 }
 
-// cut gives a text of at most so many bytes, and valid.
+// truncate cuts s to limit bytes at a rune boundary, and replaces invalid UTF-8.
 func cut(s string, most int) string {
 	if len(s) > most {
 		for most > 0 && !utf8.RuneStart(s[most]) {

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Result takes what a handler answers.
+// Result processes a handler's result.
 func (c *Core) Result(a *Attachment, r *Result) {
 	heard := a.heard
 	if a.heard = c.now.UnixNano(); a.stalled && !a.gone {
@@ -23,7 +23,7 @@ func (c *Core) Result(a *Attachment, r *Result) {
 	}
 	c.takeBack(t)
 	defer c.nextTrial(t.seat.kind)
-	if r.Lost && (!r.Away || heard <= t.began) { // what is slow while others are answered does not hang
+	if r.Lost && (!r.Away || heard <= t.began) { // a slow task is not a hang if other tasks were answered meanwhile
 		c.lose(t, &blame{})
 	}
 	switch {
@@ -44,7 +44,7 @@ func (c *Core) Result(a *Attachment, r *Result) {
 	c.pumpKind(t.seat)
 }
 
-// answeredLate has a handler forget the session of a task that was taken from it.
+// answeredLate evicts the session of a task that was answered after it had been taken from the handler.
 func (c *Core) answeredLate(a *Attachment, task uint64) {
 	if e, ok := a.late[task]; ok {
 		delete(a.late, task)
@@ -53,7 +53,7 @@ func (c *Core) answeredLate(a *Attachment, task uint64) {
 	}
 }
 
-// take takes the result of an entity's task.
+// processResult processes the result of an entity's task.
 func (c *Core) take(t *inHand, r *Result) {
 	e, want := t.e, t.n
 	query := t.commands.first.call.Command == ""
@@ -87,7 +87,7 @@ func (c *Core) take(t *inHand, r *Result) {
 	for i := range r.Decisions {
 		cmd := t.commands.pop()
 		if !c.verdict(t.seat, e, cmd, &r.Decisions[i]) {
-			// What follows was decided on a state that is not to be.
+			// The remaining commands were decided on a state that will not be stored.
 			c.dropSession(e)
 			c.keep(e, nil)
 			c.again(e, &t.commands)
@@ -97,7 +97,7 @@ func (c *Core) take(t *inHand, r *Result) {
 			last, wrote = r.Decisions[i].State, true
 		}
 		if cmd.write != nil && r.Decisions[i].Delete && i+1 < len(r.Decisions) {
-			// The entity ended: whether the rest may begin a new one, and on what, is decided anew.
+			// The entity was deleted, so the remaining commands must be decided again.
 			c.dropSession(e)
 			c.keep(e, nil)
 			c.again(e, &t.commands)
@@ -107,7 +107,7 @@ func (c *Core) take(t *inHand, r *Result) {
 	c.keepSession(t, r, last, wrote)
 }
 
-// keepSession holds what the handler says that it kept against what is true.
+// keepSession checks the session that the handler reports against the entity's revision, and drops it if they differ.
 func (c *Core) keepSession(t *inHand, r *Result, last *event.State, wrote bool) {
 	e := t.e
 	switch {
@@ -129,7 +129,7 @@ func (c *Core) keepSession(t *inHand, r *Result, last *event.State, wrote bool) 
 	}
 }
 
-// takeState answers a question for the state, when all that it rests on is stored.
+// takeState records the result of a state query, which is answered once the state is known to be stored.
 func (c *Core) takeState(t *inHand, s *event.State) {
 	cmd := t.commands.pop()
 	if err := c.checkState(s); err != nil {
@@ -139,7 +139,8 @@ func (c *Core) takeState(t *inHand, s *event.State) {
 	c.decide(t.e, cmd)
 }
 
-// verdict takes one decision; false: it is not to be, though the handler has gone on from it.
+// processDecision processes one decision. It returns false if it discarded a decision that the handler has already
+// applied to its session.
 func (c *Core) verdict(s *seat, e *entity, cmd *command, d *Decision) bool {
 	switch d.Verdict {
 	case Accepted:
@@ -161,13 +162,13 @@ func (c *Core) verdict(s *seat, e *entity, cmd *command, d *Decision) bool {
 	return true
 }
 
-// decide puts a decision behind those that it was made after.
+// markDecided appends a command to the entity's decided queue.
 func (c *Core) decide(e *entity, cmd *command) {
 	cmd.phase, cmd.revision = settled, e.revision
 	e.decided.push(cmd)
 }
 
-// lacking sends a task again, cold, when the handler does not have what it builds on.
+// handleMissing resends a task as a cold task because the handler lacks its session.
 func (c *Core) lacking(t *inHand) {
 	if t.e.missing++; t.e.missing > mostMissing {
 		t.e.missing = 0
@@ -178,7 +179,8 @@ func (c *Core) lacking(t *inHand) {
 	c.again(t.e, &t.commands)
 }
 
-// again puts commands of a task back where they came from; when the entity is broken, behind those that are to be decided before.
+// requeue returns a task's commands to the front of the entity's queue. For a broken entity, it appends them to the
+// decided queue instead, behind the commands that must be decided again first.
 func (c *Core) again(e *entity, l *list) {
 	if e.broken {
 		for cmd := l.pop(); cmd != nil; cmd = l.pop() {

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// poke lets an entity go on, if nothing of it is in the way. It may be called at any time.
+// advance takes the next step for an entity, unless it is blocked. It is safe to call at any time.
 func (c *Core) poke(e *entity) {
 	if e.broken {
 		c.mend(e)
@@ -48,10 +48,10 @@ func (c *Core) poke(e *entity) {
 	case e.decided.first == nil:
 		c.load(e, s)
 	}
-	// else what was decided is stored first: a load tells only of that.
+	// Otherwise, wait until the decided commands are stored, because a load sees only stored events.
 }
 
-// await keeps an entity until a handler comes that can serve it. A command that none of those here takes is refused.
+// await makes an entity wait for a suitable handler. It rejects a command that none of the attached handlers supports.
 func (c *Core) await(e *entity) {
 	if first := e.queue.first; len(e.kind.seats) > 0 && !e.kind.takes(first.call.Command) {
 		e.queue.pop()
@@ -62,16 +62,16 @@ func (c *Core) await(e *entity) {
 	c.waitFor(e)
 }
 
-// waitFor keeps an entity until another handler attaches.
+// waitFor makes an entity wait until the kind's handlers change.
 func (c *Core) waitFor(e *entity) {
 	e.waits = true
 	e.kind.waiting = append(e.kind.waiting, e)
 }
 
-// late tells that the handler's copy is sound and lacks events.
+// isBehind reports whether the handler's session is valid but lacks newer events.
 func (e *entity) late() bool { return e.session != 0 && e.session == e.behind }
 
-// clean drops what needs no deciding any more from the front of the queue; false: nothing is left.
+// pruneQueue drops canceled and answered commands from the front of the queue. It reports whether any command remains.
 func (c *Core) clean(e *entity) bool {
 	for first := e.queue.first; first != nil; first = e.queue.first {
 		if !first.told && first.call.left.Load() {
@@ -86,7 +86,7 @@ func (c *Core) clean(e *entity) bool {
 	return false
 }
 
-// homeOf gives the seat that serves an entity. One that moves goes cold.
+// homeOf returns the binding that serves an entity. An entity that moves loses its session.
 func (c *Core) homeOf(e *entity) *seat {
 	if e.home != nil && e.epoch == e.kind.epoch && !e.home.att.gone {
 		return e.home
@@ -100,10 +100,10 @@ func (c *Core) homeOf(e *entity) *seat {
 	return s
 }
 
-// moveHome has an entity's home chosen again, by what is needed now.
+// moveHome forces the entity's handler to be chosen again for its current needs.
 func (c *Core) moveHome(e *entity) { e.epoch = 0 }
 
-// refuse answers all that waits for an entity.
+// failQueued fails all queued commands of an entity.
 func (c *Core) refuse(e *entity, err error) {
 	for cmd := e.queue.pop(); cmd != nil; cmd = e.queue.pop() {
 		c.end(cmd, Outcome{}, err)
@@ -111,7 +111,7 @@ func (c *Core) refuse(e *entity, err error) {
 	c.rest(e)
 }
 
-// load begins to read an entity. The credit of its task is taken now, so that what was read does not wait for it.
+// load starts reading an entity. It acquires the task's credit first, so that the loaded data does not wait in memory.
 func (c *Core) load(e *entity, s *seat) {
 	l := &Loading{e: e, seat: s, Barrier: e.barrier, began: c.now, Spec: event.LoadSpec{Topic: e.kind.topic, Key: e.bytes, Accept: s.conf.States, Bytes: pieceBytes}}
 	if e.late() {
@@ -123,7 +123,7 @@ func (c *Core) load(e *entity, s *seat) {
 	c.out.Loads = append(c.out.Loads, l)
 }
 
-// unload ends a load.
+// releaseLoad releases the credit and the concurrency slot of a load.
 func (c *Core) unload(l *Loading) {
 	l.seat.kind.inHand--
 	if l.seat.att.credit++; l.e != nil {
@@ -131,7 +131,7 @@ func (c *Core) unload(l *Loading) {
 	}
 }
 
-// Loaded takes what a load gave.
+// Loaded processes the result of a load.
 func (c *Core) Loaded(l *Loading) {
 	if l.f != nil {
 		c.foldLoaded(l)
@@ -177,7 +177,7 @@ func (c *Core) Loaded(l *Loading) {
 		return
 	}
 	if l.warm != 0 && (e.session != l.warm || l.Got.More || l.Got.Revision < e.revision || l.Got.Carried != nil) {
-		c.dropSession(e) // too much, or not what it builds on: begin again
+		c.dropSession(e) // too far behind, or the events do not continue the session; load cold
 		e.barrier = true
 		c.poke(e)
 		return
@@ -186,7 +186,7 @@ func (c *Core) Loaded(l *Loading) {
 		told(e.kind.name, l.events, c.now.Sub(l.began))
 	}
 	got := &l.Got
-	e.holds = nil // it can begin behind them
+	e.holds = nil // the next load may start after them
 	e.revision, e.durable, e.deleted, e.end = got.Revision, got.Position, got.Deleted, endOf(got)
 	if l.task == 0 && l.warm == 0 || got.Deleted {
 		e.carriedAt = got.Base
@@ -194,10 +194,11 @@ func (c *Core) Loaded(l *Loading) {
 	c.sendLoaded(e, l.seat, l)
 }
 
-// overtaken reports whether what a load was to go on with is gone by now: it begins again, from a state.
+// trimmed reports whether the events that a load was to continue with have been deleted. It must restart from a
+// snapshot.
 func (l *Loading) overtaken() bool { return l.Spec.After > 0 && errs.CodeOf(l.Err) == errs.Trimmed }
 
-// unreadable gives an entity to a handler that reads what it holds.
+// unreadable reassigns an entity to a handler that can read its events.
 func (c *Core) unreadable(l *Loading, unread []version) {
 	e := l.e
 	c.unload(l)
@@ -207,14 +208,14 @@ func (c *Core) unreadable(l *Loading, unread []version) {
 	c.poke(e)
 }
 
-// evictLoaded takes back a session that was begun in pieces, if it was, and is not finished.
+// evictLoaded evicts the session of an unfinished multipart load, if there is one.
 func (c *Core) evictLoaded(l *Loading) {
 	if l.task != 0 {
 		c.evict(l.seat.att, l.e, l.session)
 	}
 }
 
-// sendPiece sends a part of what is loaded; the next is read when it has gone out.
+// sendPart sends one part of a load. The next part is read once this one has been sent.
 func (c *Core) sendPiece(l *Loading, t *Task) {
 	t.More, t.Events = true, l.Got.Events
 	if l.task == 0 {
@@ -228,7 +229,7 @@ func (c *Core) sendPiece(l *Loading, t *Task) {
 		if l.Spec.AtMost > 0 {
 			t.Revision = l.Spec.AtMost
 		}
-		l.Spec.AtMost = t.Revision // what comes meanwhile is for another time
+		l.Spec.AtMost = t.Revision // exclude events appended during the load
 	} else {
 		t.Follows = true
 	}
@@ -238,7 +239,7 @@ func (c *Core) sendPiece(l *Loading, t *Task) {
 	l.seat.att.pieces = append(l.seat.att.pieces, l)
 }
 
-// Sent tells that everything taken for a handler went out.
+// Sent reports that all frames taken for a handler have been sent, and resumes its multipart loads.
 func (c *Core) Sent(a *Attachment) {
 	pieces := a.pieces
 	a.pieces = nil
@@ -278,12 +279,13 @@ func (c *Core) sendLoaded(e *entity, s *seat, l *Loading) {
 	c.sendTask(e, s, t)
 }
 
-// coldTask begins a session with what was loaded, or is kept here.
+// coldTask returns a task that starts a session from a loaded or cached state.
 func coldTask(e *entity, session uint64, base *event.Loaded) *Task {
 	return &Task{Kind: e.kind.name, Key: e.key, Session: session, Revision: e.revision, Base: Cold, Carried: base.Carried, CarriedAt: base.Base, Events: base.Events}
 }
 
-// sendTask fills a task with what waits for an entity, as far as it goes into one, and sends it. Without any it does not, unless it was begun: the session is then not used.
+// sendTask fills a task with an entity's queued commands and sends it. If no command needs the handler, it sends
+// nothing, and drops the session unless the task is hot.
 func (c *Core) sendTask(e *entity, s *seat, t *Task) {
 	h := &inHand{seat: s, e: e, session: t.Session, began: c.now.UnixNano(), cold: len(t.Events) > 0}
 	c.fill(e, s, t, h)
@@ -308,10 +310,10 @@ func (c *Core) sendTask(e *entity, s *seat, t *Task) {
 		t.EveryState = s.conf.Every == 1
 	}
 	c.emit(s.att, t)
-	c.settle(e) // what was answered without the handler
+	c.settle(e) // for commands that were decided without the handler
 }
 
-// fill takes commands from the queue into a task. Those that are answered without the handler are decided here.
+// fill moves commands from the queue into a task. It decides those that need no handler itself.
 func (c *Core) fill(e *entity, s *seat, t *Task, h *inHand) {
 	room := min(batchCommands, s.att.credit)
 	if s.oneByOne {
@@ -320,10 +322,10 @@ func (c *Core) fill(e *entity, s *seat, t *Task, h *inHand) {
 	for size := 0; h.n < room && size < batchBytes && c.clean(e); {
 		cmd := e.queue.first
 		if h.n > 0 && (cmd.call.Expects || cmd.call.Command == "") {
-			return // it depends on what comes of those before it
+			return // it depends on the outcome of the earlier commands
 		}
 		if c.losses.some.Load() && c.isSuspect(cmd) && e.kind.trial != cmd || h.n > 0 && h.commands.first.suspect {
-			return // such a one is tried alone
+			return // a suspect gets its own task
 		}
 		takes, ok := s.conf.command(cmd.call.Command)
 		if !ok {
@@ -352,7 +354,7 @@ func (c *Core) fill(e *entity, s *seat, t *Task, h *inHand) {
 	}
 }
 
-// without gives the error of a command that needs no handler to be answered.
+// precheck returns the error for a command that fails without consulting the handler, or nil.
 func (c *Core) without(e *entity, s *seat, cmd *command) error {
 	switch {
 	case e.deleted && (cmd.call.Command == "" || !s.conf.NewLife):
@@ -363,14 +365,14 @@ func (c *Core) without(e *entity, s *seat, cmd *command) error {
 		no := errs.New(errs.Conflict, "entity %s/%s is at revision %d, expected revision %d; reload it and retry", e.kind.name, e.key, e.revision, cmd.call.Expected).
 			With("topic", e.kind.name).With("key", e.key).With("actual_revision", strconv.FormatUint(e.revision, 10))
 		if e.revision > cmd.call.Expected {
-			no = no.With("lasting", "true") // revisions only grow: no other try of it can be accepted
+			no = no.With("lasting", "true") // revisions only increase, so no other attempt can succeed
 		}
 		return no
 	}
 	return nil
 }
 
-// describe is what the handler is told of a command.
+// describe builds the handler's view of a command, generating an ID if it has none.
 func (c *Core) describe(cmd *command, s *seat, payload *event.Payload) *Command {
 	call := cmd.call
 	if cmd.id == "" {

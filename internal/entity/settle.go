@@ -5,7 +5,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// settle answers what is decided, in order, as far as everything that it rests on is stored.
+// settle answers the decided commands in order, as far as the writes that they depend on are stored.
 func (c *Core) settle(e *entity) {
 	if e.broken {
 		c.mend(e)
@@ -29,7 +29,7 @@ func (c *Core) settle(e *entity) {
 	}
 }
 
-// outcome is what the caller of a command is told that wrote nothing.
+// outcome returns the outcome of a command that wrote nothing.
 func (c *Core) outcome(e *entity, cmd *command) Outcome {
 	return Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: e.durable, State: cmd.state}
 }
@@ -41,7 +41,7 @@ func (c *Core) stored(e *entity, cmd *command) {
 	c.end(cmd, Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: o.Position, State: cmd.state, Events: cmd.events}, nil)
 }
 
-// Committed takes the outcome of a commit.
+// Committed processes the outcome of a commit.
 func (c *Core) Committed(call *event.Call) {
 	w := call.User.(*write)
 	w.known = true
@@ -50,14 +50,14 @@ func (c *Core) Committed(call *event.Call) {
 		e.last = nil
 	}
 	if !e.broken && (call.Err != nil || call.Outcome.Repeated || call.Outcome.Overtaken) {
-		c.fall(e) // at once, whatever stands before it: nothing more may be decided on it
+		c.fall(e) // immediately, so that nothing more is decided on the invalid state
 	} else {
 		c.settle(e)
 	}
 	c.poke(e)
 }
 
-// ask asks whether the entity is still where the answers in front were judged.
+// requestConfirm starts a confirmation for the non-writing commands at the front of the decided queue.
 func (c *Core) ask(e *entity) {
 	if e.confirm != nil {
 		return
@@ -76,8 +76,8 @@ func (c *Core) ask(e *entity) {
 	c.out.Confirms = append(c.out.Confirms, q)
 }
 
-// Confirmed takes the answer to a question. The answers in front are true when the stream had no event then that was not there when
-// they were judged; or when the next commit of this entity was accepted, which was judged later and expected the same revision.
+// Confirmed processes the result of a confirmation. The responses are valid if the stream is still at the revision on
+// which they were decided, or if the entity's next commit, which expected the same revision, was accepted.
 func (c *Core) Confirmed(q *Confirm) {
 	e := q.e
 	e.confirm = nil
@@ -100,7 +100,7 @@ func (c *Core) Confirmed(q *Confirm) {
 			c.fallBehind(q)
 			return
 		case !next.write.known:
-			return // its outcome decides; settle asks again then
+			return // its outcome decides; settle then confirms again
 		}
 	}
 	for _, cmd := range q.commands {
@@ -109,7 +109,7 @@ func (c *Core) Confirmed(q *Confirm) {
 	c.settle(e)
 }
 
-// repeats gives commands whose id was used before the outcome that they had then.
+// answerDuplicates answers the commands whose IDs were used before with their original outcomes.
 func (c *Core) repeats(q *Confirm) {
 	for i := range q.Known {
 		k := &q.Known[i]
@@ -131,7 +131,7 @@ func (c *Core) repeats(q *Confirm) {
 	e.decided = rest
 }
 
-// endKnown answers a command that had been executed before.
+// endDuplicate answers a command that has already been executed.
 func (c *Core) endKnown(cmd *command, o *event.Outcome, digest [32]byte) {
 	if digest != cmd.digest {
 		c.end(cmd, Outcome{}, errSameID(cmd.call.ID))
@@ -140,7 +140,7 @@ func (c *Core) endKnown(cmd *command, o *event.Outcome, digest [32]byte) {
 	c.end(cmd, repeated(o), nil)
 }
 
-// repeated is what a repeat is told of its first outcome.
+// repeated returns the outcome for a duplicate of the command that produced o.
 func repeated(o *event.Outcome) Outcome {
 	s := &o.Streams[0]
 	return Outcome{Reply: o.Reply, Revision: s.LastRevision, Position: o.Position, Events: int(s.LastRevision - s.FirstRevision + 1), Repeated: true}
@@ -155,7 +155,7 @@ func (c *Core) nextWrite(e *entity) *command {
 	return nil
 }
 
-// fall lets an entity begin again from what is stored: something that was decided is not, or others have written.
+// invalidate makes an entity reload from the log, because a decision was not stored or another writer appended events.
 func (c *Core) fall(e *entity) {
 	e.behind = 0
 	c.beginAgain(e)
@@ -170,8 +170,8 @@ func (c *Core) beginAgain(e *entity) {
 	c.mend(e)
 }
 
-// fallBehind lets an entity go on from what others have written. When nothing else has happened, the handler's copy is what is stored and
-// only lacks that. What was judged on it is decided again.
+// markBehind handles events from other writers. If nothing else is in flight, the session is still valid and only needs
+// those events. Commands decided on the stale state are decided again.
 func (c *Core) fallBehind(q *Confirm) {
 	e := q.e
 	if e.session == 0 || e.task != nil || e.loading != nil || e.unknown > 0 || q.revision != e.revision || q.Head < e.revision {
@@ -182,7 +182,7 @@ func (c *Core) fallBehind(q *Confirm) {
 	c.beginAgain(e)
 }
 
-// mend decides again what a broken entity had decided, once nothing of it is under way any more.
+// recoverEntity requeues the decided commands of a broken entity, once nothing is in flight for it.
 func (c *Core) mend(e *entity) {
 	if e.unknown > 0 || e.task != nil || e.loading != nil || e.confirm != nil {
 		return
@@ -202,7 +202,8 @@ func (c *Core) mend(e *entity) {
 	c.poke(e)
 }
 
-// ended answers what has its outcome, though the entity fell; false: it is decided again.
+// endIfResolved answers a command of a broken entity whose write has a final outcome. It returns false if the command
+// must be decided again.
 func (c *Core) ended(e *entity, cmd *command) bool {
 	if cmd.write == nil {
 		return false
@@ -227,7 +228,8 @@ func (c *Core) ended(e *entity, cmd *command) bool {
 	return true
 }
 
-// misfitting is internal for an event that the handler decided on and that does not fit its schema: who commands cannot mend that.
+// mapSchemaViolation turns a schema violation by a handler's event into an internal error, since the caller cannot fix
+// it.
 func misfitting(err error) error {
 	if e := errs.As(err); e.Code == errs.Invalid && e.Details["schema"] != "" {
 		return errs.New(errs.Internal, "the handler produced an event that violates its schema: %s", e.Message).
@@ -236,7 +238,7 @@ func misfitting(err error) error {
 	return err
 }
 
-// reset makes a command one that was never decided.
+// reset clears a command's decision, so that it can be decided again.
 func (c *Core) reset(cmd *command) {
 	if !cmd.redo {
 		cmd.tries++

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// A process that hangs over a command answers nothing else either, when it does one thing after the other. What it has
-// in hand, and the entities that it serves, go to the others then, until it answers again.
+// A single-threaded process that hangs on one command cannot answer any other. Its tasks and entities therefore move to
+// other processes until it responds again.
 
-// timeouts ends tasks that their handler has not answered in time.
+// timeouts ends the tasks that their handlers have not answered in time.
 func (c *Core) timeouts() {
 	for _, a := range slices.Clone(c.atts) {
 		var late []*inHand
@@ -25,8 +25,8 @@ func (c *Core) timeouts() {
 	}
 }
 
-// endLate ends tasks that are late. When the process has answered nothing since the first of them was sent, it hangs
-// over one of them, or is busy with a long history: in both cases others do better.
+// endOverdue ends overdue tasks. A process that has answered nothing since the first of them was sent is either hung or
+// folding a long history. In both cases, its entities move to other processes.
 func (c *Core) endLate(a *Attachment, late []*inHand) {
 	silent := a.heard <= late[0].began
 	hangs, b := silent && !a.loading(c.now), blame{}
@@ -41,7 +41,8 @@ func (c *Core) endLate(a *Attachment, late []*inHand) {
 	}
 }
 
-// late reports whether a task has taken too long. Loading a long history may take more: nobody is answered by it.
+// overdue reports whether a task has timed out. A load-only task gets more time, because no response depends on it
+// directly.
 func (t *inHand) late(now time.Time) bool {
 	allowed := t.seat.conf.Timeout
 	if t.loads {
@@ -50,7 +51,7 @@ func (t *inHand) late(now time.Time) bool {
 	return now.UnixNano()-t.began >= int64(allowed)
 }
 
-// loading reports whether a process is busy with a long history.
+// loading reports whether a process is folding a long history.
 func (a *Attachment) loading(now time.Time) bool {
 	for _, t := range a.tasks {
 		if t.loads && !t.late(now) {
@@ -60,8 +61,8 @@ func (a *Attachment) loading(now time.Time) bool {
 	return len(a.pieces) > 0
 }
 
-// stall moves the entities of a process that hangs to others, if there are any. It is asked for nothing, to learn when
-// it answers again: one that only one command hangs in does so at once.
+// stall moves the entities of an unresponsive process to its peers, if it has any. It sends the process an empty task
+// to detect its recovery. A process in which only one command hangs answers that immediately.
 func (c *Core) stall(a *Attachment) {
 	if a.stalled || !slices.ContainsFunc(a.seats, (*seat).hasPeers) {
 		return
@@ -81,18 +82,18 @@ func (c *Core) stall(a *Attachment) {
 	}
 }
 
-// hasPeers reports whether other processes of the kind answer.
+// hasPeers reports whether the kind has another process that is not stalled.
 func (s *seat) hasPeers() bool {
 	return slices.ContainsFunc(s.kind.seats, func(o *seat) bool { return o != s && !o.att.stalled })
 }
 
-// resume gives a process that had stalled its entities back.
+// resume makes a stalled process eligible for its entities again.
 func (c *Core) resume(a *Attachment) {
 	a.stalled = false
 	c.reconsider(a)
 }
 
-// reconsider has all entities of a process's kinds choose their homes again, those that wait for its credit at once.
+// reassign rebalances the kinds of a process. Work that is waiting for its credit is reassigned immediately.
 func (c *Core) reconsider(a *Attachment) {
 	for _, s := range a.seats {
 		ready, folds := s.ready, s.folds

@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// submitters bring commits to the log, each those of some entities: the log looks up heads and ids while it takes a
-// commit, and the dispatcher's goroutine is the one that all entities of the node wait for.
+// submitters pass commits to the log, each for a subset of the entities. The log looks up stream heads and IDs while it
+// accepts a commit, and that must not block the dispatcher's goroutine, which all entities share.
 type submitters []*submitter
 
 // submitter has a goroutine that submits commits in the order in which they were added.
@@ -22,10 +22,10 @@ type submitter struct {
 	wake    chan struct{}
 }
 
-// mostSubmitters can look up more than a shard can take.
+// maxSubmitters is enough to perform lookups faster than a shard can commit.
 const mostSubmitters = 4
 
-// usualSubmitters is one for every other processor: storing a commit takes at least as long as looking it up.
+// defaultSubmitters returns one submitter per two CPUs, since storing a commit takes at least as long as its lookups.
 func usualSubmitters() int { return min(max(runtime.GOMAXPROCS(0)/2, 1), mostSubmitters) }
 
 func newSubmitters(n int, log Log, done func(*event.Call)) submitters {
@@ -36,7 +36,7 @@ func newSubmitters(n int, log Log, done func(*event.Call)) submitters {
 	return s
 }
 
-// add takes commits of Step.Commits. Those of one entity stay in their order, because they all go to one submitter.
+// add queues the commits of a Step. All commits of an entity go to the same submitter, which preserves their order.
 func (s submitters) add(commits []*event.Call) {
 	if len(s) == 1 {
 		s[0].add(commits...)
@@ -65,8 +65,8 @@ func (s *submitter) add(commits ...*event.Call) {
 	}
 }
 
-// run submits until the dispatcher stops. What is left then is dropped: its callers get unknown_outcome from the
-// dispatcher.
+// run submits commits until the dispatcher stops. It drops the remaining ones, whose callers get unknown_outcome from
+// the dispatcher.
 func (s *submitter) run(stop <-chan struct{}) {
 	for {
 		select {

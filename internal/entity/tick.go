@@ -7,7 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Tick does what is due by time: it ends what waited for too long, sends again what was to be retried, and forgets what is idle.
+// Tick performs time-based work: it retries delayed commands, enforces deadlines and timeouts, and evicts idle
+// entities.
 func (c *Core) Tick() {
 	c.wake()
 	c.moveOn()
@@ -22,7 +23,7 @@ func (c *Core) Tick() {
 	}
 }
 
-// wake puts commands that the handler wanted later back into their queues.
+// requeueDelayed requeues the commands whose retry delay has elapsed.
 func (c *Core) wake() {
 	kept := c.delayed[:0]
 	for _, cmd := range c.delayed {
@@ -38,7 +39,7 @@ func (c *Core) wake() {
 	c.delayed = kept
 }
 
-// expire ends the waiting of callers whose deadline has passed, or who wait for a handler that does not come.
+// expire fails the calls whose deadline has passed or that have waited too long for a handler.
 func (c *Core) expire() {
 	stuck := map[*kind]bool{}
 	for cmd, next := c.pending.first, (*command)(nil); cmd != nil; cmd = next {
@@ -69,7 +70,8 @@ func (c *Core) expire() {
 	}
 }
 
-// moveOn gives back the commands of kinds that nobody serves here any more, when another node does.
+// redirectWaiting fails waiting calls with the reason Moved if their kind has no handler here but has one on another
+// node.
 func (c *Core) moveOn() {
 	if c.cfg.Elsewhere == nil {
 		return
@@ -109,7 +111,7 @@ func (c *Core) overdue(cmd *command) error {
 	return nil
 }
 
-// expireTwins ends the waiting of those who sent the same command.
+// expireDuplicates fails the duplicates of a command whose deadlines have passed.
 func (c *Core) expireTwins(cmd *command) {
 	kept := cmd.twins[:0]
 	for _, twin := range cmd.twins {
@@ -122,7 +124,7 @@ func (c *Core) expireTwins(cmd *command) {
 	cmd.twins = kept
 }
 
-// sweep drops the answered commands of entities that wait for a handler.
+// sweep drops the answered commands of entities that are waiting for a handler.
 func (c *Core) sweep(k *kind) {
 	waiting := k.waiting
 	k.waiting = nil
@@ -164,7 +166,8 @@ func (c *Core) timeout(t *inHand) {
 	c.pumpKind(t.seat)
 }
 
-// leaveSession gives up a session that a handler still works with: it is to forget it when it has come to an end.
+// abandonSession ends the session of a task that the handler is still working on. The session is evicted when the
+// handler answers.
 func (c *Core) leaveSession(t *inHand) {
 	a := t.seat.att
 	if a.late == nil {
@@ -176,7 +179,7 @@ func (c *Core) leaveSession(t *inHand) {
 	t.e.session = 0
 }
 
-// Stats tells how much there is.
+// Stats describes the current load of the runtime.
 type Stats struct {
 	Entities int
 	Bytes    int64
@@ -186,19 +189,20 @@ type Stats struct {
 	Serving  []Serving
 }
 
-// Serving is a kind that handlers of one service serve here.
+// Serving describes a kind that a service serves on this node.
 type Serving struct {
 	Kind, Service string
-	Processes     int // that take tasks: those that drain do not
+	Processes     int // excluding draining ones
 	Since         time.Time
-	NewLife       bool // deleted entities may begin anew
-	// State and Version are how the newest handler writes states, and Reads are the versions that all handlers read.
+	NewLife       bool // deleted entities may be recreated
+	// State and Version identify the states that the newest handler writes. Reads lists the versions that all handlers
+	// read.
 	State   string
 	Version uint32
 	Reads   []uint32
 }
 
-// Stats tells how much there is now.
+// Stats returns the current statistics.
 func (c *Core) Stats() Stats {
 	s := Stats{Entities: c.entities, Bytes: c.bytes, Handlers: len(c.atts)}
 	for _, k := range c.kinds {
@@ -214,7 +218,7 @@ func (c *Core) Stats() Stats {
 	return s
 }
 
-// reads are those versions of the state that the newest handler writes which all others read, too.
+// reads returns the versions of the newest handler's state type that all handlers can read.
 func (k *kind) reads() []uint32 {
 	return slices.DeleteFunc(slices.Clone(k.conf.States.Versions), func(v uint32) bool {
 		return slices.ContainsFunc(k.seats, func(s *seat) bool { return !s.conf.States.Has(k.conf.State, v) })

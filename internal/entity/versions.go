@@ -8,21 +8,21 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Before a build of a handler may serve a kind, what the kind's topic holds is compared with what the build reads. An
-// event that a handler decided, and this build does not read, is a mistake in the deploy: the build is refused. One
-// that somebody else appended says nothing about the build: it stops its own entity alone.
+// Before a handler may serve a kind, the event versions in the kind's topic are compared with those that its build
+// reads. An unreadable event that a handler produced indicates a faulty deployment, so the build is rejected. An
+// unreadable event that was appended directly says nothing about the build, and blocks only its own entity.
 
-// versions keeps which events each kind's topic holds.
+// versionIndex caches the event versions in each kind's topic.
 type versions struct {
 	mu    sync.Mutex
 	kinds map[string]*held
 }
 
-// held is what one topic holds. Its lock is held while the topic is read.
+// topicVersions holds the event versions of one topic. mu is held while the topic is scanned.
 type held struct {
 	mu   sync.Mutex
-	seen map[version]bool // whether a handler has decided any
-	upTo string           // the position up to which the topic was read
+	seen map[version]bool // true if a handler produced such an event
+	upTo string           // the position up to which the topic has been scanned
 }
 
 type version struct {
@@ -45,13 +45,13 @@ func (v *versions) of(kind string) *held {
 }
 
 func (h *held) add(typ []byte, v uint32, e []byte) {
-	if h.seen[version{string(typ), v}] { // without allocating
+	if h.seen[version{string(typ), v}] { // this lookup does not allocate
 		return
 	}
 	h.seen[version{string(typ), v}] = event.Caused(e)
 }
 
-// readable refuses a handler that cannot read what handlers of its kind have decided, and says what.
+// checkReadable rejects a handler that cannot read events produced by earlier handlers of its kind, and lists them.
 func (d *Dispatcher) readable(ctx context.Context, k *KindConfig, h *Hello) error {
 	if k.Events == nil {
 		return nil
