@@ -92,11 +92,11 @@ type Node struct {
 	serving sync.WaitGroup
 	failed  chan error
 
-	closing sync.Once
-	drain   context.Context // canceled to stop waiting for work in flight
-	hurry   context.CancelFunc
-	gone    chan struct{} // closed once the node has stopped and err is set
-	err     error
+	closing     sync.Once
+	drain       context.Context // canceled to stop waiting for work in flight
+	cancelDrain context.CancelFunc
+	done        chan struct{} // closed once the node has stopped and err is set
+	err         error
 }
 
 // Open opens the data directory and starts a node. It returns once the node accepts appends. On failure, it releases
@@ -110,22 +110,22 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	}
 	c, err := o.config()
 	if err != nil {
-		return nil, told(err)
+		return nil, clientError(err)
 	}
 	running, err := node.Start(ctx, c, node.WithLogger(o.Logger), node.WithVersion(version()))
 	if err != nil {
-		return nil, told(err)
+		return nil, clientError(err)
 	}
-	n := &Node{node: running, log: o.Logger, failed: make(chan error, 1), gone: make(chan struct{})}
-	n.drain, n.hurry = context.WithCancel(context.Background())
+	n := &Node{node: running, log: o.Logger, failed: make(chan error, 1), done: make(chan struct{})}
+	n.drain, n.cancelDrain = context.WithCancel(context.Background())
 	n.life, n.stop = context.WithCancel(context.Background())
-	if n.client, err = inside(&c, running); err != nil {
+	if n.client, err = newClient(&c, running); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
 	}
 	n.serving.Go(func() {
 		select {
 		case err := <-running.Failed():
-			n.fail(told(err))
+			n.fail(clientError(err))
 		case <-n.life.Done():
 		}
 	})
@@ -148,10 +148,10 @@ func version() string {
 }
 
 // newClient returns a client that calls n within the process, and dials the other nodes of its cluster.
-func inside(c *node.Config, n *node.Node) (*client.Client, error) {
+func newClient(c *node.Config, n *node.Node) (*client.Client, error) {
 	security, err := c.ClientTLS()
 	if err != nil {
-		return nil, told(err)
+		return nil, clientError(err)
 	}
 	return client.Inside(n.Connect(), client.Options{Addrs: []string{n.Addr()}, TLS: security, UserAgent: "gesta-embedded"})
 }
@@ -252,7 +252,7 @@ func (n *Node) serve(life context.Context, s client.Service, attached <-chan str
 func (n *Node) attach(ctx context.Context, hello *gestav1.Hello) (handling.Link, *gestav1.Welcome, error) {
 	l, w, err := n.node.Attach(ctx, hello)
 	if err != nil {
-		return nil, nil, told(err)
+		return nil, nil, clientError(err)
 	}
 	return link{l}, w, nil
 }
@@ -265,18 +265,18 @@ func (l link) Receive(f *handling.Frame) error {
 	if err == nil || err == io.EOF {
 		return err
 	}
-	return told(err)
+	return clientError(err)
 }
 
 // clientError converts an internal error to a *client.Error.
-func told(err error) error {
+func clientError(err error) error {
 	e := errs.As(err)
-	return (&client.Error{Code: client.Code(e.Code), Message: forPrograms(e.Message), Details: e.Details}).Because(err)
+	return (&client.Error{Code: client.Code(e.Code), Message: replaceFlags(e.Message), Details: e.Details}).Because(err)
 }
 
 // closeGracePeriod is how long Close keeps waiting after its context is done, so that canceled work can exit and the
 // log can be closed cleanly.
-const lastSteps = 2 * time.Second
+const closeGracePeriod = 2 * time.Second
 
 // Close drains and stops the node. New requests are rejected. Requests in flight may finish until the drain_timeout
 // setting elapses or ctx is done, and are then canceled. Afterwards, the data directory can be opened again. Close
@@ -287,16 +287,16 @@ const lastSteps = 2 * time.Second
 // CodeUnavailable shortly after ctx is done, and the node finishes closing in the background.
 func (n *Node) Close(ctx context.Context) error {
 	n.closing.Do(func() { go n.close() })
-	defer context.AfterFunc(ctx, n.hurry)()
+	defer context.AfterFunc(ctx, n.cancelDrain)()
 	select {
-	case <-n.gone:
+	case <-n.done:
 		return n.err
 	case <-ctx.Done():
 	}
-	late := time.NewTimer(lastSteps)
+	late := time.NewTimer(closeGracePeriod)
 	defer late.Stop()
 	select {
-	case <-n.gone:
+	case <-n.done:
 		return n.err
 	case <-late.C:
 		e := &client.Error{Code: client.CodeUnavailable, Message: "the node is still closing (" + ctx.Err().Error() + "); a handler may be blocked or waiting for Close, or the disk may be slow"}
@@ -305,13 +305,13 @@ func (n *Node) Close(ctx context.Context) error {
 }
 
 func (n *Node) close() {
-	defer close(n.gone)
-	defer n.hurry()
+	defer close(n.done)
+	defer n.cancelDrain()
 	n.mu.Lock()
 	n.closed = true
 	n.mu.Unlock()
 	if err := n.node.Close(n.drain); err != nil {
-		n.err = told(err)
+		n.err = clientError(err)
 	}
 	if n.client != nil {
 		_ = n.client.Close() // always returns nil

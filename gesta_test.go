@@ -166,8 +166,8 @@ func TestOpenRefuses(t *testing.T) {
 		}
 	}
 	n := open(t, t.TempDir())
-	var told *client.Error
-	if err := n.Handle(t.Context(), client.Service{Name: "Not A Name", Kinds: []client.Kind{counters(nil)}}); !errors.As(err, &told) || told.Code != client.CodeInvalid || told.Details["field"] != "hello.service" {
+	var clientError *client.Error
+	if err := n.Handle(t.Context(), client.Service{Name: "Not A Name", Kinds: []client.Kind{counters(nil)}}); !errors.As(err, &clientError) || clientError.Code != client.CodeInvalid || clientError.Details["field"] != "hello.service" {
 		t.Error(err)
 	}
 	if err := n.Handle(t.Context(), client.Service{Name: "one", Kinds: []client.Kind{counters(nil)}}); err != nil {

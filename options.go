@@ -8,13 +8,13 @@ import (
 )
 
 // flagPattern matches a command-line flag in a message, including the form "setting (--flag)".
-var flagIn = regexp.MustCompile(`(?:\b[a-z][a-z0-9_.]* \()?--([a-z][a-z0-9-]*[a-z0-9])\)?`)
+var flagPattern = regexp.MustCompile(`(?:\b[a-z][a-z0-9_.]* \()?--([a-z][a-z0-9-]*[a-z0-9])\)?`)
 
 // replaceFlags replaces the settings and flags in a message with the corresponding Options fields, because an embedded
 // node has no command line.
-func forPrograms(message string) string {
-	return flagIn.ReplaceAllStringFunc(message, func(found string) string {
-		name := flagIn.FindStringSubmatch(found)[1]
+func replaceFlags(message string) string {
+	return flagPattern.ReplaceAllStringFunc(message, func(found string) string {
+		name := flagPattern.FindStringSubmatch(found)[1]
 		for _, f := range node.Fields() {
 			if f.Flag() != name {
 				continue

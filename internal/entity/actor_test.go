@@ -68,8 +68,8 @@ func (w *world) attach() *actor {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	for _, s := range a.seats {
-		s.manner = manner{oneByOne: w.single, foldsOnce: w.once && s.kind.name != testKind}
+	for _, s := range a.bindings {
+		s.capabilities = capabilities{oneByOne: w.single, foldsOnce: w.once && s.kind.name != testKind}
 	}
 	h.a = a
 	w.handlers = append(w.handlers, h)
@@ -128,9 +128,9 @@ func (h *actor) receive(f *Frame) {
 			delete(h.partial, id)
 		}
 	}
-	pieces := false
+	parts := false
 	for _, t := range f.Tasks {
-		pieces = pieces || t.More
+		parts = parts || t.More
 		if first := h.partial[t.ID]; first != nil {
 			first.Events = append(first.Events, t.Events...)
 			first.Commands, first.StateAt, first.WantState, first.EveryState = t.Commands, t.StateAt, t.WantState, t.EveryState
@@ -147,7 +147,7 @@ func (h *actor) receive(f *Frame) {
 		}
 		h.begin(&own)
 	}
-	if pieces {
+	if parts {
 		h.w.core.Sent(h.a)
 	}
 }

@@ -45,14 +45,14 @@ type Call struct {
 	Outcome Outcome
 	Err     error
 
-	left atomic.Bool
+	canceled atomic.Bool
 }
 
 // Cancel marks the call as abandoned by its caller, so that it is not started. A call in progress continues.
-func (c *Call) Leave() { c.left.Store(true) }
+func (c *Call) Leave() { c.canceled.Store(true) }
 
 // deadlineNanos returns the deadline in Unix nanoseconds, or 0 if there is none.
-func (c *Call) until() int64 {
+func (c *Call) deadlineNanos() int64 {
 	if c.Deadline.IsZero() {
 		return 0
 	}

@@ -44,27 +44,27 @@ const (
 	batchCommands = 64
 	batchBytes    = 256 * limits.KiB
 	// partBytes is the amount of an entity's history that is read and sent at once.
-	pieceBytes = limits.MiB
+	partBytes = limits.MiB
 	// maxConflictRetries is how often a command is decided again because of concurrent writes to its stream.
-	mostTries = 16
+	maxConflictRetries = 16
 	// maxMissing is how many consecutive times a handler may report that it lacks an entity's session.
-	mostMissing = 3
+	maxMissing = 3
 	// maxLateEvictions limits the sessions that are tracked for eviction after a timeout. Beyond it, the handler keeps
 	// them.
-	mostLate = 4096
+	maxLateEvictions = 4096
 	// maxLogLines is the number of fault messages that are logged per kind in each logWindow.
-	mostLines = 10
-	linesPer  = 10 * time.Second
+	maxLogLines = 10
+	logWindow   = 10 * time.Second
 	// A circuit breaker opens after breakerThreshold consecutive failures, for between minBreakerBackoff and
 	// maxBreakerBackoff.
-	breakAfter   = 16
-	breakFor     = time.Second
-	breakLongest = 30 * time.Second
+	breakerThreshold  = 16
+	minBreakerBackoff = time.Second
+	maxBreakerBackoff = 30 * time.Second
 	// entityBytes is the estimated size of an entity, excluding its key and state.
 	entityBytes = 640
 	// TickInterval is how often Tick must be called.
-	TickEvery = 100 * time.Millisecond
-	longest   = time.Minute // longest delay that a handler can request
+	TickEvery     = 100 * time.Millisecond
+	maxRetryDelay = time.Minute // longest delay that a handler can request
 )
 
 // Step lists the I/O that the core needs its caller to perform.
@@ -98,14 +98,14 @@ type Loading struct {
 	Got event.Loaded
 	Err error
 
-	e       *entity // nil for a fold
-	f       *fold
-	seat    *seat
-	task    uint64 // ID of the multipart task, or 0 until the first part is sent
-	session uint64
-	warm    uint64 // the session that lacks only these events, or 0
-	began   time.Time
-	events  int
+	e         *entity // nil for a fold
+	f         *fold
+	binding   *binding
+	task      uint64 // ID of the multipart task, or 0 until the first part is sent
+	session   uint64
+	warm      uint64 // the session that lacks only these events, or 0
+	startedAt time.Time
+	events    int
 
 	migrations Migrations // those applied to Got; nil if the handler gets events as stored
 }
@@ -131,17 +131,17 @@ type Core struct {
 	out   Step
 	dirty []*Attachment // attachments with a pending frame
 
-	pending   commands // all unfinished commands, oldest first
-	byID      map[idKey]*command
-	delayed   []*command
-	nextID    uint64 // shared by commands, tasks, sessions and attachments
-	bytes     int64  // estimated size of the entities in memory
-	entities  int
-	folds     map[*fold]bool
-	foldCache foldCache
-	losses    losses
-	stamper   event.Stamper
-	leaving   string // if set, all handlers are drained once the core is idle
+	pending     pendingList // all unfinished commands, oldest first
+	byID        map[idKey]*command
+	delayed     []*command
+	nextID      uint64 // shared by commands, tasks, sessions and attachments
+	bytes       int64  // estimated size of the entities in memory
+	entities    int
+	folds       map[*fold]bool
+	foldCache   foldCache
+	crashes     crashTracker
+	stamper     event.Stamper
+	drainReason string // if set, all handlers are drained once the core is idle
 
 	configured func(*KindConfig) // called when a kind's configuration is set
 }
@@ -159,41 +159,41 @@ type kind struct {
 	service  string
 	since    time.Time   // when the service began serving it on this node
 	conf     *KindConfig // from the newest binding; nil before the first
-	seats    []*seat     // one for each attachment that is not draining
+	bindings []*binding  // one for each attachment that is not draining
 	attached int         // number of attachments, including draining ones
 	epoch    uint64      // incremented when bindings change
 	entities map[string]*entity
-	idle     entities
+	idle     idleList
 	waiting  []*entity // entities waiting for a suitable handler
 	folds    []*fold   // likewise for folds
 	queued   int       // number of unfinished commands
-	inHand   int       // number of active tasks and loads
+	inFlight int       // number of active tasks and loads
 
 	trial     *command  // the suspect on trial, which blocks the other suspects
 	trialEnds time.Time // when the trial stops blocking them
 	suspects  []*entity // entities whose next command is a suspect waiting for its trial
-	ended     int       // processes that crashed with work in flight while others remained, since the last attach
-	endedAt   time.Time // time of the last such crash
+	crashed   int       // processes that crashed with work in flight while others remained, since the last attach
+	crashedAt time.Time // time of the last such crash
 
-	lines lines
+	faultLog logLimiter
 }
 
 // binding connects an attachment to one of the kinds that it serves.
-type seat struct {
+type binding struct {
 	att   *Attachment
 	kind  *kind
 	conf  *KindConfig
 	ready []*entity // entities waiting for credit or a concurrency slot
 	folds []*fold   // likewise for folds
 	breaker
-	row  uint64 // identifies the current failure streak
-	open bool   // the breaker state that was last reported
+	streak uint64 // identifies the current failure streak
+	open   bool   // the breaker state that was last reported
 	// stateMismatchReported is true once the handler has been notified that its states differ from the declared type or
 	// version.
-	misnamed bool
+	stateMismatchReported bool
 	// stateless is true if the handler keeps no sessions. The core then caches states for it.
 	stateless bool
-	manner
+	capabilities
 }
 
 // New returns a Core without handlers.
@@ -209,9 +209,9 @@ func (c *Core) At(now time.Time) { c.now = now }
 
 // Take returns and clears the pending I/O.
 func (c *Core) Take() Step {
-	c.leave()
+	c.drainIfIdle()
 	for _, a := range c.dirty {
-		if a.dirty = false; !a.gone {
+		if a.dirty = false; !a.detached {
 			c.out.Send = append(c.out.Send, a)
 		}
 	}
@@ -222,7 +222,7 @@ func (c *Core) Take() Step {
 }
 
 // markDirty records that an attachment has a pending frame.
-func (c *Core) touch(a *Attachment) {
+func (c *Core) markDirty(a *Attachment) {
 	if !a.dirty {
 		a.dirty = true
 		c.dirty = append(c.dirty, a)
@@ -252,7 +252,7 @@ func (c *Core) Execute(call *Call) {
 	}
 	cmd := &command{call: call, e: e}
 	if call.Losses > 0 {
-		c.losses.raise(e.subject(), cmd.contents(), call.Losses, c.now)
+		c.crashes.raise(e.subject(), cmd.contents(), call.Losses, c.now)
 	}
 	if call.ID != "" && call.Command != "" {
 		cmd.digest = event.RequestDigest(call.Command, &call.Payload)
@@ -263,12 +263,12 @@ func (c *Core) Execute(call *Call) {
 		}
 		c.byID[id] = cmd
 	}
-	c.awake(e)
+	c.markActive(e)
 	k.queued++
 	e.count++
 	c.pending.add(cmd)
 	e.queue.push(cmd)
-	c.poke(e)
+	c.advance(e)
 }
 
 // join makes a command share the outcome of an unfinished one with the same ID.
@@ -277,7 +277,7 @@ func (c *Core) join(first, cmd *command) {
 		c.answer(cmd.call, errSameID(cmd.call.ID))
 		return
 	}
-	first.twins = append(first.twins, cmd.call)
+	first.duplicates = append(first.duplicates, cmd.call)
 }
 
 func errSameID(id string) error {
@@ -289,7 +289,7 @@ func (c *Core) admit(k *kind, call *Call) error {
 	switch {
 	case k.queued >= k.queue():
 		return errs.New(errs.Busy, "%d commands are queued for entity kind %s; the command was not executed; retry later", k.queued, k.name).With("limit", "queue")
-	case call.Command == "" || len(k.seats) == 0 || k.takes(call.Command):
+	case call.Command == "" || len(k.bindings) == 0 || k.supports(call.Command):
 		return nil
 	}
 	return errNoCommand(k, call.Command)
@@ -307,7 +307,7 @@ func (c *Core) kind(name string) *kind {
 // forgetKind removes a kind that has no handlers, commands or entities.
 func (c *Core) forgetKind(k *kind) {
 	if k.attached == 0 && k.queued == 0 && len(k.entities) == 0 {
-		c.tellLeftOut(k)
+		c.logSuppressed(k)
 		delete(c.kinds, k.name)
 	}
 }
@@ -336,8 +336,8 @@ func (k *kind) concurrency() int {
 // answer completes a call with err.
 func (c *Core) answer(call *Call, err error) {
 	call.Err = err
-	if told := c.cfg.Listener.Executed; told != nil {
-		told(call.Kind, c.now.Sub(call.Received), call.Outcome.Repeated, err)
+	if notify := c.cfg.Listener.Executed; notify != nil {
+		notify(call.Kind, c.now.Sub(call.Received), call.Outcome.Repeated, err)
 	}
 	c.out.Done = append(c.out.Done, call)
 }

@@ -8,16 +8,16 @@ import (
 )
 
 // lastEventID returns the ID of the write's last event.
-func (w *write) newest() []byte {
+func (w *write) lastEventID() []byte {
 	events := w.append[0].Events
 	return events[len(events)-1].ID
 }
 
 // accept processes an accepted decision and submits its commit, if it has one. It returns false if it discarded a write
 // that the handler has already applied to its session.
-func (c *Core) accept(s *seat, e *entity, cmd *command, d *Decision) bool {
+func (c *Core) accept(s *binding, e *entity, cmd *command, d *Decision) bool {
 	if err := c.checkDecision(d, cmd.call.ReturnState); err != nil {
-		c.faulty(s, e, cmd, err)
+		c.rejectDecision(s, e, cmd, err)
 		return len(d.Events) == 0 && !d.Delete
 	}
 	c.checkSnapshot(e, d)
@@ -26,39 +26,39 @@ func (c *Core) accept(s *seat, e *entity, cmd *command, d *Decision) bool {
 		cmd.state = d.State
 	}
 	if len(d.Events) == 0 && !d.Delete {
-		c.decide(e, cmd)
+		c.markDecided(e, cmd)
 		return true
 	}
 	w := &write{cmd: cmd}
 	w.append[0].Topic, w.append[0].Key = e.kind.topic, e.bytes
 	w.commit.Streams = w.append[:]
 	if err := c.prepare(s, e, cmd, d, w); err != nil {
-		c.faulty(s, e, cmd, err)
+		c.rejectDecision(s, e, cmd, err)
 		return false
 	}
 	n := len(w.append[0].Events)
 	w.append[0].Expect = event.Expect{Kind: event.Exact, Revision: e.revision}
 	w.call.Commit, w.call.User = &w.commit, w
 	if e.last != nil {
-		w.commit.RestsOn = e.last.write.newest()
+		w.commit.RestsOn = e.last.write.lastEventID()
 	} else if e.deleted {
-		w.commit.RestsOn = e.end // the entity is being recreated
+		w.commit.RestsOn = e.tombstone // the entity is being recreated
 	}
 	e.revision += uint64(n)
 	e.deleted = d.Delete
 	if w.commit.State != nil {
-		e.carriedAt = e.revision
+		e.snapshotAt = e.revision
 	}
-	e.unknown++
+	e.unresolved++
 	e.last = cmd
 	cmd.write, cmd.events = w, n
-	c.decide(e, cmd)
+	c.markDecided(e, cmd)
 	c.out.Commits = append(c.out.Commits, &w.call)
 	return true
 }
 
 // prepare fills in the events, reply and snapshots of a commit.
-func (c *Core) prepare(s *seat, e *entity, cmd *command, d *Decision, w *write) error {
+func (c *Core) prepare(s *binding, e *entity, cmd *command, d *Decision, w *write) error {
 	stamp := event.Stamp{ID: cmd.id, Time: cmd.call.Received, Metadata: cmd.call.Metadata, Cause: cmd.id}
 	if s.conf.Events != nil {
 		stamp.Declared = s.conf.reads
@@ -75,11 +75,11 @@ func (c *Core) prepare(s *seat, e *entity, cmd *command, d *Decision, w *write) 
 			w.commit.Bytes += len(d.Reply.Data)
 		}
 	}
-	if w.commit.State = c.carries(s, e, d, e.revision+uint64(len(events)), c.cfg.Limits.CommitBytes-w.commit.Bytes); w.commit.State != nil {
+	if w.commit.State = c.snapshotFor(s, e, d, e.revision+uint64(len(events)), c.cfg.Limits.CommitBytes-w.commit.Bytes); w.commit.State != nil {
 		w.commit.Bytes += len(w.commit.State.Data)
-		c.carryEarlier(s, d, w)
+		c.addEarlierStates(s, d, w)
 	}
-	if s.foldsOnce && !w.whole() {
+	if s.foldsOnce && !w.hasAllStates() {
 		return c.errIncomplete()
 	}
 	if w.commit.Bytes > c.cfg.Limits.CommitBytes {
@@ -89,17 +89,17 @@ func (c *Core) prepare(s *seat, e *entity, cmd *command, d *Decision, w *write) 
 }
 
 // snapshotFor returns the snapshot to store with a commit, or nil if none is due or it does not fit in room bytes.
-func (c *Core) carries(s *seat, e *entity, d *Decision, revision uint64, room int) *event.State {
+func (c *Core) snapshotFor(s *binding, e *entity, d *Decision, revision uint64, room int) *event.State {
 	if d.Delete {
 		return &event.State{Payload: event.Payload{Type: event.Tombstone}}
 	}
-	if s.conf.Every == 0 || d.State == nil || revision < e.carriedAt+s.conf.Every {
+	if s.conf.Every == 0 || d.State == nil || revision < e.snapshotAt+s.conf.Every {
 		return nil
 	}
 	switch {
 	case !s.conf.writes(d.State):
-		c.misnamed(s, e, d.State)
-		e.carriedAt = revision // wait a full snapshot interval before trying again
+		c.reportStateMismatch(s, e, d.State)
+		e.snapshotAt = revision // wait a full snapshot interval before trying again
 		return nil
 	case len(d.State.Data) > room:
 		return nil // it may fit in the next commit
@@ -109,7 +109,7 @@ func (c *Core) carries(s *seat, e *entity, d *Decision, revision uint64, room in
 
 // addEarlierStates adds the states after the commit's other events, for a kind that stores every state. It adds none if
 // any is missing or they do not fit; they are then folded on demand.
-func (c *Core) carryEarlier(s *seat, d *Decision, w *write) {
+func (c *Core) addEarlierStates(s *binding, d *Decision, w *write) {
 	if s.conf.Every != 1 || len(w.append[0].Events) == 1 || c.cfg.EveryState == nil || !c.cfg.EveryState() {
 		return
 	}
@@ -135,12 +135,12 @@ func (c *Core) carryEarlier(s *seat, d *Decision, w *write) {
 
 // reportStateMismatch reports a state whose type or version was not declared. No handler could load it, so it is not
 // stored.
-func (c *Core) misnamed(s *seat, e *entity, is *event.State) {
-	c.count(e.kind, "state")
-	if s.misnamed {
+func (c *Core) reportStateMismatch(s *binding, e *entity, is *event.State) {
+	c.countFault(e.kind, "state")
+	if s.stateMismatchReported {
 		return
 	}
-	s.misnamed = true
+	s.stateMismatchReported = true
 	c.fault(s, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the state is %.80q version %d, but the handler declared %q version %d; no snapshot is stored, so loading replays all events; return the declared type and version", is.Type, is.Version, s.conf.State, s.conf.Version)})
 }
 
@@ -152,9 +152,9 @@ func (c *Core) checkSnapshot(e *entity, d *Decision) {
 		return
 	}
 	d.State = nil
-	e.carriedAt = e.revision + uint64(len(d.Events)) // wait a full snapshot interval before trying again
-	c.count(e.kind, "state")
-	c.warn(e.kind, "entity snapshot not stored, so loading replays all events; reduce the size of the state", "key", e.key, "revision", e.carriedAt, "error", err)
+	e.snapshotAt = e.revision + uint64(len(d.Events)) // wait a full snapshot interval before trying again
+	c.countFault(e.kind, "state")
+	c.warn(e.kind, "entity snapshot not stored, so loading replays all events; reduce the size of the state", "key", e.key, "revision", e.snapshotAt, "error", err)
 }
 
 // checkDecision validates a decision against the limits. The state is checked only if the caller requested it.
@@ -190,7 +190,7 @@ func badDecision(err error) error {
 	if e.Code == errs.TooLarge || e.Code == errs.Unsupported {
 		return e
 	}
-	told := *e
-	told.Code, told.Message = errs.Internal, "the handler returned an invalid decision: "+e.Message
-	return told.With("reason", "handler_fault")
+	converted := *e
+	converted.Code, converted.Message = errs.Internal, "the handler returned an invalid decision: "+e.Message
+	return converted.With("reason", "handler_fault")
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // tombstoneID returns the ID of the event that deleted an entity, or nil if it is not deleted.
-func endOf(l *event.Loaded) []byte {
+func tombstoneID(l *event.Loaded) []byte {
 	var v eventwire.View
 	if !l.Deleted || len(l.Events) == 0 || eventwire.ViewRecorded(l.Events[0], &v) != nil {
 		return nil
@@ -16,7 +16,7 @@ func endOf(l *event.Loaded) []byte {
 
 // hasEventsAfterTombstone reports whether a load found events after the entity's deletion. They are ignored unless the
 // kind allows recreation. The current log rejects such events, but older versions accepted them.
-func strayed(l *Loading) bool {
+func hasEventsAfterTombstone(l *Loading) bool {
 	got := &l.Got
 	if got.Deleted || got.Revision == 0 {
 		return false

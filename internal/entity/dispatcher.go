@@ -53,16 +53,16 @@ type Dispatcher struct {
 	spare   inbox
 	stopped error
 
-	wake  chan struct{}
-	stop  chan struct{}
-	reads chan func()
-	group sync.WaitGroup
-	once  sync.Once
-	ctx   context.Context
-	end   context.CancelFunc
+	wake   chan struct{}
+	stop   chan struct{}
+	reads  chan func()
+	group  sync.WaitGroup
+	once   sync.Once
+	ctx    context.Context
+	cancel context.CancelFunc
 
-	seen versions
-	told sync.Map // kind name → current *KindConfig
+	seen    versionIndex
+	configs sync.Map // kind name → current *KindConfig
 }
 
 // inbox collects input for the loop from other goroutines.
@@ -84,9 +84,9 @@ const readers = 8
 // Open starts a dispatcher.
 func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 	d := &Dispatcher{cfg: cfg, log: log, clock: cl, core: New(cfg), wake: make(chan struct{}, 1), stop: make(chan struct{}), reads: make(chan func(), 1024)}
-	d.core.configured = func(k *KindConfig) { d.told.Store(k.Name, k) }
-	d.ctx, d.end = context.WithCancel(context.Background())
-	d.submitters = newSubmitters(usualSubmitters(), log, d.committed)
+	d.core.configured = func(k *KindConfig) { d.configs.Store(k.Name, k) }
+	d.ctx, d.cancel = context.WithCancel(context.Background())
+	d.submitters = newSubmitters(defaultSubmitters(), log, d.committed)
 	for _, s := range d.submitters {
 		d.group.Go(func() { s.run(d.stop) })
 	}
@@ -103,7 +103,7 @@ func (d *Dispatcher) Execute(calls []*Call) {
 	var room [512]byte
 	names := room[:0]
 	for _, call := range calls {
-		if call.ID == "" || call.Command == "" || !d.repeat(call, &names) {
+		if call.ID == "" || call.Command == "" || !d.answerDuplicate(call, &names) {
 			fresh = append(fresh, call)
 		}
 	}
@@ -112,7 +112,7 @@ func (d *Dispatcher) Execute(calls []*Call) {
 
 // answerDuplicate answers a command that has already been executed, and reports whether it did. It can miss a
 // duplicate, which the log then detects. names is a scratch buffer that avoids allocating for the lookup.
-func (d *Dispatcher) repeat(call *Call, names *[]byte) bool {
+func (d *Dispatcher) answerDuplicate(call *Call, names *[]byte) bool {
 	b := append(append(append((*names)[:0], call.Kind...), call.Key...), call.ID...)
 	*names = b
 	key, id := len(call.Kind), len(call.Kind)+len(call.Key)
@@ -127,8 +127,8 @@ func (d *Dispatcher) repeat(call *Call, names *[]byte) bool {
 	default:
 		call.Outcome = repeated(&o)
 	}
-	if told := d.cfg.Listener; told != nil && told.Executed != nil {
-		told.Executed(call.Kind, d.clock.Now().Sub(call.Received), call.Outcome.Repeated, call.Err)
+	if listener := d.cfg.Listener; listener != nil && listener.Executed != nil {
+		listener.Executed(call.Kind, d.clock.Now().Sub(call.Received), call.Outcome.Repeated, call.Err)
 	}
 	call.Done(call)
 	return true
@@ -137,7 +137,7 @@ func (d *Dispatcher) repeat(call *Call, names *[]byte) bool {
 // Fold queues a query for the state at a revision.
 func (d *Dispatcher) Fold(call *Call, at uint64) {
 	if !d.do(func(c *Core) { c.Fold(call, at) }) {
-		call.Err = d.why()
+		call.Err = d.stopErr()
 		call.Done(call)
 	}
 }
@@ -181,7 +181,7 @@ func (d *Dispatcher) do(f func(*Core)) bool {
 	return true
 }
 
-func (d *Dispatcher) why() error {
+func (d *Dispatcher) stopErr() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.stopped
@@ -206,9 +206,9 @@ func (d *Dispatcher) loop() {
 		}
 		for in := d.take(); !in.empty(); in = d.take() {
 			d.feed(&in)
-			d.give(d.core.Take())
+			d.perform(d.core.Take())
 		}
-		d.give(d.core.Take())
+		d.perform(d.core.Take())
 	}
 }
 
@@ -247,17 +247,17 @@ func (d *Dispatcher) feed(in *inbox) {
 }
 
 // perform carries out a step. Commits go first, because the log is on the critical path.
-func (d *Dispatcher) give(s Step) {
+func (d *Dispatcher) perform(s Step) {
 	if len(s.Commits) > 0 {
 		d.submitters.add(s.Commits)
 	}
 	for _, a := range s.Send {
-		if f := a.take(); !a.gone {
+		if f := a.take(); !a.detached {
 			a.handler.Send(f)
 		}
 	}
 	for _, call := range s.Done {
-		if call.Err == nil || !d.again(call) {
+		if call.Err == nil || !d.redispatch(call) {
 			call.Done(call)
 		}
 	}
@@ -265,20 +265,20 @@ func (d *Dispatcher) give(s Step) {
 		e.Attachment.handler.End(e.Err)
 	}
 	for _, l := range s.Loads {
-		d.later(func() { d.load(l) })
+		d.runRead(func() { d.load(l) })
 	}
 	for _, qs := range d.byShard(s.Confirms) {
-		d.later(func() { d.confirm(qs) })
+		d.runRead(func() { d.confirm(qs) })
 	}
 }
 
 // redispatch hands off a call whose entity has moved to another node, and reports whether it did.
-func (d *Dispatcher) again(call *Call) bool {
+func (d *Dispatcher) redispatch(call *Call) bool {
 	return d.cfg.Again != nil && !call.Forwarded && errs.As(call.Err).Details["reason"] == Moved && d.cfg.Again(call)
 }
 
 // runRead runs f on a pooled reader, or on a new goroutine if the readers' queue is full.
-func (d *Dispatcher) later(f func()) {
+func (d *Dispatcher) runRead(f func()) {
 	select {
 	case d.reads <- f:
 	default:
@@ -341,14 +341,14 @@ func (d *Dispatcher) confirm(qs []*Confirm) {
 
 // halt fails all unfinished calls. Commits in flight get an unknown outcome.
 func (d *Dispatcher) halt() {
-	why := errs.New(errs.Unavailable, "the node is shutting down; the command was not executed; retry, or use another node").With("reason", "draining")
+	cause := errs.New(errs.Unavailable, "the node is shutting down; the command was not executed; retry, or use another node").With("reason", "draining")
 	d.mu.Lock()
-	d.stopped = why
+	d.stopped = cause
 	in := d.inbox
 	d.inbox = inbox{}
 	d.mu.Unlock()
 	for _, call := range in.calls {
-		call.Err = why
+		call.Err = cause
 		call.Done(call)
 	}
 	d.core.At(d.clock.Now())
@@ -358,13 +358,13 @@ func (d *Dispatcher) halt() {
 	for _, call := range in.committed {
 		d.core.Committed(call)
 	}
-	d.core.Halt(why)
+	d.core.Halt(cause)
 	s := d.core.Take()
 	for _, call := range s.Done {
 		call.Done(call)
 	}
 	for _, a := range d.core.atts {
-		a.handler.End(why)
+		a.handler.End(cause)
 	}
 }
 
@@ -377,7 +377,7 @@ func (d *Dispatcher) Drain(reason string) {
 func (d *Dispatcher) Close() {
 	d.once.Do(func() {
 		close(d.stop)
-		d.end()
+		d.cancel()
 		d.group.Wait()
 	})
 }

@@ -15,43 +15,43 @@ type entity struct {
 	bytes []byte // key as a byte slice
 	hash  uint64
 
-	home    *seat  // the handler that has the session
-	epoch   uint64 // kind.epoch when home was chosen
-	session uint64 // 0 if the next task must be cold
-	behind  uint64 // equals session if the session lacks events from other writers, so the next task is warm
+	home    *binding // the handler that has the session
+	epoch   uint64   // kind.epoch when home was chosen
+	session uint64   // 0 if the next task must be cold
+	behind  uint64   // equals session if the session lacks events from other writers, so the next task is warm
 	// revision is the session's revision, including decisions that are not stored yet.
-	revision  uint64
-	durable   position.Position // position of the newest event known to be stored
-	carriedAt uint64            // revision of the newest stored or pending snapshot
-	deleted   bool
-	end       []byte       // ID of the event that deleted the entity
-	holds     []version    // event versions in the stream that some handlers cannot read
-	kept      *event.State // the state at revision, cached for a stateless handler
-	keptBytes int64
+	revision    uint64
+	durable     position.Position // position of the newest event known to be stored
+	snapshotAt  uint64            // revision of the newest stored or pending snapshot
+	deleted     bool
+	tombstone   []byte       // ID of the event that deleted the entity
+	requires    []version    // event versions in the stream that some handlers cannot read
+	cached      *event.State // the state at revision, cached for a stateless handler
+	cachedBytes int64
 
-	queue     list     // commands waiting to be sent
-	task      *inHand  // the task in flight
-	loading   *Loading // the load in progress
-	decided   list     // unanswered commands, in order of decision
-	unknown   int      // number of writes in decided without an outcome
-	last      *command // the newest write without an outcome
-	confirm   *Confirm // the confirmation in progress
-	broken    bool     // an earlier write was lost, so later commands must be decided again
-	barrier   bool     // the next load must be linearizable
-	checking  bool     // its snapshot is being verified
-	checked   uint64   // revision of the last verified snapshot
-	ready     bool     // listed in binding.ready
-	waits     bool     // listed in kind.waiting
-	held      bool     // listed in kind.suspects
-	trouble   *trouble // nil if the last task succeeded
-	slow      bool     // the handler timed out while folding its events
-	missing   int      // consecutive times that the handler lacked the session
-	count     int      // number of unfinished commands
-	idle      bool     // listed in kind.idle
-	forgotten bool     // removed from the kind; the next command creates a new entity
-	lastUsed  time.Time
-	prev      *entity
-	next      *entity
+	queue      commandQueue   // commands waiting to be sent
+	task       *activeTask    // the task in flight
+	loading    *Loading       // the load in progress
+	decided    commandQueue   // unanswered commands, in order of decision
+	unresolved int            // number of writes in decided without an outcome
+	last       *command       // the newest write without an outcome
+	confirm    *Confirm       // the confirmation in progress
+	broken     bool           // an earlier write was lost, so later commands must be decided again
+	barrier    bool           // the next load must be linearizable
+	checking   bool           // its snapshot is being verified
+	checked    uint64         // revision of the last verified snapshot
+	ready      bool           // listed in binding.ready
+	waits      bool           // listed in kind.waiting
+	held       bool           // listed in kind.suspects
+	circuit    *entityBreaker // nil if the last task succeeded
+	slow       bool           // the handler timed out while folding its events
+	missing    int            // consecutive times that the handler lacked the session
+	count      int            // number of unfinished commands
+	idle       bool           // listed in kind.idle
+	forgotten  bool           // removed from the kind; the next command creates a new entity
+	lastUsed   time.Time
+	prev       *entity
+	next       *entity
 }
 
 func (c *Core) newEntity(k *kind, key string) *entity {
@@ -66,13 +66,13 @@ func (c *Core) newEntity(k *kind, key string) *entity {
 func (e *entity) size() int64 { return entityBytes + int64(2*len(e.key)) }
 
 // cacheState caches an entity's state for a stateless handler. nil clears the cache.
-func (c *Core) keep(e *entity, s *event.State) {
-	c.bytes -= e.keptBytes
-	e.kept, e.keptBytes = s, 0
+func (c *Core) cacheState(e *entity, s *event.State) {
+	c.bytes -= e.cachedBytes
+	e.cached, e.cachedBytes = s, 0
 	if s != nil {
-		e.keptBytes = int64(len(s.Data))
+		e.cachedBytes = int64(len(s.Data))
 	}
-	c.bytes += e.keptBytes
+	c.bytes += e.cachedBytes
 }
 
 // working reports whether the entity has any work pending or in flight.
@@ -81,17 +81,17 @@ func (e *entity) working() bool {
 }
 
 // markActive removes an entity from the idle list.
-func (c *Core) awake(e *entity) {
+func (c *Core) markActive(e *entity) {
 	if e.idle {
 		e.kind.idle.remove(e)
 	}
 }
 
 // markIdle adds an entity without work to the idle list, or removes it if nothing is cached for it.
-func (c *Core) rest(e *entity) {
+func (c *Core) markIdle(e *entity) {
 	switch {
 	case e.idle || e.forgotten || e.working():
-	case e.session == 0 && e.kept == nil && e.trouble == nil:
+	case e.session == 0 && e.cached == nil && e.circuit == nil:
 		c.forget(e, "")
 	default:
 		e.lastUsed = c.now
@@ -101,16 +101,16 @@ func (c *Core) rest(e *entity) {
 }
 
 // forget removes an entity from memory and evicts its session.
-func (c *Core) forget(e *entity, why string) {
-	c.awake(e)
+func (c *Core) forget(e *entity, reason string) {
+	c.markActive(e)
 	e.forgotten = true
 	c.dropSession(e)
-	c.keep(e, nil)
+	c.cacheState(e, nil)
 	c.bytes -= e.size()
 	c.entities--
 	delete(e.kind.entities, e.key)
-	if told := c.cfg.Listener.Forgotten; told != nil && why != "" {
-		told(e.kind.name, why)
+	if notify := c.cfg.Listener.Forgotten; notify != nil && reason != "" {
+		notify(e.kind.name, reason)
 	}
 	c.forgetKind(e.kind)
 }
@@ -125,9 +125,9 @@ func (c *Core) dropSession(e *entity) {
 }
 
 func (c *Core) evict(a *Attachment, e *entity, session uint64) {
-	if !a.gone {
+	if !a.detached {
 		a.frame.Evicts = append(a.frame.Evicts, Evict{Kind: e.kind.name, Key: e.key, Session: session})
-		c.touch(a)
+		c.markDirty(a)
 	}
 }
 
@@ -161,9 +161,9 @@ func (c *Core) passivate() {
 }
 
 // idleList is an intrusive list of idle entities, least recently used first.
-type entities struct{ first, last *entity }
+type idleList struct{ first, last *entity }
 
-func (l *entities) add(e *entity) {
+func (l *idleList) add(e *entity) {
 	e.idle, e.prev, e.next = true, l.last, nil
 	if l.last == nil {
 		l.first = e
@@ -173,7 +173,7 @@ func (l *entities) add(e *entity) {
 	l.last = e
 }
 
-func (l *entities) remove(e *entity) {
+func (l *idleList) remove(e *entity) {
 	if e.prev == nil {
 		l.first = e.next
 	} else {

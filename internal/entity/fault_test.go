@@ -101,10 +101,10 @@ func TestFaultsInTheLog(t *testing.T) {
 		s.tasks = nil
 		s.settle()
 	}
-	if n := strings.Count(s.log.String(), "handler failed"); n != mostLines {
+	if n := strings.Count(s.log.String(), "handler failed"); n != maxLogLines {
 		t.Errorf("%d lines", n)
 	}
-	s.wait(linesPer)
+	s.wait(logWindow)
 	if !strings.Contains(s.log.String(), "left_out=90") {
 		t.Error("nobody is told how many are missing:", s.log.String())
 	}

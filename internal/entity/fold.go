@@ -10,15 +10,15 @@ import (
 // fold is a request to a handler to compute a state from stored events: a caller's read, or a check of a snapshot. It
 // uses no session and writes nothing.
 type fold struct {
-	call   *Call
-	kind   *kind
-	seat   *seat  // the handler of the current attempt
-	at     uint64 // the revision
-	all    bool   // start from the first event, not from a snapshot
-	over   bool
-	losses int       // handler processes that crashed while working on it
-	waits  bool      // waiting for a suitable handler
-	holds  []version // event versions that some handlers cannot read
+	call     *Call
+	kind     *kind
+	binding  *binding // the handler of the current attempt
+	at       uint64   // the revision
+	all      bool     // start from the first event, not from a snapshot
+	finished bool
+	crashes  int       // handler processes that crashed while working on it
+	waits    bool      // waiting for a suitable handler
+	requires []version // event versions that some handlers cannot read
 
 	// Fields of a check (snapshotcheck.go).
 	want  *event.State                // the snapshot to reproduce
@@ -26,7 +26,7 @@ type fold struct {
 	done  func(o *Outcome, err error) // receives the result; nil for a read
 
 	// Fields of a read.
-	sound            uint64      // the revision of a base state that needs no further verification
+	verifiedBase     uint64      // the revision of a base state that needs no further verification
 	trustSnapshots   bool        // the early events are gone, so snapshots are authoritative
 	memo             *foldMemo   // nil for a handler that folds only once
 	from             foldedState // the cached result that the current attempt continues from, if any
@@ -48,27 +48,27 @@ func (c *Core) Fold(call *Call, at uint64) {
 }
 
 func (c *Core) startFold(f *fold) {
-	if f.over || c.losses.some.Load() && !c.foldMayBegin(f) {
+	if f.finished || c.crashes.nonEmpty.Load() && !c.foldMayBegin(f) {
 		return
 	}
-	s := f.kind.choose(hashOf(f.call.Key), needs{events: f.holds})
+	s := f.kind.choose(hashOf(f.call.Key), needs{events: f.requires})
 	f.waits = s == nil
 	switch {
 	case f.waits:
 		f.kind.folds = append(f.kind.folds, f)
-	case !s.free():
+	case !s.hasCapacity():
 		s.folds = append(s.folds, f)
 	default:
 		s.att.credit--
-		f.kind.inHand++
-		c.out.Loads = append(c.out.Loads, &Loading{f: f, seat: s, Barrier: true, Spec: c.planFold(f, s), began: c.now})
+		f.kind.inFlight++
+		c.out.Loads = append(c.out.Loads, &Loading{f: f, binding: s, Barrier: true, Spec: c.planFold(f, s), startedAt: c.now})
 	}
 }
 
 // planFold prepares an attempt on a handler and returns its first load.
-func (c *Core) planFold(f *fold, s *seat) event.LoadSpec {
-	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), AtMost: f.at, Accept: s.conf.States, Bytes: pieceBytes}
-	f.seat, f.memo, f.from = s, nil, foldedState{}
+func (c *Core) planFold(f *fold, s *binding) event.LoadSpec {
+	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), AtMost: f.at, Accept: s.conf.States, Bytes: partBytes}
+	f.binding, f.memo, f.from = s, nil, foldedState{}
 	switch {
 	case f.locating():
 		spec.Bytes = 1 // only the snapshot is needed
@@ -86,13 +86,13 @@ func (c *Core) planFold(f *fold, s *seat) event.LoadSpec {
 }
 
 // restartFold restarts a fold whose handler is gone.
-func (c *Core) foldAgain(f *fold) { c.startFold(f) }
+func (c *Core) restartFold(f *fold) { c.startFold(f) }
 
 func (c *Core) endFold(f *fold, o *Outcome, err error) {
-	if f.over {
+	if f.finished {
 		return
 	}
-	f.over = true
+	f.finished = true
 	delete(c.folds, f)
 	if f.done != nil {
 		f.done(o, err)
@@ -109,23 +109,23 @@ func (c *Core) endFold(f *fold, o *Outcome, err error) {
 func (c *Core) foldLoaded(l *Loading) {
 	f, got := l.f, &l.Got
 	restart := !c.applyCache(f, l)
-	if l.Err == nil && !l.seat.conf.NewLife && strayed(l) {
+	if l.Err == nil && !l.binding.conf.NewLife && hasEventsAfterTombstone(l) {
 		got.Deleted, got.Events, got.More = true, nil, false
 		got.Revision = max(got.Revision, f.at)
 	}
-	unread := l.seat.conf.unread(got.Events)
+	unread := l.binding.conf.unread(got.Events)
 	unverified := f.needsVerification(l)
-	if l.Err == nil && !f.over && !l.seat.att.gone && unread == nil && got.More && !unverified && !restart && !f.locating() {
-		c.sendPiece(l, &Task{Kind: f.kind.name, Key: f.call.Key})
+	if l.Err == nil && !f.finished && !l.binding.att.detached && unread == nil && got.More && !unverified && !restart && !f.locating() {
+		c.sendPart(l, &Task{Kind: f.kind.name, Key: f.call.Key})
 		return
 	}
-	c.unload(l)
-	defer c.passOn(l)
+	c.releaseLoad(l)
+	defer c.scheduleAfterLoad(l)
 	switch {
-	case f.over:
+	case f.finished:
 	case restart:
 		c.startFold(f)
-	case l.overtaken() && !(f.all && f.skipCached): // a fold of all events would only reach the same gap again
+	case l.trimmed() && !(f.all && f.skipCached): // a fold of all events would only reach the same gap again
 		f.skipCached = true
 		c.startFold(f)
 	case f.all && !f.call.FromEvents && errs.CodeOf(l.Err) == errs.Trimmed:
@@ -133,14 +133,14 @@ func (c *Core) foldLoaded(l *Loading) {
 		c.startFold(f)
 	case l.Err != nil:
 		c.endFold(f, nil, l.Err)
-	case l.seat.att.gone:
-		c.foldAgain(f)
+	case l.binding.att.detached:
+		c.restartFold(f)
 	case f.locating():
 		c.located(f, l)
 	case unread != nil && f.early:
 		c.endFold(f, nil, nil)
 	case unread != nil:
-		f.holds = append(f.holds, unread...)
+		f.requires = append(f.requires, unread...)
 		c.startFold(f)
 	case unverified:
 		c.verify(f, got)
@@ -148,20 +148,20 @@ func (c *Core) foldLoaded(l *Loading) {
 		c.endFold(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d; its current revision is %d", f.kind.name, f.call.Key, f.at, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
 	case got.Deleted:
 		c.endFold(f, nil, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", f.kind.name, f.call.Key, got.Base).With("revision", strconv.FormatUint(got.Base, 10)))
-	case l.task == 0 && len(got.Events) == 0 && l.seat.conf.writes(got.Carried):
+	case l.task == 0 && len(got.Events) == 0 && l.binding.conf.writes(got.Carried):
 		c.endFold(f, &Outcome{Revision: got.Revision, Position: got.Position, State: got.Carried}, nil)
 	default:
 		c.sendFold(l)
 		return
 	}
-	c.cutShort(l)
+	c.abortParts(l)
 }
 
 // abortParts sends an empty final part for a multipart fold that is no longer needed, because the handler keeps its
 // partial state until then.
-func (c *Core) cutShort(l *Loading) {
-	if l.task != 0 && !l.seat.att.gone {
-		c.emitFold(l.seat, &fold{call: l.f.call, kind: l.f.kind, over: true}, &Task{ID: l.task, Kind: l.f.kind.name, Key: l.f.call.Key, Follows: true})
+func (c *Core) abortParts(l *Loading) {
+	if l.task != 0 && !l.binding.att.detached {
+		c.emitFold(l.binding, &fold{call: l.f.call, kind: l.f.kind, finished: true}, &Task{ID: l.task, Kind: l.f.kind.name, Key: l.f.call.Key, Follows: true})
 	}
 }
 
@@ -174,31 +174,31 @@ func (c *Core) sendFold(l *Loading) {
 		t.Base, t.Carried, t.CarriedAt = Cold, got.Carried, got.Base
 	}
 	f.call.Outcome = Outcome{Revision: got.Revision, Position: got.Position}
-	c.emitFold(l.seat, f, t)
+	c.emitFold(l.binding, f, t)
 }
 
-func (c *Core) emitFold(s *seat, f *fold, t *Task) {
-	s.att.tasks[t.ID] = &inHand{id: t.ID, seat: s, f: f, began: c.now.UnixNano()}
+func (c *Core) emitFold(s *binding, f *fold, t *Task) {
+	s.att.tasks[t.ID] = &activeTask{id: t.ID, binding: s, f: f, startedAt: c.now.UnixNano()}
 	s.att.credit--
-	f.kind.inHand++
+	f.kind.inFlight++
 	c.emit(s.att, t)
 }
 
-func (c *Core) foldResult(t *inHand, r *Result) {
+func (c *Core) foldResult(t *activeTask, r *Result) {
 	f := t.f
 	switch {
-	case f.over:
+	case f.finished:
 	case r.Failed:
 		c.endFold(f, nil, errFailed(r))
 	case r.Missing || r.State == nil:
-		c.fault(t.seat, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the result does not include the requested state")})
+		c.fault(t.binding, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the result does not include the requested state")})
 		c.endFold(f, nil, errs.New(errs.Internal, "the handler's result does not include the requested state").With("reason", "handler_fault"))
 	default:
-		c.succeeded(t.seat)
+		c.succeeded(t.binding)
 		o := f.call.Outcome
 		o.State = r.State
 		err := c.checkState(r.State)
-		if err == nil && f.memo != nil && t.seat.conf.writes(r.State) {
+		if err == nil && f.memo != nil && t.binding.conf.writes(r.State) {
 			c.remember(f, &o)
 		}
 		c.endFold(f, &o, err)
@@ -208,25 +208,25 @@ func (c *Core) foldResult(t *inHand, r *Result) {
 // unchecked reports whether a load starts from a snapshot that check_replay must verify first. A snapshot of another
 // state version cannot be recomputed.
 func (l *Loading) unchecked() bool {
-	return l.seat.conf.CheckReplay && l.task == 0 && l.e.checked != l.Got.Base && l.seat.conf.writes(l.Got.Carried)
+	return l.binding.conf.CheckReplay && l.task == 0 && l.e.checked != l.Got.Base && l.binding.conf.writes(l.Got.Carried)
 }
 
 // check verifies an entity's newest snapshot by recomputing it from the previous one.
 func (c *Core) check(e *entity, l *Loading) {
 	e.checking = true
-	call := &Call{Kind: e.kind.name, Key: e.key, Received: c.now, Deadline: c.now.Add(l.seat.conf.Timeout)}
+	call := &Call{Kind: e.kind.name, Key: e.key, Received: c.now, Deadline: c.now.Add(l.binding.conf.Timeout)}
 	c.recompute(call, &fold{kind: e.kind, at: l.Got.Base, want: l.Got.Carried}, func(same bool, err error) {
 		e.checking = false
 		switch {
 		case err != nil:
-			c.refuse(e, err)
+			c.failQueued(e, err)
 		case !same:
 			err = errReplay(call, l.Got.Base)
-			c.tellFault(e, err)
-			c.refuse(e, err)
+			c.logFailure(e, err)
+			c.failQueued(e, err)
 		default:
 			e.checked = l.Got.Base
-			c.poke(e)
+			c.advance(e)
 		}
 	})
 }

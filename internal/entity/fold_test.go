@@ -14,7 +14,7 @@ import (
 func older(t *testing.T) *stage {
 	s := newStage(t, &gestav1.EntityKind{CheckReplay: true, State: &gestav1.StateType{Name: "S", Version: 2, Reads: []uint32{1}}})
 	e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E"})
-	s.holds = [][]byte{eventwire.AppendRecorded(nil, e, 1, 1, []byte("k"), nil, 0)}
+	s.requires = [][]byte{eventwire.AppendRecorded(nil, e, 1, 1, []byte("k"), nil, 0)}
 	s.carried = stateOf(1)
 	return s
 }
@@ -77,7 +77,7 @@ func (s *stage) makes(state *event.State) {
 func TestStateIsOfOneFold(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		s := newStage(t, &gestav1.EntityKind{CheckReplay: strict, State: &gestav1.StateType{Name: "S", Version: 1}})
-		s.holds = older(t).holds
+		s.requires = older(t).requires
 		s.carried = stateOf(1)
 		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, 1)

@@ -27,8 +27,8 @@ type foldCache struct {
 }
 
 type foldMemoKey struct {
-	seat *seat
-	key  string
+	binding *binding
+	key     string
 }
 
 // foldMemo records what past-state reads have established about one entity. It is valid for one attached handler and
@@ -55,7 +55,7 @@ type foldedState struct {
 }
 
 // get returns the memo of an entity, and creates it if there is none.
-func (c *foldCache) get(s *seat, key string) *foldMemo {
+func (c *foldCache) get(s *binding, key string) *foldMemo {
 	k := foldMemoKey{s, key}
 	m := c.memos[k]
 	if m == nil {
@@ -99,7 +99,7 @@ func (c *foldCache) charge(m *foldMemo) {
 
 // cachedBase returns the previous result for the entity if the read may continue from it, or else the zero value.
 func (f *fold) cachedBase(now time.Time) foldedState {
-	last, s := f.memo.last, f.memo.seat
+	last, s := f.memo.last, f.memo.binding
 	switch {
 	case last.state == nil, last.revision > f.at, f.skipCached, f.call.FromEvents, f.all && !last.fromEvents:
 		return foldedState{}
@@ -112,7 +112,7 @@ func (f *fold) cachedBase(now time.Time) foldedState {
 // chooseBase makes a read continue from the previous result if that is at most one snapshot interval behind, or if
 // no snapshot is closer. Otherwise the read starts from a snapshot, so its cost does not depend on earlier reads.
 func (f *fold) chooseBase(spec *event.LoadSpec, now time.Time) {
-	last, every := f.cachedBase(now), f.memo.seat.conf.Every
+	last, every := f.cachedBase(now), f.memo.binding.conf.Every
 	if f.all || every == 0 || f.at-last.revision <= every || f.noCloserSnapshot {
 		f.from, spec.After = last, last.revision
 	}
@@ -137,7 +137,7 @@ func (c *Core) applyCache(f *fold, l *Loading) bool {
 		f.skipCached = true
 		return false
 	case l.Got.Base == f.from.revision: // otherwise the entity was deleted in between, and the load starts there
-		l.Got.Carried, f.sound = f.from.state, f.from.revision
+		l.Got.Carried, f.verifiedBase = f.from.state, f.from.revision
 	}
 	return true
 }

@@ -21,13 +21,13 @@ type Attached struct {
 func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*Attached, error) {
 	for i := range h.Kinds {
 		h.Kinds[i].migrations = d.cfg.Migrations
-		if err := d.loadable(&h.Kinds[i], h); err != nil {
+		if err := d.checkCompaction(&h.Kinds[i], h); err != nil {
 			return nil, err
 		}
 		if err := d.log.Prepare(ctx, h.Kinds[i].Name); err != nil {
 			return nil, err
 		}
-		if err := d.readable(ctx, &h.Kinds[i], h); err != nil {
+		if err := d.checkReadable(ctx, &h.Kinds[i], h); err != nil {
 			return nil, err
 		}
 	}
@@ -40,14 +40,14 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 		a, err := c.Attach(h)
 		if err == nil {
 			a.handler = handler
-			for _, s := range a.seats {
-				s.treat(handler)
+			for _, s := range a.bindings {
+				s.detectCapabilities(handler)
 			}
 		}
 		got <- answer{a, err}
 	})
 	if !ok {
-		return nil, d.why()
+		return nil, d.stopErr()
 	}
 	select {
 	case r := <-got:
@@ -97,35 +97,35 @@ func (d *Dispatcher) Displace(kind, service string) {
 
 // DrainWhenIdle drains all handlers as soon as no command or fold is pending.
 func (c *Core) DrainWhenIdle(reason string) {
-	c.leaving = reason
-	c.leave()
+	c.drainReason = reason
+	c.drainIfIdle()
 }
 
-func (c *Core) leave() {
-	if c.leaving == "" || c.pending.first != nil || len(c.folds) > 0 {
+func (c *Core) drainIfIdle() {
+	if c.drainReason == "" || c.pending.first != nil || len(c.folds) > 0 {
 		return
 	}
 	for _, a := range slices.Clone(c.atts) {
-		c.Drain(a, c.leaving)
+		c.Drain(a, c.drainReason)
 	}
 }
 
 // Halt fails all unfinished calls. Commands that may have been committed get an unknown outcome, and the others get
 // cause.
-func (c *Core) Halt(why error) {
-	for cmd := c.pending.first; cmd != nil; cmd = cmd.after {
-		err := why
-		if cmd.phase == settled && cmd.write != nil || cmd.phase == inTask {
+func (c *Core) Halt(cause error) {
+	for cmd := c.pending.first; cmd != nil; cmd = cmd.nextPending {
+		err := cause
+		if cmd.phase == phaseDecided && cmd.write != nil || cmd.phase == phaseInTask {
 			err = errs.New(errs.UnknownOutcome, "the node stopped while the command was executing; it may have been committed; retry with the same ID")
 		}
-		for _, call := range append(slices.Clip(cmd.twins), cmd.call) {
-			if call != cmd.call || !cmd.told {
+		for _, call := range append(slices.Clip(cmd.duplicates), cmd.call) {
+			if call != cmd.call || !cmd.answered {
 				c.answer(call, err)
 			}
 		}
-		cmd.told, cmd.twins = true, nil
+		cmd.answered, cmd.duplicates = true, nil
 	}
 	for f := range c.folds {
-		c.endFold(f, nil, why)
+		c.endFold(f, nil, cause)
 	}
 }

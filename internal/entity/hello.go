@@ -19,22 +19,22 @@ const Protocol = 1
 
 // Limits and defaults for the fields of a Hello.
 const (
-	mostKinds          = 256
-	mostNames          = 1024
-	mostDescriptors    = limits.MiB
-	longestText        = 256
-	defaultCredit      = 1024
-	mostCredit         = 1 << 20
-	defaultEvery       = 100
-	defaultIdle        = 2 * time.Minute
-	shortestIdle       = time.Second
-	longestIdle        = 7 * 24 * time.Hour
-	defaultTimeout     = 10 * time.Second
-	longestTimeout     = 5 * time.Minute
-	defaultConcurrency = 1024
-	defaultQueue       = 65_536
-	defaultEntityQueue = 4096
-	mostQueue          = 1 << 20
+	maxKinds                = 256
+	maxNames                = 1024
+	maxDescriptorBytes      = limits.MiB
+	maxTextBytes            = 256
+	defaultCredit           = 1024
+	maxCredit               = 1 << 20
+	defaultSnapshotInterval = 100
+	defaultIdle             = 2 * time.Minute
+	minIdle                 = time.Second
+	maxIdle                 = 7 * 24 * time.Hour
+	defaultTimeout          = 10 * time.Second
+	maxTimeout              = 5 * time.Minute
+	defaultConcurrency      = 1024
+	defaultQueue            = 65_536
+	defaultEntityQueue      = 4096
+	maxQueue                = 1 << 20
 )
 
 // Hello identifies a handler process and the kinds that it serves. It is validated and has its defaults filled in.
@@ -111,30 +111,30 @@ func (k *KindConfig) Ignores(recorded []byte) bool {
 // errs.Unsupported for an unknown protocol version.
 func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 	if m == nil {
-		return nil, bad("hello", "is missing; a handler's first frame must be a hello")
+		return nil, invalidField("hello", "is missing; a handler's first frame must be a hello")
 	}
 	if m.Protocol == 0 {
-		return nil, bad("hello.protocol", "is 0; set it to the handler's protocol version, for example 1")
+		return nil, invalidField("hello.protocol", "is 0; set it to the handler's protocol version, for example 1")
 	}
 	h := &Hello{Service: m.Service, Build: m.Build, Process: m.Process}
 	if err := event.CheckTopic(m.Service); err != nil {
-		return nil, bad("hello.service", "%v", err)
+		return nil, invalidField("hello.service", "%v", err)
 	}
 	switch {
-	case len(m.Build) > longestText:
-		return nil, bad("hello.build", "is %d bytes; the maximum is %d", len(m.Build), longestText)
-	case len(m.Process) > longestText:
-		return nil, bad("hello.process", "is %d bytes; the maximum is %d", len(m.Process), longestText)
-	case len(m.Descriptors) > mostDescriptors:
-		return nil, errs.New(errs.TooLarge, "hello.descriptors is %d bytes; the maximum is %d", len(m.Descriptors), int(mostDescriptors)).With("field", "hello.descriptors")
-	case len(m.Kinds) == 0 || len(m.Kinds) > mostKinds:
-		return nil, bad("hello.kinds", "has %d kinds; it must have 1 to %d", len(m.Kinds), mostKinds)
+	case len(m.Build) > maxTextBytes:
+		return nil, invalidField("hello.build", "is %d bytes; the maximum is %d", len(m.Build), maxTextBytes)
+	case len(m.Process) > maxTextBytes:
+		return nil, invalidField("hello.process", "is %d bytes; the maximum is %d", len(m.Process), maxTextBytes)
+	case len(m.Descriptors) > maxDescriptorBytes:
+		return nil, errs.New(errs.TooLarge, "hello.descriptors is %d bytes; the maximum is %d", len(m.Descriptors), int(maxDescriptorBytes)).With("field", "hello.descriptors")
+	case len(m.Kinds) == 0 || len(m.Kinds) > maxKinds:
+		return nil, invalidField("hello.kinds", "has %d kinds; it must have 1 to %d", len(m.Kinds), maxKinds)
 	}
 	types, err := schema.Parse(m.Descriptors)
 	if err != nil {
-		return nil, bad("hello.descriptors", "%v", err)
+		return nil, invalidField("hello.descriptors", "%v", err)
 	}
-	if h.Credit, err = between("hello.credit", m.Credit, defaultCredit, mostCredit); err != nil {
+	if h.Credit, err = boundedValue("hello.credit", m.Credit, defaultCredit, maxCredit); err != nil {
 		return nil, err
 	}
 	for i, k := range m.Kinds {
@@ -143,7 +143,7 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 			return nil, err
 		}
 		if slices.ContainsFunc(h.Kinds, func(o KindConfig) bool { return o.Name == c.Name }) {
-			return nil, bad("hello.kinds", "contains duplicate kind %q", c.Name)
+			return nil, invalidField("hello.kinds", "contains duplicate kind %q", c.Name)
 		}
 		c.Schema = types
 		h.Kinds = append(h.Kinds, *c)
@@ -153,18 +153,18 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 
 func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 	if err := event.CheckTopic(m.GetName()); err != nil {
-		return nil, bad(field+".name", "%v", err)
+		return nil, invalidField(field+".name", "%v", err)
 	}
 	k := &KindConfig{Name: m.Name, State: m.GetState().GetName(), Version: m.GetState().GetVersion(),
-		NewLife: m.NewLife, CheckReplay: m.CheckReplay, Every: defaultEvery}
+		NewLife: m.NewLife, CheckReplay: m.CheckReplay, Every: defaultSnapshotInterval}
 	k.States = event.States{Type: k.State, Versions: append([]uint32{k.Version}, m.GetState().GetReads()...)}
-	if len(k.State) > longestText || len(k.States.Versions) > mostNames+1 || k.State == event.Tombstone {
-		return nil, bad(field+".state", "is too long, or uses the reserved tombstone type")
+	if len(k.State) > maxTextBytes || len(k.States.Versions) > maxNames+1 || k.State == event.Tombstone {
+		return nil, invalidField(field+".state", "is too long, or uses the reserved tombstone type")
 	}
 	switch p := m.GetSnapshots().GetPolicy().(type) {
 	case *gestav1.SnapshotPolicy_Every:
 		if k.Every = uint64(p.Every); p.Every == 0 {
-			return nil, bad(field+".snapshots.every", "is 0; use 1 or more, or the policy never")
+			return nil, invalidField(field+".snapshots.every", "is 0; use 1 or more, or the policy never")
 		}
 	case *gestav1.SnapshotPolicy_Never:
 		if p.Never {
@@ -178,15 +178,15 @@ func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 }
 
 func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
-	if len(m.Commands) > mostNames || len(m.Events) > mostNames {
-		return bad(field, "has %d commands and %d events; the maximum is %d of each", len(m.Commands), len(m.Events), mostNames)
+	if len(m.Commands) > maxNames || len(m.Events) > maxNames {
+		return invalidField(field, "has %d commands and %d events; the maximum is %d of each", len(m.Commands), len(m.Events), maxNames)
 	}
 	for _, c := range m.Commands {
 		if k.Commands == nil {
 			k.Commands = map[string]CommandType{}
 		}
-		if _, twice := k.Commands[c.GetName()]; twice || c.GetName() == "" || len(c.GetName()) > longestText {
-			return bad(field+".commands", "contains %.80q, which is duplicated, empty or too long", c.GetName())
+		if _, twice := k.Commands[c.GetName()]; twice || c.GetName() == "" || len(c.GetName()) > maxTextBytes {
+			return invalidField(field+".commands", "contains %.80q, which is duplicated, empty or too long", c.GetName())
 		}
 		k.Commands[c.Name] = CommandType{Type: c.Type, ReplyType: c.ReplyType}
 	}
@@ -194,8 +194,8 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 		if k.Events == nil {
 			k.Events = map[string]EventType{}
 		}
-		if _, twice := k.Events[e.GetName()]; twice || e.GetName() == "" || len(e.GetName()) > longestText || len(e.GetVersions()) > mostNames {
-			return bad(field+".events", "contains %.80q, which is duplicated, empty or too long", e.GetName())
+		if _, twice := k.Events[e.GetName()]; twice || e.GetName() == "" || len(e.GetName()) > maxTextBytes || len(e.GetVersions()) > maxNames {
+			return invalidField(field+".events", "contains %.80q, which is duplicated, empty or too long", e.GetName())
 		}
 		t := EventType{Versions: e.Versions, Type: e.Type}
 		if len(t.Versions) == 0 {
@@ -207,18 +207,18 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 }
 
 func (k *KindConfig) readIgnored(ignored []*gestav1.EventType, field string) error {
-	if len(ignored) > mostNames {
-		return bad(field, "has %d events; the maximum is %d", len(ignored), mostNames)
+	if len(ignored) > maxNames {
+		return invalidField(field, "has %d events; the maximum is %d", len(ignored), maxNames)
 	}
 	for _, e := range ignored {
-		if _, twice := k.Ignored[e.GetName()]; twice || e.GetName() == "" || len(e.GetName()) > longestText || len(e.GetVersions()) > mostNames {
-			return bad(field, "contains %.80q, which is duplicated, empty or too long", e.GetName())
+		if _, twice := k.Ignored[e.GetName()]; twice || e.GetName() == "" || len(e.GetName()) > maxTextBytes || len(e.GetVersions()) > maxNames {
+			return invalidField(field, "contains %.80q, which is duplicated, empty or too long", e.GetName())
 		}
 		if strings.HasPrefix(e.Name, "gesta.") {
-			return bad(field, "contains %.80q; event types with the prefix gesta. are reserved and cannot be ignored", e.Name)
+			return invalidField(field, "contains %.80q; event types with the prefix gesta. are reserved and cannot be ignored", e.Name)
 		}
 		if t, both := k.Events[e.Name]; both && slices.ContainsFunc(e.Versions, func(v uint32) bool { return slices.Contains(t.Versions, v) }) {
-			return bad(field, "contains %.80q, which is also in events; a version cannot be both read and ignored", e.Name)
+			return invalidField(field, "contains %.80q, which is also in events; a version cannot be both read and ignored", e.Name)
 		}
 		if k.Ignored == nil {
 			k.Ignored = map[string][]uint32{}
@@ -231,35 +231,35 @@ func (k *KindConfig) readIgnored(ignored []*gestav1.EventType, field string) err
 func (k *KindConfig) readBounds(m *gestav1.EntityKind, field string) (err error) {
 	k.Idle, k.Timeout = defaultIdle, defaultTimeout
 	if m.Idle != nil {
-		if k.Idle = m.Idle.AsDuration(); k.Idle < shortestIdle || k.Idle > longestIdle {
-			return bad(field+".idle", "is %v; it must be between %v and %v", k.Idle, shortestIdle, longestIdle)
+		if k.Idle = m.Idle.AsDuration(); k.Idle < minIdle || k.Idle > maxIdle {
+			return invalidField(field+".idle", "is %v; it must be between %v and %v", k.Idle, minIdle, maxIdle)
 		}
 	}
 	if m.Timeout != nil {
-		if k.Timeout = m.Timeout.AsDuration(); k.Timeout <= 0 || k.Timeout > longestTimeout {
-			return bad(field+".timeout", "is %v; it must be greater than 0 and at most %v", k.Timeout, longestTimeout)
+		if k.Timeout = m.Timeout.AsDuration(); k.Timeout <= 0 || k.Timeout > maxTimeout {
+			return invalidField(field+".timeout", "is %v; it must be greater than 0 and at most %v", k.Timeout, maxTimeout)
 		}
 	}
-	if k.Concurrency, err = between(field+".concurrency", m.Concurrency, defaultConcurrency, mostQueue); err != nil {
+	if k.Concurrency, err = boundedValue(field+".concurrency", m.Concurrency, defaultConcurrency, maxQueue); err != nil {
 		return err
 	}
-	if k.Queue, err = between(field+".queue", m.Queue, defaultQueue, mostQueue); err != nil {
+	if k.Queue, err = boundedValue(field+".queue", m.Queue, defaultQueue, maxQueue); err != nil {
 		return err
 	}
-	k.EntityQueue, err = between(field+".entity_queue", m.EntityQueue, defaultEntityQueue, mostQueue)
+	k.EntityQueue, err = boundedValue(field+".entity_queue", m.EntityQueue, defaultEntityQueue, maxQueue)
 	return err
 }
 
-func between(field string, v uint32, byDefault, most int) (int, error) {
+func boundedValue(field string, v uint32, byDefault, limit int) (int, error) {
 	if v == 0 {
 		return byDefault, nil
 	}
-	if int64(v) > int64(most) {
-		return 0, bad(field, "is %d; the maximum is %d", v, most)
+	if int64(v) > int64(limit) {
+		return 0, invalidField(field, "is %d; the maximum is %d", v, limit)
 	}
 	return int(v), nil
 }
 
-func bad(field, format string, args ...any) error {
+func invalidField(field, format string, args ...any) error {
 	return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 }

@@ -11,53 +11,53 @@ import (
 
 // keepsBinding reports whether an entity stays with the handler for which it is being loaded. Once a part has been
 // sent, rebalancing does not move it.
-func (c *Core) staysHome(l *Loading) bool {
+func (c *Core) keepsBinding(l *Loading) bool {
 	e, k := l.e, l.e.kind
 	switch {
-	case l.seat != e.home || l.seat.att.gone:
+	case l.binding != e.home || l.binding.att.detached:
 		return false
-	case e.epoch != k.epoch && l.task != 0 && slices.Contains(k.seats, l.seat):
+	case e.epoch != k.epoch && l.task != 0 && slices.Contains(k.bindings, l.binding):
 		e.epoch = k.epoch
 	}
 	return e.epoch == k.epoch
 }
 
 // sendHistory sends the whole loaded history, or its last part, as a task without commands.
-func (c *Core) sendHistory(e *entity, s *seat, t *Task) {
+func (c *Core) sendHistory(e *entity, s *binding, t *Task) {
 	if t.ID == 0 {
 		t.ID = c.id()
 	}
-	h := &inHand{id: t.ID, seat: s, e: e, session: t.Session, began: c.now.UnixNano(), loads: true}
+	h := &activeTask{id: t.ID, binding: s, e: e, session: t.Session, startedAt: c.now.UnixNano(), loadOnly: true}
 	e.session, e.behind, e.task = t.Session, 0, h
 	s.att.tasks[t.ID] = h
 	s.att.credit--
-	s.kind.inHand++
+	s.kind.inFlight++
 	c.emit(s.att, t)
 }
 
 // historyFolded processes the result of a task without commands.
-func (c *Core) historyFolded(t *inHand, r *Result) {
+func (c *Core) historyFolded(t *activeTask, r *Result) {
 	e := t.e
 	switch {
 	case e.broken || t.session != e.session:
 	case r.Missing:
 		c.dropSession(e)
-	case r.Failed && t.seat.stateless: // it returns states only with decisions, so the next task resends the history
+	case r.Failed && t.binding.stateless: // it returns states only with decisions, so the next task resends the history
 		c.dropSession(e)
 	case r.Failed:
 		err := errFailed(r)
 		c.failTask(t, err)
-		c.refuse(e, err)
+		c.failQueued(e, err)
 		return
 	default:
-		e.missing, e.trouble, e.slow = 0, nil, false
-		c.succeeded(t.seat)
+		e.missing, e.circuit, e.slow = 0, nil, false
+		c.succeeded(t.binding)
 		if c.checkState(r.State) != nil {
 			r.State = nil
 		}
 		c.keepSession(t, r, r.State, r.State != nil)
 	}
-	c.poke(e)
+	c.advance(e)
 }
 
 // errFailed returns the error for the callers of a task that failed as a whole.

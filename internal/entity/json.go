@@ -19,7 +19,7 @@ func isJSON(contentType string) bool { return contentType == "" || jsondata.IsTy
 // message typ if the handler has described that message. The conversion is repeated for each handler, since builds may
 // describe the message differently; deduplication uses the caller's original payload. An error is errs.Invalid and
 // names the field.
-func (s *seat) worded(call *Call, typ string) (*event.Payload, error) {
+func (s *binding) encodePayload(call *Call, typ string) (*event.Payload, error) {
 	if typ == "" || !isJSON(call.Payload.ContentType) {
 		return &call.Payload, nil
 	}
@@ -33,34 +33,34 @@ func (s *seat) worded(call *Call, typ string) (*event.Payload, error) {
 // InJSON converts the reply and the state of a call's outcome to JSON if they are Protobuf messages that the kind's
 // newest handler has described. It leaves other payloads unchanged.
 func (d *Dispatcher) InJSON(call *Call) {
-	told, ok := d.told.Load(call.Kind)
+	conf, ok := d.configs.Load(call.Kind)
 	if !ok {
 		return
 	}
-	kind, o := told.(*KindConfig), &call.Outcome
+	kind, o := conf.(*KindConfig), &call.Outcome
 	if o.Reply != nil {
 		reply := *o.Reply
 		if reply.Type == "" {
 			reply.Type = kind.Commands[call.Command].ReplyType
 		}
-		reply = shown(kind.Schema, reply)
+		reply = payloadAsJSON(kind.Schema, reply)
 		o.Reply = &reply
 	}
 	if o.State != nil {
-		o.State = &event.State{Version: o.State.Version, Payload: shown(kind.Schema, o.State.Payload)}
+		o.State = &event.State{Version: o.State.Version, Payload: payloadAsJSON(kind.Schema, o.State.Payload)}
 	}
 }
 
 // AllowsNewLife reports whether the newest handler of a kind allows deleted entities to be recreated.
 func (d *Dispatcher) AllowsNewLife(kind string) bool {
-	told, ok := d.told.Load(kind)
-	return ok && told.(*KindConfig).NewLife
+	conf, ok := d.configs.Load(kind)
+	return ok && conf.(*KindConfig).NewLife
 }
 
 // Writes returns the type and version of the states that the newest handler of a kind writes, or zero values if
 // unknown.
 func (d *Dispatcher) Writes(kind string) (state string, version uint32) {
-	if k, ok := d.told.Load(kind); ok {
+	if k, ok := d.configs.Load(kind); ok {
 		return k.(*KindConfig).State, k.(*KindConfig).Version
 	}
 	return "", 0
@@ -68,7 +68,7 @@ func (d *Dispatcher) Writes(kind string) (state string, version uint32) {
 
 // Described returns the Protobuf messages of a kind's events, as described by its newest handler.
 func (d *Dispatcher) Described(kind string) (all []*gestav1.DescribedEvent) {
-	k, ok := d.told.Load(kind)
+	k, ok := d.configs.Load(kind)
 	if !ok {
 		return nil
 	}
@@ -90,15 +90,15 @@ func (d *Dispatcher) StateInJSON(kind string, s *event.State) (*event.State, boo
 	if isJSON(s.ContentType) {
 		return s, true
 	}
-	k, ok := d.told.Load(kind)
+	k, ok := d.configs.Load(kind)
 	if !ok {
 		return nil, false
 	}
-	as := &event.State{Version: s.Version, Payload: shown(k.(*KindConfig).Schema, s.Payload)}
+	as := &event.State{Version: s.Version, Payload: payloadAsJSON(k.(*KindConfig).Schema, s.Payload)}
 	return as, isJSON(as.ContentType)
 }
 
-func shown(s *schema.Set, p event.Payload) event.Payload {
+func payloadAsJSON(s *schema.Set, p event.Payload) event.Payload {
 	if isJSON(p.ContentType) {
 		return p
 	}

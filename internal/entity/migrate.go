@@ -19,7 +19,7 @@ type Migrations interface {
 // migrate upcasts the loaded events to versions that the handler reads. A handler that declares no events gets them as
 // stored.
 func (d *Dispatcher) migrate(l *Loading) error {
-	conf := l.seat.conf
+	conf := l.binding.conf
 	if conf.migrations == nil || conf.Events == nil {
 		return nil
 	}
@@ -30,7 +30,7 @@ func (d *Dispatcher) migrate(l *Loading) error {
 		if eventwire.ViewRecorded(recorded, &v) != nil {
 			continue // the handler reports the malformed event
 		}
-		made, err := by.For(recorded, &v, conf.takes)
+		made, err := by.For(recorded, &v, conf.accepts)
 		if err != nil {
 			return errs.New(errs.Unavailable, "%w; the command was not executed; fix the migration in the schema", err).
 				With("reason", "unreadable").With("kind", conf.Name)

@@ -24,16 +24,16 @@ type needs struct {
 
 func (k *KindConfig) meets(n needs) bool {
 	_, takes := k.command(n.command)
-	return takes && !slices.ContainsFunc(n.events, func(v version) bool { return !k.passes([]byte(v.typ), v.version) })
+	return takes && !slices.ContainsFunc(n.events, func(v version) bool { return !k.canLoad([]byte(v.typ), v.version) })
 }
 
 // canLoad reports whether the handler accepts an event directly or after migration.
-func (k *KindConfig) passes(typ []byte, version uint32) bool {
-	return k.takes(typ, version) || k.migrations != nil && k.migrations().Leads([]byte(k.Name), typ, version, k.takes)
+func (k *KindConfig) canLoad(typ []byte, version uint32) bool {
+	return k.accepts(typ, version) || k.migrations != nil && k.migrations().Leads([]byte(k.Name), typ, version, k.accepts)
 }
 
 // accepts reports whether the handler folds or skips an event.
-func (k *KindConfig) takes(typ []byte, version uint32) bool {
+func (k *KindConfig) accepts(typ []byte, version uint32) bool {
 	return k.reads(typ, version) || k.ignores(typ, version)
 }
 
@@ -55,7 +55,7 @@ func (k *KindConfig) unread(events [][]byte) (missing []version) {
 			continue // the handler reports the malformed event
 		}
 		number := eventwire.ViewVersion(view.Event)
-		if k.takes(view.Type, number) {
+		if k.accepts(view.Type, number) {
 			continue
 		}
 		if v := (version{string(view.Type), number}); !slices.Contains(missing, v) {
@@ -66,27 +66,27 @@ func (k *KindConfig) unread(events [][]byte) (missing []version) {
 }
 
 // formatVersions returns a sorted, truncated list of versions.
-func listed(versions []version) string {
+func formatVersions(versions []version) string {
 	texts := make([]string, len(versions))
 	for i, v := range versions {
 		texts[i] = v.typ + " version " + strconv.FormatUint(uint64(v.version), 10)
 	}
 	sort.Strings(texts)
-	return some(texts)
+	return joinTruncated(texts)
 }
 
 // joinTruncated joins the first 32 texts and appends the number of the rest.
-func some(texts []string) string {
-	const most = 32
-	if more := len(texts) - most; more > 0 {
-		return strings.Join(texts[:most], ", ") + fmt.Sprintf(" and %d more", more)
+func joinTruncated(texts []string) string {
+	const limit = 32
+	if more := len(texts) - limit; more > 0 {
+		return strings.Join(texts[:limit], ", ") + fmt.Sprintf(" and %d more", more)
 	}
 	return strings.Join(texts, ", ")
 }
 
 // supports reports whether any handler of the kind supports a command.
-func (k *kind) takes(command string) bool {
-	for _, s := range k.seats {
+func (k *kind) supports(command string) bool {
+	for _, s := range k.bindings {
 		if _, ok := s.conf.command(command); ok {
 			return true
 		}
@@ -96,24 +96,24 @@ func (k *kind) takes(command string) bool {
 
 func errNoCommand(k *kind, command string) error {
 	taken := map[string]bool{}
-	for _, s := range k.seats {
+	for _, s := range k.bindings {
 		for name := range s.conf.Commands {
 			taken[name] = true
 		}
 	}
-	return errs.New(errs.Invalid, "entity kind %s does not support command %.80q; supported commands: %s", k.name, command, some(slices.Sorted(maps.Keys(taken)))).
+	return errs.New(errs.Invalid, "entity kind %s does not support command %.80q; supported commands: %s", k.name, command, joinTruncated(slices.Sorted(maps.Keys(taken)))).
 		With("field", "command")
 }
 
 // errNoHandler returns the error that explains why no handler can serve an entity with the given event versions.
-func errNoHandler(k *kind, key string, holds []version) error {
-	if len(k.seats) == 0 {
+func errNoHandler(k *kind, key string, requires []version) error {
+	if len(k.bindings) == 0 {
 		return errs.New(errs.Unavailable, "no handler is attached for entity kind %s; the command was not executed; start a handler for it (see docs/concepts/entities-and-snapshots.md)", k.name).With("reason", "no_handler").With("kind", k.name)
 	}
-	if len(holds) == 0 {
-		return errSpared(k.name, key)
+	if len(requires) == 0 {
+		return errLastProcessProtected(k.name, key)
 	}
-	unreadable := listed(holds)
+	unreadable := formatVersions(requires)
 	return errs.New(errs.Unavailable, "no attached handler can read all events of entity %s/%s: %s; the command was not executed; start a build that reads them or, if they were written by mistake, add them to the handler's ignored events", k.name, key, unreadable).
 		With("reason", "unreadable").With("kind", k.name).With("unreadable", unreadable)
 }

@@ -100,7 +100,7 @@ func TestVersionsOfBuilds(t *testing.T) {
 	s := newStage(t, reading(0))
 	old, fresh := s.att, s.attach(reading(0, 1))
 	event := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E", SchemaVersion: 1})
-	s.holds = [][]byte{eventwire.AppendRecorded(nil, event, 1, 1, []byte("k"), nil, 0)}
+	s.requires = [][]byte{eventwire.AppendRecorded(nil, event, 1, 1, []byte("k"), nil, 0)}
 	for i := range 20 {
 		s.served(fmt.Sprint(i), "C", fresh)
 	}
@@ -118,7 +118,7 @@ func TestVersionsOfBuilds(t *testing.T) {
 		t.Fatal("the command did not wait for who can do it:", c.Err)
 	}
 	s.answers(true)
-	s.holds = nil
+	s.requires = nil
 	s.core.Detach(fresh, "left")
 	s.served("a", "C", old)
 }

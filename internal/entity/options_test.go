@@ -18,18 +18,18 @@ import (
 // stage is a core with one handler, stepped by hand: its log has no events and takes everything, its handler answers when told to.
 type stage struct {
 	*testing.T
-	core    *Core
-	log     strings.Builder
-	counts  map[string]int // of faults
-	now     time.Time
-	att     *Attachment
-	tasks   []*Task // that the handler has not answered
-	evicts  []Evict
-	holds   [][]byte               // the events of every entity
-	carried *event.State           // the state after them
-	at      map[uint64]*Attachment // the tasks' handlers
-	faults  int
-	breaker []bool // each opening and closing
+	core     *Core
+	log      strings.Builder
+	counts   map[string]int // of faults
+	now      time.Time
+	att      *Attachment
+	tasks    []*Task // that the handler has not answered
+	evicts   []Evict
+	requires [][]byte               // the events of every entity
+	carried  *event.State           // the state after them
+	at       map[uint64]*Attachment // the tasks' handlers
+	faults   int
+	breaker  []bool // each opening and closing
 }
 
 func newStage(t *testing.T, kind *gestav1.EntityKind) *stage {
@@ -77,18 +77,18 @@ func (s *stage) settle() {
 			return
 		}
 		for _, l := range step.Loads {
-			n := uint64(len(s.holds))
-			l.Got = event.Loaded{Events: s.holds, Revision: n, Head: event.Head{Revision: n}}
+			n := uint64(len(s.requires))
+			l.Got = event.Loaded{Events: s.requires, Revision: n, Head: event.Head{Revision: n}}
 			if s.carried != nil && l.Spec.Below == 0 && l.Spec.Accept.Type != "" {
 				l.Got.Events, l.Got.Base, l.Got.Carried = nil, n, s.carried
 			}
 			if after := l.Spec.After; after > 0 {
-				l.Got.Base, l.Got.Events, l.Got.Carried = after, s.holds[min(after, n):], nil
+				l.Got.Base, l.Got.Events, l.Got.Carried = after, s.requires[min(after, n):], nil
 			}
 			s.core.Loaded(l)
 		}
 		for _, q := range step.Confirms {
-			q.Look = event.Look{Topic: q.Topic, Key: q.Key, IDs: q.IDs, Head: uint64(len(s.holds))}
+			q.Look = event.Look{Topic: q.Topic, Key: q.Key, IDs: q.IDs, Head: uint64(len(s.requires))}
 			s.core.Confirmed(q)
 		}
 		for _, a := range step.Send {
@@ -137,19 +137,19 @@ func (s *stage) failed(c *Call, code errs.Code, detail, value string) {
 // The breaker opens after 16 failures in a row. Then one task is tried at a time, at longer and longer intervals, until one is answered.
 func TestBreaker(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{Timeout: durationpb.New(100 * time.Millisecond)})
-	for i := range breakAfter {
+	for i := range breakerThreshold {
 		c := s.send(fmt.Sprint(i))
 		s.answers(false)
 		s.failed(c, errs.Internal, "reason", "handler_failed")
 	}
 	s.failed(s.send("refused"), errs.Unavailable, "reason", "circuit_breaker")
-	s.wait(breakFor)
+	s.wait(minBreakerBackoff)
 	s.send("tried")
 	s.failed(s.send("beside it"), errs.Unavailable, "reason", "circuit_breaker")
 	s.answers(false)
-	s.wait(breakFor)
+	s.wait(minBreakerBackoff)
 	s.failed(s.send("too early"), errs.Unavailable, "reason", "circuit_breaker")
-	s.wait(breakFor)
+	s.wait(minBreakerBackoff)
 	c := s.send("tried again")
 	s.answers(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
@@ -165,18 +165,18 @@ func TestBreaker(t *testing.T) {
 func TestPoisonedEntity(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	poisoned := func() { s.send("poisoned"); s.answers(false) }
-	for range breakAfter {
+	for range breakerThreshold {
 		poisoned()
 	}
 	s.failed(s.send("poisoned"), errs.Unavailable, "reason", "circuit_breaker")
 	c := s.send("sound")
 	s.answers(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
-	s.wait(breakFor)
+	s.wait(minBreakerBackoff)
 	poisoned()
-	s.wait(breakFor)
+	s.wait(minBreakerBackoff)
 	s.failed(s.send("poisoned"), errs.Unavailable, "reason", "circuit_breaker")
-	s.wait(breakFor)
+	s.wait(minBreakerBackoff)
 	for range 2 {
 		c = s.send("poisoned")
 		s.answers(true)
@@ -190,12 +190,12 @@ func TestPoisonedEntity(t *testing.T) {
 // A success in between begins the count anew.
 func TestBreakerCountsInARow(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
-	for i := range 4 * breakAfter {
+	for i := range 4 * breakerThreshold {
 		s.send(fmt.Sprint(i))
-		s.answers(i%breakAfter == 0)
+		s.answers(i%breakerThreshold == 0)
 	}
 	if s.breaker != nil {
-		t.Errorf("it opened after %d failures in a row", breakAfter-1)
+		t.Errorf("it opened after %d failures in a row", breakerThreshold-1)
 	}
 }
 

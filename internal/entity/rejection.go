@@ -14,26 +14,26 @@ import (
 // rejection is still delivered.
 const (
 	rejectionBytes = 16 * limits.KiB // total of all strings
-	mostDetails    = 64
-	longestCode    = 256
+	maxDetails     = 64
+	maxCodeBytes   = 256
 )
 
 // rejection converts a handler's rejection to an error. A rejection with the code "invalid" and a field becomes
 // errs.Invalid, so that a malformed command has the same code whether the server or the handler detects it.
 func rejection(d *Decision) error {
-	code := cut(d.Code, longestCode)
-	e := &errs.Error{Code: errs.Rejected, Message: cut(d.Message, rejectionBytes/2), Details: make(map[string]string, min(len(d.Details), mostDetails)+1)}
+	code := truncate(d.Code, maxCodeBytes)
+	e := &errs.Error{Code: errs.Rejected, Message: truncate(d.Message, rejectionBytes/2), Details: make(map[string]string, min(len(d.Details), maxDetails)+1)}
 	room := rejectionBytes - len(code) - len(e.Message)
 	for _, name := range slices.Sorted(maps.Keys(d.Details)) {
 		value := d.Details[name]
-		if room -= len(name) + len(value); room < 0 || len(e.Details) == mostDetails {
+		if room -= len(name) + len(value); room < 0 || len(e.Details) == maxDetails {
 			break
 		}
 		e.Details[strings.ToValidUTF8(name, "\uFFFD")] = strings.ToValidUTF8(value, "\uFFFD")
 	}
 	if code == string(errs.Invalid) && d.Details["field"] != "" {
 		e.Code = errs.Invalid
-		e.Details["field"] = cut(d.Details["field"], longestText)
+		e.Details["field"] = truncate(d.Details["field"], maxTextBytes)
 	} else {
 		e.Details["rejection_code"] = code
 	}
@@ -44,12 +44,12 @@ func rejection(d *Decision) error {
 }
 
 // truncate cuts s to limit bytes at a rune boundary, and replaces invalid UTF-8.
-func cut(s string, most int) string {
-	if len(s) > most {
-		for most > 0 && !utf8.RuneStart(s[most]) {
-			most--
+func truncate(s string, limit int) string {
+	if len(s) > limit {
+		for limit > 0 && !utf8.RuneStart(s[limit]) {
+			limit--
 		}
-		s = s[:most]
+		s = s[:limit]
 	}
 	return strings.ToValidUTF8(s, "\uFFFD")
 }

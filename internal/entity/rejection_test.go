@@ -28,7 +28,7 @@ func TestLongRejections(t *testing.T) {
 				t.Errorf("%q: %q", name, value)
 			}
 		}
-		if size > rejectionBytes+longestText || len(e.Details) > mostDetails+1 || !utf8.ValidString(e.Message) || e.Message == "" {
+		if size > rejectionBytes+maxTextBytes || len(e.Details) > maxDetails+1 || !utf8.ValidString(e.Message) || e.Message == "" {
 			t.Errorf("%.20s: %d bytes, %d details, message %.20q", d.Code, size, len(e.Details), e.Message)
 		}
 		if e.Code == errs.Invalid && e.Details["field"] != "data.n" || e.Code == errs.Rejected && !strings.HasPrefix(d.Code, e.Details["rejection_code"]) {

@@ -8,16 +8,16 @@ import (
 )
 
 // advance takes the next step for an entity, unless it is blocked. It is safe to call at any time.
-func (c *Core) poke(e *entity) {
+func (c *Core) advance(e *entity) {
 	if e.broken {
-		c.mend(e)
+		c.recoverEntity(e)
 		return
 	}
 	if e.task != nil || e.loading != nil || e.checking || e.ready || e.waits || e.held {
 		return
 	}
-	if !c.clean(e) {
-		c.rest(e)
+	if !c.pruneQueue(e) {
+		c.markIdle(e)
 		return
 	}
 	s := c.homeOf(e)
@@ -25,26 +25,26 @@ func (c *Core) poke(e *entity) {
 		c.await(e)
 		return
 	}
-	if err := c.heldBack(e, s); err != nil {
-		c.refuse(e, err)
+	if err := c.checkBreakers(e, s); err != nil {
+		c.failQueued(e, err)
 		return
 	}
-	if !c.tried(e) {
+	if !c.admitSuspect(e) {
 		return
 	}
-	if !s.free() {
+	if !s.hasCapacity() {
 		e.ready = true
 		s.ready = append(s.ready, e)
 		return
 	}
 	switch {
-	case e.late() && e.decided.first == nil:
+	case e.isBehind() && e.decided.first == nil:
 		c.load(e, s)
-	case e.late():
+	case e.isBehind():
 	case e.session != 0:
 		c.sendTask(e, s, &Task{Kind: e.kind.name, Key: e.key, Session: e.session, Revision: e.revision, Base: Hot})
-	case e.kept != nil:
-		c.sendTask(e, s, coldTask(e, c.id(), &event.Loaded{Base: e.revision, Carried: e.kept}))
+	case e.cached != nil:
+		c.sendTask(e, s, coldTask(e, c.id(), &event.Loaded{Base: e.revision, Carried: e.cached}))
 	case e.decided.first == nil:
 		c.load(e, s)
 	}
@@ -53,10 +53,10 @@ func (c *Core) poke(e *entity) {
 
 // await makes an entity wait for a suitable handler. It rejects a command that none of the attached handlers supports.
 func (c *Core) await(e *entity) {
-	if first := e.queue.first; len(e.kind.seats) > 0 && !e.kind.takes(first.call.Command) {
+	if first := e.queue.first; len(e.kind.bindings) > 0 && !e.kind.supports(first.call.Command) {
 		e.queue.pop()
 		c.end(first, Outcome{}, errNoCommand(e.kind, first.call.Command))
-		c.poke(e)
+		c.advance(e)
 		return
 	}
 	c.waitFor(e)
@@ -69,16 +69,16 @@ func (c *Core) waitFor(e *entity) {
 }
 
 // isBehind reports whether the handler's session is valid but lacks newer events.
-func (e *entity) late() bool { return e.session != 0 && e.session == e.behind }
+func (e *entity) isBehind() bool { return e.session != 0 && e.session == e.behind }
 
 // pruneQueue drops canceled and answered commands from the front of the queue. It reports whether any command remains.
-func (c *Core) clean(e *entity) bool {
+func (c *Core) pruneQueue(e *entity) bool {
 	for first := e.queue.first; first != nil; first = e.queue.first {
-		if !first.told && first.call.left.Load() {
-			first.told = true
+		if !first.answered && first.call.canceled.Load() {
+			first.answered = true
 			c.answer(first.call, errs.New(errs.Unavailable, "the caller canceled before the command was executed; nothing was written"))
 		}
-		if !first.told || len(first.twins) > 0 {
+		if !first.answered || len(first.duplicates) > 0 {
 			return true
 		}
 		c.drop(e.queue.pop())
@@ -87,14 +87,14 @@ func (c *Core) clean(e *entity) bool {
 }
 
 // homeOf returns the binding that serves an entity. An entity that moves loses its session.
-func (c *Core) homeOf(e *entity) *seat {
-	if e.home != nil && e.epoch == e.kind.epoch && !e.home.att.gone {
+func (c *Core) homeOf(e *entity) *binding {
+	if e.home != nil && e.epoch == e.kind.epoch && !e.home.att.detached {
 		return e.home
 	}
-	s := e.kind.choose(e.hash, needs{e.queue.first.call.Command, e.holds})
+	s := e.kind.choose(e.hash, needs{e.queue.first.call.Command, e.requires})
 	if s != e.home {
 		c.dropSession(e)
-		c.keep(e, nil)
+		c.cacheState(e, nil)
 	}
 	e.home, e.epoch = s, e.kind.epoch
 	return s
@@ -104,29 +104,29 @@ func (c *Core) homeOf(e *entity) *seat {
 func (c *Core) moveHome(e *entity) { e.epoch = 0 }
 
 // failQueued fails all queued commands of an entity.
-func (c *Core) refuse(e *entity, err error) {
+func (c *Core) failQueued(e *entity, err error) {
 	for cmd := e.queue.pop(); cmd != nil; cmd = e.queue.pop() {
 		c.end(cmd, Outcome{}, err)
 	}
-	c.rest(e)
+	c.markIdle(e)
 }
 
 // load starts reading an entity. It acquires the task's credit first, so that the loaded data does not wait in memory.
-func (c *Core) load(e *entity, s *seat) {
-	l := &Loading{e: e, seat: s, Barrier: e.barrier, began: c.now, Spec: event.LoadSpec{Topic: e.kind.topic, Key: e.bytes, Accept: s.conf.States, Bytes: pieceBytes}}
-	if e.late() {
+func (c *Core) load(e *entity, s *binding) {
+	l := &Loading{e: e, binding: s, Barrier: e.barrier, startedAt: c.now, Spec: event.LoadSpec{Topic: e.kind.topic, Key: e.bytes, Accept: s.conf.States, Bytes: partBytes}}
+	if e.isBehind() {
 		l.warm, l.Spec.After = e.session, e.revision
 	}
 	s.att.credit--
-	s.kind.inHand++
+	s.kind.inFlight++
 	e.loading, e.barrier = l, false
 	c.out.Loads = append(c.out.Loads, l)
 }
 
 // releaseLoad releases the credit and the concurrency slot of a load.
-func (c *Core) unload(l *Loading) {
-	l.seat.kind.inHand--
-	if l.seat.att.credit++; l.e != nil {
+func (c *Core) releaseLoad(l *Loading) {
+	l.binding.kind.inFlight--
+	if l.binding.att.credit++; l.e != nil {
 		l.e.loading = nil
 	}
 }
@@ -138,91 +138,91 @@ func (c *Core) Loaded(l *Loading) {
 		return
 	}
 	e := l.e
-	defer c.passOn(l)
-	stays := c.staysHome(l)
-	if l.Err == nil && !l.seat.conf.NewLife && strayed(l) {
+	defer c.scheduleAfterLoad(l)
+	stays := c.keepsBinding(l)
+	if l.Err == nil && !l.binding.conf.NewLife && hasEventsAfterTombstone(l) {
 		l.Got = event.Loaded{Head: l.Got.Head, Revision: l.Got.Head.Revision, Position: l.Got.Position, Deleted: true}
 	}
 	if l.Err == nil && stays {
 		if l.unchecked() {
-			c.unload(l)
+			c.releaseLoad(l)
 			c.check(e, l)
 			return
 		}
-		if unread := l.seat.conf.unread(l.Got.Events); unread != nil {
+		if unread := l.binding.conf.unread(l.Got.Events); unread != nil {
 			c.unreadable(l, unread)
 			return
 		}
 		if l.events += len(l.Got.Events); l.Got.More && l.warm == 0 {
-			c.sendPiece(l, &Task{Kind: e.kind.name, Key: e.key})
+			c.sendPart(l, &Task{Kind: e.kind.name, Key: e.key})
 			return
 		}
 	}
-	c.unload(l)
+	c.releaseLoad(l)
 	switch {
-	case l.overtaken():
+	case l.trimmed():
 		c.evictLoaded(l)
 		c.dropSession(e)
 		e.barrier = true
-		c.poke(e)
+		c.advance(e)
 		return
 	case l.Err != nil:
 		c.evictLoaded(l)
-		c.refuse(e, l.Err)
+		c.failQueued(e, l.Err)
 		return
 	case !stays:
-		c.loseLoad(l)
+		c.recordLoadCrash(l)
 		c.evictLoaded(l)
-		c.poke(e)
+		c.advance(e)
 		return
 	}
 	if l.warm != 0 && (e.session != l.warm || l.Got.More || l.Got.Revision < e.revision || l.Got.Carried != nil) {
 		c.dropSession(e) // too far behind, or the events do not continue the session; load cold
 		e.barrier = true
-		c.poke(e)
+		c.advance(e)
 		return
 	}
-	if told := c.cfg.Listener.Loaded; told != nil {
-		told(e.kind.name, l.events, c.now.Sub(l.began))
+	if notify := c.cfg.Listener.Loaded; notify != nil {
+		notify(e.kind.name, l.events, c.now.Sub(l.startedAt))
 	}
 	got := &l.Got
-	e.holds = nil // the next load may start after them
-	e.revision, e.durable, e.deleted, e.end = got.Revision, got.Position, got.Deleted, endOf(got)
+	e.requires = nil // the next load may start after them
+	e.revision, e.durable, e.deleted, e.tombstone = got.Revision, got.Position, got.Deleted, tombstoneID(got)
 	if l.task == 0 && l.warm == 0 || got.Deleted {
-		e.carriedAt = got.Base
+		e.snapshotAt = got.Base
 	}
-	c.sendLoaded(e, l.seat, l)
+	c.sendLoaded(e, l.binding, l)
 }
 
 // trimmed reports whether the events that a load was to continue with have been deleted. It must restart from a
 // snapshot.
-func (l *Loading) overtaken() bool { return l.Spec.After > 0 && errs.CodeOf(l.Err) == errs.Trimmed }
+func (l *Loading) trimmed() bool { return l.Spec.After > 0 && errs.CodeOf(l.Err) == errs.Trimmed }
 
 // unreadable reassigns an entity to a handler that can read its events.
 func (c *Core) unreadable(l *Loading, unread []version) {
 	e := l.e
-	c.unload(l)
+	c.releaseLoad(l)
 	c.evictLoaded(l)
-	e.holds, e.barrier = append(e.holds, unread...), l.Barrier
+	e.requires, e.barrier = append(e.requires, unread...), l.Barrier
 	c.moveHome(e)
-	c.poke(e)
+	c.advance(e)
 }
 
 // evictLoaded evicts the session of an unfinished multipart load, if there is one.
 func (c *Core) evictLoaded(l *Loading) {
 	if l.task != 0 {
-		c.evict(l.seat.att, l.e, l.session)
+		c.evict(l.binding.att, l.e, l.session)
 	}
 }
 
 // sendPart sends one part of a load. The next part is read once this one has been sent.
-func (c *Core) sendPiece(l *Loading, t *Task) {
+func (c *Core) sendPart(l *Loading, t *Task) {
 	t.More, t.Events = true, l.Got.Events
 	if l.task == 0 {
 		l.task = c.id()
 		if l.e != nil {
 			l.session = c.id()
-			l.e.carriedAt = l.Got.Base
+			l.e.snapshotAt = l.Got.Base
 		}
 		t.Base, t.Session, t.Carried, t.CarriedAt = Cold, l.session, l.Got.Carried, l.Got.Base
 		t.Revision = l.Got.Head.Revision
@@ -234,16 +234,16 @@ func (c *Core) sendPiece(l *Loading, t *Task) {
 		t.Follows = true
 	}
 	t.ID = l.task
-	c.emit(l.seat.att, t)
+	c.emit(l.binding.att, t)
 	l.Spec.After = l.Got.Revision
-	l.seat.att.pieces = append(l.seat.att.pieces, l)
+	l.binding.att.parts = append(l.binding.att.parts, l)
 }
 
 // Sent reports that all frames taken for a handler have been sent, and resumes its multipart loads.
 func (c *Core) Sent(a *Attachment) {
-	pieces := a.pieces
-	a.pieces = nil
-	for _, l := range pieces {
+	parts := a.parts
+	a.parts = nil
+	for _, l := range parts {
 		l.Got = event.Loaded{}
 		c.out.Loads = append(c.out.Loads, l)
 	}
@@ -251,10 +251,10 @@ func (c *Core) Sent(a *Attachment) {
 
 func (c *Core) emit(a *Attachment, t *Task) {
 	a.frame.Tasks = append(a.frame.Tasks, t)
-	c.touch(a)
+	c.markDirty(a)
 }
 
-func (c *Core) sendLoaded(e *entity, s *seat, l *Loading) {
+func (c *Core) sendLoaded(e *entity, s *binding, l *Loading) {
 	switch {
 	case l.warm != 0:
 		c.sendTask(e, s, &Task{Kind: e.kind.name, Key: e.key, Session: l.warm, Revision: e.revision, Base: Warm, Events: l.Got.Events})
@@ -264,13 +264,13 @@ func (c *Core) sendLoaded(e *entity, s *seat, l *Loading) {
 		return
 	case l.task == 0:
 		if s.stateless && len(l.Got.Events) == 0 && !e.deleted {
-			c.keep(e, l.Got.Carried)
+			c.cacheState(e, l.Got.Carried)
 		}
 		c.sendTask(e, s, coldTask(e, c.id(), &l.Got))
 		return
 	}
 	t := &Task{ID: l.task, Kind: e.kind.name, Key: e.key, Session: l.session, Revision: e.revision, Events: l.Got.Events, Follows: true}
-	if t.WantState = s.stateless && !c.clean(e); !e.deleted && (t.WantState || !s.stateless) {
+	if t.WantState = s.stateless && !c.pruneQueue(e); !e.deleted && (t.WantState || !s.stateless) {
 		c.sendHistory(e, s, t)
 		return
 	}
@@ -286,15 +286,15 @@ func coldTask(e *entity, session uint64, base *event.Loaded) *Task {
 
 // sendTask fills a task with an entity's queued commands and sends it. If no command needs the handler, it sends
 // nothing, and drops the session unless the task is hot.
-func (c *Core) sendTask(e *entity, s *seat, t *Task) {
-	h := &inHand{seat: s, e: e, session: t.Session, began: c.now.UnixNano(), cold: len(t.Events) > 0}
+func (c *Core) sendTask(e *entity, s *binding, t *Task) {
+	h := &activeTask{binding: s, e: e, session: t.Session, startedAt: c.now.UnixNano(), cold: len(t.Events) > 0}
 	c.fill(e, s, t, h)
 	if h.n == 0 {
 		if t.Base != Hot {
 			c.dropSession(e)
 		}
 		c.settle(e)
-		c.poke(e)
+		c.advance(e)
 		return
 	}
 	if t.ID == 0 {
@@ -303,10 +303,10 @@ func (c *Core) sendTask(e *entity, s *seat, t *Task) {
 	h.id, h.credit, e.session, e.behind = t.ID, h.n, t.Session, 0
 	s.att.tasks[t.ID] = h
 	s.att.credit -= h.n
-	s.kind.inHand++
+	s.kind.inFlight++
 	e.task = h
 	if s.conf.Every > 0 {
-		t.StateAt = e.carriedAt + s.conf.Every
+		t.StateAt = e.snapshotAt + s.conf.Every
 		t.EveryState = s.conf.Every == 1
 	}
 	c.emit(s.att, t)
@@ -314,17 +314,17 @@ func (c *Core) sendTask(e *entity, s *seat, t *Task) {
 }
 
 // fill moves commands from the queue into a task. It decides those that need no handler itself.
-func (c *Core) fill(e *entity, s *seat, t *Task, h *inHand) {
+func (c *Core) fill(e *entity, s *binding, t *Task, h *activeTask) {
 	room := min(batchCommands, s.att.credit)
 	if s.oneByOne {
 		room = 1
 	}
-	for size := 0; h.n < room && size < batchBytes && c.clean(e); {
+	for size := 0; h.n < room && size < batchBytes && c.pruneQueue(e); {
 		cmd := e.queue.first
 		if h.n > 0 && (cmd.call.Expects || cmd.call.Command == "") {
 			return // it depends on the outcome of the earlier commands
 		}
-		if c.losses.some.Load() && c.isSuspect(cmd) && e.kind.trial != cmd || h.n > 0 && h.commands.first.suspect {
+		if c.crashes.nonEmpty.Load() && c.isSuspect(cmd) && e.kind.trial != cmd || h.n > 0 && h.commands.first.suspect {
 			return // a suspect gets its own task
 		}
 		takes, ok := s.conf.command(cmd.call.Command)
@@ -333,16 +333,16 @@ func (c *Core) fill(e *entity, s *seat, t *Task, h *inHand) {
 			return
 		}
 		e.queue.pop()
-		payload, err := s.worded(cmd.call, takes.Type)
-		if without := c.without(e, s, cmd); without != nil {
+		payload, err := s.encodePayload(cmd.call, takes.Type)
+		if without := c.precheck(e, s, cmd); without != nil {
 			err = without
 		}
 		if err != nil {
 			cmd.err = err
-			c.decide(e, cmd)
+			c.markDecided(e, cmd)
 			continue
 		}
-		cmd.phase = inTask
+		cmd.phase = phaseInTask
 		h.commands.push(cmd)
 		h.n++
 		if cmd.call.Command == "" {
@@ -355,7 +355,7 @@ func (c *Core) fill(e *entity, s *seat, t *Task, h *inHand) {
 }
 
 // precheck returns the error for a command that fails without consulting the handler, or nil.
-func (c *Core) without(e *entity, s *seat, cmd *command) error {
+func (c *Core) precheck(e *entity, s *binding, cmd *command) error {
 	switch {
 	case e.deleted && (cmd.call.Command == "" || !s.conf.NewLife):
 		return errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", e.kind.name, e.key, e.revision).With("revision", strconv.FormatUint(e.revision, 10))
@@ -373,7 +373,7 @@ func (c *Core) without(e *entity, s *seat, cmd *command) error {
 }
 
 // describe builds the handler's view of a command, generating an ID if it has none.
-func (c *Core) describe(cmd *command, s *seat, payload *event.Payload) *Command {
+func (c *Core) describe(cmd *command, s *binding, payload *event.Payload) *Command {
 	call := cmd.call
 	if cmd.id == "" {
 		if cmd.id = call.ID; cmd.id == "" {
@@ -381,5 +381,5 @@ func (c *Core) describe(cmd *command, s *seat, payload *event.Payload) *Command 
 		}
 	}
 	return &Command{ID: cmd.id, Name: call.Command, Payload: payload, Metadata: call.Metadata, ReturnState: call.ReturnState || s.stateless, Received: call.Received.UnixNano(),
-		Deadline: call.until(), Aside: call.Aside}
+		Deadline: call.deadlineNanos(), Aside: call.Aside}
 }

@@ -8,20 +8,20 @@ import (
 // settle answers the decided commands in order, as far as the writes that they depend on are stored.
 func (c *Core) settle(e *entity) {
 	if e.broken {
-		c.mend(e)
+		c.recoverEntity(e)
 		return
 	}
 	for cmd := e.decided.first; cmd != nil; cmd = e.decided.first {
 		if cmd.write == nil {
-			if !cmd.proved {
-				c.ask(e)
+			if !cmd.confirmed {
+				c.requestConfirm(e)
 				return
 			}
 			e.decided.pop()
 			c.end(cmd, c.outcome(e, cmd), cmd.err)
 			continue
 		}
-		if !cmd.write.known {
+		if !cmd.write.resolved {
 			return
 		}
 		e.decided.pop()
@@ -44,27 +44,27 @@ func (c *Core) stored(e *entity, cmd *command) {
 // Committed processes the outcome of a commit.
 func (c *Core) Committed(call *event.Call) {
 	w := call.User.(*write)
-	w.known = true
+	w.resolved = true
 	e := w.cmd.e
-	if e.unknown--; e.last == w.cmd {
+	if e.unresolved--; e.last == w.cmd {
 		e.last = nil
 	}
 	if !e.broken && (call.Err != nil || call.Outcome.Repeated || call.Outcome.Overtaken) {
-		c.fall(e) // immediately, so that nothing more is decided on the invalid state
+		c.invalidate(e) // immediately, so that nothing more is decided on the invalid state
 	} else {
 		c.settle(e)
 	}
-	c.poke(e)
+	c.advance(e)
 }
 
 // requestConfirm starts a confirmation for the non-writing commands at the front of the decided queue.
-func (c *Core) ask(e *entity) {
+func (c *Core) requestConfirm(e *entity) {
 	if e.confirm != nil {
 		return
 	}
 	q := &Confirm{Look: event.Look{Topic: e.kind.topic, Key: e.bytes}, e: e, revision: e.decided.first.revision}
 	for cmd := e.decided.first; cmd != nil && cmd.write == nil; cmd = cmd.next {
-		cmd.asked = q
+		cmd.confirm = q
 		q.commands = append(q.commands, cmd)
 		id := cmd.call.ID
 		if cmd.call.Command == "" {
@@ -81,58 +81,58 @@ func (c *Core) ask(e *entity) {
 func (c *Core) Confirmed(q *Confirm) {
 	e := q.e
 	e.confirm = nil
-	defer c.poke(e)
+	defer c.advance(e)
 	if e.broken {
-		c.mend(e)
+		c.recoverEntity(e)
 		return
 	}
 	if q.Err != nil {
 		for _, cmd := range q.commands {
-			cmd.err, cmd.state, cmd.proved = q.Err, nil, true
+			cmd.err, cmd.state, cmd.confirmed = q.Err, nil, true
 		}
 		c.settle(e)
 		return
 	}
-	c.repeats(q)
+	c.answerDuplicates(q)
 	if q.Head != q.revision {
 		switch next := c.nextWrite(e); {
 		case next == nil:
-			c.fallBehind(q)
+			c.markBehind(q)
 			return
-		case !next.write.known:
+		case !next.write.resolved:
 			return // its outcome decides; settle then confirms again
 		}
 	}
 	for _, cmd := range q.commands {
-		cmd.proved = true
+		cmd.confirmed = true
 	}
 	c.settle(e)
 }
 
 // answerDuplicates answers the commands whose IDs were used before with their original outcomes.
-func (c *Core) repeats(q *Confirm) {
+func (c *Core) answerDuplicates(q *Confirm) {
 	for i := range q.Known {
 		k := &q.Known[i]
 		cmd := q.commands[k.Place]
-		cmd.known = k
+		cmd.original = k
 	}
 	if len(q.Known) == 0 {
 		return
 	}
-	var rest list
+	var rest commandQueue
 	e := q.e
 	for cmd := e.decided.pop(); cmd != nil; cmd = e.decided.pop() {
-		if cmd.known == nil {
+		if cmd.original == nil {
 			rest.push(cmd)
 			continue
 		}
-		c.endKnown(cmd, &cmd.known.Outcome, cmd.known.Digest)
+		c.endDuplicate(cmd, &cmd.original.Outcome, cmd.original.Digest)
 	}
 	e.decided = rest
 }
 
 // endDuplicate answers a command that has already been executed.
-func (c *Core) endKnown(cmd *command, o *event.Outcome, digest [32]byte) {
+func (c *Core) endDuplicate(cmd *command, o *event.Outcome, digest [32]byte) {
 	if digest != cmd.digest {
 		c.end(cmd, Outcome{}, errSameID(cmd.call.ID))
 		return
@@ -156,55 +156,55 @@ func (c *Core) nextWrite(e *entity) *command {
 }
 
 // invalidate makes an entity reload from the log, because a decision was not stored or another writer appended events.
-func (c *Core) fall(e *entity) {
+func (c *Core) invalidate(e *entity) {
 	e.behind = 0
-	c.beginAgain(e)
+	c.markBroken(e)
 }
 
-func (c *Core) beginAgain(e *entity) {
-	if told := c.cfg.Listener.Reset; told != nil {
-		told(e.kind.name)
+func (c *Core) markBroken(e *entity) {
+	if notify := c.cfg.Listener.Reset; notify != nil {
+		notify(e.kind.name)
 	}
 	e.broken, e.barrier = true, true
-	c.keep(e, nil)
-	c.mend(e)
+	c.cacheState(e, nil)
+	c.recoverEntity(e)
 }
 
 // markBehind handles events from other writers. If nothing else is in flight, the session is still valid and only needs
 // those events. Commands decided on the stale state are decided again.
-func (c *Core) fallBehind(q *Confirm) {
+func (c *Core) markBehind(q *Confirm) {
 	e := q.e
-	if e.session == 0 || e.task != nil || e.loading != nil || e.unknown > 0 || q.revision != e.revision || q.Head < e.revision {
-		c.fall(e)
+	if e.session == 0 || e.task != nil || e.loading != nil || e.unresolved > 0 || q.revision != e.revision || q.Head < e.revision {
+		c.invalidate(e)
 		return
 	}
 	e.behind = e.session
-	c.beginAgain(e)
+	c.markBroken(e)
 }
 
 // recoverEntity requeues the decided commands of a broken entity, once nothing is in flight for it.
-func (c *Core) mend(e *entity) {
-	if e.unknown > 0 || e.task != nil || e.loading != nil || e.confirm != nil {
+func (c *Core) recoverEntity(e *entity) {
+	if e.unresolved > 0 || e.task != nil || e.loading != nil || e.confirm != nil {
 		return
 	}
 	e.broken = false
-	if !e.late() {
+	if !e.isBehind() {
 		c.dropSession(e)
 	}
-	var redo list
+	var redo commandQueue
 	for cmd := e.decided.pop(); cmd != nil; cmd = e.decided.pop() {
-		if !c.ended(e, cmd) {
+		if !c.endIfResolved(e, cmd) {
 			c.reset(cmd)
 			redo.push(cmd)
 		}
 	}
-	e.queue.unpop(&redo)
-	c.poke(e)
+	e.queue.pushFront(&redo)
+	c.advance(e)
 }
 
 // endIfResolved answers a command of a broken entity whose write has a final outcome. It returns false if the command
 // must be decided again.
-func (c *Core) ended(e *entity, cmd *command) bool {
+func (c *Core) endIfResolved(e *entity, cmd *command) bool {
 	if cmd.write == nil {
 		return false
 	}
@@ -219,8 +219,8 @@ func (c *Core) ended(e *entity, cmd *command) bool {
 	case w.Err == nil:
 		c.stored(e, cmd)
 	case errs.CodeOf(w.Err) != errs.Conflict:
-		c.end(cmd, Outcome{}, misfitting(w.Err))
-	case cmd.tries >= mostTries:
+		c.end(cmd, Outcome{}, mapSchemaViolation(w.Err))
+	case cmd.tries >= maxConflictRetries:
 		c.end(cmd, Outcome{}, errs.New(errs.Busy, "concurrent writes to %s/%s conflicted with the command %d times; nothing was written; retry later", e.kind.name, e.key, cmd.tries))
 	default:
 		return false
@@ -230,7 +230,7 @@ func (c *Core) ended(e *entity, cmd *command) bool {
 
 // mapSchemaViolation turns a schema violation by a handler's event into an internal error, since the caller cannot fix
 // it.
-func misfitting(err error) error {
+func mapSchemaViolation(err error) error {
 	if e := errs.As(err); e.Code == errs.Invalid && e.Details["schema"] != "" {
 		return errs.New(errs.Internal, "the handler produced an event that violates its schema: %s", e.Message).
 			With("schema", e.Details["schema"]).With("field", e.Details["field"])
@@ -243,5 +243,5 @@ func (c *Core) reset(cmd *command) {
 	if !cmd.redo {
 		cmd.tries++
 	}
-	cmd.phase, cmd.write, cmd.reply, cmd.state, cmd.err, cmd.asked, cmd.proved, cmd.redo = queued, nil, nil, nil, nil, nil, false, false
+	cmd.phase, cmd.write, cmd.reply, cmd.state, cmd.err, cmd.confirm, cmd.confirmed, cmd.redo = phaseQueued, nil, nil, nil, nil, nil, false, false
 }

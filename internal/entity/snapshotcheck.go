@@ -20,7 +20,7 @@ import (
 //     in that case although it is wrong, because commands built it on the snapshots of the old fold.
 
 // earlyLimit returns the highest revision that the early snapshot can have: two snapshot intervals.
-func (k *KindConfig) earlyLimit() uint64 { return 2 * cmp.Or(k.Every, defaultEvery) }
+func (k *KindConfig) earlyLimit() uint64 { return 2 * cmp.Or(k.Every, defaultSnapshotInterval) }
 
 // needsVerification reports whether a read's first load starts from a snapshot that must be verified before use.
 // Snapshots of older state versions cannot be recomputed, and neither can those of a handler that folds only once.
@@ -28,7 +28,7 @@ func (f *fold) needsVerification(l *Loading) bool {
 	if f.memo == nil || f.trustSnapshots || l.task != 0 {
 		return false
 	}
-	return l.seat.conf.writes(l.Got.Carried) && f.sound != l.Got.Base && !f.memo.verified[l.Got.Base]
+	return l.binding.conf.writes(l.Got.Carried) && f.verifiedBase != l.Got.Base && !f.memo.verified[l.Got.Base]
 }
 
 // verify checks the snapshot that a read would start from, and then restarts the read. After a mismatch the read folds
@@ -37,8 +37,8 @@ func (f *fold) needsVerification(l *Loading) bool {
 func (c *Core) verify(f *fold, got *event.Loaded) {
 	memo, base := f.memo, got.Base
 	strict := f.kind.conf != nil && f.kind.conf.CheckReplay
-	limit := memo.seat.conf.earlyLimit()
-	cacheable := !memo.seat.stateless
+	limit := memo.binding.conf.earlyLimit()
+	cacheable := !memo.binding.stateless
 
 	finish := func(same bool, err error) {
 		if err == nil && !same && strict {
@@ -52,19 +52,19 @@ func (c *Core) verify(f *fold, got *event.Loaded) {
 			memo.record(base, same, base > limit)
 			c.foldCache.charge(memo)
 		}
-		f.sound, f.all = base, f.all || !same
+		f.verifiedBase, f.all = base, f.all || !same
 		c.startFold(f)
 	}
 	// A check runs on another handler if this one detaches or cannot read the events. Its result then counts for this
 	// read only.
 	run := func(check *fold, then func(same bool, err error)) {
 		c.recompute(f.call, check, func(same bool, err error) {
-			cacheable = cacheable && check.seat == memo.seat
+			cacheable = cacheable && check.binding == memo.binding
 			then(same, err)
 		})
 	}
 	run(&fold{kind: f.kind, at: base, want: got.Carried, all: !strict && base <= limit}, func(same bool, err error) {
-		if err != nil || !same || strict || base <= limit || memo.earlyChecked || f.over {
+		if err != nil || !same || strict || base <= limit || memo.earlyChecked || f.finished {
 			finish(same, err)
 			return
 		}
@@ -118,7 +118,7 @@ func (f *fold) locating() bool { return f.early && f.want == nil }
 
 // located continues an early check with the snapshot that its first load found, or ends it if there is none.
 func (c *Core) located(f *fold, l *Loading) {
-	if !l.seat.conf.writes(l.Got.Carried) {
+	if !l.binding.conf.writes(l.Got.Carried) {
 		c.endFold(f, nil, nil)
 		return
 	}

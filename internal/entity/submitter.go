@@ -23,10 +23,10 @@ type submitter struct {
 }
 
 // maxSubmitters is enough to perform lookups faster than a shard can commit.
-const mostSubmitters = 4
+const maxSubmitters = 4
 
 // defaultSubmitters returns one submitter per two CPUs, since storing a commit takes at least as long as its lookups.
-func usualSubmitters() int { return min(max(runtime.GOMAXPROCS(0)/2, 1), mostSubmitters) }
+func defaultSubmitters() int { return min(max(runtime.GOMAXPROCS(0)/2, 1), maxSubmitters) }
 
 func newSubmitters(n int, log Log, done func(*event.Call)) submitters {
 	s := make(submitters, n)

@@ -13,13 +13,13 @@ import (
 // unreadable event that was appended directly says nothing about the build, and blocks only its own entity.
 
 // versionIndex caches the event versions in each kind's topic.
-type versions struct {
+type versionIndex struct {
 	mu    sync.Mutex
-	kinds map[string]*held
+	kinds map[string]*topicVersions
 }
 
 // topicVersions holds the event versions of one topic. mu is held while the topic is scanned.
-type held struct {
+type topicVersions struct {
 	mu   sync.Mutex
 	seen map[version]bool // true if a handler produced such an event
 	upTo string           // the position up to which the topic has been scanned
@@ -30,21 +30,21 @@ type version struct {
 	version uint32
 }
 
-func (v *versions) of(kind string) *held {
+func (v *versionIndex) of(kind string) *topicVersions {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.kinds == nil {
-		v.kinds = map[string]*held{}
+		v.kinds = map[string]*topicVersions{}
 	}
 	h := v.kinds[kind]
 	if h == nil {
-		h = &held{seen: map[version]bool{}}
+		h = &topicVersions{seen: map[version]bool{}}
 		v.kinds[kind] = h
 	}
 	return h
 }
 
-func (h *held) add(typ []byte, v uint32, e []byte) {
+func (h *topicVersions) add(typ []byte, v uint32, e []byte) {
 	if h.seen[version{string(typ), v}] { // this lookup does not allocate
 		return
 	}
@@ -52,7 +52,7 @@ func (h *held) add(typ []byte, v uint32, e []byte) {
 }
 
 // checkReadable rejects a handler that cannot read events produced by earlier handlers of its kind, and lists them.
-func (d *Dispatcher) readable(ctx context.Context, k *KindConfig, h *Hello) error {
+func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello) error {
 	if k.Events == nil {
 		return nil
 	}
@@ -66,7 +66,7 @@ func (d *Dispatcher) readable(ctx context.Context, k *KindConfig, h *Hello) erro
 	var missing, strays []version
 	for v, decided := range held.seen {
 		switch {
-		case k.passes([]byte(v.typ), v.version):
+		case k.canLoad([]byte(v.typ), v.version):
 		case decided:
 			missing = append(missing, v)
 		default:
@@ -74,12 +74,12 @@ func (d *Dispatcher) readable(ctx context.Context, k *KindConfig, h *Hello) erro
 		}
 	}
 	if len(strays) > 0 {
-		d.cfg.Logger.Warn("entity topic contains directly appended events that this build cannot read, so it cannot load the affected entities; if they were written by mistake, add them to the handler's ignored events", "kind", k.Name, "build", h.Build, "events", listed(strays))
+		d.cfg.Logger.Warn("entity topic contains directly appended events that this build cannot read, so it cannot load the affected entities; if they were written by mistake, add them to the handler's ignored events", "kind", k.Name, "build", h.Build, "events", formatVersions(strays))
 	}
 	if len(missing) == 0 {
 		return nil
 	}
-	unreadable := listed(missing)
+	unreadable := formatVersions(missing)
 	return errs.New(errs.Unsupported, "entity kind %s has events that build %q of %s cannot read: %s; declare their versions and handle them in fold, add them to the ignored events, or run a build that reads them", k.Name, h.Build, h.Service, unreadable).
 		With("kind", k.Name).With("unreadable", unreadable)
 }

@@ -147,7 +147,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		commands: map[string]*event.Outcome{}, calls: map[*Call]*asked{}, counts: map[string]int{}}
 	w.core = New(Config{Limits: lim, Logger: slog.New(slog.DiscardHandler), IDs: "s", EveryState: func() bool { return seed%2 == 0 }, Listener: &Listener{
 		Reset: func(string) { w.counts["resets"]++ }, Faulted: func(_, what string) { w.counts[what]++ }, Breaker: func(string, bool) { w.counts["breakers"]++ },
-		Loaded: func(string, int, time.Duration) { w.counts["loads"]++ }, Forgotten: func(_, why string) { w.counts[why]++ },
+		Loaded: func(string, int, time.Duration) { w.counts["loads"]++ }, Forgotten: func(_, reason string) { w.counts[reason]++ },
 	}})
 	w.core.At(w.now)
 	return w

@@ -104,7 +104,7 @@ func TestPoisonIsTriedAgain(t *testing.T) {
 	try()
 	s.restart()
 	s.restart()
-	s.wait(refuseFor)
+	s.wait(minQuarantine)
 	try()
 	try()
 	if s.dead != 3 {
@@ -191,7 +191,7 @@ func TestPoisonedHistory(t *testing.T) {
 			t.Fatal("it has no answer")
 		}
 	}
-	if s.dead != mostLosses+1 {
+	if s.dead != maxCrashes+1 {
 		t.Errorf("%d processes have ended", s.dead)
 	}
 }

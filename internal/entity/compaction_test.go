@@ -27,7 +27,7 @@ func TestLoadable(t *testing.T) {
 			}
 			return c.kept
 		}}}
-		err := d.loadable(k, &Hello{Service: "shop", Build: "7"})
+		err := d.checkCompaction(k, &Hello{Service: "shop", Build: "7"})
 		if c.refused == "" && err == nil {
 			continue
 		}

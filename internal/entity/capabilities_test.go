@@ -45,7 +45,7 @@ func TestFoldsOnce(t *testing.T) {
 		s := newStage(t, everyEvent())
 		s.core.cfg.Limits.CommitBytes, s.core.cfg.Limits.StateBytes = 5000, 3000
 		s.core.cfg.EveryState = func() bool { return !c.older }
-		s.att.seats[0].foldsOnce = true
+		s.att.bindings[0].foldsOnce = true
 		call := s.send("a")
 		s.decided(c.events, c.size)
 		commits := s.core.Take().Commits
@@ -58,8 +58,8 @@ func TestFoldsOnce(t *testing.T) {
 // TestFoldsOnceIsGivenNoHistory answers a question for an old state with the one that was stored.
 func TestFoldsOnceIsGivenNoHistory(t *testing.T) {
 	s := newStage(t, everyEvent())
-	s.att.seats[0].foldsOnce = true
-	s.holds = [][]byte{eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &eventwire.Event{ID: "1", Type: "E"}), 1, 1, []byte("k"), []byte("a"), 1)}
+	s.att.bindings[0].foldsOnce = true
+	s.requires = [][]byte{eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &eventwire.Event{ID: "1", Type: "E"}), 1, 1, []byte("k"), []byte("a"), 1)}
 	s.carried = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}
 	c := &Call{Kind: "k", Key: "a", Received: s.now}
 	s.core.Fold(c, 1)
@@ -72,7 +72,7 @@ func TestFoldsOnceIsGivenNoHistory(t *testing.T) {
 // TestOneByOne gives a handler the next command of an entity when it has answered the one before.
 func TestOneByOne(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
-	s.att.seats[0].oneByOne = true
+	s.att.bindings[0].oneByOne = true
 	s.send("a")
 	s.send("a")
 	s.send("a")
@@ -105,9 +105,9 @@ func TestWhoHasLeft(t *testing.T) {
 // TestALoadedStateIsKept reads an entity once for a handler that keeps nothing, also when its commands write nothing.
 func TestALoadedStateIsKept(t *testing.T) {
 	s := newStage(t, everyEvent())
-	s.att.seats[0].stateless = true
+	s.att.bindings[0].stateless = true
 	s.carried = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}
-	s.holds = [][]byte{nil}
+	s.requires = [][]byte{nil}
 	loads := 0
 	s.core.cfg.Listener.Loaded = func(string, int, time.Duration) { loads++ }
 	for range 3 {

@@ -15,16 +15,16 @@ type (
 )
 
 // capabilities records the marker interfaces that a binding's handler implements.
-type manner struct{ oneByOne, foldsOnce bool }
+type capabilities struct{ oneByOne, foldsOnce bool }
 
-func (s *seat) treat(h Handler) {
+func (s *binding) detectCapabilities(h Handler) {
 	_, s.stateless = h.(Stateless)
 	_, s.oneByOne = h.(OneByOne)
 	_, s.foldsOnce = h.(FoldsOnce)
 }
 
 // hasAllStates reports whether a commit has a state for each of its events.
-func (w *write) whole() bool {
+func (w *write) hasAllStates() bool {
 	return w.commit.State != nil && len(w.commit.EarlierStates) == len(w.append[0].Events)-1
 }
 

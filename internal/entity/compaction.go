@@ -13,7 +13,7 @@ type Kept struct {
 }
 
 // checkCompaction rejects a handler that could not load a kind's entities from the compacted topic.
-func (d *Dispatcher) loadable(k *KindConfig, h *Hello) error {
+func (d *Dispatcher) checkCompaction(k *KindConfig, h *Hello) error {
 	if d.cfg.Kept == nil {
 		return nil
 	}
