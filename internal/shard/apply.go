@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Apply folds a committed entry: into the index, the tail and the outcomes of those who wait.
+// Apply applies a committed entry to the index and the tail, and completes the calls that wait for it.
 func (c *Core) Apply(e replica.Entry) {
 	if c.out.Fatal != nil {
 		return
@@ -30,8 +30,8 @@ func (c *Core) Apply(e replica.Entry) {
 	}
 }
 
-// serve begins to judge once an entry of this leader's own term is applied: before that, entries of earlier terms may still
-// come, and what would be judged without them would be wrong.
+// startServing starts to validate appends once an entry of this leader's own term is applied. Until then, entries of
+// earlier terms may still be applied, and validating without them would be wrong.
 func (c *Core) serve() {
 	if c.serving {
 		return
@@ -46,10 +46,11 @@ func (c *Core) serve() {
 	c.proposed.reset(c.lastOffset, c.lastTime)
 }
 
-// proposedSettings reports whether this term's entry with the settings is on its way: it is the only one before serving.
+// settingsProposed reports whether this term's settings entry is in flight. No other entry is proposed before serving
+// starts.
 func (c *Core) proposedSettings() bool { return c.rep.Next() > c.rep.Status().Applied+1 }
 
-// fold checks an entry against the promises of who judged it, and indexes its events.
+// fold checks an entry against the term, offset and time for which it was validated, and indexes its events.
 func (c *Core) fold(e replica.Entry) error {
 	f := Fold{Shard: c.cfg.Number, LastOffset: c.lastOffset, LastTime: c.lastTime}
 	if err := f.Entry(e); err != nil {
@@ -71,9 +72,9 @@ func (c *Core) fold(e replica.Entry) error {
 	return nil
 }
 
-// decide releases the calls whose entry is now decided: written as proposed, or lost to another leader's entry. Terms never fall along
-// a log, so what was proposed in an earlier term than that of a committed entry, and did not come before it, is lost as well: a
-// leader that lost its place and has it again may have proposed at the same index twice.
+// settleProposals completes the calls whose entry is now either committed as proposed or overwritten by another leader.
+// Terms never decrease along a log, so a pending proposal from a term before that of a committed entry is lost too. The
+// index alone is not enough: a leader that was deposed and re-elected may have proposed twice at the same index.
 func (c *Core) decide(e replica.Entry) {
 	kept := c.flights[:0]
 	for _, f := range c.flights {

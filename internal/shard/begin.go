@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// begin finds the offset at which a read starts.
+// seek finds the offset at which a read starts.
 func (r *reader) begin() error {
 	if err := r.resolve(); err != nil {
 		return err
@@ -30,7 +30,8 @@ func (r *reader) begin() error {
 	return nil
 }
 
-// overtaken has a read pass over what is gone since it began, if there was nothing for it; otherwise the read ends, so that nothing is left out in silence.
+// checkTrimmed skips the part of the log that was trimmed during the read, if it held no events for this read.
+// Otherwise it fails the read, so that no event is skipped silently.
 func (r *reader) overtaken() error {
 	l := r.s.lost.load()
 	if r.spec.Backwards || r.next >= l.Offset {
@@ -67,7 +68,7 @@ func (r *reader) resolve() error {
 	return nil
 }
 
-// from sets the first event wanted, in both directions.
+// startAt sets the first event to read, in either direction.
 func (r *reader) from(offset uint64) {
 	if r.next = offset; r.spec.Backwards {
 		r.next++
@@ -79,7 +80,7 @@ func (r *reader) fromNumber(n uint64) error {
 	case r.spec.Scope == event.ScopeTopic:
 		return errs.New(errs.Invalid, "cannot start a topic read at a revision; use start, end, a position or a time").With("field", "from")
 	case n == 0 && r.spec.Backwards:
-		r.next = 1 // nothing is before the first: pages that go back by numbers end here
+		r.next = 1 // nothing precedes the first event; backward paging by number ends here
 		return nil
 	case r.spec.Scope == event.ScopeAll:
 		r.from(min(max(n, 1), r.end+1))
@@ -94,7 +95,7 @@ func (r *reader) fromNumber(n uint64) error {
 	case err != nil:
 		return err
 	case ok && p.Revision > n && r.spec.Backwards:
-		r.next = p.Offset // the stream begins later
+		r.next = p.Offset // the stream starts at a later revision
 		return nil
 	case ok:
 		r.from(p.Offset)
@@ -129,7 +130,7 @@ func (r *reader) fromPosition(p event.Point) error {
 func (r *reader) fromTime(t time.Time) error {
 	nanos := t.UnixNano()
 	if r.spec.Backwards {
-		// The newest event recorded at that time or before.
+		// Start at the newest event recorded at or before that time.
 		nanos++
 	}
 	offset, err := r.s.ix.AtTime(nanos)
@@ -165,7 +166,7 @@ func (r *reader) fromID(id []byte) error {
 	return errs.New(errs.NotFound, "stream %s/%s has no event with ID %q", r.spec.Topic, r.spec.Key, id)
 }
 
-// postingAt finds an event by its revision.
+// postingAt returns the posting of a stream's first event at or after a revision.
 func (s *Shard) postingAt(topic, key []byte, revision uint64) (index.Posting, bool, error) {
 	it := s.ix.Stream(topic, key, revision, false)
 	defer it.Close()
@@ -174,7 +175,8 @@ func (s *Shard) postingAt(topic, key []byte, revision uint64) (index.Posting, bo
 	return one[0], n == 1, err
 }
 
-// revisionAt is the first revision of a stream at or after an offset; one past the newest when there is none.
+// revisionAt returns the first revision of a stream at or after an offset, or the newest revision plus one if there is
+// none.
 func (s *Shard) revisionAt(topic, key []byte, offset uint64) (uint64, error) {
 	h, err := s.lost.load().head(s.ix, topic, key)
 	if err != nil {

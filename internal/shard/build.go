@@ -8,22 +8,23 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// builder is an entry in the making: the commits that were accepted in one go, numbered as the log will hold them.
+// builder assembles a log entry from a batch of accepted commits, numbered as they will be in the log.
 type builder struct {
 	data    []byte
 	prelude event.Prelude
 	start   int
 	flight  *flight
-	// what to return to if the entry is refused
+	// The state to restore if Raft rejects the entry.
 	lastOffset uint64
 	lastTime   int64
-	answers    int // those given since the entry was begun were judged on it
+	answers    int // replies from this index on were validated against this entry
 }
 
-// roomBytes is what a record takes beside the event's own bytes and names: headers and numbers.
+// recordOverhead is the size of a record's headers and numbers, which excludes the event's own bytes and names.
 const roomBytes = 64
 
-// include adds an accepted task, opening an entry when there is none and closing one that is full.
+// include adds an accepted task to the entry. It proposes the entry first if it is full, and starts a new one if
+// needed.
 func (c *Core) include(b *builder, t *task) *builder {
 	need := t.room()
 	if b != nil && len(b.data)+need > c.cfg.Limits.EntryBytes {
@@ -67,7 +68,7 @@ func (c *Core) open(need int) *builder {
 	return b
 }
 
-// write numbers a task's events and puts them behind those of the tasks before it.
+// write numbers a task's events and appends them to the entry.
 func (c *Core) write(b *builder, t *task) {
 	commit := t.call.Commit
 	if t.command {
@@ -134,7 +135,7 @@ func (c *Core) writeCommand(b *builder, commit *event.Commit) {
 	c.writeAnswered(b, &cmd, commit.Reply)
 }
 
-// writeAnswered writes a command, and what it was answered.
+// writeCommandAndReply writes a command record, followed by its reply if it has one.
 func (c *Core) writeAnswered(b *builder, cmd *event.Command, reply *event.Payload) {
 	start := len(b.data)
 	b.data = event.AppendCommand(seglog.BeginRecord(b.data, byte(event.KindCommand)), cmd)
@@ -147,7 +148,7 @@ func (c *Core) writeAnswered(b *builder, cmd *event.Command, reply *event.Payloa
 	seglog.EndRecord(b.data, start, uint64(c.cfg.Number), b.flight.index)
 }
 
-// writeBeside writes what comes with the one event that gets a revision, in front of it.
+// writeAttachments writes the command, reply and snapshot that are attached to a single event, ahead of that event.
 func (c *Core) writeBeside(b *builder, s *event.Append, beside *event.Beside, revision uint64) {
 	if len(beside.CommandID) > 0 {
 		c.writeAnswered(b, &event.Command{Topic: s.Topic, Key: s.Key, ID: beside.CommandID, Digest: beside.Digest, Events: []uint32{1}}, beside.Reply)
@@ -157,8 +158,8 @@ func (c *Core) writeBeside(b *builder, s *event.Append, beside *event.Beside, re
 	}
 }
 
-// writeStates writes what the first stream amounts to after the events that the commit adds behind a revision: after
-// each, or after the last alone.
+// writeStates writes the snapshots of the commit's first stream, either after each new event or only after the last.
+// revision is the stream's revision before the commit.
 func (c *Core) writeStates(b *builder, commit *event.Commit, revision uint64) {
 	for i := range commit.EarlierStates {
 		c.writeState(b, &commit.Streams[0], revision+uint64(i)+1, &commit.EarlierStates[i])
@@ -173,7 +174,7 @@ func (c *Core) writeState(b *builder, s *event.Append, revision uint64, state *e
 	seglog.EndRecord(b.data, start, uint64(c.cfg.Number), b.flight.index)
 }
 
-// close seals an entry and proposes it. A refused one leaves nothing behind: its calls are told so.
+// propose finishes an entry and proposes it. If Raft rejects it, its effects are rolled back and its calls fail.
 func (c *Core) close(b *builder) {
 	if b == nil {
 		return
@@ -197,11 +198,11 @@ func (c *Core) close(b *builder) {
 	}
 	b.flight.index, b.flight.term, b.flight.proposed = index, term, c.now
 	c.flights = append(c.flights, b.flight)
-	// Hand the entry to the disk before the next one is built.
+	// Start writing the entry to disk before building the next one.
 	c.ready()
 }
 
-// begin proposes a new shard's settings: nothing is judged before they are applied.
+// proposeSettings proposes the settings of a new shard. No append is validated until they are applied.
 func (c *Core) begin() {
 	s := event.Settings{
 		Cluster: []byte(c.cfg.Cluster), Shard: c.cfg.Number, History: c.cfg.NewHistory(), SegmentBytes: c.cfg.Limits.SegmentBytes,

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Submit takes calls in the order in which they are to be judged. What their judgement needs from disk is looked up here, in the
+// Submit queues calls for validation in the given order. The disk lookups that validation needs run here, in the
 // caller's goroutine.
 func (s *Shard) Submit(calls []*event.Call) {
 	if s.o.Divert != nil {
@@ -31,7 +31,7 @@ func (s *Shard) Submit(calls []*event.Call) {
 	s.post(func(in *inbox) { in.tasks = append(in.tasks, tasks...) })
 }
 
-// prefetch admits a task and looks up what it needs. On an error nothing is left of it.
+// prefetch admits a task and performs its lookups. On error, it releases the task's share of the queue.
 func (s *Shard) prefetch(t *task) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *Shard) prefetch(t *task) error {
 	return nil
 }
 
-// admit bounds what waits: past the limit the answer is busy at once.
+// admit limits the queued bytes. A call beyond the limit fails immediately with errs.Busy.
 func (s *Shard) admit(call *event.Call) error {
 	if e := s.refusal.Load(); e != nil && !(call.Commit.Frees && e.Code == errs.NoSpace) {
 		return e
@@ -75,7 +75,8 @@ func (s *Shard) Append(ctx context.Context, c *event.Commit) (event.Outcome, err
 	}
 }
 
-// Barrier waits until everything acknowledged before the call is readable here; a follower asks its leader how much that is.
+// Barrier waits until every write acknowledged before the call is readable on this replica. A follower asks its leader
+// for the commit index.
 func (s *Shard) Barrier(ctx context.Context) error {
 	got := make(chan error, 1)
 	q := &query{done: func(err error) { got <- err }}
@@ -91,7 +92,7 @@ func (s *Shard) Barrier(ctx context.Context) error {
 	}
 }
 
-// Head tells where a stream ends, and a position that includes it. It is linearizable.
+// Head returns a stream's head and a position that includes it. It is linearizable.
 func (s *Shard) Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error) {
 	if err := s.confirmedSoon(ctx); err != nil {
 		return event.Head{}, position.Position{}, err
@@ -123,7 +124,7 @@ func (s *Shard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 	return out, more, err
 }
 
-// TopicEvents counts a topic's events.
+// TopicEvents returns the number of events in a topic.
 func (s *Shard) TopicEvents(topic []byte) (uint64, error) {
 	if err := s.enter(); err != nil {
 		return 0, err
@@ -132,7 +133,8 @@ func (s *Shard) TopicEvents(topic []byte) (uint64, error) {
 	return s.topicEvents(topic)
 }
 
-// enter keeps the log and the index open until leave; it fails when they are closed. It is not held while anything is waited for.
+// acquire keeps the log and the index open until release, or fails if they are closed. The caller must not block in
+// between.
 func (s *Shard) enter() error {
 	s.using.RLock()
 	if s.ended {
@@ -144,7 +146,7 @@ func (s *Shard) enter() error {
 
 func (s *Shard) leave() { s.using.RUnlock() }
 
-// closed is what is told after Close: another replica may have taken the place of this one.
+// errClosed returns the error for calls after Close. Another replica may have replaced this one.
 func (s *Shard) closed() error {
 	return errs.New(errs.NoLeader, "the replica of shard %d on this node is closed; retry, or use another node", s.o.Number)
 }

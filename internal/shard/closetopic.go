@@ -7,10 +7,10 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// A topic that is deleted with its events is closed first: up to an offset, whatever the index has of it counts for nothing, so that its streams have no events
-// and their ids are free. Then its events go as all others do.
+// Deleting a topic with its events first closes the topic at an offset. Its index entries up to that offset are then
+// ignored, so its streams are empty and their IDs can be reused. The events are removed afterward in the usual way.
 
-// alive gives a stream's head, or none where that is of a topic that was deleted.
+// liveHead returns h, or an empty head if h belongs to a deleted topic.
 func (l *lost) alive(topic []byte, h index.Head) index.Head {
 	if len(l.Losses) > 0 && h.Offset <= l.of(topic).Closed {
 		return index.Head{}
@@ -18,7 +18,8 @@ func (l *lost) alive(topic []byte, h index.Head) index.Head {
 	return h
 }
 
-// head is where a stream ends that is alive. What is known of others outlasts their events.
+// head returns a stream's head, or an empty head if its topic was deleted. The index can retain such a head after the
+// events are gone.
 func (l *lost) head(ix *index.Index, topic, key []byte) (index.Head, error) {
 	h, _, err := ix.Head(topic, key)
 	if isGone(err) && l.closed(topic, h.Offset) {
@@ -27,12 +28,13 @@ func (l *lost) head(ix *index.Index, topic, key []byte) (index.Head, error) {
 	return l.alive(topic, h), err
 }
 
-// closed reports whether an event is of a topic that was deleted.
+// inClosedTopic reports whether an event belongs to a deleted topic.
 func (l *lost) closed(topic []byte, offset uint64) bool {
 	return len(l.Losses) > 0 && offset <= l.of(topic).Closed
 }
 
-// CloseTopic removes all events of a topic to which nobody writes any more. It may be called again, and then goes on where it was stopped.
+// CloseTopic removes all events of a topic that no longer receives writes. Calling it again resumes an interrupted
+// removal.
 func (s *Shard) CloseTopic(ctx context.Context, topic []byte, most int) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
@@ -46,7 +48,7 @@ func (s *Shard) CloseTopic(ctx context.Context, topic []byte, most int) error {
 			if p.Offset > closed || x.Len() >= most {
 				return false
 			}
-			if closed > before || !lost.gone(p.Offset) { // an earlier call has listed what is gone
+			if closed > before || !lost.gone(p.Offset) { // skip events that an earlier call has removed
 				x.Add(s, topic, p)
 			}
 			next = p.Offset + 1
@@ -62,7 +64,8 @@ func (s *Shard) CloseTopic(ctx context.Context, topic []byte, most int) error {
 	return err
 }
 
-// closeUpTo has all that a topic has count for nothing, and gives the offset up to which it does; 0: the topic has never had any event here.
+// closeUpTo invalidates all current events of a topic and returns the offset of the last one. It returns 0 if the topic
+// has never had an event in this shard.
 func (s *Shard) closeUpTo(ctx context.Context, topic []byte) (closed uint64, err error) {
 	closed = s.lost.load().of(topic).Closed
 	loss := event.Loss{Topic: string(topic)}
@@ -83,7 +86,7 @@ func (s *Shard) closeUpTo(ctx context.Context, topic []byte) (closed uint64, err
 	})
 }
 
-// highest is the highest revision of all streams of a topic.
+// maxRevision returns the highest revision among a topic's streams.
 func (s *Shard) highest(topic []byte) (revision uint64, err error) {
 	if err := s.enter(); err != nil {
 		return 0, err
@@ -103,10 +106,10 @@ func (s *Shard) highest(topic []byte) (revision uint64, err error) {
 	return revision, nil
 }
 
-// streamsAtOnce bounds the heads that are in memory.
+// streamsBatchSize limits the number of stream heads held in memory.
 const streamsAtOnce = 10_000
 
-// eachOf calls f with the events that the index has of a topic, from an offset on, until f returns false.
+// eachInTopic calls f with the postings of a topic, starting at an offset, until f returns false.
 func (s *Shard) eachOf(topic []byte, from uint64, f func(index.Posting) bool) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -128,7 +131,7 @@ func (s *Shard) eachOf(topic []byte, from uint64, f func(index.Posting) bool) er
 	}
 }
 
-// streams lists those of a topic that are alive.
+// streams lists a topic's streams, excluding those from before the topic was deleted.
 func (s *Shard) streams(topic, prefix, after []byte, hasAfter bool, limit int) (all []index.StreamHead, more bool, err error) {
 	lost := s.lost.load()
 	for more = true; more && len(all) < limit; hasAfter = true {
@@ -146,7 +149,7 @@ func (s *Shard) streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 	return all, more, nil
 }
 
-// topicEvents counts a topic's events. What is left of one that was deleted, and is there again, is not counted.
+// topicEvents counts a topic's events. For a recreated topic, it excludes leftovers from before the deletion.
 func (s *Shard) topicEvents(topic []byte) (n uint64, err error) {
 	closed := s.lost.load().of(topic).Closed
 	if closed == 0 {

@@ -14,22 +14,24 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// What removals name is taken out of this replica's files beside the loop, a segment at a time. Readers do not notice: they have not been given it since the
-// removal's entry. File and index table are exchanged as one, while nobody reads them. A crash in between leaves a table that is not of the file's
-// generation, and is built anew at the next start.
+// Compaction deletes removed events from this replica's files, one segment at a time and outside the main loop. Readers
+// are unaffected, because the events have been hidden since the removal record was applied. A segment file and its
+// index table are swapped together while reads are locked out. A crash in between leaves a table whose generation does
+// not match the file, and the next start rebuilds it.
 
-// compactDir is the folder in a shard's folder where a segment is written anew.
+// compactDir is the subdirectory of a shard in which a segment is rewritten.
 const compactDir = "compact"
 
-// due is what a removal lists of a segment whose file still has it.
+// compactionTask identifies removed events that are still in a segment's file.
 type due struct {
 	segment seglog.Segment
 	removal uint64
 	list    *event.List
 }
 
-// compactable says which segment is compacted next. Its removal, and with it all for whose sake something goes, is sealed here: what
-// is not sealed can be cut away, and then the events before it would be gone as well. Worth decides whether a list is reason enough.
+// nextCompaction returns the next segment to compact. The removal record must be sealed on this replica, and with it
+// the events that supersede the removed ones: an unsealed entry can still be truncated, which would lose both the old
+// and the new events. worth reports whether a list justifies a rewrite.
 func compactable(log *seglog.Log, l *lost, worth func(seglog.Segment, *event.List) bool) (due, bool) {
 	if len(l.hidden) == 0 {
 		return due{}, false
@@ -45,7 +47,7 @@ func compactable(log *seglog.Log, l *lost, worth func(seglog.Segment, *event.Lis
 	return due{}, false
 }
 
-// compacting is the work on segments, one after the other.
+// compactor rewrites segments, one at a time.
 type compacting struct {
 	log    *seglog.Log
 	ix     *index.Index
@@ -55,10 +57,10 @@ type compacting struct {
 	lost   *losses
 	tail   *tail
 	pace   func(bytes int) error
-	locked func(func() error) error // runs what nobody may read beside
+	locked func(func() error) error // runs a function with reads locked out
 }
 
-// run leaves out of a segment what a list names. It gives what the file has now.
+// run rewrites a segment without the removed events and returns the new segment.
 func (c *compacting) run(d due) (made seglog.Segment, err error) {
 	in := filepath.Join(c.dir, compactDir)
 	if err := c.fs.MkdirAll(in); err != nil {
@@ -84,10 +86,11 @@ func (c *compacting) run(d due) (made seglog.Segment, err error) {
 	if err := c.exchange(made, in); err != nil || !d.list.Erase {
 		return made, err
 	}
-	return made, dropUseless(seglog.Options{FS: c.fs, Dir: c.dir, Shard: c.shard}) // another copy, fetched when this replica was behind
+	// Delete any copy that was fetched while this replica was behind.
+	return made, dropUseless(seglog.Options{FS: c.fs, Dir: c.dir, Shard: c.shard})
 }
 
-// exchange puts a file in its segment's place, together with its index table, which is written already.
+// swap replaces a segment's file and its index table. The new table must already be written.
 func (c *compacting) exchange(made seglog.Segment, in string) error {
 	r, err := c.ix.Verify(made.First, IndexFile(c.dir, made.First))
 	if err != nil {
@@ -100,7 +103,7 @@ func (c *compacting) exchange(made seglog.Segment, in string) error {
 		return storing(err, before)
 	}
 	err = c.fs.Link(filepath.Join(c.dir, made.Name), filepath.Join(before, made.Name))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // then it is being repaired
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a missing file is being repaired
 		return storing(err, before)
 	}
 	return c.locked(func() error {
@@ -116,10 +119,10 @@ func (c *compacting) exchange(made seglog.Segment, in string) error {
 	})
 }
 
-// beforeDir is where a segment's old file has another name until its index table is exchanged too.
+// backupDir holds a hard link to a segment's old file until its index table has been swapped too.
 const beforeDir = "before"
 
-// takeBack puts the old file in its place again: the index would not take the table of the new one, for which there was no space.
+// undoSwap restores the old file after the index has rejected the new table, typically for lack of space.
 func (c *compacting) takeBack(made seglog.Segment, before string, why error) error {
 	if err := c.log.Replace(made.First, before); err != nil {
 		return errs.New(errs.Corrupt, "index no longer matches segment %s: %w (%v)", made.Name, why, err).With("file", IndexFile(c.dir, made.First)).With("offset", "0")
@@ -127,20 +130,20 @@ func (c *compacting) takeBack(made seglog.Segment, before string, why error) err
 	return why
 }
 
-// remains gives what is left of entries.
+// entryRewriter strips removed events from entries.
 type remains struct {
 	shard  uint64
 	gone   *event.Offsets
-	whole  bool // nothing was left out before: events follow each other
+	whole  bool // never compacted before, so offsets are consecutive
 	data   []byte
 	commit []record
-	next   uint64 // the offset of the next event, as far as nothing was left out before
+	next   uint64 // offset of the next event, valid if whole is set
 }
 
-// record is one of a commit.
+// record is one record of a commit.
 type record struct {
 	kind    event.Kind
-	raw     []byte // header included
+	raw     []byte // including the header
 	payload []byte
 	gone    bool
 }
@@ -152,7 +155,7 @@ func (r *remains) keep(e seglog.Entry) ([]byte, error) {
 	return r.leave(e)
 }
 
-// leave takes out of an entry's data what is gone; nothing is left when all of its events are.
+// strip returns an entry's data without the removed events, or nil if all its events are removed.
 func (r *remains) leave(e seglog.Entry) ([]byte, error) {
 	p, err := preludeOf(e)
 	if err != nil {
@@ -205,8 +208,8 @@ func (r *remains) add(w *seglog.Records, data []byte) error {
 	return nil
 }
 
-// endCommit writes what is left of a commit. A command and its reply go with any of its events: what it was answered cannot be told any more. A state goes
-// with the event that it is the state after.
+// endCommit writes the remaining records of a commit. A command and its reply are dropped if any of its events is,
+// because its outcome can no longer be reproduced. A snapshot is dropped with the event at its revision.
 func (r *remains) endCommit(index uint64) (err error) {
 	defer func() { r.commit = r.commit[:0] }()
 	some, last := false, -1
@@ -239,7 +242,7 @@ func (r *remains) endCommit(index uint64) (err error) {
 	return nil
 }
 
-// goneAt reports whether the event is gone that a state is the state after.
+// stateIsGone reports whether the event at a snapshot's revision is removed.
 func (r *remains) goneAt(state *record) (bool, error) {
 	c, err := event.DecodeCarried(state.payload)
 	if err != nil {
@@ -261,13 +264,14 @@ func (r *remains) goneAt(state *record) (bool, error) {
 	return false, nil
 }
 
-// freeable reports whether whole segments at the log's beginning can be removed: a removal that says so is sealed, so that whoever gets the log has it, or there
-// is no space for anything else. What a crash has left of segments that were removed can be always.
+// canFree reports whether trimmed segments at the start of the log can be deleted. The removal record must be sealed,
+// so that any replica that copies the log receives it, unless the disk is full. Leftovers from an interrupted deletion
+// can always be deleted.
 func freeable(log *seglog.Log, l *lost, full bool) bool {
 	return l.Entry > 0 && (l.Entry <= log.First() || l.since < log.Behind(0) || full)
 }
 
-// free removes the segments that are gone whole, the tables beside them, and then what the index has of them, which locked runs.
+// free deletes the trimmed segments and their index tables, and then drops them from the index while holding the lock.
 func free(log *seglog.Log, ix *index.Index, dir string, before uint64, locked func(func() error) error) error {
 	if err := log.Trim(before); err != nil {
 		return err

@@ -4,28 +4,28 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// ChangeConf changes the group's members; only where it leads.
+// ChangeConf changes the group's membership. It works only on the leader.
 func (s *Shard) ChangeConf(changes ...replica.ConfChange) error {
 	return s.do(func(r *replica.Replica) error { return r.ChangeConf(changes...) })
 }
 
-// Settled lists the members while nobody changes them; only where it leads.
+// Settled returns the members if no membership change is in progress. It works only on the leader.
 func (s *Shard) Settled() (ms []replica.Member, err error) {
 	err = s.do(func(r *replica.Replica) (err error) { ms, err = r.Settled(); return err })
 	return ms, err
 }
 
-// Transfer lets another voter lead.
+// Transfer transfers leadership to another voter.
 func (s *Shard) Transfer(to uint64) error {
 	return s.do(func(r *replica.Replica) error { r.Transfer(to); return nil })
 }
 
-// Unreachable tells that messages to a replica may be lost.
+// Unreachable reports that messages to a replica may have been lost.
 func (s *Shard) Unreachable(id uint64) {
 	s.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { r.Unreachable(id) }) })
 }
 
-// do runs f in the loop.
+// do runs f in the shard's loop.
 func (s *Shard) do(f func(*replica.Replica) error) error {
 	done := make(chan error, 1)
 	s.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { done <- f(r) }) })
@@ -37,10 +37,10 @@ func (s *Shard) do(f func(*replica.Replica) error) error {
 	}
 }
 
-// Leader is the replica that leads, as far as this one knows; 0: unknown.
+// Leader returns the leader known to this replica, or 0 if there is none.
 func (s *Shard) Leader() uint64 { return s.status.Load().Leader }
 
-// Running tells that the shard has not stopped.
+// Running reports whether the shard has not stopped.
 func (s *Shard) Running() bool {
 	select {
 	case <-s.halted:

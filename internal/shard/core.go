@@ -17,40 +17,44 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Config is what a shard is made of.
+// Config configures a shard's Core.
 type Config struct {
-	// Number names the shard in its cluster, from 1; Cluster is the cluster's id.
+	// Number identifies the shard within its cluster, starting at 1. Cluster is the cluster ID.
 	Number  uint32
 	Cluster string
-	// Replica is this replica's number in the shard's group.
+	// Replica is this replica's ID in the shard's Raft group.
 	Replica uint64
 	Limits  limits.Limits
-	// NewHistory draws the number of a new shard's history.
+	// NewHistory returns a random history ID for a new shard.
 	NewHistory func() uint64
-	// Lineage says how the log was forked; nil: never.
+	// Lineage records the forks of the log. It may be nil if there are none.
 	Lineage *Lineage
-	// Salt draws the number of each segment file; nil: from the system.
+	// Salt returns the random salt of each segment file. If nil, the system's random source is used.
 	Salt func() uint64
-	// Behind is how many segments before the active one are given to other replicas as entries; 0: 4.
+	// Behind is the number of segments before the active one that are still replicated as entries instead of files. It
+	// defaults to 4.
 	Behind int
-	// Salvage lets a replica in a group of several voters open when its last segment is damaged beyond what a power cut explains: it
-	// is cut there, and until the replica has caught up past what it may have lost it is careful with its vote.
+	// Salvage lets a replica in a group of several voters open even if its last segment has corruption that a power
+	// failure cannot explain. The segment is truncated there, and the replica restricts its voting until it has caught
+	// up past the entries that it may have lost.
 	Salvage bool
-	// Used reports whether a topic is marked as having events, and Use marks topics, before their first event is written here: it may take a
-	// while, and an error says that nothing may be written. Nil: topics are not asked about.
+	// Used reports whether a topic is marked as having events. Use marks topics before their first event is written to
+	// this shard; it may be slow, and if it fails, nothing is written. If they are nil, topics are not checked.
 	Used func(topic []byte) bool
 	Use  func(topics []string) error
-	// Check holds a commit against the schemas that are declared. It knows every change up to least, or waits for it. Nil: nobody looks.
+	// Check validates a commit against the registered schemas. It uses a schema version at least as new as its second
+	// argument, and waits for that version if necessary. If nil, commits are not checked.
 	Check func(c *event.Commit, least uint64) (event.Checked, error)
-	// Shared reports whether other shards of this node are busy, too; nil: never.
+	// Shared reports whether other shards on this node are busy too. It may be nil.
 	Shared func() bool
-	// Node names a replica's node in the log; nil: its number does.
+	// Node returns the name of a replica's node for log messages. If nil, the replica ID is used.
 	Node     func(replica uint64) string
 	Logger   *slog.Logger
 	Listener *Listener
 }
 
-// Core is a shard without time, disk or network: it judges, numbers, proposes, applies and releases. One goroutine steps it.
+// Core is the deterministic state machine of a shard, without timers, disk I/O or networking. It validates and numbers
+// commits, proposes and applies entries, and completes calls. A single goroutine drives it.
 type Core struct {
 	cfg  Config
 	rep  *replica.Replica
@@ -59,77 +63,77 @@ type Core struct {
 	ix   *index.Index
 	now  time.Time
 
-	// what is applied
+	// Applied state.
 	settings   event.Settings
 	lastOffset uint64
-	lastEvent  uint64 // the newest that is not the server's own
+	lastEvent  uint64 // offset of the newest non-system event
 	lastTime   int64
 	segment    uint64
 	tail       *tail
 	endings    endings
-	schemas    uint64 // the newest change of schemas that the log has, or is about to
+	schemas    uint64 // newest schema version that is applied or proposed
 	lost       *losses
 
-	// what this leader has judged and not yet applied
+	// State that this leader has validated but not yet applied.
 	serving   bool
-	current   bool // an entry of this leader's own term is applied
+	current   bool // set once an entry of this leader's own term is applied
 	proposed  proposed
 	flights   []*flight
-	writing   int // writes with entries that are not stored yet
+	writing   int // writes with entries that are not durable yet
 	gathering gathering
 
 	queue    []*task
-	parked   []*query // until there is a leader
+	parked   []*query // barriers waiting for a leader
 	remote   []*remote
 	removals []*removal
-	held     *task // the head of the queue waits for its resolver
+	held     *task // the head of the queue, while it waits for the resolver
 	answers  []*answer
 	confirm  uint64
-	refuse   error // why nothing may be appended now (disk full, draining); nil when it may
+	refuse   error // why appends are rejected (for example, a full disk), or nil
 
 	out Step
 }
 
-// Step is what must happen outside after a step.
+// Step lists the actions that the caller must perform after Advance.
 type Step struct {
 	Writes   []*replica.Write
 	Messages []*pb.Message
-	// Resolve are tasks whose look-ups must be made again; hand them to Resolve, then to Resolved.
+	// Resolve lists the tasks whose lookups must be repeated. Pass each to the resolver, and then to Resolved.
 	Resolve []*task
-	// Done are calls and queries that have their outcome.
+	// Done lists the calls and barriers that have completed.
 	Done []done
-	// Offer is what a leader offers because this replica is too far behind for entries; nil: nothing.
+	// Offer, if not nil, is a leader's snapshot offer. This replica is too far behind for log replication.
 	Offer *Manifest
-	// Again is how soon the next step is due although nothing comes; 0: it is not.
+	// Again, if not 0, is the delay after which Advance must be called even without new input.
 	Again time.Duration
-	// Fatal is a broken invariant: the shard must stop.
+	// Fatal reports a violated invariant. The shard must stop.
 	Fatal error
 }
 
-// done is an outcome on its way to its caller.
+// completion is a result that is ready to be delivered to its caller.
 type done interface{ finish() }
 
-// answer is an outcome that wrote nothing: it waits until what it was judged on is applied, and until this replica was
-// confirmed as the leader after the judgement.
+// pendingReply is a result that wrote nothing, such as a conflict or a duplicate. It is held until the entries that it
+// was validated against are applied and this replica's leadership has been confirmed after the validation.
 type answer struct {
 	to        done
 	fail      func(error)
 	deadline  time.Time
-	after     uint64 // the newest index proposed when it was judged
-	confirm   uint64 // the confirmation that covers it
-	ticks     int    // since that was asked for
-	applied   uint64 // once confirmed: what must be applied
+	after     uint64 // last proposed index at validation time
+	confirm   uint64 // the confirmation round that covers it
+	ticks     int    // ticks since that round was requested
+	applied   uint64 // once confirmed, the index that must be applied
 	confirmed bool
 }
 
-// flight is an entry that was proposed and is not decided.
+// proposal is an entry that was proposed and is neither committed nor lost yet.
 type flight struct {
 	index, term uint64
 	proposed    time.Time
 	tasks       []*task
 	undo        []undo
 	ids         []uint64
-	removal     *removal // what it removes; nil: it appends
+	removal     *removal // set if the entry is a removal record
 }
 
 func newCore(cfg Config, l *loaded) *Core {
@@ -139,31 +143,32 @@ func newCore(cfg Config, l *loaded) *Core {
 	return c
 }
 
-// Submit queues tasks that were prefetched.
+// Submit queues tasks whose lookups have been prefetched.
 func (c *Core) Submit(ts []*task) { c.queue = append(c.queue, ts...) }
 
-// Receive takes a message of a peer.
+// Receive processes a Raft message from a peer.
 func (c *Core) Receive(m *pb.Message) { c.rep.Step(m) }
 
-// Tick passes one tick of time.
+// Tick advances time by one tick.
 func (c *Core) Tick() {
 	c.rep.Tick()
 	c.askAgain()
 	c.expire()
 	c.beginSegment()
-	if c.current { // its settings may not have been taken, because the leadership was to move
+	if c.current { // Raft may have dropped the settings entry during a leadership transfer.
 		c.serve()
 	}
 }
 
-// idle tells that nothing waits for anything here, time included. A replica in doubt counts ticks between its questions.
+// idle reports whether no work or timeout is pending. A replica in doubt is never idle, because it counts ticks between
+// its queries.
 func (c *Core) idle() bool {
 	return len(c.removals)+len(c.queue)+len(c.flights)+len(c.parked)+len(c.remote)+len(c.answers)+c.writing == 0 && c.rep.Doubt().UpTo == 0
 }
 
 func (c *Core) leads() bool { return c.rep.Status().Role == replica.Leader }
 
-// Wrote tells that a write is stored.
+// Wrote reports that a write is durable.
 func (c *Core) Wrote(w *replica.Write) {
 	if !w.Empty() {
 		c.writing--
@@ -171,14 +176,14 @@ func (c *Core) Wrote(w *replica.Write) {
 	c.out.Messages = append(c.out.Messages, c.rep.Wrote(w)...)
 }
 
-// Resolved gives back a task of Step.Resolve.
+// Resolved returns a task from Step.Resolve to the core.
 func (c *Core) Resolved(t *task) {
 	if c.held == t {
 		c.held = nil
 	}
 }
 
-// Advance does everything that is due at a moment and tells what must happen outside.
+// Advance performs all work that is due at the given time and returns the actions for the caller.
 func (c *Core) Advance(now time.Time) Step {
 	c.noticeJump(now)
 	c.now = now
@@ -200,12 +205,12 @@ func (c *Core) Advance(now time.Time) Step {
 	return out
 }
 
-// clockJump is how far the clock may move between two looks at it before it is worth a word. The core is looked after ten times a
-// second, and recorded time never goes back, whatever the clock does.
+// clockJumpThreshold is how far the clock may move between two steps before a warning is logged. The core is stepped
+// about ten times a second. Recorded times never decrease, whatever the clock does.
 const clockJump = time.Minute
 
 func (c *Core) noticeJump(now time.Time) {
-	// Without Round the difference would be that of the monotonic clock, which never jumps.
+	// Round(0) strips the monotonic reading, which never jumps.
 	if d := now.Round(0).Sub(c.now.Round(0)); !c.now.IsZero() && (d > clockJump || d < -clockJump) {
 		c.cfg.Logger.Warn("clock jumped or the process was suspended; recorded times remain monotonic", "by", d)
 	}
@@ -233,9 +238,10 @@ func (c *Core) ready() {
 	}
 }
 
-// RoleChanged forgets what was judged in another term: it was judged on entries that may never be.
+// RoleChanged discards all validation results from the previous term, because they may depend on entries that will
+// never commit.
 func (c *Core) RoleChanged(term uint64, role replica.Role, leader uint64) {
-	// A held task stays held until its resolver is done with it.
+	// A held task stays held until the resolver returns it.
 	c.serving, c.current = false, false
 	c.proposed.reset(c.lastOffset, c.lastTime)
 	for _, a := range c.answers {
@@ -257,7 +263,7 @@ func (c *Core) nodeOf(replica uint64) string {
 	return strconv.FormatUint(replica, 10)
 }
 
-// Confirmed marks the answers that the n-th confirmation covers.
+// Confirmed marks the pending replies that confirmation round n covers.
 func (c *Core) Confirmed(n, index uint64) {
 	for _, a := range c.answers {
 		if !a.confirmed && a.confirm != 0 && a.confirm <= n {
@@ -267,7 +273,7 @@ func (c *Core) Confirmed(n, index uint64) {
 	c.confirmRemote(n, index)
 }
 
-// mayLead reports whether waiting can help: this replica leads, or nobody is known to.
+// mayLead reports whether it is worth waiting: this replica is the leader, or no leader is known.
 func (c *Core) mayLead() bool {
 	s := c.rep.Status()
 	return s.Role == replica.Leader || s.Leader == 0
@@ -277,14 +283,15 @@ func (c *Core) notLeader() error {
 	return errs.New(errs.NoLeader, "replica %d is not the leader of shard %d; the leader is replica %d", c.cfg.Replica, c.cfg.Number, c.rep.Status().Leader)
 }
 
-// newest is the newest entry that this leader has proposed, a change of members as well.
+// lastProposed returns the index of the last entry that this leader has proposed, including membership changes.
 func (c *Core) newest() uint64 { return c.rep.Next() - 1 }
 
 func (c *Core) answer(to done, fail func(error), deadline time.Time) {
 	c.answers = append(c.answers, &answer{to: to, fail: fail, deadline: deadline, after: c.newest()})
 }
 
-// confirmNeeded gives answers that no confirmation and no later entry covers to the next confirmation.
+// confirmNeeded assigns to the next confirmation round the pending replies that no round and no later entry covers. It
+// reports whether there are any.
 func (c *Core) confirmNeeded() bool {
 	if !c.serving {
 		return false
@@ -298,7 +305,7 @@ func (c *Core) confirmNeeded() bool {
 	return need
 }
 
-// confirmBy marks answers that were judged before an entry of this leader that is now applied was proposed.
+// confirmBy confirms the pending replies that were validated before this leader proposed the applied entry at index.
 func (c *Core) confirmBy(index uint64) {
 	for _, a := range c.answers {
 		if !a.confirmed && a.after < index {
@@ -318,7 +325,7 @@ func (c *Core) releaseAnswers() {
 	})
 }
 
-// expire ends what has waited for too long, with the truth about it.
+// expire fails the calls whose deadline has passed. Each error states whether the call may have been written.
 func (c *Core) expire() {
 	late := func(d time.Time) bool { return !d.IsZero() && c.now.After(d) }
 	c.queue = slices.DeleteFunc(c.queue, func(t *task) bool {

@@ -9,13 +9,13 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// maxBuckets bounds what one answer holds: more than any chart shows.
+// maxBuckets limits the size of a Counts result. It is more than any chart needs.
 const maxBuckets = 10_000
 
-// Counts tells how many events were recorded in each of some even parts of the time from one moment, included, to another,
-// excluded: of a topic, or of the whole shard when there is none. It includes everything acknowledged before the call.
-// The error is Invalid for a span that is empty, ends before it begins, or leaves the years 1970 to 2262, and for a number of parts
-// outside 1 to 10,000.
+// Counts divides the time range [from, to) into equal buckets and returns the number of events recorded in each. It
+// counts one topic, or the whole shard if topic is empty, and includes every write acknowledged before the call. It
+// returns errs.Invalid if the range is empty, reversed or outside the years 1970 to 2262, or if buckets is not between
+// 1 and 10,000.
 func (s *Shard) Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
 	switch {
 	case !from.Before(to):
@@ -44,7 +44,7 @@ func (s *Shard) Counts(ctx context.Context, topic []byte, from, to time.Time, bu
 	return counts, s.damaged(err)
 }
 
-// bound is where the i-th of n even parts begins.
+// bucketStart returns the start of the i-th of n equal buckets.
 func bound(from, to int64, i, n int) int64 {
 	high, low := bits.Mul64(uint64(to-from), uint64(i))
 	at, _ := bits.Div64(high, low, uint64(n))

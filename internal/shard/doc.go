@@ -1,47 +1,64 @@
-// Package shard is one log of events: it judges conditions, numbers events, and gives them back in one order.
+// Package shard implements one replicated log of events. It validates appends, assigns offsets and revisions, and
+// serves reads in a single order. It builds on package replica for Raft, package seglog for segment files and package
+// index for lookups. Package cluster opens the shards of a node.
 //
-// # What it promises
+// Start with [Shard.Submit] in call.go, then follow an append through resolve.go, validate.go, build.go and apply.go.
+// Reads start in read.go.
 //
-//   - An accepted commit is answered when its entry is committed by the group, never before. Offsets and revisions have no gaps.
-//   - A condition is judged against everything committed and everything this leader has itself proposed; what it refuses was
-//     true to refuse. See "Answers that write nothing".
-//   - A repeated event or command id within the window gets the first outcome; with an exact expected revision, for ever.
-//   - Readers see applied entries only, whole commits at a time, in the one order.
+// # Guarantees
 //
-// # How it is built
+//   - An accepted commit is acknowledged only after the Raft group has committed its entry. Offsets and revisions are
+//     assigned without gaps.
+//   - Conditions are validated against all committed entries and all entries that this leader has proposed. A rejection
+//     is always justified; see "Replies that write nothing".
+//   - A retried event ID or command ID within the deduplication window receives the original outcome. With an exact
+//     expected revision, this holds indefinitely.
+//   - Readers see only applied entries, in whole commits and in log order.
 //
-// Core is the whole of judging, proposing, applying and releasing; it is stepped by one goroutine and takes time, messages and
-// stored writes as arguments, so that a simulator can run three of them from a seed. Shard is the runtime around one Core: a
-// loop, a goroutine that stores (and writes marks when idle), one that prepares and seals segments, and readers.
+// # Structure
 //
-// The core never reads the disk. What a judgement needs from sealed segments (heads, events with the same id) is looked up in
-// Resolve, by the submitting goroutine, before the task is queued; the generation of the index tells whether a segment was
-// sealed in between, in which case the look-ups are made again. What is not sealed is in memory and is asked at judging.
+// [Core] contains all logic for validating, proposing, applying and completing calls. One goroutine drives it, and
+// time, messages and completed writes are passed in as arguments, so a simulator can run several cores
+// deterministically from a seed. [Shard] is the runtime around one Core: the main loop, a goroutine that writes to disk
+// (and writes marks when idle), goroutines that prepare, seal and compact segments, and the readers.
 //
-// # Why judging before logging is safe
+// The core never reads the disk. The submitting goroutine looks up the data that validation needs from sealed segments
+// (stream heads and events with the same ID) before it queues the task. The index generation shows whether a segment
+// was sealed in between, in which case the lookups are repeated. Unsealed data is in memory and is consulted during
+// validation.
 //
-// The log holds only accepted facts, judged by a leader before they were replicated. This needs: proposals are never forwarded; a
-// leader judges only after an entry of its own term is applied, so every entry of earlier terms is in its index; it counts what
-// it has proposed (proposed); entries of one term commit in order or not at all; an entry carries the term and the first offset it
-// was judged for, and Apply refuses anything else; a change of role or term forgets everything that was judged.
+// # Why validating before replication is safe
 //
-// # Answers that write nothing
+// The log contains only accepted commits, which a leader validated before replicating them. This relies on the
+// following:
 //
-// A conflict, a repeated outcome or a head may rest on entries that are proposed and may still be lost, or be given by a replica
-// that no longer leads without knowing. So each waits until what was proposed at its judgement is applied, and until this replica
-// is confirmed as the leader by something that happened after the judgement: a later entry of its own that is applied, or a
-// ReadIndex round. One confirmation serves all answers that wait for one.
+//   - Proposals are never forwarded.
+//   - A leader validates only after an entry of its own term is applied, so its index contains every entry of earlier
+//     terms.
+//   - Validation takes the leader's own pending proposals into account (see pendingState).
+//   - The entries of one term commit in order or not at all.
+//   - Each entry carries the term and first offset for which it was validated, and Apply rejects a mismatch.
+//   - A change of role or term discards all validation results.
 //
-// # A replica that is far behind
+// # Replies that write nothing
 //
-// is offered a Manifest (Options.Offered): the leader's sealed segments. Its host runs Fetch beside the open shard, closes the shard, runs
-// Install, opens it again, and calls ReportSnapshot on the leader's shard. Files that come in are verified whole before they get a
-// segment's name, are durable before anything depends on them, and are not fetched twice. The crash argument of Install is in
-// install.go; why what the log had beyond may go is in package replica.
+// A conflict, a duplicate's outcome or a stream head may depend on proposed entries that can still be lost, or may come
+// from a leader that has been deposed without knowing it. Each such reply therefore waits until the entries proposed at
+// its validation are applied, and until something after the validation confirms this replica's leadership: a later
+// entry of its own being applied, or a ReadIndex round. One confirmation covers all waiting replies.
 //
-// # An entry
+// # Catching up from segments
 //
-//	prelude | [command [reply]] [state] event … event* | [command [reply]] [state] event … event* | …     (* carries EndOfCommit)
+// A replica that is far behind is offered a [Manifest] of the leader's sealed segments (see Options.Offered). Its host
+// runs [Fetch] while the shard is open, closes the shard, runs [Install], reopens the shard, and calls ReportSnapshot
+// on the leader's shard. Fetched files are fully verified before they receive a segment's name, are durable before
+// anything depends on them, and are never fetched twice. install.go explains why Install is crash-safe. Package replica
+// explains why the rest of the old log can be discarded.
 //
-// Formats are in package event, the framing and checksums of records in package seglog.
+// # Entry format
+//
+//	prelude | [command [reply]] [state] event … event* | [command [reply]] [state] event … event* | …
+//
+// The records marked * carry the EndOfCommit flag. Package event defines the record formats, and package seglog their
+// framing and checksums.
 package shard

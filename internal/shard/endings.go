@@ -10,42 +10,42 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// A stream ends with an event of type gesta.deleted, and whatever comes behind that is refused, unless it knows of the
-// end. So each append asks whether its stream's newest event is one, and nearly always it is not. The answer must cost
-// next to nothing: where the log has such events is kept for stretches of it, in memory, and read from the index when a
-// stretch is first asked about.
+// A tombstone (an event of type gesta.deleted) ends a stream: later appends are rejected unless they explicitly allow
+// for the deletion. Every append must therefore check whether its stream's newest event is a tombstone, which it almost
+// never is. To make that check cheap, tombstone offsets are cached in memory for fixed-size blocks of the log. A block
+// is loaded from the index on first use.
 
 const (
-	// stretch is how many offsets are kept together.
+	// blockSize is the number of offsets in a block.
 	stretch = 1 << 16
-	// mostEndings bounds the offsets that are kept, at 4 bytes each.
+	// maxTombstones limits the cached offsets, which take 4 bytes each.
 	mostEndings = 1 << 20
-	// mostViews is how many events are looked at one by one to know a stretch. All of them take a tenth of a second, for
-	// which every append would wait.
+	// maxBlockReads limits the events that are read individually to load a block. Reading a whole block takes about 100
+	// ms, which would stall every append.
 	mostViews = 1 << 10
 )
 
-// endings tells where deletions are in the log. It is safe for concurrent use.
+// tombstoneCache caches the offsets of tombstones. It is safe for concurrent use.
 type endings struct {
 	mu    sync.Mutex
 	parts map[uint64]*endingsIn
 	n     int
 }
 
-// endingsIn are the deletions of one stretch, ascending, counted from its beginning. It is whole when none can be
-// missing.
+// tombstoneBlock holds the tombstones of one block, as ascending offsets relative to its start. whole is set once none
+// can be missing.
 type endingsIn struct {
 	at    []uint32
 	whole bool
 }
 
-// add takes in events as they are applied. A stretch is known from its first event on.
+// add records events as they are applied. A block whose first event is seen here is complete without a load.
 func (e *endings) add(events []index.Event) {
 	for i := range events {
 		offset := events[i].Offset
 		deletes := string(events[i].Type) == event.Tombstone
 		if !deletes && offset%stretch > 0 {
-			continue // as nearly always
+			continue // the common case
 		}
 		e.mu.Lock()
 		if offset%stretch == 0 {
@@ -58,7 +58,7 @@ func (e *endings) add(events []index.Event) {
 	}
 }
 
-// add returns how many it has added.
+// add inserts an offset and returns 1, or 0 if it was already present.
 func (p *endingsIn) add(at uint32) int {
 	i, known := slices.BinarySearch(p.at, at)
 	if known {
@@ -68,7 +68,7 @@ func (p *endingsIn) add(at uint32) int {
 	return 1
 }
 
-// put keeps a stretch, and forgets others when there are too many deletions; with the lock held.
+// put stores a block and evicts others if the cache is too large. The caller must hold e.mu.
 func (e *endings) put(number uint64, p *endingsIn) {
 	if e.parts == nil {
 		e.parts = map[uint64]*endingsIn{}
@@ -87,7 +87,7 @@ func (e *endings) put(number uint64, p *endingsIn) {
 	e.n += len(p.at)
 }
 
-// at reports whether the event at an offset is a deletion; known is false when its stretch must be read first.
+// at reports whether the event at an offset is a tombstone. known is false if its block must be loaded first.
 func (e *endings) at(offset uint64) (deleted, known bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -99,8 +99,8 @@ func (e *endings) at(offset uint64) (deleted, known bool) {
 	return deleted, true
 }
 
-// learnEndings finds out whether the newest events of a task's streams are deletions. The task keeps the answers: others
-// may push the stretches out of memory before it is judged.
+// resolveTombstones determines whether each of a task's streams ends in a tombstone. The results are stored in the
+// task, because the blocks may be evicted before it is validated.
 func (r *resolver) learnEndings(t *task) error {
 	t.deletes = slices.Grow(t.delete1[:0], len(t.heads))
 	for i, h := range t.heads {
@@ -119,8 +119,8 @@ func (r *resolver) learnEndings(t *task) error {
 	return nil
 }
 
-// deletes reports whether the event at an offset is a deletion: by its stretch, or by a look at the event where that is
-// not kept.
+// isTombstone reports whether the event at an offset is a tombstone. It uses the cached block if possible and otherwise
+// reads the event.
 func (r *resolver) deletes(offset uint64) (bool, error) {
 	deletes, known := r.endings.at(offset)
 	if known {
@@ -138,7 +138,7 @@ func (r *resolver) deletes(offset uint64) (bool, error) {
 	return r.isDeletion(offset)
 }
 
-// ends reports whether a deletion ends its stream: one that removes what was before it does not.
+// endsStream reports whether a tombstone ends its stream. One that removes the stream's history does not.
 func (r *resolver) ends(offset uint64) (bool, error) {
 	v, err := r.view(offset)
 	if errs.CodeOf(err) == errs.Corrupt || isGone(err) {
@@ -147,7 +147,8 @@ func (r *resolver) ends(offset uint64) (bool, error) {
 	return err == nil && !event.RemovesHistory(v.Event), err
 }
 
-// isDeletion reads an event. A damaged one is none: what needs that event says so, and this does not.
+// readIsTombstone reads an event and reports whether it is a tombstone. It returns false for a corrupt event, and
+// leaves reporting the corruption to operations that need that event.
 func (r *resolver) isDeletion(offset uint64) (bool, error) {
 	v, err := r.view(offset)
 	if errs.CodeOf(err) == errs.Corrupt || isGone(err) {
@@ -156,8 +157,8 @@ func (r *resolver) isDeletion(offset uint64) (bool, error) {
 	return err == nil && string(v.Type) == event.Tombstone, err
 }
 
-// readStretch asks the index for the deletions of a stretch. What is applied meanwhile is added by who applies it. Where
-// the index lists too few types, the stretch does not get whole.
+// loadBlock loads a block's tombstones from the index. Those applied concurrently are added by tombstoneCache.add. The
+// block stays incomplete if the index has no type lists for too much of it.
 func (r *resolver) readStretch(p *endingsIn, number uint64) error {
 	first, last := max(number*stretch, 1), (number+1)*stretch-1
 	find := r.ix.Find(index.Query{Types: [][]byte{[]byte(event.Tombstone)}}, first, false)
@@ -174,7 +175,7 @@ func (r *resolver) readStretch(p *endingsIn, number uint64) error {
 				r.endings.found(p, posting.Offset)
 			}
 		}
-		// Where most events are meant, or their types were not listed, each is looked at.
+		// The index has no list here, because most events match or their types were not indexed. Read each event.
 		if whole := min(find.Whole(), last); n == 0 && first <= whole {
 			if viewed += whole + 1 - first; viewed > mostViews {
 				return nil
@@ -195,7 +196,8 @@ func (r *resolver) readStretch(p *endingsIn, number uint64) error {
 	return nil
 }
 
-// begin returns a stretch that is to be read; nil when another look-up reads it or has given up, or there is no room.
+// begin returns a new block to load. It returns nil if another lookup is loading the block or has given up on it, or if
+// the cache is full.
 func (e *endings) begin(number uint64) *endingsIn {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -207,7 +209,7 @@ func (e *endings) begin(number uint64) *endingsIn {
 	return p
 }
 
-// drop forgets a stretch that could not be read.
+// drop removes a block that could not be loaded.
 func (e *endings) drop(p *endingsIn, number uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -225,7 +227,8 @@ func (e *endings) found(p *endingsIn, offset uint64) {
 	}
 }
 
-// ended finds a stream of a task that was deleted; -1: none was. unknown: its stretch must be read first.
+// findDeletedStream returns the index of a deleted stream among a task's streams, or -1. unknown is set if a lookup is
+// needed first.
 func (c *Core) ended(t *task) (stream int, unknown bool) {
 	for i := range t.call.Commit.Streams {
 		if t.ends[i].revision == 0 || t.call.Commit.MayFollowDeletion(i) {
@@ -242,7 +245,7 @@ func (c *Core) ended(t *task) (stream int, unknown bool) {
 	return -1, false
 }
 
-// endsAt reports whether the newest event of a task's stream is a deletion.
+// endsInTombstone reports whether the newest event of a task's i-th stream is a tombstone.
 func (c *Core) endsAt(t *task, i int) (deleted, known bool) {
 	switch e := &t.ends[i]; e.offset {
 	case 0:
@@ -251,7 +254,7 @@ func (c *Core) endsAt(t *task, i int) (deleted, known bool) {
 		return t.deletes[i], true
 	default:
 		deleted, known = c.endings.at(e.offset)
-		return deleted, known && !deleted // what kind of deletion it is must be read
+		return deleted, known && !deleted // a tombstone must be read to learn whether it ends the stream
 	}
 }
 

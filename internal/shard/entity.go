@@ -14,8 +14,9 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Command finds the newest outcome of a command id of a stream, within the id window, and the digest of what was asked for then.
-// It tells of what is applied: a command in flight is not found. It reads memory alone when no id has the same hash.
+// Command returns the newest outcome of a command ID in a stream within the deduplication window, and the digest of
+// that request. It sees only applied entries, so it does not find a command in flight. It reads only memory unless an
+// ID with the same hash exists.
 func (s *Shard) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	if err := s.enter(); err != nil {
 		return o, digest, false, err
@@ -23,12 +24,12 @@ func (s *Shard) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 	defer s.leave()
 	var room [4]uint64
 	if offsets, err := s.look.candidates(index.CommandHash(topic, key, id), room[:0]); err != nil || len(offsets) == 0 {
-		return o, digest, false, s.damaged(err) // as nearly always
+		return o, digest, false, s.damaged(err) // the common case
 	}
 	return s.executed(topic, key, id)
 }
 
-// executed finds a command whose id's hash is known.
+// findCommand looks up a command whose ID hash is present in the index.
 func (s *Shard) executed(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	t := task{call: &event.Call{Commit: &event.Commit{CommandID: id, Streams: []event.Append{{Topic: topic, Key: key}}, Request: &digest}}}
 	hashes(&t)
@@ -45,7 +46,7 @@ func (s *Shard) executed(topic, key, id []byte) (o event.Outcome, digest [32]byt
 	return o, t.priorDigest, true, nil
 }
 
-// Commanded reports whether a stream has what a command with an id caused, however long ago.
+// Commanded reports whether a stream contains the result of a command ID, regardless of the deduplication window.
 func (s *Shard) Commanded(topic, key, id []byte) (bool, error) {
 	if err := s.enter(); err != nil {
 		return false, err
@@ -61,7 +62,7 @@ func (s *Shard) Commanded(topic, key, id []byte) (bool, error) {
 	return false, s.damaged(err)
 }
 
-// Revision is the newest revision of a stream that is applied here.
+// Revision returns a stream's newest revision that is applied on this replica.
 func (s *Shard) Revision(topic, key []byte) (uint64, error) {
 	if err := s.enter(); err != nil {
 		return 0, err
@@ -71,7 +72,7 @@ func (s *Shard) Revision(topic, key []byte) (uint64, error) {
 	return h.Revision, s.damaged(err)
 }
 
-// Look tells where streams end and what became of commands, behind one barrier for all.
+// Look looks up stream heads and command outcomes, after a single barrier for all of them.
 func (s *Shard) Look(ctx context.Context, looks []*event.Look) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
@@ -103,7 +104,8 @@ func (s *Shard) lookAt(l *event.Look) (err error) {
 	return nil
 }
 
-// Load reads what an entity's state is made of, as far as it is applied here; ctx bounds the wait for a barrier.
+// Load reads the snapshot and events that make up an entity's state, as applied on this replica. ctx limits the wait
+// for a barrier.
 func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error) {
 	if spec.Barrier {
 		if err := s.Barrier(ctx); err != nil {
@@ -122,7 +124,7 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, er
 		l, known := loader{r: reader{s: s}, spec: spec}, s.lost.load().at
 		err := l.load()
 		if errs.CodeOf(err) == errs.Trimmed && s.lost.load().at != known {
-			continue // what it had begun with went meanwhile
+			continue // a concurrent removal invalidated the load
 		}
 		if err != nil {
 			return event.Loaded{}, s.damaged(err)
@@ -131,7 +133,8 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, er
 	}
 }
 
-// stateAlone gives the state that was carried at a revision. Mostly there is none, and then it costs a look at the index.
+// loadSnapshotOnly returns the snapshot stored at exactly one revision. Usually there is none, which costs one index
+// lookup.
 func (s *Shard) stateAlone(spec *event.LoadSpec) (event.Loaded, error) {
 	revision, loc, ok, err := s.ix.State(spec.Topic, spec.Key, spec.AtMost)
 	if err != nil || !ok || revision != spec.AtMost {
@@ -146,10 +149,10 @@ func (s *Shard) stateAlone(spec *event.LoadSpec) (event.Loaded, error) {
 	return event.Loaded{Base: revision, Carried: &c.State}, nil
 }
 
-// loader makes one Loaded.
+// loader builds one event.Loaded.
 type loader struct {
 	event.Loaded
-	r    reader // for records, wherever they are
+	r    reader // reads records from memory or disk
 	spec event.LoadSpec
 	upTo uint64
 }
@@ -174,7 +177,7 @@ func (l *loader) load() error {
 	return l.events()
 }
 
-// atBase completes what has no events to read.
+// finishAtBase completes a load that has no events after its base.
 func (l *loader) atBase() error {
 	if l.Revision == 0 {
 		return nil
@@ -193,7 +196,7 @@ func (l *loader) atBase() error {
 	return nil
 }
 
-// carried finds the newest state to begin with.
+// findSnapshot finds the newest usable snapshot to start from.
 func (l *loader) carried() error {
 	atMost := l.upTo
 	if l.spec.Below > 0 {
@@ -228,11 +231,11 @@ func (l *loader) carried() error {
 	return nil
 }
 
-// stands reports whether the event at a revision is kept: a state goes with its event.
+// isRetained reports whether the event at a revision has not been removed. A snapshot is removed with its event.
 func (l *loader) stands(revision uint64) (bool, error) {
 	lost := l.r.s.lost.load()
 	if lost.of(l.spec.Topic).Offset == 0 {
-		return true, nil // as mostly
+		return true, nil // the common case
 	}
 	p, ok, err := l.r.s.postingAt(l.spec.Topic, l.spec.Key, revision)
 	return ok && p.Revision == revision && !lost.gone(p.Offset), err
@@ -250,7 +253,7 @@ func (l *loader) state(revision uint64, loc index.Loc) (event.Carried, error) {
 	return c, err
 }
 
-// events reads what follows the base.
+// events reads the events after the base.
 func (l *loader) events() error {
 	it := l.r.s.ix.Stream(l.spec.Topic, l.spec.Key, l.Revision+1, false)
 	defer it.Close()
@@ -284,13 +287,14 @@ func (l *loader) events() error {
 	return nil
 }
 
-// left leaves out what is gone and still in the index.
+// retained filters out the postings of removed events that are still in the index.
 func (l *loader) left(all []index.Posting) []index.Posting {
 	lost := l.r.s.lost.load()
 	return slices.DeleteFunc(all, func(p index.Posting) bool { return lost.gone(p.Offset) })
 }
 
-// errTrimmed says that events are gone which the state is made of; first is the revision of the oldest that is left. Nothing is folded from the middle.
+// errTrimmed returns the error for a state that depends on removed events. first is the oldest remaining revision. A
+// state is never folded from the middle of a stream.
 func (l *loader) errTrimmed(first uint64) error {
 	told, err := l.firstTold(first)
 	if err != nil {
@@ -303,10 +307,11 @@ func (l *loader) errTrimmed(first uint64) error {
 	return errs.New(errs.Trimmed, "%w; the earliest available revision is %d", err, told).With("first_revision", strconv.FormatUint(told, 10))
 }
 
-// mostUnread bounds how many states are looked at that the caller does not read.
+// maxSkippedSnapshots limits the search through snapshots that the caller cannot read.
 const mostUnread = 16
 
-// firstTold is the revision of the oldest carried state from one on that the caller reads; 0: there is none.
+// firstReadable returns the revision of the oldest snapshot at or after from that the caller can read, or 0 if there is
+// none.
 func (l *loader) firstTold(from uint64) (uint64, error) {
 	for range mostUnread {
 		revision, loc, ok, err := l.firstState(from)
@@ -328,7 +333,7 @@ func (l *loader) firstTold(from uint64) (uint64, error) {
 	return 0, nil
 }
 
-// firstState finds the oldest carried state from a revision on, in a few looks at the index, however many there are.
+// firstState finds the oldest snapshot at or after a revision, by binary search in the index.
 func (l *loader) firstState(from uint64) (revision uint64, loc index.Loc, ok bool, err error) {
 	for low, high := from, l.Head.Revision; low <= high; {
 		middle := low + (high-low)/2
@@ -345,7 +350,7 @@ func (l *loader) firstState(from uint64) (revision uint64, loc index.Loc, ok boo
 	return revision, loc, ok, nil
 }
 
-// beginsAt reports whether an event says that its stream begins there.
+// beginsAt reports whether an event is flagged as the start of its stream.
 func (l *loader) beginsAt(p index.Posting) (bool, error) {
 	payload, _, err := l.r.record(p.Loc)
 	if err != nil {
@@ -356,8 +361,9 @@ func (l *loader) beginsAt(p index.Posting) (bool, error) {
 	return v.Begins, err
 }
 
-// beginAt goes on where a stream begins above revision 1. A state carried there stands for all that was before, so it is
-// begun with whatever is accepted: without it the events lead to another state. Where earlier events are gone, there is no such place.
+// beginAt continues a load for a stream that starts above revision 1. A snapshot stored there represents all earlier
+// history, so it is used regardless of the accepted types: the events alone would yield a different state. If the
+// earlier events were removed instead, the load fails.
 func (l *loader) beginAt(p index.Posting) error {
 	first := p.Revision
 	if begins, err := l.beginsAt(p); err != nil || !begins {

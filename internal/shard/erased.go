@@ -11,10 +11,12 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// An erasure is done when no file of any replica has its events any more. Each replica says up to which removal its files lack everything that was to be
-// erased. So what is to be known of a segment is since which removal its file has had too much; its newest list alone would not say that.
+// An erasure is complete when no file of any replica contains its events. Each replica reports the last removal up to
+// which its files contain nothing that must be erased. For each segment it must therefore know the oldest erasure that
+// is still outstanding, which the segment's newest list alone does not show.
 
-// erasingAfter notes since when segments wait to lose what is to be erased. Both lists are in the order of the segments.
+// erasingAfter returns, after applying a removal, the segments that await an erasure and the removal since which each
+// has waited. Both lists are sorted by segment.
 func erasingAfter(before []event.Listed, entry uint64, r *event.Removal) []event.Listed {
 	after := slices.DeleteFunc(slices.Clone(before), func(l event.Listed) bool { return l.Segment < r.Entry })
 	for i := range r.Lists {
@@ -27,13 +29,13 @@ func erasingAfter(before []event.Listed, entry uint64, r *event.Removal) []event
 	return after
 }
 
-// erases reports whether a segment's file still holds what is to be erased.
+// awaitsErasure reports whether a segment's file still contains events that must be erased.
 func (l *lost) erases(segment uint64) bool {
 	_, waits := slices.BinarySearchFunc(l.erasing, segment, func(l event.Listed, segment uint64) int { return compare(l.Segment, segment) })
 	return waits
 }
 
-// erasedUpTo is the newest removal by which nothing is left in the files that was to be erased.
+// erasedUpTo returns the newest removal up to which the files contain nothing that must be erased.
 func (l *lost) erasedUpTo() uint64 {
 	upTo := max(l.at, 1)
 	for _, waits := range l.erasing {
@@ -42,11 +44,11 @@ func (l *lost) erasedUpTo() uint64 {
 	return upTo
 }
 
-// Removed is the entry of the newest removal that is applied here; 0: there is none.
+// Removed returns the entry index of the newest applied removal record, or 0 if there is none.
 func (s *Shard) Removed() uint64 { return s.lost.load().at }
 
-// ErasedUpTo is the entry of the newest removal up to which this replica's files lack everything that was to be erased. While segments come from other
-// replicas, are written anew or wait to be removed, nothing can be said: known is false.
+// ErasedUpTo returns the entry index of the newest removal up to which this replica's files contain nothing that must
+// be erased. known is false while segments are being fetched, rewritten or deleted.
 func (s *Shard) ErasedUpTo() (entry uint64, known bool, err error) {
 	if err := s.enter(); err != nil {
 		return 0, false, err
@@ -69,7 +71,8 @@ func hasFiles(fsys vfs.FS, dir, name string) (bool, error) {
 	return len(names) > 0, storing(err, dir)
 }
 
-// wanted reports whether a replica that is there still wants entries up to one: it would be given files instead. Only a leader gives any.
+// neededByFollower reports whether an active replica still needs entries up to the given one. Compacting them would
+// force it to fetch files instead. It is always false on a follower.
 func (k *keeper) wanted(entry uint64) bool {
 	return slices.ContainsFunc(k.s.status.Load().Members, func(m replica.Member) bool { return m.Active && m.Match < entry })
 }

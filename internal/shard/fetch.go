@@ -14,26 +14,27 @@ import (
 )
 
 const (
-	// incomingDir is the folder in a shard's folder where segments gather that come from peers.
+	// incomingDir is the subdirectory of a shard that collects segments fetched from peers.
 	incomingDir = "incoming"
 	partExt     = ".part"
-	// pushBytes is how much of a file that comes in gathers before it is written to the disk: all of it at once would hold up the syncs of
-	// appends.
+	// pushBytes is how much of an incoming file accumulates before it is flushed. Flushing a whole file at once would
+	// delay the fsyncs of appends.
 	pushBytes = 1 << 20
-	// fetchTries is how often a file that arrives damaged is asked for again, from where it is whole.
+	// maxFetchAttempts limits the attempts for a file that arrives corrupt. Each resumes after the intact prefix.
 	fetchTries = 3
-	// tableBytes, or the size of its segment, is what an index table may have.
+	// maxTableBytes limits the size of a fetched index table, unless its segment is larger.
 	tableBytes = 16 << 20
 )
 
-// Source is another replica of the shard, as who fetches sees it.
+// Source is another replica from which segments can be fetched.
 type Source interface {
-	// Fetch gives the bytes of a sealed segment's file from an offset to its end, in order and piece by piece. An error of take ends
-	// it and is returned.
+	// Fetch streams a sealed segment's file in order, from an offset to the end. It stops and returns the error if the
+	// callback fails.
 	Fetch(ctx context.Context, file string, from int64, take func([]byte) error) error
 }
 
-// Pace holds up who transfers or verifies this many bytes, so that the work for clients is not disturbed; nil: never.
+// Pace is a rate limiter. It delays the transfer or verification of the given number of bytes, so that background work
+// does not disturb clients. A nil Pace never delays.
 type Pace func(ctx context.Context, bytes int) error
 
 func (p Pace) wait(ctx context.Context, bytes int) error {
@@ -43,19 +44,20 @@ func (p Pace) wait(ctx context.Context, bytes int) error {
 	return p(ctx, bytes)
 }
 
-// Fetching says what Fetch brings where.
+// FetchOptions configures Fetch.
 type Fetching struct {
 	FS       vfs.FS
-	Dir      string // the shard's folder
+	Dir      string // the shard's directory
 	Manifest Manifest
-	// Sources are asked one after another, for each segment, until one has it whole.
+	// Sources are tried in order for each segment, until one provides an intact copy.
 	Sources []Source
 	Pace    Pace
 }
 
-// Fetch brings the segments of a manifest that a shard's log does not have into the folder incoming beside it. It runs while the shard is
-// open, and is done when all are there, durable and verified. It may be broken off at any moment, by a crash as well: what has arrived
-// whole is not fetched again. Errors: errs.Unavailable, errs.NoSpace, errs.Corrupt when no source has a segment whole; or of a Source.
+// Fetch downloads the segments of a manifest that the shard's log lacks into the incoming directory. It runs while the
+// shard is open, and returns once all of them are durable and verified. It may be interrupted at any time, even by a
+// crash; intact data is not fetched again. It returns errs.Unavailable, errs.NoSpace, errs.Corrupt if no source has an
+// intact copy, or an error from a Source.
 func Fetch(ctx context.Context, f Fetching) error {
 	in := filepath.Join(f.Dir, incomingDir)
 	if err := f.begin(in); err != nil {
@@ -73,7 +75,7 @@ func Fetch(ctx context.Context, f Fetching) error {
 	return nil
 }
 
-// begin makes the folder and removes from it what another manifest has left.
+// prepareDir creates the directory and deletes the leftovers of other manifests from it.
 func (f *Fetching) begin(in string) error {
 	if err := f.FS.MkdirAll(in); err != nil {
 		return storing(err, in)
@@ -105,14 +107,15 @@ func (f *Fetching) log(dir string) seglog.Options {
 	return seglog.Options{FS: f.FS, Dir: dir, Shard: uint64(f.Manifest.Shard)}
 }
 
-// has tells that a folder has a segment, sealed and with the same entries, or with what was left of them when they were compacted later.
+// has reports whether a directory contains a sealed segment with the piece's entries, possibly compacted differently.
 func (f *Fetching) has(dir string, p *Piece) bool {
 	s, err := seglog.Describe(f.log(dir), p.First)
 	return err == nil && f.fits(p, s)
 }
 
-// fits reports whether a file may stand for a piece: it has the same entries, or what another compaction has left of them. The removal for which that was done
-// must come with the manifest, or be here: events are never gone without what replaces them. What is due besides is done again here.
+// fits reports whether a file can stand in for a piece: it covers the same entries, possibly in another generation. The
+// removal record for that generation must be covered by the manifest, so that events are never missing without the
+// events that supersede them. Any outstanding compaction is repeated locally.
 func (f *Fetching) fits(p *Piece, s seglog.Segment) bool {
 	if s.Generation == p.Generation {
 		return s.Last == p.Last && s.Digest == p.Digest
@@ -120,11 +123,11 @@ func (f *Fetching) fits(p *Piece, s seglog.Segment) bool {
 	return s.Last == p.Last && s.Generation <= f.Manifest.Index
 }
 
-// bring asks one source after another for a segment.
+// fetchSegment tries each source in turn for a segment.
 func (f *Fetching) bring(ctx context.Context, in string, p *Piece) (err error) {
 	name := seglog.Name(p.First)
 	if err := f.FS.Remove(filepath.Join(in, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return storing(err, in) // another generation, or damaged
+		return storing(err, in) // it was of another generation, or corrupt
 	}
 	err = errs.New(errs.Unavailable, "no replica is available to fetch %s from", name)
 	for _, src := range f.Sources {
@@ -135,7 +138,8 @@ func (f *Fetching) bring(ctx context.Context, in string, p *Piece) (err error) {
 	return err
 }
 
-// from fetches a segment from one source, goes on where an earlier try was broken off, and gives it its name when it is whole.
+// fetchFrom fetches a segment from one source, resuming an interrupted attempt, and renames the file once it is
+// verified.
 func (f *Fetching) from(ctx context.Context, src Source, in string, p *Piece) (err error) {
 	name := seglog.Name(p.First)
 	for range fetchTries {
@@ -168,8 +172,8 @@ func (f *Fetching) from(ctx context.Context, src Source, in string, p *Piece) (e
 	return err
 }
 
-// uncache frees the memory that a segment took while it was stored and verified: the next one uses it again, and a long log does not push
-// out what clients read.
+// uncache evicts a stored and verified segment from the page cache, so that a long catch-up does not displace the data
+// that clients read.
 func (f *Fetching) uncache(path string) {
 	if file, err := f.FS.Open(path); err == nil {
 		vfs.Uncache(file)
@@ -177,8 +181,8 @@ func (f *Fetching) uncache(path string) {
 	}
 }
 
-// table brings the index table beside a segment, if there is one: it saves the next open from reading the segment, and is verified there.
-// Only a full disk, and the end of ctx, are errors.
+// fetchTable fetches a segment's index table if there is one. The table saves the next open from reading the segment,
+// and is verified then. Only a full disk and a canceled ctx are errors.
 func (f *Fetching) table(ctx context.Context, src Source, in string, p *Piece) error {
 	name := filepath.Base(IndexFile("", p.First))
 	path := filepath.Join(in, name)
@@ -201,10 +205,10 @@ func (f *Fetching) table(ctx context.Context, src Source, in string, p *Piece) e
 	return ctx.Err()
 }
 
-// errEnough ends a transfer of which no more is wanted.
+// errEnough stops a transfer once enough bytes have arrived.
 var errEnough = errors.New("enough")
 
-// transfer brings a file's bytes, from where those that are there are whole and of the same file.
+// transfer copies a file. It resumes after the intact prefix of a partial copy of the same file.
 func (f *Fetching) transfer(ctx context.Context, src Source, in string, p *Piece) error {
 	name := seglog.Name(p.First)
 	page, err := f.page(ctx, src, name)
@@ -229,7 +233,7 @@ func (f *Fetching) transfer(ctx context.Context, src Source, in string, p *Piece
 	return errors.Join(err, w.end())
 }
 
-// page is the beginning of a file, which tells it from every other.
+// fetchHeader fetches a file's header, which identifies it uniquely.
 func (f *Fetching) page(ctx context.Context, src Source, name string) (page []byte, err error) {
 	err = src.Fetch(ctx, name, 0, func(b []byte) error {
 		if page = append(page, b...); len(page) >= seglog.HeaderBytes {
@@ -244,7 +248,7 @@ func (f *Fetching) page(ctx context.Context, src Source, name string) (page []by
 	return page, err
 }
 
-// resume opens the file that is to be filled, cut to what is whole of it.
+// resume opens the partial file and truncates it to its intact prefix.
 func (f *Fetching) resume(in string, p *Piece, page []byte) (w *incoming, whole int64, err error) {
 	name := seglog.Name(p.First) + partExt
 	path := filepath.Join(in, name)
@@ -270,7 +274,7 @@ func (f *Fetching) resume(in string, p *Piece, page []byte) (w *incoming, whole 
 	return w, whole, nil
 }
 
-// incoming is a file that is being filled.
+// incomingFile is a file being received.
 type incoming struct {
 	ctx  context.Context // of one transfer
 	pace Pace
@@ -278,7 +282,7 @@ type incoming struct {
 	path string
 	at   int64
 	size int64
-	due  int64 // bytes that the system was not told to write yet
+	due  int64 // bytes not yet flushed
 }
 
 func (w *incoming) take(b []byte) error {
@@ -300,7 +304,8 @@ func (w *incoming) take(b []byte) error {
 	return storing(vfs.Push(w.file, w.at-due, due), w.path)
 }
 
-// rewrite stores what is there once more: the transfer before may have failed to sync it, and then the disk need not have it.
+// rewrite writes the existing prefix again. The previous transfer may have failed to sync it, in which case it may not
+// be on disk.
 func (w *incoming) rewrite(to int64) error {
 	b := make([]byte, min(to, pushBytes))
 	for w.at < to {
@@ -319,7 +324,7 @@ func (w *incoming) end() error {
 	return storing(errors.Join(w.file.SyncData(), w.file.Close()), w.path)
 }
 
-// storing gives an error of the disk its code.
+// diskError wraps a disk error with the appropriate code.
 func storing(err error, path string) error {
 	switch {
 	case err == nil:
@@ -330,7 +335,7 @@ func storing(err error, path string) error {
 	return errs.New(errs.Unavailable, "store %s from a peer: %w", path, err)
 }
 
-// Pieces lists the sealed segments of a shard, for a peer that compares or repairs its own.
+// Pieces lists the shard's sealed segments, for a peer that compares or repairs its own.
 func (s *Shard) Pieces() []Piece { return pieces(s.Segments()) }
 
 func pieces(segs []seglog.Segment) (all []Piece) {
@@ -342,7 +347,7 @@ func pieces(segs []seglog.Segment) (all []Piece) {
 	return all
 }
 
-// Segments lists the segments of the shard's log; none once it is closed.
+// Segments lists the segments of the shard's log. It returns nil once the shard is closed.
 func (s *Shard) Segments() []seglog.Segment {
 	if s.enter() != nil {
 		return nil
@@ -351,10 +356,10 @@ func (s *Shard) Segments() []seglog.Segment {
 	return s.disk.Log.Segments()
 }
 
-// Kept is the entry that the shard's log begins with; files may still have what was before.
+// Kept returns the first retained entry of the log. Files may still contain earlier entries.
 func (s *Shard) Kept() uint64 { return s.lost.load().Entry }
 
-// Replace puts a segment from another folder in the place of a damaged one; see Scrubber.
+// Replace replaces a corrupt segment with the copy in another directory; see Scrubber.
 func (s *Shard) Replace(first uint64, from string) error {
 	if done, err := s.replaceAlike(first, from); done || err != nil {
 		return err
@@ -365,11 +370,12 @@ func (s *Shard) Replace(first uint64, from string) error {
 		return err
 	}
 	c := s.keep.compaction()
-	s.leave() // it waits for all who are in
+	s.leave() // the swap waits for all readers
 	return c.replace(first, from)
 }
 
-// replaceAlike replaces a segment by one of the same generation, so that its table stays, and waits for no compaction.
+// replaceSameGeneration replaces a segment with a copy of the same generation. The index table stays valid, so it need
+// not wait for a compaction.
 func (s *Shard) replaceAlike(first uint64, from string) (bool, error) {
 	s.keep.tables.Lock()
 	defer s.keep.tables.Unlock()
@@ -384,8 +390,8 @@ func (s *Shard) replaceAlike(first uint64, from string) (bool, error) {
 	return true, s.disk.Log.Replace(first, from)
 }
 
-// OpenSegment opens the file of one of this replica's sealed segments, or the index table beside one, for a peer that fetches it. The name
-// is that of the file. It may be read while the shard is closed, and until it is closed itself.
+// OpenSegment opens a sealed segment or its index table by file name, for a peer to fetch. The file stays readable
+// after the shard is closed.
 func OpenSegment(fsys vfs.FS, dir string, number uint32, name string) (vfs.File, error) {
 	first, ok := seglog.ParseName(strings.TrimSuffix(name, tableExt) + segmentExt(name))
 	if !ok {
@@ -403,7 +409,8 @@ func OpenSegment(fsys vfs.FS, dir string, number uint32, name string) (vfs.File,
 
 const tableExt = ".idx"
 
-// segmentExt is what makes the name of a table, without its own ending, the name of its segment.
+// segmentExt returns the extension that turns the stem of a table's name into its segment's name, or "" if name is not
+// a table.
 func segmentExt(name string) string {
 	if strings.HasSuffix(name, tableExt) {
 		return ".seg"

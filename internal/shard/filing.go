@@ -7,12 +7,12 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// filed is the index table of a segment whose file takes the place of another.
+// tableBuilder builds the index table for a segment file that replaces another.
 type filed struct {
 	c       *compacting
 	draft   *index.Draft
 	fold    Fold
-	removal uint64 // the newest in the segment
+	removal uint64 // the newest removal record in the segment
 }
 
 func (c *compacting) table(first uint64) *filed {
@@ -30,7 +30,7 @@ func (t *filed) add(e seglog.Entry) error {
 	return nil
 }
 
-// write writes the table beside the segment.
+// write writes the table next to the segment.
 func (t *filed) write(s seglog.Segment) (err error) {
 	past := index.Past{}
 	if s.Generation > 0 {
@@ -43,25 +43,27 @@ func (t *filed) write(s seglog.Segment) (err error) {
 	return err
 }
 
-// filing files what is left of a segment's entries beside who reads and writes them. When it has the last one it writes the table, while the file is synced.
+// asyncIndexer indexes the remaining entries of a segment concurrently with its rewrite. After the last entry, it
+// writes the table while the segment file is being synced.
 type filing struct {
 	*filed
-	of          seglog.Segment // as it will be
-	next, under gathered       // what is gathered, and what is being filed
-	result      chan error     // of what is under way; nil: nothing is
+	of          seglog.Segment // the segment after the rewrite
+	next, under gathered       // the batch being collected, and the one being indexed
+	result      chan error     // result of the work in progress, or nil
 	err         error
 }
 
-// gathered are some entries, with room for their data.
+// entryBatch is a batch of entries with a buffer for their data.
 type gathered struct {
 	entries []seglog.Entry
 	room    []byte
 }
 
-// gatheredBytes is how much is filed at a time.
+// entryBatchBytes is the size of one entryBatch.
 const gatheredBytes = 256 << 10
 
-// take has what is left of an entry filed. It must see the last entry, also when nothing is left of that.
+// enqueue queues the remainder of an entry for indexing. It must be called for the last entry even if nothing remains
+// of it.
 func (f *filing) take(e seglog.Entry, left []byte) error {
 	n := &f.next
 	if len(n.room)+len(left) > cap(n.room) {
@@ -85,7 +87,7 @@ func (f *filing) take(e seglog.Entry, left []byte) error {
 	return f.begin(func() error { return f.write(f.of) })
 }
 
-// hand has what was gathered filed, when what was before it is.
+// flush starts to index the collected batch, after the previous one has finished.
 func (f *filing) hand() error {
 	return f.begin(func() error {
 		for _, e := range f.under.entries {
@@ -107,7 +109,7 @@ func (f *filing) begin(work func() error) error {
 	return nil
 }
 
-// end waits for what is under way.
+// wait waits for the work in progress.
 func (f *filing) end() error {
 	if f.result != nil {
 		f.err = <-f.result

@@ -10,12 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// filtered reports whether the index has lists for what the filter keeps.
+// filtered reports whether the index has posting lists for the read's filter.
 func (r *reader) filtered() bool {
 	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || r.spec.Scope == event.ScopeTopic && len(r.spec.KeyPrefix) > 0
 }
 
-// listed reports whether the index has a list for the read at all: a stream's, a topic's, or one of its filter.
+// usesIndex reports whether the index has any posting list for the read: by stream, topic or filter.
 func (r *reader) listed() bool { return r.spec.Scope != event.ScopeAll || r.filtered() }
 
 func (r *reader) query() index.Query {
@@ -32,8 +32,8 @@ func (r *reader) query() index.Query {
 	return q
 }
 
-// wants applies the scope and the filter to an event, what costs least first. It gives the event as the reader sees it;
-// nil: it is left out.
+// match applies the scope and the filter to an event, cheapest checks first. It returns the event as the reader should
+// see it, or nil if it does not match.
 func (r *reader) wants(payload []byte, v *eventwire.View) ([]byte, error) {
 	if !r.inScope(v) || v.Revision < r.minRevision || !bytes.HasPrefix(v.Key, r.spec.KeyPrefix) {
 		return nil, nil
@@ -63,8 +63,8 @@ func (r *reader) wants(payload []byte, v *eventwire.View) ([]byte, error) {
 	return payload, nil
 }
 
-// migrated returns the latest form of an event. One that cannot be migrated stays as it is and is counted, unless the
-// migration panicked, which fails the read.
+// migrated returns the latest form of an event. An event that cannot be migrated is returned unchanged and counted,
+// unless the migration panicked, which fails the read.
 func (r *reader) migrated(payload []byte, v *eventwire.View) ([]byte, error) {
 	made, err := r.spec.Latest.Latest(payload, v)
 	if errs.AsPanic(err) != nil {
@@ -100,7 +100,8 @@ func among(all [][]byte, one []byte) bool {
 	return slices.ContainsFunc(all, func(other []byte) bool { return bytes.Equal(one, other) })
 }
 
-// names gives the types that a read wants with all of their names. Of several topics that may be too many.
+// typeNames returns the event types of a read with all their aliases. For a read of several topics, this may be a
+// superset.
 func (s *Shard) names(spec *event.ReadSpec) [][]byte {
 	if len(spec.Types) == 0 || s.o.Names == nil {
 		return spec.Types
@@ -108,7 +109,7 @@ func (s *Shard) names(spec *event.ReadSpec) [][]byte {
 	return s.o.Names(spec.Topic, spec.Types)
 }
 
-// tagged reports whether an event carries all of some tags: 32 at most on either side.
+// hasTags reports whether an event has all the wanted tags. Each side has at most 32.
 func tagged(v *eventwire.View, wanted [][]byte) (bool, error) {
 	for _, tag := range wanted {
 		if ok, err := carries(v.Event, tag); !ok || err != nil {

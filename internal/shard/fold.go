@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Fold reads one entry after the other: the one place that knows what an entry of a shard consists of. Loading at start and offline checks use it too.
+// Fold decodes consecutive entries. It is the one place that knows the structure of a shard's entries, and is also used
+// at startup and by offline checks.
 type Fold struct {
 	Shard      uint32
 	LastOffset uint64
@@ -20,31 +21,33 @@ type Fold struct {
 	Events     []index.Event
 	Commands   []Command
 	States     []State
-	Begins     []uint64 // offsets of the events with which a stream begins above revision 1
-	Schemas    uint64   // the newest change of schemas that came into the log
-	// Compacted lets events be missing. Removal is what the entry removes, if it does.
+	Begins     []uint64 // offsets of events that start a stream above revision 1
+	Schemas    uint64   // the newest schema version recorded in the log
+	// Compacted allows events to be missing. Removal is set if the entry is a removal record.
 	Compacted bool
 	Removal   *event.Removal
 	entry     uint64
 
-	met   int // the states whose events have come
-	named int // the commands whose first event has come
+	met   int // number of States whose event has been seen
+	named int // number of Commands whose first event has been seen
 }
 
-// State tells that an entry carries a state: that of a stream at a revision. Topic and Key are parts of the entry.
+// State locates the snapshot of a stream at a revision. Topic and Key point into the entry's data.
 type State struct {
 	Topic, Key []byte
 	Revision   uint64
 	Loc        index.Loc
 }
 
-// Command is a command id that an entry carries: its hash, the offset of its commit's first event, and its record.
+// Command describes a command ID in an entry: its hash, the offset of its commit's first event, and the location of its
+// record.
 type Command struct {
 	Hash, Offset uint64
 	Loc          index.Loc
 }
 
-// Entry folds the next entry. An error says that it contradicts what was promised of it.
+// Entry decodes the next entry. It returns an error if the entry is inconsistent with its prelude or with the previous
+// entry.
 func (f *Fold) Entry(e replica.Entry) error {
 	walk := seglog.WalkRecords(e.Data)
 	if !walk.Next() || event.Kind(walk.Kind()).Base() != event.KindPrelude {
@@ -172,12 +175,12 @@ func (f *Fold) state(e replica.Entry, w *seglog.Records) error {
 	return nil
 }
 
-// follows reports whether it is the state after an event.
+// belongsTo reports whether s is the snapshot taken after the given event.
 func (s *State) follows(v *eventwire.View) bool {
 	return v.Revision == s.Revision && bytes.Equal(v.Topic, s.Topic) && bytes.Equal(v.Key, s.Key)
 }
 
-// file puts an entry into a table that is made anew.
+// addToDraft adds the entry to an index table that is being rebuilt.
 func (f *Fold) file(d *index.Draft) {
 	d.Add(f.Events)
 	for _, c := range f.Commands {
@@ -203,7 +206,8 @@ func (f *Fold) index(ix *index.Index) {
 	}
 }
 
-// broken says that a committed entry contradicts what was promised of it: a bug or damage that no checksum saw. The shard stops.
+// errInconsistent returns the error for a committed entry that violates an invariant, because of a bug or of corruption
+// that no checksum caught. It stops the shard.
 func broken(e replica.Entry, format string, args ...any) error {
 	return errs.New(errs.Corrupt, "entry %d (term %d) "+format, append([]any{e.Index, e.Term}, args...)...)
 }

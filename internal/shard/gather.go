@@ -2,32 +2,35 @@ package shard
 
 import "time"
 
-// depth is how many writes may be under way before judging waits. Two keep the disk busy while the next batch is built; more
-// would only make batches smaller.
+// pipelineDepth is the number of writes that may be in flight before validation pauses. Two keep the disk busy while
+// the next batch is built; more would only make the batches smaller.
 const depth = 2
 
-// Alone, a group proposes the next entry while one is replicated. Where several are busy on one node, the others keep processor and disk
-// busy meanwhile, and what gathers makes fewer and larger entries, each of which costs every replica a write, messages and some wake-ups,
-// whatever is in it. So such a group has one entry under way, and when that is committed it waits a moment for those who were answered:
-// most of them have something new at once.
+// A shard that is the only busy one on its node proposes the next entry while the previous one is replicating. If
+// several are busy, the others keep the CPU and disk occupied, and it is better to make fewer, larger entries: each
+// entry costs every replica a write, messages and wake-ups regardless of its size. Such a shard therefore keeps one
+// entry in flight. After that entry commits, it lingers briefly, because most of the acknowledged callers send another
+// request at once.
 
 const (
-	// patience is how long an entry may be under way before the next is proposed all the same: far replicas must not make callers wait twice.
+	// maxPipelineWait is how long an entry may be in flight before the next is proposed anyway, so that distant
+	// replicas do not double the latency.
 	patience = 10 * time.Millisecond
-	// longestGather bounds the moment after an entry; half of what the entry took is enough.
+	// maxLinger limits the wait after an entry commits. Half of that entry's latency is enough.
 	longestGather = patience / 2
 )
 
-// gathering says what the next entry waits for.
+// lingerState holds the number of tasks that the next entry waits for, and the deadline.
 type gathering struct {
 	tasks int
 	until time.Time
 }
 
-// shares reports whether other groups of the node are busy as well.
+// nodeIsShared reports whether other shards on the node are busy too.
 func (c *Core) shares() bool { return c.cfg.Shared != nil && c.cfg.Shared() }
 
-// most is how many entries may be under way before judging waits. It has Advance called again when that changes by itself.
+// maxInFlight returns the number of entries that may be in flight before validation pauses. If that limit will expire,
+// it schedules another Advance.
 func (c *Core) most() int {
 	n := len(c.flights)
 	if n == 0 || !c.shares() {
@@ -43,14 +46,15 @@ func (c *Core) most() int {
 	return 1
 }
 
-// gather notes, when an entry is committed, whom the next one waits for: of those who were answered and those who wait already, most. All
-// would be too many, for some are done.
+// startLinger sets, when an entry commits, how many tasks the next entry waits for: three quarters of those just
+// acknowledged or already queued. Some callers are finished, so it cannot wait for all.
 func (c *Core) gather(f *flight) {
 	c.gathering.tasks = (len(f.tasks) + len(c.queue)) * 3 / 4
 	c.gathering.until = c.now.Add(min(c.now.Sub(f.proposed)/2, longestGather))
 }
 
-// gathers reports whether the next entry waits for more. It has Advance called again when it is over.
+// lingering reports whether the next entry should wait for more tasks, and if so schedules another Advance for the
+// deadline.
 func (c *Core) gathers() bool {
 	left := c.gathering.until.Sub(c.now)
 	if left <= 0 || len(c.flights) > 0 || len(c.queue) == 0 || len(c.queue) >= c.gathering.tasks || !c.shares() {

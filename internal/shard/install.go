@@ -14,19 +14,21 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Installing is a change of many files, so it begins with a note, the file install: what the folder is to hold. Before the note has its
-// name, the folder is as it was; from then on only what the note says can become of it, and whoever opens the folder does that first.
-// Every step can be done again. The note goes last.
+// An installation changes many files, so it starts by writing an intent file that describes the target state of the
+// directory. Until that file has its final name, the directory is unchanged. From then on the only possible outcome is
+// the target state, and any open of the directory completes the installation first. Every step is idempotent, and the
+// intent file is deleted last. Its format is:
 //
-//	crc32c of what follows u32 | doubt u64 | manifest
+//	crc32c of the rest u32 | doubt u64 | manifest
 const noteName = "install"
 
-// Install makes the folder of a shard that is not open hold what a manifest lists, fetched before; false when its log has all of that
-// already, and nothing was changed. The index, which is derived, is brought up to it by the next open. Errors: errs.Corrupt when the
-// log that is there does not open (see Mend, then try again); errs.Unavailable when a segment was not fetched; those of the disk.
+// Install replaces the log of a closed shard with the previously fetched segments of a manifest. It returns false and
+// changes nothing if the log already contains them. The next open brings the index up to date. It returns errs.Corrupt
+// if the existing log does not open (call Repair and retry), errs.Unavailable if a segment was not fetched, or a disk
+// error.
 //
-// What the log had beyond the manifest is dropped with the rest. It lacks the manifest's last entry, which is committed, so nothing
-// after the place where the two part was ever committed, nor can be: see package replica.
+// Entries beyond the manifest are discarded too. The log lacks the manifest's last entry, which is committed, so
+// nothing after the point of divergence was or can ever be committed; see package replica.
 func Install(cfg Config, fsys vfs.FS, dir string, m Manifest) (bool, error) {
 	if len(m.Segments) == 0 {
 		return false, errs.New(errs.Invalid, "manifest for shard %d lists no segments", m.Shard)
@@ -41,7 +43,7 @@ func Install(cfg Config, fsys vfs.FS, dir string, m Manifest) (bool, error) {
 	return true, install(cfg, fsys, dir, m, doubt)
 }
 
-// install does it, whatever the log has.
+// install installs a manifest regardless of the log's contents.
 func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) error {
 	f := Fetching{FS: fsys, Dir: dir, Manifest: m}
 	in := filepath.Join(dir, incomingDir)
@@ -66,7 +68,7 @@ func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) erro
 	return finishInstall(cfg, fsys, dir)
 }
 
-// holds asks the log as it is now, which went on since the leader offered.
+// logCovers reports whether the log already contains the manifest's last entry. The log may have grown since the offer.
 func holds(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doubt uint64, err error) {
 	disk, err := replica.OpenDisk(logOptions(cfg, fsys, dir, nil), nil)
 	if err != nil {
@@ -76,9 +78,10 @@ func holds(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doubt ui
 	return held, doubt, disk.Close()
 }
 
-// changeTables takes away the index tables beside segments that go, or are exchanged, and puts those in place that came with segments. The
-// next open takes them in, or builds those that are missing or damaged. It may come before the note: a segment of this log that has
-// another's table beside it holds the same when it is sealed, and gets a table of its own when it is sealed later.
+// changeTables deletes the index tables of segments that are dropped or replaced, and moves the fetched tables into
+// place. The next open ingests them, and rebuilds any that are missing or corrupt. This is safe before the intent file
+// is written: if a local segment with a fetched table is sealed, it has the same content, and if it is sealed later, it
+// gets its own table.
 func changeTables(fsys vfs.FS, dir string, kept map[string]bool, brought []string) error {
 	names, err := fsys.List(dir)
 	if err != nil {
@@ -133,14 +136,16 @@ func readNote(fsys vfs.FS, dir string) (doubt uint64, m Manifest, noted bool, er
 	return binary.LittleEndian.Uint64(b[4:]), m, err == nil, err
 }
 
-// Installing tells that a folder is on its way from one log to another, and by which note: the next Open ends it.
+// Installing reports whether a directory has an unfinished installation, and returns the path of its intent file. The
+// next Open completes it.
 func Installing(fsys vfs.FS, dir string) (note string, ok bool) {
 	note = filepath.Join(dir, noteName)
 	_, err := fsys.Stat(note)
 	return note, err == nil
 }
 
-// finishInstall does what the note says, if there is one. It comes first whenever a folder is opened.
+// finishInstall completes the installation described by the intent file, if there is one. It must run before anything
+// else opens the directory.
 func finishInstall(cfg Config, fsys vfs.FS, dir string) error {
 	doubt, m, noted, err := readNote(fsys, dir)
 	if err != nil {
@@ -160,15 +165,16 @@ func finishInstall(cfg Config, fsys vfs.FS, dir string) error {
 	if err := errors.Join(fsys.Remove(filepath.Join(dir, noteName)), fsys.SyncDir(dir)); err != nil {
 		return storing(err, dir)
 	}
-	return storing(fsys.RemoveAll(in), in) // what a crash leaves of it, the next Fetch removes
+	return storing(fsys.RemoveAll(in), in) // the next Fetch deletes any leftovers of a crash
 }
 
-// dropUseless removes what was fetched for an offer that was never installed, once the log has sealed the same segments itself.
+// dropObsoleteFetches deletes the files fetched for an offer that was never installed, once the log has sealed the same
+// segments itself.
 func dropUseless(log seglog.Options) error {
 	in := filepath.Join(log.Dir, incomingDir)
 	names, err := log.FS.List(in)
 	if err != nil {
-		return nil // there is nothing
+		return nil // nothing was fetched
 	}
 	for _, name := range names {
 		number, _, _ := strings.Cut(name, ".")
@@ -183,7 +189,7 @@ func dropUseless(log seglog.Options) error {
 		fetched := log
 		fetched.Dir = in
 		if theirs, err := seglog.Describe(fetched, first); err == nil && theirs.Generation > own.Generation {
-			continue // it was compacted since
+			continue // the fetched copy is of a newer generation
 		}
 		if err := log.FS.Remove(filepath.Join(in, name)); err != nil {
 			return storing(err, in)

@@ -10,18 +10,18 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// verdict is what judging a task came to.
+// verdict is the result of validating a task.
 type verdict uint8
 
 const (
-	accepted verdict = iota // build it into the entry
-	answered                // it has an outcome that writes nothing
-	wait                    // an entry in flight decides about it first
-	lookUp                  // its look-ups must be made again, outside
+	accepted verdict = iota // add the task to the entry
+	answered                // the task has a result that writes nothing
+	wait                    // the result depends on an entry in flight
+	lookUp                  // the lookups must be repeated outside the core
 )
 
-// judgeQueue judges what waits, in order, and proposes it in entries. It stops at a task that must wait: the order in which
-// calls came is the order in which they are judged.
+// validateQueue validates the queued tasks and proposes the accepted ones in entries. It stops at a task that must
+// wait, because calls are validated strictly in arrival order.
 func (c *Core) judgeQueue() {
 	if !c.canJudge() {
 		c.endTenures()
@@ -63,7 +63,8 @@ func (c *Core) judgeQueue() {
 	c.close(b)
 }
 
-// refused says why nothing is written now; what lets events go is, as long as the disk has any space.
+// checkRefusal returns the error with which appends are currently rejected. A commit that helps to free space is
+// allowed while disk space is low.
 func (c *Core) refused(t *task) error {
 	if t.call.Commit.Frees && errs.CodeOf(c.refuse) == errs.NoSpace {
 		return nil
@@ -71,7 +72,8 @@ func (c *Core) refused(t *task) error {
 	return c.refuse
 }
 
-// tooLate refuses what nobody waits for any more: its caller may have asked elsewhere since, and been told that nothing was written.
+// checkDeadline rejects a task whose deadline has passed. Its caller may have retried elsewhere since, and been
+// informed that nothing was written.
 func (c *Core) tooLate(t *task) error {
 	if d := t.call.Deadline; d.IsZero() || !c.now.After(d) {
 		return nil
@@ -82,8 +84,8 @@ func (c *Core) tooLate(t *task) error {
 	return errs.New(errs.Busy, "deadline exceeded before the append was proposed; nothing was written, retry later")
 }
 
-// tooLarge refuses what no segment of this log can hold: its segments keep the size that they began with, whatever limits are
-// configured now.
+// checkSize rejects a commit that does not fit in this log's segments. The segment size is fixed when the shard is
+// created, regardless of the current limits.
 func (c *Core) tooLarge(t *task) error {
 	if n := t.room() + roomBytes; int64(n) > c.settings.SegmentBytes/2 {
 		return errs.New(errs.TooLarge, "commit of %d bytes is too large for shard %d, whose segments have %d bytes; split it", n, c.cfg.Number, c.settings.SegmentBytes).With("limit", "segment_bytes")
@@ -95,7 +97,7 @@ func (c *Core) canJudge() bool {
 	return c.serving && c.rep.Status().Role == replica.Leader
 }
 
-// turnAway fails what waits for a leader that is somewhere else.
+// rejectIfFollower fails the queued tasks if another replica is the leader.
 func (c *Core) turnAway() {
 	if c.mayLead() || c.held != nil {
 		return
@@ -106,7 +108,7 @@ func (c *Core) turnAway() {
 	c.queue = nil
 }
 
-// judge decides about one task on what is applied and what is proposed. It reads memory only.
+// validate validates one task against the applied and proposed entries. It reads only memory.
 func (c *Core) judge(t *task) verdict {
 	if t.generation != c.ix.Generation() || c.newerSchemas(t) {
 		return lookUp
@@ -128,7 +130,7 @@ func (c *Core) judge(t *task) verdict {
 	}
 	c.readEnds(t)
 	if t.generation != c.ix.Generation() {
-		return lookUp // a segment's table left the memory while it was asked
+		return lookUp // a segment's in-memory table was dropped during the lookup
 	}
 	if t.prior != nil && (t.call.Try || c.inWindow(t.prior.Position.Offset, t.priorTime)) {
 		t.prior.Position = c.position(t.prior.Position.Offset)
@@ -142,7 +144,8 @@ func (c *Core) judge(t *task) verdict {
 	return c.judgeHeads(t)
 }
 
-// idsChecked reports whether every event in memory with the hash of one of the task's ids was compared in full.
+// idsChecked reports whether every in-memory event that shares a hash with one of the task's IDs has been compared in
+// full.
 func (c *Core) idsChecked(t *task) bool {
 	var room [4]uint64
 	for _, h := range t.ids {
@@ -164,16 +167,17 @@ func contains(s []uint64, x uint64) bool {
 	return false
 }
 
-// inWindow reports whether an id written at offset and time is still remembered. Its age is taken from the time at which the append
-// that asks would itself be recorded.
+// inWindow reports whether an ID written at the given offset and time is still in the deduplication window. Its age is
+// measured at the time at which the new append would be recorded.
 func (c *Core) inWindow(offset uint64, at int64) bool {
 	s := &c.settings
 	return c.proposed.lastOffset-offset < s.IDWindowEvents && max(c.now.UnixNano(), c.proposed.lastTime)-at < int64(s.IDWindow)
 }
 
-// known compares what was found with what is asked. same tells that all of it was written before, with equal content, as one run
-// of each stream; any that it was, or that at least one id is taken. What has left the window takes no id any more, but completes
-// the retry of a commit that the window's edge runs through.
+// findDuplicate compares a task with the stored events that have its IDs. same is set if all events were written
+// before, with equal content and consecutively in each stream. any is set if the task is such a duplicate, or if at
+// least one ID is taken. An event outside the deduplication window no longer reserves its ID, but still completes the
+// retry of a commit that straddles the edge of the window.
 func (c *Core) known(t *task) (o event.Outcome, same, any bool) {
 	if len(t.found) == 0 {
 		return
@@ -207,7 +211,8 @@ func (c *Core) known(t *task) (o event.Outcome, same, any bool) {
 	return o, same, hits > 0 || same && (expected || t.call.Try)
 }
 
-// foundFor is what was found for the n-th event: the one that takes its id, else the one at the expected revision, else any.
+// bestMatch returns the stored event that matches the task's n-th event. It prefers one that reserves the ID, then one
+// at the expected revision, and then the newest.
 func (c *Core) foundFor(t *task, n int) (best *found, taken bool) {
 	for i := range t.found {
 		f := &t.found[i]
@@ -224,7 +229,7 @@ func (c *Core) foundFor(t *task, n int) (best *found, taken bool) {
 	return best, false
 }
 
-// repeat answers with the first outcome, or refuses an id that now names something else.
+// replyDuplicate replies with the original outcome, or rejects an ID that is reused for different content.
 func (c *Core) repeat(t *task, o event.Outcome, same bool) {
 	for i := 0; same && i < len(o.Streams); i++ {
 		same = follows(&t.call.Commit.Streams[i], 0, o.Streams[i].FirstRevision)
@@ -238,7 +243,8 @@ func (c *Core) repeat(t *task, o event.Outcome, same bool) {
 	c.answer(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 }
 
-// judgeHeads holds the expectations against the streams' newest revisions, and what the call rests on against what stands there.
+// validateHeads checks the expected revisions against the streams' heads, and checks that the event on which the commit
+// depends is still the head.
 func (c *Core) judgeHeads(t *task) verdict {
 	commit := t.call.Commit
 	unmet, forever := -1, false
@@ -271,7 +277,8 @@ func (c *Core) judgeHeads(t *task) verdict {
 	return answered
 }
 
-// unused tells that topics of a task are to be marked before it is accepted, and which.
+// hasUnmarkedTopics reports whether some of a task's topics must be marked as used before it is accepted, and records
+// them in the task.
 func (c *Core) unused(t *task) bool {
 	if c.cfg.Used == nil {
 		return false
@@ -284,7 +291,8 @@ func (c *Core) unused(t *task) bool {
 	return len(t.unused) > 0
 }
 
-// readEnds finds where a task's streams end. What it finds in memory is right while the index's generation stands.
+// readEnds finds the current end of each of a task's streams. The in-memory results are valid as long as the index
+// generation is unchanged.
 func (c *Core) readEnds(t *task) {
 	t.ends, t.rests = slices.Grow(t.end1[:0], len(t.call.Commit.Streams)), false
 	for i := range t.call.Commit.Streams {
@@ -309,8 +317,9 @@ func (c *Core) readEnds(t *task) {
 	}
 }
 
-// restsAt reports whether the applied event at an offset is the one that a task rests on. It goes by the hash of the id alone; two ids of
-// one stream that share theirs are what nobody has seen, and would only let a commit pass whose revision is right.
+// isBaseAt reports whether the applied event at an offset is the one on which a task depends (Commit.RestsOn). It
+// compares only ID hashes. A collision within one stream is extremely unlikely, and could only admit a commit whose
+// expected revision is correct.
 func (c *Core) restsAt(t *task, offset uint64, inMemory bool) bool {
 	if !inMemory {
 		return t.restSealed
@@ -319,8 +328,8 @@ func (c *Core) restsAt(t *task, offset uint64, inMemory bool) bool {
 	return contains(c.ix.ActiveIDs(t.rest, room[:0]), offset)
 }
 
-// lasting tells that an expectation that does not hold never will again: revisions only grow. In a topic that has lost events this says
-// nothing of earlier tries, which may have written what is gone.
+// isPermanent reports whether an unmet expectation can never be met again, given that revisions only grow. In a topic
+// with removed events, this proves nothing about earlier attempts, whose events may have been removed.
 func lasting(e event.Expect, actual uint64) bool {
 	return e.Kind == event.None || e.Kind == event.Exact && actual > e.Revision
 }
@@ -334,14 +343,14 @@ func conflict(s *event.Append, actual uint64, forever bool) error {
 	return details(e, s, actual, forever)
 }
 
-// errReplaced refuses what rests on an event in whose place there is another.
+// errBaseChanged returns the error for a commit that depends on an event other than the stream's current head.
 func errReplaced(s *event.Append, actual uint64) error {
 	e := errs.New(errs.Conflict, "stream %s/%s has a different event at revision %d than this commit depends on; reload the stream and retry", s.Topic, s.Key, actual)
 	return details(e, s, actual, true)
 }
 
-// details are for machines. Lasting says that no later try of the same commit can be accepted: who has tried before, and does not know
-// what became of that, knows now.
+// conflictDetails adds machine-readable details to a conflict. "lasting" means that no later attempt of the same commit
+// can be accepted, which resolves an earlier attempt with an unknown outcome.
 func details(e *errs.Error, s *event.Append, actual uint64, forever bool) *errs.Error {
 	if e = e.With("topic", string(s.Topic)).With("key", string(s.Key)).With("actual_revision", strconv.FormatUint(actual, 10)); forever {
 		e = e.With("lasting", "true")

@@ -15,32 +15,33 @@ import (
 )
 
 const (
-	// maxUnsealed is how many full segments may wait to be sealed before appends are refused.
+	// maxUnsealed is the number of full segments that may wait to be sealed before appends are rejected.
 	maxUnsealed = 4
-	// prepareAgain is how long a full disk is left alone before the next try.
+	// prepareRetryInterval is the delay before retrying on a full disk.
 	prepareAgain = time.Second
 )
 
-// keeper prepares the next segment and seals full ones, beside the loop.
+// maintainer does a shard's background work outside the main loop. It preallocates the next segment, seals full ones,
+// merges index tables and compacts segments.
 type keeper struct {
 	s    *Shard
 	wake chan struct{}
 	stop chan struct{}
 	full bool
-	// sealed is the segment up to which everything is sealed and ingested.
+	// sealed is the segment before which everything is sealed and ingested.
 	sealed  uint64
 	merging chan struct{} // wakes merge
 	holding sync.Mutex
-	tables  sync.Mutex  // held by who changes the index's tables
-	starved atomic.Bool // there is no space for the next segment
+	tables  sync.Mutex  // held while changing the index's tables
+	starved atomic.Bool // set while there is no space for the next segment
 
-	// of compaction, see remove
-	compacting sync.Mutex // held by who exchanges tables that belong to other files, and by who merges them; before tables
-	freed      uint64     // the segments before this one are gone, and all that was kept beside them
+	// Compaction state; see applyRemovals.
+	compacting sync.Mutex // compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
+	freed      uint64     // segments before this one are deleted, with their tables
 	waits      map[uint64]time.Time
 	paced      int
 	since      time.Time
-	last       uint64 // entry, when it was paced last
+	last       uint64 // last entry of the log at the previous pause
 }
 
 func newKeeper(s *Shard) *keeper {
@@ -75,7 +76,7 @@ func (k *keeper) run() {
 	}
 }
 
-// seal seals what has become full since it last succeeded.
+// seal seals the segments that have filled up since its last success.
 func (k *keeper) seal() {
 	applying := k.s.status.Load().segment
 	if applying == k.sealed {
@@ -93,8 +94,8 @@ func (k *keeper) seal() {
 	k.hold()
 }
 
-// prepare makes the next segment ready, a whole segment ahead. While that fails, appends are refused: what is in flight still
-// finds room in the active segment.
+// prepare preallocates the next segment, a whole segment in advance. While that fails, new appends are rejected; those
+// in flight still fit in the active segment.
 func (k *keeper) prepare() {
 	err := k.s.disk.Log.Prepare()
 	k.starved.Store(errs.CodeOf(err) == errs.NoSpace)
@@ -111,12 +112,12 @@ func (k *keeper) prepare() {
 	}
 }
 
-// hold refuses appends while too many full segments wait: their index is in memory. The loop calls it, too, whenever a segment
-// has become full: sealing may take long, or hang.
+// applyBackpressure rejects appends while too many full segments wait to be sealed, because their index is in memory.
+// The main loop also calls it whenever a segment fills up, since sealing may be slow or hang.
 func (k *keeper) hold() {
 	k.holding.Lock()
 	defer k.holding.Unlock()
-	waiting := len(unsealed(k.s.disk.Log, k.s.ix)) - 1 // the active one does not wait
+	waiting := len(unsealed(k.s.disk.Log, k.s.ix)) - 1 // exclude the active segment
 	var e *errs.Error
 	if waiting >= maxUnsealed {
 		e = errs.New(errs.Busy, "%d full segments of shard %d are waiting to be sealed; nothing was written, retry later", waiting, k.s.o.Number).With("reason", "sealing")
@@ -124,8 +125,8 @@ func (k *keeper) hold() {
 	k.s.Refuse("sealing", e)
 }
 
-// unsealed lists the segments whose index is in memory, oldest first: those that are not sealed, or whose table is not ingested. That is done to one after the
-// other, so they are the last ones.
+// unsealed lists the segments whose index is in memory, oldest first: those that are not sealed or whose table is not
+// ingested. Segments are processed in order, so these are always the last ones.
 func unsealed(log *seglog.Log, ix *index.Index) []seglog.Segment {
 	front := ix.Front()
 	return slices.DeleteFunc(log.From(ix.Newest()+1), func(s seglog.Segment) bool { return s.Sealed && s.First < front })
@@ -144,11 +145,11 @@ func sealFull(log *seglog.Log, ix *index.Index, fsys vfs.FS, dir string, applyin
 	return nil
 }
 
-// sealSegment builds a full segment's table beside it, seals the segment, and gives the table to the index. A crash in between
-// leaves a table that is built again, or one that is ingested at the next start.
+// sealSegment builds a full segment's index table, seals the segment, and has the index ingest the table. After a crash
+// in between, the next start rebuilds or ingests the table.
 func sealSegment(log *seglog.Log, ix *index.Index, fsys vfs.FS, dir string, first uint64) error {
 	if first < ix.Front() {
-		return log.Seal(first) // it is gone for every reader, and waits to be removed
+		return log.Seal(first) // already trimmed and awaiting deletion
 	}
 	file := IndexFile(dir, first)
 	if err := fsys.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {

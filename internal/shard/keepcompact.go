@@ -10,13 +10,15 @@ import (
 )
 
 const (
-	// patientCompaction is how long a segment waits that other replicas may still want as entries: they would be given files instead.
+	// followerGracePeriod is how long compaction waits for a segment that other replicas still need as entries.
+	// Afterward they have to fetch files instead.
 	patientCompaction = time.Minute
-	// mostHidden is how much memory the lists of what is gone may take before segments are compacted that have little to lose.
+	// maxHiddenBytes is how much memory the lists of hidden events may use before even segments with few removed events
+	// are compacted.
 	mostHidden = 64 << 20
 )
 
-// remove takes what removals name out of this replica's files, and frees whole segments.
+// applyRemovals deletes trimmed segments and compacts removed events out of this replica's files.
 func (k *keeper) remove() {
 	l := k.s.lost.load()
 	if l.Entry > k.freed && freeable(k.s.disk.Log, l, k.starved.Load()) {
@@ -28,13 +30,13 @@ func (k *keeper) remove() {
 	if l.at == 0 {
 		return
 	}
-	// Another copy of what is gone may be among what was fetched while this replica was behind, and is not needed any more.
+	// Files fetched while this replica was behind may hold further copies of the removed events.
 	if err := dropUseless(seglog.Options{FS: k.s.o.FS, Dir: k.s.o.Dir, Shard: uint64(k.s.o.Number)}); err != nil {
 		k.s.o.Logger.Warn("failed to delete unneeded fetched segments; retrying", "error", err)
 	}
 }
 
-// free frees the segments before one. Appends that found no space are tried again at once.
+// free deletes the segments before the given one, and then immediately retries work that failed for lack of space.
 func (k *keeper) free(before uint64) {
 	bytes := int64(0)
 	for _, s := range k.s.disk.Log.Segments() {
@@ -54,7 +56,7 @@ func (k *keeper) free(before uint64) {
 	k.nudge()
 }
 
-// compact goes through the segments that lack less than they should, until there is none that is worth it.
+// compact rewrites segments that contain removed events, until none is worth rewriting.
 func (k *keeper) compact(worth func(seglog.Segment, *event.List) bool) {
 	k.compacting.Lock()
 	defer k.compacting.Unlock()
@@ -70,7 +72,7 @@ func (k *keeper) compact(worth func(seglog.Segment, *event.List) bool) {
 			if k.stopped() {
 				return
 			}
-			failed[d.segment.First] = true // the others go on
+			failed[d.segment.First] = true // continue with the other segments
 			k.s.o.Logger.Error("failed to compact segment; retrying", "segment", d.segment.Name, "error", k.s.damaged(err))
 			continue
 		}
@@ -95,7 +97,7 @@ func (k *keeper) stopped() bool {
 	}
 }
 
-// alone runs what nobody may read beside.
+// exclusively runs a function with all reads locked out.
 func (k *keeper) alone(do func() error) error {
 	k.tables.Lock()
 	defer k.tables.Unlock()
@@ -108,8 +110,8 @@ func (k *keeper) alone(do func() error) error {
 	return do()
 }
 
-// worth decides whether a segment is compacted for what a list names: when somebody is erased, when a quarter of its events go, or when such lists take too much
-// memory.
+// compactionPolicy returns a function that decides whether a segment is worth compacting: if it contains erased events,
+// if a quarter of its events are removed, or if the lists of hidden events use too much memory.
 func (k *keeper) worth() func(seglog.Segment, *event.List) bool {
 	events, remembered, bytes := map[uint64]uint64{}, map[uint64]bool{}, 0
 	since := k.s.o.Clock.Now().Add(-min(k.s.Settings().IDWindow, longestHold)).UnixNano()
@@ -134,13 +136,13 @@ func (k *keeper) worth() func(seglog.Segment, *event.List) bool {
 	}
 }
 
-// longestHold is how long files keep what was deleted, for the sake of late repeats.
+// maxHoldTime is the longest time that files keep deleted events so that late retries can be deduplicated.
 const longestHold = 24 * time.Hour
 
-// behindCompaction is how many segments before the active one are left alone for a while.
+// recentSegments is the number of segments before the active one to which followerGracePeriod applies.
 const behindCompaction = 4
 
-// seen is how long ago a segment was first looked at.
+// waitedFor returns how long ago a segment was first considered for compaction.
 func (k *keeper) seen(segment uint64) time.Duration {
 	if k.waits == nil {
 		k.waits = map[uint64]time.Time{}
@@ -151,7 +153,8 @@ func (k *keeper) seen(segment uint64) time.Duration {
 	return time.Since(k.waits[segment])
 }
 
-// pace leaves disk and processor to appends while there are any: compaction then rests for most of the time.
+// pace throttles compaction while appends are running, so that it is idle most of the time and leaves them the disk and
+// CPU.
 func (k *keeper) pace(bytes int) error {
 	if k.paced += bytes; k.paced < paceBytes {
 		return nil
@@ -175,9 +178,10 @@ func (k *keeper) pace(bytes int) error {
 }
 
 const (
-	// paceBytes is how much is read between two rests: while that lasts, appends may wait for a core.
+	// paceBytes is how much is read between two pauses. During that time, appends may have to wait for a CPU.
 	paceBytes = 256 << 10
-	// restTimes is how many times as long as it worked compaction rests beside appends. It works on two cores, and what it writes costs their syncs time.
+	// pauseFactor is the ratio of pause to work while appends are running. Compaction uses two cores, and its writes
+	// slow down their fsyncs.
 	restTimes   = 8
 	longestRest = 200 * time.Millisecond
 )

@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// reportLeads has whoever listens hear of a change in what this replica leads. Only the loop calls it.
+// reportLeads calls Options.Leads when the term in which this replica leads changes. Only the main loop calls it.
 func (s *Shard) reportLeads(term uint64) {
 	if term == s.led {
 		return
@@ -17,7 +17,7 @@ func (s *Shard) reportLeads(term uint64) {
 	}
 }
 
-// leadsIn is the term in which this replica serves appends as the leader; 0: it does not.
+// leaderTerm returns the term in which this replica serves appends as the leader, or 0 if it does not.
 func (c *Core) leadsIn() uint64 {
 	if !c.canJudge() {
 		return 0
@@ -25,7 +25,7 @@ func (c *Core) leadsIn() uint64 {
 	return c.rep.Status().Term
 }
 
-// tenureOver refuses an append that was for another term, or for a worker that has ended.
+// checkTenure rejects an append that was bound to another term, or to a worker that has stopped.
 func (c *Core) tenureOver(t *task) error {
 	if t.call.Tenure == nil || t.call.Tenure.Lasts(c.leadsIn()) {
 		return nil
@@ -34,7 +34,7 @@ func (c *Core) tenureOver(t *task) error {
 		t.call.Tenure.Term, c.cfg.Number)
 }
 
-// endTenures fails the appends that were for a term which is over: no later leader may take them.
+// failExpiredTenures fails the queued appends that were bound to a past term. No later leader may accept them.
 func (c *Core) endTenures() {
 	c.queue = slices.DeleteFunc(c.queue, func(t *task) bool {
 		err := c.tenureOver(t)

@@ -5,8 +5,9 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// Leave gives up the log and the index of a shard that is not open, for their space: its group does without this replica. What it has voted
-// stays, and it is silent until it has caught up, should it come back; see package replica. False when there was nothing to be given up.
+// Leave deletes the log and the index of a closed shard whose group has dropped this replica, to reclaim disk space.
+// Its Raft vote is preserved, and if it returns, it does not participate until it has caught up; see package replica.
+// Leave returns false if there was nothing to delete.
 func Leave(o Options) (bool, error) {
 	if err := finishInstall(o.Config, o.FS, o.Dir); err != nil {
 		return false, err

@@ -8,11 +8,13 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Fork is where a forced recovery left an older history: what it had up to Offset is in the log, what came after is not.
+// Fork is the point at which a forced recovery left an older history. The log contains that history's events up to
+// Offset, but no later ones.
 type Fork struct{ History, Offset uint64 }
 
-// Lineage names the history that a shard's positions are of, after its log was forked by a forced recovery or a restore; before, it is
-// the one that the log began with. The cluster's meta group keeps it. A nil Lineage is that of a log that was never forked.
+// Lineage holds the history to which a shard's positions belong after a forced recovery or a restore has forked its
+// log. Before any fork, that is the log's original history. The meta group stores the lineage. A nil Lineage means that
+// the log was never forked.
 type Lineage struct {
 	now atomic.Pointer[lineage]
 }
@@ -22,10 +24,10 @@ type lineage struct {
 	forks   []Fork
 }
 
-// Set says which history it is now, and which came before, the oldest first.
+// Set sets the current history and the earlier forks, oldest first.
 func (l *Lineage) Set(history uint64, forks []Fork) { l.now.Store(&lineage{history, forks}) }
 
-// history is the newest; own is what the log itself says.
+// history returns the current history. original is the one recorded in the log.
 func (l *Lineage) history(own uint64) uint64 {
 	if l == nil {
 		return own
@@ -36,8 +38,8 @@ func (l *Lineage) history(own uint64) uint64 {
 	return own
 }
 
-// holds reports whether a position is of this log: of its history, or of an earlier one and not beyond where that ended. A log that had nothing yet has given a
-// position without history.
+// contains reports whether a position belongs to this log: to its current history, or to an earlier one at or before
+// the fork. An empty log issues positions without a history.
 func (l *Lineage) holds(own uint64, p position.Position) bool {
 	if p.History == l.history(own) || p.History == 0 && p.Offset == 0 {
 		return true
@@ -46,7 +48,7 @@ func (l *Lineage) holds(own uint64, p position.Position) bool {
 	return known && p.Offset <= end
 }
 
-// left is the offset up to which the log has what an earlier history had.
+// forkOffset returns the last offset that the log shares with an earlier history.
 func (l *Lineage) left(history uint64) (offset uint64, known bool) {
 	if l == nil || l.now.Load() == nil {
 		return 0, false
@@ -59,7 +61,7 @@ func (l *Lineage) left(history uint64) (offset uint64, known bool) {
 	return 0, false
 }
 
-// Recover makes the replica in a folder that nobody has open the only one of its shard: see replica.Alone.
+// Recover makes the replica in a closed directory the only member of its shard; see replica.Alone.
 func Recover(cfg Config, fsys vfs.FS, dir string) error {
 	if err := finishInstall(cfg, fsys, dir); err != nil {
 		return err

@@ -7,20 +7,20 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Listener hears what a shard does. Every field may be nil; none may block.
+// Listener receives notifications from a shard. Any field may be nil, and no callback may block.
 type Listener struct {
-	// Loading tells how many of the segments are in the index at start.
+	// Loading reports how many segments have been indexed during startup.
 	Loading func(done, of int, since time.Duration)
-	// Cut tells of a doubtful last batch that was cut at start.
+	// Cut reports that a possibly incomplete last batch was truncated during startup.
 	Cut func(seglog.Cut)
-	// Damaged tells of damage on disk that a read or an append met; the caller got the same error, with the code corrupt. The same
-	// damage is told each time that it is met.
+	// Damaged reports corruption that a read or an append ran into. The caller received the same error, with the code
+	// corrupt. The same corruption is reported every time it is encountered.
 	Damaged func(error)
-	// Stopped tells that the shard stopped by itself, and why.
+	// Stopped reports that the shard has stopped because of an error.
 	Stopped func(error)
 }
 
-// damaged is who hears of damage that was met for a peer.
+// corruptionCallback returns the callback for corruption found while serving a peer.
 func (c *Config) damaged() func(error) {
 	if c.Listener == nil {
 		return nil
@@ -28,7 +28,8 @@ func (c *Config) damaged() func(error) {
 	return c.Listener.Damaged
 }
 
-// damaged passes an error on. When it is damage, it tells who listens, and adds what to do about it.
+// reportCorruption returns err. If err indicates corruption, it also notifies the listener and adds a remedy to the
+// message.
 func (s *Shard) damaged(err error) error {
 	if err == nil || errs.CodeOf(err) != errs.Corrupt {
 		return err

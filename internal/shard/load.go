@@ -15,7 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// loaded is a shard's folder as it was opened: the log, the index brought up to it, and where both end.
+// loaded is the result of opening a shard's directory: the log, an index that is up to date with it, and the position
+// at which both end.
 type loaded struct {
 	disk       *replica.Disk
 	index      *index.Index
@@ -28,13 +29,14 @@ type loaded struct {
 	segment    uint64
 }
 
-// IndexFile is the name of the index table that is kept beside a sealed segment, so that a rebuild is a copy.
+// IndexFile returns the path of the index table stored next to a sealed segment. With these tables, rebuilding the
+// index only requires copying.
 func IndexFile(dir string, segment uint64) string {
 	return filepath.Join(dir, fmt.Sprintf("%020d.idx", segment))
 }
 
-// load brings the index up to the log: tables of sealed segments are ingested where they are missing, and built anew where they
-// are lost; what is not sealed is read into memory.
+// load brings the index up to date with the log. It ingests the missing tables of sealed segments, rebuilds lost ones,
+// and reads unsealed segments into memory.
 func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Index, settings event.Settings) (*loaded, error) {
 	l := &loaded{disk: disk, index: ix, fs: fsys, dir: dir, settings: settings, lost: newLosses()}
 	if l.settings.History != 0 && l.settings.Shard != cfg.Number {
@@ -44,7 +46,7 @@ func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Ind
 		return nil, errs.New(errs.Corrupt, "directory %s belongs to cluster %s, but this node belongs to %s; check whether directories were swapped", dir, l.settings.Cluster, cfg.Cluster)
 	}
 	if err := errors.Join(fsys.RemoveAll(filepath.Join(dir, compactDir)), fsys.RemoveAll(filepath.Join(dir, repairDir))); err != nil {
-		return nil, storing(err, dir) // what a crash left there may have what is erased
+		return nil, storing(err, dir) // leftovers of a crash may contain erased events
 	}
 	if err := l.forgetForeign(); err != nil {
 		return nil, err
@@ -66,8 +68,8 @@ func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Ind
 	return l, l.findLosses()
 }
 
-// forgetForeign drops an index that is ahead of the log or knows segments that the log does not: the folder was restored, or
-// the index is another's.
+// resetForeignIndex resets an index that is ahead of the log or refers to unknown segments, because the directory was
+// restored or the index belongs to another one.
 func (l *loaded) forgetForeign() error {
 	sealed := map[uint64]bool{}
 	for _, s := range l.disk.Log.Segments() {
@@ -99,7 +101,8 @@ func (l *loaded) segmentIn(cfg Config, s seglog.Segment, in map[uint64]index.Seg
 	return l.rebuild(s)
 }
 
-// ends takes over from a table where its segment ends; false when it is not that of the file as it is now.
+// adoptEnd takes a segment's last offset and time from its table. It returns false if the table is of another
+// generation than the file.
 func (l *loaded) ends(s seglog.Segment, m index.SegmentMark) bool {
 	if m.Generation != s.Generation {
 		return false
@@ -110,7 +113,7 @@ func (l *loaded) ends(s seglog.Segment, m index.SegmentMark) bool {
 	return true
 }
 
-// ingest takes the table beside a segment. Any failure means that it is built anew.
+// ingest ingests a segment's stored table. After any failure, the caller rebuilds the table.
 func (l *loaded) ingest(segment uint64) error {
 	return l.index.Ingest(segment, IndexFile(l.dir, segment))
 }
@@ -126,7 +129,7 @@ func (l *loaded) rebuild(s seglog.Segment) error {
 	return l.index.Ingest(s.First, file)
 }
 
-// read folds a segment's committed entries into the index's memory.
+// read adds a segment's committed entries to the in-memory index.
 func (l *loaded) read(cfg Config, s seglog.Segment) error {
 	if s.Last == 0 || s.First > l.disk.Loadable() {
 		return nil
@@ -144,7 +147,7 @@ func (l *loaded) read(cfg Config, s seglog.Segment) error {
 			continue
 		}
 		if f.LastOffset == 0 && s.First > 1 {
-			p, err := preludeOf(e) // the log begins here: what was before is gone
+			p, err := preludeOf(e) // the log starts here; earlier entries were trimmed
 			if err != nil {
 				return err
 			}

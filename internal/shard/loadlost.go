@@ -11,10 +11,11 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// A log begins with its settings, until its beginning is removed. From then on the newest removal has them, and says what is gone. Where that stands is in
-// the marks of the index tables; what has none yet is read.
+// A log starts with its settings until its beginning is trimmed. From then on, the newest removal record carries the
+// settings and describes everything that was removed. The marks of the index tables locate that record, and segments
+// without a table are scanned.
 
-// settingsOf reads the settings of a shard; a new one has none yet.
+// settingsOf reads a shard's settings. A new shard has none yet.
 func settingsOf(disk *replica.Disk, tables IndexFS, dir string) (event.Settings, error) {
 	log := disk.Log
 	if log.First() > 1 {
@@ -44,7 +45,8 @@ func settingsOf(disk *replica.Disk, tables IndexFS, dir string) (event.Settings,
 	return event.Settings{}, nil
 }
 
-// newestRemoval looks for the newest removal from the end of the log on, without an index; nil when there is none.
+// newestRemoval searches backward from the end of the log for the newest removal record, without using the index. It
+// returns nil if there is none.
 func newestRemoval(disk *replica.Disk, tables IndexFS, dir string) (r *event.Removal, entry uint64, err error) {
 	segs := disk.Log.Segments()
 	for i := len(segs) - 1; i >= 0 && r == nil && err == nil; i-- {
@@ -63,7 +65,7 @@ func newestRemoval(disk *replica.Disk, tables IndexFS, dir string) (r *event.Rem
 	return r, entry, err
 }
 
-// removalIn reads a segment for its newest removal.
+// removalIn scans a segment for its newest removal record.
 func removalIn(disk *replica.Disk, s seglog.Segment) (found *event.Removal, entry uint64, err error) {
 	reader := disk.Log.NewReader(readAhead)
 	for i := s.First; i <= min(s.Last, disk.Loadable()); i++ {
@@ -92,7 +94,7 @@ func removalAt(log *seglog.Log, entry uint64) (*event.Removal, error) {
 	return r, err
 }
 
-// removalOf decodes the removal that an entry is; nil when it is another.
+// removalOf decodes an entry's removal record. It returns nil for any other entry.
 func removalOf(e seglog.Entry) (*event.Removal, error) {
 	if e.Type != seglog.TypeRecords {
 		return nil, nil
@@ -113,7 +115,7 @@ func preludeOf(e seglog.Entry) (event.Prelude, error) {
 	return event.DecodePrelude(w.Payload())
 }
 
-// preludeFrom reads the first prelude from an entry on; false when none follows.
+// preludeFrom reads the first prelude at or after an entry, and reports whether there is one.
 func preludeFrom(log *seglog.Log, entry uint64) (p event.Prelude, found bool, err error) {
 	for i := entry; ; i++ {
 		if i, err = log.NextLeft(i); err != nil || i > log.Last() {
@@ -130,8 +132,9 @@ func preludeFrom(log *seglog.Log, entry uint64) (p event.Prelude, found bool, er
 	}
 }
 
-// pastOf is the mark's part about a compacted segment, of which a fold has read what is left. What it had at its end may be gone; an entry behind that knows
-// where it ended. That is its removal at the latest, which may be its own last entry.
+// pastOf returns the index.Past of a compacted segment whose remaining entries f has read. The segment's last events
+// may have been removed, so its end offset comes from the next entry. That is at the latest its removal record, which
+// may also be the segment's own last entry.
 func pastOf(log *seglog.Log, s seglog.Segment, f *Fold) (index.Past, error) {
 	past := index.Past{Generation: s.Generation, EndOffset: f.LastOffset, EndTime: f.LastTime}
 	p, found, err := preludeFrom(log, s.Last+1)
@@ -148,7 +151,7 @@ func pastOf(log *seglog.Log, s seglog.Segment, f *Fold) (index.Past, error) {
 	return past, nil
 }
 
-// findLosses finds out what is gone, and which files still hold some of it.
+// loadRemovals determines which events are removed and which files still contain some of them.
 func (l *loaded) findLosses() error {
 	at := uint64(0)
 	for _, m := range l.index.Ingested() {
@@ -167,7 +170,7 @@ func (l *loaded) findLosses() error {
 	for _, s := range log.Segments() {
 		generations[s.First] = s.Generation
 	}
-	due := map[uint64][]uint64{} // segments, by the removal that lists what their files still hold
+	due := map[uint64][]uint64{} // segments that still contain removed events, by removal record
 	for _, l := range listed(at, r) {
 		if generation, kept := generations[l.Segment]; kept && l.Segment >= r.Entry && generation < l.Removal {
 			due[l.Removal] = append(due[l.Removal], l.Segment)

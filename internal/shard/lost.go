@@ -10,21 +10,22 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// losses is what removals have taken from the log, as far as they are applied here: readers and judging ask it, whatever the files still hold.
+// removalState tracks the events that applied removal records have removed. Readers and validation consult it,
+// regardless of what the files still contain.
 type losses struct {
-	mu  sync.Mutex // orders changes
+	mu  sync.Mutex // serializes updates
 	now atomic.Pointer[lost]
 }
 
-// lost is a picture of it that never changes.
+// removalView is an immutable snapshot of a removalState.
 type lost struct {
-	at uint64 // the entry of the newest removal; 0: there is none
-	// since is the entry of the first removal that is known to have the log begin where it does now.
+	at uint64 // entry index of the newest removal record, or 0
+	// since is the entry index of the first known removal record that set the log's current start.
 	since uint64
 	event.Removal
-	// hidden lists what is gone and still in the files, by segment.
+	// hidden lists, by segment, the removed events that are still in the files.
 	hidden []event.List
-	// erasing are the segments of which files still hold what is to be erased, and the removals since which.
+	// erasing lists the segments that still contain events to be erased, each with its oldest outstanding removal.
 	erasing []event.Listed
 }
 
@@ -36,7 +37,7 @@ func newLosses() *losses {
 
 func (l *losses) load() *lost { return l.now.Load() }
 
-// apply takes in the removal that an entry is.
+// apply applies the removal record at an entry.
 func (l *losses) apply(entry uint64, r *event.Removal) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,21 +56,22 @@ func (l *losses) apply(entry uint64, r *event.Removal) {
 	l.now.Store(next)
 }
 
-// restore takes in the newest removal of a log that is opened: lists are those of segments that still hold what they name.
+// restore applies the newest removal record when a log is opened. r.Lists must hold the lists of all segments that
+// still contain their removed events.
 func (l *losses) restore(entry uint64, r *event.Removal, listed []event.Listed) {
 	for i := range r.Lists {
-		r.Lists[i].Again = false // which removals the file has followed is not known any more
+		r.Lists[i].Again = false // the removals already applied to the file are no longer known
 	}
 	l.apply(entry, r)
 	now := *l.load()
 	now.Listed = listed
 	for i := range now.erasing {
-		now.erasing[i].Removal = 1 // which removal was the first is not known any more
+		now.erasing[i].Removal = 1 // the oldest outstanding removal is no longer known
 	}
 	l.now.Store(&now)
 }
 
-// listed names the newest list of each segment, those of the removal itself as well.
+// listed returns the removal record that holds the newest list of each segment, including the lists in r itself.
 func listed(entry uint64, r *event.Removal) []event.Listed {
 	all := slices.Clone(r.Listed)
 	for i := range r.Lists {
@@ -89,7 +91,7 @@ func compare(a, b uint64) int {
 	return 0
 }
 
-// done notes that a segment's file lacks everything up to a removal.
+// markCompacted records that a segment's file reflects all removals up to the given one.
 func (l *losses) done(segment, removal uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,7 +104,8 @@ func (l *losses) done(segment, removal uint64) {
 	l.now.Store(&next)
 }
 
-// again notes that a segment's file has once more what a removal lists of it. Nothing is noted when that is not the newest that does.
+// hideAgain records that a segment's file once more contains the events in a removal's list. It does nothing unless
+// that is the segment's newest list.
 func (l *losses) again(removal uint64, list event.List) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -113,11 +116,12 @@ func (l *losses) again(removal uint64, list event.List) {
 	list.Again = false
 	next.hidden = append(slices.Clone(next.hidden), list)
 	slices.SortFunc(next.hidden, func(a, b event.List) int { return compare(a.Segment, b.Segment) })
-	next.erasing = erasingAfter(next.erasing, 1, &event.Removal{Lists: []event.List{list}}) // which removal was the first is not known any more
+	// the oldest outstanding removal is no longer known
+	next.erasing = erasingAfter(next.erasing, 1, &event.Removal{Lists: []event.List{list}})
 	l.now.Store(&next)
 }
 
-// due is the newest removal that lists events of a segment; 0 without one.
+// newestFor returns the newest removal record that lists events of a segment, or 0 if there is none.
 func (l *lost) due(segment uint64) uint64 {
 	i, ok := slices.BinarySearchFunc(l.Listed, segment, func(l event.Listed, segment uint64) int { return compare(l.Segment, segment) })
 	if !ok {
@@ -126,7 +130,7 @@ func (l *lost) due(segment uint64) uint64 {
 	return l.Listed[i].Removal
 }
 
-// hiddenIn is what is gone from a segment and still in its file; nil when nothing is.
+// hiddenIn returns the removed events that are still in a segment's file, or nil if there are none.
 func (l *lost) hiddenIn(segment uint64) *event.List {
 	i, ok := slices.BinarySearchFunc(l.hidden, segment, func(l event.List, segment uint64) int { return compare(l.Segment, segment) })
 	if !ok {
@@ -135,7 +139,7 @@ func (l *lost) hiddenIn(segment uint64) *event.List {
 	return &l.hidden[i]
 }
 
-// gone reports whether the event at an offset is gone and still in the files, or before all that is kept.
+// gone reports whether the event at an offset is hidden, or precedes the first retained event.
 func (l *lost) gone(offset uint64) bool {
 	if offset < l.Offset {
 		return true
@@ -147,7 +151,7 @@ func (l *lost) gone(offset uint64) bool {
 	return i > 0 && l.hidden[i-1].Gone.Has(offset)
 }
 
-// of is what a topic has lost; zero when that is nothing.
+// forTopic returns a topic's removal summary, which is zero if none of its events were removed.
 func (l *lost) of(topic []byte) event.Loss {
 	i, ok := slices.BinarySearchFunc(l.Losses, string(topic), func(l event.Loss, topic string) int { return strings.Compare(l.Topic, topic) })
 	if !ok {
@@ -156,7 +160,7 @@ func (l *lost) of(topic []byte) event.Loss {
 	return l.Losses[i]
 }
 
-// behind reports whether events of what a read wants are gone from an offset on.
+// missesEvents reports whether a read from an offset would miss trimmed events in its scope.
 func (l *lost) behind(spec *event.ReadSpec, offset uint64) bool {
 	if offset >= l.Offset {
 		return false

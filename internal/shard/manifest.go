@@ -11,14 +11,16 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Manifest lists the sealed segments of a shard, as a leader offers them to a replica that is too far behind for entries.
+// Manifest lists the sealed segments of a shard. A leader offers it as a snapshot to a replica that is too far behind
+// for log replication.
 type Manifest struct {
 	Cluster string
 	Shard   uint32
 	History uint64
-	// Sender is the replica that offers, and whose files have these lengths.
+	// Sender is the offering replica. The file sizes are those of its files.
 	Sender uint64
-	// Index and Term are of the last entry of the newest segment; Conf is the group's configuration as of it, which ConfIndex made.
+	// Index and Term identify the last entry of the newest segment. Conf is the group's configuration at that entry,
+	// and ConfIndex the entry that created it.
 	Index, Term uint64
 	Conf        replica.Conf
 	ConfIndex   uint64
@@ -33,10 +35,11 @@ type Piece struct {
 	Digest      [32]byte
 }
 
-// A manifest on the wire and on disk:
+// The encoding of a manifest, on the wire and on disk, is:
 //
-//	magic u32 | version u32 | crc32c of what follows u32 | cluster length u32, bytes | shard u32 | history u64 | sender u64 | index u64 |
-//	term u64 | configuration | configuration's index u64 | count u32 | first u64, last u64, bytes u64, generation u64, digest 32 bytes …
+//	magic u32 | version u32 | crc32c of the rest u32 | cluster length u32, bytes | shard u32 | history u64 |
+//	sender u64 | index u64 | term u64 | configuration | configuration index u64 | count u32 |
+//	first u64, last u64, bytes u64, generation u64, digest 32 bytes …
 const (
 	manifestMagic   = 0x4e414d47 // "GMAN"
 	manifestVersion = 1
@@ -46,7 +49,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Encode gives the manifest's bytes.
+// Encode returns the binary encoding of the manifest.
 func (m *Manifest) Encode() []byte {
 	le := binary.LittleEndian
 	b := le.AppendUint32(nil, manifestMagic)
@@ -70,7 +73,7 @@ func (m *Manifest) Encode() []byte {
 	return b
 }
 
-// DecodeManifest takes a manifest from its bytes. Errors: errs.Corrupt, errs.Unsupported.
+// DecodeManifest decodes a manifest. It returns errs.Corrupt or errs.Unsupported on failure.
 func DecodeManifest(b []byte) (Manifest, error) {
 	le := binary.LittleEndian
 	bad := errs.New(errs.Corrupt, "segment manifest is corrupt")
@@ -115,12 +118,12 @@ func decodeManifest(b []byte) (m Manifest, ok bool) {
 	return m, m.inOrder()
 }
 
-// inOrder tells that the segments follow each other without a gap up to the index.
+// isContiguous reports whether the segments follow each other without a gap and end at Index.
 func (m *Manifest) inOrder() bool {
 	if m.ConfIndex > m.Index {
 		return false
 	}
-	next := uint64(1) // without any: what is left of a log that was given up
+	next := uint64(1) // the manifest written by Leave has no segments
 	if len(m.Segments) > 0 {
 		next = m.Segments[0].First
 	}
@@ -133,7 +136,7 @@ func (m *Manifest) inOrder() bool {
 	return next == m.Index+1
 }
 
-// piece is the segment that begins with an entry; nil when it is not listed.
+// piece returns the segment that starts at an entry, or nil if it is not listed.
 func (m *Manifest) piece(first uint64) *Piece {
 	i, ok := slices.BinarySearchFunc(m.Segments, first, func(p Piece, first uint64) int { return compare(p.First, first) })
 	if !ok {
@@ -149,7 +152,8 @@ func (m *Manifest) firsts() (all []uint64) {
 	return all
 }
 
-// snapshot is what this replica offers as a leader: all its sealed segments. It is called by Raft, in the core's goroutine.
+// snapshot returns the leader's snapshot offer, a manifest of all sealed segments. Raft calls it on the core's
+// goroutine.
 func (c *Core) snapshot() (replica.Snapshot, error) {
 	m, err := offer(&c.cfg, c.disk, c.ix, c.settings.History, c.lost.load())
 	if err != nil {
@@ -158,7 +162,7 @@ func (c *Core) snapshot() (replica.Snapshot, error) {
 	return replica.Snapshot{Index: m.Index, Term: m.Term, Data: m.Encode()}, nil
 }
 
-// offer lists all that a replica has sealed.
+// buildManifest returns a manifest of a replica's sealed segments.
 func offer(cfg *Config, disk *replica.Disk, ix *index.Index, history uint64, l *lost) (Manifest, error) {
 	m := Manifest{Cluster: cfg.Cluster, Shard: cfg.Number, History: history, Sender: cfg.Replica}
 	for _, s := range disk.Log.Segments() {
@@ -187,8 +191,8 @@ func offer(cfg *Config, disk *replica.Disk, ix *index.Index, history uint64, l *
 	return m, nil
 }
 
-// saysBeginning reports whether a log can begin with what is offered: with entry 1, or with a removal in it of all that was before. It need not be the newest, which
-// follows as an entry.
+// coversLogStart reports whether a manifest can form the start of a log: it must begin at entry 1, or contain a removal
+// record for all earlier entries. That need not be the newest removal record, which is replicated later as an entry.
 func saysBeginning(log *seglog.Log, ix *index.Index, l *lost, m *Manifest) (bool, error) {
 	first, at := m.Segments[0].First, uint64(0)
 	if first == 1 || l.at <= m.Index {
@@ -206,7 +210,7 @@ func saysBeginning(log *seglog.Log, ix *index.Index, l *lost, m *Manifest) (bool
 	return err == nil && r.Entry >= first, err
 }
 
-// Offer lists all that this replica has sealed, for a peer whose log is damaged.
+// Offer returns a manifest of this replica's sealed segments, for a peer whose log is corrupt.
 func (s *Shard) Offer() (Manifest, error) {
 	if err := s.enter(); err != nil {
 		return Manifest{}, err
@@ -219,7 +223,7 @@ func pieceOf(s seglog.Segment) Piece {
 	return Piece{First: s.First, Last: s.Last, Bytes: s.Bytes, Generation: s.Generation, Digest: s.Digest}
 }
 
-// offered takes a leader's offer, if it is one for this shard.
+// handleOffer accepts a leader's snapshot offer if it matches this shard.
 func (c *Core) offered(s replica.Snapshot) {
 	m, err := DecodeManifest(s.Data)
 	switch {

@@ -15,11 +15,13 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Mend makes the folder of a shard that did not open, with this error (corrupt), open again, as far as that is possible without
-// guessing: segments before the last one whose files are missing or damaged are replaced by those of other replicas that end with the
-// same entry, so hold the same. What the others have removed or compacted meanwhile is taken with all that it rests on, and what is gone for all is not missed. It gives
-// how many; 0 without an error when it is the last segment or the hard state that is damaged: then
-// what this replica has acknowledged, or voted, is not known, and it must come back as another.
+// Repair repairs the directory of a shard that failed to open with the corruption error cause, as far as that is
+// possible without guessing. Missing or corrupt segments before the last one are replaced with other replicas' segments
+// that end in the same entry and therefore have the same content. A segment that the others have since trimmed or
+// compacted is taken together with everything that it depends on, and one that every replica has deleted is not needed.
+//
+// Repair returns the number of repaired segments. It returns 0 and no error if the last segment or the Raft hard state
+// is corrupt. The replica's acknowledgments or votes are then unknown, and it must rejoin as a new replica.
 func Mend(ctx context.Context, cfg Config, o Scrubbing, cause error) (mended int, err error) {
 	if err := finishInstall(cfg, o.FS, o.Dir); err != nil {
 		return 0, err
@@ -27,7 +29,7 @@ func Mend(ctx context.Context, cfg Config, o Scrubbing, cause error) (mended int
 	log := seglog.Options{FS: o.FS, Dir: o.Dir, Shard: uint64(o.Number)}
 	for {
 		gaps, err := seglog.Gaps(log)
-		if errs.CodeOf(err) == errs.Corrupt || errors.Is(err, fs.ErrNotExist) { // the folder may be gone as a whole
+		if errs.CodeOf(err) == errs.Corrupt || errors.Is(err, fs.ErrNotExist) { // the whole directory may be missing
 			return mended, nil
 		}
 		if err != nil {
@@ -50,7 +52,8 @@ func Mend(ctx context.Context, cfg Config, o Scrubbing, cause error) (mended int
 	return mended, nil
 }
 
-// suspected is the sealed segment that an error tells of, when it is damaged where opening a log does not look, but loading it did.
+// suspectedGap returns the sealed segment that an error refers to. It covers corruption that opening the log does not
+// detect, but loading it did.
 func suspected(log seglog.Options, cause error) (seglog.Gap, bool) {
 	first, ok := segmentIn(cause)
 	if !ok {
@@ -80,7 +83,7 @@ func mendOne(ctx context.Context, cfg Config, o Scrubbing, log seglog.Options, g
 	return fmt.Errorf("%w; repair failed: %w", g.Err, err)
 }
 
-// fill puts a segment that was fetched into its place. The index table beside it is built anew.
+// fill moves a fetched segment into place and deletes its index table, which is rebuilt later.
 func fill(log seglog.Options, g seglog.Gap, from string) error {
 	if err := seglog.Fill(log, g, from); err != nil {
 		return err
@@ -91,7 +94,8 @@ func fill(log seglog.Options, g seglog.Gap, from string) error {
 	return nil
 }
 
-// sealedBefore is the last entry that a closed log is known to have sealed, the gap included: replicas have that sealed.
+// lastSealed returns the last entry that a closed log is known to have sealed, including the gap. Other replicas have
+// sealed it too.
 func sealedBefore(log seglog.Options, g seglog.Gap) uint64 {
 	sealed := g.Last
 	names, _ := log.FS.List(log.Dir)
@@ -105,8 +109,9 @@ func sealedBefore(log seglog.Options, g seglog.Gap) uint64 {
 	return sealed
 }
 
-// mendWithRest mends a gap of which nobody has a file that may be taken alone: the others have removed the segment, or compacted it for a removal that is missing or
-// not sealed here, or they have other entries there, which were committed. So what that rests on is taken as well, from one replica: everything that it has sealed.
+// repairFromManifest repairs a gap that no single file can fill: the other replicas have trimmed the segment, have
+// compacted it for a removal record that is missing or unsealed here, or have different, committed entries there. It
+// takes everything that one replica has sealed, which includes all dependencies.
 func mendWithRest(ctx context.Context, cfg Config, o Scrubbing, g seglog.Gap) error {
 	if o.Peers == nil {
 		return errs.New(errs.Unavailable, "no other replica exists")
@@ -129,7 +134,7 @@ func mendWithRest(ctx context.Context, cfg Config, o Scrubbing, g seglog.Gap) er
 	return err
 }
 
-// mend takes what an offer lists into a log with a gap.
+// repair fills a gap in a log from the manifest.
 func (f *Fetching) mend(ctx context.Context, cfg Config, g seglog.Gap) error {
 	r, err := restOf(cfg, f.FS, f.Dir, g, &f.Manifest)
 	if err != nil {
@@ -141,7 +146,7 @@ func (f *Fetching) mend(ctx context.Context, cfg Config, g seglog.Gap) error {
 	if r.voter && !f.Manifest.Conf.Counts(cfg.Replica) {
 		return errs.New(errs.Unavailable, "this replica is no longer a voter and may hold entries that the others lost; its directory is left unchanged")
 	}
-	// The log lacks what follows as well: it is brought up to the offer like one that is far behind.
+	// The log also lacks the later entries, so catch up like a replica that is far behind.
 	in := filepath.Join(f.Dir, incomingDir)
 	if p := f.Manifest.piece(g.First); p != nil && !f.has(in, p) {
 		if err := f.begin(in); err != nil {
@@ -157,8 +162,8 @@ func (f *Fetching) mend(ctx context.Context, cfg Config, g seglog.Gap) error {
 	return install(cfg, f.FS, f.Dir, f.Manifest, r.doubt)
 }
 
-// mendBelow mends the part of a log up to where an offer ends; what follows there stays. Segments that are not sealed yet are exchanged first, because the
-// removals for which others were compacted may stand in them.
+// repairPrefix repairs a log up to the end of the manifest and keeps the later entries. Locally unsealed segments are
+// replaced first, because they may contain the removal records for which other segments were compacted.
 func (f *Fetching) mendBelow(ctx context.Context, cfg Config, g seglog.Gap, r rest) error {
 	in := filepath.Join(f.Dir, repairDir)
 	if err := f.begin(in); err != nil {
@@ -167,7 +172,7 @@ func (f *Fetching) mendBelow(ctx context.Context, cfg Config, g seglog.Gap, r re
 	for _, g := range append(r.unsealed, g) {
 		p := f.Manifest.piece(g.First)
 		if p == nil {
-			continue // it is gone for all
+			continue // trimmed on every replica
 		}
 		if err := f.bring(ctx, in, p); err != nil {
 			return err
@@ -189,15 +194,15 @@ func (f *Fetching) mendBelow(ctx context.Context, cfg Config, g seglog.Gap, r re
 	return errors.Join(log.DropPassed(), log.Close())
 }
 
-// rest is what a log has behind a gap.
+// logSuffix describes the part of a log after a gap.
 type rest struct {
-	goesOn   bool         // it has the last entry of an offer, and more
-	unsealed []seglog.Gap // segments up to there that are not sealed here
+	goesOn   bool         // it extends beyond the manifest's last entry
+	unsealed []seglog.Gap // segments of the manifest that are not sealed locally
 	doubt    uint64
-	voter    bool // the replica votes, as far as it knows
+	voter    bool // the replica is a voter in its own configuration
 }
 
-// restOf reads a log behind a gap, and compares it with an offer.
+// inspectSuffix reads the log after a gap and compares it with a manifest.
 func restOf(cfg Config, fsys vfs.FS, dir string, g seglog.Gap, m *Manifest) (r rest, err error) {
 	o := logOptions(cfg, fsys, dir, nil)
 	o.Since = g.Last + 1

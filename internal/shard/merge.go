@@ -6,19 +6,20 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// mergeRetryInterval is how long index tables that could not be merged are left alone before the next try.
+// mergeRetryInterval is the delay before retrying a failed merge of index tables.
 const mergeRetryInterval = time.Minute
 
-// erasingInterval is how long files are left alone that are to lose something soon, and could not yet: what it waits for wakes nobody.
+// erasePollInterval is the retry interval for files that must be erased soon but cannot be rewritten yet. Nothing
+// signals the conditions that they wait for.
 const erasingInterval = 2 * time.Second
 
-// merge merges the index's tables whenever a segment was sealed, so that there are few of them however long the log is, and removes what is gone.
-// It has a goroutine of its own: large ones take seconds, and sealing must not wait.
+// merge merges index tables after each seal, so that their number stays small however long the log is, and applies
+// removals to the files. It has its own goroutine, because a large merge takes seconds and must not delay sealing.
 func (k *keeper) merge() {
 	retry := time.NewTimer(mergeRetryInterval)
 	defer retry.Stop()
 	for {
-		k.compacting.Lock() // nobody exchanges tables that are read
+		k.compacting.Lock() // tables must not be swapped while they are merged
 		err := mergeAll(k.s.ix, k.stop)
 		k.compacting.Unlock()
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Open opens a shard's folder, brings its index up to its log, and begins to run.
+// Open opens a shard's directory, brings the index up to date with the log, and starts the shard.
 func Open(o Options) (*Shard, error) {
 	if err := finishInstall(o.Config, o.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("install segments of shard %d: %w", o.Number, err)
@@ -52,7 +52,8 @@ func Open(o Options) (*Shard, error) {
 	return s, nil
 }
 
-// idWindow is for how many events the index must find ids: what the shard's log says, whatever is configured now.
+// idWindow returns the number of events whose IDs the index must be able to find. The setting in the shard's log
+// overrides the current configuration.
 func idWindow(cfg Config, settings event.Settings) uint64 {
 	configured := uint64(cfg.Limits.IDWindowEvents)
 	if settings.History == 0 {
@@ -68,7 +69,7 @@ func logOptions(cfg Config, fsys vfs.FS, dir string, l *seglog.Listener) seglog.
 	return seglog.Options{FS: fsys, Dir: dir, Shard: uint64(cfg.Number), SegmentBytes: cfg.Limits.SegmentBytes, MaxBatchEntries: maxBatchEntries, Salvage: cfg.Salvage, Salt: cfg.Salt, Listener: l}
 }
 
-// maxBatchEntries bounds the entries of one write: it bounds what a damaged last batch may have held.
+// maxBatchEntries limits the entries in one write, and with it the entries that a corrupt last batch may have held.
 const maxBatchEntries = 1024
 
 func start(o Options, disk *replica.Disk, ix *index.Index, settings event.Settings) (*Shard, error) {
@@ -94,7 +95,7 @@ func start(o Options, disk *replica.Disk, ix *index.Index, settings event.Settin
 	return s, nil
 }
 
-// openCore makes the core of a loaded folder.
+// openCore creates the core for a loaded directory.
 func openCore(cfg Config, l *loaded) (*Core, error) {
 	c := newCore(cfg, l)
 	c.tail.set(l.lastOffset)

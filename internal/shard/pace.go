@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Budget gives a pace of so many bytes a second, shared by all who use it; what was not used for a quarter of a second is lost.
+// Budget returns a Pace with a fixed rate, shared by all its users. Unused capacity accumulates for at most a quarter
+// of a second.
 func Budget(bytesPerSecond int64) Pace {
 	if bytesPerSecond <= 0 {
 		return nil
@@ -14,10 +15,10 @@ func Budget(bytesPerSecond int64) Pace {
 	return Varying(func() int64 { return bytesPerSecond })
 }
 
-// Varying is a budget whose rate is asked for each time.
+// Varying is like Budget, but looks up the rate on every call.
 func Varying(bytesPerSecond func() int64) Pace {
 	var mu sync.Mutex
-	var free time.Time // when everything that was granted so far is paid for
+	var free time.Time // when all bytes granted so far are paid for
 	const spare = time.Second / 4
 	return func(ctx context.Context, bytes int) error {
 		mu.Lock()

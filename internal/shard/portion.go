@@ -6,22 +6,25 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Portion is a part of the log that can go as a whole: a segment. The last one is all that is not sealed yet, and stays.
+// Portion is a part of the log that can be trimmed as a unit, namely a sealed segment. The last portion covers all
+// unsealed segments and is never trimmed.
 type Portion struct {
-	// Segment is the first entry, by which TrimBefore names it.
+	// Segment is the index of the first entry, which identifies the segment to TrimBefore.
 	Segment    uint64
 	Generation uint64
-	// Hides is the newest removal of which the segment still has events in its file, once it is sealed; 0: there is none.
+	// Hides is the newest removal record whose events are still in the sealed segment's file, or 0 if there is none.
 	Hides uint64
-	// FirstOffset and LastOffset are those of its events. Where there is none, LastOffset is that of the last event before it.
+	// FirstOffset and LastOffset are the offsets of the first and last event. In a portion without events, LastOffset
+	// is that of the preceding event.
 	FirstOffset, LastOffset uint64
-	// Begins and Ends are when the first and the last event were recorded, in nanoseconds since 1970; 0: there is none.
+	// Begins and Ends are the recorded times of the first and last event in Unix nanoseconds, or 0 if there are no
+	// events.
 	Begins, Ends int64
 	Bytes        int64
 	Sealed       bool
 }
 
-// Portions lists what the log has from its first kept segment on, oldest first.
+// Portions lists the portions of the log, oldest first, starting at the first retained segment.
 func (s *Shard) Portions() ([]Portion, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
@@ -61,7 +64,7 @@ func (s *Shard) Portions() ([]Portion, error) {
 	return all, nil
 }
 
-// open fills in what is known of the segments that are not sealed.
+// describeUnsealed fills in the offsets and times of the unsealed portion.
 func (s *Shard) open(e *Portion) error {
 	last, at := s.ix.Last()
 	e.FirstOffset, e.LastOffset = last+1, last
@@ -85,7 +88,7 @@ func (s *Shard) open(e *Portion) error {
 	return nil
 }
 
-// TopicsIn calls f with every topic that has events in the file of a sealed portion, and how many.
+// TopicsIn calls f with the name and event count of every topic in a sealed portion's file.
 func (s *Shard) TopicsIn(e *Portion, f func(topic []byte, events uint64)) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -94,19 +97,20 @@ func (s *Shard) TopicsIn(e *Portion, f func(topic []byte, events uint64)) error 
 	return s.ix.EachTopic(e.Segment, f)
 }
 
-// Weight is what events of a topic take in the log: how many there are, and their bytes. Next is the offset from which on they are not counted.
+// Weight is the number and total size of a topic's events in the log. Next is the first offset not yet counted.
 type Weight struct {
 	Events uint64
 	Bytes  int64
 	Next   uint64
-	// Kept leaves out what is gone and still in the files.
+	// Kept excludes removed events that are still in the files.
 	Kept bool
 }
 
-// weighAtOnce is how many events are weighed before others have their turn.
+// weighBatchSize is the number of events that Weigh counts before it releases the lock.
 const weighAtOnce = 4096
 
-// Weigh adds the events of a topic from w.Next on, up to an offset, to a weight: some thousand at a time. More reports whether it is to be called again.
+// Weigh adds a topic's events from w.Next up to an offset to w, a few thousand per call. It reports whether it must be
+// called again.
 func (s *Shard) Weigh(topic []byte, to uint64, w *Weight) (more bool, err error) {
 	if err := s.enter(); err != nil {
 		return false, err
@@ -137,7 +141,7 @@ func (s *Shard) Weigh(topic []byte, to uint64, w *Weight) (more bool, err error)
 	return true, nil
 }
 
-// FirstFrom finds the first event of a topic at or behind an offset, and when it was recorded; 0: there is none.
+// FirstFrom returns the offset and recorded time of a topic's first event at or after an offset, or 0 if there is none.
 func (s *Shard) FirstFrom(topic []byte, offset uint64) (at uint64, recorded int64, err error) {
 	if err := s.enter(); err != nil {
 		return 0, 0, err
@@ -160,7 +164,8 @@ func (s *Shard) FirstFrom(topic []byte, offset uint64) (at uint64, recorded int6
 	return one[0].Offset, p.Recorded, err
 }
 
-// StreamFrom finds the first event that a stream has in a segment or behind it, which may be gone already; 0: there is none.
+// StreamFrom returns the offset of a stream's first event in or after a segment, or 0 if there is none. The event may
+// already be removed.
 func (s *Shard) StreamFrom(segment uint64, topic, key string) (offset uint64, err error) {
 	if err := s.enter(); err != nil {
 		return 0, err
@@ -173,22 +178,22 @@ func (s *Shard) StreamFrom(segment uint64, topic, key string) (offset uint64, er
 	return one[0].Offset, err
 }
 
-// Window is how long ids are remembered: those of so many of the newest events, and for so long at most.
+// Window returns the settings that define the deduplication window, as an event count and a maximum age.
 func (s *Shard) Window() event.Settings { return s.status.Load().window }
 
-// Cut is where the log begins for everybody: the first kept segment and event, and when that was decided. It is zero while nothing was trimmed.
+// Cut is the logical start of the log: the first retained segment and offset. It is zero if nothing has been trimmed.
 type Cut struct{ Segment, Offset uint64 }
 
-// Cut says where the log begins.
+// Cut returns the logical start of the log.
 func (s *Shard) Cut() Cut {
 	l := s.lost.load()
 	return Cut{l.Entry, l.Offset}
 }
 
-// StreamOf names a stream of the server's own.
+// StreamOf identifies a system stream.
 type StreamOf struct{ Topic, Key string }
 
-// KeptBefore lists the streams of the server's own that TrimBefore would refuse to lose.
+// KeptBefore lists the system streams that would make TrimBefore fail for a segment.
 func (s *Shard) KeptBefore(segment uint64) (all []StreamOf, err error) {
 	if err := s.enter(); err != nil {
 		return nil, err

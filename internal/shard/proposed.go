@@ -1,16 +1,17 @@
 package shard
 
-// proposed is what a leader has judged beyond what is applied: the next numbers, and the heads and ids of the entries in
-// flight. It is not readable; it exists so that the next judgement counts them.
+// pendingState is the state that a leader has validated but not yet applied: the last assigned offset and time, and the
+// stream heads and IDs of the entries in flight. Readers never see it. It lets validation take those entries into
+// account.
 type proposed struct {
 	lastOffset uint64
 	lastTime   int64
 	heads      map[string]head
-	ids        map[uint64]uint64 // id hash → entry
+	ids        map[uint64]uint64 // ID hash → entry index
 	scratch    []byte
 }
 
-// head is the newest revision of a stream as proposed, the hash of its event's id, the entry that made it, and whether it is a deletion.
+// head is a stream's newest proposed event: its revision, its ID hash, its entry, and whether it is a tombstone.
 type head struct {
 	revision uint64
 	id       uint64
@@ -18,7 +19,7 @@ type head struct {
 	deleted  bool
 }
 
-// undo restores a head when the entry that changed it was not taken.
+// undo restores a head if Raft rejects the entry that changed it.
 type undo struct {
 	stream string
 	before head
@@ -43,7 +44,7 @@ func (p *proposed) setHead(topic, key []byte, h head) undo {
 	return undo{stream: s, before: before, had: had}
 }
 
-// applied forgets what an entry contributed, now that the index holds it.
+// applied drops an entry's pending state, now that the index has it.
 func (p *proposed) applied(f *flight) {
 	for i := range f.undo {
 		if u := &f.undo[i]; p.heads[u.stream].entry == f.index {
@@ -53,7 +54,7 @@ func (p *proposed) applied(f *flight) {
 	p.forgetIDs(f)
 }
 
-// rollback takes back the newest entry, which was refused.
+// rollback reverts the newest entry after Raft has rejected it.
 func (p *proposed) rollback(f *flight) {
 	for i := len(f.undo) - 1; i >= 0; i-- {
 		if u := &f.undo[i]; u.had {

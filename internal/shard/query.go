@@ -8,29 +8,31 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// remote is a query of a follower: it asked the leader how far the log is committed, and waits until that much is applied here.
+// followerBarrier is a barrier on a follower. It asks the leader for the commit index and waits until that index is
+// applied locally.
 type remote struct {
 	query     *query
-	confirm   uint64 // the first question that was asked for it
-	ticks     int    // since it was asked
-	index     uint64 // once confirmed: what must be applied
+	confirm   uint64 // the first confirmation round requested for it
+	ticks     int    // ticks since the last request
+	index     uint64 // once confirmed, the index that must be applied
 	confirmed bool
 }
 
-// askEvery is how many ticks an answer of the leader may take before it is asked again: the question, or the answer, may be lost.
+// confirmRetryTicks is the number of ticks after which a confirmation is requested again, since the request or the
+// response may have been lost.
 const askEvery = 3
 
-// Query asks for a moment at which everything acknowledged before is applied here.
+// Query queues a barrier, which completes once every previously acknowledged write is applied locally.
 func (c *Core) Query(q *query) { c.parked = append(c.parked, q) }
 
-// unpark begins to confirm queries: here when this replica serves, by a question to the leader when it follows one. Without a leader
-// they stay parked.
+// unpark starts to confirm parked barriers: locally on a serving leader, or through the leader on a follower. Without a
+// leader, they stay parked.
 func (c *Core) unpark() {
 	if len(c.parked) == 0 || !c.canJudge() && !c.follows() {
 		return
 	}
 	qs := c.parked
-	c.parked = nil // a change of roles on the way parks what it finds
+	c.parked = nil // a role change below may park barriers again
 	if c.canJudge() {
 		for _, q := range qs {
 			c.answer(q, func(err error) { q.err = err }, q.deadline)
@@ -50,7 +52,7 @@ func (c *Core) follows() bool {
 	return s.Role == replica.Follower && s.Leader != 0 && s.Leader != c.cfg.Replica
 }
 
-// parkRemote puts back what no leader has answered yet: who leads is another now. What was answered stays true.
+// parkFollowerBarriers parks the unconfirmed barriers again after a leader change. Confirmed ones remain valid.
 func (c *Core) parkRemote() {
 	c.remote = slices.DeleteFunc(c.remote, func(r *remote) bool {
 		if !r.confirmed {
@@ -79,9 +81,9 @@ func (c *Core) releaseRemote() {
 	})
 }
 
-// askAgain repeats questions that have waited for long, all with one. An answer to any of them will do, since all were asked after the
-// query came: far from the leader the next one is on its way before the first is answered. A leader asks again as well: who was to confirm it
-// may be no voter any more.
+// retryConfirm requests one new confirmation round for all requests that have waited too long. A response to any round
+// will do, since all were requested after the barrier arrived; with a distant leader, the next round starts before the
+// first returns. A leader retries too, because a replica that it was waiting for may no longer be a voter.
 func (c *Core) askAgain() {
 	again := false
 	waits := func(ticks *int) {
@@ -118,7 +120,7 @@ func (c *Core) expireQueries(late func(time.Time) bool) {
 	c.remote = slices.DeleteFunc(c.remote, func(r *remote) bool { return expire(r.query) })
 }
 
-// queries are those without an answer.
+// queries returns the barriers that are parked or waiting for a leader's response.
 func (c *Core) queries() []*query {
 	qs := slices.Clone(c.parked)
 	for _, r := range c.remote {

@@ -15,24 +15,26 @@ import (
 )
 
 const (
-	// readAhead is how much a reader takes from disk at once when it goes on from where it was.
+	// readAhead is the number of bytes that a sequential reader reads from disk at once.
 	readAhead = 512 << 10
-	// batchBytes and batchEvents bound one batch: large enough that a frame's cost does not show, small enough to flow.
+	// batchBytes and batchEvents limit one batch. It is large enough to amortize the cost of a frame, and small enough
+	// to stream smoothly.
 	batchBytes  = 256 << 10
 	batchEvents = 4096
-	// firstArena is what a reader begins with for bytes from disk.
+	// initialArenaBytes is the initial size of a reader's buffer for events from disk.
 	firstArena = 16 << 10
-	// batchOffsets bounds what a filter may leave out before the caller is told how far the read came.
+	// batchOffsets limits the offsets that a filter may skip before the reader reports its progress.
 	batchOffsets = 100_000
 )
 
-// ahead tells that a read continues from a place which this replica has not reached yet.
+// startsAhead reports whether a read resumes at a position that this replica has not reached yet.
 func (s *Shard) ahead(spec *event.ReadSpec) bool {
 	last, _, _ := s.tail.end()
 	return spec.From.Kind == event.AtPosition && spec.From.Position.Offset > last
 }
 
-// Read begins a read. It waits until everything acknowledged before is readable, and finds the starting point.
+// Read starts a read. Unless the read is stale, it first waits until every previously acknowledged write is readable.
+// It then finds the starting point.
 func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	if spec.Backwards && spec.Follow {
 		return nil, errs.New(errs.Invalid, "follow cannot be combined with a backwards read").With("field", "follow")
@@ -55,10 +57,10 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 	return r, nil
 }
 
-// readPatience is how long a question waits for a leader to confirm what was acknowledged.
+// defaultReadTimeout is how long a read waits for a leader to confirm the commit index.
 const readPatience = 5 * time.Second
 
-// confirmed is Barrier for a read. One that follows waits for a leader as long as its caller does.
+// readBarrier is the Barrier for a read. A following read waits for a leader until ctx is done.
 func (s *Shard) confirmed(ctx context.Context, spec *event.ReadSpec) error {
 	if spec.Follow {
 		return s.Barrier(ctx)
@@ -66,7 +68,7 @@ func (s *Shard) confirmed(ctx context.Context, spec *event.ReadSpec) error {
 	return s.confirmedSoon(ctx)
 }
 
-// confirmedSoon is Barrier for somebody who waits for an answer: without a leader that is no_leader.
+// barrierWithTimeout is like Barrier, but fails with errs.NoLeader after the read timeout.
 func (s *Shard) confirmedSoon(ctx context.Context) error {
 	patient, cancel := context.WithTimeout(ctx, cmp.Or(s.o.ReadPatience, readPatience))
 	defer cancel()
@@ -77,39 +79,39 @@ func (s *Shard) confirmedSoon(ctx context.Context) error {
 	return err
 }
 
-// reader walks a shard: by its log when all of it is wanted, by the index's postings when a stream or a topic is, and through the
-// tail in memory when it is near the end.
+// reader iterates over a shard's events. It scans the log to read everything, uses the index's postings to read a
+// stream or a topic, and uses the in-memory tail near the end.
 type reader struct {
 	s     *Shard
 	spec  event.ReadSpec
-	types [][]byte       // those of spec, with all of their names
-	disk  *seglog.Reader // nil until there is something to read from it
-	left  uint64         // events until the limit
+	types [][]byte       // the types in spec, with their aliases
+	disk  *seglog.Reader // created on first use
+	left  uint64         // events remaining until the limit
 
-	looked uint64 // at how many events
+	looked uint64 // number of events examined
 
-	// next is the offset to look at next. Backwards, everything from it on was looked at.
+	// next is the next offset to examine. In a backward read, it is the lowest offset already examined.
 	next uint64
-	end  uint64 // the newest applied offset that is known
-	told uint64 // next, as the last batch told it
+	end  uint64 // the newest applied offset known to the reader
+	told uint64 // the value of next in the last batch returned
 
-	revision    uint64 // of a stream, when the starting point tells: where its postings begin
+	revision    uint64 // a stream's first revision to read, if the starting point determines it
 	minRevision uint64
 	postings    *index.Iter   // of a stream or a topic
-	found       *index.Finder // of what the filter keeps, perhaps among others
-	whole       uint64        // up to there the filter may keep everything, and the log is read
+	found       *index.Finder // candidates for the filter, possibly a superset
+	whole       uint64        // up to this offset, scan the log because any event may match
 	at          [128]index.Posting
 	fetched     []index.Posting
-	taken       uint64 // the entry of the posting that was taken last; 0: another part of the log follows
+	taken       uint64 // entry of the last posting consumed, or 0 after a skip
 
-	resolves   bool   // the starting point is gone: the first batch says where the read begins
-	resolved   uint64 // there
-	exchanges  uint64 // those of the shard when the postings were fetched
+	resolves   bool   // the starting point was trimmed, so the first batch reports the actual start
+	resolved   uint64 // the actual start offset
+	exchanges  uint64 // Shard.swaps when the postings were fetched
 	live, over bool
-	bell       *time.Timer // rings when a follower has told nothing for a while
+	bell       *time.Timer // fires when a following read has reported nothing for a while
 	rang       bool
-	failed     error          // what ended the read; it is told behind the events found before it
-	view       eventwire.View // of the event looked at
+	failed     error          // the terminal error, returned after the events found before it
+	view       eventwire.View // the event being examined
 	batch      event.Batch
 	bytes      int
 	arena      []byte
@@ -117,7 +119,7 @@ type reader struct {
 	cancelled <-chan struct{}
 }
 
-// Next gives the next batch.
+// Next returns the next batch.
 func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	if r.spec.Where != nil || r.spec.Latest != nil {
 		r.cancelled = ctx.Done()
@@ -157,7 +159,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 			if err := r.wait(ctx); err != nil {
 				return event.Batch{}, err
 			}
-			r.types = r.s.names(&r.spec) // some may be new
+			r.types = r.s.names(&r.spec) // new aliases may have been registered
 		}
 	}
 	if r.failed != nil {
@@ -166,7 +168,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	return event.Batch{}, io.EOF
 }
 
-// tell finishes a batch with how far the reader came, whether or not a filter left everything out.
+// finishBatch sets the batch's position to the reader's progress, even if the filter skipped every event.
 func (r *reader) tell() event.Batch {
 	r.batch.Position = r.s.position(r.next - 1)
 	if r.resolved > 0 {
@@ -179,7 +181,7 @@ func (r *reader) tell() event.Batch {
 	return r.batch
 }
 
-// file reads the log's files, from where it last did.
+// file returns the reader of the log's files, which retains its position.
 func (r *reader) file() *seglog.Reader {
 	if r.disk == nil {
 		r.disk = r.s.disk.Log.NewReader(readAhead)
@@ -187,7 +189,7 @@ func (r *reader) file() *seglog.Reader {
 	return r.disk
 }
 
-// Close gives back what the reader holds.
+// Close releases the reader's resources.
 func (r *reader) Close() {
 	r.dropPostings()
 	if r.bell != nil {
@@ -195,7 +197,7 @@ func (r *reader) Close() {
 	}
 }
 
-// fillOpen fills while the shard's log and index are open.
+// fillLocked calls fill while keeping the shard's log and index open.
 func (r *reader) fillOpen() (caughtUp bool, err error) {
 	if err := r.s.enter(); err != nil {
 		return false, err
@@ -204,7 +206,7 @@ func (r *reader) fillOpen() (caughtUp bool, err error) {
 	return r.fill()
 }
 
-// fill puts the next events into the batch. caughtUp tells that there are no more for now.
+// fill adds the next events to the batch. caughtUp is set if there are no more for now.
 func (r *reader) fill() (caughtUp bool, err error) {
 	if err := r.overtaken(); err != nil {
 		return false, err
@@ -216,10 +218,10 @@ func (r *reader) fill() (caughtUp bool, err error) {
 		return r.fillPostings()
 	}
 	if r.next > r.end {
-		r.dropPostings() // they may stand behind events that come after this end, and were left out
+		r.dropPostings() // The iterator may have advanced past later events that were cut off.
 		return true, nil
 	}
-	// What the index lists is found by it until the reader has caught up: what the tail holds is mostly for others.
+	// Use the index until the reader has caught up, because most of the tail is irrelevant to it.
 	if !r.listed() || r.live {
 		if es := r.s.tail.from(r.next); es != nil {
 			return r.fillTail(es)
@@ -231,7 +233,7 @@ func (r *reader) fill() (caughtUp bool, err error) {
 	return r.fillPostings()
 }
 
-// offer looks at an event and takes it if it is wanted. The reader goes on behind it.
+// consider examines an event, adds it to the batch if it matches, and advances past it.
 func (r *reader) offer(payload []byte, v *eventwire.View, copied bool) error {
 	if r.abandoned() {
 		return errAbandoned
@@ -254,19 +256,19 @@ func (r *reader) offer(payload []byte, v *eventwire.View, copied bool) error {
 	return nil
 }
 
-// pass goes on behind an offset.
+// advancePast moves the reader past an offset.
 func (r *reader) pass(offset uint64) {
 	if r.next = offset + 1; r.spec.Backwards {
 		r.next = offset
 	}
 }
 
-// take puts an event into the batch; bytes that the next read would overwrite are copied.
+// addToBatch adds an event to the batch. It copies bytes that the next disk read would overwrite.
 func (r *reader) take(payload []byte, copied bool) {
 	if copied {
 		start := len(r.arena)
 		if start+len(payload) > cap(r.arena) {
-			// What was taken stays in the old array. It grows by doubling: most readers want little.
+			// Earlier events stay in the old array. Grow by doubling, since most readers need little.
 			r.arena = make([]byte, 0, max(min(2*cap(r.arena), batchBytes+batchBytes/4), firstArena, len(payload)))
 			start = 0
 		}
@@ -302,7 +304,8 @@ func (r *reader) abandoned() bool {
 	}
 }
 
-// far tells that the caller should hear how far the read came, whether or not there was something for it.
+// progressDue reports whether the reader has skipped enough offsets that it should report its progress, even without
+// events.
 func (r *reader) far() bool { return distance(r.next, r.told) > batchOffsets }
 
 func distance(a, b uint64) uint64 { return max(a, b) - min(a, b) }

@@ -36,13 +36,13 @@ func (r *reader) fillPostings() (bool, error) {
 	return false, nil
 }
 
-// within reports whether the next event may be of the entry that the batch ends in. That entry is taken whole, as it is by a read of the
-// log: so a commit is in one batch.
+// midEntry reports whether the next event may belong to the same entry as the end of the batch. As in a log scan, an
+// entry is always read whole, so that a commit is never split across batches.
 func (r *reader) within() bool {
 	return !r.spec.Backwards && !r.limited() && r.taken != 0 && (len(r.fetched) == 0 || r.fetched[0].Loc.Entry == r.taken)
 }
 
-// fetch gets the next postings that were known when the read's end was. Without any, the reader goes on behind that end.
+// fetch loads the next postings, up to the reader's known end. If there are none, the reader advances past that end.
 func (r *reader) fetch() (bool, error) {
 	r.exchanges = r.s.exchanges.Load()
 	if r.filtered() {
@@ -70,7 +70,7 @@ func (r *reader) fetch() (bool, error) {
 	return n > 0, nil
 }
 
-// find is fetch for what a filter keeps. There may be nothing in a part of the log: the reader is past it then.
+// fetchFiltered is fetch for a filtered read. If a part of the log has no match, the reader advances past it.
 func (r *reader) find() (bool, error) {
 	if r.found == nil {
 		r.found = r.s.ix.Find(r.query(), r.first(), r.spec.Backwards)
@@ -103,7 +103,7 @@ func (r *reader) find() (bool, error) {
 	return false, nil
 }
 
-// first is the first offset to look at.
+// first returns the first offset to examine.
 func (r *reader) first() uint64 {
 	if r.spec.Backwards {
 		return r.next - 1
@@ -138,7 +138,7 @@ func (r *reader) dropPostings() {
 		r.postings = nil
 	}
 	r.found, r.fetched = nil, nil
-	// Postings that are opened later begin where the reader is then, not where it started.
+	// Postings opened later must start at the reader's position then, not at its starting point.
 	r.revision = 0
 }
 
@@ -161,7 +161,8 @@ func (r *reader) posting(p index.Posting) error {
 	return r.offer(payload, v, !inMemory)
 }
 
-// recordOf reads the event of a posting, from where it is now if segments were compacted since that was fetched.
+// recordOf reads the event of a posting. It locates the event again if a segment was compacted since the posting was
+// fetched.
 func (r *reader) recordOf(p index.Posting) (payload []byte, inMemory bool, err error) {
 	if r.exchanges != r.s.exchanges.Load() {
 		if p.Loc, err = r.s.ix.Locate(p.Offset); err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// fillTail takes from memory what the log's newest entries hold, for every scope.
+// fillTail fills the batch from the in-memory tail, for any scope.
 func (r *reader) fillTail(es []tailEntry) (bool, error) {
 	r.dropPostings()
 	for _, e := range es {
@@ -25,7 +25,7 @@ func (r *reader) fillTail(es []tailEntry) (bool, error) {
 	return r.next > r.end, nil
 }
 
-// fillLog reads entries one after the other, to the end of the one that holds an offset.
+// fillLog scans entries sequentially, through the one that contains the given offset.
 func (r *reader) fillLog(to uint64) (bool, error) {
 	loc, err := r.s.ix.LocateNear(r.next, false)
 	for i := loc.Entry; err == nil && r.next <= to && !r.full(); i++ {
@@ -39,13 +39,13 @@ func (r *reader) fillLog(to uint64) (bool, error) {
 		err = r.walk(e.Data, true)
 	}
 	if isGone(err) {
-		r.next, err = to+1, nil // the log ends with what is gone
+		r.next, err = to+1, nil // the rest of the range was removed
 	}
 	return r.next > r.end, err
 }
 
-// walk takes the events of one entry from r.next on. The whole entry is taken, so that the next call begins at the next entry,
-// unless the limit ends the read inside.
+// walk examines one entry's events, starting at r.next. It consumes the whole entry, so that the next call starts at
+// the next entry, unless the limit ends the read first.
 func (r *reader) walk(data []byte, copied bool) error {
 	w := seglog.WalkRecords(data)
 	v := &r.view
@@ -69,7 +69,7 @@ func (r *reader) walk(data []byte, copied bool) error {
 	return w.Err()
 }
 
-// fillBackwards reads entries from the newest down.
+// fillBackwards scans entries from newest to oldest.
 func (r *reader) fillBackwards() (bool, error) {
 	bottom := max(r.s.lost.load().Offset, 1)
 	for r.next > bottom && !r.full() {

@@ -2,17 +2,19 @@ package shard
 
 import "time"
 
-// Removals is what removals have left to do on this node.
+// Removals describes the work that removals have left for this replica.
 type Removals struct {
-	// Events are given to nobody, and are still in files: those go when it is worth to write a segment anew, or has to be done.
+	// Events counts the hidden events that are still in files. They are deleted when a rewrite is worthwhile or
+	// required.
 	Events uint64
-	// Oldest is when the oldest removal was recorded that this replica's files are to follow soon and do not yet: it frees whole segments, or erases. Zero: none is.
+	// Oldest is the recorded time of the oldest urgent removal, a trim or an erasure, that is not yet applied to this
+	// replica's files. It is zero if there is none.
 	Oldest time.Time
-	// Freed are the bytes given back since the start.
+	// Freed is the number of bytes freed since the shard was opened.
 	Freed int64
 }
 
-// Removals tells how far this replica's files follow what was removed.
+// Removals reports how far this replica's files lag behind the removal records.
 func (s *Shard) Removals() Removals {
 	r := Removals{Freed: s.freed.Load()}
 	l := s.lost.load()
@@ -42,7 +44,8 @@ func (s *Shard) Removals() Removals {
 	return r
 }
 
-// RemovalOpen reports whether files cannot follow yet because the newest removal is not sealed, and whether something is to be erased from them.
+// RemovalOpen reports whether compaction is blocked because the newest removal record is not sealed, and whether any
+// erasure is outstanding.
 func (s *Shard) RemovalOpen() (open, erases bool) {
 	l := s.lost.load()
 	return len(l.hidden) > 0 && l.at >= s.disk.Log.Behind(0), len(l.erasing) > 0

@@ -9,10 +9,12 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// removal is what somebody wants removed: say is given the newest removal, and adds to that. One is under way at a time.
+// removal is a request to remove events. build receives a copy of the newest removal record and extends it. Only one
+// removal is in flight at a time.
 type removal struct {
 	say func(*event.Removal) error
-	// patient: files need not follow soon, so the segment goes on. Many small deletions would leave as many small segments.
+	// deferred is set if the files need not be rewritten soon, so the active segment stays open. Otherwise many small
+	// deletions would create as many small segments.
 	patient bool
 	done    func(error)
 	err     error
@@ -20,8 +22,9 @@ type removal struct {
 
 func (r *removal) finish() { r.done(r.err) }
 
-// Remove has events removed: say is given what is gone already, in words that are its own to change, and names what goes as well. It is called by the
-// shard's loop, and must be quick. When Remove returns without an error, no reader is given them any more. Only a leader does it. It works while appends are refused.
+// Remove removes events. It calls build with a copy of the current removal record, to which build adds the events to
+// remove. build runs in the shard's loop and must be fast. Once Remove has returned nil, the events are hidden from
+// readers. It works only on the leader, and also while appends are being rejected.
 func (s *Shard) Remove(ctx context.Context, say func(*event.Removal) error) error {
 	return s.removing(ctx, &removal{say: say})
 }
@@ -38,7 +41,7 @@ func (s *Shard) removing(ctx context.Context, r *removal) error {
 	}
 }
 
-// remove proposes the next removal, once the one before is decided.
+// remove proposes the next removal once the previous one is settled.
 func (c *Core) remove() {
 	if len(c.removals) == 0 || slices.ContainsFunc(c.flights, func(f *flight) bool { return f.removal != nil }) {
 		return
@@ -92,7 +95,7 @@ func (c *Core) proposeRemoval(r *removal, next *event.Removal) error {
 	return nil
 }
 
-// single is the data of an entry that has one record and no events.
+// singleRecordEntry returns the data of an entry that has one record and no events.
 func (c *Core) single(recorded int64, kind event.Kind, payload []byte) []byte {
 	index, shard := c.rep.Next(), uint64(c.cfg.Number)
 	p := event.Prelude{Term: c.rep.Status().Term, FirstOffset: c.proposed.lastOffset + 1, Recorded: recorded}
@@ -100,7 +103,7 @@ func (c *Core) single(recorded int64, kind event.Kind, payload []byte) []byte {
 	return seglog.AppendRecord(data, shard, index, byte(kind|event.EndOfCommit), payload)
 }
 
-// removed applies a removal. Nobody is given what it names from here on.
+// applyRemoval applies a removal record, which hides its events from all later reads.
 func (c *Core) removed(entry uint64, r *event.Removal) {
 	c.lost.apply(entry, r)
 	if r.Entry > 0 {
@@ -109,7 +112,8 @@ func (c *Core) removed(entry uint64, r *event.Removal) {
 	}
 }
 
-// beginSegment has the log go on behind a removal that it ends with: only a segment that another follows can be sealed, and much waits for that.
+// beginSegment proposes an empty entry if the log ends in a removal record. A segment can be sealed only once another
+// follows it, and compaction and snapshot offers wait for that seal.
 func (c *Core) beginSegment() {
 	st := c.rep.Status()
 	if at := c.lost.load().at; at == 0 || at != st.Last || at != st.Applied || !c.canJudge() {

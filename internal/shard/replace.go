@@ -7,8 +7,9 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// replace puts a segment from another folder, which was verified, in the place of a damaged one. Both hold the same entries, but other compactions may have left
-// less or more of them: then the index table changes with the file, and what is gone, and is there again, is hidden until it is compacted here.
+// replace replaces a corrupt segment with a verified copy from another directory. Both cover the same entries, but may
+// have been compacted to different generations. In that case the index table is replaced too, and removed events that
+// reappear are hidden until the next local compaction.
 func (c *compacting) replace(first uint64, from string) error {
 	o := seglog.Options{FS: c.fs, Dir: from, Shard: c.shard}
 	other, err := seglog.Describe(o, first)
@@ -19,7 +20,7 @@ func (c *compacting) replace(first uint64, from string) error {
 		return c.log.Replace(first, from)
 	}
 	w := c.table(first)
-	var own *event.Removal // the newest in the segment itself
+	var own *event.Removal // the newest removal record in the segment itself
 	if _, err = seglog.VisitSealed(o, first, other.Name, func(e seglog.Entry) error {
 		if e.Type != seglog.TypeRecords || len(e.Data) == 0 {
 			return nil
@@ -41,12 +42,13 @@ func (c *compacting) replace(first uint64, from string) error {
 	return c.exchange(other, from)
 }
 
-// alike reports whether a log has a segment in the same generation.
+// hasGeneration reports whether the log has the same segment in the same generation.
 func alike(log *seglog.Log, other seglog.Segment) bool {
 	return slices.ContainsFunc(log.Segments(), func(s seglog.Segment) bool { return s.First == other.First && s.Generation == other.Generation })
 }
 
-// hide hides what is gone and in a file that takes the place of another. The removal that lists it may stand in the segment itself.
+// hide hides the removed events that a replacement file still contains. The removal record that lists them may be in
+// that segment itself.
 func (c *compacting) hide(s seglog.Segment, own *event.Removal, at uint64) error {
 	due := c.lost.load().due(s.First)
 	if due <= s.Generation {

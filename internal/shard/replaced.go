@@ -9,29 +9,32 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// Replacing says what of a stream has no use any more because of what stands behind it.
+// CompactionMode defines which events of a stream are superseded by later ones.
 type Replacing struct {
-	// Newest: everything before the newest event. Events without a key are no updates of one thing, and stay.
+	// Newest supersedes everything before the newest event. Events without a key are not updates of one item, and are
+	// kept.
 	Newest bool
-	// States: everything before the newest carried state of these, as long as Spares states of them stand behind that one.
+	// States supersedes everything before the newest snapshot of these types that is followed by Spares more of them.
 	States event.States
 	Spares int
-	// Looked and Found count the streams that were looked at, and those of them that have such a state.
+	// Looked counts the streams examined, and Found those that have such a snapshot.
 	Looked, Found uint64
 }
 
 const (
-	// replacedAtOnce is for how many streams the log is kept from others who must have it alone.
+	// streamsPerLock is the number of streams examined before the read lock is released.
 	replacedAtOnce = 64
-	// mostOtherStates bounds how many states of a stream are passed over that are not the wanted ones.
+	// maxOtherStates limits the snapshots of other types that are skipped in one stream.
 	mostOtherStates = 256
-	// mostSparesRead is of how many spares it is looked up whether they are wanted states: a state can take a megabyte. The others just count.
+	// maxSparesRead is the number of spare snapshots that are read to check their type. Further ones are only counted,
+	// since a snapshot can be a megabyte.
 	mostSparesRead = 64
 )
 
-// Replaced adds to a selection what the events and states of a segment have replaced, there and before it. It is called for one segment after the other, and
-// counts on what the call for the one before has selected being removed. So it looks at each event once, and at nothing of streams that rest. How says what a topic's
-// streams need; nil: everything.
+// SelectSuperseded adds to a selection the events, in or before a segment, that the segment's events and snapshots
+// supersede. It must be called for each segment in order, and assumes that the previous call's selection will be
+// removed. It therefore examines each event once and ignores idle streams. mode returns a stream's compaction mode, or
+// nil to keep all its events.
 func (s *Shard) Replaced(ctx context.Context, segment uint64, how func(topic, key []byte) *Replacing, x *Selection) error {
 	all, err := s.replacing(segment, how)
 	for len(all) > 0 && err == nil {
@@ -45,7 +48,7 @@ func (s *Shard) Replaced(ctx context.Context, segment uint64, how func(topic, ke
 	return s.damaged(err)
 }
 
-// replacedIn does it for streams of one topic.
+// selectInTopic selects the superseded events in streams of one topic.
 func (s *Shard) replacedIn(ctx context.Context, segment uint64, all []replacer, x *Selection) error {
 	one := s.replaced
 	if !slices.ContainsFunc(all, func(r replacer) bool { return !r.how.Newest }) {
@@ -69,7 +72,7 @@ func (s *Shard) replacedIn(ctx context.Context, segment uint64, all []replacer, 
 	return nil
 }
 
-// inTurn reads the log for a while; others who must have it alone come in between.
+// withReadLock runs one step of a long read. Callers that need exclusive access can run between steps.
 func (s *Shard) inTurn(ctx context.Context, do func() error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -81,14 +84,15 @@ func (s *Shard) inTurn(ctx context.Context, do func() error) error {
 	return do()
 }
 
-// replacer is a stream that has events in a segment, the newest of them at head.
+// streamInSegment is a stream that has events in a segment. head is the newest of them.
 type replacer struct {
 	topic, key []byte
 	head       index.Head
 	how        *Replacing
 }
 
-// log reports whether all events of the stream stay: those of users without a key are no updates of one thing.
+// isKeyless reports whether this is a user topic's stream without a key. Its events are not updates of one item, so all
+// are kept.
 func (r *replacer) log() bool { return len(r.key) == 0 && !event.IsSystem(r.topic) }
 
 func (s *Shard) replacing(segment uint64, how func(topic, key []byte) *Replacing) (all []replacer, err error) {
@@ -96,7 +100,7 @@ func (s *Shard) replacing(segment uint64, how func(topic, key []byte) *Replacing
 		return nil, err
 	}
 	defer s.leave()
-	var names []byte // of all: one piece of memory
+	var names []byte // one allocation for all topics and keys
 	err = s.ix.EachStream(segment, func(topic, key []byte, head index.Head) bool {
 		h := how(topic, key)
 		if h == nil {
@@ -111,7 +115,7 @@ func (s *Shard) replacing(segment uint64, how func(topic, key []byte) *Replacing
 	return all, err
 }
 
-// replaced selects what a stream has before its newest event, or before the state that it rests on.
+// selectInStream selects a stream's events before its newest event, or before its base snapshot.
 func (s *Shard) replaced(segment uint64, r *replacer, x *Selection) (err error) {
 	first := r.head.Revision
 	if !r.how.Newest {
@@ -123,7 +127,7 @@ func (s *Shard) replaced(segment uint64, r *replacer, x *Selection) (err error) 
 	return s.selectBefore(segment, r, first, x)
 }
 
-// previous selects the newest event that a stream has before a segment: no other one is left there.
+// selectPrevious selects a stream's newest event before a segment. Earlier scans left no other there.
 func (s *Shard) previous(segment uint64, r *replacer, x *Selection) error {
 	if r.head.Revision <= 1 || segment <= 1 || r.log() {
 		return nil
@@ -138,7 +142,7 @@ func (s *Shard) previous(segment uint64, r *replacer, x *Selection) error {
 	return err
 }
 
-// butNewest selects the events that a topic has in a segment, but for the newest one of each stream.
+// selectAllButNewest selects a topic's events in a segment, except the newest of each stream.
 func (s *Shard) butNewest(ctx context.Context, segment uint64, all []replacer, x *Selection) error {
 	var newest event.Offsets
 	first, last := all[0].head.Offset, uint64(0)
@@ -181,7 +185,7 @@ func (s *Shard) butNewest(ctx context.Context, segment uint64, all []replacer, x
 	return nil
 }
 
-// offsetsOf adds those of a stream that are in a segment, which begins with the offset first.
+// offsetsOf collects a stream's offsets in a segment that starts at offset first.
 func (s *Shard) offsetsOf(ctx context.Context, segment uint64, r *replacer, first uint64, to *event.Offsets) error {
 	it := s.ix.StreamBefore(segment, r.topic, r.key, r.head.Revision)
 	defer it.Close()
@@ -204,11 +208,12 @@ func (s *Shard) offsetsOf(ctx context.Context, segment uint64, r *replacer, firs
 	return nil
 }
 
-// restsOn is the revision of the state that a stream can be loaded from, of those up to its newest event in a segment; 0: there is none.
+// baseSnapshot returns the revision of the snapshot from which a stream can be loaded, at or before its newest event in
+// a segment. It returns 0 if there is none.
 func (s *Shard) restsOn(r *replacer) (revision uint64, err error) {
 	behind := 0
 	counts := func() bool { return behind >= mostSparesRead && behind < r.how.Spares }
-	if r.how.Spares > 0 { // however many there are since: the newest of them are enough
+	if r.how.Spares > 0 { // Count later snapshots first; the newest Spares of them suffice.
 		err = s.eachState(r, ^uint64(0), r.head.Revision, counts, func(uint64) bool {
 			behind++
 			return behind < r.how.Spares
@@ -228,8 +233,8 @@ func (s *Shard) restsOn(r *replacer) (revision uint64, err error) {
 	return revision, err
 }
 
-// eachState calls f with the revisions of a stream's wanted states, from one down to another, which is excluded, until f returns false. While counts does not, a
-// state is read to see whether it is wanted.
+// eachState calls f with the revisions of a stream's wanted snapshots, descending from atMost to just above the given
+// revision, until f returns false. While countOnly returns true, snapshots are assumed to be wanted without being read.
 func (s *Shard) eachState(r *replacer, atMost, above uint64, counts func() bool, f func(revision uint64) bool) error {
 	l := loader{r: reader{s: s}, spec: event.LoadSpec{Topic: r.topic, Key: r.key}}
 	for others := 0; others < mostOtherStates && atMost > above; {
@@ -258,7 +263,8 @@ func (s *Shard) eachState(r *replacer, atMost, above uint64, counts func() bool,
 	return nil
 }
 
-// selectBefore selects what a stream has before a revision: nothing is left behind that which is gone already.
+// selectBefore selects a stream's events before a revision. It stops at events that are already removed, since none
+// remain before those.
 func (s *Shard) selectBefore(segment uint64, r *replacer, revision uint64, x *Selection) error {
 	if revision <= 1 {
 		return nil

@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// resolver makes the look-ups that judging must not make: it may read the disk, and runs outside the core, beside it.
+// resolver performs the lookups that validation needs but must not do itself, because they may read the disk. It runs
+// outside the core, concurrently with it.
 type resolver struct {
 	log     *seglog.Log
 	ix      *index.Index
@@ -25,7 +26,7 @@ func newResolver(c *Core) *resolver {
 	return &resolver{log: c.log, ix: c.ix, tail: c.tail, endings: &c.endings, lost: c.lost, check: c.cfg.Check}
 }
 
-// resolve fills a task with what the log holds about its streams and ids. It may be called again: it starts anew.
+// resolve stores in a task the log's data on its streams and IDs. Calling it again starts over.
 func (r *resolver) resolve(t *task) error {
 	if err := r.holdAgainstSchemas(t); err != nil {
 		return err
@@ -68,8 +69,8 @@ func (r *resolver) resolve(t *task) error {
 	return r.learnEndings(t)
 }
 
-// head finds the newest event of a task's i-th stream that is applied. One in memory is there when the task is judged too, or the
-// generation is another: then the sealed segments need not be asked.
+// head returns the newest applied event of a task's i-th stream. If that event is in memory, sealed segments need not
+// be searched: either it is still there at validation, or the generation has changed.
 func (r *resolver) head(t *task, i int) (index.Head, error) {
 	s := &t.call.Commit.Streams[i]
 	if h, ok := r.ix.ActiveHead(s.Topic, s.Key); ok {
@@ -85,7 +86,8 @@ func (r *resolver) head(t *task, i int) (index.Head, error) {
 	return h, err
 }
 
-// candidates gives the offsets of events that may have an id: hashes can collide, so each is compared in full.
+// candidates returns the offsets of the events that may have an ID. Hashes can collide, so the caller must compare each
+// in full.
 func (r *resolver) candidates(hash uint64, room []uint64) ([]uint64, error) {
 	offsets, err := r.ix.SealedIDs(hash, room)
 	if err != nil {
@@ -119,8 +121,8 @@ func (r *resolver) findID(t *task, s *event.Append, n, j int) error {
 	return nil
 }
 
-// findExpected compares an append that expects an exact revision, or none, with what stands after it: a retry is recognised for ever,
-// whatever the id window has forgotten.
+// findExpected compares an append that expects an exact revision, or no events, with the events after that revision.
+// This recognizes a retry indefinitely, even outside the deduplication window.
 func (r *resolver) findExpected(t *task, s *event.Append, first int, newest uint64) error {
 	after := s.Expect.Revision
 	if s.Expect.Kind == event.None {
@@ -160,8 +162,8 @@ func (r *resolver) findExpected(t *task, s *event.Append, first int, newest uint
 	return nil
 }
 
-// follows reports whether an append that expects a revision may have written its first event at another: right behind it, or,
-// where it expects no events, wherever the stream was to begin.
+// startsAt reports whether an append could have written its first event at revision: directly after the expected
+// revision or, if it expects no events, at the revision at which the stream was to start.
 func follows(s *event.Append, expected, revision uint64) bool {
 	if expected > 0 {
 		return revision == expected+1
@@ -169,13 +171,13 @@ func follows(s *event.Append, expected, revision uint64) bool {
 	return s.FirstRevision == 0 || s.FirstRevision == revision
 }
 
-// isGone reports whether a look-up failed because nothing is there any more.
+// isGone reports whether a lookup failed because the event was removed.
 func isGone(err error) bool {
 	code := errs.CodeOf(err)
 	return err != nil && (code == errs.NotFound || code == errs.Trimmed)
 }
 
-// view reads the event at an offset. What is gone is NotFound or Trimmed.
+// view reads the event at an offset. It returns errs.NotFound or errs.Trimmed for a removed event.
 func (r *resolver) view(offset uint64) (eventwire.View, error) {
 	var v eventwire.View
 	loc, err := r.ix.Locate(offset)

@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// findCommand finds the newest commit that had the task's command id. The id was stored in the scope of its first stream then, which
-// may be any of the task's: a repeat may list them in another order.
+// findCommand finds the newest commit with the task's command ID. The ID was indexed under that commit's first stream,
+// which may be any of the task's streams, because a retry may list them in another order.
 func (r *resolver) findCommand(t *task) error {
 	streams := t.call.Commit.Streams
 	scopes := t.ids[len(t.ids)-len(streams):]
@@ -38,8 +38,8 @@ func isIn(s *event.Append, topic, key []byte) bool {
 	return bytes.Equal(s.Topic, topic) && bytes.Equal(s.Key, key)
 }
 
-// compare takes a commit with the task's command id for its prior one, unless there is a newer. One with other streams is the same
-// command only when their first one is: else it has an id of another scope.
+// compare records a commit with the task's command ID as the prior outcome, unless a newer one is known. A commit with
+// different streams is the same command only if it has the same first stream; otherwise its ID is in another scope.
 func (t *task) compare(found *stored, sameScope bool) {
 	order := t.orderOf(found.streams)
 	if order == nil && !sameScope || t.prior != nil && t.prior.Position.Offset >= found.outcome.Position.Offset {
@@ -61,11 +61,11 @@ func (t *task) compare(found *stored, sameScope bool) {
 	t.priorSame = found.Digest == commit.Digest() || found.says(commit)
 }
 
-// says reports whether the events that were stored say what a commit does: a digest tells apart what only came in another form, such as JSON
-// with a byte-order mark, which is stored without today.
+// sameContent reports whether the stored events have the same content as a commit. Digests alone would distinguish
+// equivalent encodings, such as JSON with a byte-order mark, which is now stripped before storing.
 func (s *stored) says(c *event.Commit) bool {
 	events := s.events
-	s.events = nil // they hold the whole entry
+	s.events = nil // they keep the whole entry in memory
 	if c.Request != nil {
 		return false
 	}
@@ -84,7 +84,8 @@ func (s *stored) says(c *event.Commit) bool {
 	return true
 }
 
-// orderOf gives the place among the task's streams of each that a commit had; nil when they are not the same ones.
+// orderOf maps each of a stored commit's streams to its index among the task's streams. It returns nil if the sets
+// differ.
 func (t *task) orderOf(streams []string) []int {
 	asked := t.call.Commit.Streams
 	if len(asked) != len(streams) {
@@ -105,17 +106,17 @@ func (t *task) orderOf(streams []string) []int {
 	return order
 }
 
-// stored is a command as the log has it, with the outcome of its commit.
+// storedCommand is a command read from the log, with the outcome of its commit.
 type stored struct {
 	event.Command
 	outcome event.Outcome
-	at      int64    // when it was recorded
-	streams []string // their streamKeys, in the commit's order
-	events  [][]byte // of all of them
+	at      int64    // recorded time
+	streams []string // stream keys, in commit order
+	events  [][]byte // events of all streams
 }
 
-// command reads the command record in front of the event at an offset. It gives nil when that event does not begin a command's
-// commit, or is gone: another id had the same hash.
+// command reads the command record that precedes the event at an offset. It returns nil if the event was removed, or if
+// it does not start a command's commit because another ID had the same hash.
 func (r *resolver) command(offset uint64) (*stored, error) {
 	loc, err := r.ix.Locate(offset)
 	if isGone(err) {
@@ -144,7 +145,7 @@ func (r *resolver) command(offset uint64) (*stored, error) {
 			if err != nil {
 				return nil, err
 			}
-			p.Data = bytes.Clone(p.Data) // not the whole entry
+			p.Data = bytes.Clone(p.Data) // do not retain the whole entry
 			reply = &p
 		case event.KindEvent:
 			if walk.Off() >= loc.Off {
@@ -156,7 +157,7 @@ func (r *resolver) command(offset uint64) (*stored, error) {
 	return nil, walk.Err()
 }
 
-// outcome rebuilds what a command's caller was told, from the events that follow its record.
+// outcome reconstructs a command's original outcome from the events that follow its record.
 func (r *resolver) outcome(cmd *event.Command, reply *event.Payload, walk *seglog.Records) (*stored, error) {
 	if cmd == nil {
 		return nil, nil
@@ -166,7 +167,8 @@ func (r *resolver) outcome(cmd *event.Command, reply *event.Payload, walk *seglo
 	if lost := r.lost.load(); reply != nil && len(lost.hidden) > 0 {
 		defer func() {
 			for _, s := range found.outcome.Streams {
-				if lost.gone(s.FirstOffset) || lost.gone(s.LastOffset) { // what was answered goes with any of the events
+				// The reply is removed together with any of its events.
+				if lost.gone(s.FirstOffset) || lost.gone(s.LastOffset) {
 					found.outcome.Reply = nil
 				}
 			}

@@ -17,64 +17,64 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// repairDir is the folder in a shard's folder where a segment is put together that replaces a damaged one.
+// repairDir is the subdirectory of a shard in which the replacement for a corrupt segment is assembled.
 const repairDir = "repair"
 
-// Peers are the other replicas of a shard, as who repairs it sees them.
+// Peers provides access to a shard's other replicas for repairs.
 type Peers interface {
-	// Digests asks those that answer which sealed segments they have; the keys are replicas.
+	// Digests returns the sealed segments of every replica that responds, by replica ID.
 	Digests(ctx context.Context, shard uint32) (map[uint64][]Piece, error)
-	// Offers asks those that answer for all that they have sealed, as a leader would offer it; the keys are replicas.
+	// Offers returns a manifest of the sealed segments of every replica that responds, by replica ID.
 	Offers(ctx context.Context, shard uint32) (map[uint64]Manifest, error)
-	// Source is one of them.
+	// Source returns a source that fetches from the given replica.
 	Source(shard uint32, replica uint64) Source
 }
 
-// Scrubbing is what a Scrubber works with.
+// ScrubOptions configures a Scrubber or a Repair.
 type Scrubbing struct {
 	FS     vfs.FS
 	Dir    string
 	Number uint32
-	Peers  Peers // nil: there are none, and damage is only reported
-	// Pace holds up what is read in the background; a segment that is suspected, and a repair, are not held up.
+	Peers  Peers // if nil, corruption is only reported
+	// Pace limits background reads. It does not apply to checks of suspected segments or to repairs.
 	Pace Pace
-	// CatchUp holds up what is fetched for a log that does not open, where that lacks more than the damaged segment.
+	// CatchUp limits the fetches for a log that fails to open and lacks more than the corrupt segment.
 	CatchUp Pace
-	// Every is the pause between two rounds through all segments.
+	// Every is the pause between two scans of all segments.
 	Every  time.Duration
 	Logger *slog.Logger
-	// Repaired and Damaged, which may be nil, hear of a segment that was replaced, and of damage that no replica has a whole copy of
-	// (corrupt, with file and offset), or that shows only in comparison.
+	// Repaired, if set, is called after a segment has been replaced. Damaged, if set, is called with an errs.Corrupt
+	// error, including file and offset, if no replica has an intact copy or if replicas differ despite valid checksums.
 	Repaired func(first uint64)
 	Damaged  func(error)
 }
 
-// scrubbed is an open shard.
+// scrubTarget is the part of an open shard that a Scrubber uses.
 type scrubbed interface {
 	Segments() []seglog.Segment
-	// Kept is the entry that the log begins with; files may still have what was before.
+	// Kept returns the first retained entry of the log. Files may still contain earlier entries.
 	Kept() uint64
 	Replace(first uint64, from string) error
 }
 
-// Scrubber reads a shard's sealed segments again and again, compares them with those of other replicas, and replaces the damaged ones, while
-// the replica goes on. A read that meets a damaged one fails until it is replaced.
+// Scrubber repeatedly verifies a shard's sealed segments, compares them with those of other replicas, and replaces
+// corrupt ones while the replica keeps running. Reads of a corrupt segment fail until it is replaced.
 type Scrubber struct {
 	o       Scrubbing
 	s       scrubbed
 	suspect chan uint64
-	mending sync.Mutex // one repair at a time
+	mending sync.Mutex // allows one repair at a time
 }
 
-// suspects bounds the segments that wait to be looked at at once. What does not fit is met again by the next read, or round.
+// maxSuspects limits the queue of suspected segments. A dropped one is found again by the next read or scan.
 const suspects = 16
 
-// NewScrubber makes a scrubber of an open shard, for as long as that is open.
+// NewScrubber returns a scrubber that is valid while the shard is open.
 func NewScrubber(o Scrubbing, s scrubbed) *Scrubber {
 	return &Scrubber{o: o, s: s, suspect: make(chan uint64, suspects)}
 }
 
-// Run works until ctx ends.
+// Run scrubs until ctx is done.
 func (b *Scrubber) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -89,8 +89,8 @@ func (b *Scrubber) Run(ctx context.Context) {
 	}
 }
 
-// Suspect has the segment looked at at once that an error tells of; other errors, and other files, are nothing to it. It does not
-// block: a shard's Listener.Damaged may call it.
+// Suspect schedules an immediate check of the segment that a corruption error refers to. It ignores other errors and
+// other files. It does not block, so a shard's Listener.Damaged may call it.
 func (b *Scrubber) Suspect(err error) {
 	first, ok := segmentIn(err)
 	if !ok {
@@ -102,7 +102,7 @@ func (b *Scrubber) Suspect(err error) {
 	}
 }
 
-// segmentIn is the segment in whose file an error found damage.
+// corruptSegment returns the segment in which an error reports corruption.
 func segmentIn(err error) (first uint64, ok bool) {
 	if err == nil || errs.CodeOf(err) != errs.Corrupt {
 		return 0, false
@@ -110,8 +110,8 @@ func segmentIn(err error) (first uint64, ok bool) {
 	return seglog.ParseName(filepath.Base(errs.As(err).Details["file"]))
 }
 
-// watch looks after suspects. The same one is told by every read that meets it, so one that was just found whole, or replaced, is let
-// be.
+// checkSuspects verifies suspected segments. Every read that hits the corruption reports it again, so a segment that
+// turns out to be intact or already replaced is left alone.
 func (b *Scrubber) watch(ctx context.Context) {
 	for {
 		select {
@@ -127,7 +127,7 @@ func (b *Scrubber) watch(ctx context.Context) {
 	}
 }
 
-// Round goes through all sealed segments once, and then compares them with those of the peers.
+// Round verifies all sealed segments once, and then compares them with those of the peers.
 func (b *Scrubber) Round(ctx context.Context) {
 	looked := 0
 	for _, s := range b.s.Segments() {
@@ -148,12 +148,12 @@ func (b *Scrubber) Round(ctx context.Context) {
 	b.compare(theirs)
 }
 
-// has reports whether the log still needs a segment's file: all of its events may be removed by now.
+// isNeeded reports whether the log still needs a segment's file, which may have been trimmed meanwhile.
 func (b *Scrubber) has(s seglog.Segment) bool {
 	return s.First >= b.s.Kept() && slices.ContainsFunc(b.s.Segments(), func(is seglog.Segment) bool { return is.Name == s.Name })
 }
 
-// look verifies a segment, and replaces it when it is damaged.
+// verify verifies a segment and replaces it if it is corrupt.
 func (b *Scrubber) look(ctx context.Context, s seglog.Segment, pace Pace) {
 	o := seglog.Options{FS: b.o.FS, Dir: b.o.Dir, Shard: uint64(b.o.Number)}
 	_, err := seglog.VerifySealed(o, s.First, s.Name, func(n int) error { return pace.wait(ctx, n) })
@@ -163,7 +163,8 @@ func (b *Scrubber) look(ctx context.Context, s seglog.Segment, pace Pace) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = errs.New(errs.Corrupt, "file is missing").With("file", filepath.Join(b.o.Dir, s.Name)).With("offset", "0")
 	}
-	if errs.CodeOf(err) != errs.Corrupt && !errors.Is(err, syscall.EIO) { // which is damage too: the disk has lost a sector
+	// EIO counts as corruption: the disk has lost a sector.
+	if errs.CodeOf(err) != errs.Corrupt && !errors.Is(err, syscall.EIO) {
 		b.o.Logger.Warn("failed to read segment for scrubbing; retrying", "segment", s.Name, "error", err)
 		return
 	}
@@ -188,13 +189,14 @@ func (b *Scrubber) damaged(err error) {
 	}
 }
 
-// repair fetches a segment from whoever has it, and puts it in its place. One that another compaction has left does as well, when the removal for which that was
-// done is sealed here: otherwise events would be gone whose removal, and what replaces them, this replica can still lose.
+// repair fetches a segment from any replica that has it and puts it in place. A copy of another generation is
+// acceptable if its removal record is sealed locally. Otherwise events would be missing while this replica could still
+// lose the removal record and the events that supersede them.
 func (b *Scrubber) repair(ctx context.Context, s seglog.Segment) error {
 	b.mending.Lock()
 	defer b.mending.Unlock()
 	in := filepath.Join(b.o.Dir, repairDir)
-	defer func() { _ = b.o.FS.RemoveAll(in) }() // what is left of it may have what is erased later
+	defer func() { _ = b.o.FS.RemoveAll(in) }() // leftovers could contain events that are erased later
 	p, sealed := pieceOf(s), uint64(0)
 	for _, s := range b.s.Segments() {
 		if !s.Sealed {
@@ -212,8 +214,8 @@ func (b *Scrubber) repair(ctx context.Context, s seglog.Segment) error {
 	return b.s.Replace(s.First, in)
 }
 
-// fetchOne brings one segment into the folder repair, from a replica that has it with the same bounds and otherwise as asked. Sealed is the last entry of all
-// that is sealed here.
+// fetchOne fetches one segment into repairDir from a replica whose copy has the same bounds and satisfies the given
+// predicate. sealed is the last locally sealed entry.
 func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same func(Piece) bool) error {
 	if o.Peers == nil {
 		return errs.New(errs.Unavailable, "no other replica exists")
@@ -249,17 +251,19 @@ func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same fun
 	return failed
 }
 
-// errBeyond says that no other replica can give a segment alone: they have removed it, or so much from it that the removal is not sealed here. One that is open
-// catches up, and then it can; see Mend for one that is not.
+// errRemovedOnPeers means that no replica can provide the segment on its own, because they have trimmed it, or
+// compacted it for a removal record that is not sealed locally. An open replica catches up and can then be repaired.
+// For a closed one, see Repair.
 var errBeyond = errs.New(errs.Unavailable, "other replicas have deleted all or part of the segment; it will be repaired once that removal record is sealed on this node")
 
-// beyondIn reports whether a replica with these segments has removed one, or more from it than may be taken here.
+// removedOnPeer reports whether a replica with the given segments has trimmed a segment, or compacted it beyond the
+// generation that this replica may accept.
 func beyondIn(theirs []Piece, p Piece, sealed uint64) bool {
 	return len(theirs) > 0 && theirs[0].First > p.Last || slices.ContainsFunc(theirs, func(o Piece) bool { return o.First == p.First && o.Generation > sealed })
 }
 
-// compare finds segments that are whole by all their checksums and yet are not the same: then one of the replicas is wrong in a way
-// that nothing here can decide.
+// compare reports segments that differ between replicas although all their checksums are valid. There is no way to
+// determine automatically which copy is wrong.
 func (b *Scrubber) compare(theirs map[uint64][]Piece) {
 	mine := map[uint64]Piece{}
 	for _, s := range b.s.Segments() {

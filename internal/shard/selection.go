@@ -11,26 +11,27 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Selection gathers single events that are to go. The newest event of a stream stays, whatever it is: where the stream ends is known by it.
+// Selection collects individual events to remove. It must never include a stream's newest event, which records the
+// stream's revision.
 type Selection struct {
-	// Hold has files keep the events while their ids are remembered, a day at most.
+	// Hold keeps the events in the files while their IDs are in the deduplication window, for at most a day.
 	Hold bool
 
 	by     map[uint64]*event.Offsets // by segment
-	losses map[string]uint64         // the newest by topic
+	losses map[string]uint64         // newest selected offset, by topic
 	events int
-	own    int64 // bytes of the server's own events
-	bytes  int64 // of all
+	own    int64 // size of the system events
+	bytes  int64 // size of all events
 }
 
-// Add adds the event of a posting. One that is in it already makes no difference.
+// Add adds the event of a posting. Adding an event twice has no effect.
 func (x *Selection) Add(s *Shard, topic []byte, p index.Posting) {
 	if x.by == nil {
 		x.by, x.losses = map[uint64]*event.Offsets{}, map[string]uint64{}
 	}
 	segment := s.disk.Log.SegmentOf(p.Loc.Entry)
 	if segment == 0 {
-		return // it is gone already
+		return // already trimmed
 	}
 	in := x.by[segment]
 	if in == nil {
@@ -49,16 +50,17 @@ func (x *Selection) Add(s *Shard, topic []byte, p index.Posting) {
 	}
 }
 
-// Len is how many events there are.
+// Len returns the number of selected events.
 func (x *Selection) Len() int { return x.events }
 
-// Newest is the highest offset of those of a topic; 0: there is none.
+// Newest returns the highest selected offset of a topic, or 0 if there is none.
 func (x *Selection) Newest(topic string) uint64 { return x.losses[topic] }
 
-// Bytes is what the events take in the log, and own the part of the server's own.
+// Bytes returns the size of the selected events in the log, and the share of system events.
 func (x *Selection) Bytes() (all, own int64) { return x.bytes, x.own }
 
-// RemoveSelected removes what was selected, in as many removals as it takes. With erase every replica takes it out of its files soon, however little it is.
+// RemoveSelected removes the selected events, using as many removal records as needed. If erase is set, every replica
+// rewrites its files soon, however few events are affected.
 func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) error {
 	var losses []event.Loss
 	for _, topic := range slices.Sorted(maps.Keys(x.losses)) {
@@ -67,7 +69,7 @@ func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) er
 	for segments := slices.Sorted(maps.Keys(x.by)); len(segments) > 0; {
 		n, err := s.removeSome(ctx, x, segments, losses, erase)
 		if errors.Is(err, errListed) {
-			continue // somebody else has removed something there meanwhile
+			continue // a concurrent removal changed one of the segments
 		}
 		if err != nil {
 			return err
@@ -77,18 +79,19 @@ func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) er
 	return nil
 }
 
-// errListed says that a list does not have all that is gone: another removal was faster.
+// errStaleList means that a list is incomplete because another removal was committed first.
 var errListed = errors.New("a newer removal record covers events in this segment")
 
-// removeSome removes what one entry can list, and says of how many of the segments that was.
+// removeBatch removes as many events as one entry can list, and returns the number of segments covered.
 func (s *Shard) removeSome(ctx context.Context, x *Selection, segments []uint64, losses []event.Loss, erase bool) (n int, err error) {
 	known := s.lost.load()
 	most := int(min(int64(s.o.Limits.EntryBytes), s.status.Load().window.SegmentBytes/2))
-	most = min(most/2, most-most/16-len(event.AppendRemoval(nil, &known.Removal))) // which is repeated
+	// Every record repeats the cumulative state.
+	most = min(most/2, most-most/16-len(event.AppendRemoval(nil, &known.Removal)))
 	var lists []event.List
 	var before event.Removal
 	for size, at := 0, uint64(0); n < len(segments); n++ {
-		if due := known.due(segments[n]); due != at { // neighbours mostly have the same
+		if due := known.due(segments[n]); due != at { // adjacent segments usually share a record
 			if before, err = s.removalAt(due); err != nil {
 				return 0, err
 			}
@@ -108,15 +111,16 @@ func (s *Shard) removeSome(ctx context.Context, x *Selection, segments []uint64,
 			}
 		}
 		r.Losses = mergeLosses(r.Losses, losses)
-		r.Lists = slices.DeleteFunc(lists, func(l event.List) bool { return l.Segment < r.Entry }) // those are gone whole
+		// Drop the segments that were trimmed entirely.
+		r.Lists = slices.DeleteFunc(lists, func(l event.List) bool { return l.Segment < r.Entry })
 		return nil
 	}})
 }
 
-// listBytes is what a list takes in a removal beside its offsets, at most.
+// listOverhead is the maximum size of a list in a removal record, excluding its offsets.
 const listBytes = 32
 
-// removalAt reads a removal; 0: an empty one.
+// removalAt reads the removal record at an entry. For entry 0, it returns an empty record.
 func (s *Shard) removalAt(entry uint64) (event.Removal, error) {
 	if entry == 0 {
 		return event.Removal{}, nil
@@ -132,7 +136,7 @@ func (s *Shard) removalAt(entry uint64) (event.Removal, error) {
 	return *r, nil
 }
 
-// listOf adds offsets to those that a segment has lost by an earlier removal.
+// extendList returns a segment's list from an earlier removal record, extended by the given offsets.
 func listOf(segment uint64, before *event.Removal, offsets *event.Offsets, erase bool) event.List {
 	list := event.List{Segment: segment, Erase: erase, Gone: offsets.Tight()}
 	for i := range before.Lists {

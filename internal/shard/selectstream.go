@@ -10,22 +10,24 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// Span are revisions of a stream: from the first, included, to the end, excluded.
+// Span is the range of revisions [First, End) of a stream.
 type Span struct {
 	Topic, Key []byte
 	First, End uint64
-	// ID leaves out events with other ids; empty: none is left out. An id can stand in a stream more than once: when it came again, it was forgotten.
+	// ID, if not empty, restricts the span to events with this ID. An ID can occur more than once if it was reused
+	// after the deduplication window.
 	ID []byte
 }
 
-// Extent says how many events of a span are kept, with the revisions of the first and the last of them, and when those were recorded.
+// Extent describes the retained events of a span: their number, and the revisions and recorded times of the first and
+// the last.
 type Extent struct {
 	Events, From, To uint64
 	First, Last      time.Time
 }
 
-// SelectSpan adds the events of a span to a selection until that has most, those as well that are gone and that files may still hold. It gives the revision to
-// go on from, which is the span's end when all are in.
+// SelectSpan adds a span's events to a selection until it has limit events. It includes removed events that may still
+// be in the files. It returns the revision at which to resume, which is the span's end once all are selected.
 func (s *Shard) SelectSpan(x *Selection, p Span, most int) (next uint64, err error) {
 	next = p.First
 	err = s.eachIn(p, func(at index.Posting) bool {
@@ -42,7 +44,7 @@ func (s *Shard) SelectSpan(x *Selection, p Span, most int) (next uint64, err err
 	return p.End, nil
 }
 
-// Extent counts the events of a span that are kept.
+// Extent returns the extent of a span's retained events.
 func (s *Shard) Extent(p Span) (e Extent, err error) {
 	var first, last uint64
 	lost := s.lost.load()
@@ -75,7 +77,7 @@ func (s *Shard) recordedAt(offset uint64) (time.Time, error) {
 	return time.Unix(0, v.Recorded), s.damaged(err)
 }
 
-// eachIn calls f with the events of a span that the index has, until f returns false.
+// eachInSpan calls f with the postings of a span until f returns false.
 func (s *Shard) eachIn(p Span, f func(index.Posting) bool) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -100,7 +102,7 @@ func (s *Shard) eachIn(p Span, f func(index.Posting) bool) error {
 	}
 }
 
-// eachNamed is eachIn for a span of events with one id.
+// eachWithID is eachInSpan for a span that is restricted to one ID.
 func (s *Shard) eachNamed(p Span, f func(index.Posting) bool) error {
 	offsets, err := s.ix.FindIDs(p.Topic, p.Key, index.IDHash(p.Topic, p.Key, p.ID), nil)
 	if err != nil {
@@ -113,7 +115,7 @@ func (s *Shard) eachNamed(p Span, f func(index.Posting) bool) error {
 		if err == nil {
 			v, err = s.look.view(offset)
 		}
-		if isGone(err) { // its file may be rewritten meanwhile
+		if isGone(err) { // the file may have been rewritten meanwhile
 			continue
 		}
 		if err != nil {
@@ -129,8 +131,8 @@ func (s *Shard) eachNamed(p Span, f func(index.Posting) bool) error {
 	return nil
 }
 
-// StateOf finds the newest state of some that a stream carries, and the revision that it stands for; 0: there is none. Nil with a revision is a tombstone, which
-// stands for all that was before it.
+// StateOf returns a stream's newest snapshot of the given types and its revision, which is 0 if there is none. A nil
+// state with a nonzero revision is a tombstone, which supersedes all earlier events.
 func (s *Shard) StateOf(topic, key []byte, of event.States) (revision uint64, state *event.State, err error) {
 	if err := s.enter(); err != nil {
 		return 0, nil, err
@@ -145,5 +147,5 @@ func (s *Shard) StateOf(topic, key []byte, of event.States) (revision uint64, st
 	return l.Base, l.Carried, s.damaged(err)
 }
 
-// Settings are those that the shard's log has.
+// Settings returns the settings stored in the shard's log.
 func (s *Shard) Settings() event.Settings { return s.status.Load().window }

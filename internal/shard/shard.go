@@ -20,41 +20,44 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Options is what a shard is opened with.
+// Options configures a Shard.
 type Options struct {
 	Config
 	FS vfs.FS
-	// Dir is the shard's folder; IndexDir that of its index, which may be deleted.
+	// Dir is the shard's directory. IndexDir is the directory of its index, which can be deleted and rebuilt.
 	Dir, IndexDir string
-	// IndexFS is where the index is, and the tables beside the segments; nil: the machine's.
+	// IndexFS is the file system of the index and of the tables next to the segments. If nil, it is the operating
+	// system's.
 	IndexFS IndexFS
-	// Voters are the first members of a new shard's group; without any the replica is not new, and Open refuses a folder that has lost it.
+	// Voters lists the initial members of a new shard's group. If it is empty, the replica is not new, and Open fails
+	// if the directory has lost it.
 	Voters []uint64
-	// Hold, which may be nil, notes outside of the folder that there is a replica, before it takes part in anything.
+	// Hold, if set, records the replica's existence outside its directory, before the replica participates in the
+	// group.
 	Hold  func() error
 	Clock clock.Clock
-	// ReadPatience is how long a question waits for a leader to confirm what was acknowledged; 0: 5 s.
+	// ReadTimeout is how long a read waits for a leader to confirm the commit index. It defaults to 5 seconds.
 	ReadPatience time.Duration
-	// Turns are those of all shards of a node; nil: it has no others.
+	// Turns coordinates the ticks and writes of all shards on a node. It may be nil if there is only one.
 	Turns *replica.Turns
-	// Send gives messages to peers; it must not block. Nil for a group of one.
+	// Send sends messages to peers. It must not block, and may be nil for a single replica.
 	Send func([]*pb.Message)
-	// Offered hears of a leader's offer of segments: this replica is too far behind for entries. Who hosts the shard fetches them
-	// (Fetch), closes the shard, installs them (Install), opens it again, and lets the leader know (ReportSnapshot there). The same
-	// offer comes again every few seconds. It must not block. Nil: the replica stays behind.
+	// Offered is called with a leader's snapshot offer when this replica is too far behind for log replication. The
+	// host should call Fetch, close the shard, call Install, reopen the shard, and call ReportSnapshot on the leader.
+	// The offer is repeated every few seconds. Offered must not block. If it is nil, the replica never catches up.
 	Offered func(Manifest)
-	// Leads hears the term in which this replica leads, from the moment that it serves appends, and 0 when that is over. It must not
-	// block. Nil: nobody listens.
+	// Leads, if set, is called with the term once this replica serves appends as the leader, and with 0 when it stops.
+	// It must not block.
 	Leads func(s *Shard, term uint64)
-	// Divert takes the calls of topics that have their truth elsewhere, and returns the others; Elsewhere reports whether a topic is one.
-	// Nil: there are none.
+	// Divert takes over the calls for Kafka-backed topics and returns the others. Elsewhere reports whether a topic is
+	// Kafka-backed. Both may be nil.
 	Divert    func([]*event.Call) []*event.Call
 	Elsewhere func(topic string) bool
-	// JSON gives the data of an event as JSON for conditions, where they are of another form; nil: nobody knows any.
+	// JSON, if set, converts an event's non-JSON payload to JSON for filter expressions.
 	JSON func(*eventwire.View) []byte
-	// Names adds to types of event the other names that they have in a topic, or in any for an empty one; nil: they have none.
+	// Names, if set, adds the aliases of event types in a topic, or in all topics if topic is empty.
 	Names func(topic []byte, types [][]byte) [][]byte
-	// LogListener and IndexListener hear of the storage's doings.
+	// LogListener and IndexListener receive notifications from the log and the index.
 	LogListener   *seglog.Listener
 	IndexListener *index.Listener
 
@@ -62,10 +65,10 @@ type Options struct {
 	tune func(*index.Options)
 }
 
-// IndexFS is a file system as the index knows one.
+// IndexFS is the file system interface that the index uses.
 type IndexFS = indexfs.FS
 
-// Shard runs one Core.
+// Shard is a running replica of a shard. It drives one Core and connects it to the disk, timers and peers.
 type Shard struct {
 	o    Options
 	disk *replica.Disk
@@ -74,10 +77,10 @@ type Shard struct {
 	look *resolver
 	tail *tail
 	lost *losses
-	// exchanges counts the segments that were compacted: a place that was looked up before may be another now.
+	// swaps counts file swaps by compaction. An event location looked up before a swap may be stale.
 	exchanges atomic.Uint64
-	freed     atomic.Int64 // bytes that removals have given back since the start
-	removed   uint64       // the newest removal that the loop has told the keeper of
+	freed     atomic.Int64 // bytes freed by removals since the shard was opened
+	removed   uint64       // the newest removal of which the maintainer was notified
 
 	mu       sync.Mutex
 	inbox    inbox
@@ -85,31 +88,31 @@ type Shard struct {
 	stopped  error
 	refusals map[string]*errs.Error
 
-	queued  atomic.Int64 // bytes of calls that have no outcome yet
+	queued  atomic.Int64 // total size of the calls in progress
 	status  atomic.Pointer[Status]
 	refusal atomic.Pointer[errs.Error]
 
 	members   []replica.Member // as of the last tick
-	committed uint64           // when members was looked at
+	committed uint64           // the commit index when members was sampled
 	ticks     *ticks
-	again     *time.Timer // ends the wait that a step asked for
-	led       uint64      // the term that Leads heard last
+	again     *time.Timer // fires after the delay in Step.Again
+	led       uint64      // the term last passed to Options.Leads
 
 	wake   chan struct{}
 	stop   chan struct{}
-	halted chan struct{} // closed when the loop has ended
+	halted chan struct{} // closed when the loop has exited
 	pump   *replica.Pump
 	keep   *keeper
 	group  sync.WaitGroup
 	once   sync.Once
-	// tellEvery is the constant of that name, shorter in tests.
+	// progressInterval defaults to the constant of the same name. Tests shorten it.
 	tellEvery time.Duration
 
-	using sync.RWMutex // held for reading by who uses the log or the index beside the loop
+	using sync.RWMutex // read-locked while using the log or the index outside the loop
 	ended bool
 }
 
-// inbox is what others have left for the loop.
+// inbox collects the input that other goroutines post to the loop.
 type inbox struct {
 	tasks    []*task
 	resolved []*task
@@ -121,7 +124,8 @@ type inbox struct {
 	err      error
 }
 
-// diskFull refuses appends while what was already proposed waits for space.
+// diskFull rejects appends while entries that are already proposed wait for disk space. A nil error lifts the
+// rejection.
 func (s *Shard) diskFull(why error) {
 	if why == nil {
 		s.o.Logger.Info("disk space is available again; storing pending writes")
@@ -133,7 +137,7 @@ func (s *Shard) diskFull(why error) {
 	s.nudge()
 }
 
-// post leaves something for the loop. After the shard has stopped, calls and queries get the reason.
+// post adds input for the loop. If the shard has stopped, calls and barriers fail with the reason.
 func (s *Shard) post(put func(*inbox)) {
 	s.mu.Lock()
 	put(&s.inbox)
@@ -172,13 +176,13 @@ func (s *Shard) turnAway(in inbox, err error) {
 	}
 }
 
-// Deliver takes messages of peers.
+// Deliver passes Raft messages from peers to the shard.
 func (s *Shard) Deliver(ms []*pb.Message) {
 	s.post(func(in *inbox) { in.messages = append(in.messages, ms...) })
 }
 
-// ReportSnapshot tells this shard, if it leads, how a replica fared with the segments it was offered: they are installed and it is open
-// again, or it needs another offer.
+// ReportSnapshot reports to the leader whether a replica has installed the offered segments and reopened, or needs
+// another offer.
 func (s *Shard) ReportSnapshot(id uint64, installed bool) {
 	s.post(func(in *inbox) {
 		in.calls = append(in.calls, func(r *replica.Replica) { r.ReportSnapshot(id, installed) })
@@ -194,7 +198,7 @@ func (s *Shard) wrote(ws []*replica.Write, err error) {
 	})
 }
 
-// loop is the shard's one goroutine: everything that is decided is decided here.
+// loop is the shard's main goroutine. It is the only one that drives the core.
 func (s *Shard) loop() {
 	s.ticks = newTicks(s.o.Turns)
 	defer s.ticks.timer.Stop()
@@ -228,11 +232,11 @@ func (s *Shard) loop() {
 	}
 }
 
-// step does what is due; false when the shard has stopped over it.
+// step advances the core. It returns false if the shard has stopped as a result.
 func (s *Shard) step() bool {
 	step := s.core.Advance(s.o.Clock.Now())
 	if step.Fatal != nil {
-		for _, t := range step.Resolve { // nobody looks them up any more
+		for _, t := range step.Resolve { // these lookups will never run
 			s.core.Resolved(t)
 		}
 		s.finishAll(step.Done)
@@ -246,7 +250,7 @@ func (s *Shard) step() bool {
 	return true
 }
 
-// take swaps the inbox for an empty one, keeping its memory for the time after next.
+// swapInbox returns the inbox and replaces it with an empty one. Its buffers are reused two swaps later.
 func (s *Shard) take() inbox {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -281,7 +285,8 @@ func (s *Shard) feed(in inbox, rang bool) {
 	}
 	c.removals = append(c.removals, in.removals...)
 	if rang {
-		s.members, s.committed = c.rep.Members(), c.rep.Status().Commit // before the ticks, one of which forgets who was heard
+		// Sample before ticking, since a tick may reset the active flags.
+		s.members, s.committed = c.rep.Members(), c.rep.Status().Commit
 		for range s.ticks.passed() {
 			c.Tick()
 		}
@@ -297,7 +302,7 @@ func (s *Shard) advance(step Step) {
 		s.o.Offered(*step.Offer)
 	}
 	was := s.status.Load().segment
-	s.publish() // first, so that whoever has an answer sees its events counted
+	s.publish() // first, so that an acknowledged caller sees its events in the status
 	s.finishAll(step.Done)
 	for _, t := range step.Resolve {
 		s.group.Go(func() { s.resolveAgain(t) })
@@ -353,7 +358,7 @@ func (s *Shard) finish(t *task) {
 	t.finish()
 }
 
-// halt stops for good: nothing in flight can be known any more.
+// halt stops the shard permanently. The outcome of entries in flight becomes unknown.
 func (s *Shard) halt(why error) {
 	s.mu.Lock()
 	first := s.stopped == nil
@@ -368,11 +373,11 @@ func (s *Shard) halt(why error) {
 	}
 	close(s.halted)
 	s.reportLeads(0)
-	s.pump.Close() // what made it stop may be wrong with what waits there, too
+	s.pump.Close() // the cause of the stop may also affect the queued writes
 	s.turnAway(in, why)
 	for _, t := range s.core.queue {
 		if t == s.core.held {
-			continue // its resolver still reads the call, and hands it in to be turned away
+			continue // the resolver is still reading the call, and will post it to be rejected
 		}
 		t.call.Err = why
 		s.finish(t)
@@ -403,7 +408,7 @@ func (s *Shard) halt(why error) {
 	s.tail.close()
 	s.publish()
 	select {
-	case <-s.stop: // it was asked to
+	case <-s.stop: // stopped by Close
 		return
 	default:
 	}
@@ -412,7 +417,8 @@ func (s *Shard) halt(why error) {
 	}
 }
 
-// Refuse makes appends fail with e until it is called with nil for the same cause: the disk is full, the node is draining, ….
+// Refuse makes appends fail with e until it is called again with the same cause and a nil error. Causes include a full
+// disk and a sealing backlog.
 func (s *Shard) Refuse(cause string, e *errs.Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -428,7 +434,7 @@ func (s *Shard) Refuse(cause string, e *errs.Error) {
 	s.refusal.Store(any)
 }
 
-// Close stops the shard: what is queued is answered, what is stored stays, and a mark is written.
+// Close stops the shard. It fails the pending calls, keeps the stored entries, and writes a mark.
 func (s *Shard) Close() error {
 	var err error
 	s.once.Do(func() {

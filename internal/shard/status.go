@@ -10,40 +10,40 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// Status is a shard as this replica sees it.
+// Status is this replica's view of a shard.
 type Status struct {
 	replica.Status
 	History    uint64
-	own        uint64 // the history that the log began with
+	own        uint64 // the log's original history
 	LastOffset uint64
-	// LastEvent is the offset of the newest event that is not the server's own.
+	// LastEvent is the offset of the newest non-system event.
 	LastEvent        uint64
 	Serving          bool
 	Segments         int
 	UnsealedSegments int
 	LogBytes         int64
 	Queued           int64
-	// Pace is what a write takes on this replica's disk, see replica.Pump.
+	// Pace is the write latency of this replica's disk; see replica.Pump.
 	Pace    time.Duration
-	segment uint64 // the one being applied
+	segment uint64 // the segment being applied
 	window  event.Settings
 	Stopped error
 	Refusal *errs.Error
-	// Members are the group's replicas as its leader saw them last; nil elsewhere.
+	// Members is the leader's latest view of the group's replicas. It is nil on a follower.
 	Members []replica.Member
-	// Committed is what was committed then.
+	// Committed is the commit index at the time when Members was sampled.
 	Committed uint64
 	Conf      replica.Conf
-	// Doubt is what this replica may have acknowledged and lost.
+	// Doubt describes the entries that this replica may have acknowledged and then lost.
 	Doubt replica.Doubt
 }
 
-// publish shows the core's state to other goroutines.
+// publish makes the core's state visible to other goroutines.
 func (s *Shard) publish() {
 	s.status.Store(&Status{Status: s.core.rep.Status(), History: s.core.cfg.Lineage.history(s.core.settings.History), own: s.core.settings.History, LastOffset: s.core.lastOffset, LastEvent: s.core.lastEvent, Serving: s.core.serving, segment: s.core.segment, window: s.core.settings, Members: s.members, Committed: s.committed, Conf: s.core.rep.Conf(), Doubt: s.core.rep.Doubt()})
 }
 
-// Newest is the last entry of this replica's log, committed or not.
+// Newest returns the term and index of the last entry in this replica's log, committed or not.
 func (s *Shard) Newest() (term, index uint64, err error) {
 	if err := s.enter(); err != nil {
 		return 0, 0, err
@@ -54,7 +54,7 @@ func (s *Shard) Newest() (term, index uint64, err error) {
 	return term, index, err
 }
 
-// Status tells how the shard is.
+// Status returns the shard's current status.
 func (s *Shard) Status() Status {
 	st := *s.status.Load()
 	if s.enter() == nil {
@@ -70,8 +70,8 @@ func (s *Shard) Status() Status {
 	return st
 }
 
-// IndexBytes is what the index takes on disk. It is no part of Status, which is asked for all the time: this question costs more than all
-// of that.
+// IndexBytes returns the size of the index on disk. It is separate from Status, which is called constantly and is much
+// cheaper.
 func (s *Shard) IndexBytes() int64 {
 	if s.enter() != nil {
 		return 0
@@ -80,7 +80,7 @@ func (s *Shard) IndexBytes() int64 {
 	return s.ix.Bytes()
 }
 
-// Index tells what the index holds, and how often its caches had what was looked for; nothing once the shard is closed.
+// Index returns the index's size and cache metrics, or zero values once the shard is closed.
 func (s *Shard) Index() index.Metrics {
 	if s.enter() != nil {
 		return index.Metrics{}
@@ -89,7 +89,7 @@ func (s *Shard) Index() index.Metrics {
 	return s.ix.Metrics()
 }
 
-// doubts says why a replica withholds its vote, and what is to be done.
+// describeDoubt explains why a replica withholds its vote and suggests a remedy.
 func doubts(d replica.Doubt) string {
 	switch {
 	case len(d.Differ) > 0:
@@ -106,7 +106,7 @@ func doubts(d replica.Doubt) string {
 
 const olderCopy = ": the replica's directory on this node is a stale copy, and rejoins the quorum after catching up"
 
-// Ready reports whether the shard answers, and if not why, one sentence each.
+// Ready reports whether the shard is serving. If not, it returns one sentence per reason.
 func (s *Shard) Ready() (bool, []string) {
 	st := s.Status()
 	var why []string

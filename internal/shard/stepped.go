@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Stepped is a shard without goroutines: whoever holds it decides when time passes, when a write reaches the disk and which
-// message arrives. It is the same core, disk and index as a running Shard; the simulator drives it.
+// Stepped is a shard without goroutines, for the simulator. The caller decides when time passes, when a write reaches
+// the disk and which messages arrive. It uses the same core, disk and index as a running Shard.
 type Stepped struct {
 	cfg  Config
 	fs   vfs.FS
@@ -26,7 +26,7 @@ type Stepped struct {
 	offer *Manifest
 }
 
-// OpenStepped opens a shard's folder with an index that the caller opened.
+// OpenStepped opens a shard's directory with an index that the caller has opened.
 func OpenStepped(cfg Config, fsys vfs.FS, dir string, voters []uint64, ix *index.Index) (*Stepped, error) {
 	if err := finishInstall(cfg, fsys, dir); err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func stepped(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.
 	return openCore(cfg, l)
 }
 
-// Submit looks up what calls need and queues them.
+// Submit performs the calls' lookups and queues them.
 func (s *Stepped) Submit(calls ...*event.Call) error {
 	for _, call := range calls {
 		t := &task{call: call}
@@ -67,18 +67,19 @@ func (s *Stepped) Submit(calls ...*event.Call) error {
 	return nil
 }
 
-// Barrier calls done once everything acknowledged before is applied here.
+// Barrier calls done once every previously acknowledged write is applied locally.
 func (s *Stepped) Barrier(deadline time.Time, done func(error)) {
 	s.core.Query(&query{deadline: deadline, done: done})
 }
 
-// Receive takes a peer's message; Tick passes a tick of time.
+// Receive processes a Raft message from a peer.
 func (s *Stepped) Receive(m *pb.Message) { s.core.Receive(m) }
 
-// Tick passes one tick of time.
+// Tick advances time by one tick.
 func (s *Stepped) Tick() { s.core.Tick() }
 
-// Advance does what is due. Outcomes are delivered before it returns; writes and messages are the caller's to carry.
+// Advance performs the work that is due and delivers outcomes. The caller must store the returned writes and send the
+// messages.
 func (s *Stepped) Advance(now time.Time) ([]*replica.Write, []*pb.Message, error) {
 	step := s.core.Advance(now)
 	if step.Offer != nil {
@@ -94,10 +95,10 @@ func (s *Stepped) Advance(now time.Time) ([]*replica.Write, []*pb.Message, error
 	return step.Writes, step.Messages, step.Fatal
 }
 
-// Store makes writes durable, as the pump would; Wrote then tells the core.
+// Store makes writes durable, as the pump would. Call Wrote afterward.
 func (s *Stepped) Store(ws []*replica.Write) error { return s.disk.Store(ws) }
 
-// Wrote tells that writes are durable.
+// Wrote reports to the core that writes are durable.
 func (s *Stepped) Wrote(ws []*replica.Write) {
 	for _, w := range ws {
 		s.core.Wrote(w)
@@ -107,10 +108,10 @@ func (s *Stepped) Wrote(ws []*replica.Write) {
 // Mark writes a durable mark.
 func (s *Stepped) Mark() error { return s.disk.Mark(s.core.rep.Status().Commit) }
 
-// Prepare makes the next segment ready.
+// Prepare preallocates the next segment.
 func (s *Stepped) Prepare() error { return s.disk.Log.Prepare() }
 
-// Seal seals every full segment that is applied, and merges what the index then has to merge.
+// Seal seals every full, applied segment and then merges index tables as needed.
 func (s *Stepped) Seal() error {
 	if err := sealFull(s.disk.Log, s.ix, s.fs, s.dir, s.core.segment); err != nil {
 		return err
@@ -118,18 +119,18 @@ func (s *Stepped) Seal() error {
 	return mergeAll(s.ix, nil)
 }
 
-// Remove has events removed, as Shard.Remove does. When it is patient, the segment goes on.
+// Remove removes events like Shard.Remove. If deferred is set, the active segment stays open.
 func (s *Stepped) Remove(patient bool, say func(*event.Removal) error, done func(error)) {
 	s.core.removals = append(s.core.removals, &removal{patient: patient, say: say, done: done})
 }
 
-// Due reports whether there is something to take out of this replica's files.
+// Due reports whether this replica has files to compact or delete.
 func (s *Stepped) Due() bool {
 	_, ok := compactable(s.disk.Log, s.core.lost.load(), func(seglog.Segment, *event.List) bool { return true })
 	return ok || freeable(s.disk.Log, s.core.lost.load(), false)
 }
 
-// Compact takes out of the files of one segment what removals name there; false when nothing is due.
+// Compact rewrites one segment without its removed events. It returns false if no segment is due.
 func (s *Stepped) Compact() (bool, error) {
 	all := func(seglog.Segment, *event.List) bool { return true }
 	d, ok := compactable(s.disk.Log, s.core.lost.load(), all)
@@ -149,7 +150,7 @@ func (s *Stepped) compaction() *compacting {
 
 func directly(do func() error) error { return do() }
 
-// Free removes the segments that are gone whole.
+// Free deletes the trimmed segments.
 func (s *Stepped) Free() error {
 	l := s.core.lost.load()
 	if !freeable(s.disk.Log, l, false) {
@@ -158,21 +159,21 @@ func (s *Stepped) Free() error {
 	return free(s.disk.Log, s.ix, s.dir, l.Entry, directly)
 }
 
-// Gone reports whether removals name the event at an offset, as far as they are applied here.
+// Gone reports whether an applied removal covers the event at an offset.
 func (s *Stepped) Gone(offset uint64) bool { return s.core.lost.load().gone(offset) }
 
-// Head is the newest applied head of a stream.
+// Head returns the newest applied head of a stream.
 func (s *Stepped) Head(topic, key []byte) (event.Head, error) {
 	h, err := s.core.lost.load().head(s.ix, topic, key)
 	return event.Head(h), err
 }
 
-// Status tells where the shard is.
+// Status returns the shard's current status.
 func (s *Stepped) Status() Status {
 	return Status{Status: s.core.rep.Status(), History: s.core.settings.History, LastOffset: s.core.lastOffset, Serving: s.core.serving}
 }
 
-// Entries gives stored entries, for comparing.
+// Entries returns the stored entries in [lo, hi), so that replicas can be compared.
 func (s *Stepped) Entries(lo, hi uint64) ([]replica.Entry, error) {
 	var all []replica.Entry
 	for lo < hi {
@@ -186,43 +187,43 @@ func (s *Stepped) Entries(lo, hi uint64) ([]replica.Entry, error) {
 	return all, nil
 }
 
-// Offer takes the newest offer of a leader, nil when there is none.
+// Offer returns and clears the newest snapshot offer from a leader, or nil if there is none.
 func (s *Stepped) Offer() *Manifest {
 	m := s.offer
 	s.offer = nil
 	return m
 }
 
-// ReportSnapshot tells a leader how a replica fared with what it was offered.
+// ReportSnapshot reports to the leader whether a replica has installed its offer.
 func (s *Stepped) ReportSnapshot(id uint64, installed bool) { s.core.rep.ReportSnapshot(id, installed) }
 
-// Members lists the group as its leader sees it; nil elsewhere.
+// Members returns the leader's view of the group, or nil on a follower.
 func (s *Stepped) Members() []replica.Member { return s.core.rep.Members() }
 
-// ChangeConf changes the group's members, if this replica leads; Conf is who they are, as far as that is applied here.
+// ChangeConf changes the group's membership. It works only on the leader.
 func (s *Stepped) ChangeConf(changes ...replica.ConfChange) error {
 	return s.core.rep.ChangeConf(changes...)
 }
 
-// Conf is the group's configuration as far as it is applied here.
+// Conf returns the group's configuration as applied on this replica.
 func (s *Stepped) Conf() replica.Conf { return s.core.rep.Conf() }
 
-// ConfIndex is the entry that made it.
+// ConfIndex returns the entry that created the current configuration.
 func (s *Stepped) ConfIndex() uint64 { return s.disk.State.Load().ConfIndex }
 
-// Transfer lets another voter lead.
+// Transfer transfers leadership to another voter.
 func (s *Stepped) Transfer(to uint64) { s.core.rep.Transfer(to) }
 
-// Stored is the newest entry that is on the disk; doubt tells that more may have been, see package replica.
+// Stored returns the last entry on disk. doubt is set if later entries may have been lost; see package replica.
 func (s *Stepped) Stored() (last uint64, doubt bool) { return s.disk.Log.Last(), s.disk.Doubt() > 0 }
 
-// Doubt is what it may have acknowledged and lost, and whom it waits to hear.
+// Doubt describes the entries that this replica may have acknowledged and lost, and the peers that it is waiting for.
 func (s *Stepped) Doubt() replica.Doubt { return s.core.rep.Doubt() }
 
-// Openings are those that the replica remembers; see package replica.
+// Openings returns the opening counters that the replica has recorded; see package replica.
 func (s *Stepped) Openings() (own uint64, peers map[uint64]uint64) { return s.core.rep.Openings() }
 
-// Cut is the doubtful last batch that was cut when the folder was opened, if any.
+// Cut returns the possibly incomplete last batch that was truncated at open, if any.
 func (s *Stepped) Cut() *seglog.Cut { return s.disk.Cut }
 
 // Segments lists the log's segments.
@@ -231,21 +232,21 @@ func (s *Stepped) Segments() []seglog.Segment { return s.disk.Log.Segments() }
 // Pieces lists the sealed segments, for a peer that compares or repairs its own.
 func (s *Stepped) Pieces() []Piece { return pieces(s.disk.Log.Segments()) }
 
-// Kept is the entry that the log begins with; files may still have what was before.
+// Kept returns the first retained entry of the log. Files may still contain earlier entries.
 func (s *Stepped) Kept() uint64 { return s.core.lost.load().Entry }
 
-// Sealed lists all that this replica has sealed, as Shard.Offer does.
+// Sealed returns a manifest of this replica's sealed segments, like Shard.Offer.
 func (s *Stepped) Sealed() (Manifest, error) {
 	return offer(&s.cfg, s.disk, s.ix, s.core.settings.History, s.core.lost.load())
 }
 
-// Replace puts a segment from another folder in the place of a damaged one; see Scrubber.
+// Replace replaces a corrupt segment with the copy in another directory; see Scrubber.
 func (s *Stepped) Replace(first uint64, from string) error {
 	return s.compaction().replace(first, from)
 }
 
-// Index is the shard's index.
+// Index returns the shard's index.
 func (s *Stepped) Index() *index.Index { return s.ix }
 
-// Close closes the log; the index stays the caller's.
+// Close closes the log. The caller remains responsible for the index.
 func (s *Stepped) Close() error { return s.disk.Close() }

@@ -5,10 +5,10 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// systemTopics are those that a shard may have.
+// systemTopics lists the system topics that a shard may contain.
 var systemTopics = event.SystemTopics
 
-// noteNewest keeps the offset of the newest event that is not the server's own.
+// recordLastEvent tracks the offset of the newest non-system event.
 func (c *Core) noteNewest(events []index.Event) {
 	for i := len(events) - 1; i >= 0; i-- {
 		if !event.IsSystem(events[i].Topic) {
@@ -18,7 +18,7 @@ func (c *Core) noteNewest(events []index.Event) {
 	}
 }
 
-// countUsers counts the events of all users' topics.
+// countUserEvents counts the events of all non-system topics in each time bucket.
 func (s *Shard) countUsers(times []int64) ([]uint64, error) {
 	counts, err := s.ix.Counts(nil, times)
 	for _, topic := range systemTopics {
@@ -28,7 +28,7 @@ func (s *Shard) countUsers(times []int64) ([]uint64, error) {
 		var own []uint64
 		own, err = s.ix.Counts([]byte(topic), times)
 		for i, n := range own {
-			counts[i] -= min(n, counts[i]) // an event may have come between the two
+			counts[i] -= min(n, counts[i]) // an event may have arrived between the two counts
 		}
 	}
 	return counts, err

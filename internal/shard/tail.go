@@ -6,11 +6,11 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// tailBytes is how much of the log's newest part readers find in memory: a few seconds of a busy shard, so that a reader at the
-// tail never touches the disk.
+// tailBytes is how much of the end of the log is kept in memory. It covers a few seconds on a busy shard, so that a
+// reader at the tail never touches the disk.
 const tailBytes = 16 << 20
 
-// tail keeps the newest applied entries for readers, and wakes those who wait for more.
+// tail keeps the newest applied entries for readers, and wakes the readers that wait for more.
 type tail struct {
 	mu      sync.Mutex
 	limit   int
@@ -19,11 +19,11 @@ type tail struct {
 	last    uint64 // the newest applied offset
 	grown   chan struct{}
 	closed  bool
-	ended   chan struct{} // closed with the tail
+	ended   chan struct{} // closed when the tail is closed
 	watch   *watchers
 }
 
-// tailEntry is an entry with its events' offsets; it has none when first > last.
+// tailEntry is an entry with the offsets of its events. It has no events if first > last.
 type tailEntry struct {
 	index       uint64
 	first, last uint64
@@ -52,7 +52,7 @@ func (t *tail) add(e replica.Entry, first, last uint64) {
 	t.grown = make(chan struct{})
 }
 
-// drop forgets the entries before one.
+// drop evicts the entries before the given one.
 func (t *tail) drop(before uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -64,7 +64,7 @@ func (t *tail) drop(before uint64) {
 	t.entries = t.entries[n:]
 }
 
-// set tells where the log ended when it was opened.
+// set initializes the last offset when the log is opened.
 func (t *tail) set(last uint64) {
 	t.mu.Lock()
 	t.last = last
@@ -81,15 +81,15 @@ func (t *tail) close() {
 	}
 }
 
-// end gives the newest applied offset, and a channel that is closed when there is a newer one.
+// end returns the newest applied offset, and a channel that is closed when a newer one is applied.
 func (t *tail) end() (last uint64, grown <-chan struct{}, closed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.last, t.grown, t.closed
 }
 
-// from gives the entries that hold offset and what follows, when all of that is in memory. The entries are not copied; their
-// data never changes.
+// from returns the entry that contains offset and all later ones, or nil if they are not all in memory. The entries are
+// not copied; their data is immutable.
 func (t *tail) from(offset uint64) []tailEntry {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -107,7 +107,7 @@ func (t *tail) from(offset uint64) []tailEntry {
 	return t.entries[lo:len(t.entries):len(t.entries)]
 }
 
-// entry gives the data of an entry, when it is in memory.
+// entry returns an entry's data if it is in memory.
 func (t *tail) entry(index uint64) ([]byte, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

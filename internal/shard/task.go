@@ -8,39 +8,42 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// task is a call on its way through the core, with the look-ups that were made for it outside.
+// task is a call that is being processed by the core, with the results of the resolver's lookups.
 type task struct {
 	call *event.Call
-	// generation is the index's at the look-ups: what was in memory then is still in memory while it stands.
+	// generation is the index generation at the time of the lookups. While it is unchanged, everything that was in
+	// memory then still is.
 	generation uint64
-	// heads of the call's streams, in order, as the look-ups found them; deletes tells which of them are deletions.
+	// heads holds the head of each of the call's streams, as found by the lookups. deletes marks those that are
+	// tombstones.
 	heads   []index.Head
 	deletes []bool
-	// ends are where the call's streams end, in order, as judging found them.
+	// ends holds the end of each of the call's streams, as found during validation.
 	ends []end
-	// ids are the hashes of the events' ids, over all streams in order; then those of the command's, in the scope of each stream.
+	// ids holds the hashes of the event IDs of all streams in order, followed by the hashes of the command ID in the
+	// scope of each stream.
 	ids     []uint64
 	command bool
-	// rest is the hash of the id that the commit rests on; restSealed tells that the sealed head of its first stream has it, and rests
-	// that the newest event does, as judging found it.
+	// baseID is the hash of the event ID on which the commit depends. baseSealed is set if the first stream's sealed
+	// head has that ID, and baseMatches if its current head has it at validation.
 	rest       uint64
 	restSealed bool
 	rests      bool
-	// schemas is what those say that are declared; they are to be as new as the change least.
+	// schemas is the result of schema validation, which must use at least version minSchemas.
 	schemas event.Checked
 	least   uint64
-	// unused are its topics that must be marked before it is accepted.
+	// unmarked lists the topics that must be marked as used before the task is accepted.
 	unused []string
-	// unread is why a look-up made again for this task failed; it fails alone.
+	// lookupErr is the error of a repeated lookup. It fails only this task.
 	unread error
-	// checked are the offsets whose ids were compared in full; found are those that were equal.
+	// checked lists the offsets whose IDs were compared in full, and found those that matched.
 	checked []uint64
 	found   []found
-	// prior is the outcome that the command id had before, and whether it was for the same content.
+	// prior is the earlier outcome of the command ID. priorSame is set if it had the same content.
 	prior     *event.Outcome
 	priorTime int64
 	priorSame bool
-	// priorDigest is that of the command then.
+	// priorDigest is the digest of that earlier command.
 	priorDigest [32]byte
 
 	head1    [1]index.Head
@@ -50,25 +53,26 @@ type task struct {
 	outcome1 [1]event.StreamOutcome
 }
 
-// end is where a stream ends: at what is proposed, or at the applied event at an offset.
+// streamEnd is the end of a stream: either a proposed head, or the applied event at an offset.
 type end struct {
 	head
-	offset uint64 // 0: it is proposed, or there is none
-	floor  uint64 // of a stream without events: the revision on from which it begins, since the topic has forgotten others
+	offset uint64 // 0 if the head is proposed or the stream is empty
+	// For an empty stream, the revision after which it starts, because the topic has dropped older streams.
+	floor uint64
 }
 
-// found is an event of the log that has the id of an event of a call.
+// idMatch is a stored event that has the same ID as one of a call's events.
 type found struct {
-	event            int // counted over all streams of the call
+	event            int // index among the events of all the call's streams
 	offset, revision uint64
 	time             int64
-	same             bool // the content, too
-	expected         bool // it stands right after the exact revision that the call expects
+	same             bool // the content matches too
+	expected         bool // it directly follows the call's exact expected revision
 }
 
 func (t *task) finish() { t.call.Done(t.call) }
 
-// behind is the revision on from which the events of the call's i-th stream count.
+// baseRevision returns the revision after which the events of the call's i-th stream are numbered.
 func (t *task) behind(i int) uint64 {
 	if first := t.call.Commit.Streams[i].FirstRevision; first > 0 {
 		return first - 1
@@ -76,7 +80,7 @@ func (t *task) behind(i int) uint64 {
 	return max(t.ends[i].revision, t.ends[i].floor)
 }
 
-// query waits for a moment at which everything acknowledged before is applied.
+// query is a read barrier. It completes once every previously acknowledged write is applied.
 type query struct {
 	deadline time.Time
 	err      error
@@ -85,7 +89,7 @@ type query struct {
 
 func (q *query) finish() { q.done(q.err) }
 
-// streamKey names a stream in a map; a topic never contains a zero byte.
+// streamKey appends a stream's map key to dst. The separator is safe because a topic never contains a zero byte.
 func streamKey(dst []byte, topic, key []byte) []byte {
 	dst = append(dst, topic...)
 	dst = append(dst, 0)
@@ -116,7 +120,7 @@ func hashes(t *task) {
 		}
 	}
 	if t.command = len(c.CommandID) > 0; t.command {
-		for i := range c.Streams { // the first time another may have been the first
+		for i := range c.Streams { // The original attempt may have listed another stream first.
 			t.ids = append(t.ids, index.CommandHash(c.Streams[i].Topic, c.Streams[i].Key, c.CommandID))
 		}
 	}

@@ -9,21 +9,22 @@ import (
 )
 
 const (
-	// TickEvery is Raft's tick. A follower that hears nothing for ten to twenty of them, drawn anew each time, asks for votes: half a second
-	// at least, far above what a full disk queue or a collected heap costs, and a second at most.
+	// TickEvery is the Raft tick interval. A follower starts an election after a random 10 to 20 ticks without a
+	// message from its leader. That is at least half a second, far longer than a full disk queue or a garbage
+	// collection takes, and at most one second.
 	TickEvery     = 50 * time.Millisecond
 	electionTicks = 10
-	// heartbeatTicks is how often a leader says that it is there.
+	// heartbeatTicks is the number of ticks between heartbeats.
 	heartbeatTicks = 3
 )
 
-// ticks wakes the loop for Raft's ticks. A group at rest is woken once for as many as there are from heartbeat to heartbeat: nothing
-// happens in those between, and a node may have many such groups.
+// ticker wakes the loop for Raft ticks. An idle group is woken only once per heartbeat interval, because nothing
+// happens in between and a node may have many idle groups.
 type ticks struct {
 	timer *time.Timer
 	turns *replica.Turns
-	from  time.Time // the next ticks count from here
-	heard bool      // a leader, since the timer rang
+	from  time.Time // the time from which the next ticks are counted
+	heard bool      // a leader's message has arrived since the timer fired
 	rest  bool
 }
 
@@ -31,7 +32,8 @@ func newTicks(turns *replica.Turns) *ticks {
 	return &ticks{timer: time.NewTimer(turns.Until(TickEvery)), turns: turns, from: time.Now()}
 }
 
-// passed counts the ticks when the timer rings. Time in which the process stood still counts as one heartbeat's at most.
+// elapsed returns the number of ticks since the timer last fired. A pause of the process counts as at most one
+// heartbeat interval.
 func (t *ticks) passed() int {
 	now := time.Now()
 	n := int(now.Sub(t.from).Round(TickEvery) / TickEvery)
@@ -39,7 +41,7 @@ func (t *ticks) passed() int {
 	return min(max(n, 1), heartbeatTicks)
 }
 
-// hear notes a message: a leader's begins a follower's wait anew, in Raft as here.
+// observe restarts the tick count on a leader's message, just as Raft resets its election timer.
 func (t *ticks) hear(m *pb.Message) {
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap:
@@ -47,7 +49,7 @@ func (t *ticks) hear(m *pb.Message) {
 	}
 }
 
-// wind sets the timer after it rang, and when something waits in a group that was at rest.
+// reschedule resets the timer after it has fired, or when work arrives for an idle group.
 func (t *ticks) wind(rang, idle, leads bool) {
 	if !rang && (idle || !t.rest) {
 		return

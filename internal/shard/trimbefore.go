@@ -11,16 +11,18 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// TrimBefore removes all segments before one, which is named by its first entry. They must be sealed. A cursor or erasure that would be lost is a
-// conflict, which names it: whoever keeps something there writes it again first. Other streams of the server's own belong to events, and go with them.
+// TrimBefore removes all segments before the one that starts at the given entry. They must be sealed. If a cursor or an
+// erasure would be lost, it returns a conflict that names the stream, which its owner must first re-append. Other
+// system streams belong to events and are removed with them.
 func (s *Shard) TrimBefore(ctx context.Context, segment uint64) error {
 	return s.TrimForgetting(ctx, segment, func(string) bool { return false })
 }
 
-// keptTopics are those of the server's own that say something which holds for longer than the events beside it.
+// durableTopics lists the system topics whose state outlives the surrounding events.
 var keptTopics = [...]string{event.Cursors, event.Erasures}
 
-// TrimForgetting is TrimBefore that may also lose cursors: those of what is no longer declared.
+// TrimForgetting is like TrimBefore, but may also drop the cursors for which forgets returns true, because their
+// resource no longer exists.
 func (s *Shard) TrimForgetting(ctx context.Context, segment uint64, forgets func(cursor string) bool) error {
 	next, err := s.losing(segment, forgets)
 	if err != nil {
@@ -35,7 +37,7 @@ func (s *Shard) TrimForgetting(ctx context.Context, segment uint64, forgets func
 	})
 }
 
-// losing finds out what goes with the segments before one.
+// planTrim computes the removal record for trimming the segments before the given one.
 func (s *Shard) losing(segment uint64, forgets func(cursor string) bool) (r event.Removal, err error) {
 	if err := s.enter(); err != nil {
 		return r, err
@@ -82,7 +84,7 @@ func (s *Shard) losingFrom(from, segment, front uint64, lost map[string]event.Lo
 	return err
 }
 
-// spares refuses to lose what a stream of the server's own says: its newest event, and the newest state that it carries.
+// checkSystemStream returns an error if a trim would remove a system stream's newest event or newest snapshot.
 func (s *Shard) spares(topic, key []byte, head index.Head, segment, front uint64) error {
 	behind, err := s.before(topic, key, head, segment, front)
 	if err != nil || !behind {
@@ -91,13 +93,13 @@ func (s *Shard) spares(topic, key []byte, head index.Head, segment, front uint64
 	return errs.New(errs.Conflict, "internal stream %s/%s is still needed and precedes the first retained entry", topic, key).With("topic", string(topic)).With("key", string(key))
 }
 
-// before reports whether a part of what a stream of the server's own says stands before a segment.
+// stateIsBefore reports whether a system stream's newest event or newest snapshot precedes a segment.
 func (s *Shard) before(topic, key []byte, head index.Head, segment, front uint64) (bool, error) {
 	_, loc, carries, err := s.ix.State(topic, key, ^uint64(0))
 	return head.Offset < front || carries && loc.Entry < segment, err
 }
 
-// firstOffset is that of the first event from an entry on, or that which the next one gets.
+// firstOffset returns the offset of the first event at or after an entry, or the offset that the next event will get.
 func firstOffset(log *seglog.Log, entry uint64) (uint64, error) {
 	p, found, err := preludeFrom(log, entry)
 	if found || err != nil {
@@ -106,7 +108,7 @@ func firstOffset(log *seglog.Log, entry uint64) (uint64, error) {
 	return 0, errs.New(errs.Invalid, "no entry with events follows entry %d, so nothing would be retained", entry)
 }
 
-// mergeLosses joins what topics have lost before with what they lose now. Both are in the order of the names.
+// mergeLosses merges the per-topic summaries of earlier and new removals. Both are sorted by topic.
 func mergeLosses(before, now []event.Loss) []event.Loss {
 	all := map[string]event.Loss{}
 	for _, l := range slices.Concat(before, now) {

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// wait sleeps until there is something newer for this read than what was looked at.
+// wait blocks until there are new events for this read to examine.
 func (r *reader) wait(ctx context.Context) error {
 	r.rest()
 	for {
@@ -40,17 +40,17 @@ func (r *reader) wait(ctx context.Context) error {
 	}
 }
 
-// watch sleeps until there is an event of this read's stream or topic, passing over all others; again is false when it is time to
-// tell how far that was.
+// watch blocks until an event arrives in this read's stream or topic, skipping all others. again is false when it is
+// time to report progress.
 func (r *reader) watch(ctx context.Context) (again bool, err error) {
 	t := r.s.tail
 	w := t.watch.add(&r.spec, r.next)
 	defer t.watch.remove(w)
 	if last, _, _ := t.end(); last >= r.next {
-		return true, nil // it came before the watch began
+		return true, nil // an event arrived before the watch was registered
 	}
 	if r.rang {
-		r.wind() // who is not woken by all that comes looks again by itself
+		r.wind() // not every event wakes this reader, so it must poll its progress
 	}
 	select {
 	case <-w.hit:
@@ -66,10 +66,11 @@ func (r *reader) watch(ctx context.Context) (again bool, err error) {
 	return true, nil
 }
 
-// tellEvery is how long a follower says nothing while there are only events for others: then it tells how far it came.
+// progressInterval is how long a following read stays quiet while only unrelated events arrive. It then reports its
+// position.
 const tellEvery = time.Second
 
-// wind sets the bell anew.
+// resetProgressTimer restarts the progress timer.
 func (r *reader) wind() {
 	if r.rang = false; r.spec.Quiet {
 		r.bell = cmp.Or(r.bell, silent())
@@ -82,14 +83,14 @@ func (r *reader) wind() {
 	r.bell.Reset(r.s.tellEvery)
 }
 
-// silent is a bell that never rings.
+// stoppedTimer returns a timer that never fires.
 func silent() *time.Timer {
 	t := time.NewTimer(time.Hour)
 	t.Stop()
 	return t
 }
 
-// rings reports whether the reader has told nothing for so long.
+// progressTimerFired reports whether the reader has reported nothing for progressInterval.
 func (r *reader) rings() bool {
 	select {
 	case <-r.bell.C:
@@ -99,7 +100,8 @@ func (r *reader) rings() bool {
 	return r.rang
 }
 
-// rest gives back what only catching up needs, and lets go of what was read: most followers wait for most of the time.
+// releaseBuffers frees the buffers that only catching up needs, and the references to past events. Most following reads
+// are idle most of the time.
 func (r *reader) rest() {
 	r.arena, r.disk = nil, nil
 	if clear(r.batch.Events[:cap(r.batch.Events)]); cap(r.batch.Events) > len(r.at) {

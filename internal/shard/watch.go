@@ -8,24 +8,25 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// watchers are the readers at the tail that want one stream or one topic only. Each is woken by an event of its own and told where
-// that is, so that a thousand quiet followers cost a busy shard nothing: none of them looks at what is not for it.
+// watchers tracks the readers at the tail that follow a single stream or topic. Each is woken only by a matching event
+// and is given its offset, so a thousand idle readers cost a busy shard nothing.
 //
-// Why nothing is missed: what is new is put into the tail first and told here second, and a reader first registers and then looks
-// at the tail's end. So an event is either told to the reader, or the reader sees that the tail has grown and looks for itself.
+// No event is missed, because new events are added to the tail before watchers are notified, and a reader registers
+// before it checks the end of the tail. Either the reader is notified of an event, or it sees that the tail has grown
+// and reads the event itself.
 type watchers struct {
 	mu    sync.Mutex
 	seed  maphash.Seed
-	by    map[uint64][]*watcher // by the hash of what they want
-	woken uint64                // the offset at which all were woken
-	last  uint64                // the newest event that was told
+	by    map[uint64][]*watcher // by the hash of the stream or topic
+	woken uint64                // the offset at which all watchers were last woken
+	last  uint64                // offset of the newest notified event
 }
 
-// watcher is one wait.
+// watcher is one wait of a reader.
 type watcher struct {
 	hash uint64
-	from uint64 // what is before was looked at
-	next uint64 // where to go on: everything before is for others; set before hit is signalled
+	from uint64 // earlier offsets have been examined
+	next uint64 // the offset to resume at, set before hit is signaled
 	hit  chan struct{}
 }
 
@@ -33,7 +34,7 @@ func newWatchers() *watchers {
 	return &watchers{seed: maphash.MakeSeed(), by: map[uint64][]*watcher{}}
 }
 
-// add registers a wait for what a read wants from an offset on.
+// add registers a watcher for a read's stream or topic, starting at an offset.
 func (s *watchers) add(spec *event.ReadSpec, from uint64) *watcher {
 	w := &watcher{from: from, hit: make(chan struct{}, 1)}
 	s.mu.Lock()
@@ -45,7 +46,7 @@ func (s *watchers) add(spec *event.ReadSpec, from uint64) *watcher {
 	return w
 }
 
-// remove forgets a wait; that it was told already is no matter.
+// remove unregisters a watcher. It is safe to call after the watcher was woken.
 func (s *watchers) remove(w *watcher) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,8 +69,8 @@ func (s *watchers) keep(hash uint64, list []*watcher) {
 	s.by[hash] = list
 }
 
-// tell wakes those for whom there is something among new events, which are in the tail. Now and then it wakes all, so that they
-// can tell how far they came.
+// notify wakes the watchers that match new events, which must already be in the tail. It periodically wakes all of
+// them, so that they can report their progress.
 func (s *watchers) tell(events []index.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,7 +93,8 @@ func (s *watchers) tell(events []index.Event) {
 	}
 }
 
-// passed gives the offset before which there is nothing for a wait: where it is told to go on, or behind all that was told.
+// resumeOffset returns the offset before which nothing matches a watcher: the one that it was woken with, or the one
+// after the newest notified event.
 func (s *watchers) passed(w *watcher) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,7 +106,7 @@ func (s *watchers) passed(w *watcher) uint64 {
 	}
 }
 
-// wake tells those who wait under a hash that the first event for them is at an offset, or none before it.
+// wake notifies the watchers of a hash that no event before the offset matches them.
 func (s *watchers) wake(hash, offset uint64) {
 	list := s.by[hash]
 	if len(list) == 0 {
@@ -113,7 +115,7 @@ func (s *watchers) wake(hash, offset uint64) {
 	left := list[:0]
 	for _, w := range list {
 		if offset < w.from {
-			left = append(left, w) // it has looked at this
+			left = append(left, w) // already examined
 			continue
 		}
 		w.next = offset
@@ -125,7 +127,7 @@ func (s *watchers) wake(hash, offset uint64) {
 
 func (s *watchers) topicHash(topic []byte) uint64 { return maphash.Bytes(s.seed, topic) }
 
-// streamHash differs from every topic's: no topic holds a zero byte.
+// streamHash hashes a stream. Its input differs from every topic's, because no topic contains a zero byte.
 func (s *watchers) streamHash(topic, key []byte) uint64 {
 	var h maphash.Hash
 	h.SetSeed(s.seed)
