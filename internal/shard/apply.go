@@ -22,23 +22,23 @@ func (c *Core) Apply(e replica.Entry) {
 			return
 		}
 	}
-	c.decide(e)
+	c.settleProposals(e)
 	if s := c.rep.Status(); s.Role == replica.Leader && e.Term == s.Term {
 		c.confirmBy(e.Index)
 		c.current = true
-		c.serve()
+		c.startServing()
 	}
 }
 
 // startServing starts to validate appends once an entry of this leader's own term is applied. Until then, entries of
 // earlier terms may still be applied, and validating without them would be wrong.
-func (c *Core) serve() {
+func (c *Core) startServing() {
 	if c.serving {
 		return
 	}
 	if c.settings.History == 0 {
-		if len(c.flights) == 0 && !c.proposedSettings() {
-			c.begin()
+		if len(c.inFlight) == 0 && !c.settingsProposed() {
+			c.proposeSettings()
 		}
 		return
 	}
@@ -48,7 +48,7 @@ func (c *Core) serve() {
 
 // settingsProposed reports whether this term's settings entry is in flight. No other entry is proposed before serving
 // starts.
-func (c *Core) proposedSettings() bool { return c.rep.Next() > c.rep.Status().Applied+1 }
+func (c *Core) settingsProposed() bool { return c.rep.Next() > c.rep.Status().Applied+1 }
 
 // fold checks an entry against the term, offset and time for which it was validated, and indexes its events.
 func (c *Core) fold(e replica.Entry) error {
@@ -61,13 +61,13 @@ func (c *Core) fold(e replica.Entry) error {
 	}
 	f.index(c.ix)
 	if f.Removal != nil {
-		c.removed(e.Index, f.Removal)
+		c.applyRemoval(e.Index, f.Removal)
 	}
-	c.endings.add(f.Events)
+	c.tombstones.add(f.Events)
 	c.tail.add(e, c.lastOffset+1, f.LastOffset)
-	c.tail.watch.tell(f.Events)
-	c.noteNewest(f.Events)
-	c.noteSchemas(f.Schemas)
+	c.tail.watch.notify(f.Events)
+	c.recordLastEvent(f.Events)
+	c.recordSchemaVersion(f.Schemas)
 	c.lastOffset, c.lastTime = f.LastOffset, f.LastTime
 	return nil
 }
@@ -75,13 +75,13 @@ func (c *Core) fold(e replica.Entry) error {
 // settleProposals completes the calls whose entry is now either committed as proposed or overwritten by another leader.
 // Terms never decrease along a log, so a pending proposal from a term before that of a committed entry is lost too. The
 // index alone is not enough: a leader that was deposed and re-elected may have proposed twice at the same index.
-func (c *Core) decide(e replica.Entry) {
-	kept := c.flights[:0]
-	for _, f := range c.flights {
+func (c *Core) settleProposals(e replica.Entry) {
+	kept := c.inFlight[:0]
+	for _, f := range c.inFlight {
 		switch {
 		case f.index == e.Index && f.term == e.Term:
 			c.proposed.applied(f)
-			c.gather(f)
+			c.startLinger(f)
 			c.finish(f, nil)
 		case f.index <= e.Index || f.term < e.Term:
 			c.finish(f, errs.New(errs.NoLeader, "leadership changed before the append was replicated; nothing was written, retry"))
@@ -89,11 +89,11 @@ func (c *Core) decide(e replica.Entry) {
 			kept = append(kept, f)
 		}
 	}
-	clear(c.flights[len(kept):])
-	c.flights = kept
+	clear(c.inFlight[len(kept):])
+	c.inFlight = kept
 }
 
-func (c *Core) finish(f *flight, err error) {
+func (c *Core) finish(f *proposal, err error) {
 	for _, t := range f.tasks {
 		if err != nil {
 			t.call.Outcome, t.call.Err = event.Outcome{}, err

@@ -33,16 +33,16 @@ func (s *Shard) Submit(calls []*event.Call) {
 
 // prefetch admits a task and performs its lookups. On error, it releases the task's share of the queue.
 func (s *Shard) prefetch(t *task) error {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.leave()
+	defer s.release()
 	if err := s.admit(t.call); err != nil {
 		return err
 	}
-	if err := s.look.resolve(t); err != nil {
+	if err := s.resolver.resolve(t); err != nil {
 		s.queued.Add(-int64(t.call.Commit.Bytes))
-		return s.damaged(err)
+		return s.reportCorruption(err)
 	}
 	return nil
 }
@@ -94,28 +94,28 @@ func (s *Shard) Barrier(ctx context.Context) error {
 
 // Head returns a stream's head and a position that includes it. It is linearizable.
 func (s *Shard) Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error) {
-	if err := s.confirmedSoon(ctx); err != nil {
+	if err := s.barrierWithTimeout(ctx); err != nil {
 		return event.Head{}, position.Position{}, err
 	}
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return event.Head{}, position.Position{}, err
 	}
-	defer s.leave()
+	defer s.release()
 	last, _, _ := s.tail.end()
-	h, err := s.lost.load().head(s.ix, topic, key)
+	h, err := s.removed.load().head(s.ix, topic, key)
 	return event.Head(h), s.position(max(last, h.Offset)), err
 }
 
 func (s *Shard) position(offset uint64) position.Position {
-	return position.Position{Shard: s.o.Number, History: s.o.Lineage.history(s.status.Load().own), Offset: offset}
+	return position.Position{Shard: s.o.Number, History: s.o.Lineage.history(s.status.Load().originalHistory), Offset: offset}
 }
 
 // Streams lists a topic's streams in the byte order of their keys.
 func (s *Shard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) ([]event.StreamHead, bool, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return nil, false, err
 	}
-	defer s.leave()
+	defer s.release()
 	found, more, err := s.streams(topic, prefix, after, hasAfter, limit)
 	out := make([]event.StreamHead, len(found))
 	for i, f := range found {
@@ -126,27 +126,27 @@ func (s *Shard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 
 // TopicEvents returns the number of events in a topic.
 func (s *Shard) TopicEvents(topic []byte) (uint64, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return 0, err
 	}
-	defer s.leave()
+	defer s.release()
 	return s.topicEvents(topic)
 }
 
 // acquire keeps the log and the index open until release, or fails if they are closed. The caller must not block in
 // between.
-func (s *Shard) enter() error {
+func (s *Shard) acquire() error {
 	s.using.RLock()
 	if s.ended {
 		s.using.RUnlock()
-		return s.closed()
+		return s.errClosed()
 	}
 	return nil
 }
 
-func (s *Shard) leave() { s.using.RUnlock() }
+func (s *Shard) release() { s.using.RUnlock() }
 
 // errClosed returns the error for calls after Close. Another replica may have replaced this one.
-func (s *Shard) closed() error {
+func (s *Shard) errClosed() error {
 	return errs.New(errs.NoLeader, "the replica of shard %d on this node is closed; retry, or use another node", s.o.Number)
 }

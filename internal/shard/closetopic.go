@@ -11,8 +11,8 @@ import (
 // ignored, so its streams are empty and their IDs can be reused. The events are removed afterward in the usual way.
 
 // liveHead returns h, or an empty head if h belongs to a deleted topic.
-func (l *lost) alive(topic []byte, h index.Head) index.Head {
-	if len(l.Losses) > 0 && h.Offset <= l.of(topic).Closed {
+func (l *removalView) liveHead(topic []byte, h index.Head) index.Head {
+	if len(l.Losses) > 0 && h.Offset <= l.forTopic(topic).Closed {
 		return index.Head{}
 	}
 	return h
@@ -20,32 +20,32 @@ func (l *lost) alive(topic []byte, h index.Head) index.Head {
 
 // head returns a stream's head, or an empty head if its topic was deleted. The index can retain such a head after the
 // events are gone.
-func (l *lost) head(ix *index.Index, topic, key []byte) (index.Head, error) {
+func (l *removalView) head(ix *index.Index, topic, key []byte) (index.Head, error) {
 	h, _, err := ix.Head(topic, key)
-	if isGone(err) && l.closed(topic, h.Offset) {
+	if isGone(err) && l.inClosedTopic(topic, h.Offset) {
 		err = nil
 	}
-	return l.alive(topic, h), err
+	return l.liveHead(topic, h), err
 }
 
 // inClosedTopic reports whether an event belongs to a deleted topic.
-func (l *lost) closed(topic []byte, offset uint64) bool {
-	return len(l.Losses) > 0 && offset <= l.of(topic).Closed
+func (l *removalView) inClosedTopic(topic []byte, offset uint64) bool {
+	return len(l.Losses) > 0 && offset <= l.forTopic(topic).Closed
 }
 
 // CloseTopic removes all events of a topic that no longer receives writes. Calling it again resumes an interrupted
 // removal.
-func (s *Shard) CloseTopic(ctx context.Context, topic []byte, most int) error {
+func (s *Shard) CloseTopic(ctx context.Context, topic []byte, limit int) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
 	}
-	before := s.lost.load().of(topic).Closed
+	before := s.removed.load().forTopic(topic).Closed
 	closed, err := s.closeUpTo(ctx, topic)
 	for next := uint64(1); err == nil && next <= closed; {
 		var x Selection
-		lost := s.lost.load()
-		err = s.eachOf(topic, next, func(p index.Posting) bool {
-			if p.Offset > closed || x.Len() >= most {
+		lost := s.removed.load()
+		err = s.eachInTopic(topic, next, func(p index.Posting) bool {
+			if p.Offset > closed || x.Len() >= limit {
 				return false
 			}
 			if closed > before || !lost.gone(p.Offset) { // skip events that an earlier call has removed
@@ -67,9 +67,9 @@ func (s *Shard) CloseTopic(ctx context.Context, topic []byte, most int) error {
 // closeUpTo invalidates all current events of a topic and returns the offset of the last one. It returns 0 if the topic
 // has never had an event in this shard.
 func (s *Shard) closeUpTo(ctx context.Context, topic []byte) (closed uint64, err error) {
-	closed = s.lost.load().of(topic).Closed
+	closed = s.removed.load().forTopic(topic).Closed
 	loss := event.Loss{Topic: string(topic)}
-	err = s.eachOf(topic, closed+1, func(p index.Posting) bool {
+	err = s.eachInTopic(topic, closed+1, func(p index.Posting) bool {
 		loss.Offset = p.Offset
 		return true
 	})
@@ -77,7 +77,7 @@ func (s *Shard) closeUpTo(ctx context.Context, topic []byte) (closed uint64, err
 		return closed, err
 	}
 	loss.Closed = loss.Offset
-	if loss.Floor, err = s.highest(topic); err != nil {
+	if loss.Floor, err = s.maxRevision(topic); err != nil {
 		return 0, err
 	}
 	return loss.Closed, s.Remove(ctx, func(r *event.Removal) error {
@@ -87,16 +87,16 @@ func (s *Shard) closeUpTo(ctx context.Context, topic []byte) (closed uint64, err
 }
 
 // maxRevision returns the highest revision among a topic's streams.
-func (s *Shard) highest(topic []byte) (revision uint64, err error) {
-	if err := s.enter(); err != nil {
+func (s *Shard) maxRevision(topic []byte) (revision uint64, err error) {
+	if err := s.acquire(); err != nil {
 		return 0, err
 	}
-	defer s.leave()
+	defer s.release()
 	var after []byte
 	for more := true; more; {
 		var some []index.StreamHead
-		if some, more, err = s.ix.Streams(topic, nil, after, after != nil, streamsAtOnce); err != nil || len(some) == 0 {
-			return revision, s.damaged(err)
+		if some, more, err = s.ix.Streams(topic, nil, after, after != nil, streamsBatchSize); err != nil || len(some) == 0 {
+			return revision, s.reportCorruption(err)
 		}
 		for i := range some {
 			revision = max(revision, some[i].Revision)
@@ -107,21 +107,21 @@ func (s *Shard) highest(topic []byte) (revision uint64, err error) {
 }
 
 // streamsBatchSize limits the number of stream heads held in memory.
-const streamsAtOnce = 10_000
+const streamsBatchSize = 10_000
 
 // eachInTopic calls f with the postings of a topic, starting at an offset, until f returns false.
-func (s *Shard) eachOf(topic []byte, from uint64, f func(index.Posting) bool) error {
-	if err := s.enter(); err != nil {
+func (s *Shard) eachInTopic(topic []byte, from uint64, f func(index.Posting) bool) error {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.leave()
+	defer s.release()
 	it := s.ix.Topic(topic, from, false)
 	defer it.Close()
 	var room [256]index.Posting
 	for {
 		n, err := it.Next(room[:])
 		if err != nil || n == 0 {
-			return s.damaged(err)
+			return s.reportCorruption(err)
 		}
 		for _, p := range room[:n] {
 			if !f(p) {
@@ -133,7 +133,7 @@ func (s *Shard) eachOf(topic []byte, from uint64, f func(index.Posting) bool) er
 
 // streams lists a topic's streams, excluding those from before the topic was deleted.
 func (s *Shard) streams(topic, prefix, after []byte, hasAfter bool, limit int) (all []index.StreamHead, more bool, err error) {
-	lost := s.lost.load()
+	lost := s.removed.load()
 	for more = true; more && len(all) < limit; hasAfter = true {
 		var some []index.StreamHead
 		if some, more, err = s.ix.Streams(topic, prefix, after, hasAfter, limit-len(all)); err != nil || len(some) == 0 {
@@ -141,7 +141,7 @@ func (s *Shard) streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 		}
 		after = some[len(some)-1].Key
 		for _, one := range some {
-			if !lost.closed(topic, one.Offset) {
+			if !lost.inClosedTopic(topic, one.Offset) {
 				all = append(all, one)
 			}
 		}
@@ -151,7 +151,7 @@ func (s *Shard) streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 
 // topicEvents counts a topic's events. For a recreated topic, it excludes leftovers from before the deletion.
 func (s *Shard) topicEvents(topic []byte) (n uint64, err error) {
-	closed := s.lost.load().of(topic).Closed
+	closed := s.removed.load().forTopic(topic).Closed
 	if closed == 0 {
 		return s.ix.TopicEvents(topic)
 	}

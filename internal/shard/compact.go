@@ -23,7 +23,7 @@ import (
 const compactDir = "compact"
 
 // compactionTask identifies removed events that are still in a segment's file.
-type due struct {
+type compactionTask struct {
 	segment seglog.Segment
 	removal uint64
 	list    *event.List
@@ -32,98 +32,98 @@ type due struct {
 // nextCompaction returns the next segment to compact. The removal record must be sealed on this replica, and with it
 // the events that supersede the removed ones: an unsealed entry can still be truncated, which would lose both the old
 // and the new events. worth reports whether a list justifies a rewrite.
-func compactable(log *seglog.Log, l *lost, worth func(seglog.Segment, *event.List) bool) (due, bool) {
+func nextCompaction(log *seglog.Log, l *removalView, worth func(seglog.Segment, *event.List) bool) (compactionTask, bool) {
 	if len(l.hidden) == 0 {
-		return due{}, false
+		return compactionTask{}, false
 	}
 	sealed := log.Behind(0)
 	for i := range l.hidden {
 		list := &l.hidden[i]
-		removal := l.due(list.Segment)
+		removal := l.newestFor(list.Segment)
 		if s, ok := log.Segment(list.Segment); ok && removal > s.Generation && removal < sealed && worth(s, list) {
-			return due{segment: s, removal: removal, list: list}, true
+			return compactionTask{segment: s, removal: removal, list: list}, true
 		}
 	}
-	return due{}, false
+	return compactionTask{}, false
 }
 
 // compactor rewrites segments, one at a time.
-type compacting struct {
-	log    *seglog.Log
-	ix     *index.Index
-	fs     vfs.FS
-	dir    string
-	shard  uint64
-	lost   *losses
-	tail   *tail
-	pace   func(bytes int) error
-	locked func(func() error) error // runs a function with reads locked out
+type compactor struct {
+	log     *seglog.Log
+	ix      *index.Index
+	fs      vfs.FS
+	dir     string
+	shard   uint64
+	removed *removalState
+	tail    *tail
+	pace    func(bytes int) error
+	locked  func(func() error) error // runs a function with reads locked out
 }
 
 // run rewrites a segment without the removed events and returns the new segment.
-func (c *compacting) run(d due) (made seglog.Segment, err error) {
+func (c *compactor) run(d compactionTask) (made seglog.Segment, err error) {
 	in := filepath.Join(c.dir, compactDir)
 	if err := c.fs.MkdirAll(in); err != nil {
-		return made, storing(err, in)
+		return made, diskError(err, in)
 	}
 	after := d.segment
 	after.Generation = d.removal
-	f := &filing{filed: c.table(after.First), of: after}
-	w := &remains{shard: c.shard, gone: &d.list.Gone, whole: d.segment.Generation == 0}
+	f := &asyncIndexer{tableBuilder: c.table(after.First), segment: after}
+	w := &entryRewriter{shard: c.shard, gone: &d.list.Gone, whole: d.segment.Generation == 0}
 	made, err = c.log.Compact(seglog.Compaction{First: after.First, Generation: d.removal, To: in, Pace: c.pace, Keep: func(e seglog.Entry) ([]byte, error) {
 		left, err := w.keep(e)
 		if err == nil {
-			err = f.take(e, left)
+			err = f.enqueue(e, left)
 		}
 		return left, err
 	}})
-	if filed := f.end(); err == nil {
+	if filed := f.wait(); err == nil {
 		err = filed
 	}
 	if err != nil {
 		return made, err
 	}
-	if err := c.exchange(made, in); err != nil || !d.list.Erase {
+	if err := c.swap(made, in); err != nil || !d.list.Erase {
 		return made, err
 	}
 	// Delete any copy that was fetched while this replica was behind.
-	return made, dropUseless(seglog.Options{FS: c.fs, Dir: c.dir, Shard: c.shard})
+	return made, dropObsoleteFetches(seglog.Options{FS: c.fs, Dir: c.dir, Shard: c.shard})
 }
 
 // swap replaces a segment's file and its index table. The new table must already be written.
-func (c *compacting) exchange(made seglog.Segment, in string) error {
+func (c *compactor) swap(made seglog.Segment, in string) error {
 	r, err := c.ix.Verify(made.First, IndexFile(c.dir, made.First))
 	if err != nil {
 		return err
 	}
 	c.ix.Settle()
-	before := filepath.Join(in, beforeDir)
+	before := filepath.Join(in, backupDir)
 	defer func() { _ = c.fs.RemoveAll(before) }()
 	if err := errors.Join(c.fs.RemoveAll(before), c.fs.MkdirAll(before)); err != nil {
-		return storing(err, before)
+		return diskError(err, before)
 	}
 	err = c.fs.Link(filepath.Join(c.dir, made.Name), filepath.Join(before, made.Name))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a missing file is being repaired
-		return storing(err, before)
+		return diskError(err, before)
 	}
 	return c.locked(func() error {
 		if err := c.log.Replace(made.First, in); err != nil {
 			return err
 		}
 		if err := c.ix.Exchange(r); err != nil {
-			return c.takeBack(made, before, err)
+			return c.undoSwap(made, before, err)
 		}
 		c.tail.drop(made.Last + 1)
-		c.lost.done(made.First, made.Generation)
+		c.removed.markCompacted(made.First, made.Generation)
 		return nil
 	})
 }
 
 // backupDir holds a hard link to a segment's old file until its index table has been swapped too.
-const beforeDir = "before"
+const backupDir = "before"
 
 // undoSwap restores the old file after the index has rejected the new table, typically for lack of space.
-func (c *compacting) takeBack(made seglog.Segment, before string, why error) error {
+func (c *compactor) undoSwap(made seglog.Segment, before string, why error) error {
 	if err := c.log.Replace(made.First, before); err != nil {
 		return errs.New(errs.Corrupt, "index no longer matches segment %s: %w (%v)", made.Name, why, err).With("file", IndexFile(c.dir, made.First)).With("offset", "0")
 	}
@@ -131,7 +131,7 @@ func (c *compacting) takeBack(made seglog.Segment, before string, why error) err
 }
 
 // entryRewriter strips removed events from entries.
-type remains struct {
+type entryRewriter struct {
 	shard  uint64
 	gone   *event.Offsets
 	whole  bool // never compacted before, so offsets are consecutive
@@ -148,15 +148,15 @@ type record struct {
 	gone    bool
 }
 
-func (r *remains) keep(e seglog.Entry) ([]byte, error) {
+func (r *entryRewriter) keep(e seglog.Entry) ([]byte, error) {
 	if e.Type != seglog.TypeRecords || len(e.Data) == 0 {
 		return e.Data, nil
 	}
-	return r.leave(e)
+	return r.strip(e)
 }
 
 // strip returns an entry's data without the removed events, or nil if all its events are removed.
-func (r *remains) leave(e seglog.Entry) ([]byte, error) {
+func (r *entryRewriter) strip(e seglog.Entry) ([]byte, error) {
 	p, err := preludeOf(e)
 	if err != nil {
 		return nil, err
@@ -190,7 +190,7 @@ func (r *remains) leave(e seglog.Entry) ([]byte, error) {
 	return r.data, w.Err()
 }
 
-func (r *remains) add(w *seglog.Records, data []byte) error {
+func (r *entryRewriter) add(w *seglog.Records, data []byte) error {
 	end := int(w.Off()) + seglog.RecordHeader + len(w.Payload())
 	rec := record{kind: event.Kind(w.Kind()), raw: data[w.Off():end], payload: w.Payload()}
 	if rec.kind.Base() == event.KindEvent {
@@ -210,7 +210,7 @@ func (r *remains) add(w *seglog.Records, data []byte) error {
 
 // endCommit writes the remaining records of a commit. A command and its reply are dropped if any of its events is,
 // because its outcome can no longer be reproduced. A snapshot is dropped with the event at its revision.
-func (r *remains) endCommit(index uint64) (err error) {
+func (r *entryRewriter) endCommit(index uint64) (err error) {
 	defer func() { r.commit = r.commit[:0] }()
 	some, last := false, -1
 	for i := range r.commit {
@@ -222,7 +222,7 @@ func (r *remains) endCommit(index uint64) (err error) {
 		case event.KindCommand, event.KindReply:
 			rec.gone = some
 		case event.KindState:
-			if rec.gone, err = r.goneAt(rec); err != nil {
+			if rec.gone, err = r.stateIsGone(rec); err != nil {
 				return err
 			}
 		}
@@ -243,7 +243,7 @@ func (r *remains) endCommit(index uint64) (err error) {
 }
 
 // stateIsGone reports whether the event at a snapshot's revision is removed.
-func (r *remains) goneAt(state *record) (bool, error) {
+func (r *entryRewriter) stateIsGone(state *record) (bool, error) {
 	c, err := event.DecodeCarried(state.payload)
 	if err != nil {
 		return false, err
@@ -267,7 +267,7 @@ func (r *remains) goneAt(state *record) (bool, error) {
 // canFree reports whether trimmed segments at the start of the log can be deleted. The removal record must be sealed,
 // so that any replica that copies the log receives it, unless the disk is full. Leftovers from an interrupted deletion
 // can always be deleted.
-func freeable(log *seglog.Log, l *lost, full bool) bool {
+func canFree(log *seglog.Log, l *removalView, full bool) bool {
 	return l.Entry > 0 && (l.Entry <= log.First() || l.since < log.Behind(0) || full)
 }
 
@@ -279,7 +279,7 @@ func free(log *seglog.Log, ix *index.Index, dir string, before uint64, locked fu
 	tables := ix.FS()
 	names, err := tables.List(dir)
 	if err != nil {
-		return storing(err, dir)
+		return diskError(err, dir)
 	}
 	for _, name := range names {
 		number, is := strings.CutSuffix(name, tableExt)
@@ -287,7 +287,7 @@ func free(log *seglog.Log, ix *index.Index, dir string, before uint64, locked fu
 			continue
 		}
 		if err := tables.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return storing(err, dir)
+			return diskError(err, dir)
 		}
 	}
 	ix.Settle()

@@ -33,7 +33,7 @@ func (s *Shard) do(f func(*replica.Replica) error) error {
 	case err := <-done:
 		return err
 	case <-s.halted:
-		return s.closed()
+		return s.errClosed()
 	}
 }
 

@@ -44,7 +44,7 @@ type Config struct {
 	Use  func(topics []string) error
 	// Check validates a commit against the registered schemas. It uses a schema version at least as new as its second
 	// argument, and waits for that version if necessary. If nil, commits are not checked.
-	Check func(c *event.Commit, least uint64) (event.Checked, error)
+	Check func(c *event.Commit, minSchemas uint64) (event.Checked, error)
 	// Shared reports whether other shards on this node are busy too. It may be nil.
 	Shared func() bool
 	// Node returns the name of a replica's node for log messages. If nil, the replica ID is used.
@@ -70,26 +70,26 @@ type Core struct {
 	lastTime   int64
 	segment    uint64
 	tail       *tail
-	endings    endings
+	tombstones tombstoneCache
 	schemas    uint64 // newest schema version that is applied or proposed
-	lost       *losses
+	removed    *removalState
 
 	// State that this leader has validated but not yet applied.
-	serving   bool
-	current   bool // set once an entry of this leader's own term is applied
-	proposed  proposed
-	flights   []*flight
-	writing   int // writes with entries that are not durable yet
-	gathering gathering
+	serving  bool
+	current  bool // set once an entry of this leader's own term is applied
+	proposed pendingState
+	inFlight []*proposal
+	writing  int // writes with entries that are not durable yet
+	linger   lingerState
 
-	queue    []*task
-	parked   []*query // barriers waiting for a leader
-	remote   []*remote
-	removals []*removal
-	held     *task // the head of the queue, while it waits for the resolver
-	answers  []*answer
-	confirm  uint64
-	refuse   error // why appends are rejected (for example, a full disk), or nil
+	queue            []*task
+	parked           []*query // barriers waiting for a leader
+	followerBarriers []*followerBarrier
+	removals         []*removal
+	held             *task // the head of the queue, while it waits for the resolver
+	replies          []*pendingReply
+	confirm          uint64
+	refusal          error // why appends are rejected (for example, a full disk), or nil
 
 	out Step
 }
@@ -101,7 +101,7 @@ type Step struct {
 	// Resolve lists the tasks whose lookups must be repeated. Pass each to the resolver, and then to Resolved.
 	Resolve []*task
 	// Done lists the calls and barriers that have completed.
-	Done []done
+	Done []completion
 	// Offer, if not nil, is a leader's snapshot offer. This replica is too far behind for log replication.
 	Offer *Manifest
 	// Again, if not 0, is the delay after which Advance must be called even without new input.
@@ -111,12 +111,12 @@ type Step struct {
 }
 
 // completion is a result that is ready to be delivered to its caller.
-type done interface{ finish() }
+type completion interface{ finish() }
 
 // pendingReply is a result that wrote nothing, such as a conflict or a duplicate. It is held until the entries that it
 // was validated against are applied and this replica's leadership has been confirmed after the validation.
-type answer struct {
-	to        done
+type pendingReply struct {
+	to        completion
 	fail      func(error)
 	deadline  time.Time
 	after     uint64 // last proposed index at validation time
@@ -127,9 +127,9 @@ type answer struct {
 }
 
 // proposal is an entry that was proposed and is neither committed nor lost yet.
-type flight struct {
+type proposal struct {
 	index, term uint64
-	proposed    time.Time
+	proposedAt  time.Time
 	tasks       []*task
 	undo        []undo
 	ids         []uint64
@@ -138,7 +138,7 @@ type flight struct {
 
 func newCore(cfg Config, l *loaded) *Core {
 	c := &Core{cfg: cfg, disk: l.disk, log: l.disk.Log, ix: l.index, tail: newTail(tailBytes)}
-	c.settings, c.lastOffset, c.lastTime, c.segment, c.lost = l.settings, l.lastOffset, l.lastTime, l.segment, l.lost
+	c.settings, c.lastOffset, c.lastTime, c.segment, c.removed = l.settings, l.lastOffset, l.lastTime, l.segment, l.removed
 	c.proposed.reset(c.lastOffset, c.lastTime)
 	return c
 }
@@ -152,18 +152,18 @@ func (c *Core) Receive(m *pb.Message) { c.rep.Step(m) }
 // Tick advances time by one tick.
 func (c *Core) Tick() {
 	c.rep.Tick()
-	c.askAgain()
+	c.retryConfirm()
 	c.expire()
 	c.beginSegment()
 	if c.current { // Raft may have dropped the settings entry during a leadership transfer.
-		c.serve()
+		c.startServing()
 	}
 }
 
 // idle reports whether no work or timeout is pending. A replica in doubt is never idle, because it counts ticks between
 // its queries.
 func (c *Core) idle() bool {
-	return len(c.removals)+len(c.queue)+len(c.flights)+len(c.parked)+len(c.remote)+len(c.answers)+c.writing == 0 && c.rep.Doubt().UpTo == 0
+	return len(c.removals)+len(c.queue)+len(c.inFlight)+len(c.parked)+len(c.followerBarriers)+len(c.replies)+c.writing == 0 && c.rep.Doubt().UpTo == 0
 }
 
 func (c *Core) leads() bool { return c.rep.Status().Role == replica.Leader }
@@ -185,12 +185,12 @@ func (c *Core) Resolved(t *task) {
 
 // Advance performs all work that is due at the given time and returns the actions for the caller.
 func (c *Core) Advance(now time.Time) Step {
-	c.noticeJump(now)
+	c.warnOnClockJump(now)
 	c.now = now
 	c.rep.Follows(len(c.queue) > 0 && c.held == nil)
 	c.ready()
 	c.unpark()
-	c.judgeQueue()
+	c.validateQueue()
 	c.remove()
 	c.ready()
 	if c.confirmNeeded() {
@@ -198,8 +198,8 @@ func (c *Core) Advance(now time.Time) Step {
 		c.rep.Confirm(c.confirm)
 		c.ready()
 	}
-	c.releaseAnswers()
-	c.releaseRemote()
+	c.releaseReplies()
+	c.releaseFollowerBarriers()
 	out := c.out
 	c.out = Step{}
 	return out
@@ -207,11 +207,11 @@ func (c *Core) Advance(now time.Time) Step {
 
 // clockJumpThreshold is how far the clock may move between two steps before a warning is logged. The core is stepped
 // about ten times a second. Recorded times never decrease, whatever the clock does.
-const clockJump = time.Minute
+const clockJumpThreshold = time.Minute
 
-func (c *Core) noticeJump(now time.Time) {
+func (c *Core) warnOnClockJump(now time.Time) {
 	// Round(0) strips the monotonic reading, which never jumps.
-	if d := now.Round(0).Sub(c.now.Round(0)); !c.now.IsZero() && (d > clockJump || d < -clockJump) {
+	if d := now.Round(0).Sub(c.now.Round(0)); !c.now.IsZero() && (d > clockJumpThreshold || d < -clockJumpThreshold) {
 		c.cfg.Logger.Warn("clock jumped or the process was suspended; recorded times remain monotonic", "by", d)
 	}
 }
@@ -226,7 +226,7 @@ func (c *Core) ready() {
 			return
 		}
 		for _, s := range o.Offers {
-			c.offered(s)
+			c.handleOffer(s)
 		}
 		c.out.Messages = append(c.out.Messages, o.Messages...)
 		if o.Write != nil {
@@ -244,12 +244,12 @@ func (c *Core) RoleChanged(term uint64, role replica.Role, leader uint64) {
 	// A held task stays held until the resolver returns it.
 	c.serving, c.current = false, false
 	c.proposed.reset(c.lastOffset, c.lastTime)
-	for _, a := range c.answers {
+	for _, a := range c.replies {
 		a.fail(errs.New(errs.NoLeader, "leadership changed before the result was confirmed; nothing was written, retry"))
 		c.out.Done = append(c.out.Done, a.to)
 	}
-	c.answers = nil
-	c.parkRemote()
+	c.replies = nil
+	c.parkFollowerBarriers()
 	c.cfg.Logger.Info("role changed", "term", term, "role", role.String(), "leader", c.nodeOf(leader))
 }
 
@@ -265,12 +265,12 @@ func (c *Core) nodeOf(replica uint64) string {
 
 // Confirmed marks the pending replies that confirmation round n covers.
 func (c *Core) Confirmed(n, index uint64) {
-	for _, a := range c.answers {
+	for _, a := range c.replies {
 		if !a.confirmed && a.confirm != 0 && a.confirm <= n {
 			a.confirmed, a.applied = true, max(a.after, index)
 		}
 	}
-	c.confirmRemote(n, index)
+	c.confirmFollowerBarriers(n, index)
 }
 
 // mayLead reports whether it is worth waiting: this replica is the leader, or no leader is known.
@@ -284,10 +284,10 @@ func (c *Core) notLeader() error {
 }
 
 // lastProposed returns the index of the last entry that this leader has proposed, including membership changes.
-func (c *Core) newest() uint64 { return c.rep.Next() - 1 }
+func (c *Core) lastProposed() uint64 { return c.rep.Next() - 1 }
 
-func (c *Core) answer(to done, fail func(error), deadline time.Time) {
-	c.answers = append(c.answers, &answer{to: to, fail: fail, deadline: deadline, after: c.newest()})
+func (c *Core) queueReply(to completion, fail func(error), deadline time.Time) {
+	c.replies = append(c.replies, &pendingReply{to: to, fail: fail, deadline: deadline, after: c.lastProposed()})
 }
 
 // confirmNeeded assigns to the next confirmation round the pending replies that no round and no later entry covers. It
@@ -297,8 +297,8 @@ func (c *Core) confirmNeeded() bool {
 		return false
 	}
 	need := false
-	for _, a := range c.answers {
-		if a.confirm == 0 && !a.confirmed && a.after >= c.newest() {
+	for _, a := range c.replies {
+		if a.confirm == 0 && !a.confirmed && a.after >= c.lastProposed() {
 			a.confirm, need = c.confirm+1, true
 		}
 	}
@@ -307,16 +307,16 @@ func (c *Core) confirmNeeded() bool {
 
 // confirmBy confirms the pending replies that were validated before this leader proposed the applied entry at index.
 func (c *Core) confirmBy(index uint64) {
-	for _, a := range c.answers {
+	for _, a := range c.replies {
 		if !a.confirmed && a.after < index {
 			a.confirmed, a.applied = true, index
 		}
 	}
 }
 
-func (c *Core) releaseAnswers() {
+func (c *Core) releaseReplies() {
 	applied := c.rep.Status().Applied
-	c.answers = slices.DeleteFunc(c.answers, func(a *answer) bool {
+	c.replies = slices.DeleteFunc(c.replies, func(a *pendingReply) bool {
 		if !a.confirmed || a.applied > applied {
 			return false
 		}
@@ -329,13 +329,13 @@ func (c *Core) releaseAnswers() {
 func (c *Core) expire() {
 	late := func(d time.Time) bool { return !d.IsZero() && c.now.After(d) }
 	c.queue = slices.DeleteFunc(c.queue, func(t *task) bool {
-		if t == c.held || c.tooLate(t) == nil {
+		if t == c.held || c.checkDeadline(t) == nil {
 			return false
 		}
-		c.fail(t, c.tooLate(t))
+		c.fail(t, c.checkDeadline(t))
 		return true
 	})
-	for _, f := range c.flights {
+	for _, f := range c.inFlight {
 		f.tasks = slices.DeleteFunc(f.tasks, func(t *task) bool {
 			if !late(t.call.Deadline) {
 				return false
@@ -345,7 +345,7 @@ func (c *Core) expire() {
 		})
 	}
 	c.expireQueries(late)
-	c.answers = slices.DeleteFunc(c.answers, func(a *answer) bool {
+	c.replies = slices.DeleteFunc(c.replies, func(a *pendingReply) bool {
 		if !late(a.deadline) {
 			return false
 		}

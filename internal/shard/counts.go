@@ -25,27 +25,27 @@ func (s *Shard) Counts(ctx context.Context, topic []byte, from, to time.Time, bu
 	case buckets < 1 || buckets > maxBuckets:
 		return nil, errs.New(errs.Invalid, "invalid bucket count %d: must be between 1 and %d", buckets, maxBuckets).With("field", "buckets")
 	}
-	if err := s.confirmedSoon(ctx); err != nil {
+	if err := s.barrierWithTimeout(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return nil, err
 	}
-	defer s.leave()
+	defer s.release()
 	times := make([]int64, buckets+1)
 	for i := range times {
-		times[i] = bound(from.UnixNano(), to.UnixNano(), i, buckets)
+		times[i] = bucketStart(from.UnixNano(), to.UnixNano(), i, buckets)
 	}
 	if len(topic) == 0 {
-		counts, err := s.countUsers(times)
-		return counts, s.damaged(err)
+		counts, err := s.countUserEvents(times)
+		return counts, s.reportCorruption(err)
 	}
 	counts, err := s.ix.Counts(topic, times)
-	return counts, s.damaged(err)
+	return counts, s.reportCorruption(err)
 }
 
 // bucketStart returns the start of the i-th of n equal buckets.
-func bound(from, to int64, i, n int) int64 {
+func bucketStart(from, to int64, i, n int) int64 {
 	high, low := bits.Mul64(uint64(to-from), uint64(i))
 	at, _ := bits.Div64(high, low, uint64(n))
 	return from + int64(at)

@@ -21,7 +21,7 @@ func (m *model) counts(topic string, from, to int64, buckets int) []uint64 {
 			continue
 		}
 		for b := range counts {
-			if e.time < bound(from, to, b+1, buckets) {
+			if e.time < bucketStart(from, to, b+1, buckets) {
 				counts[b]++
 				break
 			}

@@ -14,14 +14,14 @@ func TestDecidedByTermAsWellAsIndex(t *testing.T) {
 	first, second := call(), call()
 	c := &Core{}
 	c.proposed.reset(0, 0)
-	c.flights = []*flight{{index: 9, term: 1, tasks: []*task{first}}, {index: 9, term: 3, tasks: []*task{second}}}
-	c.decide(replica.Entry{Index: 8, Term: 3})
-	if len(c.flights) != 1 || errs.CodeOf(first.call.Err) != errs.NoLeader || second.call.Err != nil {
-		t.Fatalf("an entry of a newer term is committed: %d in flight, the first is told %v, the second %v", len(c.flights), first.call.Err, second.call.Err)
+	c.inFlight = []*proposal{{index: 9, term: 1, tasks: []*task{first}}, {index: 9, term: 3, tasks: []*task{second}}}
+	c.settleProposals(replica.Entry{Index: 8, Term: 3})
+	if len(c.inFlight) != 1 || errs.CodeOf(first.call.Err) != errs.NoLeader || second.call.Err != nil {
+		t.Fatalf("an entry of a newer term is committed: %d in flight, the first is told %v, the second %v", len(c.inFlight), first.call.Err, second.call.Err)
 	}
-	c.decide(replica.Entry{Index: 9, Term: 3})
-	if len(c.flights) != 0 || second.call.Err != nil || len(c.out.Done) != 2 {
-		t.Fatalf("%d in flight, the second is told %v", len(c.flights), second.call.Err)
+	c.settleProposals(replica.Entry{Index: 9, Term: 3})
+	if len(c.inFlight) != 0 || second.call.Err != nil || len(c.out.Done) != 2 {
+		t.Fatalf("%d in flight, the second is told %v", len(c.inFlight), second.call.Err)
 	}
 }
 

@@ -18,23 +18,23 @@ import (
 // that request. It sees only applied entries, so it does not find a command in flight. It reads only memory unless an
 // ID with the same hash exists.
 func (s *Shard) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return o, digest, false, err
 	}
-	defer s.leave()
+	defer s.release()
 	var room [4]uint64
-	if offsets, err := s.look.candidates(index.CommandHash(topic, key, id), room[:0]); err != nil || len(offsets) == 0 {
-		return o, digest, false, s.damaged(err) // the common case
+	if offsets, err := s.resolver.candidates(index.CommandHash(topic, key, id), room[:0]); err != nil || len(offsets) == 0 {
+		return o, digest, false, s.reportCorruption(err) // the common case
 	}
-	return s.executed(topic, key, id)
+	return s.findCommand(topic, key, id)
 }
 
 // findCommand looks up a command whose ID hash is present in the index.
-func (s *Shard) executed(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
+func (s *Shard) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	t := task{call: &event.Call{Commit: &event.Commit{CommandID: id, Streams: []event.Append{{Topic: topic, Key: key}}, Request: &digest}}}
 	hashes(&t)
-	if err := s.look.findCommand(&t); err != nil || t.prior == nil {
-		return o, digest, false, s.damaged(err)
+	if err := s.resolver.findCommand(&t); err != nil || t.prior == nil {
+		return o, digest, false, s.reportCorruption(err)
 	}
 	last, _, _ := s.tail.end()
 	w := s.status.Load().window
@@ -48,28 +48,28 @@ func (s *Shard) executed(topic, key, id []byte) (o event.Outcome, digest [32]byt
 
 // Commanded reports whether a stream contains the result of a command ID, regardless of the deduplication window.
 func (s *Shard) Commanded(topic, key, id []byte) (bool, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return false, err
 	}
-	defer s.leave()
+	defer s.release()
 	offsets, err := s.ix.FindIDs(topic, key, index.CommandHash(topic, key, id), nil)
 	for i := 0; err == nil && i < len(offsets); i++ {
-		var found *stored
-		if found, err = s.look.command(offsets[i]); found != nil && bytes.Equal(found.ID, id) {
+		var found *storedCommand
+		if found, err = s.resolver.command(offsets[i]); found != nil && bytes.Equal(found.ID, id) {
 			return true, nil
 		}
 	}
-	return false, s.damaged(err)
+	return false, s.reportCorruption(err)
 }
 
 // Revision returns a stream's newest revision that is applied on this replica.
 func (s *Shard) Revision(topic, key []byte) (uint64, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return 0, err
 	}
-	defer s.leave()
-	h, err := s.lost.load().head(s.ix, topic, key)
-	return h.Revision, s.damaged(err)
+	defer s.release()
+	h, err := s.removed.load().head(s.ix, topic, key)
+	return h.Revision, s.reportCorruption(err)
 }
 
 // Look looks up stream heads and command outcomes, after a single barrier for all of them.
@@ -112,22 +112,22 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, er
 			return event.Loaded{}, err
 		}
 	}
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return event.Loaded{}, err
 	}
-	defer s.leave()
+	defer s.release()
 	if spec.StateAlone {
-		l, err := s.stateAlone(&spec)
-		return l, s.damaged(err)
+		l, err := s.loadSnapshotOnly(&spec)
+		return l, s.reportCorruption(err)
 	}
 	for {
-		l, known := loader{r: reader{s: s}, spec: spec}, s.lost.load().at
+		l, known := loader{r: reader{s: s}, spec: spec}, s.removed.load().at
 		err := l.load()
-		if errs.CodeOf(err) == errs.Trimmed && s.lost.load().at != known {
+		if errs.CodeOf(err) == errs.Trimmed && s.removed.load().at != known {
 			continue // a concurrent removal invalidated the load
 		}
 		if err != nil {
-			return event.Loaded{}, s.damaged(err)
+			return event.Loaded{}, s.reportCorruption(err)
 		}
 		return l.Loaded, nil
 	}
@@ -135,7 +135,7 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, er
 
 // loadSnapshotOnly returns the snapshot stored at exactly one revision. Usually there is none, which costs one index
 // lookup.
-func (s *Shard) stateAlone(spec *event.LoadSpec) (event.Loaded, error) {
+func (s *Shard) loadSnapshotOnly(spec *event.LoadSpec) (event.Loaded, error) {
 	revision, loc, ok, err := s.ix.State(spec.Topic, spec.Key, spec.AtMost)
 	if err != nil || !ok || revision != spec.AtMost {
 		return event.Loaded{}, err
@@ -158,7 +158,7 @@ type loader struct {
 }
 
 func (l *loader) load() error {
-	h, err := l.r.s.lost.load().head(l.r.s.ix, l.spec.Topic, l.spec.Key)
+	h, err := l.r.s.removed.load().head(l.r.s.ix, l.spec.Topic, l.spec.Key)
 	if err != nil {
 		return err
 	}
@@ -167,18 +167,18 @@ func (l *loader) load() error {
 		l.upTo = min(l.upTo, l.spec.AtMost)
 	}
 	if l.spec.After == 0 {
-		if err := l.carried(); err != nil {
+		if err := l.findSnapshot(); err != nil {
 			return err
 		}
 	}
 	if l.Revision = l.Base; l.Revision >= l.upTo {
-		return l.atBase()
+		return l.finishAtBase()
 	}
 	return l.events()
 }
 
 // finishAtBase completes a load that has no events after its base.
-func (l *loader) atBase() error {
+func (l *loader) finishAtBase() error {
 	if l.Revision == 0 {
 		return nil
 	}
@@ -186,7 +186,7 @@ func (l *loader) atBase() error {
 	if !ok || err != nil {
 		return err
 	}
-	if p.Revision > l.Revision || l.r.s.lost.load().gone(p.Offset) {
+	if p.Revision > l.Revision || l.r.s.removed.load().gone(p.Offset) {
 		return l.errTrimmed(max(p.Revision, l.Revision+1))
 	}
 	if l.Position = l.r.s.position(p.Offset); l.Deleted {
@@ -197,7 +197,7 @@ func (l *loader) atBase() error {
 }
 
 // findSnapshot finds the newest usable snapshot to start from.
-func (l *loader) carried() error {
+func (l *loader) findSnapshot() error {
 	atMost := l.upTo
 	if l.spec.Below > 0 {
 		atMost = min(atMost, l.spec.Below-1)
@@ -207,7 +207,7 @@ func (l *loader) carried() error {
 		if err != nil || !ok {
 			return err
 		}
-		if there, err := l.stands(revision); err != nil || !there {
+		if there, err := l.isRetained(revision); err != nil || !there {
 			if atMost = revision - 1; err != nil {
 				return err
 			}
@@ -232,9 +232,9 @@ func (l *loader) carried() error {
 }
 
 // isRetained reports whether the event at a revision has not been removed. A snapshot is removed with its event.
-func (l *loader) stands(revision uint64) (bool, error) {
-	lost := l.r.s.lost.load()
-	if lost.of(l.spec.Topic).Offset == 0 {
+func (l *loader) isRetained(revision uint64) (bool, error) {
+	lost := l.r.s.removed.load()
+	if lost.forTopic(l.spec.Topic).Offset == 0 {
 		return true, nil // the common case
 	}
 	p, ok, err := l.r.s.postingAt(l.spec.Topic, l.spec.Key, revision)
@@ -266,7 +266,7 @@ func (l *loader) events() error {
 		if n == 0 {
 			return errs.New(errs.Corrupt, "index of shard %d ends stream %s/%s before revision %d; stop the node, delete its index directory and restart it", l.r.s.o.Number, l.spec.Topic, l.spec.Key, l.upTo)
 		}
-		left := l.left(at[:n])
+		left := l.retained(at[:n])
 		if len(left) == 0 {
 			continue
 		}
@@ -288,37 +288,37 @@ func (l *loader) events() error {
 }
 
 // retained filters out the postings of removed events that are still in the index.
-func (l *loader) left(all []index.Posting) []index.Posting {
-	lost := l.r.s.lost.load()
+func (l *loader) retained(all []index.Posting) []index.Posting {
+	lost := l.r.s.removed.load()
 	return slices.DeleteFunc(all, func(p index.Posting) bool { return lost.gone(p.Offset) })
 }
 
 // errTrimmed returns the error for a state that depends on removed events. first is the oldest remaining revision. A
 // state is never folded from the middle of a stream.
 func (l *loader) errTrimmed(first uint64) error {
-	told, err := l.firstTold(first)
+	readable, err := l.firstReadable(first)
 	if err != nil {
 		return err
 	}
 	err = errs.New(errs.Trimmed, "cannot load %s/%s at revision %d: events before revision %d have been deleted, and no compatible snapshot covers them", l.spec.Topic, l.spec.Key, l.upTo, first)
-	if told == 0 {
+	if readable == 0 {
 		return err
 	}
-	return errs.New(errs.Trimmed, "%w; the earliest available revision is %d", err, told).With("first_revision", strconv.FormatUint(told, 10))
+	return errs.New(errs.Trimmed, "%w; the earliest available revision is %d", err, readable).With("first_revision", strconv.FormatUint(readable, 10))
 }
 
 // maxSkippedSnapshots limits the search through snapshots that the caller cannot read.
-const mostUnread = 16
+const maxSkippedSnapshots = 16
 
 // firstReadable returns the revision of the oldest snapshot at or after from that the caller can read, or 0 if there is
 // none.
-func (l *loader) firstTold(from uint64) (uint64, error) {
-	for range mostUnread {
+func (l *loader) firstReadable(from uint64) (uint64, error) {
+	for range maxSkippedSnapshots {
 		revision, loc, ok, err := l.firstState(from)
 		if err != nil || !ok {
 			return 0, err
 		}
-		there, err := l.stands(revision)
+		there, err := l.isRetained(revision)
 		if err != nil {
 			return 0, err
 		}
@@ -385,7 +385,7 @@ func (l *loader) beginAt(p index.Posting) error {
 		}
 		c.Data = bytes.Clone(c.Data)
 		if l.Base, l.Carried, l.Revision = first, &c.State, first; first == l.upTo {
-			return l.atBase()
+			return l.finishAtBase()
 		}
 	}
 	return l.events()
@@ -400,7 +400,7 @@ func (l *loader) event(p index.Posting) error {
 	if err := eventwire.ViewRecorded(payload, &v); err != nil {
 		return err
 	}
-	if v.Revision > l.Revision+1 && l.r.s.lost.load().of(l.spec.Topic).Offset > 0 {
+	if v.Revision > l.Revision+1 && l.r.s.removed.load().forTopic(l.spec.Topic).Offset > 0 {
 		return l.errTrimmed(v.Revision)
 	}
 	if v.Offset != p.Offset || v.Revision != l.Revision+1 || !bytes.Equal(v.Key, l.spec.Key) || !bytes.Equal(v.Topic, l.spec.Topic) {

@@ -30,13 +30,13 @@ func erasingAfter(before []event.Listed, entry uint64, r *event.Removal) []event
 }
 
 // awaitsErasure reports whether a segment's file still contains events that must be erased.
-func (l *lost) erases(segment uint64) bool {
+func (l *removalView) awaitsErasure(segment uint64) bool {
 	_, waits := slices.BinarySearchFunc(l.erasing, segment, func(l event.Listed, segment uint64) int { return compare(l.Segment, segment) })
 	return waits
 }
 
 // erasedUpTo returns the newest removal up to which the files contain nothing that must be erased.
-func (l *lost) erasedUpTo() uint64 {
+func (l *removalView) erasedUpTo() uint64 {
 	upTo := max(l.at, 1)
 	for _, waits := range l.erasing {
 		upTo = min(upTo, waits.Removal-1)
@@ -45,21 +45,21 @@ func (l *lost) erasedUpTo() uint64 {
 }
 
 // Removed returns the entry index of the newest applied removal record, or 0 if there is none.
-func (s *Shard) Removed() uint64 { return s.lost.load().at }
+func (s *Shard) Removed() uint64 { return s.removed.load().at }
 
 // ErasedUpTo returns the entry index of the newest removal up to which this replica's files contain nothing that must
 // be erased. known is false while segments are being fetched, rewritten or deleted.
 func (s *Shard) ErasedUpTo() (entry uint64, known bool, err error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return 0, false, err
 	}
-	defer s.leave()
+	defer s.release()
 	for _, name := range []string{incomingDir, repairDir, compactDir} {
 		if some, err := hasFiles(s.o.FS, s.o.Dir, name); some || err != nil {
 			return 0, false, err
 		}
 	}
-	l := s.lost.load()
+	l := s.removed.load()
 	return l.erasedUpTo(), l.Entry <= s.disk.Log.First(), nil
 }
 
@@ -68,11 +68,11 @@ func hasFiles(fsys vfs.FS, dir, name string) (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return len(names) > 0, storing(err, dir)
+	return len(names) > 0, diskError(err, dir)
 }
 
 // neededByFollower reports whether an active replica still needs entries up to the given one. Compacting them would
 // force it to fetch files instead. It is always false on a follower.
-func (k *keeper) wanted(entry uint64) bool {
+func (k *maintainer) neededByFollower(entry uint64) bool {
 	return slices.ContainsFunc(k.s.status.Load().Members, func(m replica.Member) bool { return m.Active && m.Match < entry })
 }

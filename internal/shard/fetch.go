@@ -21,9 +21,9 @@ const (
 	// delay the fsyncs of appends.
 	pushBytes = 1 << 20
 	// maxFetchAttempts limits the attempts for a file that arrives corrupt. Each resumes after the intact prefix.
-	fetchTries = 3
+	maxFetchAttempts = 3
 	// maxTableBytes limits the size of a fetched index table, unless its segment is larger.
-	tableBytes = 16 << 20
+	maxTableBytes = 16 << 20
 )
 
 // Source is another replica from which segments can be fetched.
@@ -60,7 +60,7 @@ type Fetching struct {
 // intact copy, or an error from a Source.
 func Fetch(ctx context.Context, f Fetching) error {
 	in := filepath.Join(f.Dir, incomingDir)
-	if err := f.begin(in); err != nil {
+	if err := f.prepareDir(in); err != nil {
 		return err
 	}
 	for i := range f.Manifest.Segments {
@@ -68,7 +68,7 @@ func Fetch(ctx context.Context, f Fetching) error {
 		if f.has(f.Dir, p) || f.has(in, p) {
 			continue
 		}
-		if err := f.bring(ctx, in, p); err != nil {
+		if err := f.fetchSegment(ctx, in, p); err != nil {
 			return err
 		}
 	}
@@ -76,9 +76,9 @@ func Fetch(ctx context.Context, f Fetching) error {
 }
 
 // prepareDir creates the directory and deletes the leftovers of other manifests from it.
-func (f *Fetching) begin(in string) error {
+func (f *Fetching) prepareDir(in string) error {
 	if err := f.FS.MkdirAll(in); err != nil {
-		return storing(err, in)
+		return diskError(err, in)
 	}
 	wanted := map[string]bool{}
 	for i := range f.Manifest.Segments {
@@ -87,12 +87,12 @@ func (f *Fetching) begin(in string) error {
 	}
 	names, err := f.FS.List(in)
 	if err != nil {
-		return storing(err, in)
+		return diskError(err, in)
 	}
 	for _, name := range names {
 		if !wanted[name] {
 			if err := f.FS.RemoveAll(filepath.Join(in, name)); err != nil {
-				return storing(err, in)
+				return diskError(err, in)
 			}
 		}
 	}
@@ -100,7 +100,7 @@ func (f *Fetching) begin(in string) error {
 }
 
 func (f *Fetching) sync(in string) error {
-	return storing(errors.Join(f.FS.SyncDir(in), f.FS.SyncDir(f.Dir)), in)
+	return diskError(errors.Join(f.FS.SyncDir(in), f.FS.SyncDir(f.Dir)), in)
 }
 
 func (f *Fetching) log(dir string) seglog.Options {
@@ -124,14 +124,14 @@ func (f *Fetching) fits(p *Piece, s seglog.Segment) bool {
 }
 
 // fetchSegment tries each source in turn for a segment.
-func (f *Fetching) bring(ctx context.Context, in string, p *Piece) (err error) {
+func (f *Fetching) fetchSegment(ctx context.Context, in string, p *Piece) (err error) {
 	name := seglog.Name(p.First)
 	if err := f.FS.Remove(filepath.Join(in, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return storing(err, in) // it was of another generation, or corrupt
+		return diskError(err, in) // it was of another generation, or corrupt
 	}
 	err = errs.New(errs.Unavailable, "no replica is available to fetch %s from", name)
 	for _, src := range f.Sources {
-		if err = f.from(ctx, src, in, p); err == nil || ctx.Err() != nil {
+		if err = f.fetchFrom(ctx, src, in, p); err == nil || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -140,9 +140,9 @@ func (f *Fetching) bring(ctx context.Context, in string, p *Piece) (err error) {
 
 // fetchFrom fetches a segment from one source, resuming an interrupted attempt, and renames the file once it is
 // verified.
-func (f *Fetching) from(ctx context.Context, src Source, in string, p *Piece) (err error) {
+func (f *Fetching) fetchFrom(ctx context.Context, src Source, in string, p *Piece) (err error) {
 	name := seglog.Name(p.First)
-	for range fetchTries {
+	for range maxFetchAttempts {
 		if err = f.transfer(ctx, src, in, p); err != nil {
 			return err
 		}
@@ -157,11 +157,11 @@ func (f *Fetching) from(ctx context.Context, src Source, in string, p *Piece) (e
 		}
 		if err == nil {
 			f.uncache(filepath.Join(in, name+partExt))
-			if err := f.table(ctx, src, in, p); err != nil {
+			if err := f.fetchTable(ctx, src, in, p); err != nil {
 				return err
 			}
 			if err = f.FS.Rename(filepath.Join(in, name+partExt), filepath.Join(in, name)); err != nil {
-				return storing(err, in)
+				return diskError(err, in)
 			}
 			return f.sync(in)
 		}
@@ -183,18 +183,18 @@ func (f *Fetching) uncache(path string) {
 
 // fetchTable fetches a segment's index table if there is one. The table saves the next open from reading the segment,
 // and is verified then. Only a full disk and a canceled ctx are errors.
-func (f *Fetching) table(ctx context.Context, src Source, in string, p *Piece) error {
+func (f *Fetching) fetchTable(ctx context.Context, src Source, in string, p *Piece) error {
 	name := filepath.Base(IndexFile("", p.First))
 	path := filepath.Join(in, name)
 	if err := f.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return storing(err, path)
+		return diskError(err, path)
 	}
 	file, err := f.FS.Create(path)
 	if err != nil {
-		return storing(err, path)
+		return diskError(err, path)
 	}
-	w := &incoming{ctx: ctx, pace: f.Pace, file: file, path: path, size: max(p.Bytes, tableBytes)}
-	err = errors.Join(src.Fetch(ctx, name, 0, w.take), w.end())
+	w := &incomingFile{ctx: ctx, pace: f.Pace, file: file, path: path, size: max(p.Bytes, maxTableBytes)}
+	err = errors.Join(src.Fetch(ctx, name, 0, w.write), w.end())
 	if err == nil {
 		return nil
 	}
@@ -211,7 +211,7 @@ var errEnough = errors.New("enough")
 // transfer copies a file. It resumes after the intact prefix of a partial copy of the same file.
 func (f *Fetching) transfer(ctx context.Context, src Source, in string, p *Piece) error {
 	name := seglog.Name(p.First)
-	page, err := f.page(ctx, src, name)
+	page, err := f.fetchHeader(ctx, src, name)
 	if err != nil {
 		return err
 	}
@@ -225,7 +225,7 @@ func (f *Fetching) transfer(ctx context.Context, src Source, in string, p *Piece
 	}
 	w.ctx, w.pace, w.size = ctx, f.Pace, size
 	if err = w.rewrite(whole); err == nil {
-		err = src.Fetch(ctx, name, w.at, w.take)
+		err = src.Fetch(ctx, name, w.at, w.write)
 	}
 	if err == nil && w.at != size {
 		err = errs.New(errs.Unavailable, "transfer of %s ended at byte %d of %d", name, w.at, size)
@@ -234,7 +234,7 @@ func (f *Fetching) transfer(ctx context.Context, src Source, in string, p *Piece
 }
 
 // fetchHeader fetches a file's header, which identifies it uniquely.
-func (f *Fetching) page(ctx context.Context, src Source, name string) (page []byte, err error) {
+func (f *Fetching) fetchHeader(ctx context.Context, src Source, name string) (page []byte, err error) {
 	err = src.Fetch(ctx, name, 0, func(b []byte) error {
 		if page = append(page, b...); len(page) >= seglog.HeaderBytes {
 			page = page[:seglog.HeaderBytes]
@@ -249,7 +249,7 @@ func (f *Fetching) page(ctx context.Context, src Source, name string) (page []by
 }
 
 // resume opens the partial file and truncates it to its intact prefix.
-func (f *Fetching) resume(in string, p *Piece, page []byte) (w *incoming, whole int64, err error) {
+func (f *Fetching) resume(in string, p *Piece, page []byte) (w *incomingFile, whole int64, err error) {
 	name := seglog.Name(p.First) + partExt
 	path := filepath.Join(in, name)
 	file, err := f.FS.Open(path)
@@ -257,9 +257,9 @@ func (f *Fetching) resume(in string, p *Piece, page []byte) (w *incoming, whole 
 		file, err = f.FS.Create(path)
 	}
 	if err != nil {
-		return nil, 0, storing(err, path)
+		return nil, 0, diskError(err, path)
 	}
-	w = &incoming{file: file, path: path}
+	w = &incomingFile{file: file, path: path}
 	was := make([]byte, seglog.HeaderBytes)
 	if n, err := file.ReadAt(was, 0); n == len(was) && (err == nil || errors.Is(err, io.EOF)) && string(was) == string(page) {
 		if whole, err = seglog.SoundPrefix(f.log(in), p.First, name); err != nil {
@@ -269,23 +269,23 @@ func (f *Fetching) resume(in string, p *Piece, page []byte) (w *incoming, whole 
 	}
 	if err := file.Truncate(whole); err != nil {
 		_ = file.Close()
-		return nil, 0, storing(err, path)
+		return nil, 0, diskError(err, path)
 	}
 	return w, whole, nil
 }
 
 // incomingFile is a file being received.
-type incoming struct {
-	ctx  context.Context // of one transfer
-	pace Pace
-	file vfs.File
-	path string
-	at   int64
-	size int64
-	due  int64 // bytes not yet flushed
+type incomingFile struct {
+	ctx       context.Context // of one transfer
+	pace      Pace
+	file      vfs.File
+	path      string
+	at        int64
+	size      int64
+	unflushed int64 // bytes not yet flushed
 }
 
-func (w *incoming) take(b []byte) error {
+func (w *incomingFile) write(b []byte) error {
 	if w.at+int64(len(b)) > w.size {
 		return errs.New(errs.Corrupt, "received more than the expected %d bytes of %s", w.size, w.path)
 	}
@@ -293,39 +293,39 @@ func (w *incoming) take(b []byte) error {
 		return err
 	}
 	if _, err := w.file.WriteAt(b, w.at); err != nil {
-		return storing(err, w.path)
+		return diskError(err, w.path)
 	}
 	w.at += int64(len(b))
-	if w.due += int64(len(b)); w.due < pushBytes {
+	if w.unflushed += int64(len(b)); w.unflushed < pushBytes {
 		return nil
 	}
-	due := w.due
-	w.due = 0
-	return storing(vfs.Push(w.file, w.at-due, due), w.path)
+	due := w.unflushed
+	w.unflushed = 0
+	return diskError(vfs.Push(w.file, w.at-due, due), w.path)
 }
 
 // rewrite writes the existing prefix again. The previous transfer may have failed to sync it, in which case it may not
 // be on disk.
-func (w *incoming) rewrite(to int64) error {
+func (w *incomingFile) rewrite(to int64) error {
 	b := make([]byte, min(to, pushBytes))
 	for w.at < to {
 		n, err := w.file.ReadAt(b[:min(to-w.at, pushBytes)], w.at)
 		if n == 0 {
-			return storing(err, w.path)
+			return diskError(err, w.path)
 		}
-		if err := w.take(b[:n]); err != nil {
+		if err := w.write(b[:n]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *incoming) end() error {
-	return storing(errors.Join(w.file.SyncData(), w.file.Close()), w.path)
+func (w *incomingFile) end() error {
+	return diskError(errors.Join(w.file.SyncData(), w.file.Close()), w.path)
 }
 
 // diskError wraps a disk error with the appropriate code.
-func storing(err error, path string) error {
+func diskError(err error, path string) error {
 	switch {
 	case err == nil:
 		return nil
@@ -349,42 +349,42 @@ func pieces(segs []seglog.Segment) (all []Piece) {
 
 // Segments lists the segments of the shard's log. It returns nil once the shard is closed.
 func (s *Shard) Segments() []seglog.Segment {
-	if s.enter() != nil {
+	if s.acquire() != nil {
 		return nil
 	}
-	defer s.leave()
+	defer s.release()
 	return s.disk.Log.Segments()
 }
 
 // Kept returns the first retained entry of the log. Files may still contain earlier entries.
-func (s *Shard) Kept() uint64 { return s.lost.load().Entry }
+func (s *Shard) Kept() uint64 { return s.removed.load().Entry }
 
 // Replace replaces a corrupt segment with the copy in another directory; see Scrubber.
 func (s *Shard) Replace(first uint64, from string) error {
-	if done, err := s.replaceAlike(first, from); done || err != nil {
+	if done, err := s.replaceSameGeneration(first, from); done || err != nil {
 		return err
 	}
-	s.keep.compacting.Lock()
-	defer s.keep.compacting.Unlock()
-	if err := s.enter(); err != nil {
+	s.maint.compactMu.Lock()
+	defer s.maint.compactMu.Unlock()
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	c := s.keep.compaction()
-	s.leave() // the swap waits for all readers
+	c := s.maint.compaction()
+	s.release() // the swap waits for all readers
 	return c.replace(first, from)
 }
 
 // replaceSameGeneration replaces a segment with a copy of the same generation. The index table stays valid, so it need
 // not wait for a compaction.
-func (s *Shard) replaceAlike(first uint64, from string) (bool, error) {
-	s.keep.tables.Lock()
-	defer s.keep.tables.Unlock()
-	if err := s.enter(); err != nil {
+func (s *Shard) replaceSameGeneration(first uint64, from string) (bool, error) {
+	s.maint.tablesMu.Lock()
+	defer s.maint.tablesMu.Unlock()
+	if err := s.acquire(); err != nil {
 		return false, err
 	}
-	defer s.leave()
+	defer s.release()
 	other, err := seglog.Describe(seglog.Options{FS: s.o.FS, Dir: from, Shard: uint64(s.o.Number)}, first)
-	if err != nil || !alike(s.disk.Log, other) {
+	if err != nil || !hasGeneration(s.disk.Log, other) {
 		return false, err
 	}
 	return true, s.disk.Log.Replace(first, from)

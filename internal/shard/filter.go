@@ -16,7 +16,7 @@ func (r *reader) filtered() bool {
 }
 
 // usesIndex reports whether the index has any posting list for the read: by stream, topic or filter.
-func (r *reader) listed() bool { return r.spec.Scope != event.ScopeAll || r.filtered() }
+func (r *reader) usesIndex() bool { return r.spec.Scope != event.ScopeAll || r.filtered() }
 
 func (r *reader) query() index.Query {
 	q := index.Query{Types: r.types, Tags: r.spec.Tags}
@@ -34,16 +34,16 @@ func (r *reader) query() index.Query {
 
 // match applies the scope and the filter to an event, cheapest checks first. It returns the event as the reader should
 // see it, or nil if it does not match.
-func (r *reader) wants(payload []byte, v *eventwire.View) ([]byte, error) {
+func (r *reader) match(payload []byte, v *eventwire.View) ([]byte, error) {
 	if !r.inScope(v) || v.Revision < r.minRevision || !bytes.HasPrefix(v.Key, r.spec.KeyPrefix) {
 		return nil, nil
 	}
 	removal := r.spec.Removals && string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event)
-	if !removal && !r.typed(v) {
+	if !removal && !r.matchesType(v) {
 		return nil, nil
 	}
 	if len(r.spec.Tags) > 0 && !removal {
-		if ok, err := tagged(v, r.spec.Tags); !ok || err != nil {
+		if ok, err := hasTags(v, r.spec.Tags); !ok || err != nil {
 			return nil, err
 		}
 	}
@@ -86,7 +86,7 @@ func (r *reader) inScope(v *eventwire.View) bool {
 	return !event.IsSystem(v.Topic)
 }
 
-func (r *reader) typed(v *eventwire.View) bool {
+func (r *reader) matchesType(v *eventwire.View) bool {
 	switch {
 	case len(r.spec.Types) == 0 || among(r.spec.Types, v.Type):
 		return true
@@ -102,7 +102,7 @@ func among(all [][]byte, one []byte) bool {
 
 // typeNames returns the event types of a read with all their aliases. For a read of several topics, this may be a
 // superset.
-func (s *Shard) names(spec *event.ReadSpec) [][]byte {
+func (s *Shard) typeNames(spec *event.ReadSpec) [][]byte {
 	if len(spec.Types) == 0 || s.o.Names == nil {
 		return spec.Types
 	}
@@ -110,16 +110,16 @@ func (s *Shard) names(spec *event.ReadSpec) [][]byte {
 }
 
 // hasTags reports whether an event has all the wanted tags. Each side has at most 32.
-func tagged(v *eventwire.View, wanted [][]byte) (bool, error) {
+func hasTags(v *eventwire.View, wanted [][]byte) (bool, error) {
 	for _, tag := range wanted {
-		if ok, err := carries(v.Event, tag); !ok || err != nil {
+		if ok, err := hasTag(v.Event, tag); !ok || err != nil {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-func carries(event, tag []byte) (bool, error) {
+func hasTag(event, tag []byte) (bool, error) {
 	has := eventwire.WalkTags(event)
 	for has.Next() {
 		if bytes.Equal(has.Tag(), tag) {

@@ -77,7 +77,7 @@ func TestSparseReadsReadWhatTheyFind(t *testing.T) {
 				t.Fatal(err)
 			}
 			reads = r.disk.Counts().Reads - reads
-			looked := got.(*reader).looked
+			looked := got.(*reader).examined
 			got.Close()
 			if c.spec.Where == nil && uint64(len(events)) != c.want || looked > rounds+2 || uint64(reads) > 4*looked+4 {
 				t.Errorf("%s, backwards %v: found %d, want %d; looked at %d events, with %d disk reads", c.name, backwards, len(events), c.want, looked, reads)

@@ -28,8 +28,8 @@ type Fold struct {
 	Removal   *event.Removal
 	entry     uint64
 
-	met   int // number of States whose event has been seen
-	named int // number of Commands whose first event has been seen
+	statesSeen   int // number of States whose event has been seen
+	commandsSeen int // number of Commands whose first event has been seen
 }
 
 // State locates the snapshot of a stream at a revision. Topic and Key point into the entry's data.
@@ -51,7 +51,7 @@ type Command struct {
 func (f *Fold) Entry(e replica.Entry) error {
 	walk := seglog.WalkRecords(e.Data)
 	if !walk.Next() || event.Kind(walk.Kind()).Base() != event.KindPrelude {
-		return broken(e, "does not begin with a prelude")
+		return errInconsistent(e, "does not begin with a prelude")
 	}
 	p, err := event.DecodePrelude(walk.Payload())
 	if err != nil {
@@ -59,13 +59,13 @@ func (f *Fold) Entry(e replica.Entry) error {
 	}
 	switch {
 	case p.Term != e.Term:
-		return broken(e, "was validated in term %d but committed in term %d", p.Term, e.Term)
+		return errInconsistent(e, "was validated in term %d but committed in term %d", p.Term, e.Term)
 	case p.FirstOffset != f.LastOffset+1 && !(f.Compacted && p.FirstOffset > f.LastOffset):
-		return broken(e, "was validated for offset %d but applied at %d", p.FirstOffset, f.LastOffset+1)
+		return errInconsistent(e, "was validated for offset %d but applied at %d", p.FirstOffset, f.LastOffset+1)
 	case p.Recorded < f.LastTime:
-		return broken(e, "has an earlier recorded time than the previous entry")
+		return errInconsistent(e, "has an earlier recorded time than the previous entry")
 	}
-	f.Events, f.Commands, f.States, f.Begins, f.met, f.named = make([]index.Event, 0, p.Events), nil, nil, nil, 0, 0
+	f.Events, f.Commands, f.States, f.Begins, f.statesSeen, f.commandsSeen = make([]index.Event, 0, p.Events), nil, nil, nil, 0, 0
 	f.entry, f.Removal, f.LastOffset = e.Index, nil, p.FirstOffset-1
 	for walk.Next() {
 		if err := f.record(e, &walk); err != nil {
@@ -73,10 +73,10 @@ func (f *Fold) Entry(e replica.Entry) error {
 		}
 	}
 	if walk.Err() != nil {
-		return broken(e, "%v", walk.Err())
+		return errInconsistent(e, "%v", walk.Err())
 	}
 	if len(f.Events) != int(p.Events) && !(f.Compacted && len(f.Events) < int(p.Events)) {
-		return broken(e, "declares %d events but contains %d", p.Events, len(f.Events))
+		return errInconsistent(e, "declares %d events but contains %d", p.Events, len(f.Events))
 	}
 	f.LastOffset = p.FirstOffset + uint64(p.Events) - 1
 	f.LastTime = p.Recorded
@@ -122,29 +122,29 @@ func (f *Fold) record(e replica.Entry, w *seglog.Records) error {
 func (f *Fold) event(e replica.Entry, w *seglog.Records) error {
 	v, err := viewOf(w.Payload())
 	if err != nil {
-		return broken(e, "has a malformed event: %v", err)
+		return errInconsistent(e, "has a malformed event: %v", err)
 	}
 	if v.Offset != f.LastOffset+1 && !(f.Compacted && v.Offset > f.LastOffset) {
-		return broken(e, "has offset %d after %d", v.Offset, f.LastOffset)
+		return errInconsistent(e, "has offset %d after %d", v.Offset, f.LastOffset)
 	}
 	f.LastOffset = v.Offset
-	for ; f.named < len(f.Commands); f.named++ {
-		f.Commands[f.named].Offset = v.Offset
+	for ; f.commandsSeen < len(f.Commands); f.commandsSeen++ {
+		f.Commands[f.commandsSeen].Offset = v.Offset
 	}
 	f.Schemas = max(f.Schemas, event.SchemasIn(v.Topic, v.Key, v.ID))
 	if v.Begins {
 		f.Begins = append(f.Begins, v.Offset)
 	}
-	if f.met < len(f.States) && f.States[f.met].follows(&v) {
-		f.met++
+	if f.statesSeen < len(f.States) && f.States[f.statesSeen].belongsTo(&v) {
+		f.statesSeen++
 	}
-	if f.met < len(f.States) && event.Kind(w.Kind()).Ends() {
-		s := &f.States[f.met]
-		return broken(e, "has a snapshot of %s/%s at revision %d without a matching event", s.Topic, s.Key, s.Revision)
+	if f.statesSeen < len(f.States) && event.Kind(w.Kind()).Ends() {
+		s := &f.States[f.statesSeen]
+		return errInconsistent(e, "has a snapshot of %s/%s at revision %d without a matching event", s.Topic, s.Key, s.Revision)
 	}
 	tags, err := tagHashes(&v)
 	if err != nil {
-		return broken(e, "has a malformed event: %v", err)
+		return errInconsistent(e, "has a malformed event: %v", err)
 	}
 	f.Events = append(f.Events, index.Event{
 		Offset: v.Offset, Revision: v.Revision, Topic: v.Topic, Key: v.Key, Type: v.Type, Tags: tags, ID: index.IDHash(v.Topic, v.Key, v.ID),
@@ -176,12 +176,12 @@ func (f *Fold) state(e replica.Entry, w *seglog.Records) error {
 }
 
 // belongsTo reports whether s is the snapshot taken after the given event.
-func (s *State) follows(v *eventwire.View) bool {
+func (s *State) belongsTo(v *eventwire.View) bool {
 	return v.Revision == s.Revision && bytes.Equal(v.Topic, s.Topic) && bytes.Equal(v.Key, s.Key)
 }
 
 // addToDraft adds the entry to an index table that is being rebuilt.
-func (f *Fold) file(d *index.Draft) {
+func (f *Fold) addToDraft(d *index.Draft) {
 	d.Add(f.Events)
 	for _, c := range f.Commands {
 		d.AddCommand(c.Hash, c.Offset)
@@ -208,6 +208,6 @@ func (f *Fold) index(ix *index.Index) {
 
 // errInconsistent returns the error for a committed entry that violates an invariant, because of a bug or of corruption
 // that no checksum caught. It stops the shard.
-func broken(e replica.Entry, format string, args ...any) error {
+func errInconsistent(e replica.Entry, format string, args ...any) error {
 	return errs.New(errs.Corrupt, "entry %d (term %d) "+format, append([]any{e.Index, e.Term}, args...)...)
 }

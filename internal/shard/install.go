@@ -20,7 +20,7 @@ import (
 // intent file is deleted last. Its format is:
 //
 //	crc32c of the rest u32 | doubt u64 | manifest
-const noteName = "install"
+const intentName = "install"
 
 // Install replaces the log of a closed shard with the previously fetched segments of a manifest. It returns false and
 // changes nothing if the log already contains them. The next open brings the index up to date. It returns errs.Corrupt
@@ -36,7 +36,7 @@ func Install(cfg Config, fsys vfs.FS, dir string, m Manifest) (bool, error) {
 	if err := finishInstall(cfg, fsys, dir); err != nil {
 		return false, err
 	}
-	held, doubt, err := holds(cfg, fsys, dir, m)
+	held, doubt, err := logCovers(cfg, fsys, dir, m)
 	if err != nil || held {
 		return false, err
 	}
@@ -62,14 +62,14 @@ func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) erro
 	if err := changeTables(fsys, dir, kept, brought); err != nil {
 		return err
 	}
-	if err := writeNote(fsys, dir, doubt, m); err != nil {
+	if err := writeIntent(fsys, dir, doubt, m); err != nil {
 		return err
 	}
 	return finishInstall(cfg, fsys, dir)
 }
 
 // logCovers reports whether the log already contains the manifest's last entry. The log may have grown since the offer.
-func holds(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doubt uint64, err error) {
+func logCovers(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doubt uint64, err error) {
 	disk, err := replica.OpenDisk(logOptions(cfg, fsys, dir, nil), nil)
 	if err != nil {
 		return false, 0, err
@@ -85,49 +85,49 @@ func holds(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doubt ui
 func changeTables(fsys vfs.FS, dir string, kept map[string]bool, brought []string) error {
 	names, err := fsys.List(dir)
 	if err != nil {
-		return storing(err, dir)
+		return diskError(err, dir)
 	}
 	for _, name := range names {
 		if strings.HasSuffix(name, tableExt) && !kept[name] {
 			if err := fsys.Remove(filepath.Join(dir, name)); err != nil {
-				return storing(err, dir)
+				return diskError(err, dir)
 			}
 		}
 	}
 	for _, name := range brought {
 		err := fsys.Rename(filepath.Join(dir, incomingDir, name), filepath.Join(dir, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return storing(err, dir)
+			return diskError(err, dir)
 		}
 	}
-	return storing(fsys.SyncDir(dir), dir)
+	return diskError(fsys.SyncDir(dir), dir)
 }
 
-func writeNote(fsys vfs.FS, dir string, doubt uint64, m Manifest) error {
+func writeIntent(fsys vfs.FS, dir string, doubt uint64, m Manifest) error {
 	b := binary.LittleEndian.AppendUint64(make([]byte, 4), doubt)
 	b = append(b, m.Encode()...)
 	binary.LittleEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))
-	path := filepath.Join(dir, noteName)
-	return storing(vfs.Replace(fsys, path, b), path)
+	path := filepath.Join(dir, intentName)
+	return diskError(vfs.Replace(fsys, path, b), path)
 }
 
-func readNote(fsys vfs.FS, dir string) (doubt uint64, m Manifest, noted bool, err error) {
-	path := filepath.Join(dir, noteName)
+func readIntent(fsys vfs.FS, dir string) (doubt uint64, m Manifest, noted bool, err error) {
+	path := filepath.Join(dir, intentName)
 	f, err := fsys.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, m, false, nil
 	}
 	if err != nil {
-		return 0, m, false, storing(err, path)
+		return 0, m, false, diskError(err, path)
 	}
 	defer f.Close()
 	size, err := f.Size()
 	if err != nil {
-		return 0, m, false, storing(err, path)
+		return 0, m, false, diskError(err, path)
 	}
 	b := make([]byte, size)
 	if n, err := f.ReadAt(b, 0); n < len(b) {
-		return 0, m, false, storing(err, path)
+		return 0, m, false, diskError(err, path)
 	}
 	if len(b) < 12 || binary.LittleEndian.Uint32(b) != crc32.Checksum(b[4:], castagnoli) {
 		return 0, m, false, errs.New(errs.Corrupt, "%s is corrupt, so the segments to install are unknown; %s", path, replica.Remedy).With("file", path).With("offset", "0")
@@ -139,7 +139,7 @@ func readNote(fsys vfs.FS, dir string) (doubt uint64, m Manifest, noted bool, er
 // Installing reports whether a directory has an unfinished installation, and returns the path of its intent file. The
 // next Open completes it.
 func Installing(fsys vfs.FS, dir string) (note string, ok bool) {
-	note = filepath.Join(dir, noteName)
+	note = filepath.Join(dir, intentName)
 	_, err := fsys.Stat(note)
 	return note, err == nil
 }
@@ -147,13 +147,13 @@ func Installing(fsys vfs.FS, dir string) (note string, ok bool) {
 // finishInstall completes the installation described by the intent file, if there is one. It must run before anything
 // else opens the directory.
 func finishInstall(cfg Config, fsys vfs.FS, dir string) error {
-	doubt, m, noted, err := readNote(fsys, dir)
+	doubt, m, noted, err := readIntent(fsys, dir)
 	if err != nil {
 		return err
 	}
 	in := filepath.Join(dir, incomingDir)
 	if !noted {
-		return dropUseless(logOptions(cfg, fsys, dir, nil))
+		return dropObsoleteFetches(logOptions(cfg, fsys, dir, nil))
 	}
 	err = replica.Install(logOptions(cfg, fsys, dir, nil), replica.Installation{
 		Assembly: seglog.Assembly{Segments: m.firsts(), From: in, Index: m.Index, Term: m.Term, Doubt: doubt, Idle: m.Index == 0},
@@ -162,15 +162,15 @@ func finishInstall(cfg Config, fsys vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(fsys.Remove(filepath.Join(dir, noteName)), fsys.SyncDir(dir)); err != nil {
-		return storing(err, dir)
+	if err := errors.Join(fsys.Remove(filepath.Join(dir, intentName)), fsys.SyncDir(dir)); err != nil {
+		return diskError(err, dir)
 	}
-	return storing(fsys.RemoveAll(in), in) // the next Fetch deletes any leftovers of a crash
+	return diskError(fsys.RemoveAll(in), in) // the next Fetch deletes any leftovers of a crash
 }
 
 // dropObsoleteFetches deletes the files fetched for an offer that was never installed, once the log has sealed the same
 // segments itself.
-func dropUseless(log seglog.Options) error {
+func dropObsoleteFetches(log seglog.Options) error {
 	in := filepath.Join(log.Dir, incomingDir)
 	names, err := log.FS.List(in)
 	if err != nil {
@@ -192,7 +192,7 @@ func dropUseless(log seglog.Options) error {
 			continue // the fetched copy is of a newer generation
 		}
 		if err := log.FS.Remove(filepath.Join(in, name)); err != nil {
-			return storing(err, in)
+			return diskError(err, in)
 		}
 	}
 	return nil

@@ -378,7 +378,7 @@ func opensWith(t *testing.T, g *group, m *member, disk *crashfs.FS, before uint6
 	segments := 0
 	for _, name := range names {
 		switch {
-		case name == noteName:
+		case name == intentName:
 			t.Fatal("the note is left")
 		case filepath.Ext(name) == ".seg":
 			segments++

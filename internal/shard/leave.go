@@ -17,12 +17,12 @@ func Leave(o Options) (bool, error) {
 		return false, err
 	}
 	if err := index.Remove(o.IndexFS, o.IndexDir); err != nil {
-		return false, storing(err, o.IndexDir)
+		return false, diskError(err, o.IndexDir)
 	}
 	if err := changeTables(o.FS, o.Dir, nil, nil); err != nil {
 		return false, err
 	}
-	if err := writeNote(o.FS, o.Dir, kept.Doubt, Manifest{Cluster: o.Cluster, Shard: o.Number, Conf: kept.Conf}); err != nil {
+	if err := writeIntent(o.FS, o.Dir, kept.Doubt, Manifest{Cluster: o.Cluster, Shard: o.Number, Conf: kept.Conf}); err != nil {
 		return false, err
 	}
 	return true, finishInstall(o.Config, o.FS, o.Dir)

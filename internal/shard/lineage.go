@@ -28,28 +28,28 @@ type lineage struct {
 func (l *Lineage) Set(history uint64, forks []Fork) { l.now.Store(&lineage{history, forks}) }
 
 // history returns the current history. original is the one recorded in the log.
-func (l *Lineage) history(own uint64) uint64 {
+func (l *Lineage) history(original uint64) uint64 {
 	if l == nil {
-		return own
+		return original
 	}
-	if n := l.now.Load(); n != nil && n.history != 0 && own != 0 {
+	if n := l.now.Load(); n != nil && n.history != 0 && original != 0 {
 		return n.history
 	}
-	return own
+	return original
 }
 
 // contains reports whether a position belongs to this log: to its current history, or to an earlier one at or before
 // the fork. An empty log issues positions without a history.
-func (l *Lineage) holds(own uint64, p position.Position) bool {
-	if p.History == l.history(own) || p.History == 0 && p.Offset == 0 {
+func (l *Lineage) contains(original uint64, p position.Position) bool {
+	if p.History == l.history(original) || p.History == 0 && p.Offset == 0 {
 		return true
 	}
-	end, known := l.left(p.History)
+	end, known := l.forkOffset(p.History)
 	return known && p.Offset <= end
 }
 
 // forkOffset returns the last offset that the log shares with an earlier history.
-func (l *Lineage) left(history uint64) (offset uint64, known bool) {
+func (l *Lineage) forkOffset(history uint64) (offset uint64, known bool) {
 	if l == nil || l.now.Load() == nil {
 		return 0, false
 	}

@@ -21,7 +21,7 @@ type Listener struct {
 }
 
 // corruptionCallback returns the callback for corruption found while serving a peer.
-func (c *Config) damaged() func(error) {
+func (c *Config) corruptionCallback() func(error) {
 	if c.Listener == nil {
 		return nil
 	}
@@ -30,7 +30,7 @@ func (c *Config) damaged() func(error) {
 
 // reportCorruption returns err. If err indicates corruption, it also notifies the listener and adds a remedy to the
 // message.
-func (s *Shard) damaged(err error) error {
+func (s *Shard) reportCorruption(err error) error {
 	if err == nil || errs.CodeOf(err) != errs.Corrupt {
 		return err
 	}

@@ -23,7 +23,7 @@ type loaded struct {
 	fs         vfs.FS
 	dir        string
 	settings   event.Settings
-	lost       *losses
+	removed    *removalState
 	lastOffset uint64
 	lastTime   int64
 	segment    uint64
@@ -38,7 +38,7 @@ func IndexFile(dir string, segment uint64) string {
 // load brings the index up to date with the log. It ingests the missing tables of sealed segments, rebuilds lost ones,
 // and reads unsealed segments into memory.
 func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Index, settings event.Settings) (*loaded, error) {
-	l := &loaded{disk: disk, index: ix, fs: fsys, dir: dir, settings: settings, lost: newLosses()}
+	l := &loaded{disk: disk, index: ix, fs: fsys, dir: dir, settings: settings, removed: newRemovalState()}
 	if l.settings.History != 0 && l.settings.Shard != cfg.Number {
 		return nil, errs.New(errs.Corrupt, "directory %s contains shard %d, expected shard %d; check whether directories were swapped", dir, l.settings.Shard, cfg.Number)
 	}
@@ -46,9 +46,9 @@ func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Ind
 		return nil, errs.New(errs.Corrupt, "directory %s belongs to cluster %s, but this node belongs to %s; check whether directories were swapped", dir, l.settings.Cluster, cfg.Cluster)
 	}
 	if err := errors.Join(fsys.RemoveAll(filepath.Join(dir, compactDir)), fsys.RemoveAll(filepath.Join(dir, repairDir))); err != nil {
-		return nil, storing(err, dir) // leftovers of a crash may contain erased events
+		return nil, diskError(err, dir) // leftovers of a crash may contain erased events
 	}
-	if err := l.forgetForeign(); err != nil {
+	if err := l.resetForeignIndex(); err != nil {
 		return nil, err
 	}
 	in := map[uint64]index.SegmentMark{}
@@ -58,19 +58,19 @@ func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Ind
 	segs := disk.Log.Segments()
 	began := time.Now()
 	for i, s := range segs {
-		if err := l.segmentIn(cfg, s, in); err != nil {
+		if err := l.loadSegment(cfg, s, in); err != nil {
 			return nil, err
 		}
 		if cfg.Listener != nil && cfg.Listener.Loading != nil {
 			cfg.Listener.Loading(i+1, len(segs), time.Since(began))
 		}
 	}
-	return l, l.findLosses()
+	return l, l.loadRemovals()
 }
 
 // resetForeignIndex resets an index that is ahead of the log or refers to unknown segments, because the directory was
 // restored or the index belongs to another one.
-func (l *loaded) forgetForeign() error {
+func (l *loaded) resetForeignIndex() error {
 	sealed := map[uint64]bool{}
 	for _, s := range l.disk.Log.Segments() {
 		sealed[s.First] = s.Sealed
@@ -83,12 +83,12 @@ func (l *loaded) forgetForeign() error {
 	return nil
 }
 
-func (l *loaded) segmentIn(cfg Config, s seglog.Segment, in map[uint64]index.SegmentMark) error {
-	if m, ok := in[s.First]; ok && l.ends(s, m) {
+func (l *loaded) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.SegmentMark) error {
+	if m, ok := in[s.First]; ok && l.adoptEnd(s, m) {
 		return nil
 	}
 	if s.Sealed && l.ingest(s.First) == nil {
-		if m, ok := l.index.Mark(s.First); ok && l.ends(s, m) {
+		if m, ok := l.index.Mark(s.First); ok && l.adoptEnd(s, m) {
 			return nil
 		}
 	}
@@ -103,7 +103,7 @@ func (l *loaded) segmentIn(cfg Config, s seglog.Segment, in map[uint64]index.Seg
 
 // adoptEnd takes a segment's last offset and time from its table. It returns false if the table is of another
 // generation than the file.
-func (l *loaded) ends(s seglog.Segment, m index.SegmentMark) bool {
+func (l *loaded) adoptEnd(s seglog.Segment, m index.SegmentMark) bool {
 	if m.Generation != s.Generation {
 		return false
 	}

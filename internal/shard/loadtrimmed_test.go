@@ -65,7 +65,7 @@ func TestLoadWithoutBeginning(t *testing.T) {
 		}
 	}
 	check("hidden")
-	r.s.keep.compact(func(seglog.Segment, *event.List) bool { return true })
+	r.s.maint.compact(func(seglog.Segment, *event.List) bool { return true })
 	check("compacted")
 	r.close()
 	if err := r.mem.RemoveAll(r.o.IndexDir); err != nil {

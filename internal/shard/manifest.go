@@ -115,11 +115,11 @@ func decodeManifest(b []byte) (m Manifest, ok bool) {
 		copy(p.Digest[:], b[32:])
 		m.Segments = append(m.Segments, p)
 	}
-	return m, m.inOrder()
+	return m, m.isContiguous()
 }
 
 // isContiguous reports whether the segments follow each other without a gap and end at Index.
-func (m *Manifest) inOrder() bool {
+func (m *Manifest) isContiguous() bool {
 	if m.ConfIndex > m.Index {
 		return false
 	}
@@ -155,7 +155,7 @@ func (m *Manifest) firsts() (all []uint64) {
 // snapshot returns the leader's snapshot offer, a manifest of all sealed segments. Raft calls it on the core's
 // goroutine.
 func (c *Core) snapshot() (replica.Snapshot, error) {
-	m, err := offer(&c.cfg, c.disk, c.ix, c.settings.History, c.lost.load())
+	m, err := buildManifest(&c.cfg, c.disk, c.ix, c.settings.History, c.removed.load())
 	if err != nil {
 		return replica.Snapshot{}, err
 	}
@@ -163,7 +163,7 @@ func (c *Core) snapshot() (replica.Snapshot, error) {
 }
 
 // buildManifest returns a manifest of a replica's sealed segments.
-func offer(cfg *Config, disk *replica.Disk, ix *index.Index, history uint64, l *lost) (Manifest, error) {
+func buildManifest(cfg *Config, disk *replica.Disk, ix *index.Index, history uint64, l *removalView) (Manifest, error) {
 	m := Manifest{Cluster: cfg.Cluster, Shard: cfg.Number, History: history, Sender: cfg.Replica}
 	for _, s := range disk.Log.Segments() {
 		if !s.Sealed {
@@ -175,7 +175,7 @@ func offer(cfg *Config, disk *replica.Disk, ix *index.Index, history uint64, l *
 	if len(m.Segments) == 0 {
 		return m, errs.New(errs.Unavailable, "shard %d has no sealed segment yet", cfg.Number)
 	}
-	ok, err := saysBeginning(disk.Log, ix, l, &m)
+	ok, err := coversLogStart(disk.Log, ix, l, &m)
 	if err == nil && !ok {
 		err = errs.New(errs.Unavailable, "the removal record for the start of shard %d is not sealed yet", cfg.Number)
 	}
@@ -193,7 +193,7 @@ func offer(cfg *Config, disk *replica.Disk, ix *index.Index, history uint64, l *
 
 // coversLogStart reports whether a manifest can form the start of a log: it must begin at entry 1, or contain a removal
 // record for all earlier entries. That need not be the newest removal record, which is replicated later as an entry.
-func saysBeginning(log *seglog.Log, ix *index.Index, l *lost, m *Manifest) (bool, error) {
+func coversLogStart(log *seglog.Log, ix *index.Index, l *removalView, m *Manifest) (bool, error) {
 	first, at := m.Segments[0].First, uint64(0)
 	if first == 1 || l.at <= m.Index {
 		return true, nil
@@ -212,11 +212,11 @@ func saysBeginning(log *seglog.Log, ix *index.Index, l *lost, m *Manifest) (bool
 
 // Offer returns a manifest of this replica's sealed segments, for a peer whose log is corrupt.
 func (s *Shard) Offer() (Manifest, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return Manifest{}, err
 	}
-	defer s.leave()
-	return offer(&s.o.Config, s.disk, s.ix, s.Settings().History, s.lost.load())
+	defer s.release()
+	return buildManifest(&s.o.Config, s.disk, s.ix, s.Settings().History, s.removed.load())
 }
 
 func pieceOf(s seglog.Segment) Piece {
@@ -224,7 +224,7 @@ func pieceOf(s seglog.Segment) Piece {
 }
 
 // handleOffer accepts a leader's snapshot offer if it matches this shard.
-func (c *Core) offered(s replica.Snapshot) {
+func (c *Core) handleOffer(s replica.Snapshot) {
 	m, err := DecodeManifest(s.Data)
 	switch {
 	case err != nil:

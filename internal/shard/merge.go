@@ -11,23 +11,23 @@ const mergeRetryInterval = time.Minute
 
 // erasePollInterval is the retry interval for files that must be erased soon but cannot be rewritten yet. Nothing
 // signals the conditions that they wait for.
-const erasingInterval = 2 * time.Second
+const erasePollInterval = 2 * time.Second
 
 // merge merges index tables after each seal, so that their number stays small however long the log is, and applies
 // removals to the files. It has its own goroutine, because a large merge takes seconds and must not delay sealing.
-func (k *keeper) merge() {
+func (k *maintainer) merge() {
 	retry := time.NewTimer(mergeRetryInterval)
 	defer retry.Stop()
 	for {
-		k.compacting.Lock() // tables must not be swapped while they are merged
+		k.compactMu.Lock() // tables must not be swapped while they are merged
 		err := mergeAll(k.s.ix, k.stop)
-		k.compacting.Unlock()
+		k.compactMu.Unlock()
 		if err != nil {
 			k.s.o.Logger.Warn("failed to merge index tables; retrying", "error", err)
 		}
-		k.remove()
-		if retry.Reset(mergeRetryInterval); len(k.s.lost.load().erasing) > 0 {
-			retry.Reset(erasingInterval)
+		k.applyRemovals()
+		if retry.Reset(mergeRetryInterval); len(k.s.removed.load().erasing) > 0 {
+			retry.Reset(erasePollInterval)
 		}
 		select {
 		case <-k.stop:

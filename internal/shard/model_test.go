@@ -121,14 +121,14 @@ func (m *model) judge(c *event.Commit, now time.Time) expected {
 
 func (m *model) command(c *event.Commit, now int64) (expected, bool) {
 	for _, k := range slices.Backward(m.commands) {
-		order, alike := k.order(c)
-		if len(c.CommandID) == 0 || !bytes.Equal(k.commit.CommandID, c.CommandID) || !alike && order[0] != 0 {
+		order, hasGeneration := k.order(c)
+		if len(c.CommandID) == 0 || !bytes.Equal(k.commit.CommandID, c.CommandID) || !hasGeneration && order[0] != 0 {
 			continue
 		}
 		if !m.inWindow(k.outcome.Position.Offset, k.time, now) {
 			return expected{}, false
 		}
-		if !alike || k.commit.Digest() != c.Reordered(order).Digest() {
+		if !hasGeneration || k.commit.Digest() != c.Reordered(order).Digest() {
 			return expected{codes: []errs.Code{errs.Invalid}}, true
 		}
 		x := expected{outcome: k.outcome, repeat: true}

@@ -104,10 +104,10 @@ func TestOneEntryAtATimeAmongBusyShards(t *testing.T) {
 			if got := leader.s.Status().Last - before; got != want {
 				t.Errorf("%d entries for 5 commits, want %d", got, want)
 			}
-			if again := leader.s.core.Advance(g.now).Again; (again == patience) != shared {
+			if again := leader.s.core.Advance(g.now).Again; (again == maxPipelineWait) != shared {
 				t.Errorf("it wants to be stepped again after %v", again)
 			}
-			g.now = g.now.Add(patience)
+			g.now = g.now.Add(maxPipelineWait)
 			g.step(leader)
 			if got := leader.s.Status().Last - before; got != max(want, 2) {
 				t.Errorf("%d entries after a while, want %d", got, max(want, 2))

@@ -82,16 +82,16 @@ func start(o Options, disk *replica.Disk, ix *index.Index, settings event.Settin
 	if err != nil {
 		return nil, err
 	}
-	s := &Shard{o: o, disk: disk, ix: ix, core: core, tail: core.tail, lost: core.lost, wake: make(chan struct{}, 1), tellEvery: tellEvery, stop: make(chan struct{}), halted: make(chan struct{}), refusals: map[string]*errs.Error{}}
-	s.look = newResolver(core)
+	s := &Shard{o: o, disk: disk, ix: ix, core: core, tail: core.tail, removed: core.removed, wakeCh: make(chan struct{}, 1), progressInterval: progressInterval, stop: make(chan struct{}), halted: make(chan struct{}), refusals: map[string]*errs.Error{}}
+	s.resolver = newResolver(core)
 	s.pump = replica.NewPump(disk, s.wrote)
 	s.pump.Full, s.pump.Turns = s.diskFull, o.Turns
-	s.keep = newKeeper(s)
+	s.maint = newMaintainer(s)
 	s.publish()
 	s.group.Go(s.loop)
 	s.group.Go(s.pump.Run)
-	s.group.Go(s.keep.run)
-	s.group.Go(s.keep.merge)
+	s.group.Go(s.maint.run)
+	s.group.Go(s.maint.merge)
 	return s, nil
 }
 
@@ -103,13 +103,13 @@ func openCore(cfg Config, l *loaded) (*Core, error) {
 	if c.lastEvent, err = l.index.NewestBut(systemTopics[:], l.lastOffset); err != nil {
 		return nil, err
 	}
-	if err := c.findSchemas(); err != nil {
+	if err := c.loadSchemaVersion(); err != nil {
 		return nil, err
 	}
 	rep, err := replica.Open(replica.Config{
 		ID: cfg.Replica, Disk: l.disk, ElectionTicks: electionTicks, HeartbeatTicks: heartbeatTicks,
 		EntryBytes: uint64(cfg.Limits.EntryBytes), UncommittedBytes: uint64(cfg.Limits.UncommittedBytes),
-		CacheBytes: tailBytes, Logger: cfg.Logger, Behind: cfg.Behind, Snapshot: c.snapshot, Damaged: cfg.damaged(), Name: cfg.Node,
+		CacheBytes: tailBytes, Logger: cfg.Logger, Behind: cfg.Behind, Snapshot: c.snapshot, Damaged: cfg.corruptionCallback(), Name: cfg.Node,
 	}, c)
 	if err != nil {
 		return nil, fmt.Errorf("open Raft group of shard %d: %w", cfg.Number, err)

@@ -26,11 +26,11 @@ type Portion struct {
 
 // Portions lists the portions of the log, oldest first, starting at the first retained segment.
 func (s *Shard) Portions() ([]Portion, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return nil, err
 	}
-	defer s.leave()
-	lost := s.lost.load()
+	defer s.release()
+	lost := s.removed.load()
 	marks, segments := s.ix.Ingested(), s.disk.Log.From(lost.Entry)
 	all := make([]Portion, 0, len(segments))
 	next := max(lost.Offset, 1)
@@ -46,7 +46,7 @@ func (s *Shard) Portions() ([]Portion, error) {
 				e.FirstOffset, e.LastOffset = next, next-1
 			}
 			if lost.hiddenIn(seg.First) != nil {
-				e.Hides = lost.due(seg.First)
+				e.Hides = lost.newestFor(seg.First)
 			}
 			next = max(next, e.LastOffset+1)
 			all = append(all, e)
@@ -59,13 +59,13 @@ func (s *Shard) Portions() ([]Portion, error) {
 		all = append(all, e)
 	}
 	if n := len(all); n > 0 && !all[n-1].Sealed {
-		return all, s.open(&all[n-1])
+		return all, s.describeUnsealed(&all[n-1])
 	}
 	return all, nil
 }
 
 // describeUnsealed fills in the offsets and times of the unsealed portion.
-func (s *Shard) open(e *Portion) error {
+func (s *Shard) describeUnsealed(e *Portion) error {
 	last, at := s.ix.Last()
 	e.FirstOffset, e.LastOffset = last+1, last
 	for i := e.Segment; i <= s.disk.Log.Last(); i++ {
@@ -90,10 +90,10 @@ func (s *Shard) open(e *Portion) error {
 
 // TopicsIn calls f with the name and event count of every topic in a sealed portion's file.
 func (s *Shard) TopicsIn(e *Portion, f func(topic []byte, events uint64)) error {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.leave()
+	defer s.release()
 	return s.ix.EachTopic(e.Segment, f)
 }
 
@@ -107,19 +107,19 @@ type Weight struct {
 }
 
 // weighBatchSize is the number of events that Weigh counts before it releases the lock.
-const weighAtOnce = 4096
+const weighBatchSize = 4096
 
 // Weigh adds a topic's events from w.Next up to an offset to w, a few thousand per call. It reports whether it must be
 // called again.
 func (s *Shard) Weigh(topic []byte, to uint64, w *Weight) (more bool, err error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return false, err
 	}
-	defer s.leave()
-	it, lost := s.ix.Topic(topic, w.Next, false), s.lost.load()
+	defer s.release()
+	it, lost := s.ix.Topic(topic, w.Next, false), s.removed.load()
 	defer it.Close()
 	var some [256]index.Posting
-	for range weighAtOnce / len(some) {
+	for range weighBatchSize / len(some) {
 		n, err := it.Next(some[:])
 		if err != nil {
 			return false, err
@@ -143,10 +143,10 @@ func (s *Shard) Weigh(topic []byte, to uint64, w *Weight) (more bool, err error)
 
 // FirstFrom returns the offset and recorded time of a topic's first event at or after an offset, or 0 if there is none.
 func (s *Shard) FirstFrom(topic []byte, offset uint64) (at uint64, recorded int64, err error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return 0, 0, err
 	}
-	defer s.leave()
+	defer s.release()
 	it := s.ix.Topic(topic, offset, false)
 	defer it.Close()
 	var one [1]index.Posting
@@ -167,10 +167,10 @@ func (s *Shard) FirstFrom(topic []byte, offset uint64) (at uint64, recorded int6
 // StreamFrom returns the offset of a stream's first event in or after a segment, or 0 if there is none. The event may
 // already be removed.
 func (s *Shard) StreamFrom(segment uint64, topic, key string) (offset uint64, err error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return 0, err
 	}
-	defer s.leave()
+	defer s.release()
 	it := s.ix.StreamBehind(segment, []byte(topic), []byte(key))
 	defer it.Close()
 	var one [1]index.Posting
@@ -186,7 +186,7 @@ type Cut struct{ Segment, Offset uint64 }
 
 // Cut returns the logical start of the log.
 func (s *Shard) Cut() Cut {
-	l := s.lost.load()
+	l := s.removed.load()
 	return Cut{l.Entry, l.Offset}
 }
 
@@ -195,15 +195,15 @@ type StreamOf struct{ Topic, Key string }
 
 // KeptBefore lists the system streams that would make TrimBefore fail for a segment.
 func (s *Shard) KeptBefore(segment uint64) (all []StreamOf, err error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return nil, err
 	}
-	defer s.leave()
+	defer s.release()
 	front, err := firstOffset(s.disk.Log, segment)
 	if err != nil {
 		return nil, err
 	}
-	for _, topic := range keptTopics {
+	for _, topic := range durableTopics {
 		for after, more := []byte(nil), true; more; {
 			var some []index.StreamHead
 			if some, more, err = s.ix.Streams([]byte(topic), nil, after, after != nil, 1000); err != nil {
@@ -211,7 +211,7 @@ func (s *Shard) KeptBefore(segment uint64) (all []StreamOf, err error) {
 			}
 			for i := range some {
 				after = some[i].Key
-				behind, err := s.before([]byte(topic), after, some[i].Head, segment, front)
+				behind, err := s.stateIsBefore([]byte(topic), after, some[i].Head, segment, front)
 				if err != nil {
 					return nil, err
 				}

@@ -22,13 +22,13 @@ const (
 	batchBytes  = 256 << 10
 	batchEvents = 4096
 	// initialArenaBytes is the initial size of a reader's buffer for events from disk.
-	firstArena = 16 << 10
+	initialArenaBytes = 16 << 10
 	// batchOffsets limits the offsets that a filter may skip before the reader reports its progress.
 	batchOffsets = 100_000
 )
 
 // startsAhead reports whether a read resumes at a position that this replica has not reached yet.
-func (s *Shard) ahead(spec *event.ReadSpec) bool {
+func (s *Shard) startsAhead(spec *event.ReadSpec) bool {
 	last, _, _ := s.tail.end()
 	return spec.From.Kind == event.AtPosition && spec.From.Position.Offset > last
 }
@@ -39,41 +39,41 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 	if spec.Backwards && spec.Follow {
 		return nil, errs.New(errs.Invalid, "follow cannot be combined with a backwards read").With("field", "follow")
 	}
-	if !spec.Stale || s.ahead(&spec) {
-		if err := s.confirmed(ctx, &spec); err != nil {
+	if !spec.Stale || s.startsAhead(&spec) {
+		if err := s.readBarrier(ctx, &spec); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return nil, err
 	}
-	defer s.leave()
-	r := &reader{s: s, spec: spec, types: s.names(&spec), left: spec.Limit}
+	defer s.release()
+	r := &reader{s: s, spec: spec, types: s.typeNames(&spec), left: spec.Limit}
 	r.end, _, _ = s.tail.end()
-	if err := r.begin(); err != nil {
+	if err := r.seek(); err != nil {
 		r.Close()
-		return nil, s.damaged(err)
+		return nil, s.reportCorruption(err)
 	}
 	return r, nil
 }
 
 // defaultReadTimeout is how long a read waits for a leader to confirm the commit index.
-const readPatience = 5 * time.Second
+const defaultReadTimeout = 5 * time.Second
 
 // readBarrier is the Barrier for a read. A following read waits for a leader until ctx is done.
-func (s *Shard) confirmed(ctx context.Context, spec *event.ReadSpec) error {
+func (s *Shard) readBarrier(ctx context.Context, spec *event.ReadSpec) error {
 	if spec.Follow {
 		return s.Barrier(ctx)
 	}
-	return s.confirmedSoon(ctx)
+	return s.barrierWithTimeout(ctx)
 }
 
 // barrierWithTimeout is like Barrier, but fails with errs.NoLeader after the read timeout.
-func (s *Shard) confirmedSoon(ctx context.Context) error {
-	patient, cancel := context.WithTimeout(ctx, cmp.Or(s.o.ReadPatience, readPatience))
+func (s *Shard) barrierWithTimeout(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, cmp.Or(s.o.ReadPatience, defaultReadTimeout))
 	defer cancel()
-	err := s.Barrier(patient)
-	if err != nil && patient.Err() != nil && ctx.Err() == nil {
+	err := s.Barrier(limited)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		return errs.New(errs.NoLeader, "shard %d has no leader to confirm the read: quorum is lost or an election is in progress; retry, or use a stale read", s.o.Number)
 	}
 	return err
@@ -88,12 +88,12 @@ type reader struct {
 	disk  *seglog.Reader // created on first use
 	left  uint64         // events remaining until the limit
 
-	looked uint64 // number of events examined
+	examined uint64 // number of events examined
 
 	// next is the next offset to examine. In a backward read, it is the lowest offset already examined.
-	next uint64
-	end  uint64 // the newest applied offset known to the reader
-	told uint64 // the value of next in the last batch returned
+	next     uint64
+	end      uint64 // the newest applied offset known to the reader
+	reported uint64 // the value of next in the last batch returned
 
 	revision    uint64 // a stream's first revision to read, if the starting point determines it
 	minRevision uint64
@@ -104,17 +104,17 @@ type reader struct {
 	fetched     []index.Posting
 	taken       uint64 // entry of the last posting consumed, or 0 after a skip
 
-	resolves   bool   // the starting point was trimmed, so the first batch reports the actual start
-	resolved   uint64 // the actual start offset
-	exchanges  uint64 // Shard.swaps when the postings were fetched
-	live, over bool
-	bell       *time.Timer // fires when a following read has reported nothing for a while
-	rang       bool
-	failed     error          // the terminal error, returned after the events found before it
-	view       eventwire.View // the event being examined
-	batch      event.Batch
-	bytes      int
-	arena      []byte
+	resolves      bool   // the starting point was trimmed, so the first batch reports the actual start
+	resolved      uint64 // the actual start offset
+	swaps         uint64 // Shard.swaps when the postings were fetched
+	live, over    bool
+	progressTimer *time.Timer // fires when a following read has reported nothing for a while
+	fired         bool
+	failed        error          // the terminal error, returned after the events found before it
+	view          eventwire.View // the event being examined
+	batch         event.Batch
+	bytes         int
+	arena         []byte
 	// cancelled is the Done channel of the current call of Next, if the read evaluates expressions.
 	cancelled <-chan struct{}
 }
@@ -131,7 +131,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 		r.batch = event.Batch{Events: r.batch.Events[:0]}
 		r.arena, r.bytes = r.arena[:0], 0
 		next, left, resolves, resolved := r.next, r.left, r.resolves, r.resolved
-		caughtUp, err := r.fillOpen()
+		caughtUp, err := r.fillLocked()
 		if errors.Is(err, errAbandoned) {
 			// The batch may end inside a commit, so discard it. Another call reads it again.
 			r.dropPostings()
@@ -139,27 +139,27 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 			return event.Batch{}, ctx.Err()
 		}
 		if err != nil {
-			r.failed = r.s.damaged(err)
+			r.failed = r.s.reportCorruption(err)
 			if len(r.batch.Events) > 0 {
-				return r.tell(), nil
+				return r.finishBatch(), nil
 			}
 			break
 		}
-		untold := caughtUp && !r.live && (r.spec.Follow || r.spec.TellEnd)
-		r.over = r.limited() || caughtUp && !r.spec.Follow && !untold
+		unreported := caughtUp && !r.live && (r.spec.Follow || r.spec.TellEnd)
+		r.over = r.limited() || caughtUp && !r.spec.Follow && !unreported
 		switch {
-		case len(r.batch.Events) > 0 || r.batch.Unmigrated.Events > 0 || !caughtUp || r.far():
-			return r.tell(), nil
-		case untold:
+		case len(r.batch.Events) > 0 || r.batch.Unmigrated.Events > 0 || !caughtUp || r.progressDue():
+			return r.finishBatch(), nil
+		case unreported:
 			r.live, r.batch.Live = true, true
-			return r.tell(), nil
-		case r.spec.Follow && r.rings() && r.next != r.told:
-			return r.tell(), nil
+			return r.finishBatch(), nil
+		case r.spec.Follow && r.progressTimerFired() && r.next != r.reported:
+			return r.finishBatch(), nil
 		case r.spec.Follow:
 			if err := r.wait(ctx); err != nil {
 				return event.Batch{}, err
 			}
-			r.types = r.s.names(&r.spec) // new aliases may have been registered
+			r.types = r.s.typeNames(&r.spec) // new aliases may have been registered
 		}
 	}
 	if r.failed != nil {
@@ -169,14 +169,14 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 }
 
 // finishBatch sets the batch's position to the reader's progress, even if the filter skipped every event.
-func (r *reader) tell() event.Batch {
+func (r *reader) finishBatch() event.Batch {
 	r.batch.Position = r.s.position(r.next - 1)
 	if r.resolved > 0 {
 		r.batch.ResolvedOffset, r.resolved = r.resolved, 0
 	}
-	r.told = r.next
+	r.reported = r.next
 	if r.live {
-		r.wind()
+		r.resetProgressTimer()
 	}
 	return r.batch
 }
@@ -192,27 +192,27 @@ func (r *reader) file() *seglog.Reader {
 // Close releases the reader's resources.
 func (r *reader) Close() {
 	r.dropPostings()
-	if r.bell != nil {
-		r.bell.Stop()
+	if r.progressTimer != nil {
+		r.progressTimer.Stop()
 	}
 }
 
 // fillLocked calls fill while keeping the shard's log and index open.
-func (r *reader) fillOpen() (caughtUp bool, err error) {
-	if err := r.s.enter(); err != nil {
+func (r *reader) fillLocked() (caughtUp bool, err error) {
+	if err := r.s.acquire(); err != nil {
 		return false, err
 	}
-	defer r.s.leave()
+	defer r.s.release()
 	return r.fill()
 }
 
 // fill adds the next events to the batch. caughtUp is set if there are no more for now.
 func (r *reader) fill() (caughtUp bool, err error) {
-	if err := r.overtaken(); err != nil {
+	if err := r.checkTrimmed(); err != nil {
 		return false, err
 	}
 	switch {
-	case r.spec.Backwards && !r.listed():
+	case r.spec.Backwards && !r.usesIndex():
 		return r.fillBackwards()
 	case r.spec.Backwards:
 		return r.fillPostings()
@@ -222,54 +222,54 @@ func (r *reader) fill() (caughtUp bool, err error) {
 		return true, nil
 	}
 	// Use the index until the reader has caught up, because most of the tail is irrelevant to it.
-	if !r.listed() || r.live {
+	if !r.usesIndex() || r.live {
 		if es := r.s.tail.from(r.next); es != nil {
 			return r.fillTail(es)
 		}
 	}
-	if !r.listed() {
+	if !r.usesIndex() {
 		return r.fillLog(r.end)
 	}
 	return r.fillPostings()
 }
 
 // consider examines an event, adds it to the batch if it matches, and advances past it.
-func (r *reader) offer(payload []byte, v *eventwire.View, copied bool) error {
+func (r *reader) consider(payload []byte, v *eventwire.View, copied bool) error {
 	if r.abandoned() {
 		return errAbandoned
 	}
-	r.looked++
+	r.examined++
 	var wanted []byte
-	if !r.s.lost.load().gone(v.Offset) {
+	if !r.s.removed.load().gone(v.Offset) {
 		var err error
-		if wanted, err = r.wants(payload, v); err != nil {
+		if wanted, err = r.match(payload, v); err != nil {
 			return err
 		}
 	}
-	r.pass(v.Offset)
+	r.advancePast(v.Offset)
 	if wanted != nil {
 		if r.resolves {
 			r.resolves, r.resolved = false, v.Offset
 		}
-		r.take(wanted, copied && &wanted[0] == &payload[0])
+		r.addToBatch(wanted, copied && &wanted[0] == &payload[0])
 	}
 	return nil
 }
 
 // advancePast moves the reader past an offset.
-func (r *reader) pass(offset uint64) {
+func (r *reader) advancePast(offset uint64) {
 	if r.next = offset + 1; r.spec.Backwards {
 		r.next = offset
 	}
 }
 
 // addToBatch adds an event to the batch. It copies bytes that the next disk read would overwrite.
-func (r *reader) take(payload []byte, copied bool) {
+func (r *reader) addToBatch(payload []byte, copied bool) {
 	if copied {
 		start := len(r.arena)
 		if start+len(payload) > cap(r.arena) {
 			// Earlier events stay in the old array. Grow by doubling, since most readers need little.
-			r.arena = make([]byte, 0, max(min(2*cap(r.arena), batchBytes+batchBytes/4), firstArena, len(payload)))
+			r.arena = make([]byte, 0, max(min(2*cap(r.arena), batchBytes+batchBytes/4), initialArenaBytes, len(payload)))
 			start = 0
 		}
 		r.arena = append(r.arena, payload...)
@@ -285,7 +285,7 @@ func (r *reader) take(payload []byte, copied bool) {
 func (r *reader) limited() bool { return r.spec.Limit > 0 && r.left == 0 }
 
 func (r *reader) full() bool {
-	return r.limited() || r.bytes >= batchBytes || len(r.batch.Events) >= batchEvents || r.far() || r.abandoned()
+	return r.limited() || r.bytes >= batchBytes || len(r.batch.Events) >= batchEvents || r.progressDue() || r.abandoned()
 }
 
 // errAbandoned interrupts a batch whose caller has stopped waiting. Next returns the context's error instead.
@@ -306,6 +306,6 @@ func (r *reader) abandoned() bool {
 
 // progressDue reports whether the reader has skipped enough offsets that it should report its progress, even without
 // events.
-func (r *reader) far() bool { return distance(r.next, r.told) > batchOffsets }
+func (r *reader) progressDue() bool { return distance(r.next, r.reported) > batchOffsets }
 
 func distance(a, b uint64) uint64 { return max(a, b) - min(a, b) }

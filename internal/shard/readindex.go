@@ -11,7 +11,7 @@ import (
 
 // fillPostings reads the events that the index lists for a stream, a topic or a filter.
 func (r *reader) fillPostings() (bool, error) {
-	for !r.full() || r.within() {
+	for !r.full() || r.midEntry() {
 		if r.next <= r.whole {
 			if _, err := r.fillLog(r.whole); err != nil {
 				return false, err
@@ -38,15 +38,15 @@ func (r *reader) fillPostings() (bool, error) {
 
 // midEntry reports whether the next event may belong to the same entry as the end of the batch. As in a log scan, an
 // entry is always read whole, so that a commit is never split across batches.
-func (r *reader) within() bool {
+func (r *reader) midEntry() bool {
 	return !r.spec.Backwards && !r.limited() && r.taken != 0 && (len(r.fetched) == 0 || r.fetched[0].Loc.Entry == r.taken)
 }
 
 // fetch loads the next postings, up to the reader's known end. If there are none, the reader advances past that end.
 func (r *reader) fetch() (bool, error) {
-	r.exchanges = r.s.exchanges.Load()
+	r.swaps = r.s.swaps.Load()
 	if r.filtered() {
-		return r.find()
+		return r.fetchFiltered()
 	}
 	if r.postings == nil {
 		if err := r.openPostings(); err != nil || r.postings == nil {
@@ -71,7 +71,7 @@ func (r *reader) fetch() (bool, error) {
 }
 
 // fetchFiltered is fetch for a filtered read. If a part of the log has no match, the reader advances past it.
-func (r *reader) find() (bool, error) {
+func (r *reader) fetchFiltered() (bool, error) {
 	if r.found == nil {
 		r.found = r.s.ix.Find(r.query(), r.first(), r.spec.Backwards)
 	}
@@ -145,7 +145,7 @@ func (r *reader) dropPostings() {
 func (r *reader) posting(p index.Posting) error {
 	payload, inMemory, err := r.recordOf(p)
 	if isGone(err) {
-		r.pass(p.Offset)
+		r.advancePast(p.Offset)
 		return nil
 	}
 	if err != nil {
@@ -158,13 +158,13 @@ func (r *reader) posting(p index.Posting) error {
 	if v.Offset != p.Offset || r.postings != nil && !bytes.Equal(v.Topic, r.spec.Topic) {
 		return errs.New(errs.Corrupt, "index of shard %d maps offset %d to the wrong event; stop the node, delete its index directory and restart it", r.s.o.Number, p.Offset)
 	}
-	return r.offer(payload, v, !inMemory)
+	return r.consider(payload, v, !inMemory)
 }
 
 // recordOf reads the event of a posting. It locates the event again if a segment was compacted since the posting was
 // fetched.
 func (r *reader) recordOf(p index.Posting) (payload []byte, inMemory bool, err error) {
-	if r.exchanges != r.s.exchanges.Load() {
+	if r.swaps != r.s.swaps.Load() {
 		if p.Loc, err = r.s.ix.Locate(p.Offset); err != nil {
 			return nil, false, err
 		}

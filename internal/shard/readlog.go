@@ -62,7 +62,7 @@ func (r *reader) walk(data []byte, copied bool) error {
 		if r.limited() {
 			return nil
 		}
-		if err := r.offer(w.Payload(), v, copied); err != nil {
+		if err := r.consider(w.Payload(), v, copied); err != nil {
 			return err
 		}
 	}
@@ -71,7 +71,7 @@ func (r *reader) walk(data []byte, copied bool) error {
 
 // fillBackwards scans entries from newest to oldest.
 func (r *reader) fillBackwards() (bool, error) {
-	bottom := max(r.s.lost.load().Offset, 1)
+	bottom := max(r.s.removed.load().Offset, 1)
 	for r.next > bottom && !r.full() {
 		loc, err := r.s.ix.LocateNear(r.next-1, true)
 		if isGone(err) {
@@ -122,7 +122,7 @@ func (r *reader) walkBackwards(data []byte) error {
 		if r.limited() {
 			return nil
 		}
-		if err := r.offer(p, v, true); err != nil {
+		if err := r.consider(p, v, true); err != nil {
 			return err
 		}
 	}

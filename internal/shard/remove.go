@@ -12,12 +12,12 @@ import (
 // removal is a request to remove events. build receives a copy of the newest removal record and extends it. Only one
 // removal is in flight at a time.
 type removal struct {
-	say func(*event.Removal) error
+	build func(*event.Removal) error
 	// deferred is set if the files need not be rewritten soon, so the active segment stays open. Otherwise many small
 	// deletions would create as many small segments.
-	patient bool
-	done    func(error)
-	err     error
+	deferred bool
+	done     func(error)
+	err      error
 }
 
 func (r *removal) finish() { r.done(r.err) }
@@ -25,11 +25,11 @@ func (r *removal) finish() { r.done(r.err) }
 // Remove removes events. It calls build with a copy of the current removal record, to which build adds the events to
 // remove. build runs in the shard's loop and must be fast. Once Remove has returned nil, the events are hidden from
 // readers. It works only on the leader, and also while appends are being rejected.
-func (s *Shard) Remove(ctx context.Context, say func(*event.Removal) error) error {
-	return s.removing(ctx, &removal{say: say})
+func (s *Shard) Remove(ctx context.Context, build func(*event.Removal) error) error {
+	return s.submitRemoval(ctx, &removal{build: build})
 }
 
-func (s *Shard) removing(ctx context.Context, r *removal) error {
+func (s *Shard) submitRemoval(ctx context.Context, r *removal) error {
 	got := make(chan error, 1)
 	r.done = func(err error) { got <- err }
 	s.post(func(in *inbox) { in.removals = append(in.removals, r) })
@@ -43,10 +43,10 @@ func (s *Shard) removing(ctx context.Context, r *removal) error {
 
 // remove proposes the next removal once the previous one is settled.
 func (c *Core) remove() {
-	if len(c.removals) == 0 || slices.ContainsFunc(c.flights, func(f *flight) bool { return f.removal != nil }) {
+	if len(c.removals) == 0 || slices.ContainsFunc(c.inFlight, func(f *proposal) bool { return f.removal != nil }) {
 		return
 	}
-	if !c.canJudge() {
+	if !c.canValidate() {
 		if !c.mayLead() {
 			c.failRemovals(c.notLeader())
 		}
@@ -54,9 +54,9 @@ func (c *Core) remove() {
 	}
 	r := c.removals[0]
 	c.removals = c.removals[1:]
-	next := c.lost.load().Removal
+	next := c.removed.load().Removal
 	next.Settings, next.Losses, next.Listed = c.settings, slices.Clone(next.Losses), slices.Clone(next.Listed)
-	if r.err = r.say(&next); r.err == nil {
+	if r.err = r.build(&next); r.err == nil {
 		r.err = c.proposeRemoval(r, &next)
 	}
 	if r.err != nil {
@@ -78,25 +78,25 @@ func (c *Core) proposeRemoval(r *removal, next *event.Removal) error {
 	})
 	recorded := max(c.now.UnixNano(), c.proposed.lastTime)
 	kind := event.KindRemoval
-	if !r.patient {
+	if !r.deferred {
 		kind |= event.EndOfSegment
 	}
-	data := c.single(recorded, kind, event.AppendRemoval(nil, next))
-	if most := min(int64(c.cfg.Limits.EntryBytes), c.settings.SegmentBytes/2); int64(len(data)) > most {
-		return errs.New(errs.TooLarge, "removal record of %d bytes exceeds the entry limit of %d; delete fewer events at once", len(data), most)
+	data := c.singleRecordEntry(recorded, kind, event.AppendRemoval(nil, next))
+	if limit := min(int64(c.cfg.Limits.EntryBytes), c.settings.SegmentBytes/2); int64(len(data)) > limit {
+		return errs.New(errs.TooLarge, "removal record of %d bytes exceeds the entry limit of %d; delete fewer events at once", len(data), limit)
 	}
 	index, term, err := c.rep.Propose(data)
 	if err != nil {
 		return err
 	}
 	c.proposed.lastTime = recorded
-	c.flights = append(c.flights, &flight{index: index, term: term, proposed: c.now, removal: r})
+	c.inFlight = append(c.inFlight, &proposal{index: index, term: term, proposedAt: c.now, removal: r})
 	c.ready()
 	return nil
 }
 
 // singleRecordEntry returns the data of an entry that has one record and no events.
-func (c *Core) single(recorded int64, kind event.Kind, payload []byte) []byte {
+func (c *Core) singleRecordEntry(recorded int64, kind event.Kind, payload []byte) []byte {
 	index, shard := c.rep.Next(), uint64(c.cfg.Number)
 	p := event.Prelude{Term: c.rep.Status().Term, FirstOffset: c.proposed.lastOffset + 1, Recorded: recorded}
 	data := seglog.AppendRecord(nil, shard, index, byte(event.KindPrelude), event.AppendPrelude(nil, &p))
@@ -104,8 +104,8 @@ func (c *Core) single(recorded int64, kind event.Kind, payload []byte) []byte {
 }
 
 // applyRemoval applies a removal record, which hides its events from all later reads.
-func (c *Core) removed(entry uint64, r *event.Removal) {
-	c.lost.apply(entry, r)
+func (c *Core) applyRemoval(entry uint64, r *event.Removal) {
+	c.removed.apply(entry, r)
 	if r.Entry > 0 {
 		c.ix.Drop(r.Entry, r.Offset)
 		c.tail.drop(r.Entry)
@@ -116,7 +116,7 @@ func (c *Core) removed(entry uint64, r *event.Removal) {
 // follows it, and compaction and snapshot offers wait for that seal.
 func (c *Core) beginSegment() {
 	st := c.rep.Status()
-	if at := c.lost.load().at; at == 0 || at != st.Last || at != st.Applied || !c.canJudge() {
+	if at := c.removed.load().at; at == 0 || at != st.Last || at != st.Applied || !c.canValidate() {
 		return
 	}
 	if _, _, err := c.rep.Propose(nil); err != nil {

@@ -165,8 +165,8 @@ func TestCompactedShard(t *testing.T) {
 	r.close()
 	r.open().mustServe()
 	check("hidden, after a start")
-	until(t, "the removals are sealed", func() bool { return r.s.lost.load().at < r.s.disk.Log.Behind(0) })
-	r.s.keep.compact(func(seglog.Segment, *event.List) bool { return true })
+	until(t, "the removals are sealed", func() bool { return r.s.removed.load().at < r.s.disk.Log.Behind(0) })
+	r.s.maint.compact(func(seglog.Segment, *event.List) bool { return true })
 	check("compacted")
 	for _, s := range r.s.Segments()[:len(marks)] {
 		if s.Generation == 0 {
@@ -230,7 +230,7 @@ func TestRemoveSelected(t *testing.T) {
 	if err := r.s.TrimBefore(t.Context(), second); err != nil {
 		t.Fatal(err)
 	}
-	if l := r.s.lost.load(); l.Entry != second || l.of([]byte("filler")).Floor != 0 || l.of([]byte("filler")).Offset == 0 {
+	if l := r.s.removed.load(); l.Entry != second || l.forTopic([]byte("filler")).Floor != 0 || l.forTopic([]byte("filler")).Offset == 0 {
 		t.Errorf("%+v", l)
 	}
 }
@@ -245,9 +245,9 @@ func TestCompactionWaitsForItsRemoval(t *testing.T) {
 	list.Gone.Add(1)
 	all := func(seglog.Segment, *event.List) bool { return true }
 	for entry, want := range map[uint64]bool{1: true, r.s.disk.Log.Last(): false} {
-		l := newLosses()
+		l := newRemovalState()
 		l.apply(entry, &event.Removal{Lists: []event.List{list}})
-		if _, due := compactable(r.s.disk.Log, l.load(), all); due != want {
+		if _, due := nextCompaction(r.s.disk.Log, l.load(), all); due != want {
 			t.Errorf("a segment is compacted by entry %d: %v", entry, due)
 		}
 	}
@@ -260,13 +260,13 @@ func TestFreedBesideDeletions(t *testing.T) {
 	r.fill("x", 4)
 	until(t, "a segment is sealed", func() bool { return r.s.disk.Log.Behind(0) > 1 })
 	sealed, open := r.s.disk.Log.Behind(0)-1, r.s.disk.Log.Last()+1
-	l := newLosses()
+	l := newRemovalState()
 	for _, c := range []struct {
 		at, begins uint64
-		freeable   bool
+		canFree    bool
 	}{{sealed, 2, true}, {open, 2, true}, {open + 1, 2, true}, {open + 2, 3, false}} {
 		l.apply(c.at, &event.Removal{Entry: c.begins})
-		if is := freeable(r.s.disk.Log, l.load(), false); is != c.freeable {
+		if is := canFree(r.s.disk.Log, l.load(), false); is != c.canFree {
 			t.Errorf("behind a removal at %d, what is before %d can be freed: %v", c.at, c.begins, is)
 		}
 	}

@@ -41,7 +41,7 @@ func TestReadBesideRemovals(t *testing.T) {
 					return
 				default:
 				}
-				before, least := known()
+				before, minSchemas := known()
 				events, err := r.read(spec)
 				if err != nil {
 					t.Errorf("%+v: %v", spec, err)
@@ -57,8 +57,8 @@ func TestReadBesideRemovals(t *testing.T) {
 						stay++
 					}
 				}
-				if stay < least {
-					t.Errorf("%+v: %d of %d events are there", spec, stay, least)
+				if stay < minSchemas {
+					t.Errorf("%+v: %d of %d events are there", spec, stay, minSchemas)
 					return
 				}
 			}
@@ -96,7 +96,7 @@ func TestReadBesideRemovals(t *testing.T) {
 		}
 		mu.Unlock()
 	}
-	eventually(t, func() bool { return r.s.exchanges.Load() > 2 || t.Failed() })
+	eventually(t, func() bool { return r.s.swaps.Load() > 2 || t.Failed() })
 	close(ended)
 	readers.Wait()
 }

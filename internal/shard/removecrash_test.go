@@ -48,7 +48,7 @@ func newUnremoved(t *testing.T) *unremoved {
 		}
 		return nil
 	})
-	g.fill(behindCompaction + 2)
+	g.fill(recentSegments + 2)
 	g.stop(u.m)
 	r := u.rig(u.m.disk.Clone(), copyIndex(t, u.m.mem))
 	r.open().mustServe()
@@ -60,11 +60,11 @@ func newUnremoved(t *testing.T) *unremoved {
 	return u
 }
 
-func (u *unremoved) remove(say func(*seglog.Log, []index.SegmentMark, *event.Removal) error) {
+func (u *unremoved) remove(build func(*seglog.Log, []index.SegmentMark, *event.Removal) error) {
 	u.g.t.Helper()
 	removed := false
 	s := u.g.mustLead().s
-	s.Remove(false, func(r *event.Removal) error { return say(s.disk.Log, s.ix.Ingested(), r) }, func(err error) {
+	s.Remove(false, func(r *event.Removal) error { return build(s.disk.Log, s.ix.Ingested(), r) }, func(err error) {
 		if removed = true; err != nil {
 			u.g.t.Fatal(err)
 		}
@@ -130,16 +130,16 @@ func (r *rig) removed(name string) {
 	r.t.Helper()
 	log := r.s.disk.Log
 	until(r.t, name+": all is taken out of the files", func() bool {
-		l := r.s.lost.load()
+		l := r.s.removed.load()
 		return len(l.hidden) == 0 && log.First() == l.Entry
 	})
-	r.s.keep.compacting.Lock()
-	defer r.s.keep.compacting.Unlock()
+	r.s.maint.compactMu.Lock()
+	defer r.s.maint.compactMu.Unlock()
 	until(r.t, name+": all tables are taken in", func() bool { return len(r.s.ix.Ingested()) == len(r.s.Pieces()) })
 	marks := r.s.ix.Ingested()
 	for i, p := range r.s.Pieces() {
 		beside, err := index.ReadMark(r.mem, p.First, IndexFile(r.o.Dir, p.First))
-		if err != nil || marks[i] != beside || marks[i].Segment != p.First || marks[i].Generation != p.Generation || p.Generation < r.s.lost.load().due(p.First) {
+		if err != nil || marks[i] != beside || marks[i].Segment != p.First || marks[i].Generation != p.Generation || p.Generation < r.s.removed.load().newestFor(p.First) {
 			r.t.Fatalf("%s: file %+v, beside it %+v, the index has %+v: %v", name, p, beside, marks[i], err)
 		}
 	}

@@ -23,7 +23,7 @@ func TestRemovalFreesAFullDisk(t *testing.T) {
 				wantCode(t, full, errs.NoSpace)
 			}
 			eventually(t, func() bool { // the keeper is ahead of large segments
-				r.s.keep.nudge()
+				r.s.maint.wake()
 				return r.s.refusal.Load() != nil || r.s.disk.Log.Prepare() == nil
 			})
 		}

@@ -18,8 +18,8 @@ func holed(t *testing.T, test func(*testing.T, *rig)) {
 	for _, id := range []string{"1", "2", "3", "4", "5", "6", "7", "8", "9", "10"} {
 		r.mustAppend(one("a", "k", event.Expect{}, id))
 	}
-	r.fill("x", behindCompaction+2)
-	r.s.keep.compacting.Lock()
+	r.fill("x", recentSegments+2)
+	r.s.maint.compactMu.Lock()
 	var x Selection
 	for _, revision := range []uint64{2, 4, 5, 6} {
 		p, ok, err := r.s.postingAt([]byte("a"), []byte("k"), revision)
@@ -32,7 +32,7 @@ func holed(t *testing.T, test func(*testing.T, *rig)) {
 		t.Fatal(err)
 	}
 	t.Run("hidden", func(t *testing.T) { test(t, r) })
-	r.s.keep.compacting.Unlock()
+	r.s.maint.compactMu.Unlock()
 	eventually(t, func() bool { return r.s.Removals().Events == 0 })
 	t.Run("compacted", func(t *testing.T) { test(t, r) })
 }
@@ -93,7 +93,7 @@ func TestStartAfterATrim(t *testing.T) {
 	u := newUnremoved(t)
 	u.g.start(u.m)
 	s := u.m.s
-	if err := s.disk.Log.Trim(s.core.lost.load().Entry); err != nil {
+	if err := s.disk.Log.Trim(s.core.removed.load().Entry); err != nil {
 		t.Fatal(err)
 	}
 	u.g.stop(u.m)
@@ -160,7 +160,7 @@ func TestNoEntriesOfCompacted(t *testing.T) {
 		r.Lists = []event.List{twoOfThree(marks[len(marks)-1])}
 		return nil
 	}, func(err error) { removed = err == nil })
-	g.until("it is removed, and that is sealed", func() bool { return removed && leader.s.core.lost.load().at < leader.s.disk.Log.Behind(0) })
+	g.until("it is removed, and that is sealed", func() bool { return removed && leader.s.core.removed.load().at < leader.s.disk.Log.Behind(0) })
 	if err := work(leader.s); err != nil {
 		t.Fatal(err)
 	}

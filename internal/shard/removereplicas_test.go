@@ -32,7 +32,7 @@ func (g *group) remove(whole, compacted int) {
 		r.Lists = nil
 		for _, m := range marks[whole : whole+compacted] {
 			list := twoOfThree(m)
-			if due := s.core.lost.load().due(m.Segment); due > 0 {
+			if due := s.core.removed.load().newestFor(m.Segment); due > 0 {
 				before, err := removalAt(s.disk.Log, due)
 				if err != nil {
 					return err
@@ -234,7 +234,7 @@ func TestCompactedSegmentsGoAsFiles(t *testing.T) {
 	g.fill(1)
 	g.remove(0, 5)
 	g.append()
-	g.until("the removal is sealed", func() bool { return leader.s.core.lost.load().at < leader.s.disk.Log.Behind(0) })
+	g.until("the removal is sealed", func() bool { return leader.s.core.removed.load().at < leader.s.disk.Log.Behind(0) })
 	if next := slow.s.Status().Last + 1; next < leader.s.disk.Log.Behind(g.config(leader).Behind) {
 		t.Fatalf("entry %d is not given any more in any case", next)
 	}
@@ -410,7 +410,7 @@ func TestMendOfAnotherGeneration(t *testing.T) {
 		}
 	}
 	want, _ := g.given(m)
-	removal := m.s.core.lost.load().at
+	removal := m.s.core.removed.load().at
 	lacking := []uint64{m.s.Segments()[1].First, m.s.disk.Log.SegmentOf(removal)}
 	g.stop(m)
 	for _, first := range lacking {

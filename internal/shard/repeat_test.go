@@ -117,17 +117,17 @@ func TestConflictWaitsForWhatItRestsOn(t *testing.T) {
 // TestExactRetryForEver repeats an append with an exact expectation when its ids have long left the window, also after sealing and a
 // restart; one without an expectation is a new append then.
 func TestExactRetryForEver(t *testing.T) {
-	for _, how := range []string{"events", "time"} {
+	for _, mode := range []string{"events", "time"} {
 		r := newRig(t)
 		r.o.Limits.IDWindowEvents = 10
-		if how == "time" {
+		if mode == "time" {
 			r.o.Limits.IDWindowEvents = 1e6
 		}
 		r.open().mustServe()
 		born := r.mustAppend(one("a", "1", event.Expect{Kind: event.None}, "x"))
 		grown := r.mustAppend(one("a", "1", event.Expect{Kind: event.Exact, Revision: 1}, "y", "z"))
 		for range 2 {
-			if how == "events" {
+			if mode == "events" {
 				r.fill(fmt.Sprint(r.s.Status().LastOffset), 2)
 			}
 			r.clock.Advance(2 * time.Hour)
@@ -141,7 +141,7 @@ func TestExactRetryForEver(t *testing.T) {
 			} {
 				retry.want.Repeated = true
 				if got := r.mustAppend(retry.commit); !cmp.Equal(got, retry.want) {
-					t.Fatalf("%s: %+v, want %+v", how, got, retry.want)
+					t.Fatalf("%s: %+v, want %+v", mode, got, retry.want)
 				}
 			}
 			_, err := r.append(one("a", "1", event.Expect{Kind: event.Exact, Revision: 1}, "z"))
@@ -151,7 +151,7 @@ func TestExactRetryForEver(t *testing.T) {
 			r.open().mustServe()
 		}
 		if o := r.mustAppend(one("a", "1", event.Expect{}, "x")); o.Repeated || o.Streams[0].FirstRevision != 4 {
-			t.Fatalf("%s: beyond the window an id is free again: %+v", how, o)
+			t.Fatalf("%s: beyond the window an id is free again: %+v", mode, o)
 		}
 		r.close()
 	}

@@ -10,13 +10,13 @@ import (
 // replace replaces a corrupt segment with a verified copy from another directory. Both cover the same entries, but may
 // have been compacted to different generations. In that case the index table is replaced too, and removed events that
 // reappear are hidden until the next local compaction.
-func (c *compacting) replace(first uint64, from string) error {
+func (c *compactor) replace(first uint64, from string) error {
 	o := seglog.Options{FS: c.fs, Dir: from, Shard: c.shard}
 	other, err := seglog.Describe(o, first)
 	if err != nil {
 		return err
 	}
-	if alike(c.log, other) {
+	if hasGeneration(c.log, other) {
 		return c.log.Replace(first, from)
 	}
 	w := c.table(first)
@@ -39,18 +39,18 @@ func (c *compacting) replace(first uint64, from string) error {
 	if err := w.write(other); err != nil {
 		return err
 	}
-	return c.exchange(other, from)
+	return c.swap(other, from)
 }
 
 // hasGeneration reports whether the log has the same segment in the same generation.
-func alike(log *seglog.Log, other seglog.Segment) bool {
+func hasGeneration(log *seglog.Log, other seglog.Segment) bool {
 	return slices.ContainsFunc(log.Segments(), func(s seglog.Segment) bool { return s.First == other.First && s.Generation == other.Generation })
 }
 
 // hide hides the removed events that a replacement file still contains. The removal record that lists them may be in
 // that segment itself.
-func (c *compacting) hide(s seglog.Segment, own *event.Removal, at uint64) error {
-	due := c.lost.load().due(s.First)
+func (c *compactor) hide(s seglog.Segment, own *event.Removal, at uint64) error {
+	due := c.removed.load().newestFor(s.First)
 	if due <= s.Generation {
 		return nil
 	}
@@ -62,7 +62,7 @@ func (c *compacting) hide(s seglog.Segment, own *event.Removal, at uint64) error
 	}
 	for i := range own.Lists {
 		if own.Lists[i].Segment == s.First {
-			c.lost.again(due, own.Lists[i])
+			c.removed.hideAgain(due, own.Lists[i])
 		}
 	}
 	return nil

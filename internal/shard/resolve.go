@@ -14,21 +14,21 @@ import (
 // resolver performs the lookups that validation needs but must not do itself, because they may read the disk. It runs
 // outside the core, concurrently with it.
 type resolver struct {
-	log     *seglog.Log
-	ix      *index.Index
-	tail    *tail
-	endings *endings
-	lost    *losses
-	check   func(c *event.Commit, least uint64) (event.Checked, error)
+	log        *seglog.Log
+	ix         *index.Index
+	tail       *tail
+	tombstones *tombstoneCache
+	removed    *removalState
+	check      func(c *event.Commit, minSchemas uint64) (event.Checked, error)
 }
 
 func newResolver(c *Core) *resolver {
-	return &resolver{log: c.log, ix: c.ix, tail: c.tail, endings: &c.endings, lost: c.lost, check: c.cfg.Check}
+	return &resolver{log: c.log, ix: c.ix, tail: c.tail, tombstones: &c.tombstones, removed: c.removed, check: c.cfg.Check}
 }
 
 // resolve stores in a task the log's data on its streams and IDs. Calling it again starts over.
 func (r *resolver) resolve(t *task) error {
-	if err := r.holdAgainstSchemas(t); err != nil {
+	if err := r.checkSchemas(t); err != nil {
 		return err
 	}
 	t.generation = r.ix.Generation()
@@ -66,7 +66,7 @@ func (r *resolver) resolve(t *task) error {
 			return err
 		}
 	}
-	return r.learnEndings(t)
+	return r.resolveTombstones(t)
 }
 
 // head returns the newest applied event of a task's i-th stream. If that event is in memory, sealed segments need not
@@ -81,8 +81,8 @@ func (r *resolver) head(t *task, i int) (index.Head, error) {
 		return h, err
 	}
 	var room [4]uint64
-	ids, err := r.ix.SealedIDs(t.rest, room[:0])
-	t.restSealed = slices.Contains(ids, h.Offset)
+	ids, err := r.ix.SealedIDs(t.baseID, room[:0])
+	t.baseSealed = slices.Contains(ids, h.Offset)
 	return h, err
 }
 
@@ -111,11 +111,11 @@ func (r *resolver) findID(t *task, s *event.Append, n, j int) error {
 			return err
 		}
 		t.checked = append(t.checked, offset)
-		if r.lost.load().closed(v.Topic, offset) {
+		if r.removed.load().inClosedTopic(v.Topic, offset) {
 			continue
 		}
 		if e := &s.Events[j]; isIn(s, v.Topic, v.Key) && bytes.Equal(v.ID, e.ID) && event.SameSource(v.Event, e.Bytes) {
-			t.found = append(t.found, found{event: n, offset: offset, revision: v.Revision, time: v.Recorded, same: event.SameContent(v.Event, e.Bytes)})
+			t.found = append(t.found, idMatch{event: n, offset: offset, revision: v.Revision, time: v.Recorded, same: event.SameContent(v.Event, e.Bytes)})
 		}
 	}
 	return nil
@@ -134,7 +134,7 @@ func (r *resolver) findExpected(t *task, s *event.Append, first int, newest uint
 	it := r.ix.Stream(s.Topic, s.Key, after+1, false)
 	defer it.Close()
 	var at [16]index.Posting
-	var all []found
+	var all []idMatch
 	for len(all) < len(s.Events) {
 		n, err := it.Next(at[:min(len(at), len(s.Events)-len(all))])
 		if err != nil {
@@ -145,17 +145,17 @@ func (r *resolver) findExpected(t *task, s *event.Append, first int, newest uint
 		}
 		for _, p := range at[:n] {
 			v, err := r.view(p.Offset)
-			if isGone(err) || r.lost.load().closed(s.Topic, p.Offset) {
+			if isGone(err) || r.removed.load().inClosedTopic(s.Topic, p.Offset) {
 				return nil
 			}
 			if err != nil {
 				return err
 			}
 			e := &s.Events[len(all)]
-			if len(all) == 0 && !follows(s, after, v.Revision) || len(all) > 0 && v.Revision != all[len(all)-1].revision+1 || !event.SameContent(v.Event, e.Bytes) {
+			if len(all) == 0 && !startsAt(s, after, v.Revision) || len(all) > 0 && v.Revision != all[len(all)-1].revision+1 || !event.SameContent(v.Event, e.Bytes) {
 				return nil
 			}
-			all = append(all, found{event: first + len(all), offset: p.Offset, revision: v.Revision, time: v.Recorded, same: true, expected: true})
+			all = append(all, idMatch{event: first + len(all), offset: p.Offset, revision: v.Revision, time: v.Recorded, same: true, expected: true})
 		}
 	}
 	t.found = append(t.found, all...)
@@ -164,7 +164,7 @@ func (r *resolver) findExpected(t *task, s *event.Append, first int, newest uint
 
 // startsAt reports whether an append could have written its first event at revision: directly after the expected
 // revision or, if it expects no events, at the revision at which the stream was to start.
-func follows(s *event.Append, expected, revision uint64) bool {
+func startsAt(s *event.Append, expected, revision uint64) bool {
 	if expected > 0 {
 		return revision == expected+1
 	}

@@ -26,7 +26,7 @@ func (r *resolver) findCommand(t *task) error {
 			if err != nil {
 				return err
 			}
-			if found != nil && !r.lost.load().closed(found.Topic, offset) && isIn(&streams[i], found.Topic, found.Key) && bytes.Equal(found.ID, t.call.Commit.CommandID) {
+			if found != nil && !r.removed.load().inClosedTopic(found.Topic, offset) && isIn(&streams[i], found.Topic, found.Key) && bytes.Equal(found.ID, t.call.Commit.CommandID) {
 				t.compare(found, i == 0)
 			}
 		}
@@ -40,7 +40,7 @@ func isIn(s *event.Append, topic, key []byte) bool {
 
 // compare records a commit with the task's command ID as the prior outcome, unless a newer one is known. A commit with
 // different streams is the same command only if it has the same first stream; otherwise its ID is in another scope.
-func (t *task) compare(found *stored, sameScope bool) {
+func (t *task) compare(found *storedCommand, sameScope bool) {
 	order := t.orderOf(found.streams)
 	if order == nil && !sameScope || t.prior != nil && t.prior.Position.Offset >= found.outcome.Position.Offset {
 		return
@@ -58,12 +58,12 @@ func (t *task) compare(found *stored, sameScope bool) {
 			found.outcome.Streams[place] = was[i]
 		}
 	}
-	t.priorSame = found.Digest == commit.Digest() || found.says(commit)
+	t.priorSame = found.Digest == commit.Digest() || found.sameContent(commit)
 }
 
 // sameContent reports whether the stored events have the same content as a commit. Digests alone would distinguish
 // equivalent encodings, such as JSON with a byte-order mark, which is now stripped before storing.
-func (s *stored) says(c *event.Commit) bool {
+func (s *storedCommand) sameContent(c *event.Commit) bool {
 	events := s.events
 	s.events = nil // they keep the whole entry in memory
 	if c.Request != nil {
@@ -107,7 +107,7 @@ func (t *task) orderOf(streams []string) []int {
 }
 
 // storedCommand is a command read from the log, with the outcome of its commit.
-type stored struct {
+type storedCommand struct {
 	event.Command
 	outcome event.Outcome
 	at      int64    // recorded time
@@ -117,7 +117,7 @@ type stored struct {
 
 // command reads the command record that precedes the event at an offset. It returns nil if the event was removed, or if
 // it does not start a command's commit because another ID had the same hash.
-func (r *resolver) command(offset uint64) (*stored, error) {
+func (r *resolver) command(offset uint64) (*storedCommand, error) {
 	loc, err := r.ix.Locate(offset)
 	if isGone(err) {
 		return nil, nil
@@ -158,13 +158,13 @@ func (r *resolver) command(offset uint64) (*stored, error) {
 }
 
 // outcome reconstructs a command's original outcome from the events that follow its record.
-func (r *resolver) outcome(cmd *event.Command, reply *event.Payload, walk *seglog.Records) (*stored, error) {
+func (r *resolver) outcome(cmd *event.Command, reply *event.Payload, walk *seglog.Records) (*storedCommand, error) {
 	if cmd == nil {
 		return nil, nil
 	}
 	var v eventwire.View
-	found := stored{Command: *cmd, outcome: event.Outcome{Reply: reply}}
-	if lost := r.lost.load(); reply != nil && len(lost.hidden) > 0 {
+	found := storedCommand{Command: *cmd, outcome: event.Outcome{Reply: reply}}
+	if lost := r.removed.load(); reply != nil && len(lost.hidden) > 0 {
 		defer func() {
 			for _, s := range found.outcome.Streams {
 				// The reply is removed together with any of its events.

@@ -160,7 +160,7 @@ func (r *rig) pass() {
 	for range 2 { // the first round may have begun before
 		was := r.s.status.Load()
 		for r.s.status.Load() == was {
-			r.s.nudge()
+			r.s.wake()
 			runtime.Gosched()
 		}
 	}

@@ -11,31 +11,31 @@ import (
 // applies, and a commit that was checked against an older version is checked again.
 
 // checkSchemas validates a task against the schemas, unless it was already checked against a recent enough version.
-func (r *resolver) holdAgainstSchemas(t *task) (err error) {
-	if r.check == nil || t.schemas.By > 0 && t.schemas.By >= t.least {
+func (r *resolver) checkSchemas(t *task) (err error) {
+	if r.check == nil || t.schemas.By > 0 && t.schemas.By >= t.minSchemas {
 		return nil
 	}
 	if streams := t.call.Commit.Streams; len(streams) == 1 && event.IsSystem(streams[0].Topic) {
 		t.schemas.By = math.MaxUint64 // system events have no schemas and never wait for them
 		return nil
 	}
-	t.schemas, err = r.check(t.call.Commit, t.least)
+	t.schemas, err = r.check(t.call.Commit, t.minSchemas)
 	return err
 }
 
 // hasNewerSchemas reports whether the log has a newer schema version than the task was checked against.
-func (c *Core) newerSchemas(t *task) bool {
-	t.least = c.schemas
+func (c *Core) hasNewerSchemas(t *task) bool {
+	t.minSchemas = c.schemas
 	return c.cfg.Check != nil && t.schemas.By < c.schemas
 }
 
 // recordSchemaVersion tracks the newest schema version. It is harmless if the proposed entry is lost, because the
 // version was registered anyway.
-func (c *Core) noteSchemas(change uint64) { c.schemas = max(c.schemas, change) }
+func (c *Core) recordSchemaVersion(change uint64) { c.schemas = max(c.schemas, change) }
 
 // loadSchemaVersion reads the newest schema version when the log is opened. If that event is corrupt, the leader's
 // schema worker writes it again.
-func (c *Core) findSchemas() error {
+func (c *Core) loadSchemaVersion() error {
 	topic, key := event.SchemasStream()
 	head, ok, err := c.ix.Head(topic, key)
 	if err != nil || !ok {
@@ -46,7 +46,7 @@ func (c *Core) findSchemas() error {
 		return nil
 	}
 	if err == nil {
-		c.noteSchemas(event.SchemasIn(v.Topic, v.Key, v.ID))
+		c.recordSchemaVersion(event.SchemasIn(v.Topic, v.Key, v.ID))
 	}
 	return err
 }

@@ -17,13 +17,13 @@ type copied struct {
 	during func()        // happens while the first commit is checked
 }
 
-func (c *copied) check(commit *event.Commit, least uint64) (event.Checked, error) {
-	c.asked.Store(max(c.asked.Load(), least))
-	if c.change.Load() < least {
+func (c *copied) check(commit *event.Commit, minSchemas uint64) (event.Checked, error) {
+	c.asked.Store(max(c.asked.Load(), minSchemas))
+	if c.change.Load() < minSchemas {
 		if c.behind != nil {
 			return event.Checked{}, c.behind
 		}
-		c.change.Store(least)
+		c.change.Store(minSchemas)
 	}
 	checked := event.Checked{By: c.change.Load()}
 	if strings.HasPrefix(string(commit.Streams[0].Events[0].ID), "bad") && checked.By >= 5 {

@@ -50,7 +50,7 @@ type Scrubbing struct {
 }
 
 // scrubTarget is the part of an open shard that a Scrubber uses.
-type scrubbed interface {
+type scrubTarget interface {
 	Segments() []seglog.Segment
 	// Kept returns the first retained entry of the log. Files may still contain earlier entries.
 	Kept() uint64
@@ -60,25 +60,25 @@ type scrubbed interface {
 // Scrubber repeatedly verifies a shard's sealed segments, compares them with those of other replicas, and replaces
 // corrupt ones while the replica keeps running. Reads of a corrupt segment fail until it is replaced.
 type Scrubber struct {
-	o       Scrubbing
-	s       scrubbed
-	suspect chan uint64
-	mending sync.Mutex // allows one repair at a time
+	o        Scrubbing
+	s        scrubTarget
+	suspect  chan uint64
+	repairMu sync.Mutex // allows one repair at a time
 }
 
 // maxSuspects limits the queue of suspected segments. A dropped one is found again by the next read or scan.
-const suspects = 16
+const maxSuspects = 16
 
 // NewScrubber returns a scrubber that is valid while the shard is open.
-func NewScrubber(o Scrubbing, s scrubbed) *Scrubber {
-	return &Scrubber{o: o, s: s, suspect: make(chan uint64, suspects)}
+func NewScrubber(o Scrubbing, s scrubTarget) *Scrubber {
+	return &Scrubber{o: o, s: s, suspect: make(chan uint64, maxSuspects)}
 }
 
 // Run scrubs until ctx is done.
 func (b *Scrubber) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	defer group.Wait()
-	group.Go(func() { b.watch(ctx) })
+	group.Go(func() { b.checkSuspects(ctx) })
 	for {
 		b.Round(ctx)
 		select {
@@ -92,7 +92,7 @@ func (b *Scrubber) Run(ctx context.Context) {
 // Suspect schedules an immediate check of the segment that a corruption error refers to. It ignores other errors and
 // other files. It does not block, so a shard's Listener.Damaged may call it.
 func (b *Scrubber) Suspect(err error) {
-	first, ok := segmentIn(err)
+	first, ok := corruptSegment(err)
 	if !ok {
 		return
 	}
@@ -103,7 +103,7 @@ func (b *Scrubber) Suspect(err error) {
 }
 
 // corruptSegment returns the segment in which an error reports corruption.
-func segmentIn(err error) (first uint64, ok bool) {
+func corruptSegment(err error) (first uint64, ok bool) {
 	if err == nil || errs.CodeOf(err) != errs.Corrupt {
 		return 0, false
 	}
@@ -112,7 +112,7 @@ func segmentIn(err error) (first uint64, ok bool) {
 
 // checkSuspects verifies suspected segments. Every read that hits the corruption reports it again, so a segment that
 // turns out to be intact or already replaced is left alone.
-func (b *Scrubber) watch(ctx context.Context) {
+func (b *Scrubber) checkSuspects(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -120,7 +120,7 @@ func (b *Scrubber) watch(ctx context.Context) {
 		case first := <-b.suspect:
 			for _, s := range b.s.Segments() {
 				if s.First == first && s.Sealed {
-					b.look(ctx, s, nil)
+					b.verify(ctx, s, nil)
 				}
 			}
 		}
@@ -134,7 +134,7 @@ func (b *Scrubber) Round(ctx context.Context) {
 		if !s.Sealed || ctx.Err() != nil {
 			break
 		}
-		b.look(ctx, s, b.o.Pace)
+		b.verify(ctx, s, b.o.Pace)
 		looked++
 	}
 	if b.o.Peers == nil || looked == 0 || ctx.Err() != nil {
@@ -149,15 +149,15 @@ func (b *Scrubber) Round(ctx context.Context) {
 }
 
 // isNeeded reports whether the log still needs a segment's file, which may have been trimmed meanwhile.
-func (b *Scrubber) has(s seglog.Segment) bool {
+func (b *Scrubber) isNeeded(s seglog.Segment) bool {
 	return s.First >= b.s.Kept() && slices.ContainsFunc(b.s.Segments(), func(is seglog.Segment) bool { return is.Name == s.Name })
 }
 
 // verify verifies a segment and replaces it if it is corrupt.
-func (b *Scrubber) look(ctx context.Context, s seglog.Segment, pace Pace) {
+func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, pace Pace) {
 	o := seglog.Options{FS: b.o.FS, Dir: b.o.Dir, Shard: uint64(b.o.Number)}
 	_, err := seglog.VerifySealed(o, s.First, s.Name, func(n int) error { return pace.wait(ctx, n) })
-	if err == nil || ctx.Err() != nil || !b.has(s) {
+	if err == nil || ctx.Err() != nil || !b.isNeeded(s) {
 		return
 	}
 	if errors.Is(err, fs.ErrNotExist) {
@@ -171,7 +171,7 @@ func (b *Scrubber) look(ctx context.Context, s seglog.Segment, pace Pace) {
 	b.o.Logger.Error("sealed segment is corrupt", "segment", s.Name, "error", err)
 	if failed := b.repair(ctx, s); failed != nil {
 		if ctx.Err() == nil {
-			b.damaged(errs.New(errs.Corrupt, "%s is corrupt and could not be repaired: %v (%w)", filepath.Join(b.o.Dir, s.Name), failed, err).
+			b.reportCorruption(errs.New(errs.Corrupt, "%s is corrupt and could not be repaired: %v (%w)", filepath.Join(b.o.Dir, s.Name), failed, err).
 				With("file", errs.As(err).Details["file"]).With("offset", errs.As(err).Details["offset"]))
 		}
 		return
@@ -182,7 +182,7 @@ func (b *Scrubber) look(ctx context.Context, s seglog.Segment, pace Pace) {
 	}
 }
 
-func (b *Scrubber) damaged(err error) {
+func (b *Scrubber) reportCorruption(err error) {
 	b.o.Logger.Error("corruption was not repaired", "shard", b.o.Number, "error", err)
 	if b.o.Damaged != nil {
 		b.o.Damaged(err)
@@ -193,8 +193,8 @@ func (b *Scrubber) damaged(err error) {
 // acceptable if its removal record is sealed locally. Otherwise events would be missing while this replica could still
 // lose the removal record and the events that supersede them.
 func (b *Scrubber) repair(ctx context.Context, s seglog.Segment) error {
-	b.mending.Lock()
-	defer b.mending.Unlock()
+	b.repairMu.Lock()
+	defer b.repairMu.Unlock()
 	in := filepath.Join(b.o.Dir, repairDir)
 	defer func() { _ = b.o.FS.RemoveAll(in) }() // leftovers could contain events that are erased later
 	p, sealed := pieceOf(s), uint64(0)
@@ -227,7 +227,7 @@ func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same fun
 	failed := errs.New(errs.Unavailable, "no reachable replica has sealed this segment")
 	beyond := false
 	for _, id := range slices.Sorted(maps.Keys(theirs)) {
-		beyond = beyond || beyondIn(theirs[id], p, sealed)
+		beyond = beyond || removedOnPeer(theirs[id], p, sealed)
 		for _, other := range theirs[id] {
 			if other.First != p.First || other.Last != p.Last || other.Generation > sealed || !same(other) {
 				continue
@@ -235,10 +235,10 @@ func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same fun
 			m := Manifest{Shard: o.Number, Index: sealed, Segments: []Piece{other}}
 			f := Fetching{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}}
 			in := filepath.Join(o.Dir, repairDir)
-			if err := f.begin(in); err != nil {
+			if err := f.prepareDir(in); err != nil {
 				return err
 			}
-			err := f.bring(ctx, in, &f.Manifest.Segments[0])
+			err := f.fetchSegment(ctx, in, &f.Manifest.Segments[0])
 			if err == nil {
 				return nil
 			}
@@ -246,7 +246,7 @@ func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same fun
 		}
 	}
 	if beyond {
-		return errBeyond
+		return errRemovedOnPeers
 	}
 	return failed
 }
@@ -254,11 +254,11 @@ func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same fun
 // errRemovedOnPeers means that no replica can provide the segment on its own, because they have trimmed it, or
 // compacted it for a removal record that is not sealed locally. An open replica catches up and can then be repaired.
 // For a closed one, see Repair.
-var errBeyond = errs.New(errs.Unavailable, "other replicas have deleted all or part of the segment; it will be repaired once that removal record is sealed on this node")
+var errRemovedOnPeers = errs.New(errs.Unavailable, "other replicas have deleted all or part of the segment; it will be repaired once that removal record is sealed on this node")
 
 // removedOnPeer reports whether a replica with the given segments has trimmed a segment, or compacted it beyond the
 // generation that this replica may accept.
-func beyondIn(theirs []Piece, p Piece, sealed uint64) bool {
+func removedOnPeer(theirs []Piece, p Piece, sealed uint64) bool {
 	return len(theirs) > 0 && theirs[0].First > p.Last || slices.ContainsFunc(theirs, func(o Piece) bool { return o.First == p.First && o.Generation > sealed })
 }
 
@@ -278,7 +278,7 @@ func (b *Scrubber) compare(theirs map[uint64][]Piece) {
 				continue
 			}
 			name := seglog.Name(p.First)
-			b.damaged(errs.New(errs.Corrupt, "%s of shard %d differs from the copy on replica %d although both checksums are valid; preserve both directories and report this", name, b.o.Number, id).
+			b.reportCorruption(errs.New(errs.Corrupt, "%s of shard %d differs from the copy on replica %d although both checksums are valid; preserve both directories and report this", name, b.o.Number, id).
 				With("file", filepath.Join(b.o.Dir, name)).With("offset", "0"))
 		}
 	}

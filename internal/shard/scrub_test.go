@@ -154,7 +154,7 @@ func TestScrubOfWhatGoes(t *testing.T) {
 	s := newGroup(t, 1).scrub(&member{faults: faultfs.New(crashfs.New(1))})
 	s.Logger = slog.New(slog.NewTextHandler(&said, nil))
 	gone := seglog.Segment{First: 1, Name: seglog.Name(1), Sealed: true}
-	NewScrubber(s.Scrubbing, &trimming{[]seglog.Segment{gone}}).look(t.Context(), gone, nil)
+	NewScrubber(s.Scrubbing, &trimming{[]seglog.Segment{gone}}).verify(t.Context(), gone, nil)
 	if said.Len() == 0 {
 		t.Error("a file that is missing is no problem")
 	}
@@ -315,7 +315,7 @@ func TestSuspect(t *testing.T) {
 	}, r.s)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); b.watch(ctx) }()
+	go func() { defer close(done); b.checkSuspects(ctx) }()
 	if _, err := r.read(event.ReadSpec{Scope: event.ScopeAll}); errs.CodeOf(err) != errs.Corrupt {
 		t.Fatalf("%v", err)
 	}

@@ -67,8 +67,8 @@ func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) er
 		losses = append(losses, event.Loss{Topic: topic, Offset: x.losses[topic]})
 	}
 	for segments := slices.Sorted(maps.Keys(x.by)); len(segments) > 0; {
-		n, err := s.removeSome(ctx, x, segments, losses, erase)
-		if errors.Is(err, errListed) {
+		n, err := s.removeBatch(ctx, x, segments, losses, erase)
+		if errors.Is(err, errStaleList) {
 			continue // a concurrent removal changed one of the segments
 		}
 		if err != nil {
@@ -80,34 +80,34 @@ func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) er
 }
 
 // errStaleList means that a list is incomplete because another removal was committed first.
-var errListed = errors.New("a newer removal record covers events in this segment")
+var errStaleList = errors.New("a newer removal record covers events in this segment")
 
 // removeBatch removes as many events as one entry can list, and returns the number of segments covered.
-func (s *Shard) removeSome(ctx context.Context, x *Selection, segments []uint64, losses []event.Loss, erase bool) (n int, err error) {
-	known := s.lost.load()
-	most := int(min(int64(s.o.Limits.EntryBytes), s.status.Load().window.SegmentBytes/2))
+func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64, losses []event.Loss, erase bool) (n int, err error) {
+	known := s.removed.load()
+	limit := int(min(int64(s.o.Limits.EntryBytes), s.status.Load().window.SegmentBytes/2))
 	// Every record repeats the cumulative state.
-	most = min(most/2, most-most/16-len(event.AppendRemoval(nil, &known.Removal)))
+	limit = min(limit/2, limit-limit/16-len(event.AppendRemoval(nil, &known.Removal)))
 	var lists []event.List
 	var before event.Removal
 	for size, at := 0, uint64(0); n < len(segments); n++ {
-		if due := known.due(segments[n]); due != at { // adjacent segments usually share a record
+		if due := known.newestFor(segments[n]); due != at { // adjacent segments usually share a record
 			if before, err = s.removalAt(due); err != nil {
 				return 0, err
 			}
 			at = due
 		}
-		list := listOf(segments[n], &before, x.by[segments[n]], erase)
+		list := extendList(segments[n], &before, x.by[segments[n]], erase)
 		list.Hold = list.Hold || x.Hold
-		if size += list.Gone.Bytes() + listBytes; size > most && n > 0 {
+		if size += list.Gone.Bytes() + listOverhead; size > limit && n > 0 {
 			break
 		}
 		lists = append(lists, list)
 	}
-	return n, s.removing(ctx, &removal{patient: x.Hold && !erase, say: func(r *event.Removal) error {
+	return n, s.submitRemoval(ctx, &removal{deferred: x.Hold && !erase, build: func(r *event.Removal) error {
 		for i := range lists {
-			if (&lost{Removal: *r}).due(lists[i].Segment) != known.due(lists[i].Segment) {
-				return errListed
+			if (&removalView{Removal: *r}).newestFor(lists[i].Segment) != known.newestFor(lists[i].Segment) {
+				return errStaleList
 			}
 		}
 		r.Losses = mergeLosses(r.Losses, losses)
@@ -118,17 +118,17 @@ func (s *Shard) removeSome(ctx context.Context, x *Selection, segments []uint64,
 }
 
 // listOverhead is the maximum size of a list in a removal record, excluding its offsets.
-const listBytes = 32
+const listOverhead = 32
 
 // removalAt reads the removal record at an entry. For entry 0, it returns an empty record.
 func (s *Shard) removalAt(entry uint64) (event.Removal, error) {
 	if entry == 0 {
 		return event.Removal{}, nil
 	}
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return event.Removal{}, err
 	}
-	defer s.leave()
+	defer s.release()
 	r, err := removalAt(s.disk.Log, entry)
 	if err != nil {
 		return event.Removal{}, err
@@ -137,7 +137,7 @@ func (s *Shard) removalAt(entry uint64) (event.Removal, error) {
 }
 
 // extendList returns a segment's list from an earlier removal record, extended by the given offsets.
-func listOf(segment uint64, before *event.Removal, offsets *event.Offsets, erase bool) event.List {
+func extendList(segment uint64, before *event.Removal, offsets *event.Offsets, erase bool) event.List {
 	list := event.List{Segment: segment, Erase: erase, Gone: offsets.Tight()}
 	for i := range before.Lists {
 		if old := &before.Lists[i]; old.Segment == segment {

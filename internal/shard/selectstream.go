@@ -28,17 +28,17 @@ type Extent struct {
 
 // SelectSpan adds a span's events to a selection until it has limit events. It includes removed events that may still
 // be in the files. It returns the revision at which to resume, which is the span's end once all are selected.
-func (s *Shard) SelectSpan(x *Selection, p Span, most int) (next uint64, err error) {
+func (s *Shard) SelectSpan(x *Selection, p Span, limit int) (next uint64, err error) {
 	next = p.First
-	err = s.eachIn(p, func(at index.Posting) bool {
-		if x.Len() >= most {
+	err = s.eachInSpan(p, func(at index.Posting) bool {
+		if x.Len() >= limit {
 			return false
 		}
 		x.Add(s, p.Topic, at)
 		next = at.Revision + 1
 		return true
 	})
-	if err != nil || x.Len() >= most {
+	if err != nil || x.Len() >= limit {
 		return next, err
 	}
 	return p.End, nil
@@ -47,8 +47,8 @@ func (s *Shard) SelectSpan(x *Selection, p Span, most int) (next uint64, err err
 // Extent returns the extent of a span's retained events.
 func (s *Shard) Extent(p Span) (e Extent, err error) {
 	var first, last uint64
-	lost := s.lost.load()
-	err = s.eachIn(p, func(at index.Posting) bool {
+	lost := s.removed.load()
+	err = s.eachInSpan(p, func(at index.Posting) bool {
 		if lost.gone(at.Offset) {
 			return true
 		}
@@ -69,22 +69,22 @@ func (s *Shard) Extent(p Span) (e Extent, err error) {
 }
 
 func (s *Shard) recordedAt(offset uint64) (time.Time, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return time.Time{}, err
 	}
-	defer s.leave()
-	v, err := s.look.view(offset)
-	return time.Unix(0, v.Recorded), s.damaged(err)
+	defer s.release()
+	v, err := s.resolver.view(offset)
+	return time.Unix(0, v.Recorded), s.reportCorruption(err)
 }
 
 // eachInSpan calls f with the postings of a span until f returns false.
-func (s *Shard) eachIn(p Span, f func(index.Posting) bool) error {
-	if err := s.enter(); err != nil {
+func (s *Shard) eachInSpan(p Span, f func(index.Posting) bool) error {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.leave()
+	defer s.release()
 	if len(p.ID) > 0 {
-		return s.damaged(s.eachNamed(p, f))
+		return s.reportCorruption(s.eachWithID(p, f))
 	}
 	it := s.ix.Stream(p.Topic, p.Key, p.First, false)
 	defer it.Close()
@@ -92,7 +92,7 @@ func (s *Shard) eachIn(p Span, f func(index.Posting) bool) error {
 	for {
 		n, err := it.Next(room[:])
 		if err != nil || n == 0 {
-			return s.damaged(err)
+			return s.reportCorruption(err)
 		}
 		for _, at := range room[:n] {
 			if at.Revision >= p.End || !f(at) {
@@ -103,7 +103,7 @@ func (s *Shard) eachIn(p Span, f func(index.Posting) bool) error {
 }
 
 // eachWithID is eachInSpan for a span that is restricted to one ID.
-func (s *Shard) eachNamed(p Span, f func(index.Posting) bool) error {
+func (s *Shard) eachWithID(p Span, f func(index.Posting) bool) error {
 	offsets, err := s.ix.FindIDs(p.Topic, p.Key, index.IDHash(p.Topic, p.Key, p.ID), nil)
 	if err != nil {
 		return err
@@ -113,7 +113,7 @@ func (s *Shard) eachNamed(p Span, f func(index.Posting) bool) error {
 		var v eventwire.View
 		loc, err := s.ix.Locate(offset)
 		if err == nil {
-			v, err = s.look.view(offset)
+			v, err = s.resolver.view(offset)
 		}
 		if isGone(err) { // the file may have been rewritten meanwhile
 			continue
@@ -134,17 +134,17 @@ func (s *Shard) eachNamed(p Span, f func(index.Posting) bool) error {
 // StateOf returns a stream's newest snapshot of the given types and its revision, which is 0 if there is none. A nil
 // state with a nonzero revision is a tombstone, which supersedes all earlier events.
 func (s *Shard) StateOf(topic, key []byte, of event.States) (revision uint64, state *event.State, err error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return 0, nil, err
 	}
-	defer s.leave()
-	h, err := s.lost.load().head(s.ix, topic, key)
+	defer s.release()
+	h, err := s.removed.load().head(s.ix, topic, key)
 	if err != nil {
-		return 0, nil, s.damaged(err)
+		return 0, nil, s.reportCorruption(err)
 	}
 	l := loader{r: reader{s: s}, spec: event.LoadSpec{Topic: topic, Key: key, Accept: of}, upTo: h.Revision}
-	err = l.carried()
-	return l.Base, l.Carried, s.damaged(err)
+	err = l.findSnapshot()
+	return l.Base, l.Carried, s.reportCorruption(err)
 }
 
 // Settings returns the settings stored in the shard's log.

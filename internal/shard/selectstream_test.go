@@ -80,7 +80,7 @@ func TestHeldIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 		until(t, "the removal is sealed", func() bool { return len(r.s.ix.Ingested()) > 0 })
-		r.s.keep.compact(r.s.keep.worth())
+		r.s.maint.compact(r.s.maint.compactionPolicy())
 		if !hold {
 			until(t, "the files lack the event", func() bool { return r.s.Segments()[0].Generation > 0 })
 		}
@@ -120,7 +120,7 @@ func TestHeldBesideErased(t *testing.T) {
 	generation := r.s.Segments()[0].Generation
 	remove(2, false)
 	until(t, "the removal is sealed", func() bool { open, _ := r.s.RemovalOpen(); return !open })
-	r.s.keep.compact(r.s.keep.worth())
+	r.s.maint.compact(r.s.maint.compactionPolicy())
 	if now := r.s.Segments()[0].Generation; now != generation || !erased() {
 		t.Errorf("the file was written again, by removal %d", now)
 	}

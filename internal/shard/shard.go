@@ -70,17 +70,17 @@ type IndexFS = indexfs.FS
 
 // Shard is a running replica of a shard. It drives one Core and connects it to the disk, timers and peers.
 type Shard struct {
-	o    Options
-	disk *replica.Disk
-	ix   *index.Index
-	core *Core
-	look *resolver
-	tail *tail
-	lost *losses
+	o        Options
+	disk     *replica.Disk
+	ix       *index.Index
+	core     *Core
+	resolver *resolver
+	tail     *tail
+	removed  *removalState
 	// swaps counts file swaps by compaction. An event location looked up before a swap may be stale.
-	exchanges atomic.Uint64
-	freed     atomic.Int64 // bytes freed by removals since the shard was opened
-	removed   uint64       // the newest removal of which the maintainer was notified
+	swaps           atomic.Uint64
+	freed           atomic.Int64 // bytes freed by removals since the shard was opened
+	notifiedRemoval uint64       // the newest removal of which the maintainer was notified
 
 	mu       sync.Mutex
 	inbox    inbox
@@ -94,19 +94,19 @@ type Shard struct {
 
 	members   []replica.Member // as of the last tick
 	committed uint64           // the commit index when members was sampled
-	ticks     *ticks
+	ticks     *ticker
 	again     *time.Timer // fires after the delay in Step.Again
 	led       uint64      // the term last passed to Options.Leads
 
-	wake   chan struct{}
+	wakeCh chan struct{}
 	stop   chan struct{}
 	halted chan struct{} // closed when the loop has exited
 	pump   *replica.Pump
-	keep   *keeper
+	maint  *maintainer
 	group  sync.WaitGroup
 	once   sync.Once
 	// progressInterval defaults to the constant of the same name. Tests shorten it.
-	tellEvery time.Duration
+	progressInterval time.Duration
 
 	using sync.RWMutex // read-locked while using the log or the index outside the loop
 	ended bool
@@ -134,7 +134,7 @@ func (s *Shard) diskFull(why error) {
 	}
 	s.o.Logger.Error("disk is full; pausing in-flight writes and rejecting appends", "error", why)
 	s.Refuse("storing", errs.New(errs.NoSpace, "the disk of shard %d is full; nothing was written, free space and retry", s.o.Number))
-	s.nudge()
+	s.wake()
 }
 
 // post adds input for the loop. If the shard has stopped, calls and barriers fail with the reason.
@@ -148,20 +148,20 @@ func (s *Shard) post(put func(*inbox)) {
 	}
 	s.mu.Unlock()
 	if err != nil {
-		s.turnAway(in, err)
+		s.rejectInbox(in, err)
 		return
 	}
-	s.nudge()
+	s.wake()
 }
 
-func (s *Shard) nudge() {
+func (s *Shard) wake() {
 	select {
-	case s.wake <- struct{}{}:
+	case s.wakeCh <- struct{}{}:
 	default:
 	}
 }
 
-func (s *Shard) turnAway(in inbox, err error) {
+func (s *Shard) rejectInbox(in inbox, err error) {
 	for _, t := range append(in.tasks, in.resolved...) {
 		t.call.Err = err
 		s.finish(t)
@@ -200,7 +200,7 @@ func (s *Shard) wrote(ws []*replica.Write, err error) {
 
 // loop is the shard's main goroutine. It is the only one that drives the core.
 func (s *Shard) loop() {
-	s.ticks = newTicks(s.o.Turns)
+	s.ticks = newTicker(s.o.Turns)
 	defer s.ticks.timer.Stop()
 	s.again = time.NewTimer(0)
 	defer s.again.Stop()
@@ -208,27 +208,27 @@ func (s *Shard) loop() {
 		return
 	}
 	for {
-		rang := false
+		fired := false
 		select {
 		case <-s.stop:
-			s.halt(s.closed())
+			s.halt(s.errClosed())
 			return
-		case <-s.wake:
+		case <-s.wakeCh:
 		case <-s.again.C:
 		case <-s.ticks.timer.C:
-			rang = true
+			fired = true
 		}
-		in := s.take()
+		in := s.swapInbox()
 		if in.err != nil {
-			s.turnAway(in, in.err)
+			s.rejectInbox(in, in.err)
 			s.halt(in.err)
 			return
 		}
-		s.feed(in, rang)
+		s.feed(in, fired)
 		if !s.step() {
 			return
 		}
-		s.ticks.wind(rang, s.core.idle(), s.core.leads())
+		s.ticks.reschedule(fired, s.core.idle(), s.core.leads())
 	}
 }
 
@@ -251,7 +251,7 @@ func (s *Shard) step() bool {
 }
 
 // swapInbox returns the inbox and replaces it with an empty one. Its buffers are reused two swaps later.
-func (s *Shard) take() inbox {
+func (s *Shard) swapInbox() inbox {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	in := s.inbox
@@ -260,17 +260,17 @@ func (s *Shard) take() inbox {
 	return in
 }
 
-func (s *Shard) feed(in inbox, rang bool) {
+func (s *Shard) feed(in inbox, fired bool) {
 	c := s.core
-	c.refuse = nil
+	c.refusal = nil
 	if e := s.refusal.Load(); e != nil {
-		c.refuse = e
+		c.refusal = e
 	}
 	for _, w := range in.wrote {
 		c.Wrote(w)
 	}
 	for _, m := range in.messages {
-		s.ticks.hear(m)
+		s.ticks.observe(m)
 		c.Receive(m)
 	}
 	for _, t := range in.resolved {
@@ -284,10 +284,10 @@ func (s *Shard) feed(in inbox, rang bool) {
 		c.Query(q)
 	}
 	c.removals = append(c.removals, in.removals...)
-	if rang {
+	if fired {
 		// Sample before ticking, since a tick may reset the active flags.
 		s.members, s.committed = c.rep.Members(), c.rep.Status().Commit
-		for range s.ticks.passed() {
+		for range s.ticks.elapsed() {
 			c.Tick()
 		}
 	}
@@ -307,40 +307,40 @@ func (s *Shard) advance(step Step) {
 	for _, t := range step.Resolve {
 		s.group.Go(func() { s.resolveAgain(t) })
 	}
-	s.reportLeads(s.core.leadsIn())
+	s.reportLeads(s.core.leaderTerm())
 	if s.core.segment != was {
-		s.keep.hold()
+		s.maint.applyBackpressure()
 	}
 	if len(step.Writes) > 0 {
-		s.keep.nudge()
+		s.maint.wake()
 	}
-	if at := s.lost.load().at; at != s.removed {
-		s.removed = at
-		wake(s.keep.merging)
+	if at := s.removed.load().at; at != s.notifiedRemoval {
+		s.notifiedRemoval = at
+		wake(s.maint.merging)
 	}
 }
 
 func (s *Shard) resolveAgain(t *task) {
 	var err error
-	if len(t.unused) > 0 {
-		err = s.o.Use(t.unused)
-		if err == nil && t.call.Tenure == nil && s.o.Elsewhere != nil && slices.ContainsFunc(t.unused, s.o.Elsewhere) {
-			err = errs.New(errs.NoLeader, "topic %s has just become Kafka-backed; nothing was written, retry", t.unused[0])
+	if len(t.unmarked) > 0 {
+		err = s.o.Use(t.unmarked)
+		if err == nil && t.call.Tenure == nil && s.o.Elsewhere != nil && slices.ContainsFunc(t.unmarked, s.o.Elsewhere) {
+			err = errs.New(errs.NoLeader, "topic %s has just become Kafka-backed; nothing was written, retry", t.unmarked[0])
 		}
-		t.unused = nil
+		t.unmarked = nil
 	}
 	if err == nil {
-		err = s.enter()
+		err = s.acquire()
 	}
 	if err == nil {
-		err = s.damaged(s.look.resolve(t))
-		s.leave()
+		err = s.reportCorruption(s.resolver.resolve(t))
+		s.release()
 	}
-	t.unread = err
+	t.lookupErr = err
 	s.post(func(in *inbox) { in.resolved = append(in.resolved, t) })
 }
 
-func (s *Shard) finishAll(ds []done) {
+func (s *Shard) finishAll(ds []completion) {
 	for _, d := range ds {
 		if t, ok := d.(*task); ok {
 			s.finish(t)
@@ -352,8 +352,8 @@ func (s *Shard) finishAll(ds []done) {
 
 func (s *Shard) finish(t *task) {
 	s.queued.Add(-int64(t.call.Commit.Bytes))
-	if told := t.schemas.Done; told != nil {
-		told(t.call)
+	if notify := t.schemas.Done; notify != nil {
+		notify(t.call)
 	}
 	t.finish()
 }
@@ -374,7 +374,7 @@ func (s *Shard) halt(why error) {
 	close(s.halted)
 	s.reportLeads(0)
 	s.pump.Close() // the cause of the stop may also affect the queued writes
-	s.turnAway(in, why)
+	s.rejectInbox(in, why)
 	for _, t := range s.core.queue {
 		if t == s.core.held {
 			continue // the resolver is still reading the call, and will post it to be rejected
@@ -383,7 +383,7 @@ func (s *Shard) halt(why error) {
 		s.finish(t)
 	}
 	unknown := errs.New(errs.UnknownOutcome, "shard stopped while storing the append; it may have been committed, so retry with the same IDs (%v)", why)
-	for _, f := range s.core.flights {
+	for _, f := range s.core.inFlight {
 		for _, t := range f.tasks {
 			t.call.Err = unknown
 			s.finish(t)
@@ -401,9 +401,9 @@ func (s *Shard) halt(why error) {
 		q.err = why
 		q.finish()
 	}
-	for _, a := range s.core.answers {
+	for _, a := range s.core.replies {
 		a.fail(why)
-		s.finishAll([]done{a.to})
+		s.finishAll([]completion{a.to})
 	}
 	s.tail.close()
 	s.publish()
@@ -440,7 +440,7 @@ func (s *Shard) Close() error {
 	s.once.Do(func() {
 		close(s.stop)
 		s.pump.Close()
-		s.keep.close()
+		s.maint.close()
 		s.group.Wait()
 		s.using.Lock()
 		s.ended = true

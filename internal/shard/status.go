@@ -13,9 +13,9 @@ import (
 // Status is this replica's view of a shard.
 type Status struct {
 	replica.Status
-	History    uint64
-	own        uint64 // the log's original history
-	LastOffset uint64
+	History         uint64
+	originalHistory uint64 // the log's original history
+	LastOffset      uint64
 	// LastEvent is the offset of the newest non-system event.
 	LastEvent        uint64
 	Serving          bool
@@ -40,15 +40,15 @@ type Status struct {
 
 // publish makes the core's state visible to other goroutines.
 func (s *Shard) publish() {
-	s.status.Store(&Status{Status: s.core.rep.Status(), History: s.core.cfg.Lineage.history(s.core.settings.History), own: s.core.settings.History, LastOffset: s.core.lastOffset, LastEvent: s.core.lastEvent, Serving: s.core.serving, segment: s.core.segment, window: s.core.settings, Members: s.members, Committed: s.committed, Conf: s.core.rep.Conf(), Doubt: s.core.rep.Doubt()})
+	s.status.Store(&Status{Status: s.core.rep.Status(), History: s.core.cfg.Lineage.history(s.core.settings.History), originalHistory: s.core.settings.History, LastOffset: s.core.lastOffset, LastEvent: s.core.lastEvent, Serving: s.core.serving, segment: s.core.segment, window: s.core.settings, Members: s.members, Committed: s.committed, Conf: s.core.rep.Conf(), Doubt: s.core.rep.Doubt()})
 }
 
 // Newest returns the term and index of the last entry in this replica's log, committed or not.
 func (s *Shard) Newest() (term, index uint64, err error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return 0, 0, err
 	}
-	defer s.leave()
+	defer s.release()
 	index = s.disk.Log.Last()
 	term, err = s.disk.Log.Term(index)
 	return term, index, err
@@ -57,10 +57,10 @@ func (s *Shard) Newest() (term, index uint64, err error) {
 // Status returns the shard's current status.
 func (s *Shard) Status() Status {
 	st := *s.status.Load()
-	if s.enter() == nil {
+	if s.acquire() == nil {
 		st.Segments, st.UnsealedSegments = s.disk.Log.Count()
 		st.LogBytes = s.disk.Log.Bytes()
-		s.leave()
+		s.release()
 	}
 	st.Queued, st.Pace = s.queued.Load(), s.pump.Pace()
 	s.mu.Lock()
@@ -73,24 +73,24 @@ func (s *Shard) Status() Status {
 // IndexBytes returns the size of the index on disk. It is separate from Status, which is called constantly and is much
 // cheaper.
 func (s *Shard) IndexBytes() int64 {
-	if s.enter() != nil {
+	if s.acquire() != nil {
 		return 0
 	}
-	defer s.leave()
+	defer s.release()
 	return s.ix.Bytes()
 }
 
 // Index returns the index's size and cache metrics, or zero values once the shard is closed.
 func (s *Shard) Index() index.Metrics {
-	if s.enter() != nil {
+	if s.acquire() != nil {
 		return index.Metrics{}
 	}
-	defer s.leave()
+	defer s.release()
 	return s.ix.Metrics()
 }
 
 // describeDoubt explains why a replica withholds its vote and suggests a remedy.
-func doubts(d replica.Doubt) string {
+func describeDoubt(d replica.Doubt) string {
 	switch {
 	case len(d.Differ) > 0:
 		return ": its replicas' logs have diverged, probably because a data directory was restored from a stale copy; see the node's log"
@@ -113,7 +113,7 @@ func (s *Shard) Ready() (bool, []string) {
 	if st.Stopped != nil {
 		why = append(why, fmt.Sprintf("shard %d stopped: %v", s.o.Number, st.Stopped))
 	} else if !st.Serving && (st.Leader == 0 || st.Role == replica.Leader) {
-		why = append(why, fmt.Sprintf("shard %d has no leader yet%s", s.o.Number, doubts(st.Doubt)))
+		why = append(why, fmt.Sprintf("shard %d has no leader yet%s", s.o.Number, describeDoubt(st.Doubt)))
 	} else if st.Doubt.Older {
 		why = append(why, fmt.Sprintf("shard %d is under-replicated%s", s.o.Number, olderCopy))
 	}

@@ -15,13 +15,13 @@ import (
 // Stepped is a shard without goroutines, for the simulator. The caller decides when time passes, when a write reaches
 // the disk and which messages arrive. It uses the same core, disk and index as a running Shard.
 type Stepped struct {
-	cfg  Config
-	fs   vfs.FS
-	dir  string
-	disk *replica.Disk
-	ix   *index.Index
-	core *Core
-	look *resolver
+	cfg      Config
+	fs       vfs.FS
+	dir      string
+	disk     *replica.Disk
+	ix       *index.Index
+	core     *Core
+	resolver *resolver
 
 	offer *Manifest
 }
@@ -40,7 +40,7 @@ func OpenStepped(cfg Config, fsys vfs.FS, dir string, voters []uint64, ix *index
 		_ = disk.Close()
 		return nil, err
 	}
-	return &Stepped{cfg: cfg, fs: fsys, dir: dir, disk: disk, ix: ix, core: core, look: newResolver(core)}, nil
+	return &Stepped{cfg: cfg, fs: fsys, dir: dir, disk: disk, ix: ix, core: core, resolver: newResolver(core)}, nil
 }
 
 func stepped(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Index) (*Core, error) {
@@ -59,7 +59,7 @@ func stepped(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.
 func (s *Stepped) Submit(calls ...*event.Call) error {
 	for _, call := range calls {
 		t := &task{call: call}
-		if err := s.look.resolve(t); err != nil {
+		if err := s.resolver.resolve(t); err != nil {
 			return err
 		}
 		s.core.Submit([]*task{t})
@@ -89,7 +89,7 @@ func (s *Stepped) Advance(now time.Time) ([]*replica.Write, []*pb.Message, error
 		d.finish()
 	}
 	for _, t := range step.Resolve {
-		t.unread = s.look.resolve(t)
+		t.lookupErr = s.resolver.resolve(t)
 		s.core.Resolved(t)
 	}
 	return step.Writes, step.Messages, step.Fatal
@@ -120,20 +120,20 @@ func (s *Stepped) Seal() error {
 }
 
 // Remove removes events like Shard.Remove. If deferred is set, the active segment stays open.
-func (s *Stepped) Remove(patient bool, say func(*event.Removal) error, done func(error)) {
-	s.core.removals = append(s.core.removals, &removal{patient: patient, say: say, done: done})
+func (s *Stepped) Remove(deferred bool, build func(*event.Removal) error, done func(error)) {
+	s.core.removals = append(s.core.removals, &removal{deferred: deferred, build: build, done: done})
 }
 
 // Due reports whether this replica has files to compact or delete.
 func (s *Stepped) Due() bool {
-	_, ok := compactable(s.disk.Log, s.core.lost.load(), func(seglog.Segment, *event.List) bool { return true })
-	return ok || freeable(s.disk.Log, s.core.lost.load(), false)
+	_, ok := nextCompaction(s.disk.Log, s.core.removed.load(), func(seglog.Segment, *event.List) bool { return true })
+	return ok || canFree(s.disk.Log, s.core.removed.load(), false)
 }
 
 // Compact rewrites one segment without its removed events. It returns false if no segment is due.
 func (s *Stepped) Compact() (bool, error) {
 	all := func(seglog.Segment, *event.List) bool { return true }
-	d, ok := compactable(s.disk.Log, s.core.lost.load(), all)
+	d, ok := nextCompaction(s.disk.Log, s.core.removed.load(), all)
 	if !ok {
 		return false, nil
 	}
@@ -141,10 +141,10 @@ func (s *Stepped) Compact() (bool, error) {
 	return err == nil, err
 }
 
-func (s *Stepped) compaction() *compacting {
-	return &compacting{
+func (s *Stepped) compaction() *compactor {
+	return &compactor{
 		log: s.disk.Log, ix: s.ix, fs: s.fs, dir: s.dir, shard: uint64(s.cfg.Number),
-		lost: s.core.lost, tail: s.core.tail, locked: directly,
+		removed: s.core.removed, tail: s.core.tail, locked: directly,
 	}
 }
 
@@ -152,19 +152,19 @@ func directly(do func() error) error { return do() }
 
 // Free deletes the trimmed segments.
 func (s *Stepped) Free() error {
-	l := s.core.lost.load()
-	if !freeable(s.disk.Log, l, false) {
+	l := s.core.removed.load()
+	if !canFree(s.disk.Log, l, false) {
 		return nil
 	}
 	return free(s.disk.Log, s.ix, s.dir, l.Entry, directly)
 }
 
 // Gone reports whether an applied removal covers the event at an offset.
-func (s *Stepped) Gone(offset uint64) bool { return s.core.lost.load().gone(offset) }
+func (s *Stepped) Gone(offset uint64) bool { return s.core.removed.load().gone(offset) }
 
 // Head returns the newest applied head of a stream.
 func (s *Stepped) Head(topic, key []byte) (event.Head, error) {
-	h, err := s.core.lost.load().head(s.ix, topic, key)
+	h, err := s.core.removed.load().head(s.ix, topic, key)
 	return event.Head(h), err
 }
 
@@ -233,11 +233,11 @@ func (s *Stepped) Segments() []seglog.Segment { return s.disk.Log.Segments() }
 func (s *Stepped) Pieces() []Piece { return pieces(s.disk.Log.Segments()) }
 
 // Kept returns the first retained entry of the log. Files may still contain earlier entries.
-func (s *Stepped) Kept() uint64 { return s.core.lost.load().Entry }
+func (s *Stepped) Kept() uint64 { return s.core.removed.load().Entry }
 
 // Sealed returns a manifest of this replica's sealed segments, like Shard.Offer.
 func (s *Stepped) Sealed() (Manifest, error) {
-	return offer(&s.cfg, s.disk, s.ix, s.core.settings.History, s.core.lost.load())
+	return buildManifest(&s.cfg, s.disk, s.ix, s.core.settings.History, s.core.removed.load())
 }
 
 // Replace replaces a corrupt segment with the copy in another directory; see Scrubber.

@@ -26,7 +26,7 @@ func TestDeadlineTellsTheTruth(t *testing.T) {
 	defer g.open()
 	soon := r.clock.Now().Add(time.Second)
 	var flying []<-chan *event.Call
-	for i := range depth { // as many writes as may be under way
+	for i := range pipelineDepth { // as many writes as may be under way
 		flying = append(flying, r.submit(one("a", "1", event.Expect{}, fmt.Sprint("flying", i)), soon))
 		if i == 0 {
 			<-g.held
@@ -34,16 +34,16 @@ func TestDeadlineTellsTheTruth(t *testing.T) {
 		r.pass() // it is proposed
 	}
 	queued := r.submit(one("a", "1", event.Expect{}, "queued"), soon)
-	patient := r.submit(one("a", "1", event.Expect{}, "patient"), time.Time{})
+	deferred := r.submit(one("a", "1", event.Expect{}, "patient"), time.Time{})
 	r.pass()
 	r.clock.Advance(2 * time.Second)
 	wantCode(t, await(t, queued).Err, errs.Busy)
 	for _, got := range flying {
 		wantCode(t, await(t, got).Err, errs.UnknownOutcome)
 	}
-	none(t, patient, "a call without a deadline")
+	none(t, deferred, "a call without a deadline")
 	g.open()
-	if err := await(t, patient).Err; err != nil {
+	if err := await(t, deferred).Err; err != nil {
 		t.Fatal(err)
 	}
 	if got, want := r.ids(), []string{"flying0", "flying1", "patient"}; !slices.Equal(got, want) {
@@ -155,7 +155,7 @@ func TestDiskFull(t *testing.T) {
 			}
 		}
 		eventually(t, func() bool {
-			r.s.keep.nudge() // it would look again within a second
+			r.s.maint.wake() // it would look again within a second
 			_, err := r.append(one("a", "1", event.Expect{}, "after"))
 			return err == nil
 		})
@@ -204,7 +204,7 @@ func TestFailedSyncStops(t *testing.T) {
 		held := make(chan struct{}, 10)
 		r.faults.Fail(faultfs.Rule{Op: op, Err: errors.New("the disk says no"), Block: func() { held <- struct{}{}; <-hold }})
 		var flying, queued []<-chan *event.Call
-		for i := range depth {
+		for i := range pipelineDepth {
 			flying = append(flying, r.submit(one("a", "1", event.Expect{}, fmt.Sprint("flying", i)), time.Time{}))
 			if i == 0 {
 				<-held

@@ -9,7 +9,7 @@ import (
 var systemTopics = event.SystemTopics
 
 // recordLastEvent tracks the offset of the newest non-system event.
-func (c *Core) noteNewest(events []index.Event) {
+func (c *Core) recordLastEvent(events []index.Event) {
 	for i := len(events) - 1; i >= 0; i-- {
 		if !event.IsSystem(events[i].Topic) {
 			c.lastEvent = events[i].Offset
@@ -19,7 +19,7 @@ func (c *Core) noteNewest(events []index.Event) {
 }
 
 // countUserEvents counts the events of all non-system topics in each time bucket.
-func (s *Shard) countUsers(times []int64) ([]uint64, error) {
+func (s *Shard) countUserEvents(times []int64) ([]uint64, error) {
 	counts, err := s.ix.Counts(nil, times)
 	for _, topic := range systemTopics {
 		if err != nil {

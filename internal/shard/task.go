@@ -19,26 +19,26 @@ type task struct {
 	heads   []index.Head
 	deletes []bool
 	// ends holds the end of each of the call's streams, as found during validation.
-	ends []end
+	ends []streamEnd
 	// ids holds the hashes of the event IDs of all streams in order, followed by the hashes of the command ID in the
 	// scope of each stream.
 	ids     []uint64
 	command bool
 	// baseID is the hash of the event ID on which the commit depends. baseSealed is set if the first stream's sealed
 	// head has that ID, and baseMatches if its current head has it at validation.
-	rest       uint64
-	restSealed bool
-	rests      bool
+	baseID      uint64
+	baseSealed  bool
+	baseMatches bool
 	// schemas is the result of schema validation, which must use at least version minSchemas.
-	schemas event.Checked
-	least   uint64
+	schemas    event.Checked
+	minSchemas uint64
 	// unmarked lists the topics that must be marked as used before the task is accepted.
-	unused []string
+	unmarked []string
 	// lookupErr is the error of a repeated lookup. It fails only this task.
-	unread error
+	lookupErr error
 	// checked lists the offsets whose IDs were compared in full, and found those that matched.
 	checked []uint64
-	found   []found
+	found   []idMatch
 	// prior is the earlier outcome of the command ID. priorSame is set if it had the same content.
 	prior     *event.Outcome
 	priorTime int64
@@ -48,13 +48,13 @@ type task struct {
 
 	head1    [1]index.Head
 	delete1  [1]bool
-	end1     [1]end
+	end1     [1]streamEnd
 	id1      [2]uint64
 	outcome1 [1]event.StreamOutcome
 }
 
 // streamEnd is the end of a stream: either a proposed head, or the applied event at an offset.
-type end struct {
+type streamEnd struct {
 	head
 	offset uint64 // 0 if the head is proposed or the stream is empty
 	// For an empty stream, the revision after which it starts, because the topic has dropped older streams.
@@ -62,7 +62,7 @@ type end struct {
 }
 
 // idMatch is a stored event that has the same ID as one of a call's events.
-type found struct {
+type idMatch struct {
 	event            int // index among the events of all the call's streams
 	offset, revision uint64
 	time             int64
@@ -73,7 +73,7 @@ type found struct {
 func (t *task) finish() { t.call.Done(t.call) }
 
 // baseRevision returns the revision after which the events of the call's i-th stream are numbered.
-func (t *task) behind(i int) uint64 {
+func (t *task) baseRevision(i int) uint64 {
 	if first := t.call.Commit.Streams[i].FirstRevision; first > 0 {
 		return first - 1
 	}
@@ -110,7 +110,7 @@ func hashes(t *task) {
 		}
 	}
 	if len(c.RestsOn) > 0 {
-		t.rest = index.IDHash(c.Streams[0].Topic, c.Streams[0].Key, c.RestsOn)
+		t.baseID = index.IDHash(c.Streams[0].Topic, c.Streams[0].Key, c.RestsOn)
 	}
 	for i := range c.Streams {
 		for j := range c.Streams[i].Beside {

@@ -20,21 +20,21 @@ const (
 
 // ticker wakes the loop for Raft ticks. An idle group is woken only once per heartbeat interval, because nothing
 // happens in between and a node may have many idle groups.
-type ticks struct {
+type ticker struct {
 	timer *time.Timer
 	turns *replica.Turns
 	from  time.Time // the time from which the next ticks are counted
 	heard bool      // a leader's message has arrived since the timer fired
-	rest  bool
+	idle  bool
 }
 
-func newTicks(turns *replica.Turns) *ticks {
-	return &ticks{timer: time.NewTimer(turns.Until(TickEvery)), turns: turns, from: time.Now()}
+func newTicker(turns *replica.Turns) *ticker {
+	return &ticker{timer: time.NewTimer(turns.Until(TickEvery)), turns: turns, from: time.Now()}
 }
 
 // elapsed returns the number of ticks since the timer last fired. A pause of the process counts as at most one
 // heartbeat interval.
-func (t *ticks) passed() int {
+func (t *ticker) elapsed() int {
 	now := time.Now()
 	n := int(now.Sub(t.from).Round(TickEvery) / TickEvery)
 	t.from = now
@@ -42,7 +42,7 @@ func (t *ticks) passed() int {
 }
 
 // observe restarts the tick count on a leader's message, just as Raft resets its election timer.
-func (t *ticks) hear(m *pb.Message) {
+func (t *ticker) observe(m *pb.Message) {
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap:
 		t.from, t.heard = time.Now(), true
@@ -50,15 +50,15 @@ func (t *ticks) hear(m *pb.Message) {
 }
 
 // reschedule resets the timer after it has fired, or when work arrives for an idle group.
-func (t *ticks) wind(rang, idle, leads bool) {
-	if !rang && (idle || !t.rest) {
+func (t *ticker) reschedule(fired, idle, leads bool) {
+	if !fired && (idle || !t.idle) {
 		return
 	}
 	every := TickEvery
-	if t.rest = idle && (leads || t.heard); t.rest {
+	if t.idle = idle && (leads || t.heard); t.idle {
 		every *= heartbeatTicks
 	}
-	if rang {
+	if fired {
 		t.heard = false
 	}
 	t.timer.Reset(t.turns.Until(every))

@@ -13,7 +13,7 @@ import (
 // TestTicks counts the ticks of a leader and a follower, at rest and not: as many as time has passed, whenever the timer rings.
 func TestTicks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := newTicks(replica.NewTurns())
+		k := newTicker(replica.NewTurns())
 		defer k.timer.Stop()
 		ring := func(after time.Duration, want int) {
 			t.Helper()
@@ -22,40 +22,40 @@ func TestTicks(t *testing.T) {
 			if took := time.Since(began); took != after {
 				t.Errorf("rang after %v, want %v", took, after)
 			}
-			if got := k.passed(); got != want {
+			if got := k.elapsed(); got != want {
 				t.Errorf("%d ticks passed, want %d", got, want)
 			}
 		}
 		const leads, follows = true, false
 		ring(TickEvery, 1)
-		k.wind(true, true, follows) // nobody was heard: it may have to ask for votes
+		k.reschedule(true, true, follows) // nobody was heard: it may have to ask for votes
 		ring(TickEvery, 1)
-		k.wind(true, false, leads) // something waits
+		k.reschedule(true, false, leads) // something waits
 		ring(TickEvery, 1)
-		k.wind(true, true, leads)
-		k.wind(false, true, leads) // a message that left nothing to wait for
+		k.reschedule(true, true, leads)
+		k.reschedule(false, true, leads) // a message that left nothing to wait for
 		ring(heartbeatTicks*TickEvery, heartbeatTicks)
 
-		k.wind(true, true, leads)
+		k.reschedule(true, true, leads)
 		<-time.After(TickEvery + TickEvery/2)
-		k.wind(false, false, leads) // something began to wait: its time is looked after at once
+		k.reschedule(false, false, leads) // something began to wait: its time is looked after at once
 		ring(TickEvery/2, 2)
 
-		k.wind(true, false, follows)
-		k.hear(&pb.Message{Type: pb.MsgHeartbeat.Enum()})
+		k.reschedule(true, false, follows)
+		k.observe(&pb.Message{Type: pb.MsgHeartbeat.Enum()})
 		ring(TickEvery, 1)
-		k.wind(true, true, follows)
+		k.reschedule(true, true, follows)
 		<-time.After(TickEvery + TickEvery/5)
-		k.hear(&pb.Message{Type: pb.MsgHeartbeat.Enum()}) // the wait for the leader begins anew
+		k.observe(&pb.Message{Type: pb.MsgHeartbeat.Enum()}) // the wait for the leader begins anew
 		ring(heartbeatTicks*TickEvery-TickEvery-TickEvery/5, 2)
-		k.wind(true, true, follows)
+		k.reschedule(true, true, follows)
 		ring(heartbeatTicks*TickEvery, heartbeatTicks)
-		k.wind(true, true, follows) // it has not been heard since
+		k.reschedule(true, true, follows) // it has not been heard since
 		ring(TickEvery, 1)
 
-		k.wind(true, true, leads)
+		k.reschedule(true, true, leads)
 		<-time.After(time.Hour) // the process stood still
-		if got := k.passed(); got != heartbeatTicks {
+		if got := k.elapsed(); got != heartbeatTicks {
 			t.Errorf("%d ticks passed in an hour of standing still", got)
 		}
 	})

@@ -19,12 +19,12 @@ func (s *Shard) TrimBefore(ctx context.Context, segment uint64) error {
 }
 
 // durableTopics lists the system topics whose state outlives the surrounding events.
-var keptTopics = [...]string{event.Cursors, event.Erasures}
+var durableTopics = [...]string{event.Cursors, event.Erasures}
 
 // TrimForgetting is like TrimBefore, but may also drop the cursors for which forgets returns true, because their
 // resource no longer exists.
 func (s *Shard) TrimForgetting(ctx context.Context, segment uint64, forgets func(cursor string) bool) error {
-	next, err := s.losing(segment, forgets)
+	next, err := s.planTrim(segment, forgets)
 	if err != nil {
 		return err
 	}
@@ -38,11 +38,11 @@ func (s *Shard) TrimForgetting(ctx context.Context, segment uint64, forgets func
 }
 
 // planTrim computes the removal record for trimming the segments before the given one.
-func (s *Shard) losing(segment uint64, forgets func(cursor string) bool) (r event.Removal, err error) {
-	if err := s.enter(); err != nil {
+func (s *Shard) planTrim(segment uint64, forgets func(cursor string) bool) (r event.Removal, err error) {
+	if err := s.acquire(); err != nil {
 		return r, err
 	}
-	defer s.leave()
+	defer s.release()
 	if r.Offset, err = firstOffset(s.disk.Log, segment); err != nil {
 		return r, err
 	}
@@ -51,7 +51,7 @@ func (s *Shard) losing(segment uint64, forgets func(cursor string) bool) (r even
 		if m.Segment >= segment {
 			break
 		}
-		if err := s.losingFrom(m.Segment, segment, r.Offset, lost, forgets); err != nil {
+		if err := s.planTrimSegment(m.Segment, segment, r.Offset, lost, forgets); err != nil {
 			return r, err
 		}
 	}
@@ -61,10 +61,10 @@ func (s *Shard) losing(segment uint64, forgets func(cursor string) bool) (r even
 	return r, nil
 }
 
-func (s *Shard) losingFrom(from, segment, front uint64, lost map[string]event.Loss, forgets func(cursor string) bool) (err error) {
+func (s *Shard) planTrimSegment(from, segment, front uint64, lost map[string]event.Loss, forgets func(cursor string) bool) (err error) {
 	failed := s.ix.EachStream(from, func(topic, key []byte, there index.Head) bool {
 		var head index.Head
-		if head, err = s.lost.load().head(s.ix, topic, key); err != nil {
+		if head, err = s.removed.load().head(s.ix, topic, key); err != nil {
 			return false
 		}
 		l := lost[string(topic)]
@@ -73,8 +73,8 @@ func (s *Shard) losingFrom(from, segment, front uint64, lost map[string]event.Lo
 			l.Floor = max(l.Floor, head.Revision)
 		}
 		lost[l.Topic] = l
-		if slices.Contains(keptTopics[:], string(topic)) && !forgets(string(key)) {
-			err = s.spares(topic, key, head, segment, front)
+		if slices.Contains(durableTopics[:], string(topic)) && !forgets(string(key)) {
+			err = s.checkSystemStream(topic, key, head, segment, front)
 		}
 		return err == nil
 	})
@@ -85,8 +85,8 @@ func (s *Shard) losingFrom(from, segment, front uint64, lost map[string]event.Lo
 }
 
 // checkSystemStream returns an error if a trim would remove a system stream's newest event or newest snapshot.
-func (s *Shard) spares(topic, key []byte, head index.Head, segment, front uint64) error {
-	behind, err := s.before(topic, key, head, segment, front)
+func (s *Shard) checkSystemStream(topic, key []byte, head index.Head, segment, front uint64) error {
+	behind, err := s.stateIsBefore(topic, key, head, segment, front)
 	if err != nil || !behind {
 		return err
 	}
@@ -94,7 +94,7 @@ func (s *Shard) spares(topic, key []byte, head index.Head, segment, front uint64
 }
 
 // stateIsBefore reports whether a system stream's newest event or newest snapshot precedes a segment.
-func (s *Shard) before(topic, key []byte, head index.Head, segment, front uint64) (bool, error) {
+func (s *Shard) stateIsBefore(topic, key []byte, head index.Head, segment, front uint64) (bool, error) {
 	_, loc, carries, err := s.ix.State(topic, key, ^uint64(0))
 	return head.Offset < front || carries && loc.Entry < segment, err
 }

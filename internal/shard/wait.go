@@ -11,10 +11,10 @@ import (
 
 // wait blocks until there are new events for this read to examine.
 func (r *reader) wait(ctx context.Context) error {
-	r.rest()
+	r.releaseBuffers()
 	for {
 		last, grown, closed := r.s.tail.end()
-		if last >= r.next || r.far() {
+		if last >= r.next || r.progressDue() {
 			r.end = last
 			return nil
 		}
@@ -29,9 +29,9 @@ func (r *reader) wait(ctx context.Context) error {
 		}
 		select {
 		case <-grown:
-		case <-r.bell.C:
-			r.rang = true
-			if r.next != r.told {
+		case <-r.progressTimer.C:
+			r.fired = true
+			if r.next != r.reported {
 				return nil
 			}
 		case <-ctx.Done():
@@ -49,16 +49,16 @@ func (r *reader) watch(ctx context.Context) (again bool, err error) {
 	if last, _, _ := t.end(); last >= r.next {
 		return true, nil // an event arrived before the watch was registered
 	}
-	if r.rang {
-		r.wind() // not every event wakes this reader, so it must poll its progress
+	if r.fired {
+		r.resetProgressTimer() // not every event wakes this reader, so it must poll its progress
 	}
 	select {
 	case <-w.hit:
 		r.next = w.next
-	case <-r.bell.C:
-		r.rang = true
-		r.next = max(r.next, t.watch.passed(w))
-		return r.next == r.told, nil
+	case <-r.progressTimer.C:
+		r.fired = true
+		r.next = max(r.next, t.watch.resumeOffset(w))
+		return r.next == r.reported, nil
 	case <-t.ended:
 	case <-ctx.Done():
 		return true, ctx.Err()
@@ -68,41 +68,41 @@ func (r *reader) watch(ctx context.Context) (again bool, err error) {
 
 // progressInterval is how long a following read stays quiet while only unrelated events arrive. It then reports its
 // position.
-const tellEvery = time.Second
+const progressInterval = time.Second
 
 // resetProgressTimer restarts the progress timer.
-func (r *reader) wind() {
-	if r.rang = false; r.spec.Quiet {
-		r.bell = cmp.Or(r.bell, silent())
+func (r *reader) resetProgressTimer() {
+	if r.fired = false; r.spec.Quiet {
+		r.progressTimer = cmp.Or(r.progressTimer, stoppedTimer())
 		return
 	}
-	if r.bell == nil {
-		r.bell = time.NewTimer(r.s.tellEvery)
+	if r.progressTimer == nil {
+		r.progressTimer = time.NewTimer(r.s.progressInterval)
 		return
 	}
-	r.bell.Reset(r.s.tellEvery)
+	r.progressTimer.Reset(r.s.progressInterval)
 }
 
 // stoppedTimer returns a timer that never fires.
-func silent() *time.Timer {
+func stoppedTimer() *time.Timer {
 	t := time.NewTimer(time.Hour)
 	t.Stop()
 	return t
 }
 
 // progressTimerFired reports whether the reader has reported nothing for progressInterval.
-func (r *reader) rings() bool {
+func (r *reader) progressTimerFired() bool {
 	select {
-	case <-r.bell.C:
-		r.rang = true
+	case <-r.progressTimer.C:
+		r.fired = true
 	default:
 	}
-	return r.rang
+	return r.fired
 }
 
 // releaseBuffers frees the buffers that only catching up needs, and the references to past events. Most following reads
 // are idle most of the time.
-func (r *reader) rest() {
+func (r *reader) releaseBuffers() {
 	r.arena, r.disk = nil, nil
 	if clear(r.batch.Events[:cap(r.batch.Events)]); cap(r.batch.Events) > len(r.at) {
 		r.batch.Events = nil

@@ -71,7 +71,7 @@ func (s *watchers) keep(hash uint64, list []*watcher) {
 
 // notify wakes the watchers that match new events, which must already be in the tail. It periodically wakes all of
 // them, so that they can report their progress.
-func (s *watchers) tell(events []index.Event) {
+func (s *watchers) notify(events []index.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(events) == 0 {
@@ -95,7 +95,7 @@ func (s *watchers) tell(events []index.Event) {
 
 // resumeOffset returns the offset before which nothing matches a watcher: the one that it was woken with, or the one
 // after the newest notified event.
-func (s *watchers) passed(w *watcher) uint64 {
+func (s *watchers) resumeOffset(w *watcher) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	select {

@@ -33,16 +33,16 @@ func TestWatchersWakeOnlyWhoIsMeant(t *testing.T) {
 	other, plain := wait(event.ScopeStream, "b", "1", 5), wait(event.ScopeStream, "a", "", 5)
 	seen, gone := wait(event.ScopeStream, "a", "1", 7), wait(event.ScopeTopic, "a", "", 5)
 	s.remove(gone)
-	s.tell([]index.Event{told("a", "2", 5), told("a", "1", 6)})
+	s.notify([]index.Event{told("a", "2", 5), told("a", "1", 6)})
 	got := []uint64{stirred(topic), stirred(stream), stirred(other), stirred(plain), stirred(seen), stirred(gone)}
 	if want := []uint64{5, 6, 0, 0, 0, 0}; !slices.Equal(got, want) {
 		t.Fatalf("woken at %v, want %v", got, want)
 	}
-	s.tell([]index.Event{told("a", "1", 7)})
+	s.notify([]index.Event{told("a", "1", 7)})
 	if got := stirred(seen); got != 7 {
 		t.Fatalf("woken at %d, want 7", got)
 	}
-	s.tell([]index.Event{told("c", "", 8+batchOffsets)})
+	s.notify([]index.Event{told("c", "", 8+batchOffsets)})
 	if got := []uint64{stirred(other), stirred(plain)}; !slices.Equal(got, []uint64{9 + batchOffsets, 9 + batchOffsets}) {
 		t.Fatalf("after long, woken at %v", got)
 	}
@@ -110,7 +110,7 @@ func TestSparseFollowerTellsHowFar(t *testing.T) {
 		{Scope: event.ScopeStream, Topic: []byte("a"), Key: []byte("loud"), Types: [][]byte{[]byte("None")}},
 	} {
 		r := newRig(t).open()
-		r.s.tellEvery = time.Millisecond
+		r.s.progressInterval = time.Millisecond
 		r.mustAppend(one("a", "loud", event.Expect{}, "0"))
 		spec.Follow = true
 		f, err := r.s.Read(t.Context(), spec)

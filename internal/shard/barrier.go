@@ -10,7 +10,7 @@ import (
 
 // followerBarrier is a barrier on a follower. It asks the leader for the commit index and waits until that index is
 // applied locally.
-type remote struct {
+type followerBarrier struct {
 	query     *query
 	confirm   uint64 // the first confirmation round requested for it
 	ticks     int    // ticks since the last request
@@ -20,7 +20,7 @@ type remote struct {
 
 // confirmRetryTicks is the number of ticks after which a confirmation is requested again, since the request or the
 // response may have been lost.
-const askEvery = 3
+const confirmRetryTicks = 3
 
 // Query queues a barrier, which completes once every previously acknowledged write is applied locally.
 func (c *Core) Query(q *query) { c.parked = append(c.parked, q) }
@@ -28,20 +28,20 @@ func (c *Core) Query(q *query) { c.parked = append(c.parked, q) }
 // unpark starts to confirm parked barriers: locally on a serving leader, or through the leader on a follower. Without a
 // leader, they stay parked.
 func (c *Core) unpark() {
-	if len(c.parked) == 0 || !c.canJudge() && !c.follows() {
+	if len(c.parked) == 0 || !c.canValidate() && !c.follows() {
 		return
 	}
 	qs := c.parked
 	c.parked = nil // a role change below may park barriers again
-	if c.canJudge() {
+	if c.canValidate() {
 		for _, q := range qs {
-			c.answer(q, func(err error) { q.err = err }, q.deadline)
+			c.queueReply(q, func(err error) { q.err = err }, q.deadline)
 		}
 		return
 	}
 	c.confirm++
 	for _, q := range qs {
-		c.remote = append(c.remote, &remote{query: q, confirm: c.confirm})
+		c.followerBarriers = append(c.followerBarriers, &followerBarrier{query: q, confirm: c.confirm})
 	}
 	c.rep.Confirm(c.confirm)
 	c.ready()
@@ -53,8 +53,8 @@ func (c *Core) follows() bool {
 }
 
 // parkFollowerBarriers parks the unconfirmed barriers again after a leader change. Confirmed ones remain valid.
-func (c *Core) parkRemote() {
-	c.remote = slices.DeleteFunc(c.remote, func(r *remote) bool {
+func (c *Core) parkFollowerBarriers() {
+	c.followerBarriers = slices.DeleteFunc(c.followerBarriers, func(r *followerBarrier) bool {
 		if !r.confirmed {
 			c.parked = append(c.parked, r.query)
 		}
@@ -62,17 +62,17 @@ func (c *Core) parkRemote() {
 	})
 }
 
-func (c *Core) confirmRemote(n, index uint64) {
-	for _, r := range c.remote {
+func (c *Core) confirmFollowerBarriers(n, index uint64) {
+	for _, r := range c.followerBarriers {
 		if !r.confirmed && r.confirm <= n {
 			r.confirmed, r.index = true, index
 		}
 	}
 }
 
-func (c *Core) releaseRemote() {
+func (c *Core) releaseFollowerBarriers() {
 	applied := c.rep.Status().Applied
-	c.remote = slices.DeleteFunc(c.remote, func(r *remote) bool {
+	c.followerBarriers = slices.DeleteFunc(c.followerBarriers, func(r *followerBarrier) bool {
 		if !r.confirmed || r.index > applied {
 			return false
 		}
@@ -84,19 +84,19 @@ func (c *Core) releaseRemote() {
 // retryConfirm requests one new confirmation round for all requests that have waited too long. A response to any round
 // will do, since all were requested after the barrier arrived; with a distant leader, the next round starts before the
 // first returns. A leader retries too, because a replica that it was waiting for may no longer be a voter.
-func (c *Core) askAgain() {
+func (c *Core) retryConfirm() {
 	again := false
 	waits := func(ticks *int) {
-		if *ticks++; *ticks >= askEvery {
+		if *ticks++; *ticks >= confirmRetryTicks {
 			*ticks, again = 0, true
 		}
 	}
-	for _, r := range c.remote {
+	for _, r := range c.followerBarriers {
 		if !r.confirmed {
 			waits(&r.ticks)
 		}
 	}
-	for _, a := range c.answers {
+	for _, a := range c.replies {
 		if !a.confirmed && a.confirm != 0 {
 			waits(&a.ticks)
 		}
@@ -117,13 +117,13 @@ func (c *Core) expireQueries(late func(time.Time) bool) {
 		return true
 	}
 	c.parked = slices.DeleteFunc(c.parked, expire)
-	c.remote = slices.DeleteFunc(c.remote, func(r *remote) bool { return expire(r.query) })
+	c.followerBarriers = slices.DeleteFunc(c.followerBarriers, func(r *followerBarrier) bool { return expire(r.query) })
 }
 
 // queries returns the barriers that are parked or waiting for a leader's response.
 func (c *Core) queries() []*query {
 	qs := slices.Clone(c.parked)
-	for _, r := range c.remote {
+	for _, r := range c.followerBarriers {
 		qs = append(qs, r.query)
 	}
 	return qs

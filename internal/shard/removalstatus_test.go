@@ -11,14 +11,14 @@ import (
 func TestRemovals(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
-	r.fill("x", behindCompaction+3)
-	eventually(t, func() bool { return len(r.s.ix.Ingested()) > behindCompaction })
+	r.fill("x", recentSegments+3)
+	eventually(t, func() bool { return len(r.s.ix.Ingested()) > recentSegments })
 	if got := r.s.Removals(); got != (Removals{}) {
 		t.Fatalf("%+v before any removal", got)
 	}
 	first := r.s.ix.Ingested()[0]
 	list := twoOfThree(first)
-	r.s.keep.compacting.Lock()
+	r.s.maint.compactMu.Lock()
 	err := r.s.Remove(t.Context(), func(next *event.Removal) error {
 		next.Losses, next.Lists = []event.Loss{{Topic: "filler", Offset: first.LastOffset}}, []event.List{list}
 		return nil
@@ -29,7 +29,7 @@ func TestRemovals(t *testing.T) {
 	if got := r.s.Removals(); got.Events != list.Gone.Len() || !got.Oldest.Equal(r.clock.Now()) || got.Freed != 0 {
 		t.Errorf("%+v while %d events wait", got, list.Gone.Len())
 	}
-	r.s.keep.compacting.Unlock()
+	r.s.maint.compactMu.Unlock()
 	eventually(t, func() bool {
 		got := r.s.Removals()
 		return got.Events == 0 && got.Oldest.IsZero() && got.Freed > 0
@@ -39,12 +39,12 @@ func TestRemovals(t *testing.T) {
 // TestOneSegmentFails has damage in one of three segments that are to be compacted: it is told, and the others are done.
 func TestOneSegmentFails(t *testing.T) {
 	r := newRig(t)
-	damaged := make(chan error, 100)
-	r.o.Listener.Damaged = func(err error) { damaged <- err }
+	reportCorruption := make(chan error, 100)
+	r.o.Listener.Damaged = func(err error) { reportCorruption <- err }
 	r.open().mustServe()
 	defer r.close()
-	r.fill("x", behindCompaction+4)
-	eventually(t, func() bool { return len(r.s.ix.Ingested()) > behindCompaction+1 })
+	r.fill("x", recentSegments+4)
+	eventually(t, func() bool { return len(r.s.ix.Ingested()) > recentSegments+1 })
 	marks := r.s.ix.Ingested()[:3]
 	bad := r.s.Segments()[0]
 	for _, at := range []int64{bad.Bytes / 2, bad.Bytes/2 + 64} { // a batch's header, of which nobody needs anything, takes one at most
@@ -62,8 +62,8 @@ func TestOneSegmentFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return len(damaged) > 0 && r.s.Segments()[2].Generation > 0 })
-	if _, ok := segmentIn(<-damaged); !ok || r.s.Segments()[0].Generation > 0 || r.s.Segments()[1].Generation == 0 {
+	eventually(t, func() bool { return len(reportCorruption) > 0 && r.s.Segments()[2].Generation > 0 })
+	if _, ok := corruptSegment(<-reportCorruption); !ok || r.s.Segments()[0].Generation > 0 || r.s.Segments()[1].Generation == 0 {
 		t.Errorf("%+v", r.s.Segments()[:3])
 	}
 	list := twoOfThree(marks[0])

@@ -18,16 +18,16 @@ func (s *Shard) reportLeads(term uint64) {
 }
 
 // leaderTerm returns the term in which this replica serves appends as the leader, or 0 if it does not.
-func (c *Core) leadsIn() uint64 {
-	if !c.canJudge() {
+func (c *Core) leaderTerm() uint64 {
+	if !c.canValidate() {
 		return 0
 	}
 	return c.rep.Status().Term
 }
 
 // checkTenure rejects an append that was bound to another term, or to a worker that has stopped.
-func (c *Core) tenureOver(t *task) error {
-	if t.call.Tenure == nil || t.call.Tenure.Lasts(c.leadsIn()) {
+func (c *Core) checkTenure(t *task) error {
+	if t.call.Tenure == nil || t.call.Tenure.Lasts(c.leaderTerm()) {
 		return nil
 	}
 	return errs.New(errs.NoLeader, "this node no longer leads in term %d of shard %d; nothing was written",
@@ -35,9 +35,9 @@ func (c *Core) tenureOver(t *task) error {
 }
 
 // failExpiredTenures fails the queued appends that were bound to a past term. No later leader may accept them.
-func (c *Core) endTenures() {
+func (c *Core) failExpiredTenures() {
 	c.queue = slices.DeleteFunc(c.queue, func(t *task) bool {
-		err := c.tenureOver(t)
+		err := c.checkTenure(t)
 		if t == c.held || err == nil {
 			return false
 		}

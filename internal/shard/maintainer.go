@@ -18,37 +18,37 @@ const (
 	// maxUnsealed is the number of full segments that may wait to be sealed before appends are rejected.
 	maxUnsealed = 4
 	// prepareRetryInterval is the delay before retrying on a full disk.
-	prepareAgain = time.Second
+	prepareRetryInterval = time.Second
 )
 
 // maintainer does a shard's background work outside the main loop. It preallocates the next segment, seals full ones,
 // merges index tables and compacts segments.
-type keeper struct {
-	s    *Shard
-	wake chan struct{}
-	stop chan struct{}
-	full bool
+type maintainer struct {
+	s      *Shard
+	wakeCh chan struct{}
+	stop   chan struct{}
+	full   bool
 	// sealed is the segment before which everything is sealed and ingested.
-	sealed  uint64
-	merging chan struct{} // wakes merge
-	holding sync.Mutex
-	tables  sync.Mutex  // held while changing the index's tables
-	starved atomic.Bool // set while there is no space for the next segment
+	sealed         uint64
+	merging        chan struct{} // wakes merge
+	backpressureMu sync.Mutex
+	tablesMu       sync.Mutex  // held while changing the index's tables
+	starved        atomic.Bool // set while there is no space for the next segment
 
 	// Compaction state; see applyRemovals.
-	compacting sync.Mutex // compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
-	freed      uint64     // segments before this one are deleted, with their tables
-	waits      map[uint64]time.Time
-	paced      int
-	since      time.Time
-	last       uint64 // last entry of the log at the previous pause
+	compactMu sync.Mutex // compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
+	freed     uint64     // segments before this one are deleted, with their tables
+	waits     map[uint64]time.Time
+	paced     int
+	since     time.Time
+	last      uint64 // last entry of the log at the previous pause
 }
 
-func newKeeper(s *Shard) *keeper {
-	return &keeper{s: s, wake: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1)}
+func newMaintainer(s *Shard) *maintainer {
+	return &maintainer{s: s, wakeCh: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1)}
 }
 
-func (k *keeper) nudge() { wake(k.wake) }
+func (k *maintainer) wake() { wake(k.wakeCh) }
 
 func wake(c chan<- struct{}) {
 	select {
@@ -57,10 +57,10 @@ func wake(c chan<- struct{}) {
 	}
 }
 
-func (k *keeper) close() { close(k.stop) }
+func (k *maintainer) close() { close(k.stop) }
 
-func (k *keeper) run() {
-	again := time.NewTicker(prepareAgain)
+func (k *maintainer) run() {
+	again := time.NewTicker(prepareRetryInterval)
 	defer again.Stop()
 	for {
 		k.prepare()
@@ -70,33 +70,33 @@ func (k *keeper) run() {
 			return
 		case <-k.s.halted:
 			return
-		case <-k.wake:
+		case <-k.wakeCh:
 		case <-again.C:
 		}
 	}
 }
 
 // seal seals the segments that have filled up since its last success.
-func (k *keeper) seal() {
+func (k *maintainer) seal() {
 	applying := k.s.status.Load().segment
 	if applying == k.sealed {
 		return
 	}
-	k.tables.Lock()
+	k.tablesMu.Lock()
 	err := sealFull(k.s.disk.Log, k.s.ix, k.s.o.FS, k.s.o.Dir, applying)
-	k.tables.Unlock()
+	k.tablesMu.Unlock()
 	if err != nil {
 		k.s.o.Logger.Error("failed to seal segment; retrying", "error", err)
 	} else {
 		k.sealed = applying
 		wake(k.merging)
 	}
-	k.hold()
+	k.applyBackpressure()
 }
 
 // prepare preallocates the next segment, a whole segment in advance. While that fails, new appends are rejected; those
 // in flight still fit in the active segment.
-func (k *keeper) prepare() {
+func (k *maintainer) prepare() {
 	err := k.s.disk.Log.Prepare()
 	k.starved.Store(errs.CodeOf(err) == errs.NoSpace)
 	switch {
@@ -114,9 +114,9 @@ func (k *keeper) prepare() {
 
 // applyBackpressure rejects appends while too many full segments wait to be sealed, because their index is in memory.
 // The main loop also calls it whenever a segment fills up, since sealing may be slow or hang.
-func (k *keeper) hold() {
-	k.holding.Lock()
-	defer k.holding.Unlock()
+func (k *maintainer) applyBackpressure() {
+	k.backpressureMu.Lock()
+	defer k.backpressureMu.Unlock()
 	waiting := len(unsealed(k.s.disk.Log, k.s.ix)) - 1 // exclude the active segment
 	var e *errs.Error
 	if waiting >= maxUnsealed {

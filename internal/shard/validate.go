@@ -22,25 +22,25 @@ const (
 
 // validateQueue validates the queued tasks and proposes the accepted ones in entries. It stops at a task that must
 // wait, because calls are validated strictly in arrival order.
-func (c *Core) judgeQueue() {
-	if !c.canJudge() {
-		c.endTenures()
-		c.turnAway()
+func (c *Core) validateQueue() {
+	if !c.canValidate() {
+		c.failExpiredTenures()
+		c.rejectIfFollower()
 		return
 	}
-	if c.gathers() {
+	if c.lingering() {
 		return
 	}
 	var b *builder
-	most := c.most()
-	for len(c.queue) > 0 && c.held == nil && (c.writing < depth && len(c.flights) < most || c.refuse != nil) {
+	limit := c.maxInFlight()
+	for len(c.queue) > 0 && c.held == nil && (c.writing < pipelineDepth && len(c.inFlight) < limit || c.refusal != nil) {
 		t := c.queue[0]
-		if err := cmp.Or(c.refused(t), c.tenureOver(t), t.unread, c.tooLate(t), c.tooLarge(t)); err != nil {
+		if err := cmp.Or(c.checkRefusal(t), c.checkTenure(t), t.lookupErr, c.checkDeadline(t), c.checkSize(t)); err != nil {
 			c.queue = c.queue[1:]
 			c.fail(t, err)
 			continue
 		}
-		switch c.judge(t) {
+		switch c.validate(t) {
 		case accepted:
 			if t.call.Try {
 				c.out.Done = append(c.out.Done, t)
@@ -48,33 +48,33 @@ func (c *Core) judgeQueue() {
 				b = c.include(b, t)
 			}
 		case wait:
-			c.close(b)
+			c.propose(b)
 			return
 		case lookUp:
 			c.held = t
 			c.out.Resolve = append(c.out.Resolve, t)
-			c.close(b)
+			c.propose(b)
 			return
 		case answered:
 		}
 		c.queue[0] = nil
 		c.queue = c.queue[1:]
 	}
-	c.close(b)
+	c.propose(b)
 }
 
 // checkRefusal returns the error with which appends are currently rejected. A commit that helps to free space is
 // allowed while disk space is low.
-func (c *Core) refused(t *task) error {
-	if t.call.Commit.Frees && errs.CodeOf(c.refuse) == errs.NoSpace {
+func (c *Core) checkRefusal(t *task) error {
+	if t.call.Commit.Frees && errs.CodeOf(c.refusal) == errs.NoSpace {
 		return nil
 	}
-	return c.refuse
+	return c.refusal
 }
 
 // checkDeadline rejects a task whose deadline has passed. Its caller may have retried elsewhere since, and been
 // informed that nothing was written.
-func (c *Core) tooLate(t *task) error {
+func (c *Core) checkDeadline(t *task) error {
 	if d := t.call.Deadline; d.IsZero() || !c.now.After(d) {
 		return nil
 	}
@@ -86,19 +86,19 @@ func (c *Core) tooLate(t *task) error {
 
 // checkSize rejects a commit that does not fit in this log's segments. The segment size is fixed when the shard is
 // created, regardless of the current limits.
-func (c *Core) tooLarge(t *task) error {
-	if n := t.room() + roomBytes; int64(n) > c.settings.SegmentBytes/2 {
+func (c *Core) checkSize(t *task) error {
+	if n := t.encodedSize() + recordOverhead; int64(n) > c.settings.SegmentBytes/2 {
 		return errs.New(errs.TooLarge, "commit of %d bytes is too large for shard %d, whose segments have %d bytes; split it", n, c.cfg.Number, c.settings.SegmentBytes).With("limit", "segment_bytes")
 	}
 	return nil
 }
 
-func (c *Core) canJudge() bool {
+func (c *Core) canValidate() bool {
 	return c.serving && c.rep.Status().Role == replica.Leader
 }
 
 // rejectIfFollower fails the queued tasks if another replica is the leader.
-func (c *Core) turnAway() {
+func (c *Core) rejectIfFollower() {
 	if c.mayLead() || c.held != nil {
 		return
 	}
@@ -109,8 +109,8 @@ func (c *Core) turnAway() {
 }
 
 // validate validates one task against the applied and proposed entries. It reads only memory.
-func (c *Core) judge(t *task) verdict {
-	if t.generation != c.ix.Generation() || c.newerSchemas(t) {
+func (c *Core) validate(t *task) verdict {
+	if t.generation != c.ix.Generation() || c.hasNewerSchemas(t) {
 		return lookUp
 	}
 	if t.call.Commit.Stands {
@@ -118,7 +118,7 @@ func (c *Core) judge(t *task) verdict {
 		if t.generation != c.ix.Generation() {
 			return lookUp
 		}
-		return c.judgeHeads(t)
+		return c.validateHeads(t)
 	}
 	for _, h := range t.ids {
 		if _, flying := c.proposed.ids[h]; flying {
@@ -134,14 +134,14 @@ func (c *Core) judge(t *task) verdict {
 	}
 	if t.prior != nil && (t.call.Try || c.inWindow(t.prior.Position.Offset, t.priorTime)) {
 		t.prior.Position = c.position(t.prior.Position.Offset)
-		c.repeat(t, *t.prior, t.priorSame)
+		c.replyDuplicate(t, *t.prior, t.priorSame)
 		return answered
 	}
-	if o, same, any := c.known(t); any {
-		c.repeat(t, o, same)
+	if o, same, any := c.findDuplicate(t); any {
+		c.replyDuplicate(t, o, same)
 		return answered
 	}
-	return c.judgeHeads(t)
+	return c.validateHeads(t)
 }
 
 // idsChecked reports whether every in-memory event that shares a hash with one of the task's IDs has been compared in
@@ -178,7 +178,7 @@ func (c *Core) inWindow(offset uint64, at int64) bool {
 // before, with equal content and consecutively in each stream. any is set if the task is such a duplicate, or if at
 // least one ID is taken. An event outside the deduplication window no longer reserves its ID, but still completes the
 // retry of a commit that straddles the edge of the window.
-func (c *Core) known(t *task) (o event.Outcome, same, any bool) {
+func (c *Core) findDuplicate(t *task) (o event.Outcome, same, any bool) {
 	if len(t.found) == 0 {
 		return
 	}
@@ -188,7 +188,7 @@ func (c *Core) known(t *task) (o event.Outcome, same, any bool) {
 		s := &t.call.Commit.Streams[i]
 		var so event.StreamOutcome
 		for j := range s.Events {
-			f, taken := c.foundFor(t, n)
+			f, taken := c.bestMatch(t, n)
 			n++
 			if f == nil {
 				same = false
@@ -204,7 +204,7 @@ func (c *Core) known(t *task) (o event.Outcome, same, any bool) {
 			}
 			so.LastRevision, so.LastOffset = f.revision, f.offset
 		}
-		same = same && follows(s, 0, so.FirstRevision)
+		same = same && startsAt(s, 0, so.FirstRevision)
 		o.Streams = append(o.Streams, so)
 		o.Position = c.position(max(o.Position.Offset, so.LastOffset))
 	}
@@ -213,7 +213,7 @@ func (c *Core) known(t *task) (o event.Outcome, same, any bool) {
 
 // bestMatch returns the stored event that matches the task's n-th event. It prefers one that reserves the ID, then one
 // at the expected revision, and then the newest.
-func (c *Core) foundFor(t *task, n int) (best *found, taken bool) {
+func (c *Core) bestMatch(t *task, n int) (best *idMatch, taken bool) {
 	for i := range t.found {
 		f := &t.found[i]
 		if f.event != n {
@@ -230,9 +230,9 @@ func (c *Core) foundFor(t *task, n int) (best *found, taken bool) {
 }
 
 // replyDuplicate replies with the original outcome, or rejects an ID that is reused for different content.
-func (c *Core) repeat(t *task, o event.Outcome, same bool) {
+func (c *Core) replyDuplicate(t *task, o event.Outcome, same bool) {
 	for i := 0; same && i < len(o.Streams); i++ {
-		same = follows(&t.call.Commit.Streams[i], 0, o.Streams[i].FirstRevision)
+		same = startsAt(&t.call.Commit.Streams[i], 0, o.Streams[i].FirstRevision)
 	}
 	if same {
 		o.Repeated = true
@@ -240,12 +240,12 @@ func (c *Core) repeat(t *task, o event.Outcome, same bool) {
 	} else {
 		t.call.Err = errs.New(errs.Invalid, "an ID in this append was already used with different content; use a new ID for a new event, and send retries unchanged").With("field", "id")
 	}
-	c.answer(t, func(err error) { t.call.Err = err }, t.call.Deadline)
+	c.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 }
 
 // validateHeads checks the expected revisions against the streams' heads, and checks that the event on which the commit
 // depends is still the head.
-func (c *Core) judgeHeads(t *task) verdict {
+func (c *Core) validateHeads(t *task) verdict {
 	commit := t.call.Commit
 	unmet, forever := -1, false
 	for i := range commit.Streams {
@@ -253,66 +253,66 @@ func (c *Core) judgeHeads(t *task) verdict {
 			if unmet < 0 {
 				unmet = i
 			}
-			forever = forever || lasting(e, actual) && c.lost.load().of(commit.Streams[i].Topic).Offset == 0
+			forever = forever || isPermanent(e, actual) && c.removed.load().forTopic(commit.Streams[i].Topic).Offset == 0
 		}
 	}
 	switch {
 	case unmet >= 0:
 		t.call.Err = conflict(&commit.Streams[unmet], t.ends[unmet].revision, forever)
-	case len(commit.RestsOn) > 0 && !t.rests:
-		t.call.Err = errReplaced(&commit.Streams[0], t.ends[0].revision)
+	case len(commit.RestsOn) > 0 && !t.baseMatches:
+		t.call.Err = errBaseChanged(&commit.Streams[0], t.ends[0].revision)
 	case t.schemas.Refusal != nil:
 		t.call.Err = t.schemas.Refusal
 	default:
-		ended, unknown := c.ended(t)
-		if unknown || ended < 0 && c.unused(t) {
+		ended, unknown := c.findDeletedStream(t)
+		if unknown || ended < 0 && c.hasUnmarkedTopics(t) {
 			return lookUp
 		}
 		if ended < 0 {
 			return accepted
 		}
-		t.call.Err = errEnded(&commit.Streams[ended], t.ends[ended].revision)
+		t.call.Err = errStreamDeleted(&commit.Streams[ended], t.ends[ended].revision)
 	}
-	c.answer(t, func(err error) { t.call.Err = err }, t.call.Deadline)
+	c.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 	return answered
 }
 
 // hasUnmarkedTopics reports whether some of a task's topics must be marked as used before it is accepted, and records
 // them in the task.
-func (c *Core) unused(t *task) bool {
+func (c *Core) hasUnmarkedTopics(t *task) bool {
 	if c.cfg.Used == nil {
 		return false
 	}
 	for i := range t.call.Commit.Streams {
 		if topic := t.call.Commit.Streams[i].Topic; !event.IsSystem(topic) && !c.cfg.Used(topic) {
-			t.unused = append(t.unused, string(topic))
+			t.unmarked = append(t.unmarked, string(topic))
 		}
 	}
-	return len(t.unused) > 0
+	return len(t.unmarked) > 0
 }
 
 // readEnds finds the current end of each of a task's streams. The in-memory results are valid as long as the index
 // generation is unchanged.
 func (c *Core) readEnds(t *task) {
-	t.ends, t.rests = slices.Grow(t.end1[:0], len(t.call.Commit.Streams)), false
+	t.ends, t.baseMatches = slices.Grow(t.end1[:0], len(t.call.Commit.Streams)), false
 	for i := range t.call.Commit.Streams {
 		s := &t.call.Commit.Streams[i]
 		if h, ok := c.proposed.head(s.Topic, s.Key); ok {
-			t.ends = append(t.ends, end{head: h})
-			t.rests = t.rests || i == 0 && h.id == t.rest
+			t.ends = append(t.ends, streamEnd{head: h})
+			t.baseMatches = t.baseMatches || i == 0 && h.id == t.baseID
 			continue
 		}
 		h, ok := c.ix.ActiveHead(s.Topic, s.Key)
 		if !ok {
 			h = t.heads[i]
 		}
-		h = c.lost.load().alive(s.Topic, h)
-		t.ends = append(t.ends, end{head: head{revision: h.Revision}, offset: h.Offset})
+		h = c.removed.load().liveHead(s.Topic, h)
+		t.ends = append(t.ends, streamEnd{head: head{revision: h.Revision}, offset: h.Offset})
 		if h.Revision == 0 {
-			t.ends[i].floor = c.lost.load().of(s.Topic).Floor
+			t.ends[i].floor = c.removed.load().forTopic(s.Topic).Floor
 		}
 		if i == 0 && len(t.call.Commit.RestsOn) > 0 {
-			t.rests = c.restsAt(t, h.Offset, ok)
+			t.baseMatches = c.isBaseAt(t, h.Offset, ok)
 		}
 	}
 }
@@ -320,17 +320,17 @@ func (c *Core) readEnds(t *task) {
 // isBaseAt reports whether the applied event at an offset is the one on which a task depends (Commit.RestsOn). It
 // compares only ID hashes. A collision within one stream is extremely unlikely, and could only admit a commit whose
 // expected revision is correct.
-func (c *Core) restsAt(t *task, offset uint64, inMemory bool) bool {
+func (c *Core) isBaseAt(t *task, offset uint64, inMemory bool) bool {
 	if !inMemory {
-		return t.restSealed
+		return t.baseSealed
 	}
 	var room [4]uint64
-	return contains(c.ix.ActiveIDs(t.rest, room[:0]), offset)
+	return contains(c.ix.ActiveIDs(t.baseID, room[:0]), offset)
 }
 
 // isPermanent reports whether an unmet expectation can never be met again, given that revisions only grow. In a topic
 // with removed events, this proves nothing about earlier attempts, whose events may have been removed.
-func lasting(e event.Expect, actual uint64) bool {
+func isPermanent(e event.Expect, actual uint64) bool {
 	return e.Kind == event.None || e.Kind == event.Exact && actual > e.Revision
 }
 
@@ -340,18 +340,18 @@ func conflict(s *event.Append, actual uint64, forever bool) error {
 		want = "revision " + strconv.FormatUint(s.Expect.Revision, 10)
 	}
 	e := errs.New(errs.Conflict, "stream %s/%s is at revision %d, expected %s; reload the stream and retry", s.Topic, s.Key, actual, want)
-	return details(e, s, actual, forever)
+	return conflictDetails(e, s, actual, forever)
 }
 
 // errBaseChanged returns the error for a commit that depends on an event other than the stream's current head.
-func errReplaced(s *event.Append, actual uint64) error {
+func errBaseChanged(s *event.Append, actual uint64) error {
 	e := errs.New(errs.Conflict, "stream %s/%s has a different event at revision %d than this commit depends on; reload the stream and retry", s.Topic, s.Key, actual)
-	return details(e, s, actual, true)
+	return conflictDetails(e, s, actual, true)
 }
 
 // conflictDetails adds machine-readable details to a conflict. "lasting" means that no later attempt of the same commit
 // can be accepted, which resolves an earlier attempt with an unknown outcome.
-func details(e *errs.Error, s *event.Append, actual uint64, forever bool) *errs.Error {
+func conflictDetails(e *errs.Error, s *event.Append, actual uint64, forever bool) *errs.Error {
 	if e = e.With("topic", string(s.Topic)).With("key", string(s.Key)).With("actual_revision", strconv.FormatUint(actual, 10)); forever {
 		e = e.With("lasting", "true")
 	}

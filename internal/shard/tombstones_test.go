@@ -97,20 +97,20 @@ func TestWithoutAKeyNothingEnds(t *testing.T) {
 
 // TestEndingsAreBounded has more deletions than are kept: what was forgotten is read again.
 func TestEndingsAreBounded(t *testing.T) {
-	var e endings
+	var e tombstoneCache
 	for number := range uint64(40) {
-		p := &endingsIn{whole: true}
-		for i := range uint32(mostEndings / 16) {
+		p := &tombstoneBlock{whole: true}
+		for i := range uint32(maxTombstones / 16) {
 			p.at = append(p.at, i)
 		}
 		e.mu.Lock()
 		e.put(number, p)
 		e.mu.Unlock()
 	}
-	if kept := len(e.parts); kept > 18 || e.n != kept*mostEndings/16 {
+	if kept := len(e.blocks); kept > 18 || e.n != kept*maxTombstones/16 {
 		t.Errorf("%d stretches with %d deletions", kept, e.n)
 	}
-	if deleted, known := e.at(39*stretch + 7); !deleted || !known {
+	if deleted, known := e.at(39*blockSize + 7); !deleted || !known {
 		t.Error("the newest stretch was forgotten")
 	}
 }
@@ -127,17 +127,17 @@ func TestMoreEndingsThanAreKept(t *testing.T) {
 	ids := make([]string, 1000)
 	for _, key := range alive {
 		r.mustAppend(one("bank", key, event.Expect{}, "first"))
-		for n := range stretch/len(ids) + 1 {
+		for n := range blockSize/len(ids) + 1 {
 			for i := range ids {
 				ids[i] = fmt.Sprint(key, n, "-", i)
 			}
 			r.mustAppend(one("filler", "", event.Expect{}, ids...))
 		}
 	}
-	e := &r.s.core.endings
+	e := &r.s.core.tombstones
 	e.mu.Lock()
-	e.n = 2 * mostEndings // each stretch pushes out the others
-	clear(e.parts)
+	e.n = 2 * maxTombstones // each stretch pushes out the others
+	clear(e.blocks)
 	e.mu.Unlock()
 	c := &event.Commit{}
 	for _, key := range alive {

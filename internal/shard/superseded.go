@@ -23,42 +23,42 @@ type Replacing struct {
 
 const (
 	// streamsPerLock is the number of streams examined before the read lock is released.
-	replacedAtOnce = 64
+	streamsPerLock = 64
 	// maxOtherStates limits the snapshots of other types that are skipped in one stream.
-	mostOtherStates = 256
+	maxOtherStates = 256
 	// maxSparesRead is the number of spare snapshots that are read to check their type. Further ones are only counted,
 	// since a snapshot can be a megabyte.
-	mostSparesRead = 64
+	maxSparesRead = 64
 )
 
 // SelectSuperseded adds to a selection the events, in or before a segment, that the segment's events and snapshots
 // supersede. It must be called for each segment in order, and assumes that the previous call's selection will be
 // removed. It therefore examines each event once and ignores idle streams. mode returns a stream's compaction mode, or
 // nil to keep all its events.
-func (s *Shard) Replaced(ctx context.Context, segment uint64, how func(topic, key []byte) *Replacing, x *Selection) error {
-	all, err := s.replacing(segment, how)
+func (s *Shard) Replaced(ctx context.Context, segment uint64, mode func(topic, key []byte) *Replacing, x *Selection) error {
+	all, err := s.streamsToCompact(segment, mode)
 	for len(all) > 0 && err == nil {
 		n := 1
 		for n < len(all) && bytes.Equal(all[n].topic, all[0].topic) {
 			n++
 		}
-		err = s.replacedIn(ctx, segment, all[:n], x)
+		err = s.selectInTopic(ctx, segment, all[:n], x)
 		all = all[n:]
 	}
-	return s.damaged(err)
+	return s.reportCorruption(err)
 }
 
 // selectInTopic selects the superseded events in streams of one topic.
-func (s *Shard) replacedIn(ctx context.Context, segment uint64, all []replacer, x *Selection) error {
-	one := s.replaced
-	if !slices.ContainsFunc(all, func(r replacer) bool { return !r.how.Newest }) {
-		if err := s.butNewest(ctx, segment, all, x); err != nil {
+func (s *Shard) selectInTopic(ctx context.Context, segment uint64, all []streamInSegment, x *Selection) error {
+	one := s.selectInStream
+	if !slices.ContainsFunc(all, func(r streamInSegment) bool { return !r.mode.Newest }) {
+		if err := s.selectAllButNewest(ctx, segment, all, x); err != nil {
 			return err
 		}
-		one = s.previous
+		one = s.selectPrevious
 	}
-	for some := range slices.Chunk(all, replacedAtOnce) {
-		if err := s.inTurn(ctx, func() error {
+	for some := range slices.Chunk(all, streamsPerLock) {
+		if err := s.withReadLock(ctx, func() error {
 			for i := range some {
 				if err := one(segment, &some[i], x); err != nil {
 					return err
@@ -73,77 +73,77 @@ func (s *Shard) replacedIn(ctx context.Context, segment uint64, all []replacer, 
 }
 
 // withReadLock runs one step of a long read. Callers that need exclusive access can run between steps.
-func (s *Shard) inTurn(ctx context.Context, do func() error) error {
+func (s *Shard) withReadLock(ctx context.Context, do func() error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.leave()
+	defer s.release()
 	return do()
 }
 
 // streamInSegment is a stream that has events in a segment. head is the newest of them.
-type replacer struct {
+type streamInSegment struct {
 	topic, key []byte
 	head       index.Head
-	how        *Replacing
+	mode       *Replacing
 }
 
 // isKeyless reports whether this is a user topic's stream without a key. Its events are not updates of one item, so all
 // are kept.
-func (r *replacer) log() bool { return len(r.key) == 0 && !event.IsSystem(r.topic) }
+func (r *streamInSegment) isKeyless() bool { return len(r.key) == 0 && !event.IsSystem(r.topic) }
 
-func (s *Shard) replacing(segment uint64, how func(topic, key []byte) *Replacing) (all []replacer, err error) {
-	if err := s.enter(); err != nil {
+func (s *Shard) streamsToCompact(segment uint64, mode func(topic, key []byte) *Replacing) (all []streamInSegment, err error) {
+	if err := s.acquire(); err != nil {
 		return nil, err
 	}
-	defer s.leave()
+	defer s.release()
 	var names []byte // one allocation for all topics and keys
 	err = s.ix.EachStream(segment, func(topic, key []byte, head index.Head) bool {
-		h := how(topic, key)
+		h := mode(topic, key)
 		if h == nil {
 			return true
 		}
 		at := len(names)
 		names = append(append(names, topic...), key...)
 		middle := at + len(topic)
-		all = append(all, replacer{names[at:middle:middle], names[middle:len(names):len(names)], head, h})
+		all = append(all, streamInSegment{names[at:middle:middle], names[middle:len(names):len(names)], head, h})
 		return true
 	})
 	return all, err
 }
 
 // selectInStream selects a stream's events before its newest event, or before its base snapshot.
-func (s *Shard) replaced(segment uint64, r *replacer, x *Selection) (err error) {
+func (s *Shard) selectInStream(segment uint64, r *streamInSegment, x *Selection) (err error) {
 	first := r.head.Revision
-	if !r.how.Newest {
-		if first, err = s.restsOn(r); err != nil {
+	if !r.mode.Newest {
+		if first, err = s.baseSnapshot(r); err != nil {
 			return err
 		}
-		r.how.Looked++
+		r.mode.Looked++
 	}
 	return s.selectBefore(segment, r, first, x)
 }
 
 // selectPrevious selects a stream's newest event before a segment. Earlier scans left no other there.
-func (s *Shard) previous(segment uint64, r *replacer, x *Selection) error {
-	if r.head.Revision <= 1 || segment <= 1 || r.log() {
+func (s *Shard) selectPrevious(segment uint64, r *streamInSegment, x *Selection) error {
+	if r.head.Revision <= 1 || segment <= 1 || r.isKeyless() {
 		return nil
 	}
 	it := s.ix.StreamBefore(segment-1, r.topic, r.key, r.head.Revision-1)
 	defer it.Close()
 	var one [1]index.Posting
 	n, err := it.Next(one[:])
-	if n == 1 && !s.lost.load().gone(one[0].Offset) {
+	if n == 1 && !s.removed.load().gone(one[0].Offset) {
 		x.Add(s, r.topic, one[0])
 	}
 	return err
 }
 
 // selectAllButNewest selects a topic's events in a segment, except the newest of each stream.
-func (s *Shard) butNewest(ctx context.Context, segment uint64, all []replacer, x *Selection) error {
+func (s *Shard) selectAllButNewest(ctx context.Context, segment uint64, all []streamInSegment, x *Selection) error {
 	var newest event.Offsets
 	first, last := all[0].head.Offset, uint64(0)
 	for i := range all {
@@ -154,7 +154,7 @@ func (s *Shard) butNewest(ctx context.Context, segment uint64, all []replacer, x
 		first = m.FirstOffset
 	}
 	for i := range all {
-		if !all[i].log() {
+		if !all[i].isKeyless() {
 			continue
 		}
 		if err := s.offsetsOf(ctx, segment, &all[i], first, &newest); err != nil {
@@ -165,12 +165,12 @@ func (s *Shard) butNewest(ctx context.Context, segment uint64, all []replacer, x
 	defer it.Close()
 	var some [1024]index.Posting
 	for first <= last {
-		err := s.inTurn(ctx, func() error {
+		err := s.withReadLock(ctx, func() error {
 			n, err := it.Next(some[:])
 			if first = last + 1; n > 0 {
 				first = some[n-1].Offset + 1
 			}
-			lost := s.lost.load()
+			lost := s.removed.load()
 			for _, p := range some[:n] {
 				if p.Offset <= last && !newest.Has(p.Offset) && !lost.gone(p.Offset) {
 					x.Add(s, all[0].topic, p)
@@ -186,12 +186,12 @@ func (s *Shard) butNewest(ctx context.Context, segment uint64, all []replacer, x
 }
 
 // offsetsOf collects a stream's offsets in a segment that starts at offset first.
-func (s *Shard) offsetsOf(ctx context.Context, segment uint64, r *replacer, first uint64, to *event.Offsets) error {
+func (s *Shard) offsetsOf(ctx context.Context, segment uint64, r *streamInSegment, first uint64, to *event.Offsets) error {
 	it := s.ix.StreamBefore(segment, r.topic, r.key, r.head.Revision)
 	defer it.Close()
 	var some [1024]index.Posting
 	for more := true; more; {
-		err := s.inTurn(ctx, func() error {
+		err := s.withReadLock(ctx, func() error {
 			n, err := it.Next(some[:])
 			more = n > 0 && some[n-1].Offset > first
 			for _, p := range some[:n] {
@@ -210,48 +210,48 @@ func (s *Shard) offsetsOf(ctx context.Context, segment uint64, r *replacer, firs
 
 // baseSnapshot returns the revision of the snapshot from which a stream can be loaded, at or before its newest event in
 // a segment. It returns 0 if there is none.
-func (s *Shard) restsOn(r *replacer) (revision uint64, err error) {
+func (s *Shard) baseSnapshot(r *streamInSegment) (revision uint64, err error) {
 	behind := 0
-	counts := func() bool { return behind >= mostSparesRead && behind < r.how.Spares }
-	if r.how.Spares > 0 { // Count later snapshots first; the newest Spares of them suffice.
-		err = s.eachState(r, ^uint64(0), r.head.Revision, counts, func(uint64) bool {
+	countOnly := func() bool { return behind >= maxSparesRead && behind < r.mode.Spares }
+	if r.mode.Spares > 0 { // Count later snapshots first; the newest Spares of them suffice.
+		err = s.eachState(r, ^uint64(0), r.head.Revision, countOnly, func(uint64) bool {
 			behind++
-			return behind < r.how.Spares
+			return behind < r.mode.Spares
 		})
 	}
 	if err == nil {
-		err = s.eachState(r, r.head.Revision, 0, counts, func(at uint64) bool {
-			if behind++; behind > r.how.Spares {
+		err = s.eachState(r, r.head.Revision, 0, countOnly, func(at uint64) bool {
+			if behind++; behind > r.mode.Spares {
 				revision = at
 			}
 			return revision == 0
 		})
 	}
 	if behind > 0 {
-		r.how.Found++
+		r.mode.Found++
 	}
 	return revision, err
 }
 
 // eachState calls f with the revisions of a stream's wanted snapshots, descending from atMost to just above the given
 // revision, until f returns false. While countOnly returns true, snapshots are assumed to be wanted without being read.
-func (s *Shard) eachState(r *replacer, atMost, above uint64, counts func() bool, f func(revision uint64) bool) error {
+func (s *Shard) eachState(r *streamInSegment, atMost, above uint64, countOnly func() bool, f func(revision uint64) bool) error {
 	l := loader{r: reader{s: s}, spec: event.LoadSpec{Topic: r.topic, Key: r.key}}
-	for others := 0; others < mostOtherStates && atMost > above; {
+	for others := 0; others < maxOtherStates && atMost > above; {
 		revision, loc, ok, err := s.ix.State(r.topic, r.key, atMost)
 		if err != nil || !ok || revision <= above {
 			return err
 		}
-		wanted, err := l.stands(revision)
+		wanted, err := l.isRetained(revision)
 		if err != nil {
 			return err
 		}
-		if wanted && !counts() {
+		if wanted && !countOnly() {
 			c, err := l.state(revision, loc)
 			if err != nil {
 				return err
 			}
-			wanted = c.Type != event.Tombstone && r.how.States.Has(c.Type, c.Version)
+			wanted = c.Type != event.Tombstone && r.mode.States.Has(c.Type, c.Version)
 		}
 		if !wanted {
 			others++
@@ -265,11 +265,11 @@ func (s *Shard) eachState(r *replacer, atMost, above uint64, counts func() bool,
 
 // selectBefore selects a stream's events before a revision. It stops at events that are already removed, since none
 // remain before those.
-func (s *Shard) selectBefore(segment uint64, r *replacer, revision uint64, x *Selection) error {
+func (s *Shard) selectBefore(segment uint64, r *streamInSegment, revision uint64, x *Selection) error {
 	if revision <= 1 {
 		return nil
 	}
-	lost := s.lost.load()
+	lost := s.removed.load()
 	it := s.ix.StreamBefore(segment, r.topic, r.key, revision-1)
 	defer it.Close()
 	var some [256]index.Posting

@@ -8,22 +8,22 @@ import (
 )
 
 // tableBuilder builds the index table for a segment file that replaces another.
-type filed struct {
-	c       *compacting
+type tableBuilder struct {
+	c       *compactor
 	draft   *index.Draft
 	fold    Fold
 	removal uint64 // the newest removal record in the segment
 }
 
-func (c *compacting) table(first uint64) *filed {
-	return &filed{c: c, draft: c.ix.Draft(first), fold: Fold{Shard: uint32(c.shard), Compacted: true}}
+func (c *compactor) table(first uint64) *tableBuilder {
+	return &tableBuilder{c: c, draft: c.ix.Draft(first), fold: Fold{Shard: uint32(c.shard), Compacted: true}}
 }
 
-func (t *filed) add(e seglog.Entry) error {
+func (t *tableBuilder) add(e seglog.Entry) error {
 	if err := t.fold.Entry(e); err != nil {
 		return err
 	}
-	t.fold.file(t.draft)
+	t.fold.addToDraft(t.draft)
 	if t.fold.Removal != nil {
 		t.removal = e.Index
 	}
@@ -31,7 +31,7 @@ func (t *filed) add(e seglog.Entry) error {
 }
 
 // write writes the table next to the segment.
-func (t *filed) write(s seglog.Segment) (err error) {
+func (t *tableBuilder) write(s seglog.Segment) (err error) {
 	past := index.Past{}
 	if s.Generation > 0 {
 		if past, err = pastOf(t.c.log, s, &t.fold); err != nil {
@@ -45,32 +45,32 @@ func (t *filed) write(s seglog.Segment) (err error) {
 
 // asyncIndexer indexes the remaining entries of a segment concurrently with its rewrite. After the last entry, it
 // writes the table while the segment file is being synced.
-type filing struct {
-	*filed
-	of          seglog.Segment // the segment after the rewrite
-	next, under gathered       // the batch being collected, and the one being indexed
-	result      chan error     // result of the work in progress, or nil
-	err         error
+type asyncIndexer struct {
+	*tableBuilder
+	segment        seglog.Segment // the segment after the rewrite
+	next, indexing entryBatch     // the batch being collected, and the one being indexed
+	result         chan error     // result of the work in progress, or nil
+	err            error
 }
 
 // entryBatch is a batch of entries with a buffer for their data.
-type gathered struct {
+type entryBatch struct {
 	entries []seglog.Entry
 	room    []byte
 }
 
 // entryBatchBytes is the size of one entryBatch.
-const gatheredBytes = 256 << 10
+const entryBatchBytes = 256 << 10
 
 // enqueue queues the remainder of an entry for indexing. It must be called for the last entry even if nothing remains
 // of it.
-func (f *filing) take(e seglog.Entry, left []byte) error {
+func (f *asyncIndexer) enqueue(e seglog.Entry, left []byte) error {
 	n := &f.next
 	if len(n.room)+len(left) > cap(n.room) {
-		if err := f.hand(); err != nil {
+		if err := f.flush(); err != nil {
 			return err
 		}
-		n.room = slices.Grow(n.room, max(gatheredBytes, len(left)))
+		n.room = slices.Grow(n.room, max(entryBatchBytes, len(left)))
 	}
 	if e.Type == seglog.TypeRecords && len(left) > 0 {
 		at := len(n.room)
@@ -78,19 +78,19 @@ func (f *filing) take(e seglog.Entry, left []byte) error {
 		e.Data = n.room[at:]
 		n.entries = append(n.entries, e)
 	}
-	if e.Index < f.of.Last {
+	if e.Index < f.segment.Last {
 		return nil
 	}
-	if err := f.hand(); err != nil {
+	if err := f.flush(); err != nil {
 		return err
 	}
-	return f.begin(func() error { return f.write(f.of) })
+	return f.begin(func() error { return f.write(f.segment) })
 }
 
 // flush starts to index the collected batch, after the previous one has finished.
-func (f *filing) hand() error {
+func (f *asyncIndexer) flush() error {
 	return f.begin(func() error {
-		for _, e := range f.under.entries {
+		for _, e := range f.indexing.entries {
 			if err := f.add(e); err != nil {
 				return err
 			}
@@ -99,18 +99,18 @@ func (f *filing) hand() error {
 	})
 }
 
-func (f *filing) begin(work func() error) error {
-	if err := f.end(); err != nil {
+func (f *asyncIndexer) begin(work func() error) error {
+	if err := f.wait(); err != nil {
 		return err
 	}
-	f.next, f.under = gathered{f.under.entries[:0], f.under.room[:0]}, f.next
+	f.next, f.indexing = entryBatch{f.indexing.entries[:0], f.indexing.room[:0]}, f.next
 	f.result = make(chan error, 1)
 	go func() { f.result <- work() }()
 	return nil
 }
 
 // wait waits for the work in progress.
-func (f *filing) end() error {
+func (f *asyncIndexer) wait() error {
 	if f.result != nil {
 		f.err = <-f.result
 		f.result = nil

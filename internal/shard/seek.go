@@ -12,32 +12,32 @@ import (
 )
 
 // seek finds the offset at which a read starts.
-func (r *reader) begin() error {
+func (r *reader) seek() error {
 	if err := r.resolve(); err != nil {
 		return err
 	}
-	if l := r.s.lost.load(); !r.spec.Backwards && r.next < l.Offset {
+	if l := r.s.removed.load(); !r.spec.Backwards && r.next < l.Offset {
 		if r.spec.From.Kind == event.AtPosition {
-			return r.overtaken()
+			return r.checkTrimmed()
 		}
-		r.resolves = l.behind(&r.spec, r.next)
+		r.resolves = l.missesEvents(&r.spec, r.next)
 		r.next = l.Offset
 	}
 	if r.spec.Backwards && r.next <= 1 {
 		r.over = true
 	}
-	r.told = r.next
+	r.reported = r.next
 	return nil
 }
 
 // checkTrimmed skips the part of the log that was trimmed during the read, if it held no events for this read.
 // Otherwise it fails the read, so that no event is skipped silently.
-func (r *reader) overtaken() error {
-	l := r.s.lost.load()
+func (r *reader) checkTrimmed() error {
+	l := r.s.removed.load()
 	if r.spec.Backwards || r.next >= l.Offset {
 		return nil
 	}
-	if l.behind(&r.spec, r.next) {
+	if l.missesEvents(&r.spec, r.next) {
 		first := event.Point{Kind: event.AtPosition, Position: r.s.position(l.Offset - 1)}
 		return errs.New(errs.Trimmed, "unread events after offset %d have been deleted; the oldest retained event is at offset %d. Resume from there (%s) or from start", r.next-1, l.Offset, first).
 			With("field", "from").With("first_offset", strconv.FormatUint(l.Offset, 10)).With("first_kept", first.String())
@@ -69,7 +69,7 @@ func (r *reader) resolve() error {
 }
 
 // startAt sets the first event to read, in either direction.
-func (r *reader) from(offset uint64) {
+func (r *reader) startAt(offset uint64) {
 	if r.next = offset; r.spec.Backwards {
 		r.next++
 	}
@@ -83,7 +83,7 @@ func (r *reader) fromNumber(n uint64) error {
 		r.next = 1 // nothing precedes the first event; backward paging by number ends here
 		return nil
 	case r.spec.Scope == event.ScopeAll:
-		r.from(min(max(n, 1), r.end+1))
+		r.startAt(min(max(n, 1), r.end+1))
 		if r.spec.Backwards {
 			r.next = min(r.next, r.end+1)
 		}
@@ -98,7 +98,7 @@ func (r *reader) fromNumber(n uint64) error {
 		r.next = p.Offset // the stream starts at a later revision
 		return nil
 	case ok:
-		r.from(p.Offset)
+		r.startAt(p.Offset)
 		r.revision = n
 	default:
 		r.next = r.end + 1
@@ -112,9 +112,9 @@ func (r *reader) fromNumber(n uint64) error {
 func (r *reader) fromPosition(p event.Point) error {
 	here := r.s.position(r.end)
 	at := p.Position
-	if at.Shard != here.Shard || !r.s.o.Lineage.holds(r.s.status.Load().own, at) {
+	if at.Shard != here.Shard || !r.s.o.Lineage.contains(r.s.status.Load().originalHistory, at) {
 		e := errs.New(errs.Invalid, "position belongs to another cluster, or to a history that diverged in a recovery or restore; read from start or from a time").With("field", "from")
-		if kept, ok := r.s.o.Lineage.left(at.History); ok {
+		if kept, ok := r.s.o.Lineage.forkOffset(at.History); ok {
 			e = e.With("kept_offset", strconv.FormatUint(kept, 10))
 		}
 		return e
@@ -150,15 +150,15 @@ func (r *reader) fromID(id []byte) error {
 		return err
 	}
 	for _, offset := range offsets {
-		v, err := r.s.look.view(offset)
-		if isGone(err) || r.s.lost.load().gone(offset) {
+		v, err := r.s.resolver.view(offset)
+		if isGone(err) || r.s.removed.load().gone(offset) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
 		if bytes.Equal(v.Topic, r.spec.Topic) && bytes.Equal(v.Key, r.spec.Key) && bytes.Equal(v.ID, id) {
-			r.from(offset)
+			r.startAt(offset)
 			r.revision = v.Revision
 			return nil
 		}
@@ -178,7 +178,7 @@ func (s *Shard) postingAt(topic, key []byte, revision uint64) (index.Posting, bo
 // revisionAt returns the first revision of a stream at or after an offset, or the newest revision plus one if there is
 // none.
 func (s *Shard) revisionAt(topic, key []byte, offset uint64) (uint64, error) {
-	h, err := s.lost.load().head(s.ix, topic, key)
+	h, err := s.removed.load().head(s.ix, topic, key)
 	if err != nil {
 		return 0, err
 	}

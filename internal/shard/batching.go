@@ -4,7 +4,7 @@ import "time"
 
 // pipelineDepth is the number of writes that may be in flight before validation pauses. Two keep the disk busy while
 // the next batch is built; more would only make the batches smaller.
-const depth = 2
+const pipelineDepth = 2
 
 // A shard that is the only busy one on its node proposes the next entry while the previous one is replicating. If
 // several are busy, the others keep the CPU and disk occupied, and it is better to make fewer, larger entries: each
@@ -15,30 +15,30 @@ const depth = 2
 const (
 	// maxPipelineWait is how long an entry may be in flight before the next is proposed anyway, so that distant
 	// replicas do not double the latency.
-	patience = 10 * time.Millisecond
+	maxPipelineWait = 10 * time.Millisecond
 	// maxLinger limits the wait after an entry commits. Half of that entry's latency is enough.
-	longestGather = patience / 2
+	maxLinger = maxPipelineWait / 2
 )
 
 // lingerState holds the number of tasks that the next entry waits for, and the deadline.
-type gathering struct {
+type lingerState struct {
 	tasks int
 	until time.Time
 }
 
 // nodeIsShared reports whether other shards on the node are busy too.
-func (c *Core) shares() bool { return c.cfg.Shared != nil && c.cfg.Shared() }
+func (c *Core) nodeIsShared() bool { return c.cfg.Shared != nil && c.cfg.Shared() }
 
 // maxInFlight returns the number of entries that may be in flight before validation pauses. If that limit will expire,
 // it schedules another Advance.
-func (c *Core) most() int {
-	n := len(c.flights)
-	if n == 0 || !c.shares() {
-		return n + depth
+func (c *Core) maxInFlight() int {
+	n := len(c.inFlight)
+	if n == 0 || !c.nodeIsShared() {
+		return n + pipelineDepth
 	}
-	left := patience - c.now.Sub(c.flights[n-1].proposed)
+	left := maxPipelineWait - c.now.Sub(c.inFlight[n-1].proposedAt)
 	if left <= 0 {
-		return n + depth
+		return n + pipelineDepth
 	}
 	if len(c.queue) > 0 {
 		c.out.Again = left
@@ -48,16 +48,16 @@ func (c *Core) most() int {
 
 // startLinger sets, when an entry commits, how many tasks the next entry waits for: three quarters of those just
 // acknowledged or already queued. Some callers are finished, so it cannot wait for all.
-func (c *Core) gather(f *flight) {
-	c.gathering.tasks = (len(f.tasks) + len(c.queue)) * 3 / 4
-	c.gathering.until = c.now.Add(min(c.now.Sub(f.proposed)/2, longestGather))
+func (c *Core) startLinger(f *proposal) {
+	c.linger.tasks = (len(f.tasks) + len(c.queue)) * 3 / 4
+	c.linger.until = c.now.Add(min(c.now.Sub(f.proposedAt)/2, maxLinger))
 }
 
 // lingering reports whether the next entry should wait for more tasks, and if so schedules another Advance for the
 // deadline.
-func (c *Core) gathers() bool {
-	left := c.gathering.until.Sub(c.now)
-	if left <= 0 || len(c.flights) > 0 || len(c.queue) == 0 || len(c.queue) >= c.gathering.tasks || !c.shares() {
+func (c *Core) lingering() bool {
+	left := c.linger.until.Sub(c.now)
+	if left <= 0 || len(c.inFlight) > 0 || len(c.queue) == 0 || len(c.queue) >= c.linger.tasks || !c.nodeIsShared() {
 		return false
 	}
 	c.out.Again = left

@@ -12,13 +12,13 @@ import (
 
 // removalState tracks the events that applied removal records have removed. Readers and validation consult it,
 // regardless of what the files still contain.
-type losses struct {
+type removalState struct {
 	mu  sync.Mutex // serializes updates
-	now atomic.Pointer[lost]
+	now atomic.Pointer[removalView]
 }
 
 // removalView is an immutable snapshot of a removalState.
-type lost struct {
+type removalView struct {
 	at uint64 // entry index of the newest removal record, or 0
 	// since is the entry index of the first known removal record that set the log's current start.
 	since uint64
@@ -29,19 +29,19 @@ type lost struct {
 	erasing []event.Listed
 }
 
-func newLosses() *losses {
-	l := &losses{}
-	l.now.Store(&lost{})
+func newRemovalState() *removalState {
+	l := &removalState{}
+	l.now.Store(&removalView{})
 	return l
 }
 
-func (l *losses) load() *lost { return l.now.Load() }
+func (l *removalState) load() *removalView { return l.now.Load() }
 
 // apply applies the removal record at an entry.
-func (l *losses) apply(entry uint64, r *event.Removal) {
+func (l *removalState) apply(entry uint64, r *event.Removal) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	next := &lost{at: entry, since: entry, Removal: *r}
+	next := &removalView{at: entry, since: entry, Removal: *r}
 	if was := l.load(); was.at > 0 && was.Entry == r.Entry {
 		next.since = was.since
 	}
@@ -58,7 +58,7 @@ func (l *losses) apply(entry uint64, r *event.Removal) {
 
 // restore applies the newest removal record when a log is opened. r.Lists must hold the lists of all segments that
 // still contain their removed events.
-func (l *losses) restore(entry uint64, r *event.Removal, listed []event.Listed) {
+func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Listed) {
 	for i := range r.Lists {
 		r.Lists[i].Again = false // the removals already applied to the file are no longer known
 	}
@@ -92,11 +92,11 @@ func compare(a, b uint64) int {
 }
 
 // markCompacted records that a segment's file reflects all removals up to the given one.
-func (l *losses) done(segment, removal uint64) {
+func (l *removalState) markCompacted(segment, removal uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next := *l.load()
-	if next.due(segment) > removal {
+	if next.newestFor(segment) > removal {
 		return
 	}
 	next.hidden = slices.DeleteFunc(slices.Clone(next.hidden), func(l event.List) bool { return l.Segment == segment })
@@ -106,11 +106,11 @@ func (l *losses) done(segment, removal uint64) {
 
 // hideAgain records that a segment's file once more contains the events in a removal's list. It does nothing unless
 // that is the segment's newest list.
-func (l *losses) again(removal uint64, list event.List) {
+func (l *removalState) hideAgain(removal uint64, list event.List) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next := *l.load()
-	if next.due(list.Segment) != removal || next.hiddenIn(list.Segment) != nil {
+	if next.newestFor(list.Segment) != removal || next.hiddenIn(list.Segment) != nil {
 		return
 	}
 	list.Again = false
@@ -122,7 +122,7 @@ func (l *losses) again(removal uint64, list event.List) {
 }
 
 // newestFor returns the newest removal record that lists events of a segment, or 0 if there is none.
-func (l *lost) due(segment uint64) uint64 {
+func (l *removalView) newestFor(segment uint64) uint64 {
 	i, ok := slices.BinarySearchFunc(l.Listed, segment, func(l event.Listed, segment uint64) int { return compare(l.Segment, segment) })
 	if !ok {
 		return 0
@@ -131,7 +131,7 @@ func (l *lost) due(segment uint64) uint64 {
 }
 
 // hiddenIn returns the removed events that are still in a segment's file, or nil if there are none.
-func (l *lost) hiddenIn(segment uint64) *event.List {
+func (l *removalView) hiddenIn(segment uint64) *event.List {
 	i, ok := slices.BinarySearchFunc(l.hidden, segment, func(l event.List, segment uint64) int { return compare(l.Segment, segment) })
 	if !ok {
 		return nil
@@ -140,7 +140,7 @@ func (l *lost) hiddenIn(segment uint64) *event.List {
 }
 
 // gone reports whether the event at an offset is hidden, or precedes the first retained event.
-func (l *lost) gone(offset uint64) bool {
+func (l *removalView) gone(offset uint64) bool {
 	if offset < l.Offset {
 		return true
 	}
@@ -152,7 +152,7 @@ func (l *lost) gone(offset uint64) bool {
 }
 
 // forTopic returns a topic's removal summary, which is zero if none of its events were removed.
-func (l *lost) of(topic []byte) event.Loss {
+func (l *removalView) forTopic(topic []byte) event.Loss {
 	i, ok := slices.BinarySearchFunc(l.Losses, string(topic), func(l event.Loss, topic string) int { return strings.Compare(l.Topic, topic) })
 	if !ok {
 		return event.Loss{}
@@ -161,13 +161,13 @@ func (l *lost) of(topic []byte) event.Loss {
 }
 
 // missesEvents reports whether a read from an offset would miss trimmed events in its scope.
-func (l *lost) behind(spec *event.ReadSpec, offset uint64) bool {
+func (l *removalView) missesEvents(spec *event.ReadSpec, offset uint64) bool {
 	if offset >= l.Offset {
 		return false
 	}
 	if spec.Scope == event.ScopeAll {
 		return true
 	}
-	newest := l.of(spec.Topic).Offset
+	newest := l.forTopic(spec.Topic).Offset
 	return newest >= offset && newest > 0
 }

@@ -12,39 +12,39 @@ import (
 const (
 	// followerGracePeriod is how long compaction waits for a segment that other replicas still need as entries.
 	// Afterward they have to fetch files instead.
-	patientCompaction = time.Minute
+	followerGracePeriod = time.Minute
 	// maxHiddenBytes is how much memory the lists of hidden events may use before even segments with few removed events
 	// are compacted.
-	mostHidden = 64 << 20
+	maxHiddenBytes = 64 << 20
 )
 
 // applyRemovals deletes trimmed segments and compacts removed events out of this replica's files.
-func (k *keeper) remove() {
-	l := k.s.lost.load()
-	if l.Entry > k.freed && freeable(k.s.disk.Log, l, k.starved.Load()) {
+func (k *maintainer) applyRemovals() {
+	l := k.s.removed.load()
+	if l.Entry > k.freed && canFree(k.s.disk.Log, l, k.starved.Load()) {
 		k.free(l.Entry)
 	}
 	if len(l.hidden) > 0 {
-		k.compact(k.worth())
+		k.compact(k.compactionPolicy())
 	}
 	if l.at == 0 {
 		return
 	}
 	// Files fetched while this replica was behind may hold further copies of the removed events.
-	if err := dropUseless(seglog.Options{FS: k.s.o.FS, Dir: k.s.o.Dir, Shard: uint64(k.s.o.Number)}); err != nil {
+	if err := dropObsoleteFetches(seglog.Options{FS: k.s.o.FS, Dir: k.s.o.Dir, Shard: uint64(k.s.o.Number)}); err != nil {
 		k.s.o.Logger.Warn("failed to delete unneeded fetched segments; retrying", "error", err)
 	}
 }
 
 // free deletes the segments before the given one, and then immediately retries work that failed for lack of space.
-func (k *keeper) free(before uint64) {
+func (k *maintainer) free(before uint64) {
 	bytes := int64(0)
 	for _, s := range k.s.disk.Log.Segments() {
 		if s.First < before {
 			bytes += s.Bytes
 		}
 	}
-	if err := free(k.s.disk.Log, k.s.ix, k.s.o.Dir, before, k.alone); err != nil {
+	if err := free(k.s.disk.Log, k.s.ix, k.s.o.Dir, before, k.exclusively); err != nil {
 		k.s.o.Logger.Error("failed to delete expired segments; retrying", "error", err)
 		return
 	}
@@ -53,16 +53,16 @@ func (k *keeper) free(before uint64) {
 		k.s.freed.Add(bytes)
 		k.s.o.Logger.Info("deleted expired segments", "first_entry", before, "bytes", bytes)
 	}
-	k.nudge()
+	k.wake()
 }
 
 // compact rewrites segments that contain removed events, until none is worth rewriting.
-func (k *keeper) compact(worth func(seglog.Segment, *event.List) bool) {
-	k.compacting.Lock()
-	defer k.compacting.Unlock()
+func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
+	k.compactMu.Lock()
+	defer k.compactMu.Unlock()
 	c, failed := k.compaction(), map[uint64]bool{}
 	for {
-		d, ok := compactable(k.s.disk.Log, k.s.lost.load(), func(s seglog.Segment, list *event.List) bool { return !failed[s.First] && worth(s, list) })
+		d, ok := nextCompaction(k.s.disk.Log, k.s.removed.load(), func(s seglog.Segment, list *event.List) bool { return !failed[s.First] && worth(s, list) })
 		if !ok || k.stopped() {
 			return
 		}
@@ -73,7 +73,7 @@ func (k *keeper) compact(worth func(seglog.Segment, *event.List) bool) {
 				return
 			}
 			failed[d.segment.First] = true // continue with the other segments
-			k.s.o.Logger.Error("failed to compact segment; retrying", "segment", d.segment.Name, "error", k.s.damaged(err))
+			k.s.o.Logger.Error("failed to compact segment; retrying", "segment", d.segment.Name, "error", k.s.reportCorruption(err))
 			continue
 		}
 		k.s.freed.Add(d.segment.Bytes - made.Bytes)
@@ -81,14 +81,14 @@ func (k *keeper) compact(worth func(seglog.Segment, *event.List) bool) {
 	}
 }
 
-func (k *keeper) compaction() *compacting {
-	return &compacting{
+func (k *maintainer) compaction() *compactor {
+	return &compactor{
 		log: k.s.disk.Log, ix: k.s.ix, fs: k.s.o.FS, dir: k.s.o.Dir, shard: uint64(k.s.o.Number),
-		lost: k.s.lost, tail: k.s.tail, pace: k.pace, locked: k.alone,
+		removed: k.s.removed, tail: k.s.tail, pace: k.pace, locked: k.exclusively,
 	}
 }
 
-func (k *keeper) stopped() bool {
+func (k *maintainer) stopped() bool {
 	select {
 	case <-k.stop:
 		return true
@@ -98,52 +98,52 @@ func (k *keeper) stopped() bool {
 }
 
 // exclusively runs a function with all reads locked out.
-func (k *keeper) alone(do func() error) error {
-	k.tables.Lock()
-	defer k.tables.Unlock()
+func (k *maintainer) exclusively(do func() error) error {
+	k.tablesMu.Lock()
+	defer k.tablesMu.Unlock()
 	k.s.using.Lock()
 	defer k.s.using.Unlock()
 	if k.s.ended {
-		return k.s.closed()
+		return k.s.errClosed()
 	}
-	k.s.exchanges.Add(1)
+	k.s.swaps.Add(1)
 	return do()
 }
 
 // compactionPolicy returns a function that decides whether a segment is worth compacting: if it contains erased events,
 // if a quarter of its events are removed, or if the lists of hidden events use too much memory.
-func (k *keeper) worth() func(seglog.Segment, *event.List) bool {
+func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 	events, remembered, bytes := map[uint64]uint64{}, map[uint64]bool{}, 0
-	since := k.s.o.Clock.Now().Add(-min(k.s.Settings().IDWindow, longestHold)).UnixNano()
+	since := k.s.o.Clock.Now().Add(-min(k.s.Settings().IDWindow, maxHoldTime)).UnixNano()
 	for _, m := range k.s.ix.Ingested() {
 		_, newest := m.End()
 		events[m.Segment], remembered[m.Segment] = m.Events, newest > since
 	}
-	for i := range k.s.lost.load().hidden {
-		bytes += k.s.lost.load().hidden[i].Gone.Bytes()
+	for i := range k.s.removed.load().hidden {
+		bytes += k.s.removed.load().hidden[i].Gone.Bytes()
 	}
-	behind := k.s.disk.Log.Behind(behindCompaction)
+	behind := k.s.disk.Log.Behind(recentSegments)
 	maps.DeleteFunc(k.waits, func(segment uint64, _ time.Time) bool { return segment < behind })
 	return func(s seglog.Segment, list *event.List) bool {
-		if s.First >= behind && k.wanted(s.Last) && k.seen(s.First) < patientCompaction {
+		if s.First >= behind && k.neededByFollower(s.Last) && k.waitedFor(s.First) < followerGracePeriod {
 			return false
 		}
-		erases := k.s.lost.load().erases(s.First)
-		if list.Hold && !erases && bytes <= mostHidden && remembered[s.First] {
+		erases := k.s.removed.load().awaitsErasure(s.First)
+		if list.Hold && !erases && bytes <= maxHiddenBytes && remembered[s.First] {
 			return false
 		}
-		return erases || bytes > mostHidden || 4*list.Gone.Len() >= events[s.First]
+		return erases || bytes > maxHiddenBytes || 4*list.Gone.Len() >= events[s.First]
 	}
 }
 
 // maxHoldTime is the longest time that files keep deleted events so that late retries can be deduplicated.
-const longestHold = 24 * time.Hour
+const maxHoldTime = 24 * time.Hour
 
 // recentSegments is the number of segments before the active one to which followerGracePeriod applies.
-const behindCompaction = 4
+const recentSegments = 4
 
 // waitedFor returns how long ago a segment was first considered for compaction.
-func (k *keeper) seen(segment uint64) time.Duration {
+func (k *maintainer) waitedFor(segment uint64) time.Duration {
 	if k.waits == nil {
 		k.waits = map[uint64]time.Time{}
 	}
@@ -155,7 +155,7 @@ func (k *keeper) seen(segment uint64) time.Duration {
 
 // pace throttles compaction while appends are running, so that it is idle most of the time and leaves them the disk and
 // CPU.
-func (k *keeper) pace(bytes int) error {
+func (k *maintainer) pace(bytes int) error {
 	if k.paced += bytes; k.paced < paceBytes {
 		return nil
 	}
@@ -163,7 +163,7 @@ func (k *keeper) pace(bytes int) error {
 	last, busy := k.s.disk.Log.Last(), k.s.queued.Load() > 0
 	rest := time.Duration(0)
 	if busy || last != k.last {
-		rest = min(restTimes*time.Since(k.since), longestRest)
+		rest = min(pauseFactor*time.Since(k.since), maxPause)
 	}
 	k.last = last
 	t := time.NewTimer(rest)
@@ -182,6 +182,6 @@ const (
 	paceBytes = 256 << 10
 	// pauseFactor is the ratio of pause to work while appends are running. Compaction uses two cores, and its writes
 	// slow down their fsyncs.
-	restTimes   = 8
-	longestRest = 200 * time.Millisecond
+	pauseFactor = 8
+	maxPause    = 200 * time.Millisecond
 )

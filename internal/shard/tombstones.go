@@ -17,49 +17,49 @@ import (
 
 const (
 	// blockSize is the number of offsets in a block.
-	stretch = 1 << 16
+	blockSize = 1 << 16
 	// maxTombstones limits the cached offsets, which take 4 bytes each.
-	mostEndings = 1 << 20
+	maxTombstones = 1 << 20
 	// maxBlockReads limits the events that are read individually to load a block. Reading a whole block takes about 100
 	// ms, which would stall every append.
-	mostViews = 1 << 10
+	maxBlockReads = 1 << 10
 )
 
 // tombstoneCache caches the offsets of tombstones. It is safe for concurrent use.
-type endings struct {
-	mu    sync.Mutex
-	parts map[uint64]*endingsIn
-	n     int
+type tombstoneCache struct {
+	mu     sync.Mutex
+	blocks map[uint64]*tombstoneBlock
+	n      int
 }
 
 // tombstoneBlock holds the tombstones of one block, as ascending offsets relative to its start. whole is set once none
 // can be missing.
-type endingsIn struct {
+type tombstoneBlock struct {
 	at    []uint32
 	whole bool
 }
 
 // add records events as they are applied. A block whose first event is seen here is complete without a load.
-func (e *endings) add(events []index.Event) {
+func (e *tombstoneCache) add(events []index.Event) {
 	for i := range events {
 		offset := events[i].Offset
 		deletes := string(events[i].Type) == event.Tombstone
-		if !deletes && offset%stretch > 0 {
+		if !deletes && offset%blockSize > 0 {
 			continue // the common case
 		}
 		e.mu.Lock()
-		if offset%stretch == 0 {
-			e.put(offset/stretch, &endingsIn{whole: true})
+		if offset%blockSize == 0 {
+			e.put(offset/blockSize, &tombstoneBlock{whole: true})
 		}
-		if p := e.parts[offset/stretch]; p != nil && deletes {
-			e.n += p.add(uint32(offset % stretch))
+		if p := e.blocks[offset/blockSize]; p != nil && deletes {
+			e.n += p.add(uint32(offset % blockSize))
 		}
 		e.mu.Unlock()
 	}
 }
 
 // add inserts an offset and returns 1, or 0 if it was already present.
-func (p *endingsIn) add(at uint32) int {
+func (p *tombstoneBlock) add(at uint32) int {
 	i, known := slices.BinarySearch(p.at, at)
 	if known {
 		return 0
@@ -69,46 +69,46 @@ func (p *endingsIn) add(at uint32) int {
 }
 
 // put stores a block and evicts others if the cache is too large. The caller must hold e.mu.
-func (e *endings) put(number uint64, p *endingsIn) {
-	if e.parts == nil {
-		e.parts = map[uint64]*endingsIn{}
+func (e *tombstoneCache) put(number uint64, p *tombstoneBlock) {
+	if e.blocks == nil {
+		e.blocks = map[uint64]*tombstoneBlock{}
 	}
-	if old := e.parts[number]; old != nil {
+	if old := e.blocks[number]; old != nil {
 		e.n -= len(old.at)
 	}
-	for other, old := range e.parts {
-		if e.n <= mostEndings {
+	for other, old := range e.blocks {
+		if e.n <= maxTombstones {
 			break
 		}
 		e.n -= len(old.at)
-		delete(e.parts, other)
+		delete(e.blocks, other)
 	}
-	e.parts[number] = p
+	e.blocks[number] = p
 	e.n += len(p.at)
 }
 
 // at reports whether the event at an offset is a tombstone. known is false if its block must be loaded first.
-func (e *endings) at(offset uint64) (deleted, known bool) {
+func (e *tombstoneCache) at(offset uint64) (deleted, known bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	p := e.parts[offset/stretch]
+	p := e.blocks[offset/blockSize]
 	if p == nil || !p.whole {
 		return false, false
 	}
-	_, deleted = slices.BinarySearch(p.at, uint32(offset%stretch))
+	_, deleted = slices.BinarySearch(p.at, uint32(offset%blockSize))
 	return deleted, true
 }
 
 // resolveTombstones determines whether each of a task's streams ends in a tombstone. The results are stored in the
 // task, because the blocks may be evicted before it is validated.
-func (r *resolver) learnEndings(t *task) error {
+func (r *resolver) resolveTombstones(t *task) error {
 	t.deletes = slices.Grow(t.delete1[:0], len(t.heads))
 	for i, h := range t.heads {
 		deletes := false
 		if h.Offset > 0 && !t.call.Commit.MayFollowDeletion(i) {
 			var err error
-			if deletes, err = r.deletes(h.Offset); err == nil && deletes {
-				deletes, err = r.ends(h.Offset)
+			if deletes, err = r.isTombstone(h.Offset); err == nil && deletes {
+				deletes, err = r.endsStream(h.Offset)
 			}
 			if err != nil {
 				return err
@@ -121,25 +121,25 @@ func (r *resolver) learnEndings(t *task) error {
 
 // isTombstone reports whether the event at an offset is a tombstone. It uses the cached block if possible and otherwise
 // reads the event.
-func (r *resolver) deletes(offset uint64) (bool, error) {
-	deletes, known := r.endings.at(offset)
+func (r *resolver) isTombstone(offset uint64) (bool, error) {
+	deletes, known := r.tombstones.at(offset)
 	if known {
 		return deletes, nil
 	}
-	if p := r.endings.begin(offset / stretch); p != nil {
-		if err := r.readStretch(p, offset/stretch); err != nil {
-			r.endings.drop(p, offset/stretch)
+	if p := r.tombstones.begin(offset / blockSize); p != nil {
+		if err := r.loadBlock(p, offset/blockSize); err != nil {
+			r.tombstones.drop(p, offset/blockSize)
 			return false, err
 		}
-		if deletes, known = r.endings.at(offset); known {
+		if deletes, known = r.tombstones.at(offset); known {
 			return deletes, nil
 		}
 	}
-	return r.isDeletion(offset)
+	return r.readIsTombstone(offset)
 }
 
 // endsStream reports whether a tombstone ends its stream. One that removes the stream's history does not.
-func (r *resolver) ends(offset uint64) (bool, error) {
+func (r *resolver) endsStream(offset uint64) (bool, error) {
 	v, err := r.view(offset)
 	if errs.CodeOf(err) == errs.Corrupt || isGone(err) {
 		return true, nil
@@ -149,7 +149,7 @@ func (r *resolver) ends(offset uint64) (bool, error) {
 
 // readIsTombstone reads an event and reports whether it is a tombstone. It returns false for a corrupt event, and
 // leaves reporting the corruption to operations that need that event.
-func (r *resolver) isDeletion(offset uint64) (bool, error) {
+func (r *resolver) readIsTombstone(offset uint64) (bool, error) {
 	v, err := r.view(offset)
 	if errs.CodeOf(err) == errs.Corrupt || isGone(err) {
 		return false, nil
@@ -159,8 +159,8 @@ func (r *resolver) isDeletion(offset uint64) (bool, error) {
 
 // loadBlock loads a block's tombstones from the index. Those applied concurrently are added by tombstoneCache.add. The
 // block stays incomplete if the index has no type lists for too much of it.
-func (r *resolver) readStretch(p *endingsIn, number uint64) error {
-	first, last := max(number*stretch, 1), (number+1)*stretch-1
+func (r *resolver) loadBlock(p *tombstoneBlock, number uint64) error {
+	first, last := max(number*blockSize, 1), (number+1)*blockSize-1
 	find := r.ix.Find(index.Query{Types: [][]byte{[]byte(event.Tombstone)}}, first, false)
 	var at [64]index.Posting
 	viewed := uint64(0)
@@ -172,69 +172,69 @@ func (r *resolver) readStretch(p *endingsIn, number uint64) error {
 		more = rest
 		for _, posting := range at[:n] {
 			if posting.Offset <= last {
-				r.endings.found(p, posting.Offset)
+				r.tombstones.found(p, posting.Offset)
 			}
 		}
 		// The index has no list here, because most events match or their types were not indexed. Read each event.
 		if whole := min(find.Whole(), last); n == 0 && first <= whole {
-			if viewed += whole + 1 - first; viewed > mostViews {
+			if viewed += whole + 1 - first; viewed > maxBlockReads {
 				return nil
 			}
 			for ; first <= whole; first++ {
-				if deletes, err := r.isDeletion(first); err != nil {
+				if deletes, err := r.readIsTombstone(first); err != nil {
 					return err
 				} else if deletes {
-					r.endings.found(p, first)
+					r.tombstones.found(p, first)
 				}
 			}
 		}
 		first = max(first, find.At())
 	}
-	r.endings.mu.Lock()
+	r.tombstones.mu.Lock()
 	p.whole = true
-	r.endings.mu.Unlock()
+	r.tombstones.mu.Unlock()
 	return nil
 }
 
 // begin returns a new block to load. It returns nil if another lookup is loading the block or has given up on it, or if
 // the cache is full.
-func (e *endings) begin(number uint64) *endingsIn {
+func (e *tombstoneCache) begin(number uint64) *tombstoneBlock {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.parts[number] != nil || e.n >= mostEndings {
+	if e.blocks[number] != nil || e.n >= maxTombstones {
 		return nil
 	}
-	p := &endingsIn{}
+	p := &tombstoneBlock{}
 	e.put(number, p)
 	return p
 }
 
 // drop removes a block that could not be loaded.
-func (e *endings) drop(p *endingsIn, number uint64) {
+func (e *tombstoneCache) drop(p *tombstoneBlock, number uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.parts[number] == p {
+	if e.blocks[number] == p {
 		e.n -= len(p.at)
-		delete(e.parts, number)
+		delete(e.blocks, number)
 	}
 }
 
-func (e *endings) found(p *endingsIn, offset uint64) {
+func (e *tombstoneCache) found(p *tombstoneBlock, offset uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if n := p.add(uint32(offset % stretch)); e.parts[offset/stretch] == p {
+	if n := p.add(uint32(offset % blockSize)); e.blocks[offset/blockSize] == p {
 		e.n += n
 	}
 }
 
 // findDeletedStream returns the index of a deleted stream among a task's streams, or -1. unknown is set if a lookup is
 // needed first.
-func (c *Core) ended(t *task) (stream int, unknown bool) {
+func (c *Core) findDeletedStream(t *task) (stream int, unknown bool) {
 	for i := range t.call.Commit.Streams {
 		if t.ends[i].revision == 0 || t.call.Commit.MayFollowDeletion(i) {
 			continue
 		}
-		deleted, known := c.endsAt(t, i)
+		deleted, known := c.endsInTombstone(t, i)
 		if !known {
 			return -1, true
 		}
@@ -246,19 +246,19 @@ func (c *Core) ended(t *task) (stream int, unknown bool) {
 }
 
 // endsInTombstone reports whether the newest event of a task's i-th stream is a tombstone.
-func (c *Core) endsAt(t *task, i int) (deleted, known bool) {
+func (c *Core) endsInTombstone(t *task, i int) (deleted, known bool) {
 	switch e := &t.ends[i]; e.offset {
 	case 0:
 		return e.deleted, true
 	case t.heads[i].Offset:
 		return t.deletes[i], true
 	default:
-		deleted, known = c.endings.at(e.offset)
+		deleted, known = c.tombstones.at(e.offset)
 		return deleted, known && !deleted // a tombstone must be read to learn whether it ends the stream
 	}
 }
 
-func errEnded(s *event.Append, revision uint64) error {
+func errStreamDeleted(s *event.Append, revision uint64) error {
 	return errs.New(errs.Gone, "%s/%s was deleted at revision %d; it accepts no more events unless an attached handler allows recreating it", s.Topic, s.Key, revision).
 		With("topic", string(s.Topic)).With("key", string(s.Key)).With("revision", strconv.FormatUint(revision, 10))
 }

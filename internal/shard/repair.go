@@ -22,7 +22,7 @@ import (
 //
 // Repair returns the number of repaired segments. It returns 0 and no error if the last segment or the Raft hard state
 // is corrupt. The replica's acknowledgments or votes are then unknown, and it must rejoin as a new replica.
-func Mend(ctx context.Context, cfg Config, o Scrubbing, cause error) (mended int, err error) {
+func Mend(ctx context.Context, cfg Config, o Scrubbing, cause error) (repaired int, err error) {
 	if err := finishInstall(cfg, o.FS, o.Dir); err != nil {
 		return 0, err
 	}
@@ -30,32 +30,32 @@ func Mend(ctx context.Context, cfg Config, o Scrubbing, cause error) (mended int
 	for {
 		gaps, err := seglog.Gaps(log)
 		if errs.CodeOf(err) == errs.Corrupt || errors.Is(err, fs.ErrNotExist) { // the whole directory may be missing
-			return mended, nil
+			return repaired, nil
 		}
 		if err != nil {
-			return mended, err
+			return repaired, err
 		}
 		if len(gaps) == 0 {
 			break
 		}
-		if err := mendOne(ctx, cfg, o, log, gaps[0]); err != nil {
-			return mended, err
+		if err := repairGap(ctx, cfg, o, log, gaps[0]); err != nil {
+			return repaired, err
 		}
-		mended++
+		repaired++
 	}
-	if g, ok := suspected(log, cause); ok {
-		if err := mendOne(ctx, cfg, o, log, g); err != nil {
-			return mended, err
+	if g, ok := suspectedGap(log, cause); ok {
+		if err := repairGap(ctx, cfg, o, log, g); err != nil {
+			return repaired, err
 		}
-		mended++
+		repaired++
 	}
-	return mended, nil
+	return repaired, nil
 }
 
 // suspectedGap returns the sealed segment that an error refers to. It covers corruption that opening the log does not
 // detect, but loading it did.
-func suspected(log seglog.Options, cause error) (seglog.Gap, bool) {
-	first, ok := segmentIn(cause)
+func suspectedGap(log seglog.Options, cause error) (seglog.Gap, bool) {
+	first, ok := corruptSegment(cause)
 	if !ok {
 		return seglog.Gap{}, false
 	}
@@ -64,20 +64,20 @@ func suspected(log seglog.Options, cause error) (seglog.Gap, bool) {
 	return seglog.Gap{First: s.First, Last: s.Last, Term: s.Term, Err: err}, err != nil && unknown == nil
 }
 
-func mendOne(ctx context.Context, cfg Config, o Scrubbing, log seglog.Options, g seglog.Gap) error {
+func repairGap(ctx context.Context, cfg Config, o Scrubbing, log seglog.Options, g seglog.Gap) error {
 	o.Logger.Error("segment is corrupt or missing; repairing it from another replica", "segment", seglog.Name(g.First), "error", g.Err)
-	err := fetchOne(ctx, o, Piece{First: g.First, Last: g.Last}, sealedBefore(log, g), func(Piece) bool { return true })
+	err := fetchOne(ctx, o, Piece{First: g.First, Last: g.Last}, lastSealed(log, g), func(Piece) bool { return true })
 	if err == nil {
 		err = fill(log, g, filepath.Join(o.Dir, repairDir))
 	}
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	failed := mendWithRest(ctx, cfg, o, g)
+	failed := repairFromManifest(ctx, cfg, o, g)
 	if failed == nil {
 		return nil
 	}
-	if errors.Is(err, errBeyond) {
+	if errors.Is(err, errRemovedOnPeers) {
 		err = failed
 	}
 	return fmt.Errorf("%w; repair failed: %w", g.Err, err)
@@ -89,14 +89,14 @@ func fill(log seglog.Options, g seglog.Gap, from string) error {
 		return err
 	}
 	if err := log.FS.Remove(IndexFile(log.Dir, g.First)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return storing(err, log.Dir)
+		return diskError(err, log.Dir)
 	}
 	return nil
 }
 
 // lastSealed returns the last entry that a closed log is known to have sealed, including the gap. Other replicas have
 // sealed it too.
-func sealedBefore(log seglog.Options, g seglog.Gap) uint64 {
+func lastSealed(log seglog.Options, g seglog.Gap) uint64 {
 	sealed := g.Last
 	names, _ := log.FS.List(log.Dir)
 	for _, name := range names {
@@ -112,7 +112,7 @@ func sealedBefore(log seglog.Options, g seglog.Gap) uint64 {
 // repairFromManifest repairs a gap that no single file can fill: the other replicas have trimmed the segment, have
 // compacted it for a removal record that is missing or unsealed here, or have different, committed entries there. It
 // takes everything that one replica has sealed, which includes all dependencies.
-func mendWithRest(ctx context.Context, cfg Config, o Scrubbing, g seglog.Gap) error {
+func repairFromManifest(ctx context.Context, cfg Config, o Scrubbing, g seglog.Gap) error {
 	if o.Peers == nil {
 		return errs.New(errs.Unavailable, "no other replica exists")
 	}
@@ -126,7 +126,7 @@ func mendWithRest(ctx context.Context, cfg Config, o Scrubbing, g seglog.Gap) er
 			continue
 		}
 		f := Fetching{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}, Pace: o.CatchUp}
-		if err = f.mend(ctx, cfg, g); err == nil || ctx.Err() != nil {
+		if err = f.repair(ctx, cfg, g); err == nil || ctx.Err() != nil {
 			return err
 		}
 		err = errs.New(errs.CodeOf(err), "replica %d: %w", id, err)
@@ -135,13 +135,13 @@ func mendWithRest(ctx context.Context, cfg Config, o Scrubbing, g seglog.Gap) er
 }
 
 // repair fills a gap in a log from the manifest.
-func (f *Fetching) mend(ctx context.Context, cfg Config, g seglog.Gap) error {
-	r, err := restOf(cfg, f.FS, f.Dir, g, &f.Manifest)
+func (f *Fetching) repair(ctx context.Context, cfg Config, g seglog.Gap) error {
+	r, err := inspectSuffix(cfg, f.FS, f.Dir, g, &f.Manifest)
 	if err != nil {
 		return err
 	}
-	if r.goesOn {
-		return f.mendBelow(ctx, cfg, g, r)
+	if r.extendsPast {
+		return f.repairPrefix(ctx, cfg, g, r)
 	}
 	if r.voter && !f.Manifest.Conf.Counts(cfg.Replica) {
 		return errs.New(errs.Unavailable, "this replica is no longer a voter and may hold entries that the others lost; its directory is left unchanged")
@@ -149,10 +149,10 @@ func (f *Fetching) mend(ctx context.Context, cfg Config, g seglog.Gap) error {
 	// The log also lacks the later entries, so catch up like a replica that is far behind.
 	in := filepath.Join(f.Dir, incomingDir)
 	if p := f.Manifest.piece(g.First); p != nil && !f.has(in, p) {
-		if err := f.begin(in); err != nil {
+		if err := f.prepareDir(in); err != nil {
 			return err
 		}
-		if err := f.bring(ctx, in, p); err != nil {
+		if err := f.fetchSegment(ctx, in, p); err != nil {
 			return err
 		}
 	}
@@ -164,9 +164,9 @@ func (f *Fetching) mend(ctx context.Context, cfg Config, g seglog.Gap) error {
 
 // repairPrefix repairs a log up to the end of the manifest and keeps the later entries. Locally unsealed segments are
 // replaced first, because they may contain the removal records for which other segments were compacted.
-func (f *Fetching) mendBelow(ctx context.Context, cfg Config, g seglog.Gap, r rest) error {
+func (f *Fetching) repairPrefix(ctx context.Context, cfg Config, g seglog.Gap, r logSuffix) error {
 	in := filepath.Join(f.Dir, repairDir)
-	if err := f.begin(in); err != nil {
+	if err := f.prepareDir(in); err != nil {
 		return err
 	}
 	for _, g := range append(r.unsealed, g) {
@@ -174,7 +174,7 @@ func (f *Fetching) mendBelow(ctx context.Context, cfg Config, g seglog.Gap, r re
 		if p == nil {
 			continue // trimmed on every replica
 		}
-		if err := f.bring(ctx, in, p); err != nil {
+		if err := f.fetchSegment(ctx, in, p); err != nil {
 			return err
 		}
 		if err := fill(f.log(f.Dir), g, in); err != nil {
@@ -195,15 +195,15 @@ func (f *Fetching) mendBelow(ctx context.Context, cfg Config, g seglog.Gap, r re
 }
 
 // logSuffix describes the part of a log after a gap.
-type rest struct {
-	goesOn   bool         // it extends beyond the manifest's last entry
-	unsealed []seglog.Gap // segments of the manifest that are not sealed locally
-	doubt    uint64
-	voter    bool // the replica is a voter in its own configuration
+type logSuffix struct {
+	extendsPast bool         // it extends beyond the manifest's last entry
+	unsealed    []seglog.Gap // segments of the manifest that are not sealed locally
+	doubt       uint64
+	voter       bool // the replica is a voter in its own configuration
 }
 
 // inspectSuffix reads the log after a gap and compares it with a manifest.
-func restOf(cfg Config, fsys vfs.FS, dir string, g seglog.Gap, m *Manifest) (r rest, err error) {
+func inspectSuffix(cfg Config, fsys vfs.FS, dir string, g seglog.Gap, m *Manifest) (r logSuffix, err error) {
 	o := logOptions(cfg, fsys, dir, nil)
 	o.Since = g.Last + 1
 	disk, err := replica.OpenDisk(o, nil)
@@ -213,7 +213,7 @@ func restOf(cfg Config, fsys vfs.FS, dir string, g seglog.Gap, m *Manifest) (r r
 	defer func() { err = errors.Join(err, disk.Close()) }()
 	r.voter = slices.Contains(disk.State.Load().Conf.Voters, cfg.Replica)
 	term, _ := disk.Log.Term(m.Index)
-	r.doubt, r.goesOn = disk.Doubt(), term == m.Term && disk.Log.Last() > m.Index
+	r.doubt, r.extendsPast = disk.Doubt(), term == m.Term && disk.Log.Last() > m.Index
 	for _, s := range disk.Log.Segments() {
 		p := m.piece(s.First)
 		switch {

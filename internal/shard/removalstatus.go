@@ -17,11 +17,11 @@ type Removals struct {
 // Removals reports how far this replica's files lag behind the removal records.
 func (s *Shard) Removals() Removals {
 	r := Removals{Freed: s.freed.Load()}
-	l := s.lost.load()
-	if l.at == 0 || s.enter() != nil {
+	l := s.removed.load()
+	if l.at == 0 || s.acquire() != nil {
 		return r
 	}
-	defer s.leave()
+	defer s.release()
 	oldest := uint64(0)
 	if l.Entry > s.disk.Log.First() {
 		oldest = l.at
@@ -29,7 +29,7 @@ func (s *Shard) Removals() Removals {
 	for i := range l.hidden {
 		list := &l.hidden[i]
 		r.Events += list.Gone.Len()
-		if due := l.due(list.Segment); l.erases(list.Segment) && (oldest == 0 || due < oldest) {
+		if due := l.newestFor(list.Segment); l.awaitsErasure(list.Segment) && (oldest == 0 || due < oldest) {
 			oldest = due
 		}
 	}
@@ -47,6 +47,6 @@ func (s *Shard) Removals() Removals {
 // RemovalOpen reports whether compaction is blocked because the newest removal record is not sealed, and whether any
 // erasure is outstanding.
 func (s *Shard) RemovalOpen() (open, erases bool) {
-	l := s.lost.load()
+	l := s.removed.load()
 	return len(l.hidden) > 0 && l.at >= s.disk.Log.Behind(0), len(l.erasing) > 0
 }

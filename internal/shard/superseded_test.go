@@ -11,7 +11,7 @@ import (
 )
 
 // replace removes what the segments from one on have replaced, a few of them with each removal, and gives the last one that was looked at.
-func (r *rig) replace(from uint64, at int, how Replacing) (last uint64) {
+func (r *rig) replace(from uint64, at int, mode Replacing) (last uint64) {
 	r.t.Helper()
 	var x Selection
 	for i, m := range r.s.ix.Ingested() {
@@ -22,7 +22,7 @@ func (r *rig) replace(from uint64, at int, how Replacing) (last uint64) {
 			if string(topic) != "bank" {
 				return nil
 			}
-			return &how
+			return &mode
 		}, &x)
 		if err != nil {
 			r.t.Fatal(err)
@@ -78,9 +78,9 @@ func testReplaced(t *testing.T, states bool, at int) {
 	const keys = 7
 	r, dice := newRig(t).open().mustServe(), rand.New(rand.NewPCG(uint64(at), 2))
 	defer func() { r.close() }()
-	how := Replacing{Newest: true}
+	mode := Replacing{Newest: true}
 	if states {
-		how = Replacing{States: event.States{Type: "S", Versions: []uint32{2}}, Spares: 1}
+		mode = Replacing{States: event.States{Type: "S", Versions: []uint32{2}}, Spares: 1}
 	}
 	type written struct{ revision, offset uint64 }
 	var all [keys][]written
@@ -104,7 +104,7 @@ func testReplaced(t *testing.T, states bool, at int) {
 			all[key] = append(all[key], written{after + 1, o.Position.Offset})
 		}
 		until(t, "segments are sealed", func() bool { return len(r.s.ix.Ingested()) >= len(r.s.Segments())-1 })
-		looked = r.replace(looked, at, how)
+		looked = r.replace(looked, at, mode)
 		var end uint64
 		for _, m := range r.s.ix.Ingested() {
 			if m.Segment <= looked {
@@ -137,7 +137,7 @@ func testReplaced(t *testing.T, states bool, at int) {
 			}
 		}
 		if round == 1 {
-			r.s.keep.compact(func(seglog.Segment, *event.List) bool { return true })
+			r.s.maint.compact(func(seglog.Segment, *event.List) bool { return true })
 		}
 		if round == 2 {
 			r.close()

@@ -16,7 +16,7 @@ import (
 
 // removedElsewhere has a replica that is down with a damaged segment, of which the others have removed events meanwhile, or all. Behind says that it was told of the removal, and
 // had not sealed it.
-func removedElsewhere(t *testing.T, damaged int, behind bool) (*group, *member, error) {
+func removedElsewhere(t *testing.T, reportCorruption int, behind bool) (*group, *member, error) {
 	t.Helper()
 	g := newGroup(t, 3)
 	g.fill(7)
@@ -38,7 +38,7 @@ func removedElsewhere(t *testing.T, damaged int, behind bool) (*group, *member, 
 			}
 		}
 	}
-	g.flip(m, damaged, func(seglog.Segment) int64 { return 30 })
+	g.flip(m, reportCorruption, func(seglog.Segment) int64 { return 30 })
 	g.stop(m)
 	m.deaf, m.lazy = false, false
 	cause := g.tryStart(m)
@@ -50,18 +50,18 @@ func removedElsewhere(t *testing.T, damaged int, behind bool) (*group, *member, 
 // with the removal for which it was compacted. What this replica alone has stays.
 func TestMendWhatOthersRemoved(t *testing.T) {
 	for _, behind := range []bool{true, false} {
-		for _, damaged := range []int{0, 1, 2, 4} {
-			g, m, cause := removedElsewhere(t, damaged, behind)
+		for _, reportCorruption := range []int{0, 1, 2, 4} {
+			g, m, cause := removedElsewhere(t, reportCorruption, behind)
 			last := lastStored(t, g, m)
 			if n, err := Mend(t.Context(), g.config(m), g.scrub(m).Scrubbing, cause); err != nil || n != 1 {
-				t.Fatalf("segment %d, behind %v: %d are mended: %v", damaged, behind, n, err)
+				t.Fatalf("segment %d, behind %v: %d are mended: %v", reportCorruption, behind, n, err)
 			}
 			g.start(m)
 			if now := m.s.Status().Last; now < last {
-				t.Errorf("segment %d, behind %v: the log ended with entry %d, and now with %d", damaged, behind, last, now)
+				t.Errorf("segment %d, behind %v: the log ended with entry %d, and now with %d", reportCorruption, behind, last, now)
 			}
-			if sealed := m.s.disk.Log.Behind(0); m.s.Kept() > 1 && m.s.core.lost.load().at >= sealed || newestGeneration(m) >= sealed {
-				t.Errorf("segment %d, behind %v: files rest on removals that are not sealed", damaged, behind)
+			if sealed := m.s.disk.Log.Behind(0); m.s.Kept() > 1 && m.s.core.removed.load().at >= sealed || newestGeneration(m) >= sealed {
+				t.Errorf("segment %d, behind %v: files rest on removals that are not sealed", reportCorruption, behind)
 			}
 			g.append()
 			g.mustLackAlike()
@@ -89,8 +89,8 @@ func lastStored(t *testing.T, g *group, m *member) uint64 {
 
 // TestMendThroughEveryCrash cuts the power at every operation of such a repair: another one always ends it.
 func TestMendThroughEveryCrash(t *testing.T) {
-	for damaged, behind := range map[int]bool{0: true, 3: false} {
-		g, m, cause := removedElsewhere(t, damaged, behind)
+	for reportCorruption, behind := range map[int]bool{0: true, 3: false} {
+		g, m, cause := removedElsewhere(t, reportCorruption, behind)
 		last, before := lastStored(t, g, m), m.disk
 		want, _ := g.given(g.mustLead())
 		for n := 1; ; n++ {
@@ -119,14 +119,14 @@ func TestMendThroughEveryCrash(t *testing.T) {
 }
 
 // mendUntilOpen does what a node does: it opens the folder, and mends it as often as it does not open.
-func mendUntilOpen(t *testing.T, g *group, m *member, mended bool) {
+func mendUntilOpen(t *testing.T, g *group, m *member, repaired bool) {
 	t.Helper()
 	for range 5 {
 		cause := g.tryStart(m)
 		if cause == nil {
 			return
 		}
-		if wantCode(t, cause, errs.Corrupt); mended {
+		if wantCode(t, cause, errs.Corrupt); repaired {
 			t.Fatalf("it was mended, and does not open: %v", cause)
 		}
 		if n, err := Mend(t.Context(), g.config(m), g.scrub(m).Scrubbing, cause); err != nil || n == 0 {
@@ -155,13 +155,13 @@ func TestMendWhatWasNeverCommitted(t *testing.T) {
 	}
 	g.net, old.deaf = nil, true
 	g.fill(5)
-	damaged := old.s.Segments()[1]
-	if damaged.First <= common {
-		t.Fatalf("segment %d has what was committed", damaged.First)
+	reportCorruption := old.s.Segments()[1]
+	if reportCorruption.First <= common {
+		t.Fatalf("segment %d has what was committed", reportCorruption.First)
 	}
 	g.stop(old)
 	old.deaf, old.lazy = false, false
-	if err := old.disk.Flip(filepath.Join("data", damaged.Name), 30); err != nil {
+	if err := old.disk.Flip(filepath.Join("data", reportCorruption.Name), 30); err != nil {
 		t.Fatal(err)
 	}
 	cause := g.tryStart(old)

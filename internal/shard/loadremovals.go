@@ -110,7 +110,7 @@ func removalOf(e seglog.Entry) (*event.Removal, error) {
 func preludeOf(e seglog.Entry) (event.Prelude, error) {
 	w := seglog.WalkRecords(e.Data)
 	if !w.Next() {
-		return event.Prelude{}, broken(e, "does not begin with a prelude")
+		return event.Prelude{}, errInconsistent(e, "does not begin with a prelude")
 	}
 	return event.DecodePrelude(w.Payload())
 }
@@ -152,7 +152,7 @@ func pastOf(log *seglog.Log, s seglog.Segment, f *Fold) (index.Past, error) {
 }
 
 // loadRemovals determines which events are removed and which files still contain some of them.
-func (l *loaded) findLosses() error {
+func (l *loaded) loadRemovals() error {
 	at := uint64(0)
 	for _, m := range l.index.Ingested() {
 		at = max(at, m.Removal)
@@ -189,7 +189,7 @@ func (l *loaded) findLosses() error {
 			}
 		}
 	}
-	l.lost.restore(at, &all, listed(at, r))
+	l.removed.restore(at, &all, listed(at, r))
 	if r.Entry > 0 {
 		l.index.Drop(r.Entry, r.Offset)
 	}

@@ -3,7 +3,7 @@ package shard
 // pendingState is the state that a leader has validated but not yet applied: the last assigned offset and time, and the
 // stream heads and IDs of the entries in flight. Readers never see it. It lets validation take those entries into
 // account.
-type proposed struct {
+type pendingState struct {
 	lastOffset uint64
 	lastTime   int64
 	heads      map[string]head
@@ -26,17 +26,17 @@ type undo struct {
 	had    bool
 }
 
-func (p *proposed) reset(lastOffset uint64, lastTime int64) {
-	*p = proposed{lastOffset: lastOffset, lastTime: lastTime, heads: map[string]head{}, ids: map[uint64]uint64{}}
+func (p *pendingState) reset(lastOffset uint64, lastTime int64) {
+	*p = pendingState{lastOffset: lastOffset, lastTime: lastTime, heads: map[string]head{}, ids: map[uint64]uint64{}}
 }
 
-func (p *proposed) head(topic, key []byte) (head, bool) {
+func (p *pendingState) head(topic, key []byte) (head, bool) {
 	p.scratch = streamKey(p.scratch[:0], topic, key)
 	h, ok := p.heads[string(p.scratch)]
 	return h, ok
 }
 
-func (p *proposed) setHead(topic, key []byte, h head) undo {
+func (p *pendingState) setHead(topic, key []byte, h head) undo {
 	p.scratch = streamKey(p.scratch[:0], topic, key)
 	s := string(p.scratch)
 	before, had := p.heads[s]
@@ -45,7 +45,7 @@ func (p *proposed) setHead(topic, key []byte, h head) undo {
 }
 
 // applied drops an entry's pending state, now that the index has it.
-func (p *proposed) applied(f *flight) {
+func (p *pendingState) applied(f *proposal) {
 	for i := range f.undo {
 		if u := &f.undo[i]; p.heads[u.stream].entry == f.index {
 			delete(p.heads, u.stream)
@@ -55,7 +55,7 @@ func (p *proposed) applied(f *flight) {
 }
 
 // rollback reverts the newest entry after Raft has rejected it.
-func (p *proposed) rollback(f *flight) {
+func (p *pendingState) rollback(f *proposal) {
 	for i := len(f.undo) - 1; i >= 0; i-- {
 		if u := &f.undo[i]; u.had {
 			p.heads[u.stream] = u.before
@@ -66,7 +66,7 @@ func (p *proposed) rollback(f *flight) {
 	p.forgetIDs(f)
 }
 
-func (p *proposed) forgetIDs(f *flight) {
+func (p *pendingState) forgetIDs(f *proposal) {
 	for _, id := range f.ids {
 		if p.ids[id] == f.index {
 			delete(p.ids, id)
