@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// check holds an event against the limits and rules, and sorts its metadata.
+// check validates an event against the limits and naming rules, and sorts its metadata.
 func (p *parts) check(lim *limits.Limits, s *seen) (name string, bad *problem) {
 	if bad := idProblem(p.id, lim); bad != nil {
 		return "id", bad
@@ -46,8 +46,8 @@ func (p *parts) check(lim *limits.Limits, s *seen) (name string, bad *problem) {
 	return p.checkTags(lim, s)
 }
 
-// The first and last second a timestamp may have: 0001-01-01T00:00:01Z and 9999-12-31T23:59:59Z. The second before stands for
-// no time in the libraries of several languages.
+// The first and last valid seconds of a timestamp: 0001-01-01T00:00:01Z and 9999-12-31T23:59:59Z. The second before the
+// first means "no time" in the libraries of several languages.
 const (
 	firstSecond = -62135596799
 	lastSecond  = 253402300799
@@ -113,7 +113,7 @@ func (p *parts) checkTags(lim *limits.Limits, s *seen) (name string, bad *proble
 	return "", nil
 }
 
-// append writes the canonical encoding: what eventwire.AppendEvent writes for the same event. Metadata is sorted.
+// append appends the canonical encoding, which equals the output of eventwire.AppendEvent. The metadata must be sorted.
 func (p *parts) append(dst []byte) []byte {
 	dst = appendBytes(dst, 1, p.id)
 	dst = appendBytes(dst, 2, p.typ)
@@ -138,7 +138,7 @@ func (p *parts) append(dst []byte) []byte {
 	return dst
 }
 
-// appendBytes leaves an empty field out. Field numbers are below 16, so a tag is one byte.
+// appendBytes appends a bytes field unless it is empty. Field numbers are below 16, so a tag is one byte.
 func appendBytes(dst []byte, number byte, v []byte) []byte {
 	if len(v) == 0 {
 		return dst

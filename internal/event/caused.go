@@ -6,8 +6,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// Caused reports whether an event, an encoding of gesta.v1.Event, names what caused it, as those that handlers decide
-// do.
+// Caused reports whether an encoded gesta.v1.Event has a causation ID, as the events decided by handlers do.
 func Caused(event []byte) bool {
 	if !bytes.Contains(event, []byte(CausationID)) {
 		return false

@@ -7,36 +7,37 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// Checked is what the schemas that are declared say of a commit.
+// Checked is the result of validating a commit against the registered schemas.
 type Checked struct {
-	// By is the number of the newest change of what is declared that was known then.
+	// By is the newest resource version that was known during validation.
 	By uint64
-	// Refusal is why the commit may not be written; nil: it may.
+	// Refusal is the reason why the commit is rejected, or nil if it is valid.
 	Refusal error
-	// Done hears what became of the commit, where that is of interest; nil otherwise.
+	// Done, if not nil, is called with the result of the commit.
 	Done func(*Call)
 }
 
-// A shard's log says which schemas hold: the number of a change stands in a stream of the server's own before anything
-// is judged by it. So a leader that does not know the change yet waits for it.
+// A shard's log records which schemas apply. The resource version of a schema change is written to a system stream
+// before any commit is validated against it, so a leader that does not know that version yet waits for it.
 
-// schemasKey is that stream's key among the Cursors. No cursor has it: theirs end with a part of their own.
+// schemasKey is the key of that stream in the Cursors topic. It cannot collide with a checkpoint's key, which has a
+// further component.
 const schemasKey = "schemas"
 
-// SchemasStream is where a shard keeps the number of the newest change of schemas.
+// SchemasStream returns the stream in which a shard records the version of the newest schema change.
 func SchemasStream() (topic, key []byte) { return []byte(Cursors), []byte(schemasKey) }
 
-// NewSchemas makes the commit by which a change of schemas enters a shard's log.
+// NewSchemas returns the commit that records a schema change in a shard's log.
 func NewSchemas(change uint64) *Commit {
 	return NewSystem(Cursors, schemasKey, Expect{}, &eventwire.Event{ID: strconv.FormatUint(change, 10),
 		Type: "schemas.changed"}, nil)
 }
 
-// mostZeros is how often the same change may be in the log while the ids of its events are remembered.
+// maxLeadingZeros limits how often one change can be written within the deduplication window.
 const mostZeros = 64
 
-// SchemasAgain makes the commit that repeats a change of schemas: id is that of the event that says it. Ids are read as numbers, and zeros before one make
-// another id of it.
+// SchemasAgain returns a commit that rewrites a schema change, given the ID of the event that recorded it. The ID is
+// parsed as a number, so a leading zero gives a new event ID for the same version.
 func SchemasAgain(id string) *Commit {
 	if change := strings.TrimLeft(id, "0"); len(id)-len(change) < mostZeros {
 		id = "0" + id
@@ -48,7 +49,7 @@ func SchemasAgain(id string) *Commit {
 	return c
 }
 
-// SchemasIn gives the change that an event brings into the log; 0: it is another event.
+// SchemasIn returns the version of the schema change that an event records, or 0 for any other event.
 func SchemasIn(topic, key, id []byte) uint64 {
 	if !IsSystem(topic) || string(key) != schemasKey {
 		return 0

@@ -9,14 +9,14 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Pair is an entry of metadata.
+// Pair is one metadata entry.
 type Pair = handling.Pair
 
-// CausationID is the metadata name of the id of what caused an event.
+// CausationID is the metadata name for the ID of the command or event that caused an event.
 const CausationID = "causation_id"
 
-// CheckMetadata holds a command's metadata, sorted by name, against the limits of an event's, to which it is added. The error is
-// invalid or too_large.
+// CheckMetadata validates a command's metadata, sorted by name, against the limits for event metadata, to which it will
+// be added. The error is errs.Invalid or errs.TooLarge.
 func CheckMetadata(pairs []Pair, lim *limits.Limits) error {
 	p := parts{metadata: make([]pair, 0, len(pairs))}
 	for _, m := range pairs {
@@ -28,8 +28,8 @@ func CheckMetadata(pairs []Pair, lim *limits.Limits) error {
 	return nil
 }
 
-// CheckCommand holds a command's key, name, id and payload against the limits. The error is invalid or too_large, and names the
-// field.
+// CheckCommand validates a command's key, name, ID and payload. The error is errs.Invalid or errs.TooLarge and names
+// the field.
 func CheckCommand(key, command, id string, p *Payload, lim *limits.Limits) error {
 	if key == "" {
 		return invalid("is required").in("key")
@@ -48,7 +48,8 @@ func CheckCommand(key, command, id string, p *Payload, lim *limits.Limits) error
 	return CheckPayload("payload", p, "event_bytes", lim.EventBytes)
 }
 
-// CheckPayload holds a payload against a limit. The error is invalid or too_large, and names the field.
+// CheckPayload validates a payload against a size limit. The error is errs.Invalid or errs.TooLarge and names the
+// field.
 func CheckPayload(field string, p *Payload, limit string, most int) error {
 	if len(p.Data) > most {
 		return over(limit, len(p.Data), most, "bytes").in(field)
@@ -64,23 +65,23 @@ func CheckPayload(field string, p *Payload, limit string, most int) error {
 	return nil
 }
 
-// longestPayloadType is the most bytes of the name of a payload's type.
+// maxPayloadTypeBytes limits the length of a payload's type name.
 const longestPayloadType = 256
 
-// Stamp is what the events of a decision get where they say nothing themselves.
+// Stamp holds the defaults for fields that the events of a decision leave empty.
 type Stamp struct {
-	// ID begins the ids of events without one; a number follows.
+	// ID is the prefix of generated event IDs. The event's index is appended to it.
 	ID string
-	// Time is when the command came.
+	// Time is when the command arrived.
 	Time time.Time
-	// Metadata are the command's, sorted by name; Cause is its id.
+	// Metadata is the command's metadata, sorted by name. Cause is the command's ID.
 	Metadata []Pair
 	Cause    string
-	// Declared reports whether the handler may emit an event; nil: any.
+	// Declared reports whether the handler may emit an event type. If it is nil, all types are allowed.
 	Declared func(typ []byte, version uint32) bool
 }
 
-// Stamper prepares the events of decisions; it is used by one goroutine, and keeps its memory.
+// Stamper prepares the events of decisions. It reuses its buffers and is not safe for concurrent use.
 type Stamper struct {
 	scratch  []byte
 	metadata []pair
@@ -88,9 +89,10 @@ type Stamper struct {
 	seen     seen
 }
 
-// Prepare checks a decision's events, encodings of Event, and writes their canonical bytes; with end a tombstone follows them. They
-// are put into list when it has room. size is that of their bytes. Errors are about the handler: invalid and too_large name the
-// field, unsupported is a field this version does not know.
+// Prepare validates a decision's encoded events and converts them to canonical form. If end is set, it adds a
+// tombstone. The result reuses list if that has the capacity, and size is the total of its bytes. Errors are the
+// handler's fault: errs.Invalid and errs.TooLarge name the field, and errs.Unsupported means a field that this version
+// does not know.
 func (s *Stamper) Prepare(st *Stamp, raw [][]byte, end bool, list []Prepared, lim *limits.Limits) (events []Prepared, size int, err error) {
 	n := len(raw)
 	if end {
@@ -121,7 +123,7 @@ func (s *Stamper) Prepare(st *Stamp, raw [][]byte, end bool, list []Prepared, li
 	return events, len(slab), s.sameIDs(events, err)
 }
 
-// room is what an event gets at most beyond its own bytes.
+// maxOverhead returns an upper bound for the bytes that st adds to an event.
 func (s *Stamper) room(st *Stamp) int {
 	n := len(st.ID) + len(st.Cause) + len(CausationID) + 64
 	for _, m := range st.Metadata {
@@ -155,7 +157,7 @@ func (s *Stamper) prepare(st *Stamp, i int, b []byte, events []Prepared, slab []
 	return append(events, e), slab, nil
 }
 
-// complete adds what the event does not say.
+// complete fills in the defaults for the fields that the event leaves empty.
 func (s *Stamper) complete(st *Stamp, i int, p *parts) {
 	if len(p.id) == 0 {
 		s.scratch = strconv.AppendInt(append(append(s.scratch, st.ID...), '/'), int64(i), 10)
@@ -173,7 +175,7 @@ func (s *Stamper) complete(st *Stamp, i int, p *parts) {
 	}
 }
 
-// add adds an entry unless one of the first own has its name.
+// add adds a metadata entry unless one of the first own entries has the same name.
 func (s *Stamper) add(p *parts, own int, name, value string) {
 	for _, m := range p.metadata[:own] {
 		if string(m.name) == name {
@@ -183,7 +185,7 @@ func (s *Stamper) add(p *parts, own int, name, value string) {
 	p.metadata = append(p.metadata, pair{s.keep(name), s.keep(value)})
 }
 
-// keep copies a text for as long as one event is prepared.
+// copyString copies text into the scratch buffer, which is valid while one event is prepared.
 func (s *Stamper) keep(text string) []byte {
 	start := len(s.scratch)
 	s.scratch = append(s.scratch, text...)
@@ -208,7 +210,7 @@ func (s *Stamper) tombstone(st *Stamp, i int, events []Prepared, slab []byte, li
 	return append(events, e), slab, nil
 }
 
-// sameIDs refuses two events with one id and source.
+// checkUniqueIDs rejects two events with the same ID and source.
 func (s *Stamper) sameIDs(events []Prepared, err error) error {
 	if err != nil {
 		return err

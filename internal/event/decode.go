@@ -11,15 +11,15 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// DecodeAppendRequest makes a commit of the wire encoding of a gesta.v1.AppendRequest. It checks everything that can be
-// checked without the log, and copies what it keeps, so b may be used again at once. What begins with Go values uses
-// New.
+// DecodeAppendRequest builds a commit from an encoded gesta.v1.AppendRequest. It performs all validation that does not
+// need the log, and copies its input, so the caller may reuse b. Use New to build a commit from Go values.
 //
-// An event without id gets one: derived from the command id when there is one, so that a repeat of the command is the
-// same commit; else from newID, which must give ids within the limits that are never given again.
+// An event without an ID is assigned one. If there is a command ID, it is derived from that, so that a retried command
+// produces the same commit. Otherwise it comes from newID, which must return unique IDs within the limits.
 //
-// Errors: invalid and too_large name the field ("streams[0].events[3].type", also in the detail "field") and the limit;
-// unsupported for a field that this version does not know, since leaving it out could change what was meant.
+// errs.Invalid and errs.TooLarge errors name the field (for example "streams[0].events[3].type", also in the "field"
+// detail) and the limit. An unknown field is errs.Unsupported, because ignoring it could change the meaning of the
+// request.
 func DecodeAppendRequest(b []byte, lim *limits.Limits, newID func() string) (*Commit, error) {
 	return decode(b, lim, newID, nil)
 }
@@ -30,7 +30,7 @@ func decode(b []byte, lim *limits.Limits, newID func() string, traceparent []byt
 	return m.decode(b)
 }
 
-// FromProto is DecodeAppendRequest for a message that was already taken apart.
+// FromProto is like DecodeAppendRequest for a message that is already decoded.
 func FromProto(m *gestav1.AppendRequest, lim *limits.Limits, newID func() string) (*Commit, error) {
 	b, err := proto.Marshal(m)
 	if err != nil {
@@ -60,7 +60,7 @@ func (m *maker) decode(b []byte) (*Commit, error) {
 	return m.commit, m.decodeStates(b)
 }
 
-// count tells how much memory the commit needs, before any is taken.
+// count returns the numbers of streams and events, so that the limits can be checked before allocating.
 func (m *maker) count(b []byte) (streams, events int, err error) {
 	for f := (wire.Field{}); len(b) > 0; {
 		rest, ok := f.Next(b)
@@ -88,11 +88,11 @@ func countEvents(b []byte) (n int) {
 	return n
 }
 
-// decodeNames reads everything but the events.
+// decodeNames decodes everything except the events.
 func (m *maker) decodeNames(b []byte) (err error) {
 	n, newLife := 0, false
 	for f := (wire.Field{}); len(b) > 0 && err == nil; {
-		b, _ = f.Next(b) // count has read it before
+		b, _ = f.Next(b) // count has already checked the framing
 		switch {
 		case f.Is(1, wire.Bytes):
 			m.stream = n
@@ -116,7 +116,7 @@ func (m *maker) decodeNames(b []byte) (err error) {
 	return err
 }
 
-// decodeStream reads what a stream's append says beside its events.
+// decodeStream decodes the fields of a stream's append other than its events.
 func (m *maker) decodeStream(b []byte, s *Append) error {
 	var topic, key []byte
 	var first uint64
@@ -150,7 +150,7 @@ func (m *maker) decodeStream(b []byte, s *Append) error {
 	return m.name(s, topic, key)
 }
 
-// scan reads a gesta.v1.Expectation; without a rule it expects nothing.
+// scan decodes a gesta.v1.Expectation. An empty one accepts any state.
 func (e *Expect) scan(b []byte) *problem {
 	for f := (wire.Field{}); len(b) > 0; {
 		rest, ok := f.Next(b)
@@ -184,7 +184,7 @@ var states = map[uint64]ExpectKind{
 	uint64(gestav1.StreamState_STREAM_STATE_EXISTS):      Exists,
 }
 
-// decodeEvents reads the events of every stream into list.
+// decodeEvents decodes the events of all streams into list.
 func (m *maker) decodeEvents(b []byte, list []Prepared) error {
 	m.stream = 0
 	for f := (wire.Field{}); len(b) > 0; {

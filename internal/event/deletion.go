@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// A client may append a deletion itself, for instance when it copies a topic. It then means what it says: the stream
-// ends there.
+// A client can append a tombstone itself, for example when it copies a topic. The tombstone has its usual effect: the
+// stream ends there.
 
-// checkDeletions holds that deletions are the last events of their streams.
+// checkDeletions checks that a tombstone is the last event of its stream in the commit.
 func (m *maker) checkDeletions(events []Prepared) error {
 	for i := range events {
 		if string(events[i].Type) == Tombstone && i < len(events)-1 {
@@ -19,7 +19,7 @@ func (m *maker) checkDeletions(events []Prepared) error {
 	return nil
 }
 
-// deletionProblem says what is wrong with an event of type Tombstone.
+// deletionProblem validates an event of type Tombstone.
 func (m *maker) deletionProblem(p *parts) (name string, bad *problem) {
 	switch {
 	case len(p.data) > 0:
@@ -30,7 +30,7 @@ func (m *maker) deletionProblem(p *parts) (name string, bad *problem) {
 	return "", nil
 }
 
-// allowNewLife lets the commit continue its streams behind their deletion, as a copy of such streams asks for.
+// allowNewLife lets the commit recreate deleted streams, which is necessary to copy streams that were recreated.
 func (c *Commit) allowNewLife() {
 	for i := range c.Streams {
 		if topic := c.Streams[i].Topic; !c.allowsNewLife(topic) {
@@ -43,9 +43,10 @@ func (c *Commit) allowsNewLife(topic []byte) bool {
 	return slices.ContainsFunc(c.NewLife, func(t []byte) bool { return bytes.Equal(t, topic) })
 }
 
-// MayFollowDeletion reports whether an append of the commit may continue a deleted stream: its kind allows a new life,
-// the commit copies one, or it was decided on that very event, or about an entity, whose state says so. A stream
-// without a key is no entity: the first release took such an event there, and it ends nothing.
+// MayFollowDeletion reports whether an append may continue a deleted stream. It may if the entity kind allows
+// recreation, if the commit copies a recreated stream, or if the commit was decided on that tombstone or on an entity's
+// state, which reflects the deletion. A stream without a key is not an entity: the first release accepted tombstones
+// there, and they do not end the stream.
 func (c *Commit) MayFollowDeletion(stream int) bool {
 	return len(c.Streams[stream].Key) == 0 || len(c.RestsOn) > 0 || c.Request != nil || c.allowsNewLife(c.Streams[stream].Topic)
 }

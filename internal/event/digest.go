@@ -6,10 +6,10 @@ import (
 	"hash"
 )
 
-// Digest names a commit's content: streams in order, each with topic, key and its events' canonical bytes (ids included).
-// Expectations and traceparents are left out: a repeat may expect something else, and is another call, and is still the same
-// commit. Two commits with one digest are the same. It is stored with a command's id, so what it is computed over never changes.
-// A commit with a Request has that for its digest.
+// Digest returns a hash of the commit's content: its streams in order, each with topic, key and canonical events,
+// including IDs. It excludes expectations and traceparents, because a retry may change them and still be the same
+// commit. Commits with equal digests are the same. The digest is stored with the command ID, so its definition must
+// never change. If Request is set, it is the digest.
 func (c *Commit) Digest() [32]byte {
 	if c.Request != nil {
 		return *c.Request
@@ -37,9 +37,10 @@ func (c *Commit) digest() (digest [32]byte) {
 	return digest
 }
 
-// RequestDigest names a command's content, for Commit.Request. It is stored, so what it is computed over never changes.
+// RequestDigest returns the hash of a command's content, for Commit.Request. It is stored, so its definition must never
+// change.
 func RequestDigest(command string, p *Payload) (digest [32]byte) {
-	b := append(make([]byte, 0, 1024), "gesta command 1\n"...) // on the stack, mostly
+	b := append(make([]byte, 0, 1024), "gesta command 1\n"...) // usually stays on the stack
 	for _, part := range []string{command, p.ContentType, p.Type} {
 		b = append(binary.LittleEndian.AppendUint64(b, uint64(len(part))), part...)
 	}
@@ -47,7 +48,7 @@ func RequestDigest(command string, p *Payload) (digest [32]byte) {
 	return sha256.Sum256(b)
 }
 
-// digester writes parts with their lengths, so that no two lists of parts are the same bytes.
+// digester hashes length-prefixed parts, so that different lists of parts never produce the same input.
 type digester struct{ hash.Hash }
 
 func (d digester) number(n int) {

@@ -10,17 +10,18 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// A stream is deleted by an event of type Tombstone that says in its metadata that it removes what was before it. Unlike the end of an entity it ends nothing:
-// the stream goes on behind it. What is to go stands beside it, in the same commit, in a system topic that only the server writes; no client can have events
-// removed by an append.
+// A stream is erased by a Tombstone event whose metadata says that it removes the stream's history. Unlike the deletion
+// of an entity, it does not end the stream. The events to remove are recorded in the same commit in a system topic that
+// only the server writes, so a client cannot remove events with an append.
 
-// Erasures is the system topic that keeps what people have had removed. Each stream of it is one removal, and the newest event counts.
+// Erasures is the system topic that records requested erasures. Each stream is one erasure, and its newest event is the
+// current state.
 const Erasures = "@erasures"
 
-// RemovesHistoryName is the metadata name by which a tombstone says that what was before it goes: with the value true.
+// RemovesHistoryName is the metadata name that, with the value "true", makes a tombstone remove the earlier events.
 const RemovesHistoryName = "removes_history"
 
-// RemovesHistory reports whether a tombstone, an encoding of gesta.v1.Event, removes what was before it.
+// RemovesHistory reports whether an encoded gesta.v1.Event is a tombstone that removes the earlier events.
 func RemovesHistory(event []byte) bool {
 	if !bytes.Contains(event, []byte(RemovesHistoryName)) {
 		return false
@@ -29,10 +30,10 @@ func RemovesHistory(event []byte) bool {
 	return eventwire.AliasEvent(event, &e) == nil && e.Type == Tombstone && e.Metadata[RemovesHistoryName] == "true"
 }
 
-// EndsStream reports whether nothing but a new life follows the event.
+// EndsStream reports whether the event deletes its stream, so that only a recreation can follow.
 func (p *Prepared) EndsStream() bool { return string(p.Type) == Tombstone && !RemovesHistory(p.Bytes) }
 
-// NewRemoval makes the commit that deletes a stream. The id is drawn anew for each.
+// NewRemoval returns the commit that erases a stream's history. id must be unique.
 func NewRemoval(topic, key, id string, expect Expect, at time.Time) *Commit {
 	b := eventwire.AppendEvent(nil, &Event{ID: id, Type: Tombstone, Time: at, Metadata: map[string]string{RemovesHistoryName: "true"}})
 	return &Commit{
@@ -41,32 +42,34 @@ func NewRemoval(topic, key, id string, expect Expect, at time.Time) *Commit {
 	}
 }
 
-// Erasure is what is to go of a stream, and how far that has come.
+// Erasure describes the events to erase from a stream and the progress of the erasure.
 type Erasure struct {
 	Topic string `json:"topic"`
 	Key   string `json:"key"`
-	// Event is the id of the events that go alone, mostly one; empty: all that the stream had.
+	// Event is the ID of the individual events to erase, usually one. If it is empty, the stream's whole history is
+	// erased.
 	Event string `json:"event,omitempty"`
-	// First and End are the revisions: from the first, included, to the end, excluded. Between them, events with other ids than Event stay.
+	// First and End are the revision range [First, End). If Event is set, other events in the range are retained.
 	First uint64 `json:"first"`
 	End   uint64 `json:"end"`
-	// Tombstone is the id of the event behind which nothing goes, where End is 0: it was not known then.
+	// Tombstone is the ID of the event that bounds the erasure if End is 0 because the revision was not known yet.
 	Tombstone string `json:"tombstone,omitempty"`
-	// Offset is that of the tombstone, or of the first event that goes alone.
+	// Offset is the offset of the tombstone, or of the first individually erased event.
 	Offset uint64 `json:"offset,omitempty"`
-	// Events is how many there were, and Since when the first was recorded.
+	// Events is the number of erased events, and Since is the recorded time of the first.
 	Events uint64    `json:"events"`
 	Since  time.Time `json:"since,omitzero"`
-	// Requested is when somebody asked for it, and Due when files are rewritten for its sake; zero: they need not be.
+	// Requested is the time of the request. Due is when the files must be rewritten, or zero if there is no deadline.
 	Requested time.Time `json:"requested"`
 	Due       time.Time `json:"due,omitzero"`
-	// Removed: no reader is given the events any more.
+	// Removed is set once readers no longer receive the events.
 	Removed bool `json:"removed,omitempty"`
-	// Removal is the entry of the removal from which on files must lack them; 0: that is not due.
+	// Removal is the entry of the removal record that requires the files to be rewritten, or 0 if that is not due yet.
 	Removal uint64 `json:"removal,omitempty"`
 }
 
-// Name is that of the erasure's stream among the Erasures. Those of whole streams have a slash behind the topic, and those of single events a colon.
+// Name returns the key of the erasure's stream in the Erasures topic. The topic is followed by a slash for a whole
+// stream and by a colon for individual events.
 func (e *Erasure) Name() string {
 	if e.Event == "" {
 		return e.Topic + "/" + e.Key
@@ -74,18 +77,18 @@ func (e *Erasure) Name() string {
 	return e.EventsName() + e.Event
 }
 
-// EventsName is what the names of erasures of a stream's single events begin with.
+// EventsName returns the common prefix of the names of the stream's individual event erasures.
 func (e *Erasure) EventsName() string {
 	return e.Topic + ":" + strconv.Itoa(len(e.Key)) + ":" + e.Key + ":"
 }
 
-// NewErasure makes the commit that keeps how far an erasure has come. The id is drawn anew for each.
+// NewErasure returns the commit that records an erasure's progress. id must be unique.
 func NewErasure(id string, e *Erasure) *Commit {
-	data, _ := json.Marshal(e) // of texts and numbers
+	data, _ := json.Marshal(e) // cannot fail for strings and numbers
 	return NewSystem(Erasures, e.Name(), Expect{}, &Event{ID: id, Type: "erasure.changed", ContentType: "application/json", Data: data}, nil)
 }
 
-// ParseErasure reads the data of an event of NewErasure, which is of the stream with the name.
+// ParseErasure decodes the data of an event created by NewErasure. name is the key of its stream, for error messages.
 func ParseErasure(name string, data []byte) (e Erasure, err error) {
 	if err := json.Unmarshal(data, &e); err != nil {
 		return e, errs.New(errs.Corrupt, "cannot decode erasure %s: %w", name, err)

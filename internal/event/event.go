@@ -1,15 +1,20 @@
-// Package event holds the words the floors above share: a commit as it is asked of a shard, a starting point, a read,
-// and the records a commit leaves in the log.
+// Package event defines the types that the shard and the layers above it share: the commit that is submitted to a
+// shard, starting points, reads, and the records that a commit leaves in the log. Start with types.go, then builder.go
+// for validation and records.go for the log format.
 //
-// What it promises. DecodeAppendRequest and New are the one gate for what enters the log, from the wire and from Go
-// values: a *Commit that came out of them is within the limits, has valid names, no stream and no id twice, and carries
-// each event in its canonical encoding (the deterministic protobuf encoding of gesta.v1.Event), so that equal events
-// are equal bytes on every replica and in every comparison. ParsePoint is the one reading of the starting point
-// grammar. The records' formats are fixed here (records.go) and only ever get newer versions beside the old.
+// # Guarantees
 //
-// What it does not know: disk, network, time, consensus, who the caller is, and whether a stream is in the state that
-// is expected of it.
+// DecodeAppendRequest (for the wire format) and New (for Go values) validate all client input before it enters the log.
+// A Commit that they return is within the limits, has valid names, and contains no duplicate stream or ID. Its events
+// are in canonical form, the deterministic protobuf encoding of gesta.v1.Event, so equal events have equal bytes on
+// every replica. ParsePoint is the only parser of starting points. The record formats in records.go never change; new
+// versions are only added.
 //
-// Every decoder may be given any bytes: it fails with a code (invalid, too_large or unsupported for what a caller sent,
-// corrupt for what the log holds), never by a panic, and never allocates more than a small multiple of its input.
+// Every decoder accepts arbitrary bytes. It never panics and allocates at most a small multiple of its input. It fails
+// with errs.Invalid, errs.TooLarge or errs.Unsupported for client input, and with errs.Corrupt for data from the log.
+//
+// # Scope
+//
+// The package does no I/O and knows nothing about time, consensus, the caller's identity or the current state of a
+// stream.
 package event

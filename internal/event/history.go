@@ -6,14 +6,14 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// A history that comes from elsewhere may have lost its oldest events, and brings along what its events amounted to.
-// Its streams then begin above revision 1, and its commits carry states that no handler has made here.
+// An imported history may lack its oldest events and include snapshots of the state that they produced. Its streams
+// then start above revision 1, and its commits carry snapshots that no local handler created.
 
-// MostFirstRevision is the last revision at which a stream may begin: what comes after it is still a whole number in
-// JSON.
+// MaxFirstRevision is the highest revision at which a stream can start. It leaves room for later revisions to remain
+// exact integers in JSON.
 const MostFirstRevision = 1 << 52
 
-// beginAt has an append begin its stream at a revision; 0: it says nothing of that.
+// beginAt makes an append start its stream at revision first. It does nothing if first is 0.
 func (m *maker) beginAt(s *Append, first uint64) error {
 	switch {
 	case first == 0:
@@ -31,7 +31,7 @@ func (m *maker) beginAt(s *Append, first uint64) error {
 	return nil
 }
 
-// decodeStates reads the states that come with the events.
+// decodeStates decodes the snapshots that accompany the events.
 func (m *maker) decodeStates(b []byte) error {
 	if m.states == 0 {
 		return nil
@@ -75,7 +75,7 @@ func (m *maker) decodeStreamStates(b []byte, states []State) ([]State, error) {
 
 func stateField(i int) string { return fmt.Sprintf("states[%d]", i) }
 
-// scanState reads a gesta.v1.CarriedState.
+// scanState decodes a gesta.v1.CarriedState.
 func (m *maker) scanState(b []byte) (s State, bad *problem) {
 	for f := (wire.Field{}); len(b) > 0; {
 		rest, ok := f.Next(b)
@@ -98,7 +98,7 @@ func (m *maker) scanState(b []byte) (s State, bad *problem) {
 	return s, nil
 }
 
-// carry gives the commit the states after its events, or after the last alone.
+// attachStates adds snapshots to the commit: either one per event, or only one after the last event.
 func (m *maker) carry(states []State) error {
 	c, events := m.commit, m.commit.Streams[0].Events
 	if len(states) != 1 && len(states) != len(events) {
@@ -129,7 +129,7 @@ func (m *maker) refuseStates() error {
 	return m.refuse("states", invalid(text))
 }
 
-// checkState holds a state against the limits. What follows a deletion is no state, and given as an empty one.
+// checkState validates a snapshot. After a tombstone there is no state, so the snapshot must be empty.
 func (m *maker) checkState(s *State, i int, deleted bool) error {
 	switch empty := s.Type == "" && s.Version == 0 && s.ContentType == "" && len(s.Data) == 0; {
 	case deleted && !empty:

@@ -7,11 +7,11 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// SameSource reports whether two events, in canonical bytes, have the same source. As in CloudEvents, source and id
-// name an event together: two producers may use the same ids.
+// SameSource reports whether two canonical events have the same source. As in CloudEvents, source and ID together
+// identify an event, so two producers can use the same IDs.
 func SameSource(a, b []byte) bool { return bytes.Equal(SourceOf(a), SourceOf(b)) }
 
-// SourceOf gives the source in an event's canonical bytes, where the fields ascend.
+// SourceOf returns the source of a canonical event. It relies on the fields being in ascending order.
 func SourceOf(b []byte) []byte {
 	const number = 7
 	for f := (wire.Field{}); len(b) > 0; {
@@ -27,7 +27,7 @@ func SourceOf(b []byte) []byte {
 	return nil
 }
 
-// sameEvents gives the first two events of one stream that are named alike.
+// duplicateEvents returns the first two events of a stream that have the same ID and source.
 func (s *seen) sameEvents(events []Prepared) (first, second int, found bool) {
 	hash := func(seed maphash.Seed, i int) uint64 {
 		return maphash.Bytes(seed, events[i].ID) ^ maphash.Bytes(seed, SourceOf(events[i].Bytes))*31

@@ -6,76 +6,79 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 )
 
-// Tombstone is the type of the event that ends an entity: what it was before leads to nothing after. A commit that ends with one
-// carries a state of this type, so that loading need not look behind it.
+// Tombstone is the type of the event that deletes an entity. Earlier events have no effect on any later state. A commit
+// that ends with a tombstone carries a snapshot of this type, so loading never needs to read further back.
 const Tombstone = "gesta.deleted"
 
-// LoadSpec asks for what an entity's state is made of.
+// LoadSpec requests the snapshot and events that make up an entity's state.
 type LoadSpec struct {
 	Topic, Key []byte
-	// AtMost is the revision up to which it is wanted; 0: the newest.
+	// AtMost is the last revision to load, or 0 for the newest.
 	AtMost uint64
-	// Accept says which carried states to begin with; the zero value: none, which is to read all events. A tombstone's always is, and
-	// so is that of a stream's first event, where the stream begins above revision 1: what was before is there alone.
+	// Accept selects the snapshots that the load may start from. The zero value accepts none, so all events are read.
+	// Two kinds are always accepted: a tombstone's snapshot, and the snapshot at the first event of a stream that
+	// starts above revision 1, which is the only record of the earlier events.
 	Accept States
-	// Below leaves out carried states of this revision and later ones; 0: none.
+	// Below, if not 0, excludes snapshots at this revision and later.
 	Below uint64
-	// After goes on with an entity whose events up to this revision are known; no carried state is looked for. 0: begin.
+	// After, if not 0, continues a load after this revision. No snapshot is looked up.
 	After uint64
-	// Bytes bounds the events that are given at once; at least one is given.
+	// Bytes limits the size of the events in one result. At least one event is returned.
 	Bytes int
-	// StateAlone wants the state that was carried at AtMost, if there is one, and nothing else.
+	// StateAlone requests only the snapshot at revision AtMost, if there is one.
 	StateAlone bool
-	// Barrier wants everything acknowledged before the call to be counted.
+	// Barrier makes the result include everything that was acknowledged before the call.
 	Barrier bool
 }
 
-// States are carried states of one type, in some versions; or All that a shard has, for who reads it where it is.
+// States selects snapshots of one type in the given versions. All selects every snapshot, for callers on the shard's
+// own node.
 type States struct {
 	Type     string
 	Versions []uint32
 	All      bool
 }
 
-// Has reports whether a state is one of them.
+// Has reports whether a snapshot of this type and version is selected.
 func (s *States) Has(typ string, version uint32) bool {
 	return s.All || typ == s.Type && slices.Contains(s.Versions, version)
 }
 
-// Loaded is an entity, or a part of it.
+// Loaded is the result of a load, which may be partial.
 type Loaded struct {
-	// Head is where the stream ends, AtMost or not.
+	// Head is the head of the stream, regardless of AtMost.
 	Head Head
-	// Base is the revision of Carried; or of a tombstone, after which there is no state; or 0, or After.
+	// Base is the revision that Events follow: that of Carried, that of a tombstone (after which there is no state),
+	// After, or 0.
 	Base uint64
-	// Carried is nil when there is none to begin with.
+	// Carried is the snapshot to start from, or nil if there is none.
 	Carried *State
-	// Events follow Base: encodings of gesta.v1.RecordedEvent. They are the caller's. A tombstone may be the first: whoever folds them
-	// knows the revision by the last one.
+	// Events are the encoded gesta.v1.RecordedEvent messages after Base. The caller owns them. The first can be a
+	// tombstone, so take the revision from the last one.
 	Events [][]byte
-	// Revision and Position are those of the last event, or of Base when there are no events.
+	// Revision and Position identify the last event, or Base if there are no events.
 	Revision uint64
 	Position position.Position
-	// More tells that events up to the revision wanted are missing: go on after Revision.
+	// More is set if the requested revision was not reached. Continue with After set to Revision.
 	More bool
-	// Deleted tells that what there is at Revision is a tombstone, which is then the only one of Events.
+	// Deleted is set if the event at Revision is a tombstone, which is then the only element of Events.
 	Deleted bool
 }
 
-// Look asks where a stream ends and what became of commands, when everything acknowledged before is counted.
+// Look is a linearizable query for a stream's head and the results of earlier commands.
 type Look struct {
 	Topic, Key []byte
-	// IDs are those of commands; an empty one asks nothing.
+	// IDs are the command IDs to look up. Empty ones are skipped.
 	IDs []string
-	// Head is the stream's newest revision at a moment after the question, Known what became of the commands whose id has been used.
-	// Set by who answers.
+	// Head and Known are the results. Head is the stream's newest revision at some time after the query was made. Known
+	// lists the commands whose IDs have been used.
 	Head  uint64
 	Known []Known
 }
 
-// Known is what became of a command before.
+// Known is the stored result of an earlier command.
 type Known struct {
-	Place   int // of its id in IDs
+	Place   int // index of its ID in Look.IDs
 	Outcome Outcome
-	Digest  [32]byte // of what was asked for
+	Digest  [32]byte // digest of the original request
 }

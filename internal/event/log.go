@@ -7,18 +7,20 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 )
 
-// Log is what can be asked of a shard's log: of the replica on this node, or of one on another node.
+// Log is the query interface of a shard's log. It is implemented by the local replica and by proxies for remote ones.
 type Log interface {
-	// Head says where a stream ends, and a position that includes it. It counts all that was proposed before it was asked.
+	// Head returns a stream's head and a position that includes it. The result reflects everything proposed before the
+	// call.
 	Head(ctx context.Context, topic, key []byte) (Head, position.Position, error)
-	// Streams lists streams of a topic in the byte order of their keys: those with the prefix, after a key when hasAfter.
+	// Streams lists a topic's streams in byte order of their keys. It includes only keys with the prefix and, if
+	// hasAfter is set, after the given key.
 	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []StreamHead, more bool, err error)
-	// TopicEvents counts the events a topic has now.
+	// TopicEvents returns the current number of events in a topic.
 	TopicEvents(topic []byte) (uint64, error)
-	// Counts counts a topic's events in even parts of the time from one moment, included, to another, excluded.
+	// Counts divides the interval [from, to) into equal buckets and counts a topic's events in each.
 	Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error)
-	// Load reads an entity. It may read the disk.
+	// Load loads an entity. It may read the disk.
 	Load(ctx context.Context, spec LoadSpec) (Loaded, error)
-	// Look fills in where streams end, and what became of commands.
+	// Look fills in the results of each query.
 	Look(ctx context.Context, looks []*Look) error
 }

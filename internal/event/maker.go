@@ -11,20 +11,21 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// maker is one commit in the making, from the wire or from Go values; its lists are kept for the next one.
+// builder validates and builds one commit, from the wire format or from Go values. Builders are pooled to reuse their
+// slices.
 type maker struct {
 	lim   *limits.Limits
 	newID func() string
-	// traceparent is what events without one get; nil: nothing.
+	// traceparent, if not nil, is added to events that have none.
 	traceparent []byte
 
 	commit *Commit
-	slab   []byte // all that the commit keeps
-	seed   string // of ids derived from the command's
-	stream int    // where it is, for naming fields; -1: in the request itself
-	event  int    // -1: in the stream itself
-	states int    // how many come with the events
-	// lists of the event at hand
+	slab   []byte // backing storage for all of the commit's bytes
+	seed   string // prefix of the IDs derived from the command ID
+	stream int    // current stream, for field paths in errors; -1 at the request level
+	event  int    // current event; -1 at the stream level
+	states int    // number of snapshots in the request
+	// Scratch slices for the current event.
 	metadata []pair
 	tags     [][]byte
 	seen     seen
@@ -39,7 +40,7 @@ func newMaker(lim *limits.Limits, newID func() string, traceparent []byte) *make
 	return m
 }
 
-// release keeps the maker's lists but nothing that belongs to the request.
+// release returns the builder to the pool. It keeps the scratch slices but no references to the request.
 func (m *maker) release() {
 	clear(m.metadata[:cap(m.metadata)])
 	clear(m.tags[:cap(m.tags)])
@@ -47,15 +48,15 @@ func (m *maker) release() {
 	makers.Put(m)
 }
 
-// one is a commit of one event, in one piece of memory.
+// singleEventCommit lets a commit with one event be made in a single allocation.
 type one struct {
 	commit  Commit
 	streams [1]Append
 	events  [1]Prepared
 }
 
-// begin holds how many streams and events there are against the limits, before it takes memory for them and the
-// commit's bytes. list is for the events of all streams.
+// begin checks the numbers of streams and events against the limits and then allocates the commit. The returned list
+// has room for the events of all streams.
 func (m *maker) begin(streams, events, size int) (list []Prepared, err error) {
 	switch {
 	case streams == 0:
@@ -79,7 +80,7 @@ func (m *maker) begin(streams, events, size int) (list []Prepared, err error) {
 	return o.events[:], nil
 }
 
-// name sets which stream an append is for.
+// setStream validates and sets the topic and key of an append.
 func (m *maker) name(s *Append, topic, key []byte) error {
 	if bad := topicProblem(topic, m.lim.TopicBytes); bad != nil {
 		return m.refuse("topic", bad)
@@ -99,7 +100,7 @@ func (m *maker) setCommandID(id []byte) error {
 	return nil
 }
 
-// prepare checks one event and writes its canonical bytes.
+// prepare validates one event and encodes it canonically.
 func (m *maker) prepare(p *parts, to *Prepared) error {
 	if m.traceparent != nil {
 		p.trace(m.traceparent)
@@ -124,7 +125,8 @@ func (m *maker) prepare(p *parts, to *Prepared) error {
 	return nil
 }
 
-// idAndType finds them in canonical bytes, where they come first and are not empty.
+// idAndType returns the ID and type in a canonical event, given their lengths. They are the first two fields and are
+// never empty.
 func idAndType(b []byte, id, typ int) (idBytes, typeBytes []byte) {
 	i := 1 + protowire.SizeVarint(uint64(id))
 	t := i + id + 1 + protowire.SizeVarint(uint64(typ))
@@ -141,7 +143,7 @@ func (m *maker) makeID() []byte {
 	return derivedID(m.seed, m.stream, m.event)
 }
 
-// endStream gives the stream at hand its events, the first n of list; the others are for the next streams.
+// endStream assigns the first n events of list to the current stream and returns the rest.
 func (m *maker) endStream(list []Prepared, n int) (rest []Prepared, err error) {
 	if err := m.checkDeletions(list[:n]); err != nil {
 		return nil, err
@@ -154,7 +156,7 @@ func (m *maker) endStream(list []Prepared, n int) (rest []Prepared, err error) {
 	return list[n:], nil
 }
 
-// checkWhole holds what is true of the commit as one.
+// checkCommit validates the conditions that concern the commit as a whole.
 func (m *maker) checkWhole() error {
 	m.stream = -1
 	c := m.commit
@@ -189,14 +191,14 @@ func (m *maker) checkIDs(stream int) error {
 	return nil
 }
 
-// keep copies what the commit holds on to.
+// copyBytes copies b into the commit's own memory.
 func (m *maker) keep(b []byte) []byte {
 	start := len(m.slab)
 	m.slab = append(m.slab, b...)
 	return m.slab[start:len(m.slab):len(m.slab)]
 }
 
-// refuse names the field in which the problem is.
+// reject returns an error for p that names the full path of the field.
 func (m *maker) refuse(name string, p *problem) error {
 	path := ""
 	if m.stream >= 0 {

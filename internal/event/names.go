@@ -10,14 +10,14 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// maxTopicBytes is the most a topic's name may ever have, whatever the settings.
+// maxTopicBytes is the hard limit for a topic name, regardless of the settings.
 const maxTopicBytes = 128
 
-// problem is what is wrong with a value, without the name of the field it stands in; nil is no problem.
+// problem is a validation failure that does not have a field name yet. A nil *problem means that the value is valid.
 type problem struct {
 	code  errs.Code
 	text  string
-	limit string // the limit's name, when one is passed
+	limit string // the name of the exceeded limit, if any
 	max   int
 }
 
@@ -29,14 +29,14 @@ func over(limit string, got, most int, unit string) *problem {
 	return &problem{code: errs.TooLarge, text: fmt.Sprintf("has %d %s, exceeding the %s limit of %d", got, unit, limit, most), limit: limit, max: most}
 }
 
-// overFixed is over for a maximum that is no setting.
+// overFixed is like over for a limit that is not configurable.
 func overFixed(limit string, got, most int) *problem {
 	p := over(limit, got, most, "bytes")
 	p.text = fmt.Sprintf("has %d bytes, exceeding the fixed limit of %d", got, most)
 	return p
 }
 
-// in makes the error: it names the field, and the limit if one was passed.
+// in converts the problem to an error that names the field and any exceeded limit.
 func (p *problem) in(field string) error {
 	e := errs.New(p.code, "%s %s", field, p.text).With("field", field)
 	if p.limit != "" {
@@ -45,8 +45,8 @@ func (p *problem) in(field string) error {
 	return e
 }
 
-// CheckTopic reports whether name can be a topic's: a to z, 0 to 9, '.', '_' and '-', 1 to 128 bytes, and neither "." nor "..",
-// which would vanish from URLs. The error is invalid or too_large.
+// CheckTopic validates a topic name. It must have 1 to 128 bytes from a-z, 0-9, '.', '_' and '-', and must not be "."
+// or "..", which URL normalization would remove. The error is errs.Invalid or errs.TooLarge.
 func CheckTopic(name string) error {
 	if p := topicProblem([]byte(name), maxTopicBytes); p != nil {
 		return p.in("topic")
@@ -54,8 +54,8 @@ func CheckTopic(name string) error {
 	return nil
 }
 
-// CheckKey reports whether key can name a stream: any UTF-8 up to the limit key_bytes, also none. The error is invalid or
-// too_large.
+// CheckKey validates a stream key, which is any UTF-8 string up to the key_bytes limit and may be empty. The error is
+// errs.Invalid or errs.TooLarge.
 func CheckKey(key string, lim *limits.Limits) error {
 	if p := textProblem([]byte(key), "key_bytes", lim.KeyBytes); p != nil {
 		return p.in("key")
@@ -63,7 +63,7 @@ func CheckKey(key string, lim *limits.Limits) error {
 	return nil
 }
 
-// CheckID reports whether id can name an event or a call, or is empty. The error is invalid or too_large.
+// CheckID validates an event or command ID, which may be empty. The error is errs.Invalid or errs.TooLarge.
 func CheckID(id string, lim *limits.Limits) error {
 	if p := idProblem([]byte(id), lim); p != nil {
 		return p.in("id")
@@ -71,7 +71,8 @@ func CheckID(id string, lim *limits.Limits) error {
 	return nil
 }
 
-// topicProblem checks a topic's name. Here as below, what an error shows is copied, so that nobody need allocate for what is sound.
+// topicProblem validates a topic name. Like the functions below, it copies any value that it formats, so that the
+// argument does not escape and valid input causes no allocation.
 func topicProblem(name []byte, most int) *problem {
 	switch most = min(most, maxTopicBytes); {
 	case len(name) == 0:
@@ -87,7 +88,7 @@ func topicProblem(name []byte, most int) *problem {
 	return nil
 }
 
-// notInTopic gives the place of the first byte that a topic's name may not have, or -1.
+// notInTopic returns the index of the first byte that is invalid in a topic name, or -1.
 func notInTopic(name []byte) int {
 	for i, c := range name {
 		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '.' && c != '_' && c != '-' {
@@ -102,7 +103,7 @@ func firstRune(b []byte) string {
 	return string(b[:n])
 }
 
-// textProblem checks a text that may be empty.
+// textProblem validates a string that may be empty.
 func textProblem(b []byte, limit string, most int) *problem {
 	if len(b) > most {
 		return over(limit, len(b), most, "bytes")
@@ -113,7 +114,7 @@ func textProblem(b []byte, limit string, most int) *problem {
 	return nil
 }
 
-// idProblem checks an event's or a command's id that is not empty.
+// idProblem validates a nonempty event or command ID.
 func idProblem(id []byte, lim *limits.Limits) *problem {
 	return textProblem(id, "id_bytes", lim.IDBytes)
 }
@@ -125,7 +126,8 @@ func typeProblem(typ []byte, lim *limits.Limits) *problem {
 	return textProblem(typ, "type_bytes", lim.TypeBytes)
 }
 
-// Of these two the maxima are fixed: they end up in headers of other protocols, which bound them too.
+// These limits are not configurable, because the values end up in the headers of other protocols, which have their own
+// limits.
 const (
 	maxContentTypeBytes = 256
 	maxSourceBytes      = 1024
@@ -161,7 +163,7 @@ func hasSpace(v []byte) bool {
 	return false
 }
 
-// printable reports whether v has only ASCII from lowest to '~'.
+// printable reports whether v contains only ASCII characters from lowest to '~'.
 func printable(v []byte, lowest byte) bool {
 	for _, c := range v {
 		if c < lowest || c > '~' {

@@ -7,47 +7,47 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// CommitSpec says in Go values what to append; New makes the commit of it. The zero value of each field leaves it out.
+// CommitSpec describes an append in Go values, as the input of New. Fields with the zero value are omitted.
 type CommitSpec struct {
-	// Streams are the appends: at least one, no stream twice.
+	// Streams lists the appends. There must be at least one, and no stream may occur twice.
 	Streams []AppendSpec
-	// CommandID names the whole request for idempotency, within the first stream's scope.
+	// CommandID is the idempotency key of the whole request. It is scoped to the first stream.
 	CommandID string
-	// NoCreate refuses the commit when a topic does not exist yet.
+	// NoCreate rejects the commit if a topic does not exist yet.
 	NoCreate bool
-	// NewLife writes behind a deletion too, for copies of streams that had begun a new life.
+	// NewLife allows appending after a tombstone, for copying streams that were recreated.
 	NewLife bool
-	// Traceparent is what events without one in their metadata get. One that is malformed, or does not fit within the
-	// limits, is passed over: being traced never makes an append fail.
+	// Traceparent is added to events that have none in their metadata. It is ignored if it is malformed or would exceed
+	// the limits, so tracing never makes an append fail.
 	Traceparent string
 
-	// Request is RequestDigest of the command that the commit was decided on; nil: the events are what was asked for.
+	// Request is the RequestDigest of the command that the commit was decided on, or nil for a direct append.
 	Request *[32]byte
-	// Reply is what the command's caller is answered, and repeats of its CommandID, without which there is none.
+	// Reply is the response to the command and to its duplicates. It requires CommandID.
 	Reply *Payload
-	// State is what the first stream's events amount to after the commit.
+	// State is the snapshot of the first stream after the commit.
 	State *State
-	// RestsOn is the id of the event at the revision that the first stream expects, when the commit was decided on that
-	// very event.
+	// RestsOn is the ID of the event at the first stream's expected revision, if the decision depends on that exact
+	// event.
 	RestsOn string
 }
 
-// AppendSpec is what a commit adds to one stream.
+// AppendSpec describes the events that a commit adds to one stream.
 type AppendSpec struct {
 	Topic, Key string
 	Expect     Expect
-	// Events are at least one. One without an id gets one, as DecodeAppendRequest says.
+	// Events must not be empty. Events without an ID are assigned one as in DecodeAppendRequest.
 	Events []Event
-	// Further has, for each of the events, metadata of other names than its own; nil: there are none.
+	// Further, if not nil, holds additional metadata for each event. Its names must differ from the event's own.
 	Further [][]Pair
 }
 
-// Event is a fact as its producer states it.
+// Event is an event as its producer supplies it.
 type Event = eventwire.Event
 
-// New makes a commit of Go values: the very commit that DecodeAppendRequest makes of the same append on the wire, under
-// the same limits and rules, and refused with the same errors. It copies the events, so the caller may use their memory
-// again; Request, Reply and State are the commit's from then on.
+// New builds a commit from Go values. The result, validation and errors are the same as those of DecodeAppendRequest
+// for the equivalent request. New copies the events, so the caller may reuse their memory. The commit takes ownership
+// of Request, Reply and State.
 func New(spec *CommitSpec, lim *limits.Limits, newID func() string) (*Commit, error) {
 	traceparent := eventwire.CheckTraceparent(spec.Traceparent)
 	return orUntraced(traceparent, func(traceparent []byte) (*Commit, error) {
@@ -78,13 +78,13 @@ func (m *maker) make(spec *CommitSpec) (*Commit, error) {
 	return m.commit, m.takeDecision(spec)
 }
 
-// idRoom is what an event takes that gets its id here.
+// generatedIDBytes is the space reserved for a generated event ID.
 const idRoom = 32
 
-// pairRoom is what an entry of metadata takes beside its name and value, at most.
+// pairOverhead is an upper bound for the encoded size of a metadata entry beyond its name and value.
 const pairRoom = 16
 
-// measure gives the number of events, and how many bytes the commit is about to keep.
+// measure returns the number of events and the estimated size of the commit's bytes.
 func (spec *CommitSpec) measure() (events, size int) {
 	size = len(spec.CommandID)
 	for i := range spec.Streams {
@@ -105,7 +105,7 @@ func (spec *CommitSpec) measure() (events, size int) {
 	return events, size
 }
 
-// takeNames takes everything but the events.
+// takeNames validates and copies everything except the events.
 func (m *maker) takeNames(spec *CommitSpec) error {
 	for i := range spec.Streams {
 		m.stream = i
@@ -146,7 +146,7 @@ func (m *maker) takeEvents(s *AppendSpec, list []Prepared) (rest []Prepared, err
 	return m.endStream(list, len(s.Events))
 }
 
-// partsOf are an event's fields where they lie in its Go value.
+// partsOf returns an event's fields. They alias e.
 func (m *maker) partsOf(e *Event) parts {
 	p := parts{
 		id: raw(e.ID), typ: raw(e.Type), schemaVersion: uint64(e.SchemaVersion),
@@ -165,7 +165,7 @@ func (m *maker) partsOf(e *Event) parts {
 	return p
 }
 
-// takeDecision takes what a commit has beside its events when it was decided on a command.
+// takeDecision validates and sets the fields of a commit that results from a command.
 func (m *maker) takeDecision(spec *CommitSpec) error {
 	c := m.commit
 	if c.Request, c.Reply, c.State = spec.Request, spec.Reply, spec.State; spec.RestsOn != "" {
@@ -192,5 +192,5 @@ func (m *maker) takeDecision(spec *CommitSpec) error {
 	return nil
 }
 
-// raw gives a text's bytes without copying them; nobody writes to them.
+// raw returns the bytes of a string without copying. They must not be modified.
 func raw(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }

@@ -7,11 +7,12 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Decisions is the system topic that keeps what a decision leaves beside its event while the event is on its way through the system that has
-// the topic's truth. Its streams are named like theirs, topic/key; the newest event counts.
+// Decisions is the system topic that stores a decision's command ID, reply and snapshot while its event makes the round
+// trip through Kafka, for a Kafka-backed topic. Each stream has the key "topic/key", and its newest event is the
+// current note.
 const Decisions = "@decisions"
 
-// note is the data of such an event.
+// note is the data of an event in the Decisions topic.
 type note struct {
 	Source   string   `json:"source,omitempty"`
 	ID       string   `json:"id"`
@@ -22,10 +23,10 @@ type note struct {
 	Revision uint64   `json:"revision,omitempty"`
 }
 
-// LeavesBeside reports whether a commit of one event has more than the event.
+// HasDecisionData reports whether a single-event commit has a command ID or a snapshot in addition to the event.
 func (c *Commit) LeavesBeside() bool { return len(c.CommandID) > 0 || c.State != nil }
 
-// TakeBeside gives what a commit of one event has beside it.
+// DecisionData returns the parts of a single-event commit other than the event.
 func (c *Commit) TakeBeside() *Beside {
 	b := &Beside{CommandID: c.CommandID, State: c.State}
 	if len(c.CommandID) > 0 {
@@ -40,21 +41,21 @@ func (c *Commit) TakeBeside() *Beside {
 	return b
 }
 
-// NewNote makes the commit that keeps what another one has beside its event. The id is drawn anew.
+// NewNote returns the commit that stores the decision data of another commit. id must be unique.
 func NewNote(id string, of *Commit, b *Beside) *Commit {
 	s := &of.Streams[0]
 	n := note{
 		Source: string(SourceOf(s.Events[0].Bytes)), ID: string(s.Events[0].ID), Command: b.CommandID, Digest: b.Digest[:], Reply: b.Reply,
 		State: b.State, Revision: b.Revision,
 	}
-	data, _ := json.Marshal(&n) // of texts and bytes
+	data, _ := json.Marshal(&n) // cannot fail for strings and bytes
 	return NewSystem(Decisions, NoteKey(s.Topic, s.Key), Expect{}, &Event{ID: id, Type: "decided", ContentType: "application/json", Data: data}, nil)
 }
 
-// NoteKey names the stream of a stream's notes.
+// NoteKey returns the key of the Decisions stream for a stream.
 func NoteKey(topic, key []byte) string { return string(topic) + "/" + string(key) }
 
-// ReadNote reads a recorded event of a NewNote, and says whether it belongs to an event.
+// ReadNote decodes a recorded event created by NewNote and reports whether it belongs to e.
 func ReadNote(recorded []byte, e *Prepared) (b *Beside, belongs bool, err error) {
 	var r eventwire.Recorded
 	var n note

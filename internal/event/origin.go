@@ -2,13 +2,14 @@ package event
 
 import "strings"
 
-// A cluster's id is drawn when it is founded, and stands in the logs of its shards. A forced recovery makes another cluster of one of its
-// nodes, with the same logs: its id is the first one with something added behind a dash.
+// A cluster's ID is generated at bootstrap and stored in the logs of its shards. A forced recovery turns one node into
+// a new cluster with the same logs. The new ID is the original one followed by a dash and a suffix.
 
-// RecoveredCluster is the id of the cluster that a forced recovery makes of one with the id cluster; drawn tells it from every other.
+// RecoveredCluster returns the ID of the cluster that a forced recovery creates from cluster. suffix must be unique.
 func RecoveredCluster(cluster, drawn string) string { return FoundedCluster(cluster) + "-" + drawn }
 
-// FoundedCluster is the id that a cluster had before any forced recovery: what its logs carry, and what clusters of one origin share.
+// FoundedCluster returns a cluster's original ID from before any forced recovery. The logs contain this ID, and all
+// clusters with a common origin share it.
 func FoundedCluster(cluster string) string {
 	founded, _, _ := strings.Cut(cluster, "-")
 	return founded

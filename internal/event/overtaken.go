@@ -10,11 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Overtakings is the system topic that keeps where appends are which stand at another revision than they expected. Others are found by their
-// place when their id is forgotten; these are found here. Each has a stream of its own, in which the newest event counts.
+// Overtakings is the system topic that records appends to Kafka-backed topics that an interleaved write moved from
+// their expected revision. Once its ID has left the deduplication window, an append is normally found at its expected
+// revision; these are found here instead. Each has its own stream, whose newest event is current.
 const Overtakings = "@overtaken"
 
-// overtaking is the data of such an event.
+// overtaking is the data of an event in the Overtakings topic.
 type overtaking struct {
 	Revision uint64 `json:"revision"`
 	Offset   uint64 `json:"offset"`
@@ -22,10 +23,10 @@ type overtaking struct {
 	History  uint64 `json:"history"`
 }
 
-// OvertakingsOf begins the names of the streams that belong to a topic.
+// OvertakingsOf returns the key prefix of the Overtakings streams for a topic.
 func OvertakingsOf(topic []byte) string { return string(topic) + "/" }
 
-// OvertakingKey names the stream of an append of one event.
+// OvertakingKey returns the key of the Overtakings stream for a single-event append.
 func OvertakingKey(of *Append) string {
 	e := &of.Events[0]
 	h := sha256.New()
@@ -36,14 +37,14 @@ func OvertakingKey(of *Append) string {
 	return OvertakingsOf(of.Topic) + base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:18])
 }
 
-// NewOvertaking makes the commit that keeps an outcome. The id is drawn anew.
+// NewOvertaking returns the commit that records the outcome of an append. id must be unique.
 func NewOvertaking(id string, of *Append, o *Outcome) *Commit {
 	s, at := &o.Streams[0], o.Position
-	data, _ := json.Marshal(overtaking{s.FirstRevision, s.FirstOffset, at.Shard, at.History}) // of numbers
+	data, _ := json.Marshal(overtaking{s.FirstRevision, s.FirstOffset, at.Shard, at.History}) // cannot fail for numbers
 	return NewSystem(Overtakings, OvertakingKey(of), Expect{}, &Event{ID: id, Type: "overtaken", ContentType: "application/json", Data: data}, nil)
 }
 
-// ReadOvertaking reads the outcome from a recorded event.
+// ReadOvertaking decodes the outcome from a recorded event.
 func ReadOvertaking(recorded []byte) (o Outcome, err error) {
 	var r eventwire.Recorded
 	var kept overtaking

@@ -12,50 +12,51 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// PointKind is a way to say where a read starts.
+// PointKind is the kind of a read's starting point.
 type PointKind uint8
 
-// The ways. The zero value is Start.
+// The kinds of starting point. The zero value is Start.
 const (
-	// Start is before the first event that is kept.
+	// Start is before the first retained event.
 	Start PointKind = iota
 	// End is after the newest event.
 	End
 	// Number is a revision of a stream, or an offset of a shard.
 	Number
-	// AtPosition continues after a position (backwards: at it).
+	// AtPosition continues after a position or, backward, at it.
 	AtPosition
-	// AtID is the event of a stream that has this id.
+	// AtID is the stream's event with a given ID.
 	AtID
-	// AtTime is the first event recorded at or after a time (backwards: the last one recorded at or before it).
+	// AtTime is the first event recorded at or after a time or, backward, the last one recorded at or before it.
 	AtTime
-	// Ago is AtTime, that long before the server's present time.
+	// Ago is like AtTime for a time relative to the server's clock.
 	Ago
 )
 
-// Point is a starting point as it was asked for; the shard resolves it. Only the field that Kind names has a meaning.
+// Point is a requested starting point, which the shard resolves. Only the field for its Kind is meaningful.
 type Point struct {
 	Kind     PointKind
 	Number   uint64
 	Position position.Position
-	// Others are the places in further shards of a position in several; Position's is the lowest number.
+	// Others holds the remaining shards of a multi-shard position. Position is for the lowest-numbered shard.
 	Others position.List
 	ID     []byte
-	// Time is in UTC, between the years 1677 and 2262: all that fits into nanoseconds.
+	// Time is in UTC, between the years 1677 and 2262, which is the range of Unix nanoseconds.
 	Time time.Time
 	// Ago is not negative.
 	Ago time.Duration
 }
 
-// grammar is told with every refusal.
+// grammar is the hint in parse errors.
 const grammar = "use start, end, a number, pos:TOKEN, id:EVENTID, time:2006-01-02T15:04:05Z, time:2006-01-02 (UTC), or -2h"
 
-// ParsePoint reads a starting point:
+// ParsePoint parses a starting point:
 //
 //	start | end | N | pos:TOKEN | id:EVENTID | time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h
 //
-// Durations are Go's (ns, us, ms, s, m, h), with days before them: -7d, -1d12h. Nothing means start, or end when reading
-// backwards. The error is invalid, or unsupported for a position of a newer version; its detail "field" is "from".
+// Durations use Go's units (ns, us, ms, s, m, h), optionally preceded by days: -7d, -1d12h. The empty string means
+// start, or end for a backward read. The error is errs.Invalid, or errs.Unsupported for a position from a newer
+// version. Its "field" detail is "from".
 func ParsePoint(s string, backwards bool) (Point, error) {
 	kind, rest, _ := strings.Cut(s, ":")
 	switch {
@@ -94,7 +95,7 @@ func parsePosition(token string) (Point, error) {
 	return Point{Kind: AtPosition, Position: p, Others: others}, nil
 }
 
-// parseToken reads a position of any number of shards; that of one takes no memory.
+// parseToken parses a position with any number of shards. It does not allocate for a single shard.
 func parseToken(token string) (position.Position, position.List, error) {
 	p, err := position.Parse(token)
 	if !errors.Is(err, position.ErrSeveral) {
@@ -107,7 +108,7 @@ func parseToken(token string) (position.Position, position.List, error) {
 	return l[0], l[1:], nil
 }
 
-// Place is the point's position in all of its shards.
+// Place returns the point's position in all of its shards.
 func (p *Point) Place() position.List {
 	return append(position.List{p.Position}, p.Others...)
 }
@@ -128,7 +129,7 @@ func parseTime(s string) (Point, error) {
 	return Point{}, refusePoint("time:"+s, "use 2006-01-02T15:04:05Z (or an offset such as +02:00) or 2006-01-02 (UTC)")
 }
 
-// withinNanos moves a time that nanoseconds since 1970 cannot hold to the nearest one they can: no event is beyond.
+// withinNanos clamps t to the range of Unix nanoseconds. No event is outside that range.
 func withinNanos(t time.Time) time.Time {
 	first, last := time.Unix(0, math.MinInt64+1).UTC(), time.Unix(0, math.MaxInt64-1).UTC()
 	switch {
@@ -140,10 +141,10 @@ func withinNanos(t time.Time) time.Time {
 	return t
 }
 
-// day is without summer time: times here are UTC.
+// day is always 24 hours, because times here are UTC.
 const day = 24 * time.Hour
 
-// parseAgo reads -2h, -7d, -1d12h.
+// parseAgo parses a relative time such as -2h, -7d or -1d12h.
 func parseAgo(s string) (Point, error) {
 	days, rest, hasDays := strings.Cut(s[1:], "d")
 	var ago time.Duration
@@ -169,7 +170,7 @@ func parseAgo(s string) (Point, error) {
 	return Point{Kind: Ago, Ago: ago}, nil
 }
 
-// String writes the point as ParsePoint reads it.
+// String formats the point in the syntax of ParsePoint.
 func (p Point) String() string {
 	switch p.Kind {
 	case End:

@@ -2,22 +2,23 @@ package event
 
 import "github.com/gesta-db/gesta/api/eventwire"
 
-// Reading is how events are read by one state of the declarations. It does not change, and is safe for concurrent use.
+// Reading describes how events are migrated and decoded on read under one version of the schemas. It is immutable and
+// safe for concurrent use.
 type Reading interface {
-	// Change is the number of the newest change that it knows.
+	// Change returns the newest resource version that it reflects.
 	Change() uint64
-	// Mark differs between two readings where events of some topics may be read in another way; 0: they are read as they
-	// are stored.
+	// Mark returns a fingerprint that differs between two Readings if they may read events of the selected topics
+	// differently. It is 0 if those events are read as stored.
 	Mark(topics func(topic string) bool) uint64
-	// Since reports whether events of some topics may be read in another way since a change.
+	// Since reports whether events of the selected topics may be read differently since a resource version.
 	Since(topics func(topic string) bool, change uint64) bool
-	// Names adds to types of event the other names that they have in a topic, or in any for an empty one.
+	// Names adds to types their other names in a topic, or in any topic if topic is empty.
 	Names(topic []byte, types [][]byte) [][]byte
-	// Is reports whether an event has one of some types, by whatever name.
+	// Is reports whether an event has one of the types, under any of its names.
 	Is(v *eventwire.View, types [][]byte) bool
-	// Latest gives an event in its newest form, of which v is the view then. One that cannot be migrated is returned as
-	// it is, with the error.
+	// Latest migrates an event to its newest form and updates v to view the result. If the migration fails, it returns
+	// the original event and the error.
 	Latest(recorded []byte, v *eventwire.View) ([]byte, error)
-	// Data gives the data of an event as JSON for expressions, where they are of another form; nil: they are not.
+	// Data converts an event's data to JSON for use in expressions. It returns nil if no conversion is needed.
 	Data(v *eventwire.View) []byte
 }

@@ -9,35 +9,36 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Kind says what a record of a log entry holds. The last record of each commit has EndOfCommit set in it: an entry carries
-// one commit or several, each visible whole or not at all.
+// Kind identifies the contents of a record in a log entry. An entry holds one or more commits, each of which becomes
+// visible atomically. The last record of each commit has the EndOfCommit flag.
 //
-// An entry's data is: a prelude; then commits, each being what goes beside its events (the command, then the reply,
-// in later versions actions, then the carried states), then its events. An entry of settings has the settings in
-// place of commits.
+// An entry's data is a prelude followed by commits. A commit consists of its command, reply, actions (reserved) and
+// snapshots, in that order, followed by its events. A settings entry has the settings in place of commits.
 //
-// A commit may carry the state after the last event of its first stream. From feature level 3 on, the states after
-// the events before that one may come in front of it, one for each, in the order of their revisions.
+// A commit can carry a snapshot of its first stream after the last event. Since feature level 3, that can be preceded
+// by one snapshot for each earlier event, in revision order.
 //
 //	kind  record    payload
 //	1     prelude   format u8 = 1 | term u64 | first offset u64 | events u32 | recorded i64 (29 bytes)
-//	2     event     a gesta.v1.RecordedEvent in the canonical encoding: what readers receive
+//	2     event     a canonically encoded gesta.v1.RecordedEvent, exactly as readers receive it
 //	3     command   format u8 = 1 | digest 32 bytes | topic | key | id (each: length uvarint, bytes) |
 //	                streams uvarint | for each stream: events uvarint
-//	4     settings  format u8 = 1 | shard u32 | history u64 | segment bytes i64 | id window events u64 | id window i64 ns |
-//	                limits version u32 | cluster id (length uvarint, bytes)
+//	4     settings  format u8 = 1 | shard u32 | history u64 | segment bytes i64 | id window events u64 |
+//	                id window i64 ns | limits version u32 | cluster id (length uvarint, bytes)
 //	5     reply     format u8 = 1 | content type | type | data (each: length uvarint, bytes)
-//	6     actions   reserved: what a commit asks to be done next
+//	6     actions   reserved for follow-up actions that a commit requests
 //	7     state     format u8 = 1 | revision u64 | version u32 | topic | key | type | content type | data
 //	                (each: length uvarint, bytes)
-//	8     removal   format u8 = 1 | settings (length uvarint, payload of kind 4) | first entry kept | first offset kept |
-//	                losses: count | for each: topic (length, bytes), newest offset, floor |
-//	                listed: count | for each: segment, removal | lists: count | for each: segment, erase u8, offsets (all numbers uvarint;
-//	                see Removal, and offsetsAsBits)
+//	8     removal   format u8 = 1 | settings (length uvarint, payload of kind 4) | first retained entry |
+//	                first retained offset |
+//	                losses: count | for each: topic (length, bytes), newest offset, floor, closed |
+//	                listed: count | for each: segment, removal |
+//	                lists: count | for each: segment, flags u8, offsets
+//	                (all numbers uvarint; see Removal and offsetsAsBits)
 //	9               reserved
 //
-// Fixed numbers are little endian. A record of a reserved kind, or of a newer format, says something this version must not
-// pass over: whoever meets one stops with unsupported.
+// Fixed-width numbers are little-endian. A record with a reserved kind or a newer format must not be skipped: the
+// reader stops with errs.Unsupported.
 type Kind uint8
 
 // The kinds that this version writes and reads.
@@ -52,17 +53,18 @@ const (
 
 	// EndOfCommit is set in the kind of a commit's last record.
 	EndOfCommit Kind = 0x80
-	// EndOfSegment is set in that of a removal that files are to follow: the segment ends behind it, so that it is sealed soon.
+	// EndOfSegment is set in the kind of a removal record that requires files to be rewritten. It ends the segment, so
+	// that the segment is sealed soon.
 	EndOfSegment Kind = 0x40
 )
 
-// Base is the kind without EndOfCommit and EndOfSegment.
+// Base returns the kind without the EndOfCommit and EndOfSegment flags.
 func (k Kind) Base() Kind { return k &^ (EndOfCommit | EndOfSegment) }
 
 // Ends reports whether the record is its commit's last.
 func (k Kind) Ends() bool { return k&EndOfCommit != 0 }
 
-// String names the kind, for messages.
+// String returns the kind's name for use in messages.
 func (k Kind) String() string {
 	switch k.Base() {
 	case KindPrelude:
@@ -86,19 +88,20 @@ func (k Kind) String() string {
 // recordFormat is the version of the payloads below.
 const recordFormat = 1
 
-// PreludeSize is the length of a prelude's payload: it is the same for all, so that it can be filled in when the events
-// behind it are known.
+// PreludeSize is the length of a prelude's payload. It is fixed, so the prelude can be filled in after the events that
+// follow it are known.
 const PreludeSize = 1 + 8 + 8 + 4 + 8
 
-// Prelude says for which state of the shard an entry was judged, so that applying it can prove that it was that one.
+// Prelude records the shard state against which an entry was validated, so that replicas can verify it when they apply
+// the entry.
 type Prelude struct {
-	// Term is the Raft term of the leader that judged.
+	// Term is the Raft term of the leader that validated the entry.
 	Term uint64
-	// FirstOffset is that of the entry's first event.
+	// FirstOffset is the offset of the entry's first event.
 	FirstOffset uint64
-	// Events is how many events the entry has.
+	// Events is the number of events in the entry.
 	Events uint32
-	// Recorded is the recorded time of all its events, in nanoseconds since 1970 UTC.
+	// Recorded is the recorded time of all its events, in Unix nanoseconds.
 	Recorded int64
 }
 
@@ -111,7 +114,7 @@ func AppendPrelude(dst []byte, p *Prelude) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(p.Recorded))
 }
 
-// DecodePrelude reads what AppendPrelude wrote. The error is corrupt, or unsupported for a newer format.
+// DecodePrelude decodes the output of AppendPrelude. The error is errs.Corrupt, or errs.Unsupported for a newer format.
 func DecodePrelude(b []byte) (Prelude, error) {
 	r := payload{b: b, kind: KindPrelude}
 	r.format()
@@ -119,14 +122,14 @@ func DecodePrelude(b []byte) (Prelude, error) {
 	return p, r.end()
 }
 
-// Command records that a commit came with a command id: with it, a repeat of the command is recognised and answered with
-// the outcome it had, rebuilt from the events that follow.
+// Command records a commit's command ID. It lets the shard recognize a duplicate command and return the original
+// outcome, which it rebuilds from the events that follow.
 type Command struct {
-	// Topic and Key are the id's scope: those of the commit's first stream.
+	// Topic and Key identify the commit's first stream, which is the scope of ID.
 	Topic, Key, ID []byte
-	// Digest is Commit.Digest: the same id with another is another command, and refused.
+	// Digest is Commit.Digest. A command that reuses the ID with a different digest is rejected.
 	Digest [32]byte
-	// Events is how many events each stream of the commit got, in the commit's order; the events follow in that order.
+	// Events is the number of events for each stream, in commit order. The events follow in the same order.
 	Events []uint32
 }
 
@@ -144,15 +147,15 @@ func AppendCommand(dst []byte, c *Command) []byte {
 	return dst
 }
 
-// DecodeCommand reads what AppendCommand wrote; Topic, Key and ID are parts of b. The error is corrupt, or unsupported for a
-// newer format.
+// DecodeCommand decodes the output of AppendCommand. Topic, Key and ID alias b. The error is errs.Corrupt, or
+// errs.Unsupported for a newer format.
 func DecodeCommand(b []byte) (Command, error) {
 	r := payload{b: b, kind: KindCommand}
 	r.format()
 	var c Command
 	copy(c.Digest[:], r.take(len(c.Digest)))
 	c.Topic, c.Key, c.ID = r.bytes(), r.bytes(), r.bytes()
-	if n := r.uvarint(uint64(len(r.b))); n > 0 { // each takes a byte at least
+	if n := r.uvarint(uint64(len(r.b))); n > 0 { // each count takes at least one byte
 		c.Events = make([]uint32, n)
 	}
 	for i := range c.Events {
@@ -164,20 +167,21 @@ func DecodeCommand(b []byte) (Command, error) {
 	return c, nil
 }
 
-// Settings are what judgement depends on beside the events themselves. They are in the log so that every replica judges
-// alike; they hold from the entry after theirs.
+// Settings are the parameters that validation depends on. They are stored in the log so that all replicas reach the
+// same results, and they apply from the next entry on.
 type Settings struct {
-	// Cluster is the cluster's id.
+	// Cluster is the cluster ID.
 	Cluster []byte
 	Shard   uint32
-	// History is drawn when the shard begins, and again at a forced recovery or a restore. It is never 0.
+	// History is generated randomly when the shard is created, and again on a forced recovery or a restore. It is never
+	// 0.
 	History uint64
-	// SegmentBytes is how long a segment of the shard's log gets.
+	// SegmentBytes is the segment size of the shard's log.
 	SegmentBytes int64
-	// IDWindowEvents and IDWindow bound how long ids are remembered: whichever ends first.
+	// IDWindowEvents and IDWindow define the deduplication window, which ends when either is exceeded.
 	IDWindowEvents uint64
 	IDWindow       time.Duration
-	// LimitsVersion counts the changes of the limits that judgement depends on.
+	// LimitsVersion is the version of the limits that validation depends on.
 	LimitsVersion uint32
 }
 
@@ -193,7 +197,8 @@ func AppendSettings(dst []byte, s *Settings) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(s.Cluster))), s.Cluster...)
 }
 
-// DecodeSettings reads what AppendSettings wrote; it copies. The error is corrupt, or unsupported for a newer format.
+// DecodeSettings decodes the output of AppendSettings and does not alias b. The error is errs.Corrupt, or
+// errs.Unsupported for a newer format.
 func DecodeSettings(b []byte) (Settings, error) {
 	r := payload{b: b, kind: KindSettings}
 	r.format()
@@ -209,7 +214,8 @@ func AppendReply(dst []byte, p *Payload) []byte {
 	return appendPayload(dst, p)
 }
 
-// DecodeReply reads what AppendReply wrote; Data is a part of b. The error is corrupt, or unsupported for a newer format.
+// DecodeReply decodes the output of AppendReply. Data aliases b. The error is errs.Corrupt, or errs.Unsupported for a
+// newer format.
 func DecodeReply(b []byte) (Payload, error) {
 	r := payload{b: b, kind: KindReply}
 	r.format()
@@ -227,7 +233,7 @@ func (r *payload) payload() Payload {
 	return Payload{ContentType: string(r.bytes()), Type: string(r.bytes()), Data: r.bytes()}
 }
 
-// Carried is a state in the log, and the stream and revision that it is the state of.
+// Carried is a snapshot record: an entity's state together with its stream and revision.
 type Carried struct {
 	Topic, Key []byte
 	Revision   uint64
@@ -244,8 +250,8 @@ func AppendCarried(dst []byte, c *Carried) []byte {
 	return appendPayload(dst, &c.Payload)
 }
 
-// DecodeCarried reads what AppendCarried wrote; Topic, Key and Data are parts of b. The error is corrupt, or unsupported for a
-// newer format.
+// DecodeCarried decodes the output of AppendCarried. Topic, Key and Data alias b. The error is errs.Corrupt, or
+// errs.Unsupported for a newer format.
 func DecodeCarried(b []byte) (Carried, error) {
 	r := payload{b: b, kind: KindState}
 	r.format()
@@ -258,7 +264,8 @@ func DecodeCarried(b []byte) (Carried, error) {
 	return c, nil
 }
 
-// payload reads a record's payload from its beginning. After the first failure every read gives zero, and end tells.
+// payloadReader decodes a record's payload sequentially. After the first failure all reads return zero, and end returns
+// the error.
 type payload struct {
 	b    []byte
 	kind Kind
@@ -318,7 +325,7 @@ func (r *payload) bytes() []byte {
 	return r.take(int(r.uvarint(uint64(len(r.b)))))
 }
 
-// end gives what went wrong, also when something is left over.
+// end returns the first decoding error, or an error if bytes remain.
 func (r *payload) end() error {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail("has %d trailing bytes", len(r.b))

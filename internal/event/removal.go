@@ -8,48 +8,55 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Removal names events that are gone from a shard's log. The leader decides once which; from the removal's entry on no reader is given them, and each
-// replica takes them out of its own files when it likes. A removal stands alone in its entry. It repeats what the log must not forget with its beginning,
-// so the newest one speaks for all.
+// Removal is a removal record, which identifies events that are deleted from a shard's log. The leader selects them
+// once. From the record's entry on, no reader receives them, and each replica removes them from its files on its own
+// schedule. A removal is the only commit in its entry. It repeats the state that must survive trimming the start of the
+// log, so the newest removal supersedes all earlier ones.
 type Removal struct {
-	// Settings are those that hold.
+	// Settings are the settings in effect.
 	Settings Settings
-	// Entry is the first that is kept and Offset the first event's: the segments before are gone whole. 0: none is.
+	// Entry is the first retained entry, and Offset is the offset of the first retained event. Earlier segments are
+	// deleted entirely. Both are 0 if no segment is.
 	Entry, Offset uint64
-	// Losses are the topics that have lost events, by their names.
+	// Losses lists the topics that have had events deleted, sorted by name.
 	Losses []Loss
-	// Listed are the segments of which earlier removals list what is gone, and Lists those of which this one does. Both ascend, and none is in both.
+	// Listed refers to earlier removals for the segments whose deleted events they list. Lists holds the lists in this
+	// removal. Both are sorted by segment, and no segment is in both.
 	Listed []Listed
 	Lists  []List
 }
 
-// Loss is what a topic has lost.
+// Loss summarizes the events that were deleted from a topic.
 type Loss struct {
 	Topic string
-	// Offset is that of the newest event that is gone.
+	// Offset is the offset of the newest deleted event.
 	Offset uint64
-	// Floor is the highest revision of all streams of which nothing is left: a stream that begins gets a higher one.
+	// Floor is the highest revision of any stream that was deleted entirely. A new stream starts above it.
 	Floor uint64
-	// Closed is the newest offset that the topic had when it was deleted: whatever it has up to there counts for nothing. 0: it was not.
+	// Closed is the topic's newest offset at the time the topic was deleted, or 0 if it never was. Its events up to
+	// that offset are ignored.
 	Closed uint64
 }
 
-// Listed says which removal has the newest list for a segment. Both are named by an entry: the segment by its first.
+// Listed identifies the removal that has the newest list for a segment. Both are entry indexes; a segment is identified
+// by its first.
 type Listed struct{ Segment, Removal uint64 }
 
-// List names all events that are gone from a segment that is kept, those of earlier removals included.
+// List holds all deleted events of a retained segment, including those from earlier removals.
 type List struct {
 	Segment uint64
-	// Erase says that the files must lose it soon, however little it is.
+	// Erase requires the segment to be rewritten soon, however little space that frees.
 	Erase bool
-	// Hold has files keep it while ids of the segment are remembered, so that late repeats are recognised. Erase ends that.
+	// Hold keeps the events in the file while the segment is in the deduplication window, so that late duplicates are
+	// recognized. Erase overrides it.
 	Hold bool
-	// Again says that an earlier removal has listed all that is to be erased: files that have followed that one need not follow this one soon.
+	// Again means that an earlier removal already listed everything to erase. A file that was rewritten for that
+	// removal need not be rewritten soon.
 	Again bool
 	Gone  Offsets
 }
 
-// What a list says beside its offsets.
+// The encoded flags of a List.
 const (
 	listErase = 1 << iota
 	listHold
@@ -88,7 +95,8 @@ func AppendRemoval(dst []byte, o *Removal) []byte {
 	return dst
 }
 
-// DecodeRemoval reads what AppendRemoval wrote; it copies. The error is corrupt, or unsupported for a newer format.
+// DecodeRemoval decodes the output of AppendRemoval and does not alias b. The error is errs.Corrupt, or
+// errs.Unsupported for a newer format.
 func DecodeRemoval(b []byte) (Removal, error) {
 	r := payload{b: b, kind: KindRemoval}
 	r.format()
@@ -116,21 +124,21 @@ func DecodeRemoval(b []byte) (Removal, error) {
 	return o, r.end()
 }
 
-// Offsets is a set of offsets that are near each other: a bit for each.
+// Offsets is a bitmap of offsets within a limited range.
 type Offsets struct {
 	first uint64
 	bits  []byte
 }
 
-// NewOffsets makes an empty set with room for the offsets from first to last.
+// NewOffsets returns an empty set whose range is first to last, inclusive.
 func NewOffsets(first, last uint64) Offsets {
 	return Offsets{first: first, bits: make([]byte, (last-first)/8+1)}
 }
 
-// Add adds an offset for which there is room.
+// Add adds an offset, which must be within the set's range.
 func (o *Offsets) Add(offset uint64) { o.bits[(offset-o.first)/8] |= 1 << ((offset - o.first) % 8) }
 
-// Put adds an offset, and makes room for it and those near it where there is none.
+// Put adds an offset and extends the range, with some headroom, if necessary.
 func (o *Offsets) Put(offset uint64) {
 	if offset < o.first || offset >= o.end() {
 		room := NewOffsets(offset-min(offset, uint64(4*len(o.bits))), offset+uint64(4*len(o.bits))+64)
@@ -139,7 +147,7 @@ func (o *Offsets) Put(offset uint64) {
 	o.Add(offset)
 }
 
-// Tight gives the same set without room for others.
+// Tight returns a copy of the set with the smallest possible range.
 func (o *Offsets) Tight() (t Offsets) {
 	last := o.Last()
 	o.runs(func(first, n uint64) {
@@ -159,7 +167,7 @@ func (o *Offsets) Has(offset uint64) bool {
 	return offset >= o.first && at/8 < uint64(len(o.bits)) && o.bits[at/8]>>(at%8)&1 != 0
 }
 
-// Len counts the offsets.
+// Len returns the number of offsets in the set.
 func (o *Offsets) Len() (n uint64) {
 	for _, b := range o.bits {
 		n += uint64(bits.OnesCount8(b))
@@ -167,13 +175,13 @@ func (o *Offsets) Len() (n uint64) {
 	return n
 }
 
-// Bytes is the memory that the set takes.
+// Bytes returns the set's memory use.
 func (o *Offsets) Bytes() int { return len(o.bits) }
 
-// First is where the set begins: no offset in it is lower.
+// First returns the start of the set's range. No offset in the set is lower.
 func (o *Offsets) First() uint64 { return o.first }
 
-// Last is the highest offset; 0 without any.
+// Last returns the highest offset, or 0 if the set is empty.
 func (o *Offsets) Last() uint64 {
 	for i := len(o.bits) - 1; i >= 0; i-- {
 		if b := o.bits[i]; b != 0 {
@@ -183,7 +191,7 @@ func (o *Offsets) Last() uint64 {
 	return 0
 }
 
-// Union gives a set of what is in either.
+// Union returns the union of the two sets.
 func (o *Offsets) Union(other *Offsets) Offsets {
 	if len(o.bits) == 0 || len(other.bits) == 0 {
 		if len(o.bits) == 0 {
@@ -204,7 +212,7 @@ func (o *Offsets) Union(other *Offsets) Offsets {
 
 func (o *Offsets) end() uint64 { return o.first + 8*uint64(len(o.bits)) }
 
-// runs calls f with each stretch of neighbouring offsets, in order.
+// runs calls f for each run of consecutive offsets, in order.
 func (o *Offsets) runs(f func(first, n uint64)) {
 	at, n := uint64(0), uint64(0)
 	for i, b := range o.bits {
@@ -230,10 +238,10 @@ func (o *Offsets) runs(f func(first, n uint64)) {
 	}
 }
 
-// The ways in which a set is written; the shorter one is taken.
+// The encodings of a set. The encoder picks the shorter one.
 const (
 	offsetsAsBits = 0 // first uvarint | length uvarint | bits
-	offsetsAsRuns = 1 // runs uvarint | for each: offsets left out since the one before uvarint, how many uvarint
+	offsetsAsRuns = 1 // runs uvarint | for each: gap since the previous run uvarint, length uvarint
 )
 
 func (o *Offsets) append(dst []byte) []byte {
@@ -252,7 +260,7 @@ func (o *Offsets) append(dst []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(o.bits))), o.bits...)
 }
 
-// mostOffsets is how far the offsets of one set may lie apart: far more than a segment has events.
+// maxOffsetRange limits the range of a decoded set. It is far more than the number of events in a segment.
 const mostOffsets = 1 << 28
 
 func (r *payload) offsets() (o Offsets) {

@@ -10,9 +10,9 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// Reordered gives the same commit with its streams in another order: order[i] is the place in c of the i-th. Ids that
-// were derived from the command's tell the place of their stream; they are derived anew. So the digest of a commit that
-// was stored can be compared with that of a repeat that lists its streams differently.
+// Reordered returns a copy of the commit whose i-th stream is c.Streams[order[i]]. IDs derived from the command ID
+// contain the stream's index, so they are derived again. This allows comparing the digest of a stored commit with that
+// of a retry that lists its streams in another order.
 func (c *Commit) Reordered(order []int) *Commit {
 	again := *c
 	again.Streams = make([]Append, len(order))
@@ -37,7 +37,7 @@ func (c *Commit) Reordered(order []int) *Commit {
 	return &again
 }
 
-// renamed is the same event with another id, which comes first in canonical bytes.
+// withID returns a copy of the event with another ID, which is the first field of the canonical encoding.
 func (p Prepared) renamed(id []byte) Prepared {
 	var f wire.Field
 	rest, _ := f.Next(p.Bytes)
@@ -47,12 +47,14 @@ func (p Prepared) renamed(id []byte) Prepared {
 	return p
 }
 
-// derivedID is the id of an event that came without one, with a command id: a repeat of the command is the same commit.
+// derivedID returns the ID for an event that has none in a commit with a command ID. It is deterministic, so a retried
+// command produces the same commit.
 func derivedID(seed string, stream, event int) []byte {
 	return fmt.Appendf(nil, "cmd-%s-%d.%d", seed, stream, event)
 }
 
-// commandSeed is a name of the command for ids derived from it: the scope of a command id is the commit's first stream.
+// commandSeed returns the hash that identifies the command in derived IDs. It covers the first stream, which is the
+// scope of a command ID.
 func (c *Commit) commandSeed() string {
 	h := sha256.New()
 	for _, part := range [][]byte{c.Streams[0].Topic, c.Streams[0].Key, c.CommandID} {

@@ -8,9 +8,9 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// SameContent reports whether two events, in canonical bytes, say the same. Their traceparent does not count: it tells by which
-// call an event came, and a call that is repeated is another one. Nor do blanks in JSON: what is exported stands in one line. Nor does where
-// Kafka has an event, which is known only afterwards.
+// SameContent reports whether two canonical events have the same content. It ignores the traceparent, which differs
+// between retries of a call. It ignores whitespace in JSON data, because exports are written on one line. It also
+// ignores the Kafka partition and offset, which are known only after the write.
 func SameContent(a, b []byte) bool {
 	return bytes.Equal(a, b) || sameButTrace(a, b) || sameButBlanks(a, b)
 }
@@ -21,7 +21,7 @@ func sameButTrace(a, b []byte) bool {
 	if len(a1)+len(a2) != len(b1)+len(b2) {
 		return false
 	}
-	// They are cut at different places when only one has a traceparent.
+	// The split points differ if only one event has a traceparent.
 	if len(a1) > len(b1) {
 		a1, a2, b1, b2 = b1, b2, a1, a2
 	}
@@ -29,8 +29,8 @@ func sameButTrace(a, b []byte) bool {
 	return bytes.Equal(a1, b1[:len(a1)]) && bytes.Equal(a2[:middle], b1[len(a1):]) && bytes.Equal(a2[middle:], b2)
 }
 
-// sameButBlanks compares the data of two events as JSON, when it is declared as JSON or not at all, and everything else as it is. Text that
-// comes without a type has been given one only since the first release.
+// sameIgnoringWhitespace compares the data as JSON if the content type is JSON or empty, and all other fields exactly.
+// It also treats untyped text as equal to text with the default content type, which the first release did not add.
 func sameButBlanks(a, b []byte) bool {
 	var x, y parts
 	if !x.read(a) || !y.read(b) {
@@ -46,7 +46,7 @@ func sameButBlanks(a, b []byte) bool {
 		bytes.Equal(x.append(nil), y.append(nil)) && jsondata.Same(dataX, dataY)
 }
 
-// untyped leaves out the type that text gets by itself.
+// untyped returns nil for the content type that is assigned to text by default.
 func untyped(contentType []byte) []byte {
 	if string(contentType) == jsondata.TypeText {
 		return nil
@@ -54,7 +54,7 @@ func untyped(contentType []byte) []byte {
 	return contentType
 }
 
-// read takes an event apart, without what is no content of it.
+// read decodes an event and drops the metadata that is not part of its content.
 func (p *parts) read(b []byte) bool {
 	_, bad := p.scan(b)
 	p.metadata = slices.DeleteFunc(p.metadata, func(m pair) bool {

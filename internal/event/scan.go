@@ -2,7 +2,7 @@ package event
 
 import "github.com/gesta-db/gesta/api/wire"
 
-// parts are an event's fields where they lie in the request.
+// parts holds an event's fields. They alias the request.
 type parts struct {
 	id, typ, contentType, data, source []byte
 	schemaVersion                      uint64
@@ -14,8 +14,8 @@ type parts struct {
 
 type pair struct{ name, value []byte }
 
-// scan reads an event's fields; a field that comes twice counts the last time, as protobuf says. The problem it gives
-// is in the field it names.
+// scan decodes an event's fields. As protobuf specifies, the last value of a repeated scalar field wins. On failure,
+// name is the field that has the problem.
 func (p *parts) scan(b []byte) (name string, bad *problem) {
 	var f wire.Field
 	for len(b) > 0 {

@@ -2,16 +2,17 @@ package event
 
 import "hash/maphash"
 
-// seen finds what comes twice in a list, without allocating once it has grown: an open hash table of indexes into the list.
+// dupFinder finds duplicates in a list using an open-addressing hash table of indexes. It does not allocate once it has
+// grown.
 type seen struct {
-	slots []uint32 // index+1; 0 is free
+	slots []uint32 // index+1; 0 means empty
 	seed  maphash.Seed
 }
 
-// few is the size of a list up to which comparing all pairs is cheaper than a table.
+// maxPairwise is the list size up to which comparing all pairs is cheaper than using the table.
 const few = 8
 
-// begin empties the table for a list of n.
+// begin resets the table for a list of n elements.
 func (s *seen) begin(n int) {
 	size := 4 * few
 	for size < 2*n {
@@ -24,7 +25,7 @@ func (s *seen) begin(n int) {
 	clear(s.slots)
 }
 
-// add enters element i with its hash; twin is the earlier element that equal says is the same, or -1.
+// add inserts element i and returns the index of an equal earlier element, or -1.
 func (s *seen) add(hash uint64, i int, equal func(j int) bool) (twin int) {
 	mask := uint64(len(s.slots) - 1)
 	for at := hash & mask; ; at = (at + 1) & mask {
@@ -39,7 +40,7 @@ func (s *seen) add(hash uint64, i int, equal func(j int) bool) (twin int) {
 	}
 }
 
-// twins gives the first two equal elements of a list, or found = false.
+// firstDuplicate returns the indexes of the first two equal elements of a list.
 func (s *seen) twins(n int, hash func(maphash.Seed, int) uint64, equal func(i, j int) bool) (first, second int, found bool) {
 	if n <= few {
 		return pairs(n, equal)

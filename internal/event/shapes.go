@@ -13,51 +13,50 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// Commit is the atomic unit that is asked of a shard: events of one or several streams, accepted together or not at
-// all. Its slices alias memory it owns; nobody changes them after it was made.
+// Commit is the atomic unit of writing: events for one or more streams of a shard, which are accepted or rejected
+// together. Its slices alias memory that it owns and must not be modified after it is built.
 type Commit struct {
-	// Streams are the appends, in the request's order, no stream twice.
+	// Streams lists the appends in request order. No stream occurs twice.
 	Streams []Append
-	// CommandID names the whole request for idempotency, within the first stream's scope; empty when there is none.
+	// CommandID is the optional idempotency key of the whole request. It is scoped to the first stream.
 	CommandID []byte
-	// Request is what Digest gives when it is set: what was asked for, when the events do not tell. An entity's command
-	// is the same when it asks for the same, whatever it was decided to cause.
+	// Request, if set, is the digest of the command that caused the commit, and Digest returns it. Two entity commands
+	// are the same if their requests are, regardless of the events that were decided.
 	Request *[32]byte
-	// Reply is what the command's caller is answered; nil when there is none. It is kept for repeats, with a CommandID
-	// alone.
+	// Reply is the response to the command, or nil. It is stored for duplicates and requires a CommandID.
 	Reply *Payload
-	// State is what the first stream's events amount to after this commit; nil when the commit carries none.
+	// State is the snapshot of the first stream after this commit, or nil.
 	State *State
-	// EarlierStates are what they amount to after each of this commit's events before the last, in their order; or none.
-	// Only a commit with State has them.
+	// EarlierStates is either empty or holds a snapshot after each event except the last, in order. It requires State.
 	EarlierStates []State
-	// RestsOn is the id of the event at the revision that the first stream expects, when the commit was decided on that
-	// very event; nil: on whichever there is. The revision alone would also be met by what somebody else wrote in its
-	// place.
+	// RestsOn, if not nil, is the ID that the event at the first stream's expected revision must have. It is set when
+	// the decision depends on that exact event, because an event from another writer would also satisfy the revision.
 	RestsOn []byte
-	// NewLife are topics whose streams the commit may continue behind their deletion: these kinds allow that, or
-	// it copies such streams.
+	// NewLife lists the topics in which the commit may recreate deleted streams, because the entity kind allows it or
+	// the commit copies such streams.
 	NewLife [][]byte
-	// Stands says that the events stand elsewhere already, and are written whatever was: their ids may be those of earlier events.
+	// Stands means that the events are already stored in another system. They are written unconditionally, even if
+	// their IDs are duplicates.
 	Stands bool
-	// Frees says that events can go once the commit is written: it is also taken while the disk is too full for others.
+	// Frees means that the commit makes events deletable, so it is accepted even when the disk is too full for other
+	// commits.
 	Frees bool
-	// NoCreate refuses the commit when a topic does not exist yet.
+	// NoCreate rejects the commit if a topic does not exist yet.
 	NoCreate bool
-	// Bytes is the size of all canonical events, the reply and the states, for the limits on queues and batches.
+	// Bytes is the total size of the canonical events, reply and snapshots. It counts toward queue and batch limits.
 	Bytes int
 }
 
-// BringsHistory reports whether the commit has what only histories from elsewhere have, and what a member of the cluster
-// must know before it is written: a stream that begins above revision 1, or the states after all of its events.
+// BringsHistory reports whether the commit uses a feature of imported histories: a stream that starts above revision 1,
+// or a snapshot after every event. All cluster members must support these before the commit is written.
 func (c *Commit) BringsHistory() bool {
 	return len(c.EarlierStates) > 0 || slices.ContainsFunc(c.Streams, func(s Append) bool { return s.FirstRevision > 0 })
 }
 
-// stateOverhead is what a carried state takes in the log beside its data and names.
+// stateOverhead is the size of a snapshot record beyond its data and names.
 const stateOverhead = 64
 
-// EarlierBytes is the size of the earlier states as the log has them, each with the names of its stream.
+// EarlierBytes returns the size of EarlierStates in the log, where each includes the stream's topic and key.
 func (c *Commit) EarlierBytes() (size int) {
 	names := len(c.Streams[0].Topic) + len(c.Streams[0].Key)
 	for i := range c.EarlierStates {
@@ -67,39 +66,40 @@ func (c *Commit) EarlierBytes() (size int) {
 	return size
 }
 
-// Payload is data in the words of the user; State is what an entity's events amount to, as its handler wrote it.
+// Payload is opaque user data. State is an entity's state as serialized by its handler.
 type (
 	Payload = handling.Payload
 	State   = handling.State
 )
 
-// Append is what a commit adds to one stream.
+// Append is the part of a commit for one stream.
 type Append struct {
 	Topic, Key []byte
 	Expect     Expect
-	// FirstRevision is that of the first event, where the stream begins above revision 1; then None is expected. 0: the
-	// events count on from what there is.
+	// FirstRevision is the revision of the first event if the stream starts above revision 1, in which case Expect is
+	// None. If it is 0, the events continue the stream.
 	FirstRevision uint64
 	Events        []Prepared
-	// Beside is what comes with single events of a commit that Stands, in their order.
+	// Beside holds the decision data for individual events, in event order, if the commit has Stands set.
 	Beside []Beside
 }
 
-// Beside is what a decision left with its one event, when that comes back from the system that has the topic's truth.
+// DecisionData is the command ID, reply and snapshot that belong to a decision's single event on a Kafka-backed topic.
+// They are stored when the event is read back from Kafka.
 type Beside struct {
-	// At is the event's place in its Append.
+	// At is the event's index in its Append.
 	At int
-	// CommandID, Digest and Reply are those that its commit had.
+	// CommandID, Digest and Reply come from the original commit.
 	CommandID []byte
 	Digest    [32]byte
 	Reply     *Payload
-	// State is what the stream amounts to after the event, if that gets Revision; otherwise it was decided on another state, and this does not
-	// count. Nil: none was carried.
+	// State, if not nil, is the snapshot after the event. It is valid only if the event gets revision Revision.
+	// Otherwise the decision was based on another state, and the snapshot is dropped.
 	State    *State
 	Revision uint64
 }
 
-// Size is what it takes in an entry, about.
+// Size returns its approximate size in a log entry.
 func (b *Beside) Size() int {
 	n := len(b.CommandID)
 	if b.Reply != nil {
@@ -111,7 +111,7 @@ func (b *Beside) Size() int {
 	return n
 }
 
-// Prepared is a validated event, encoded canonically: the bytes that are stored and handed to readers.
+// Prepared is a validated event in canonical encoding. These bytes are stored and returned to readers.
 type Prepared struct {
 	// ID and Type alias Bytes.
 	ID, Type []byte
@@ -119,18 +119,18 @@ type Prepared struct {
 	Bytes []byte
 }
 
-// ExpectKind says which condition an append puts on its stream.
+// ExpectKind is the kind of condition that an append places on its stream.
 type ExpectKind uint8
 
-// The conditions. The zero value accepts anything.
+// The kinds of condition. The zero value is Any.
 const (
 	// Any accepts every state of the stream.
 	Any ExpectKind = iota
-	// None wants a stream without events.
+	// None requires a stream without events.
 	None
-	// Exists wants a stream with at least one event.
+	// Exists requires a stream with at least one event.
 	Exists
-	// Exact wants the newest revision to be Expect.Revision; 0 is the same as None.
+	// Exact requires the newest revision to be Expect.Revision. Revision 0 is equivalent to None.
 	Exact
 )
 
@@ -140,7 +140,7 @@ type Expect struct {
 	Revision uint64
 }
 
-// OnWire gives the condition as a gesta.v1.Expectation.
+// OnWire converts the condition to a gesta.v1.Expectation.
 func (e Expect) OnWire() wire.Expectation {
 	switch e.Kind {
 	case None:
@@ -151,7 +151,7 @@ func (e Expect) OnWire() wire.Expectation {
 	return wire.Expectation{Exact: e.Kind == Exact, Revision: e.Revision}
 }
 
-// Met reports whether a stream whose newest revision is actual fulfils the condition.
+// Met reports whether a stream at revision actual satisfies the condition.
 func (e Expect) Met(actual uint64) bool {
 	switch e.Kind {
 	case None:
@@ -165,73 +165,75 @@ func (e Expect) Met(actual uint64) bool {
 	}
 }
 
-// StreamOutcome is where the events of one stream of a commit were written.
+// StreamOutcome holds the revisions and offsets that a commit's events received in one stream.
 type StreamOutcome = wire.StreamOutcome
 
-// Outcome is where a commit was written.
+// Outcome is the result of a successful commit.
 type Outcome struct {
-	// Streams has one element for each of the commit's, in its order.
+	// Streams has one element per stream of the commit, in the same order.
 	Streams []StreamOutcome
-	// Position is that of the commit's last event.
+	// Position is the position of the commit's last event.
 	Position position.Position
-	// Repeated is true when the commit, or its events, had been written before: this is the first outcome again.
+	// Repeated is set if the commit or its events were duplicates. The outcome is then that of the original write.
 	Repeated bool
-	// Reply is what was answered then, when the command id was repeated.
+	// Reply is the original reply if the command ID was a duplicate.
 	Reply *Payload
-	// Overtaken: the stream was not as the commit expected it. Somebody else had written to it in the system that has the topic's truth, and
-	// the commit was written all the same.
+	// Overtaken is set if the stream did not meet the expectation because of an interleaved write to a Kafka-backed
+	// topic. The commit was written anyway.
 	Overtaken bool
 }
 
-// Call is a commit on its way through a shard.
+// Call is a commit that is in flight in a shard.
 type Call struct {
 	Commit *Commit
-	// Deadline is when the caller stops waiting; the zero time means never.
+	// Deadline is when the caller stops waiting. The zero time means never.
 	Deadline time.Time
 	// Done is called exactly once, from the shard's goroutine, when Outcome or Err is set. It must not block.
 	Done    func(*Call)
 	Outcome Outcome
 	Err     error
-	// Tenure, when there is one, must last when the commit is judged: otherwise nothing is written, and Err is no_leader.
+	// Tenure, if not nil, must still be valid when the commit is validated. Otherwise nothing is written and Err is
+	// errs.NoLeader.
 	Tenure *Tenure
-	// Try has the commit judged as any other, and not written: where it would be accepted, Outcome and Err stay empty. What it would write
-	// is written elsewhere first, and may come later than expected, so ids are known as long as the index has them.
+	// Try validates the commit without writing it. If it would be accepted, Outcome and Err stay empty. The events are
+	// then written to another system first and may arrive later than expected, so duplicates are detected for as long
+	// as the index has their IDs.
 	Try bool
-	// User belongs to whoever submits the call.
+	// User is for the submitter's own use.
 	User any
-	// Shard belongs to the shard while the call is in it.
+	// Shard is for the shard's own use while the call is in flight.
 	Shard any
 }
 
-// Tenure is the time in which somebody may append beside a shard's leader: at most the leader's term.
+// Tenure is a fencing token for a worker that runs on a shard's leader. It is valid for at most the leader's term.
 type Tenure struct {
 	Term uint64
 	over atomic.Bool
 }
 
-// End ends it before the term does.
+// End invalidates the tenure before the term ends.
 func (t *Tenure) End() { t.over.Store(true) }
 
-// Lasts reports whether it holds while a shard is led in this term.
+// Lasts reports whether the tenure is valid in the given term.
 func (t *Tenure) Lasts(term uint64) bool { return t.Term == term && !t.over.Load() }
 
-// Head is where a stream ends; all zero for a stream without events.
+// Head identifies the last event of a stream. It is zero for a stream without events.
 type Head struct {
 	Revision, Offset uint64
-	// Time is when the newest event was recorded, in nanoseconds since 1970 UTC.
+	// Time is the event's recorded time in Unix nanoseconds.
 	Time int64
 }
 
-// StreamHead is a stream of a known topic and where it ends.
+// StreamHead is the key and head of a stream in a known topic.
 type StreamHead struct {
 	Key []byte
 	Head
 }
 
-// Scope says how much of a shard is read.
+// Scope selects the part of a shard that is read.
 type Scope uint8
 
-// The scopes. The zero value is none of them, so that a forgotten one is found.
+// The scopes. The zero value is invalid, so that a missing scope is detected.
 const (
 	// ScopeStream reads the stream of one topic and key.
 	ScopeStream Scope = iota + 1
@@ -241,7 +243,7 @@ const (
 	ScopeAll
 )
 
-// ReadSpec says what to read of a shard.
+// ReadSpec describes a read from a shard.
 type ReadSpec struct {
 	Scope Scope
 	// Shard is set for ScopeAll.
@@ -251,101 +253,103 @@ type ReadSpec struct {
 	From       Point
 	// Backwards reads newest first.
 	Backwards bool
-	// Follow waits at the end for what comes; not with Backwards.
+	// Follow waits for new events at the end. It cannot be combined with Backwards.
 	Follow bool
-	// TellEnd gives a batch that is Live also when the read ends there, so that its position is known; not with
-	// Backwards.
+	// TellEnd returns a Live batch even if the read ends there, so that the caller learns the final position. It cannot
+	// be combined with Backwards.
 	TellEnd bool
-	// Quiet says how far the read came only with events, or after very many for others; without it, a read that
-	// follows also does once a second.
+	// Quiet reports progress only with events, or after a large number of skipped events. Without it, a following read
+	// also reports progress once per second.
 	Quiet bool
-	// Stale reads what the replica has, without asking whether that is all.
+	// Stale reads the local replica without checking that it is up to date.
 	Stale bool
 	// Limit ends the read after this many events; 0 means no limit.
 	Limit uint64
-	// Types leaves out events of any other type; empty keeps all.
+	// Types, if not empty, selects events of these types.
 	Types [][]byte
-	// KeyPrefix leaves out events whose key does not begin with it.
+	// KeyPrefix selects events whose key starts with it.
 	KeyPrefix []byte
-	// Tags leaves out events that lack any of them; empty keeps all.
+	// Tags, if not empty, selects events that have all of these tags.
 	Tags [][]byte
-	// Removals are kept whatever their type and tags: the events that remove all that their streams had. Where is asked about them.
+	// Removals includes tombstones that erase a stream's history, regardless of Types and Tags. Where still applies to
+	// them.
 	Removals bool
-	// Latest gives events, of those that all of the above keep, the form to which their migrations lead, before Where is
-	// asked; nil: they are given as they are stored. Another node uses its own.
+	// Latest, if not nil, migrates the events that pass the filters above before Where is applied. A remote node uses
+	// its own migrator.
 	Latest Migrator
-	// Where leaves out events that it does not match, of those that all of the above keep; nil keeps all.
+	// Where, if not nil, further filters the events that pass the filters above.
 	Where Predicate
-	// Order is that of events of several shards; not ByRecorded with Follow. One shard has one order, which is by both.
+	// Order is the order of events across shards. ByRecorded cannot be combined with Follow. Within one shard, both
+	// orders are the same.
 	Order Order
 }
 
-// Order says how the events of several shards are put together. Those of one shard stay in its order.
+// Order specifies how events from several shards are merged. The events of one shard always stay in order.
 type Order uint8
 
-// The orders. The zero value is the quickest.
+// The orders. The zero value is the fastest.
 const (
-	// ByShard takes what comes.
+	// ByShard returns batches as they arrive.
 	ByShard Order = iota
-	// ByRecorded takes the earliest recorded time first (backwards: the latest).
+	// ByRecorded returns the earliest recorded time first or, backward, the latest.
 	ByRecorded
 )
 
-// Migrator gives recorded events the newest form of their type. It is safe for concurrent use.
+// Migrator upcasts recorded events to the newest version of their type. It is safe for concurrent use.
 type Migrator interface {
-	// Latest gives an event, of which v is the view, with its newest type, data and schema version. Then v is the view of
-	// what is returned. One that has no migration is returned as it is, and so is one that cannot be migrated, with the
-	// reason.
+	// Latest returns the event viewed by v with its newest type, data and schema version, and updates v to view the
+	// result. An event without a migration is returned unchanged. If the migration fails, the event is returned
+	// unchanged with the error.
 	Latest(recorded []byte, v *eventwire.View) ([]byte, error)
 }
 
-// Unmigrated counts events that could not be migrated, and are given as they are stored.
+// Unmigrated counts events whose migration failed and that were returned as stored.
 type Unmigrated struct {
 	Events uint64
-	// First says which was the first, and why.
+	// First describes the first such event and the reason.
 	First string
 }
 
-// Add counts further ones.
+// Add adds the counts of more to u.
 func (u *Unmigrated) Add(more Unmigrated) {
 	if u.Events += more.Events; u.First == "" {
 		u.First = more.First
 	}
 }
 
-// Predicate is a condition on events that no index knows. It is used by one goroutine at a time. One that is a
-// fmt.Stringer gives its text, by which another node can apply it.
+// Predicate is an event filter that no index supports. It is not used concurrently. If it implements fmt.Stringer,
+// String returns its source text, from which another node can recreate it.
 type Predicate interface {
-	// Match looks at an event: its encoding as the log keeps it, and its parts. It keeps neither, and changes nothing.
-	// An error ends the read with that error, behind the events before it.
+	// Match reports whether an event matches, given its stored encoding and its view. It must not retain or modify
+	// either. An error ends the read after the preceding events have been returned.
 	Match(recorded []byte, v *eventwire.View) (bool, error)
 }
 
-// Batch is a piece of a read. It is valid until the next call of the reader that made it. Forwards, it has whole commits,
-// unless the read's limit ends it.
+// Batch is a part of a read's result. It is valid until the next call on its reader. In a forward read it contains
+// whole commits, unless the read's limit cuts one short.
 type Batch struct {
-	// Events are encodings of gesta.v1.RecordedEvent, exactly as the log keeps them, unless the read asked for the latest
-	// form. It may be empty when a filter left all out, or when it only says Live.
+	// Events are encoded gesta.v1.RecordedEvent messages, exactly as stored unless the read migrates them. The list can
+	// be empty if all events were filtered out or the batch only reports Live.
 	Events [][]byte
-	// Position is where the batch ends: a read from it continues after it (backwards: at it).
+	// Position is the end of the batch. A read from it continues after it or, backward, at it.
 	Position position.Position
-	// Others are where the read is in the other shards of a topic of several partitions. All events of a batch are of
-	// one shard, Position's, so within the batch the others stay where they are.
+	// Others holds the read's positions in the other shards of a partitioned topic. All events of a batch come from the
+	// shard of Position, so Others is constant within a batch.
 	Others position.List
-	// Live is true once, when the reader has caught up with what is committed: it now follows, or, with TellEnd alone,
+	// Live is set once, when the reader has caught up with the committed events. It then follows or, with only TellEnd,
 	// ends.
 	Live bool
-	// ResolvedOffset is set in the first batch when the starting point fell between kept events: the first kept event's
-	// offset.
+	// ResolvedOffset is set in the first batch if the starting point fell between retained events. It is the offset of
+	// the first retained event.
 	ResolvedOffset uint64
-	// Unmigrated are events since the last batch, those that Where left out among them.
+	// Unmigrated counts the failed migrations since the last batch, including events that Where then filtered out.
 	Unmigrated Unmigrated
 }
 
-// Reader gives the events of a read, batch by batch. It is used by one goroutine.
+// Reader returns the events of a read in batches. It is not safe for concurrent use.
 type Reader interface {
-	// Next waits for the next batch when the read follows; io.EOF ends a read that does not.
+	// Next returns the next batch. A following read waits for one; any other read ends with io.EOF.
 	Next(ctx context.Context) (Batch, error)
-	// Close gives back what the reader holds. It may be called more than once.
+	// Close releases the reader's resources. It may be called more than once.
 	Close()
 }

@@ -2,19 +2,20 @@ package event
 
 import "github.com/gesta-db/gesta/api/eventwire"
 
-// Cursors is the system topic in which a shard keeps how far the subscriptions came that read it. System topics begin
-// with @, which no user's topic can. Each shard has its own: they are not declared, and count as used. Only what runs
-// beside the shard's leader writes them, and whoever reads a whole shard does not see them, but as gaps in the offsets.
+// Cursors is the system topic in which a shard stores the checkpoints of the subscriptions that read it. System topics
+// start with @, which is invalid in user topics. Each shard has its own; they are not declared and always count as in
+// use. Only workers on the shard's leader write to them. A read of the whole shard skips their events, which appear as
+// gaps in the offsets.
 const Cursors = "@cursors"
 
-// SystemTopics are all that there are.
+// SystemTopics lists all system topics.
 var SystemTopics = [...]string{Cursors, Decisions, Overtakings, Erasures}
 
-// IsSystem reports whether a topic is the server's own.
+// IsSystem reports whether topic is a system topic.
 func IsSystem(topic []byte) bool { return len(topic) > 0 && topic[0] == '@' }
 
-// NewSystem makes a commit of one event to a stream of a system topic. The event's id is to be drawn anew for each
-// fact, and kept for a repeat of the same write. State may be nil.
+// NewSystem returns a commit of one event to a stream of a system topic. The event ID must be unique, except that a
+// retry of the same write reuses it. state may be nil.
 func NewSystem(topic, key string, expect Expect, e *Event, state *State) *Commit {
 	b := eventwire.AppendEvent(make([]byte, 0, eventwire.SizeEvent(e)), e)
 	c := &Commit{State: state, Bytes: len(b), Streams: []Append{{
@@ -27,7 +28,7 @@ func NewSystem(topic, key string, expect Expect, e *Event, state *State) *Commit
 	return c
 }
 
-// With adds the streams of another commit behind those of this one, so that both are written, or neither. The other has no command.
+// With appends the streams of other to c, so that both are written atomically. other must not have a command ID.
 func (c *Commit) With(other *Commit) *Commit {
 	c.Streams = append(c.Streams, other.Streams...)
 	c.NewLife = append(c.NewLife, other.NewLife...)

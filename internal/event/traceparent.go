@@ -9,19 +9,19 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// traceparentRoom is what a traceparent adds to an event's bytes.
+// traceparentOverhead is the number of bytes that a traceparent adds to an event.
 const traceparentRoom = 4 + 2 + len(eventwire.Traceparent) + eventwire.TraceparentSize
 
-// DecodeTraced is DecodeAppendRequest for a caller that sent its traceparent: each event that has none in its
-// metadata gets it. One that is malformed is passed over, and so is one that does not fit within the limits: being
-// traced never makes an append fail.
+// DecodeTraced is like DecodeAppendRequest, but adds the caller's traceparent to each event that has none in its
+// metadata. The traceparent is ignored if it is malformed or would exceed the limits, so tracing never makes an append
+// fail.
 func DecodeTraced(b []byte, lim *limits.Limits, newID func() string, traceparent string) (*Commit, error) {
 	return orUntraced(eventwire.CheckTraceparent(traceparent), func(traceparent []byte) (*Commit, error) {
 		return decode(b, lim, newID, traceparent)
 	})
 }
 
-// orUntraced makes a commit with a traceparent, and without it when it is one too many for the limits.
+// orUntraced builds a commit with the traceparent, and retries without it if the commit exceeds a limit.
 func orUntraced(traceparent string, do func(traceparent []byte) (*Commit, error)) (*Commit, error) {
 	if traceparent == "" {
 		return do(nil)
@@ -45,7 +45,7 @@ func (p *parts) trace(traceparent []byte) {
 
 var traceparentName = []byte(eventwire.Traceparent)
 
-// Traceparent gives the traceparent in an event's canonical bytes, or "".
+// Traceparent returns the event's traceparent, or "" if it has none.
 func (p *Prepared) Traceparent() string {
 	_, entry, _ := content(p.Bytes)
 	if entry == nil {
@@ -58,8 +58,8 @@ func (p *Prepared) Traceparent() string {
 	return eventwire.CheckTraceparent(string(at.metadata[0].value))
 }
 
-// content cuts the traceparent's entry out of an event's canonical bytes; entry is nil when there is none. The types of
-// attributes are cut out too: events that were stored before they were remembered are still the same.
+// content splits a canonical event around its traceparent entry. entry is nil if there is none. It also removes the
+// attribute types entry, so that events stored before that entry was introduced still compare equal.
 func content(b []byte) (before, entry, after []byte) {
 	var f, name wire.Field
 	for rest := b; len(rest) > 0; {
