@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// Every implementation meets the same expectations.
+// TestConformance runs the same checks against every implementation.
 func TestConformance(t *testing.T) {
 	disks := map[string]func() vfs.FS{
 		"os":      vfs.OS,

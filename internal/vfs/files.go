@@ -7,13 +7,14 @@ import (
 )
 
 const (
-	// filesPatience is how long an open waits when the process may not have more files open: clients that took too many
-	// connections leave, and a log that gave up at once would stop for good.
+	// openRetryTimeout is how long an open waits for a free file descriptor. Clients that opened too many connections
+	// eventually leave, whereas a log that failed immediately would stop permanently.
 	filesPatience = 30 * time.Second
 	filesRetry    = 50 * time.Millisecond
 )
 
-// patiently runs open again while the process or the system has too many files open. Nothing was done to the disk then.
+// retryOnFileLimit retries open while the process or the system has too many open files. Such a failure has no effect
+// on the disk.
 func patiently(open func() error) error {
 	for until := time.Now().Add(filesPatience); ; time.Sleep(filesRetry) {
 		err := open()

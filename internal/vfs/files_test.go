@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Whoever opens a file, or syncs a folder, waits until others have closed theirs.
+// Opening a file or syncing a directory waits until a file descriptor is free.
 func TestWaitsForAFileDescriptor(t *testing.T) {
 	dir := t.TempDir()
 	var old syscall.Rlimit

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// IsNoSpace tells whether err says that the volume, or the user's share of it, is full.
+// IsNoSpace reports whether err means that the volume is full or the user's quota is exceeded.
 func IsNoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// IsNoSpace tells whether err says that the volume is full. ENOSPC is what simulated disks give.
+// IsNoSpace reports whether err means that the volume is full. Simulated disks return ENOSPC.
 func IsNoSpace(err error) bool {
 	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_HANDLE_DISK_FULL) ||
 		errors.Is(err, syscall.ENOSPC)

@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// OS is the machine's file system. SyncData is fdatasync on linux, F_FULLFSYNC on darwin (fsync there leaves the bytes in the
-// drive's cache) and FlushFileBuffers on windows.
+// OS returns the real file system. SyncData is fdatasync on Linux, F_FULLFSYNC on macOS (where fsync leaves data in the
+// drive's cache) and FlushFileBuffers on Windows.
 func OS() FS { return osFS{} }
 
 type osFS struct{}
@@ -45,7 +45,7 @@ func openOnce(name string, flag int) (File, error) {
 
 func (osFS) Rename(from, to string) error { return rename(from, to) }
 
-// Chmod says who may read and write a file. Simulated disks have no users.
+// Chmod sets a file's permissions. It is not part of FS, because simulated disks have no users.
 func (osFS) Chmod(name string, mode fs.FileMode) error { return os.Chmod(name, mode) }
 
 func (osFS) Remove(name string) error { return os.Remove(name) }
@@ -54,7 +54,8 @@ func (osFS) RemoveAll(name string) error { return os.RemoveAll(name) }
 
 func (osFS) MkdirAll(name string) error { return os.MkdirAll(name, folderPerm) }
 
-// Link falls back to a copy where the volume knows no hard links; the copy is synced, so that it is as durable as the original.
+// Link falls back to a copy if the volume does not support hard links. The copy is synced, so it is as durable as the
+// original.
 func (osFS) Link(from, to string) error {
 	err := os.Link(from, to)
 	if err == nil || errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) {
@@ -102,8 +103,8 @@ func (osFS) SyncDir(dir string) error { return patiently(func() error { return s
 
 func (osFS) Free(dir string) (uint64, error) { return free(dir) }
 
-// Lock makes the file when there is none. The file stays after the lock ends: removing it would let two processes each hold
-// the lock of a file of the same name.
+// Lock creates the file if necessary. The file remains after the lock is released, because removing it would let two
+// processes lock different files with the same name.
 func (osFS) Lock(name string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, filePerm)
 	if err != nil {
@@ -115,7 +116,7 @@ func (osFS) Lock(name string) (io.Closer, error) {
 	return f, nil
 }
 
-// Locked is the error of Lock when another holds it; every implementation gives it.
+// Locked returns the error that all implementations of Lock use when the lock is already held.
 func Locked(name string, cause error) error {
 	return errs.New(errs.Unavailable, "%s is locked by another process; stop that process, or use another directory (%w)", filepath.Clean(name), cause).
 		With("file", name)
@@ -123,17 +124,17 @@ func Locked(name string, cause error) error {
 
 type osFile struct{ *os.File }
 
-// Uncache lets the system forget a file's bytes, which must be durable: nobody will read them soon, and what others read stays in memory.
-// It is advice, and does nothing where there is no such call.
+// Uncache advises the kernel to drop a file from the page cache, so that it does not displace data that is being read.
+// The file must be synced. Uncache does nothing on platforms without such a call.
 func Uncache(f File) {
 	if f, ok := f.(osFile); ok {
 		uncache(f.File)
 	}
 }
 
-// Push has the system begin to write a stretch of a file to the disk, and waits for the one of that length before it: so a file that is
-// written fast neither fills the memory nor holds up the syncs of others when it is synced in the end. Nothing is durable by it. Where there
-// is no such call it is SyncData.
+// Push starts the writeback of a range of a file and waits for the preceding range of the same length. This keeps a
+// file that is written quickly from filling memory and from delaying other fsyncs when it is finally synced. Push does
+// not guarantee durability. On platforms without such a call it is SyncData.
 func Push(f File, from, length int64) error {
 	if f, ok := f.(osFile); ok {
 		return push(f.File, from, length)

@@ -6,11 +6,12 @@ import (
 	"path/filepath"
 )
 
-// ReplaceExt ends the name under which Replace writes, beside the file. A crash may leave one; the next Replace removes it.
+// ReplaceExt is the suffix of the temporary file that Replace writes. A crash can leave one behind, which the next
+// Replace removes.
 const ReplaceExt = ".tmp"
 
-// Replace makes b the content of a small file, durably, whether there is one or not. A crash on the way leaves the old content or the new,
-// whole.
+// Replace atomically and durably sets the content of a small file, creating it if necessary. A crash leaves either the
+// old or the new content.
 func Replace(fsys FS, name string, b []byte) error {
 	temp := name + ReplaceExt
 	if err := fsys.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// Wherever the power goes while a file is replaced, it has the old content or the new one; the new one once that was said. What was left
-// beside it is in nobody's way.
+// After a power failure at any point in Replace, the file has the old or the new content, and the new content if
+// Replace succeeded. A leftover temporary file does not affect the next Replace.
 func TestPowerCutsWhileAFileIsReplaced(t *testing.T) {
 	name := filepath.Join("d", "a")
 	before, after := strings.Repeat("old", 1000), strings.Repeat("newer", 1000)

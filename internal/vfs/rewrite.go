@@ -5,12 +5,12 @@ import (
 	"io"
 )
 
-// rewriteBytes is how much of a file Rewrite holds in memory.
+// rewriteBytes is the size of Rewrite's buffer.
 const rewriteBytes = 1 << 20
 
-// Rewrite writes a stretch of a file again, as it is read, so that the next SyncData makes it durable. A sync alone does not, where another
-// one has failed before, be it another process': the system then reads bytes from memory that the disk does not have, and takes them for
-// written.
+// Rewrite reads a range of a file and writes it back, so that the next SyncData makes it durable. An fsync alone is not
+// enough after an earlier one has failed, even in another process: the kernel then treats the cached pages as clean
+// although the disk does not have them.
 func Rewrite(f File, from, to int64) error {
 	b := make([]byte, min(rewriteBytes, max(to-from, 0)))
 	for from < to {

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// After a failed sync a second one may write nothing; what was written again is durable.
+// After a failed sync, a second sync may write nothing, but rewritten data is durable.
 func TestRewrittenIsDurable(t *testing.T) {
 	text := strings.Repeat("gesta", 500_000)
 	for seed := range uint64(8) {

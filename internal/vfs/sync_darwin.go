@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncData asks the drive to empty its cache, which fsync on darwin does not. A volume that cannot (a network share) is
-// synced as far as it can.
+// syncData flushes the drive's cache, which fsync on macOS does not. It falls back to fsync on volumes that do not
+// support that, such as network shares.
 func syncData(f *os.File) error {
 	err := whole(f, "F_FULLFSYNC", func(fd int) error {
 		_, err := unix.FcntlInt(uintptr(fd), unix.F_FULLFSYNC, 0)

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncData leaves out the file's times, which no one reads, and so spares a journal commit for each batch.
+// syncData uses fdatasync, which skips the file's timestamps and so avoids a journal commit for each batch.
 func syncData(f *os.File) error {
 	return whole(f, "fdatasync", unix.Fdatasync)
 }

@@ -13,7 +13,7 @@ func openShared(name string, flag int) (*os.File, error) { return os.OpenFile(na
 
 func rename(from, to string) error { return os.Rename(from, to) }
 
-// whole runs a system call on f's descriptor, again when a signal cut it short.
+// fdCall runs a system call on f's descriptor and retries it on EINTR.
 func whole(f *os.File, name string, call func(fd int) error) error {
 	conn, err := f.SyscallConn()
 	if err != nil {
@@ -27,7 +27,7 @@ func whole(f *os.File, name string, call func(fd int) error) error {
 			}
 		}
 	})
-	if err != nil { // Control fails only when f is closed, and says so in an error of its own
+	if err != nil { // Control fails only if f is closed, and then returns an internal error value
 		failed = os.ErrClosed
 	}
 	if failed != nil {
@@ -44,7 +44,7 @@ func syncDir(dir string) error {
 	return errors.Join(syncData(f), f.Close())
 }
 
-// free counts what an ordinary user may still write, not what root keeps back.
+// free returns the space available to an unprivileged user, excluding the blocks reserved for root.
 func free(dir string) (uint64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
@@ -53,8 +53,8 @@ func free(dir string) (uint64, error) {
 	return st.Bavail * uint64(st.Bsize), nil
 }
 
-// lock uses flock, which belongs to the open file: it ends with the process, however that ends, and holds against other opens
-// in the same process too.
+// lock uses flock, which belongs to the open file. It is released however the process exits, and it also excludes other
+// opens in the same process.
 func lock(f *os.File) error {
 	return whole(f, "flock", func(fd int) error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) })
 }

@@ -1,7 +1,8 @@
-// Package vfs is the file system as the log uses it: few operations, each with a stated durability, so that a simulated disk
-// can forget, tear and refuse.
+// Package vfs is the file system interface of the storage layer. It has few operations, each with explicit durability,
+// so that tests can substitute a disk that loses or tears writes (package crashfs) or fails them (package faultfs).
 //
-// A file's bytes are durable after Sync or SyncData has returned nil; its name is durable after its folder's SyncDir has.
+// A file's data is durable once SyncData has returned nil. Its name is durable once SyncDir has returned nil for its
+// directory.
 package vfs
 
 import (
@@ -9,34 +10,35 @@ import (
 	"io/fs"
 )
 
-// FS is a tree of files. Paths are slash-free joins made with filepath.Join; implementations are safe for concurrent use.
+// FS is a file system. Build paths with filepath.Join. Implementations are safe for concurrent use.
 type FS interface {
-	// Create makes an empty file for reading and writing; it fails with fs.ErrExist when there is one.
+	// Create creates an empty file for reading and writing. It fails with fs.ErrExist if the file exists.
 	Create(name string) (File, error)
-	// Open opens for reading and writing; it fails with fs.ErrNotExist when there is none.
+	// Open opens a file for reading and writing. It fails with fs.ErrNotExist if the file does not exist.
 	Open(name string) (File, error)
-	// Rename replaces atomically; durable after SyncDir of the folder.
+	// Rename atomically replaces to with from. The change is durable after SyncDir.
 	Rename(from, to string) error
 	Remove(name string) error
 	RemoveAll(name string) error
 	MkdirAll(name string) error
-	// Link makes a second name for the same file (a hard link), or a copy where the system has none.
+	// Link creates a hard link, or a copy if the file system does not support links.
 	Link(from, to string) error
-	// List gives the names in a folder, sorted.
+	// List returns the sorted names in a directory.
 	List(dir string) ([]string, error)
 	Stat(name string) (fs.FileInfo, error)
 	SyncDir(dir string) error
-	// Free tells the bytes available on the volume that holds dir.
+	// Free returns the number of bytes available on the volume that holds dir.
 	Free(dir string) (uint64, error)
-	// Lock takes an exclusive lock that ends with the process; it fails at once when another holds it.
+	// Lock acquires an exclusive lock that is released when the process exits. It fails immediately if the lock is
+	// held.
 	Lock(name string) (io.Closer, error)
 }
 
-// File is an open file. ReadAt may run beside WriteAt.
+// File is an open file. ReadAt may run concurrently with WriteAt.
 type File interface {
 	io.ReaderAt
 	io.WriterAt
-	// SyncData makes the bytes durable, and the size when it changed (fdatasync; F_FULLFSYNC on darwin).
+	// SyncData makes the file's data and size durable (fdatasync; F_FULLFSYNC on macOS).
 	SyncData() error
 	Truncate(size int64) error
 	Size() (int64, error)

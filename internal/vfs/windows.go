@@ -14,7 +14,8 @@ import (
 // shareAll lets others read, write, rename and remove a file that is open.
 const shareAll = windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE | windows.FILE_SHARE_DELETE
 
-// openShared opens a file that may be renamed and removed while it is open, as on other systems: a log names its next segment so.
+// openShared opens a file so that it can be renamed and removed while open, as on Unix. The log relies on this to
+// rename its next segment.
 func openShared(name string, flag int) (*os.File, error) {
 	path, err := windows.UTF16PtrFromString(name)
 	if err != nil {
@@ -31,8 +32,8 @@ func openShared(name string, flag int) (*os.File, error) {
 	return os.NewFile(uintptr(handle), name), nil
 }
 
-// rename puts a file in another one's place even while that is open, as on other systems, and returns when the disk has the new name: there is
-// no folder that could be synced for it. Volumes that cannot do that replace only what is closed.
+// rename replaces a file even while it is open, as on Unix. It returns only when the new name is durable, because
+// Windows cannot sync a directory. On volumes without POSIX rename semantics, only closed files can be replaced.
 func rename(from, to string) error {
 	err := renameOver(from, to)
 	if errors.Is(err, windows.ERROR_INVALID_PARAMETER) || errors.Is(err, windows.ERROR_INVALID_FUNCTION) || errors.Is(err, windows.ERROR_NOT_SUPPORTED) {
@@ -44,11 +45,11 @@ func rename(from, to string) error {
 	return nil
 }
 
-// renameInfo is FILE_RENAME_INFO, with room for the longest name there is.
+// renameInfo is FILE_RENAME_INFO with room for the longest possible name.
 type renameInfo struct {
 	flags  uint32
 	folder windows.Handle
-	length uint32 // of the name, in bytes
+	length uint32 // length of name in bytes
 	name   [windows.MAX_LONG_PATH]uint16
 }
 
@@ -69,7 +70,8 @@ func renameOver(from, to string) error {
 	if copy(info.name[:], name) < len(name) {
 		return windows.ERROR_FILENAME_EXCED_RANGE
 	}
-	const how = windows.FILE_FLAG_BACKUP_SEMANTICS | windows.FILE_FLAG_WRITE_THROUGH // the first for folders
+	// BACKUP_SEMANTICS allows directories
+	const how = windows.FILE_FLAG_BACKUP_SEMANTICS | windows.FILE_FLAG_WRITE_THROUGH
 	file, err := windows.CreateFile(old, windows.DELETE|windows.SYNCHRONIZE, shareAll, nil, windows.OPEN_EXISTING, how, 0)
 	if err != nil {
 		return err
@@ -90,12 +92,13 @@ func move(from, to string) error {
 	return windows.MoveFileEx(old, name, windows.MOVEFILE_REPLACE_EXISTING|windows.MOVEFILE_WRITE_THROUGH)
 }
 
-// syncData is FlushFileBuffers, which reaches the drive.
+// syncData calls FlushFileBuffers, which flushes the drive's cache.
 func syncData(f *os.File) error { return f.Sync() }
 
 func push(f *os.File, _, _ int64) error { return syncData(f) }
 
-// syncDir has nothing to do: folders cannot be flushed. A file's name is on the disk once the file was synced, or renamed.
+// syncDir only checks that dir exists, because Windows cannot flush directories. A name is durable once its file has
+// been synced or renamed.
 func syncDir(dir string) error {
 	_, err := os.Stat(dir)
 	return err
@@ -113,7 +116,7 @@ func free(dir string) (uint64, error) {
 	return available, nil
 }
 
-// lock covers one byte; it ends with the process.
+// lock locks one byte of f. The lock is released when the process exits.
 func lock(f *os.File) error {
 	const flags = windows.LOCKFILE_EXCLUSIVE_LOCK | windows.LOCKFILE_FAIL_IMMEDIATELY
 	return windows.LockFileEx(windows.Handle(f.Fd()), flags, 0, 1, 0, new(windows.Overlapped))

@@ -1,6 +1,6 @@
 package crashfs
 
-// Clone gives a second disk in the same state, with what is not synced and the same seed; open files stay with the first.
+// Clone returns a copy of the disk, including its unsynced changes and random state. Open files stay with the original.
 func (d *FS) Clone() *FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -73,7 +73,7 @@ func (c *cloning) change(was *change) *change {
 	return is
 }
 
-// keepOrder lists the clones' folders in the order of the originals, which is the order of the draws.
+// keepOrder lists the cloned directories in the original order, which determines the order of random choices.
 func (c *cloning) keepOrder(folders []*folder) {
 	for _, was := range folders {
 		c.disk.folders = append(c.disk.folders, c.folder(was))

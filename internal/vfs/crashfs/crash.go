@@ -6,15 +6,15 @@ import (
 	"slices"
 )
 
-// Crash cuts the power: it gives the disk as the seed has it found afterwards, and every later use of d fails. Called again on
-// the same d, it gives another outcome of the same cut.
+// Crash simulates a power failure and returns the resulting disk, as chosen by the seed. All later operations on d
+// fail. Calling Crash on d again returns another possible outcome of the same failure.
 func (d *FS) Crash() *FS { return d.crash(new(seeded)) }
 
-// CrashKeepSynced cuts the power with the least kept: only what was synced.
+// CrashKeepSynced simulates a power failure that preserves only synced data.
 func (d *FS) CrashKeepSynced() *FS { return d.crash(fixed(false)) }
 
-// CrashKeepAll is the end of the process alone: the machine lives on, and the next process reads all that was written. What was not synced
-// is still not: the power may go next.
+// CrashKeepAll simulates a process crash. The next process reads everything that was written, but unsynced data is
+// still unsynced and can be lost in a later power failure.
 func (d *FS) CrashKeepAll() *FS {
 	after := d.Clone()
 	after.crashed = false
@@ -24,8 +24,8 @@ func (d *FS) CrashKeepAll() *FS {
 	return after
 }
 
-// Forget lets the system drop what it takes for written from its memory, all or some of it by the seed: it is read from the disk again.
-// That shows where a sync has failed.
+// Forget evicts all or some clean pages from the simulated page cache, as chosen by the seed, so that they are read
+// from the disk again. This exposes the effects of a failed sync.
 func (d *FS) Forget() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -41,11 +41,11 @@ func (d *FS) Forget() {
 	}
 }
 
-// fate decides what becomes of what was not synced.
+// crashPolicy decides which unsynced changes survive a crash.
 type fate interface {
 	from(*rand.Rand)
-	changes(n int) int             // of n changes of a folder, how many survive
-	bytes(writes []write, d *data) // applies what survives of the writes
+	changes(n int) int             // returns how many of a directory's n changes survive
+	bytes(writes []write, d *data) // applies the surviving parts of the writes
 }
 
 func (d *FS) crash(f fate) *FS {
@@ -61,7 +61,7 @@ func (d *FS) crash(f fate) *FS {
 	return after
 }
 
-// survivors draws how many of each folder's changes survive, then takes back those that need one that does not.
+// survivors chooses how many of each directory's changes survive, and then drops those that depend on a lost change.
 func (d *FS) survivors(f fate) map[*folder]int {
 	kept := map[*folder]int{}
 	for _, in := range d.folders {
@@ -80,7 +80,7 @@ func (d *FS) survivors(f fate) map[*folder]int {
 	return kept
 }
 
-// supported counts the folder's surviving changes up to the first that needs one that does not survive.
+// supported returns the number of the directory's surviving changes before the first that depends on a lost change.
 func (f *folder) supported(kept map[*folder]int) int {
 	for i, c := range f.pending[:kept[f]] {
 		if c.needs == nil || c.needs.done {
@@ -93,7 +93,7 @@ func (f *folder) supported(kept map[*folder]int) int {
 	return kept[f]
 }
 
-// rebuild makes the tree that is found after a crash.
+// rebuild builds the file tree after a crash.
 type rebuild struct {
 	disk  *FS
 	fate  fate
@@ -101,7 +101,8 @@ type rebuild struct {
 	nodes map[*inode]*inode
 }
 
-// folder fills a folder with what survived of it, in the order of names so that every draw is repeatable.
+// dir fills a directory with its surviving entries. It visits them in name order, so that random choices are
+// reproducible.
 func (b *rebuild) folder(was, is *folder) {
 	names := maps.Clone(was.durable)
 	for _, c := range was.pending[:b.kept[was]] {
@@ -132,7 +133,7 @@ func (b *rebuild) node(was *inode) *inode {
 	return is
 }
 
-// fixed keeps everything or nothing.
+// fixed is the crashPolicy that keeps everything or nothing.
 type fixed bool
 
 func (fixed) from(*rand.Rand) {}
@@ -152,12 +153,12 @@ func (all fixed) bytes(writes []write, d *data) {
 	}
 }
 
-// seeded draws.
+// seeded is the random crashPolicy.
 type seeded struct{ rng *rand.Rand }
 
 func (s *seeded) from(r *rand.Rand) { s.rng = r }
 
-// changes keeps all or none more often than a part, since those are what the two ends of an operation look like.
+// changes favors keeping all or none, because those correspond to the start and end of an operation.
 func (s *seeded) changes(n int) int {
 	switch s.rng.IntN(4) {
 	case 0:
@@ -181,7 +182,7 @@ func (s *seeded) bytes(writes []write, d *data) {
 	}
 }
 
-// some applies the writes between two truncations in any order, each whole, in part or not at all.
+// some applies the writes between two truncations in random order, each completely, partly or not at all.
 func (s *seeded) some(writes []write, d *data) {
 	for len(writes) > 0 {
 		n := slices.IndexFunc(writes, func(w write) bool { return w.truncate })
@@ -207,7 +208,7 @@ func (s *seeded) one(w write, d *data) {
 	}
 }
 
-// torn keeps some sectors of the write: mostly a run from its start or to its end, at times any.
+// torn applies some sectors of a write: usually a prefix or a suffix, and sometimes an arbitrary subset.
 func (s *seeded) torn(w write, d *data) {
 	if w.truncate {
 		return
@@ -224,7 +225,7 @@ func (s *seeded) torn(w write, d *data) {
 	}
 }
 
-// scattered keeps runs of sectors, each about as long as the next gap, so that large writes cost few draws.
+// scattered applies alternating runs of sectors, so that a large write needs few random numbers.
 func (s *seeded) scattered(w write, d *data, first int64, n int) {
 	longest := max(1, n/8)
 	for at, keep := 0, s.rng.IntN(2) == 0; at < n; keep = !keep {

@@ -1,23 +1,24 @@
-// Package crashfs is a file system in memory that loses power.
+// Package crashfs implements an in-memory file system that simulates power failures.
 //
-// It keeps for every file and folder what was synced beside what was done since. Crash makes the disk as it may be found
-// after a power cut: what was synced is there; of what was not, by the seed:
+// For every file and directory it tracks the synced state and the changes since. Crash returns a possible state of the
+// disk after a power failure. Synced data is intact, and the seed determines the rest:
 //
-//   - each write is kept, lost, or torn: any subset of its 512-byte sectors, applied in any order among the writes between two
-//     truncations (a disk writes sectors whole, and reorders freely);
-//   - each truncation is kept or lost;
-//   - of each folder's changes (create, rename, remove, link, mkdir) a prefix is kept, in the order they were made. A rename is
-//     one change; one between folders never loses both names.
+//   - Each write is kept, lost or torn. A torn write keeps any subset of its 512-byte sectors. The writes between two
+//     truncations are applied in any order, because a disk writes sectors atomically but reorders them freely.
+//   - Each truncation is kept or lost.
+//   - A prefix of each directory's changes (create, rename, remove, link, mkdir) is kept. A rename is one change, and a
+//     rename between directories never loses both names.
 //
-// A sync that fails leaves clean pages, as on Linux: the disk has of the changes what it would have after a power cut, they are read all
-// the same, and no later sync writes them, until they are written anew or the system forgets them (Forget). FailSync and package
-// faultfs make syncs fail. Names are not lost so: they go through a journal, which takes nothing more once it has failed.
+// As on Linux, a failed sync marks the pages clean. The disk then holds what it would after a power failure, but reads
+// still return the new data, and no later sync writes those pages until they are modified again. Forget evicts them.
+// FailSync and package faultfs make syncs fail. Names are not lost this way, because they go through a journal that
+// accepts nothing more after a failure.
 //
-// A file's sync does not keep its name: that takes SyncDir of the folder, as POSIX has it. Every later use of the old FS and
-// its open files fails with ErrCrashed. The outcome is a function of the seed and the operations alone.
+// As in POSIX, syncing a file does not make its name durable; that requires SyncDir. After a crash, every operation on
+// the old FS and its open files fails with ErrCrashed. The outcome depends only on the seed and the operations.
 //
-// Bytes are kept in copy-on-write pages, and pages of zeros are not kept at all, so a crash costs a copy of the page tables,
-// and a preallocated file next to nothing. It does not know what is stored in it.
+// Data is stored in copy-on-write pages, and zero pages are not stored, so a crash only copies the page tables and a
+// preallocated file costs almost nothing.
 package crashfs
 
 import (
@@ -39,26 +40,26 @@ import (
 // ErrCrashed is the error of every operation on a file system that has crashed.
 var ErrCrashed = errors.New("crashfs: simulated power loss")
 
-// DefaultCapacity is the size of a new disk in bytes; SetCapacity changes it.
+// DefaultCapacity is the size of a new disk in bytes. See SetCapacity.
 const DefaultCapacity = 1 << 40
 
-// FS is one disk. It is safe for concurrent use; it is deterministic as far as its callers are.
+// FS is a simulated disk. It is safe for concurrent use, and deterministic if its callers are.
 type FS struct {
 	mu       sync.RWMutex
 	rng      *rand.PCG
 	root     *inode
-	folders  []*folder // in the order they were made
+	folders  []*folder // in creation order
 	locked   map[*inode]bool
 	capacity uint64
 	used     uint64
 	crashed  bool
-	failing  bool // the next sync
+	failing  bool // the next sync fails
 	counts   counts
 }
 
 type counts struct{ reads, writes, syncs, dirSyncs, readBytes, writtenBytes atomic.Uint64 }
 
-// Counts says what was asked of the disk since it was made.
+// Counts holds the numbers of operations on a disk since it was created.
 type Counts struct {
 	Reads, Writes, Syncs, DirSyncs uint64
 	ReadBytes, WrittenBytes        uint64
@@ -66,7 +67,7 @@ type Counts struct {
 
 var _ vfs.FS = (*FS)(nil)
 
-// New gives an empty disk whose crashes are drawn from seed.
+// New returns an empty disk whose crash outcomes are determined by seed.
 func New(seed uint64) *FS { return newFS(rand.NewPCG(seed, 0x6765737461)) }
 
 func newFS(rng *rand.PCG) *FS {
@@ -75,7 +76,7 @@ func newFS(rng *rand.PCG) *FS {
 	return d
 }
 
-// Counts gives the operations so far.
+// Counts returns the current operation counts.
 func (d *FS) Counts() Counts {
 	return Counts{
 		Reads: d.counts.reads.Load(), Writes: d.counts.writes.Load(), Syncs: d.counts.syncs.Load(), DirSyncs: d.counts.dirSyncs.Load(),
@@ -83,28 +84,29 @@ func (d *FS) Counts() Counts {
 	}
 }
 
-// SetCapacity sets the size of the disk in bytes. A write that would make the files' sizes exceed it fails with ENOSPC.
+// SetCapacity sets the size of the disk in bytes. A write that would make the total file size exceed it fails with
+// ENOSPC.
 func (d *FS) SetCapacity(bytes uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.capacity = bytes
 }
 
-// FailSync makes the next sync of a file's bytes fail.
+// FailSync makes the next SyncData fail.
 func (d *FS) FailSync() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.failing = true
 }
 
-// Reseed makes later crashes be drawn from seed.
+// Reseed sets the seed for later crashes.
 func (d *FS) Reseed(seed uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.rng.Seed(seed, 0x6765737461)
 }
 
-// Create makes an empty file.
+// Create creates an empty file.
 func (d *FS) Create(name string) (vfs.File, error) {
 	var made *file
 	err := d.change("create", name, func(in *folder, base string) error {
@@ -136,7 +138,7 @@ func (d *FS) Open(name string) (vfs.File, error) {
 	return &file{disk: d, node: node, name: name}, nil
 }
 
-// Rename replaces to by from.
+// Rename replaces to with from.
 func (d *FS) Rename(from, to string) error {
 	return d.change2("rename", from, to, func(a *folder, x string, b *folder, y string) error {
 		node := a.entries[x]
@@ -157,7 +159,7 @@ func (d *FS) Rename(from, to string) error {
 	})
 }
 
-// Remove removes a file or an empty folder.
+// Remove removes a file or an empty directory.
 func (d *FS) Remove(name string) error {
 	return d.change("remove", name, func(in *folder, base string) error {
 		node := in.entries[base]
@@ -173,7 +175,7 @@ func (d *FS) Remove(name string) error {
 	})
 }
 
-// RemoveAll removes a tree, leaves first, names in order; it is no error when there is none.
+// RemoveAll removes a tree depth first, in name order. A missing tree is not an error.
 func (d *FS) RemoveAll(name string) error {
 	err := d.change("removeall", name, func(in *folder, base string) error {
 		if in.entries[base] != nil {
@@ -198,7 +200,7 @@ func (d *FS) removeTree(in *folder, base string) {
 	in.unset(base)
 }
 
-// MkdirAll makes a folder and those above it.
+// MkdirAll creates a directory and its parents.
 func (d *FS) MkdirAll(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -216,7 +218,7 @@ func (d *FS) MkdirAll(name string) error {
 	return nil
 }
 
-// step goes to the folder named part, making it when there is none.
+// step returns the subdirectory named part, creating it if necessary.
 func (d *FS) step(at *inode, part string) (*inode, error) {
 	next := at.folder.entries[part]
 	if next == nil {
@@ -229,7 +231,7 @@ func (d *FS) step(at *inode, part string) (*inode, error) {
 	return next, nil
 }
 
-// Link makes a second name for a file.
+// Link creates a hard link.
 func (d *FS) Link(from, to string) error {
 	return d.change2("link", from, to, func(a *folder, x string, b *folder, y string) error {
 		node := a.entries[x]
@@ -247,7 +249,7 @@ func (d *FS) Link(from, to string) error {
 	})
 }
 
-// List gives the names in a folder, sorted.
+// List returns the sorted names in a directory.
 func (d *FS) List(dir string) ([]string, error) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -258,7 +260,7 @@ func (d *FS) List(dir string) ([]string, error) {
 	return slices.Sorted(maps.Keys(in.entries)), nil
 }
 
-// Stat tells name, size and kind; the times are zero.
+// Stat returns a file's name, size and type. The modification time is zero.
 func (d *FS) Stat(name string) (fs.FileInfo, error) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -269,7 +271,7 @@ func (d *FS) Stat(name string) (fs.FileInfo, error) {
 	return node.info(path.Base(filepath.ToSlash(name))), nil
 }
 
-// SyncDir makes the folder's names durable.
+// SyncDir makes the directory's entries durable.
 func (d *FS) SyncDir(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -282,7 +284,7 @@ func (d *FS) SyncDir(dir string) error {
 	return nil
 }
 
-// Free tells how much of the capacity the files' sizes leave.
+// Free returns the capacity minus the total file size.
 func (d *FS) Free(dir string) (uint64, error) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -292,7 +294,7 @@ func (d *FS) Free(dir string) (uint64, error) {
 	return d.capacity - min(d.used, d.capacity), nil
 }
 
-// Lock locks a file, made when there is none; a crash ends it.
+// Lock locks a file, creating it if necessary. A crash releases the lock.
 func (d *FS) Lock(name string) (io.Closer, error) {
 	var held *lock
 	err := d.change("lock", name, func(in *folder, base string) error {
@@ -319,7 +321,7 @@ type lock struct {
 	node *inode
 }
 
-// Close ends the lock.
+// Close releases the lock.
 func (l *lock) Close() error {
 	l.disk.mu.Lock()
 	defer l.disk.mu.Unlock()
@@ -337,7 +339,7 @@ func (d *FS) alive() error {
 	return nil
 }
 
-// change runs do on the folder and last part of name.
+// change calls do with the parent directory and base name of name.
 func (d *FS) change(op, name string, do func(in *folder, base string) error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -351,7 +353,7 @@ func (d *FS) change(op, name string, do func(in *folder, base string) error) err
 	return nil
 }
 
-// change2 runs do on the folders and last parts of two names.
+// change2 is like change for two names.
 func (d *FS) change2(op, from, to string, do func(a *folder, x string, b *folder, y string) error) error {
 	return d.change(op, from, func(a *folder, x string) error {
 		b, y, err := d.parent(to)
@@ -362,7 +364,7 @@ func (d *FS) change2(op, from, to string, do func(a *folder, x string, b *folder
 	})
 }
 
-// unlink takes one name from node; a file's bytes are free when none is left.
+// unlink removes one link to node. A file's space is freed with its last link.
 func (d *FS) unlink(node *inode) {
 	node.links--
 	if node.data != nil && node.links == 0 {

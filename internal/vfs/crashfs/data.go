@@ -10,34 +10,35 @@ const (
 	sectorBytes = 512
 )
 
-// page is immutable once anything but its owner can see it; nil stands for a page of zeros.
+// page is a page of file data. It is immutable once it is shared. A nil *page is all zeros.
 type page struct {
 	owner *owner
 	bytes [pageBytes]byte
 }
 
-// owner is an identity: a page may be written in place only by who owns it. It is not empty, since pointers to empty values
-// may be equal.
+// owner is the identity of the one writer that may modify a page in place. The struct is not empty, because pointers to
+// zero-size values may be equal.
 type owner struct{ _ byte }
 
 var zeros [pageBytes]byte
 
-// data is a file's bytes: as they are read, and what is needed to go back to what the disk has and to replay from there.
+// data is a file's contents: the current bytes, plus the information to restore the synced state and replay later
+// writes.
 type data struct {
-	pages      []*page // covers size
+	pages      []*page // enough pages for size
 	size       int64
-	owner      *owner        // changes at each sync, so that synced pages are copied before they are written
-	synced     map[int]*page // pages that the disk has otherwise, as it has them
-	clean      map[int]bool  // pages that no sync writes before they change again, because one has failed
+	owner      *owner        // replaced at each sync, so that synced pages are copied on write
+	synced     map[int]*page // the on-disk versions of pages that have changed
+	clean      map[int]bool  // pages that a failed sync marked clean; not written until they change again
 	syncedSize int64
 	pending    []write
-	refused    int // how many of pending a failed sync was to write
+	refused    int // number of pending writes that a failed sync covered
 }
 
 // write is a write or a truncation since the last sync.
 type write struct {
 	truncate bool
-	off      int64 // a truncation's size
+	off      int64 // for a truncation, the new size
 	length   int64
 	bytes    []byte // nil when all are zero
 }
@@ -46,7 +47,7 @@ func newData() *data { return &data{owner: new(owner), synced: map[int]*page{}, 
 
 func pagesFor(size int64) int { return int((size + pageBytes - 1) / pageBytes) }
 
-// sync writes the pages that have changed; a crash goes back to that. The fate is of what a sync before has failed to write.
+// sync makes the dirty pages durable. f decides the outcome of the writes that an earlier sync failed to persist.
 func (d *data) sync(f fate) {
 	if len(d.pending) == d.refused {
 		return
@@ -58,7 +59,8 @@ func (d *data) sync(f fate) {
 	d.owner = new(owner)
 }
 
-// reached is the size that the disk knows once the changes are written. It is that of the file, unless a failed sync has left its end clean.
+// reached returns the on-disk size after the pending changes are written. It is the file's size, unless a failed sync
+// left the end of the file clean.
 func (d *data) reached() int64 {
 	size := d.syncedSize
 	for _, w := range d.pending {
@@ -71,7 +73,7 @@ func (d *data) reached() int64 {
 	return size
 }
 
-// fail is a sync that the disk refuses: the system takes the pages for written, and what the disk has of them is anybody's guess.
+// fail simulates a failed sync: the pages are marked clean, and their on-disk content is undetermined.
 func (d *data) fail() {
 	for _, w := range d.pending[d.refused:] {
 		for i := int(w.off / pageBytes); i < pagesFor(w.off+w.length); i++ {
@@ -82,7 +84,7 @@ func (d *data) fail() {
 	d.owner = new(owner)
 }
 
-// decide settles what the disk has of the writes that a sync has failed to bring there.
+// decide determines which of the writes covered by a failed sync reached the disk.
 func (d *data) decide(f fate) {
 	if d.refused == 0 {
 		return
@@ -99,7 +101,7 @@ func (d *data) decide(f fate) {
 	d.pending, d.refused = d.pending[d.refused:], 0
 }
 
-// forget drops a clean page from memory: it is read from the disk again.
+// forget evicts a clean page, so that reads return its on-disk version.
 func (d *data) forget(i int) {
 	if was, other := d.synced[i]; other && i < len(d.pages) {
 		d.pages[i] = was
@@ -154,7 +156,7 @@ func (d *data) readAt(b []byte, off int64) int {
 	return n
 }
 
-// writeAt writes and remembers the write until the next sync.
+// writeAt applies a write and records it as pending until the next sync.
 func (d *data) writeAt(b []byte, off int64) {
 	w := write{off: off, length: int64(len(b))}
 	if !allZero(b) {
@@ -164,7 +166,7 @@ func (d *data) writeAt(b []byte, off int64) {
 	d.put(w, 0, w.length)
 }
 
-// truncate sets the size and remembers it until the next sync.
+// truncate sets the size and records the change as pending until the next sync.
 func (d *data) truncate(size int64) {
 	w := write{truncate: true, off: size}
 	d.pending = append(d.pending, w)
@@ -199,7 +201,7 @@ func (d *data) zeroPage(i, from, to int) {
 	}
 }
 
-// own gives page i for writing.
+// own returns page i for writing, copying it if it is shared.
 func (d *data) own(i int) *page {
 	p := d.pages[i]
 	if p != nil && p.owner == d.owner {
@@ -214,7 +216,7 @@ func (d *data) own(i int) *page {
 	return fresh
 }
 
-// remember keeps page i as it was at the last sync, the first time it changes after it.
+// remember saves the synced version of page i before its first change after a sync.
 func (d *data) remember(i int) {
 	delete(d.clean, i)
 	if i >= pagesFor(d.syncedSize) {
@@ -242,7 +244,7 @@ func (d *data) resize(size int64) {
 	d.size = size
 }
 
-// flip turns over the lowest bit of one byte, now and in what a crash goes back to.
+// flip inverts the lowest bit of one byte, in both the current and the synced data.
 func (d *data) flip(off int64) {
 	i, in := int(off/pageBytes), off%pageBytes
 	if was, changed := d.synced[i]; changed {
@@ -260,7 +262,7 @@ func (p *page) flipped(in int64) *page {
 	return rotten
 }
 
-// clone shares all pages; neither side writes to them in place afterwards.
+// clone returns a copy that shares all pages. Both sides copy on write afterwards.
 func (d *data) clone() *data {
 	c := *d
 	c.pages = append([]*page(nil), d.pages...)
@@ -271,7 +273,7 @@ func (d *data) clone() *data {
 	return &c
 }
 
-// lastSynced is the file as the disk has it for certain.
+// lastSynced returns the data that is certain to be on disk.
 func (d *data) lastSynced() *data {
 	n := newData()
 	n.pages = make([]*page, pagesFor(d.syncedSize))

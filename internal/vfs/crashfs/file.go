@@ -63,7 +63,7 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	return len(b), nil
 }
 
-// grow takes from the capacity what a size of at least size needs.
+// grow reserves the capacity for the file to reach size.
 func (f *file) grow(size int64) error {
 	more := size - f.node.data.size
 	if more <= 0 || f.node.links == 0 {
@@ -92,7 +92,7 @@ func (f *file) SyncData() error {
 	return nil
 }
 
-// FailSync is a SyncData that the disk has refused, as Linux leaves it; see the package document. It gives no error: the caller has one.
+// FailSync applies the effects of a failed SyncData; see the package comment. The caller supplies the error.
 func (f *file) FailSync() {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// inode is a file or a folder; names point to it.
+// inode is a file or a directory.
 type inode struct {
 	folder *folder
 	data   *data
@@ -16,19 +16,19 @@ type inode struct {
 
 func newFile() *inode { return &inode{data: newData(), links: 1} }
 
-// folder holds names as they are, as they were at the last sync, and what was done in between.
+// dir is a directory: its current entries, its entries at the last sync, and the changes in between.
 type folder struct {
 	entries map[string]*inode
 	durable map[string]*inode
 	pending []*change
 }
 
-// change is one atomic change of a folder: what each name then means, nil for none.
+// change is one atomic change to a directory. It maps each name to its new inode, or to nil for a removal.
 type change struct {
 	in    *folder
 	names [2]named // a rename has two
-	// needs is the change in another folder without which this one never survives: a file moved between folders is not
-	// taken from the one before it is in the other.
+	// needs is a change in another directory that must survive for this one to survive. It ensures that a moved file is
+	// not removed from the source directory before it is in the target.
 	needs *change
 	done  bool // durable
 }
@@ -50,7 +50,7 @@ func (f *folder) set(name string, node *inode) *change {
 
 func (f *folder) unset(name string) *change { return f.set(name, nil) }
 
-// move gives node the name y in b and takes x in a from it.
+// move renames node from x in a to y in b.
 func move(a *folder, x string, b *folder, y string, node *inode) {
 	if a == b {
 		a.do(&change{names: [2]named{{y, node}, {x, nil}}})
@@ -82,7 +82,7 @@ func (c *change) apply(to map[string]*inode) {
 // sync makes all changes durable.
 func (f *folder) sync() { f.keep(len(f.pending)) }
 
-// keep makes the first n changes durable, and what they need elsewhere.
+// keep makes the first n changes durable, along with the changes that they depend on.
 func (f *folder) keep(n int) {
 	kept := f.pending[:n]
 	f.pending = f.pending[n:]
@@ -104,7 +104,7 @@ func (f *folder) keepThrough(c *change) {
 	}
 }
 
-// files are the bytes of every file that has a name, in an order that is always the same.
+// files returns the data of all linked files, in a deterministic order.
 func (d *FS) files() (all []*data) {
 	for _, in := range d.folders {
 		for _, name := range slices.Sorted(maps.Keys(in.entries)) {

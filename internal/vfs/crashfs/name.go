@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// parts splits a name; a leading slash or volume means the same root as none.
+// parts splits a path into its components. Absolute and relative paths have the same root.
 func parts(name string) []string {
 	clean := filepath.ToSlash(filepath.Clean(name))
 	return strings.FieldsFunc(clean, func(r rune) bool { return r == '/' })

@@ -2,7 +2,8 @@ package crashfs
 
 import "io/fs"
 
-// Flip turns over one bit of the byte at off, as rot does: it is in what is read now and after a crash.
+// Flip simulates bit rot by inverting one bit of the byte at off. The change is visible immediately and survives a
+// crash.
 func (d *FS) Flip(name string, off int64) error {
 	return d.onFile("flip", name, func(b *data) error {
 		if off < 0 || off >= b.size {
@@ -13,7 +14,7 @@ func (d *FS) Flip(name string, off int64) error {
 	})
 }
 
-// Bytes gives a copy of a file's bytes as they are read now.
+// Bytes returns a copy of a file's current contents.
 func (d *FS) Bytes(name string) ([]byte, error) {
 	var all []byte
 	err := d.onFile("bytes", name, func(b *data) error {

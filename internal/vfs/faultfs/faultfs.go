@@ -1,8 +1,9 @@
-// Package faultfs is a file system that fails or holds up chosen operations of another.
+// Package faultfs wraps a file system to fail or delay selected operations.
 //
-// A rule chooses by operation, name and count; FailNth fails the n-th change of any kind and all that follow, so that a test
-// can go through every n. What is failed does not reach the inner file system, except the part of a write that Short allows, and a failed
-// sync, which leaves clean pages on one that simulates them (package crashfs).
+// A Rule selects operations by kind, path and count. FailNth fails the n-th mutating operation and all later ones, so
+// that a test can try every n. A failed operation does not reach the inner file system, with two exceptions: a short
+// write passes on its first bytes, and a failed sync marks the pages clean if the inner file system simulates that
+// (package crashfs).
 package faultfs
 
 import (
@@ -19,7 +20,7 @@ import (
 // Op is a set of operations.
 type Op uint32
 
-// The operations; they combine with |.
+// The operations. Combine them with |.
 const (
 	Create Op = 1 << iota
 	Rename
@@ -41,7 +42,7 @@ const (
 	Close
 )
 
-// Mutating are the operations that change what is stored; Count and FailNth count these.
+// Mutating is the set of operations that change stored data. Count and FailNth count only these.
 const Mutating Op = Create | Rename | Remove | RemoveAll | MkdirAll | Link | SyncDir | Write | SyncData | Truncate
 
 // Any is every operation.
@@ -49,25 +50,26 @@ const Any Op = Close<<1 - 1
 
 // Rule fails or delays operations.
 type Rule struct {
-	Op    Op     // which operations; 0 is Mutating
-	Path  string // glob (filepath.Match) over the base name, or over the whole path when it holds a separator; "" is every path
-	After int    // how many matching operations pass first
-	Times int    // how many are met then; 0 is all
-	// Err is what they fail with. With no Err, Delay, Block or Short it is EIO; with Delay or Block alone they are only held up.
+	Op    Op     // the operations to match; 0 means Mutating
+	Path  string // filepath.Match pattern for the base name, or for the path if it has a separator; "" matches all
+	After int    // number of matching operations to let through first
+	Times int    // number of operations to affect after that; 0 means all
+	// Err is the error to return. It defaults to EIO, unless the rule only has Delay or Block, in which case the
+	// operation succeeds.
 	Err   error
-	Delay time.Duration // passes before the operation, in real time
-	Block func()        // is called before the operation; it may wait for the test
-	Short int           // a write passes on this many of its bytes before it fails
+	Delay time.Duration // real time to sleep before the operation
+	Block func()        // called before the operation; may block until the test releases it
+	Short int           // number of bytes that a write passes on before it fails
 }
 
-// FS fails by rule.
+// FS is a file system that injects faults according to rules.
 type FS struct {
 	inner vfs.FS
 
 	mu    sync.Mutex
 	rules []*active
 	count int
-	nth   int // 0: none
+	nth   int // see FailNth; 0 if unset
 }
 
 type active struct {
@@ -77,10 +79,10 @@ type active struct {
 
 var _ vfs.FS = (*FS)(nil)
 
-// New passes everything to inner until told otherwise.
+// New returns a file system that passes all operations to inner until a rule is added.
 func New(inner vfs.FS) *FS { return &FS{inner: inner} }
 
-// Fail adds a rule. Rules are tried in the order they were added; the first that meets the operation decides.
+// Fail adds a rule. Rules are tried in the order they were added, and the first match applies.
 func (f *FS) Fail(r Rule) {
 	if r.Op == 0 {
 		r.Op = Mutating
@@ -93,28 +95,28 @@ func (f *FS) Fail(r Rule) {
 	f.rules = append(f.rules, &active{Rule: r})
 }
 
-// FailNth fails the n-th change from now, counted from 1, and every change after it, with EIO.
+// FailNth makes the n-th mutating operation from now, counting from 1, and all later ones fail with EIO.
 func (f *FS) FailNth(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.nth = f.count + n
 }
 
-// Heal removes every rule and ends FailNth.
+// Heal removes all rules and cancels FailNth.
 func (f *FS) Heal() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.rules, f.nth = nil, 0
 }
 
-// Count tells how many changes were asked for since New, failed ones too.
+// Count returns the number of mutating operations since New, including failed ones.
 func (f *FS) Count() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.count
 }
 
-// fault is what meets one operation.
+// fault is the effect of the rules on one operation.
 type fault struct {
 	err   error
 	short int
@@ -122,7 +124,8 @@ type fault struct {
 	block func()
 }
 
-// meet waits as the rules want, and gives the error and how many bytes of a write pass all the same.
+// inject applies the matching rule's delays. It returns the rule's error and the number of bytes that a write still
+// passes on.
 func (f *FS) meet(op Op, paths ...string) (short int, err error) {
 	met := f.choose(op, paths)
 	if met.block != nil {
@@ -198,7 +201,7 @@ func get[T any](f *FS, op Op, name string, inner func() (T, error)) (T, error) {
 	return got, err
 }
 
-// Create is the inner Create, unless a rule fails it; so are all that follow.
+// Create calls the inner Create unless a rule fails it. The methods below work the same way.
 func (f *FS) Create(name string) (vfs.File, error) { return f.file(Create, name, f.inner.Create) }
 
 // Open opens a file.
@@ -212,13 +215,13 @@ func (f *FS) file(op Op, name string, open func(string) (vfs.File, error)) (vfs.
 	return &file{fs: f, inner: inner, name: name}, nil
 }
 
-// Rename replaces to by from.
+// Rename replaces to with from.
 func (f *FS) Rename(from, to string) error { return f.do2(Rename, from, to, f.inner.Rename) }
 
-// Link makes a second name.
+// Link creates a hard link.
 func (f *FS) Link(from, to string) error { return f.do2(Link, from, to, f.inner.Link) }
 
-// Remove removes a file or an empty folder.
+// Remove removes a file or an empty directory.
 func (f *FS) Remove(name string) error {
 	return f.do(Remove, name, func() error { return f.inner.Remove(name) })
 }
@@ -228,32 +231,32 @@ func (f *FS) RemoveAll(name string) error {
 	return f.do(RemoveAll, name, func() error { return f.inner.RemoveAll(name) })
 }
 
-// MkdirAll makes a folder and those above it.
+// MkdirAll creates a directory and its parents.
 func (f *FS) MkdirAll(name string) error {
 	return f.do(MkdirAll, name, func() error { return f.inner.MkdirAll(name) })
 }
 
-// List gives the names in a folder.
+// List returns the names in a directory.
 func (f *FS) List(dir string) ([]string, error) {
 	return get(f, List, dir, func() ([]string, error) { return f.inner.List(dir) })
 }
 
-// Stat describes a file or folder.
+// Stat describes a file or directory.
 func (f *FS) Stat(name string) (fs.FileInfo, error) {
 	return get(f, Stat, name, func() (fs.FileInfo, error) { return f.inner.Stat(name) })
 }
 
-// SyncDir makes names durable.
+// SyncDir makes a directory's entries durable.
 func (f *FS) SyncDir(dir string) error {
 	return f.do(SyncDir, dir, func() error { return f.inner.SyncDir(dir) })
 }
 
-// Free tells the bytes available.
+// Free returns the number of bytes available.
 func (f *FS) Free(dir string) (uint64, error) {
 	return get(f, Free, dir, func() (uint64, error) { return f.inner.Free(dir) })
 }
 
-// Lock takes an exclusive lock.
+// Lock acquires an exclusive lock.
 func (f *FS) Lock(name string) (io.Closer, error) {
 	return get(f, Lock, name, func() (io.Closer, error) { return f.inner.Lock(name) })
 }
@@ -264,5 +267,5 @@ var names = map[Op]string{
 	Stat: "stat", Free: "free", Read: "read", Size: "size", Close: "close",
 }
 
-// String names a single operation.
+// String returns the name of a single operation.
 func (o Op) String() string { return names[o] }

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// file is an open file whose operations the rules meet by the name it was opened with.
+// file is an open file. Rules match it by the name that it was opened with.
 type file struct {
 	fs    *FS
 	inner vfs.File
@@ -33,7 +33,8 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	return n, errors.Join(f.fail(Write, err), inner)
 }
 
-// SyncData tells a simulated disk when it fails: what was to be synced counts as written then, and is not.
+// SyncData notifies a simulated disk of an injected failure, so that it marks the unsynced pages clean without writing
+// them.
 func (f *file) SyncData() error {
 	_, err := f.fs.meet(SyncData, f.name)
 	if err == nil {
@@ -51,7 +52,7 @@ func (f *file) Truncate(size int64) error {
 
 func (f *file) Size() (int64, error) { return get(f.fs, Size, f.name, f.inner.Size) }
 
-// Close closes the inner file also when a rule fails it, so that a test leaks nothing.
+// Close closes the inner file even if a rule fails the call, so that tests do not leak files.
 func (f *file) Close() error {
 	_, err := f.fs.meet(Close, f.name)
 	if err != nil {
