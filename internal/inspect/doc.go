@@ -1,6 +1,7 @@
-// Package inspect reads a data folder that no node has open, and tells everything that is wrong with it.
+// Package inspect checks a data directory offline and reports all problems that it finds. It implements "gesta check";
+// start with [Check].
 //
-// It reads every byte of every log, holds each entry against its checksums and each event against the promises (offsets and
-// revisions without gaps, terms and recorded times that never fall), and compares the index with the log. It changes nothing,
-// knows no network, and goes on after damage to find the rest.
+// It reads every byte of every log, verifies the checksums of each entry, checks the log's invariants (offsets and
+// revisions have no gaps, and terms and recorded times never decrease), and compares the index with the log. It
+// modifies nothing, does not use the network, and continues after corruption to find any more.
 package inspect

@@ -8,17 +8,18 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// gaps knows which events removals have taken out of a log's files: no others may be missing. It is for a log that begins later than it did, or has compacted
-// segments; others have none.
+// gaps tracks the events that removal records have deleted from a log's files. No other events may be missing. It is
+// needed only for a log that was trimmed or has compacted segments.
 type gaps struct {
 	o      seglog.Options
 	sealed []seglog.Segment
-	first  uint64       // offset of the first event that is kept
-	next   int          // the first sealed segment behind those that were entered
-	lists  []event.List // what is gone from segments, from that of the event before on
+	first  uint64       // offset of the first retained event
+	next   int          // index in sealed of the next segment to enter
+	lists  []event.List // deleted events, from the previous event's segment on
 }
 
-// findGaps looks for what was removed from a log; nil when that is nothing. Why says what is wrong with how the log begins.
+// findGaps determines which events were removed from a log. g is nil if none were. why describes a problem with the
+// start of the log, if there is one.
 func findGaps(o seglog.Options) (g *gaps, why string, err error) {
 	names, err := o.FS.List(o.Dir)
 	if err != nil {
@@ -34,7 +35,7 @@ func findGaps(o seglog.Options) (g *gaps, why string, err error) {
 		if begins == 0 {
 			begins = first
 		}
-		if s, err := seglog.Describe(o, first); err == nil { // what is damaged is reported elsewhere
+		if s, err := seglog.Describe(o, first); err == nil { // corruption is reported elsewhere
 			g.sealed = append(g.sealed, s)
 			compacted = compacted || s.Generation > 0
 		}
@@ -56,7 +57,8 @@ func findGaps(o seglog.Options) (g *gaps, why string, err error) {
 	return g, "", nil
 }
 
-// newest finds the newest removal. It ends its segment, unless that is not sealed: then the log is read.
+// newest returns the newest removal record. It is normally the last entry of a sealed segment; if there is none, the
+// whole log is scanned.
 func (g *gaps) newest() (*event.Removal, error) {
 	for i := len(g.sealed) - 1; i >= 0; i-- {
 		if r := g.removal(g.sealed[i].Last); r != nil {
@@ -73,7 +75,7 @@ func (g *gaps) newest() (*event.Removal, error) {
 	return found, err
 }
 
-// removal reads a removal from a sealed segment; nil when there is none at this entry.
+// removal returns the removal record at an entry of a sealed segment, or nil if there is none.
 func (g *gaps) removal(entry uint64) *event.Removal {
 	for _, s := range g.sealed {
 		if s.First > entry || s.Last < entry {
@@ -97,7 +99,8 @@ func removalIn(e seglog.Entry) *event.Removal {
 	return f.Removal
 }
 
-// enter learns what is gone from the segments up to one. A compacted segment's generation is the removal that says it.
+// enter loads the lists of deleted events for all segments up to the given one. A compacted segment's generation is the
+// entry of the removal record that has its list.
 func (g *gaps) enter(segment string) {
 	first, _ := seglog.ParseName(filepath.Base(segment))
 	for ; g.next < len(g.sealed) && g.sealed[g.next].First <= first; g.next++ {
@@ -115,7 +118,7 @@ func (g *gaps) enter(segment string) {
 	}
 }
 
-// explained counts the offsets from one on that were removed, up to the first that was not.
+// explained returns the number of consecutive offsets in [from, to), starting at from, that were removed.
 func (g *gaps) explained(from, to uint64) uint64 {
 	offset := max(from, min(g.first, to))
 	for ; offset < to; offset++ {
@@ -133,7 +136,7 @@ func (g *gaps) explained(from, to uint64) uint64 {
 	return offset - from
 }
 
-// leftOut reports whether entries are in compacted segments alone, which need not have them.
+// allCompacted reports whether the entries from from through to are all in compacted segments, which may omit them.
 func (g *gaps) leftOut(from, to uint64) bool {
 	for _, s := range g.sealed {
 		if s.First <= from && from <= s.Last && s.Generation > 0 {

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// The layout of a data folder.
+// The layout of a data directory.
 const (
 	ShardsDir = "shards"
 	IndexDir  = "index"
@@ -23,22 +23,22 @@ const (
 	LockFile  = "lock"
 )
 
-// ShardDir names the folder of a shard, of its log or of its index.
+// ShardDir returns the path of a shard's log or index directory. kind is ShardsDir or IndexDir.
 func ShardDir(dir, kind string, number uint32) string {
 	return filepath.Join(dir, kind, fmt.Sprintf("%04d", number))
 }
 
-// Finding is one thing that is wrong.
+// Finding describes one problem.
 type Finding struct {
 	File    string `json:"file"`
 	Offset  int64  `json:"offset"`
 	Message string `json:"message"`
-	// Doubtful is what a node settles at its next start: the one last batch that a power cut may have torn, which it cuts, and says so;
-	// or an install of segments that was interrupted.
+	// Doubtful marks a problem that the node resolves at its next start: a possibly torn last batch, which it truncates
+	// and reports, or an interrupted segment installation.
 	Doubtful bool `json:"doubtful,omitempty"`
 }
 
-// Shard is what one shard holds.
+// Shard summarizes the contents of one shard.
 type Shard struct {
 	Number      uint32 `json:"shard"`
 	Segments    int    `json:"segments"`
@@ -49,11 +49,11 @@ type Shard struct {
 	FirstOffset uint64 `json:"first_offset"`
 	LastOffset  uint64 `json:"last_offset"`
 	Bytes       int64  `json:"bytes"`
-	// Indexed counts the events whose place in the index was compared; the rest is in memory while a node runs.
+	// Indexed counts the events whose index entries were checked. A running node indexes the rest in memory.
 	Indexed uint64 `json:"indexed"`
 }
 
-// Report is what a data folder holds, and what is wrong with it.
+// Report describes the contents and problems of a data directory.
 type Report struct {
 	Dir      string    `json:"dir"`
 	Shards   []Shard   `json:"shards"`
@@ -61,7 +61,7 @@ type Report struct {
 	Findings []Finding `json:"findings"`
 }
 
-// Sound tells that nothing is damaged; a doubtful last batch is not damage.
+// Sound reports whether there is no corruption. Doubtful findings do not count.
 func (r *Report) Sound() bool {
 	for _, f := range r.Findings {
 		if !f.Doubtful {
@@ -71,15 +71,15 @@ func (r *Report) Sound() bool {
 	return true
 }
 
-// Options say what to check.
+// Options configures Check.
 type Options struct {
 	FS  vfs.FS
 	Dir string
-	// Progress hears how many bytes of a shard's log were read; it may be nil.
+	// Progress, if not nil, is called with the number of bytes read so far from a shard's log.
 	Progress func(shard uint32, bytes int64)
 }
 
-// orDenied says what to do about a folder that belongs to somebody else.
+// orDenied adds the remedy to a permission error.
 func orDenied(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		return errs.New(errs.Invalid, "permission denied for %s; run this command as the node's user (%w)", dir, err)
@@ -87,7 +87,8 @@ func orDenied(dir string, err error) error {
 	return err
 }
 
-// Check reads a data folder. The error tells that it could not be read at all; damage is in the report.
+// Check checks a data directory. An error means that the directory could not be read; corruption appears only in the
+// report.
 func Check(o Options) (Report, error) {
 	r := Report{Dir: o.Dir, Findings: []Finding{}}
 	names, err := o.FS.List(filepath.Join(o.Dir, ShardsDir))
@@ -117,14 +118,14 @@ func Check(o Options) (Report, error) {
 			return r, err
 		}
 	}
-	// One node of several may hold none.
+	// A node in a cluster may have no shards.
 	if dir := filepath.Join(o.Dir, ShardsDir); shards == 0 && !replica.HasPeers(o.FS, filepath.Join(o.Dir, MetaDir)) {
 		r.Findings = append(r.Findings, Finding{File: dir, Message: "directory contains no shards; " + replica.Remedy})
 	}
 	return r, r.meta(o)
 }
 
-// meta checks the meta group's folder.
+// meta checks the meta group's directory.
 func (r *Report) meta(o Options) error {
 	dir, before := filepath.Join(o.Dir, MetaDir), len(r.Findings)
 	n, damages, err := meta.Verify(o.FS, dir)
@@ -151,7 +152,7 @@ func (r *Report) damages(ds []seglog.Damage) {
 	}
 }
 
-// add turns an error into a finding about the file that it names, or about the folder.
+// add converts an error to a finding about the file that it names, or else about dir.
 func (r *Report) add(err error, dir string) {
 	if err == nil {
 		return

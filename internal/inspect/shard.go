@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// checker folds one shard's log as its first reader would, and holds the index against it.
+// checker replays one shard's log and compares the index with it.
 type checker struct {
 	o     Options
 	all   *Report
@@ -24,16 +24,16 @@ type checker struct {
 	dir   string
 	fold  shard.Fold
 	heads map[string]head
-	// indexed ends where the index's last whole segment does: what is behind it, a node keeps in memory.
+	// indexed is the last offset of the ingested segments. A running node indexes later events in memory.
 	index   *index.Index
 	indexed uint64
-	last    uint64 // the index of the entry before
-	lost    bool   // after damage the fold cannot go on: numbers would follow wrong
-	gaps    *gaps  // nil: nothing was removed
-	missing uint64 // the newest offset that is missing
+	last    uint64 // index of the previous entry
+	lost    bool   // replay stopped at corruption, because later offsets and revisions cannot be checked
+	gaps    *gaps  // nil if nothing was removed
+	missing uint64 // the highest missing offset
 }
 
-// head is where a stream ends so far.
+// head is the last event of a stream seen so far.
 type head struct{ revision, offset uint64 }
 
 func newChecker(o Options, all *Report, number uint32) *checker {
@@ -92,7 +92,7 @@ func (c *checker) findGaps(log seglog.Options) error {
 	return err
 }
 
-// openIndex opens the shard's index when there is one; a node without one builds it anew.
+// openIndex opens the shard's index if it exists. A missing index is not a problem, because the node rebuilds it.
 func (c *checker) openIndex() error {
 	dir := ShardDir(c.o.Dir, IndexDir, c.shard.Number)
 	if _, err := c.o.FS.Stat(dir); err != nil {
@@ -110,7 +110,7 @@ func (c *checker) openIndex() error {
 	return nil
 }
 
-// tables holds the index's tables against their checksums, those beside the segments and those in the index's folder.
+// tables verifies the checksums of the index tables, both next to the segments and in the index directory.
 func (c *checker) tables() error {
 	folder := ShardDir(c.o.Dir, IndexDir, c.shard.Number)
 	for _, in := range []struct{ dir, ext string }{{c.dir, ".idx"}, {folder, ".sst"}, {folder, ".merged"}} {
@@ -129,13 +129,13 @@ func (c *checker) tables() error {
 
 func (c *checker) find(f Finding) { c.all.Findings = append(c.all.Findings, f) }
 
-// entry is called for every whole entry, in order.
+// entry is called for every intact entry, in order.
 func (c *checker) entry(e seglog.Entry, segment string, pos int64) error {
 	if c.o.Progress != nil {
 		c.shard.Bytes += int64(len(e.Data))
 		c.o.Progress(c.shard.Number, c.shard.Bytes)
 	}
-	// Behind a gap, which is reported as damage, numbers cannot follow.
+	// After a gap, which is already reported as corruption, offsets and revisions cannot be checked.
 	c.lost = c.lost || c.last > 0 && e.Index != c.last+1 && (c.gaps == nil || !c.gaps.leftOut(c.last+1, e.Index-1))
 	c.last = e.Index
 	if c.lost || e.Type != seglog.TypeRecords || len(e.Data) == 0 {
@@ -180,11 +180,11 @@ func (c *checker) event(e *index.Event, segment string, pos int64) {
 	c.shard.Indexed++
 	if loc, err := c.index.Locate(e.Offset); err != nil || loc != e.Loc {
 		c.find(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: "index has a wrong entry for offset " + strconv.FormatUint(e.Offset, 10) + "; delete the directory, and the next start rebuilds it"})
-		c.indexed = 0 // it is to be built anew: what else is wrong with it does not matter
+		c.indexed = 0 // the index must be rebuilt, so further mismatches are irrelevant
 	}
 }
 
-// follows holds an event's offset against the one before, where some were removed.
+// checkOffset checks that removal records explain any gap between an event's offset and the previous one.
 func (c *checker) follows(offset uint64, segment string, pos int64) {
 	due := c.shard.LastOffset + 1
 	if offset == due {
@@ -196,7 +196,7 @@ func (c *checker) follows(offset uint64, segment string, pos int64) {
 	}
 }
 
-// compareHeads compares every stream's end, when the index holds the whole log.
+// compareHeads compares the head of every stream with the index, if the index covers the whole log.
 func (c *checker) compareHeads() {
 	if c.index == nil || c.lost || c.indexed != c.shard.LastOffset {
 		return
