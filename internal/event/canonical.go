@@ -14,7 +14,7 @@ import (
 )
 
 // check validates an event against the limits and naming rules, and sorts its metadata.
-func (p *parts) check(lim *limits.Limits, s *seen) (name string, bad *problem) {
+func (p *parts) check(lim *limits.Limits, s *dupFinder) (name string, bad *problem) {
 	if bad := idProblem(p.id, lim); bad != nil {
 		return "id", bad
 	}
@@ -90,7 +90,7 @@ func (p *parts) metadataProblem(lim *limits.Limits) *problem {
 
 func byName(a, b pair) int { return bytes.Compare(a.name, b.name) }
 
-func (p *parts) checkTags(lim *limits.Limits, s *seen) (name string, bad *problem) {
+func (p *parts) checkTags(lim *limits.Limits, s *dupFinder) (name string, bad *problem) {
 	if len(p.tags) == 0 {
 		return "", nil
 	}
@@ -107,7 +107,7 @@ func (p *parts) checkTags(lim *limits.Limits, s *seen) (name string, bad *proble
 	}
 	hash := func(seed maphash.Seed, i int) uint64 { return maphash.Bytes(seed, p.tags[i]) }
 	equal := func(i, j int) bool { return bytes.Equal(p.tags[i], p.tags[j]) }
-	if _, second, found := s.twins(len(p.tags), hash, equal); found {
+	if _, second, found := s.firstDuplicate(len(p.tags), hash, equal); found {
 		return "tags[" + strconv.Itoa(second) + "]", invalid("%.80q is a duplicate", p.tags[second])
 	}
 	return "", nil

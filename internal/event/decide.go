@@ -50,23 +50,23 @@ func CheckCommand(key, command, id string, p *Payload, lim *limits.Limits) error
 
 // CheckPayload validates a payload against a size limit. The error is errs.Invalid or errs.TooLarge and names the
 // field.
-func CheckPayload(field string, p *Payload, limit string, most int) error {
-	if len(p.Data) > most {
-		return over(limit, len(p.Data), most, "bytes").in(field)
+func CheckPayload(field string, p *Payload, limit string, maximum int) error {
+	if len(p.Data) > maximum {
+		return over(limit, len(p.Data), maximum, "bytes").in(field)
 	}
 	if p.ContentType != "" {
 		if bad := contentTypeProblem([]byte(p.ContentType)); bad != nil {
 			return bad.in(field + ".content_type")
 		}
 	}
-	if bad := textProblem([]byte(p.Type), "type", longestPayloadType); bad != nil {
+	if bad := textProblem([]byte(p.Type), "type", maxPayloadTypeBytes); bad != nil {
 		return bad.in(field + ".type")
 	}
 	return nil
 }
 
 // maxPayloadTypeBytes limits the length of a payload's type name.
-const longestPayloadType = 256
+const maxPayloadTypeBytes = 256
 
 // Stamp holds the defaults for fields that the events of a decision leave empty.
 type Stamp struct {
@@ -86,7 +86,7 @@ type Stamper struct {
 	scratch  []byte
 	metadata []pair
 	tags     [][]byte
-	seen     seen
+	seen     dupFinder
 }
 
 // Prepare validates a decision's encoded events and converts them to canonical form. If end is set, it adds a
@@ -101,11 +101,11 @@ func (s *Stamper) Prepare(st *Stamp, raw [][]byte, end bool, list []Prepared, li
 	if n > lim.CommitEvents {
 		return nil, 0, over("commit_events", n, lim.CommitEvents, "events").in("events")
 	}
-	room := 0
+	rawBytes := 0
 	for _, b := range raw {
-		room += len(b)
+		rawBytes += len(b)
 	}
-	slab := make([]byte, 0, room+n*s.room(st))
+	slab := make([]byte, 0, rawBytes+n*s.maxOverhead(st))
 	if events = list[:0]; cap(list) < n {
 		events = make([]Prepared, 0, n)
 	}
@@ -120,11 +120,11 @@ func (s *Stamper) Prepare(st *Stamp, raw [][]byte, end bool, list []Prepared, li
 	if len(slab) > lim.CommitBytes {
 		return nil, 0, over("commit_bytes", len(slab), lim.CommitBytes, "bytes in total").in("events")
 	}
-	return events, len(slab), s.sameIDs(events, err)
+	return events, len(slab), s.checkUniqueIDs(events, err)
 }
 
 // maxOverhead returns an upper bound for the bytes that st adds to an event.
-func (s *Stamper) room(st *Stamp) int {
+func (s *Stamper) maxOverhead(st *Stamp) int {
 	n := len(st.ID) + len(st.Cause) + len(CausationID) + 64
 	for _, m := range st.Metadata {
 		n += len(m.Name) + len(m.Value) + 10
@@ -182,11 +182,11 @@ func (s *Stamper) add(p *parts, own int, name, value string) {
 			return
 		}
 	}
-	p.metadata = append(p.metadata, pair{s.keep(name), s.keep(value)})
+	p.metadata = append(p.metadata, pair{s.copyString(name), s.copyString(value)})
 }
 
 // copyString copies text into the scratch buffer, which is valid while one event is prepared.
-func (s *Stamper) keep(text string) []byte {
+func (s *Stamper) copyString(text string) []byte {
 	start := len(s.scratch)
 	s.scratch = append(s.scratch, text...)
 	return s.scratch[start:len(s.scratch):len(s.scratch)]
@@ -211,11 +211,11 @@ func (s *Stamper) tombstone(st *Stamp, i int, events []Prepared, slab []byte, li
 }
 
 // checkUniqueIDs rejects two events with the same ID and source.
-func (s *Stamper) sameIDs(events []Prepared, err error) error {
+func (s *Stamper) checkUniqueIDs(events []Prepared, err error) error {
 	if err != nil {
 		return err
 	}
-	if first, second, found := s.seen.sameEvents(events); found {
+	if first, second, found := s.seen.duplicateEvents(events); found {
 		return errs.New(errs.Invalid, "events[%d].id duplicates events[%d]; IDs must be unique", second, first).With("field", "events")
 	}
 	return nil

@@ -25,7 +25,7 @@ func DecodeAppendRequest(b []byte, lim *limits.Limits, newID func() string) (*Co
 }
 
 func decode(b []byte, lim *limits.Limits, newID func() string, traceparent []byte) (*Commit, error) {
-	m := newMaker(lim, newID, traceparent)
+	m := newBuilder(lim, newID, traceparent)
 	defer m.release()
 	return m.decode(b)
 }
@@ -39,7 +39,7 @@ func FromProto(m *gestav1.AppendRequest, lim *limits.Limits, newID func() string
 	return DecodeAppendRequest(b, lim, newID)
 }
 
-func (m *maker) decode(b []byte) (*Commit, error) {
+func (m *builder) decode(b []byte) (*Commit, error) {
 	streams, events, err := m.count(b)
 	if err != nil {
 		return nil, err
@@ -54,18 +54,18 @@ func (m *maker) decode(b []byte) (*Commit, error) {
 	if err := m.decodeEvents(b, list); err != nil {
 		return nil, err
 	}
-	if err := m.checkWhole(); err != nil {
+	if err := m.checkCommit(); err != nil {
 		return nil, err
 	}
 	return m.commit, m.decodeStates(b)
 }
 
 // count returns the numbers of streams and events, so that the limits can be checked before allocating.
-func (m *maker) count(b []byte) (streams, events int, err error) {
+func (m *builder) count(b []byte) (streams, events int, err error) {
 	for f := (wire.Field{}); len(b) > 0; {
 		rest, ok := f.Next(b)
 		if !ok {
-			return 0, 0, m.refuse("", malformedField())
+			return 0, 0, m.reject("", malformedField())
 		}
 		if b = rest; f.Is(1, wire.Bytes) {
 			streams++
@@ -89,7 +89,7 @@ func countEvents(b []byte) (n int) {
 }
 
 // decodeNames decodes everything except the events.
-func (m *maker) decodeNames(b []byte) (err error) {
+func (m *builder) decodeNames(b []byte) (err error) {
 	n, newLife := 0, false
 	for f := (wire.Field{}); len(b) > 0 && err == nil; {
 		b, _ = f.Next(b) // count has already checked the framing
@@ -107,7 +107,7 @@ func (m *maker) decodeNames(b []byte) (err error) {
 			newLife = f.Value != 0
 		default:
 			m.stream = -1
-			err = m.refuse("", unknownField(&f))
+			err = m.reject("", unknownField(&f))
 		}
 	}
 	if newLife {
@@ -117,13 +117,13 @@ func (m *maker) decodeNames(b []byte) (err error) {
 }
 
 // decodeStream decodes the fields of a stream's append other than its events.
-func (m *maker) decodeStream(b []byte, s *Append) error {
+func (m *builder) decodeStream(b []byte, s *Append) error {
 	var topic, key []byte
 	var first uint64
 	for f := (wire.Field{}); len(b) > 0; {
 		rest, ok := f.Next(b)
 		if !ok {
-			return m.refuse("", malformedField())
+			return m.reject("", malformedField())
 		}
 		b = rest
 		switch {
@@ -133,7 +133,7 @@ func (m *maker) decodeStream(b []byte, s *Append) error {
 			key = f.Bytes
 		case f.Is(3, wire.Bytes):
 			if bad := s.Expect.scan(f.Bytes); bad != nil {
-				return m.refuse("expectation", bad)
+				return m.reject("expectation", bad)
 			}
 		case f.Is(4, wire.Bytes):
 		case f.Is(5, wire.Varint):
@@ -141,13 +141,13 @@ func (m *maker) decodeStream(b []byte, s *Append) error {
 		case f.Is(6, wire.Bytes):
 			m.states++
 		default:
-			return m.refuse("", unknownField(&f))
+			return m.reject("", unknownField(&f))
 		}
 	}
 	if err := m.beginAt(s, first); err != nil {
 		return err
 	}
-	return m.name(s, topic, key)
+	return m.setStream(s, topic, key)
 }
 
 // scan decodes a gesta.v1.Expectation. An empty one accepts any state.
@@ -185,7 +185,7 @@ var states = map[uint64]ExpectKind{
 }
 
 // decodeEvents decodes the events of all streams into list.
-func (m *maker) decodeEvents(b []byte, list []Prepared) error {
+func (m *builder) decodeEvents(b []byte, list []Prepared) error {
 	m.stream = 0
 	for f := (wire.Field{}); len(b) > 0; {
 		if b, _ = f.Next(b); !f.Is(1, wire.Bytes) {
@@ -203,7 +203,7 @@ func (m *maker) decodeEvents(b []byte, list []Prepared) error {
 	return nil
 }
 
-func (m *maker) decodeStreamEvents(b []byte, list []Prepared) (n int, err error) {
+func (m *builder) decodeStreamEvents(b []byte, list []Prepared) (n int, err error) {
 	for f := (wire.Field{}); len(b) > 0; {
 		if b, _ = f.Next(b); !f.Is(4, wire.Bytes) {
 			continue
@@ -212,7 +212,7 @@ func (m *maker) decodeStreamEvents(b []byte, list []Prepared) (n int, err error)
 		p := parts{metadata: m.metadata[:0], tags: m.tags[:0]} // on the stack
 		name, bad := p.scan(f.Bytes)
 		if bad != nil {
-			return n, m.refuse(name, bad)
+			return n, m.reject(name, bad)
 		}
 		if err := m.prepare(&p, &list[n]); err != nil {
 			return n, err

@@ -404,11 +404,11 @@ func hotRequest(events int) []byte {
 
 func TestDecodeAllocations(t *testing.T) {
 	lim, id := testLimits(), counter()
-	for events, most := range map[int]float64{1: 2, 1000: 3} {
+	for events, maximum := range map[int]float64{1: 2, 1000: 3} {
 		b := hotRequest(events)
 		got := testing.AllocsPerRun(200, func() { _, _ = DecodeAppendRequest(b, lim, id) })
-		if got > most {
-			t.Errorf("%d events: %v allocations, want %v", events, got, most)
+		if got > maximum {
+			t.Errorf("%d events: %v allocations, want %v", events, got, maximum)
 		}
 	}
 }

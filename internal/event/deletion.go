@@ -9,18 +9,18 @@ import (
 // stream ends there.
 
 // checkDeletions checks that a tombstone is the last event of its stream in the commit.
-func (m *maker) checkDeletions(events []Prepared) error {
+func (m *builder) checkDeletions(events []Prepared) error {
 	for i := range events {
 		if string(events[i].Type) == Tombstone && i < len(events)-1 {
 			m.event = i
-			return m.refuse("type", invalid("%s deletes the stream and must be its last event in the commit", Tombstone))
+			return m.reject("type", invalid("%s deletes the stream and must be its last event in the commit", Tombstone))
 		}
 	}
 	return nil
 }
 
 // deletionProblem validates an event of type Tombstone.
-func (m *maker) deletionProblem(p *parts) (name string, bad *problem) {
+func (m *builder) deletionProblem(p *parts) (name string, bad *problem) {
 	switch {
 	case len(p.data) > 0:
 		return "data", invalid("has %d bytes, but must be empty for a %s event; put the data in an event of another type", len(p.data), Tombstone)

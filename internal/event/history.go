@@ -14,16 +14,16 @@ import (
 const MostFirstRevision = 1 << 52
 
 // beginAt makes an append start its stream at revision first. It does nothing if first is 0.
-func (m *maker) beginAt(s *Append, first uint64) error {
+func (m *builder) beginAt(s *Append, first uint64) error {
 	switch {
 	case first == 0:
 		return nil
 	case first > MostFirstRevision:
 		const text = "%d exceeds the maximum of %d"
-		return m.refuse("first_revision", invalid(text, first, uint64(MostFirstRevision)))
+		return m.reject("first_revision", invalid(text, first, uint64(MostFirstRevision)))
 	case !s.Expect.Met(0):
 		const text = "requires existing events, but first_revision starts a new stream; omit one of them"
-		return m.refuse("expectation", invalid(text))
+		return m.reject("expectation", invalid(text))
 	}
 	if s.Expect = (Expect{Kind: None}); first > 1 {
 		s.FirstRevision = first
@@ -32,7 +32,7 @@ func (m *maker) beginAt(s *Append, first uint64) error {
 }
 
 // decodeStates decodes the snapshots that accompany the events.
-func (m *maker) decodeStates(b []byte) error {
+func (m *builder) decodeStates(b []byte) error {
 	if m.states == 0 {
 		return nil
 	}
@@ -49,10 +49,10 @@ func (m *maker) decodeStates(b []byte) error {
 		m.stream++
 	}
 	m.stream = 0
-	return m.carry(states)
+	return m.attachStates(states)
 }
 
-func (m *maker) decodeStreamStates(b []byte, states []State) ([]State, error) {
+func (m *builder) decodeStreamStates(b []byte, states []State) ([]State, error) {
 	for f := (wire.Field{}); len(b) > 0; {
 		if b, _ = f.Next(b); !f.Is(6, wire.Bytes) {
 			continue
@@ -60,13 +60,13 @@ func (m *maker) decodeStreamStates(b []byte, states []State) ([]State, error) {
 		switch {
 		case m.stream > 0:
 			const text = "are supported only on the first stream of a commit; append to the other streams separately"
-			return nil, m.refuse("states", invalid(text))
+			return nil, m.reject("states", invalid(text))
 		case len(states) == len(m.commit.Streams[0].Events):
-			return nil, m.refuseStates()
+			return nil, m.rejectStates()
 		}
 		s, bad := m.scanState(f.Bytes)
 		if bad != nil {
-			return nil, m.refuse(stateField(len(states)), bad)
+			return nil, m.reject(stateField(len(states)), bad)
 		}
 		states = append(states, s)
 	}
@@ -76,7 +76,7 @@ func (m *maker) decodeStreamStates(b []byte, states []State) ([]State, error) {
 func stateField(i int) string { return fmt.Sprintf("states[%d]", i) }
 
 // scanState decodes a gesta.v1.CarriedState.
-func (m *maker) scanState(b []byte) (s State, bad *problem) {
+func (m *builder) scanState(b []byte) (s State, bad *problem) {
 	for f := (wire.Field{}); len(b) > 0; {
 		rest, ok := f.Next(b)
 		switch {
@@ -89,7 +89,7 @@ func (m *maker) scanState(b []byte) (s State, bad *problem) {
 		case f.Is(3, wire.Bytes):
 			s.ContentType = string(f.Bytes)
 		case f.Is(4, wire.Bytes):
-			s.Data = m.keep(f.Bytes)
+			s.Data = m.copyBytes(f.Bytes)
 		default:
 			return s, unknownField(&f)
 		}
@@ -99,10 +99,10 @@ func (m *maker) scanState(b []byte) (s State, bad *problem) {
 }
 
 // attachStates adds snapshots to the commit: either one per event, or only one after the last event.
-func (m *maker) carry(states []State) error {
+func (m *builder) attachStates(states []State) error {
 	c, events := m.commit, m.commit.Streams[0].Events
 	if len(states) != 1 && len(states) != len(events) {
-		return m.refuseStates()
+		return m.rejectStates()
 	}
 	deletes := string(events[len(events)-1].Type) == Tombstone
 	for i := range states {
@@ -119,26 +119,26 @@ func (m *maker) carry(states []State) error {
 		c.Bytes += c.EarlierBytes()
 	}
 	if c.Bytes > m.lim.CommitBytes {
-		return m.refuse("states", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total, including events"))
+		return m.reject("states", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total, including events"))
 	}
 	return nil
 }
 
-func (m *maker) refuseStates() error {
+func (m *builder) rejectStates() error {
 	const text = "must contain one state per event, or only the state after the last event"
-	return m.refuse("states", invalid(text))
+	return m.reject("states", invalid(text))
 }
 
 // checkState validates a snapshot. After a tombstone there is no state, so the snapshot must be empty.
-func (m *maker) checkState(s *State, i int, deleted bool) error {
+func (m *builder) checkState(s *State, i int, deleted bool) error {
 	switch empty := s.Type == "" && s.Version == 0 && s.ContentType == "" && len(s.Data) == 0; {
 	case deleted && !empty:
-		return m.refuse(stateField(i), invalid("must be empty after a deletion"))
+		return m.reject(stateField(i), invalid("must be empty after a deletion"))
 	case !deleted && empty:
-		return m.refuse(stateField(i), invalid("is empty; set its type, or omit states"))
+		return m.reject(stateField(i), invalid("is empty; set its type, or omit states"))
 	case s.Type == Tombstone:
 		const text = "has the reserved type %s; use another type"
-		return m.refuse(stateField(i), invalid(text, Tombstone))
+		return m.reject(stateField(i), invalid(text, Tombstone))
 	}
 	return CheckPayload("streams[0]."+stateField(i), &s.Payload, "state_bytes", m.lim.StateBytes)
 }

@@ -28,12 +28,12 @@ func SourceOf(b []byte) []byte {
 }
 
 // duplicateEvents returns the first two events of a stream that have the same ID and source.
-func (s *seen) sameEvents(events []Prepared) (first, second int, found bool) {
+func (s *dupFinder) duplicateEvents(events []Prepared) (first, second int, found bool) {
 	hash := func(seed maphash.Seed, i int) uint64 {
 		return maphash.Bytes(seed, events[i].ID) ^ maphash.Bytes(seed, SourceOf(events[i].Bytes))*31
 	}
 	equal := func(i, j int) bool {
 		return bytes.Equal(events[i].ID, events[j].ID) && SameSource(events[i].Bytes, events[j].Bytes)
 	}
-	return s.twins(len(events), hash, equal)
+	return s.firstDuplicate(len(events), hash, equal)
 }

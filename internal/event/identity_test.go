@@ -48,7 +48,7 @@ func TestReordered(t *testing.T) {
 
 // TestSourceIsPartOfTheName: two producers may use one id.
 func TestSourceIsPartOfTheName(t *testing.T) {
-	for _, n := range []int{2, few + 2} { // compared in pairs, and by a table
+	for _, n := range []int{2, maxPairwise + 2} { // compared in pairs, and by a table
 		var events []*gestav1.Event
 		for i := range n {
 			events = append(events, &gestav1.Event{Id: "1", Type: "T", Source: string(rune('a' + i))})

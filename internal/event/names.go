@@ -25,14 +25,14 @@ func invalid(format string, args ...any) *problem {
 	return &problem{code: errs.Invalid, text: fmt.Sprintf(format, args...)}
 }
 
-func over(limit string, got, most int, unit string) *problem {
-	return &problem{code: errs.TooLarge, text: fmt.Sprintf("has %d %s, exceeding the %s limit of %d", got, unit, limit, most), limit: limit, max: most}
+func over(limit string, got, maximum int, unit string) *problem {
+	return &problem{code: errs.TooLarge, text: fmt.Sprintf("has %d %s, exceeding the %s limit of %d", got, unit, limit, maximum), limit: limit, max: maximum}
 }
 
 // overFixed is like over for a limit that is not configurable.
-func overFixed(limit string, got, most int) *problem {
-	p := over(limit, got, most, "bytes")
-	p.text = fmt.Sprintf("has %d bytes, exceeding the fixed limit of %d", got, most)
+func overFixed(limit string, got, maximum int) *problem {
+	p := over(limit, got, maximum, "bytes")
+	p.text = fmt.Sprintf("has %d bytes, exceeding the fixed limit of %d", got, maximum)
 	return p
 }
 
@@ -73,12 +73,12 @@ func CheckID(id string, lim *limits.Limits) error {
 
 // topicProblem validates a topic name. Like the functions below, it copies any value that it formats, so that the
 // argument does not escape and valid input causes no allocation.
-func topicProblem(name []byte, most int) *problem {
-	switch most = min(most, maxTopicBytes); {
+func topicProblem(name []byte, maximum int) *problem {
+	switch maximum = min(maximum, maxTopicBytes); {
 	case len(name) == 0:
 		return invalid("must not be empty; use a-z, 0-9, '.', '_' and '-'")
-	case len(name) > most:
-		return over("topic_bytes", len(name), most, "bytes")
+	case len(name) > maximum:
+		return over("topic_bytes", len(name), maximum, "bytes")
 	case string(name) == "." || string(name) == "..":
 		return invalid("%q cannot be used in URLs; choose another name", string(name))
 	}
@@ -104,9 +104,9 @@ func firstRune(b []byte) string {
 }
 
 // textProblem validates a string that may be empty.
-func textProblem(b []byte, limit string, most int) *problem {
-	if len(b) > most {
-		return over(limit, len(b), most, "bytes")
+func textProblem(b []byte, limit string, maximum int) *problem {
+	if len(b) > maximum {
+		return over(limit, len(b), maximum, "bytes")
 	}
 	if !utf8.Valid(b) {
 		return invalid("is not valid UTF-8")

@@ -51,13 +51,13 @@ type Event = eventwire.Event
 func New(spec *CommitSpec, lim *limits.Limits, newID func() string) (*Commit, error) {
 	traceparent := eventwire.CheckTraceparent(spec.Traceparent)
 	return orUntraced(traceparent, func(traceparent []byte) (*Commit, error) {
-		m := newMaker(lim, newID, traceparent)
+		m := newBuilder(lim, newID, traceparent)
 		defer m.release()
 		return m.make(spec)
 	})
 }
 
-func (m *maker) make(spec *CommitSpec) (*Commit, error) {
+func (m *builder) make(spec *CommitSpec) (*Commit, error) {
 	events, size := spec.measure()
 	list, err := m.begin(len(spec.Streams), events, size)
 	if err != nil {
@@ -72,17 +72,17 @@ func (m *maker) make(spec *CommitSpec) (*Commit, error) {
 			return nil, err
 		}
 	}
-	if err := m.checkWhole(); err != nil {
+	if err := m.checkCommit(); err != nil {
 		return nil, err
 	}
 	return m.commit, m.takeDecision(spec)
 }
 
 // generatedIDBytes is the space reserved for a generated event ID.
-const idRoom = 32
+const generatedIDBytes = 32
 
 // pairOverhead is an upper bound for the encoded size of a metadata entry beyond its name and value.
-const pairRoom = 16
+const pairOverhead = 16
 
 // measure returns the number of events and the estimated size of the commit's bytes.
 func (spec *CommitSpec) measure() (events, size int) {
@@ -93,12 +93,12 @@ func (spec *CommitSpec) measure() (events, size int) {
 		size += len(s.Topic) + len(s.Key)
 		for j := range s.Events {
 			if size += eventwire.SizeEvent(&s.Events[j]); s.Events[j].ID == "" {
-				size += idRoom
+				size += generatedIDBytes
 			}
 		}
 		for _, further := range s.Further {
 			for _, p := range further {
-				size += len(p.Name) + len(p.Value) + pairRoom
+				size += len(p.Name) + len(p.Value) + pairOverhead
 			}
 		}
 	}
@@ -106,17 +106,17 @@ func (spec *CommitSpec) measure() (events, size int) {
 }
 
 // takeNames validates and copies everything except the events.
-func (m *maker) takeNames(spec *CommitSpec) error {
+func (m *builder) takeNames(spec *CommitSpec) error {
 	for i := range spec.Streams {
 		m.stream = i
 		s, to := &spec.Streams[i], &m.commit.Streams[i]
 		if s.Expect.Kind > Exact {
-			return m.refuse("expectation", unknownState(uint64(s.Expect.Kind)))
+			return m.reject("expectation", unknownState(uint64(s.Expect.Kind)))
 		}
 		if to.Expect.Kind = s.Expect.Kind; s.Expect.Kind == Exact {
 			to.Expect.Revision = s.Expect.Revision
 		}
-		if err := m.name(to, raw(s.Topic), raw(s.Key)); err != nil {
+		if err := m.setStream(to, raw(s.Topic), raw(s.Key)); err != nil {
 			return err
 		}
 	}
@@ -130,7 +130,7 @@ func (m *maker) takeNames(spec *CommitSpec) error {
 	return m.setCommandID(raw(spec.CommandID))
 }
 
-func (m *maker) takeEvents(s *AppendSpec, list []Prepared) (rest []Prepared, err error) {
+func (m *builder) takeEvents(s *AppendSpec, list []Prepared) (rest []Prepared, err error) {
 	for i := range s.Events {
 		m.event = i
 		p := m.partsOf(&s.Events[i])
@@ -147,7 +147,7 @@ func (m *maker) takeEvents(s *AppendSpec, list []Prepared) (rest []Prepared, err
 }
 
 // partsOf returns an event's fields. They alias e.
-func (m *maker) partsOf(e *Event) parts {
+func (m *builder) partsOf(e *Event) parts {
 	p := parts{
 		id: raw(e.ID), typ: raw(e.Type), schemaVersion: uint64(e.SchemaVersion),
 		contentType: raw(e.ContentType), data: e.Data, source: raw(e.Source),
@@ -166,17 +166,17 @@ func (m *maker) partsOf(e *Event) parts {
 }
 
 // takeDecision validates and sets the fields of a commit that results from a command.
-func (m *maker) takeDecision(spec *CommitSpec) error {
+func (m *builder) takeDecision(spec *CommitSpec) error {
 	c := m.commit
 	if c.Request, c.Reply, c.State = spec.Request, spec.Reply, spec.State; spec.RestsOn != "" {
 		if c.Streams[0].Expect.Kind != Exact {
-			return m.refuse("rests_on", invalid("requires an exact expected revision on the first stream"))
+			return m.reject("rests_on", invalid("requires an exact expected revision on the first stream"))
 		}
 		c.RestsOn = []byte(spec.RestsOn)
 	}
 	if c.Reply != nil {
 		if spec.CommandID == "" {
-			return m.refuse("reply", invalid("requires command_id, because it is stored to answer duplicate commands"))
+			return m.reject("reply", invalid("requires command_id, because it is stored to answer duplicate commands"))
 		}
 		if err := CheckPayload("reply", c.Reply, "reply_bytes", m.lim.ReplyBytes); err != nil {
 			return err

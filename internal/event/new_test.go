@@ -227,10 +227,10 @@ func hotSpec(events int) *CommitSpec {
 
 func TestNewAllocations(t *testing.T) {
 	lim, id := testLimits(), counter()
-	for events, most := range map[int]float64{1: 2, 1000: 3} {
+	for events, maximum := range map[int]float64{1: 2, 1000: 3} {
 		spec := hotSpec(events)
-		if got := testing.AllocsPerRun(200, func() { _, _ = New(spec, lim, id) }); got > most {
-			t.Errorf("%d events: %v allocations, want %v", events, got, most)
+		if got := testing.AllocsPerRun(200, func() { _, _ = New(spec, lim, id) }); got > maximum {
+			t.Errorf("%d events: %v allocations, want %v", events, got, maximum)
 		}
 	}
 }

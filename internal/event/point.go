@@ -75,12 +75,12 @@ func ParsePoint(s string, backwards bool) (Point, error) {
 	}
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil {
-		return Point{}, refusePoint(s, grammar)
+		return Point{}, invalidPoint(s, grammar)
 	}
 	return Point{Kind: Number, Number: n}, nil
 }
 
-func refusePoint(s, why string) error {
+func invalidPoint(s, why string) error {
 	return errs.New(errs.Invalid, "invalid starting point %.100q: %s", s, why).With("field", "from")
 }
 
@@ -115,7 +115,7 @@ func (p *Point) Place() position.List {
 
 func parseID(id string) (Point, error) {
 	if id == "" || !utf8.ValidString(id) {
-		return Point{}, refusePoint("id:"+id, "the ID is empty or not valid UTF-8")
+		return Point{}, invalidPoint("id:"+id, "the ID is empty or not valid UTF-8")
 	}
 	return Point{Kind: AtID, ID: []byte(id)}, nil
 }
@@ -126,7 +126,7 @@ func parseTime(s string) (Point, error) {
 			return Point{Kind: AtTime, Time: withinNanos(t.UTC())}, nil
 		}
 	}
-	return Point{}, refusePoint("time:"+s, "use 2006-01-02T15:04:05Z (or an offset such as +02:00) or 2006-01-02 (UTC)")
+	return Point{}, invalidPoint("time:"+s, "use 2006-01-02T15:04:05Z (or an offset such as +02:00) or 2006-01-02 (UTC)")
 }
 
 // withinNanos clamps t to the range of Unix nanoseconds. No event is outside that range.
@@ -151,7 +151,7 @@ func parseAgo(s string) (Point, error) {
 	if hasDays {
 		n, err := strconv.ParseUint(days, 10, 32)
 		if err != nil || n > uint64(math.MaxInt64/day) {
-			return Point{}, refusePoint(s, grammar)
+			return Point{}, invalidPoint(s, grammar)
 		}
 		ago = time.Duration(n) * day
 	} else {
@@ -160,12 +160,12 @@ func parseAgo(s string) (Point, error) {
 	if rest != "" {
 		d, err := time.ParseDuration(rest)
 		if err != nil || d < 0 || d > math.MaxInt64-ago || rest[0] == '+' {
-			return Point{}, refusePoint(s, grammar)
+			return Point{}, invalidPoint(s, grammar)
 		}
 		ago += d
 	}
 	if s == "-" {
-		return Point{}, refusePoint(s, grammar)
+		return Point{}, invalidPoint(s, grammar)
 	}
 	return Point{Kind: Ago, Ago: ago}, nil
 }

@@ -116,7 +116,7 @@ func AppendPrelude(dst []byte, p *Prelude) []byte {
 
 // DecodePrelude decodes the output of AppendPrelude. The error is errs.Corrupt, or errs.Unsupported for a newer format.
 func DecodePrelude(b []byte) (Prelude, error) {
-	r := payload{b: b, kind: KindPrelude}
+	r := payloadReader{b: b, kind: KindPrelude}
 	r.format()
 	p := Prelude{Term: r.u64(), FirstOffset: r.u64(), Events: r.u32(), Recorded: int64(r.u64())}
 	return p, r.end()
@@ -150,7 +150,7 @@ func AppendCommand(dst []byte, c *Command) []byte {
 // DecodeCommand decodes the output of AppendCommand. Topic, Key and ID alias b. The error is errs.Corrupt, or
 // errs.Unsupported for a newer format.
 func DecodeCommand(b []byte) (Command, error) {
-	r := payload{b: b, kind: KindCommand}
+	r := payloadReader{b: b, kind: KindCommand}
 	r.format()
 	var c Command
 	copy(c.Digest[:], r.take(len(c.Digest)))
@@ -200,7 +200,7 @@ func AppendSettings(dst []byte, s *Settings) []byte {
 // DecodeSettings decodes the output of AppendSettings and does not alias b. The error is errs.Corrupt, or
 // errs.Unsupported for a newer format.
 func DecodeSettings(b []byte) (Settings, error) {
-	r := payload{b: b, kind: KindSettings}
+	r := payloadReader{b: b, kind: KindSettings}
 	r.format()
 	s := Settings{Shard: r.u32(), History: r.u64(), SegmentBytes: int64(r.u64()), IDWindowEvents: r.u64(), IDWindow: time.Duration(r.u64())}
 	s.LimitsVersion = r.u32()
@@ -217,7 +217,7 @@ func AppendReply(dst []byte, p *Payload) []byte {
 // DecodeReply decodes the output of AppendReply. Data aliases b. The error is errs.Corrupt, or errs.Unsupported for a
 // newer format.
 func DecodeReply(b []byte) (Payload, error) {
-	r := payload{b: b, kind: KindReply}
+	r := payloadReader{b: b, kind: KindReply}
 	r.format()
 	p := r.payload()
 	return p, r.end()
@@ -229,7 +229,7 @@ func appendPayload(dst []byte, p *Payload) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(p.Data))), p.Data...)
 }
 
-func (r *payload) payload() Payload {
+func (r *payloadReader) payload() Payload {
 	return Payload{ContentType: string(r.bytes()), Type: string(r.bytes()), Data: r.bytes()}
 }
 
@@ -253,7 +253,7 @@ func AppendCarried(dst []byte, c *Carried) []byte {
 // DecodeCarried decodes the output of AppendCarried. Topic, Key and Data alias b. The error is errs.Corrupt, or
 // errs.Unsupported for a newer format.
 func DecodeCarried(b []byte) (Carried, error) {
-	r := payload{b: b, kind: KindState}
+	r := payloadReader{b: b, kind: KindState}
 	r.format()
 	c := Carried{Revision: r.u64()}
 	c.Version, c.Topic, c.Key = r.u32(), r.bytes(), r.bytes()
@@ -266,20 +266,20 @@ func DecodeCarried(b []byte) (Carried, error) {
 
 // payloadReader decodes a record's payload sequentially. After the first failure all reads return zero, and end returns
 // the error.
-type payload struct {
+type payloadReader struct {
 	b    []byte
 	kind Kind
 	err  error
 }
 
-func (r *payload) fail(format string, args ...any) {
+func (r *payloadReader) fail(format string, args ...any) {
 	if r.err == nil {
 		r.err = errs.New(errs.Corrupt, "%s record "+format, append([]any{r.kind}, args...)...)
 	}
 	r.b = nil
 }
 
-func (r *payload) format() {
+func (r *payloadReader) format() {
 	if b := r.take(1); len(b) == 1 && b[0] > recordFormat {
 		r.b, r.err = nil, errs.New(errs.Unsupported, "%s record has format %d, but this version supports %d; run the version that wrote it or a newer one", r.kind, b[0], recordFormat)
 	} else if len(b) == 1 && b[0] == 0 {
@@ -287,7 +287,7 @@ func (r *payload) format() {
 	}
 }
 
-func (r *payload) take(n int) []byte {
+func (r *payloadReader) take(n int) []byte {
 	if r.err != nil || n > len(r.b) {
 		r.fail("is truncated")
 		return nil
@@ -297,23 +297,23 @@ func (r *payload) take(n int) []byte {
 	return b
 }
 
-func (r *payload) u32() uint32 {
+func (r *payloadReader) u32() uint32 {
 	if b := r.take(4); b != nil {
 		return binary.LittleEndian.Uint32(b)
 	}
 	return 0
 }
 
-func (r *payload) u64() uint64 {
+func (r *payloadReader) u64() uint64 {
 	if b := r.take(8); b != nil {
 		return binary.LittleEndian.Uint64(b)
 	}
 	return 0
 }
 
-func (r *payload) uvarint(most uint64) uint64 {
+func (r *payloadReader) uvarint(maximum uint64) uint64 {
 	v, n := binary.Uvarint(r.b)
-	if r.err != nil || n <= 0 || v > most {
+	if r.err != nil || n <= 0 || v > maximum {
 		r.fail("has a truncated or out-of-range number")
 		return 0
 	}
@@ -321,12 +321,12 @@ func (r *payload) uvarint(most uint64) uint64 {
 	return v
 }
 
-func (r *payload) bytes() []byte {
+func (r *payloadReader) bytes() []byte {
 	return r.take(int(r.uvarint(uint64(len(r.b)))))
 }
 
 // end returns the first decoding error, or an error if bytes remain.
-func (r *payload) end() error {
+func (r *payloadReader) end() error {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail("has %d trailing bytes", len(r.b))
 	}

@@ -80,17 +80,17 @@ func AppendRemoval(dst []byte, o *Removal) []byte {
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(o.Lists)))
 	for i := range o.Lists {
-		how := byte(0)
+		flags := byte(0)
 		if o.Lists[i].Erase {
-			how |= listErase
+			flags |= listErase
 		}
 		if o.Lists[i].Hold {
-			how |= listHold
+			flags |= listHold
 		}
 		if o.Lists[i].Again {
-			how |= listAgain
+			flags |= listAgain
 		}
-		dst = o.Lists[i].Gone.append(append(binary.AppendUvarint(dst, o.Lists[i].Segment), how))
+		dst = o.Lists[i].Gone.append(append(binary.AppendUvarint(dst, o.Lists[i].Segment), flags))
 	}
 	return dst
 }
@@ -98,7 +98,7 @@ func AppendRemoval(dst []byte, o *Removal) []byte {
 // DecodeRemoval decodes the output of AppendRemoval and does not alias b. The error is errs.Corrupt, or
 // errs.Unsupported for a newer format.
 func DecodeRemoval(b []byte) (Removal, error) {
-	r := payload{b: b, kind: KindRemoval}
+	r := payloadReader{b: b, kind: KindRemoval}
 	r.format()
 	var o Removal
 	var err error
@@ -116,9 +116,9 @@ func DecodeRemoval(b []byte) (Removal, error) {
 		o.Listed = append(o.Listed, Listed{Segment: number(), Removal: number()})
 	}
 	for n := r.uvarint(uint64(len(r.b))); n > 0 && r.err == nil; n-- {
-		segment, how := number(), r.uvarint(listErase|listHold|listAgain)
+		segment, flags := number(), r.uvarint(listErase|listHold|listAgain)
 		o.Lists = append(o.Lists, List{
-			Segment: segment, Erase: how&listErase != 0, Hold: how&listHold != 0, Again: how&listAgain != 0, Gone: r.offsets(),
+			Segment: segment, Erase: flags&listErase != 0, Hold: flags&listHold != 0, Again: flags&listAgain != 0, Gone: r.offsets(),
 		})
 	}
 	return o, r.end()
@@ -141,8 +141,8 @@ func (o *Offsets) Add(offset uint64) { o.bits[(offset-o.first)/8] |= 1 << ((offs
 // Put adds an offset and extends the range, with some headroom, if necessary.
 func (o *Offsets) Put(offset uint64) {
 	if offset < o.first || offset >= o.end() {
-		room := NewOffsets(offset-min(offset, uint64(4*len(o.bits))), offset+uint64(4*len(o.bits))+64)
-		*o = o.Union(&room)
+		extended := NewOffsets(offset-min(offset, uint64(4*len(o.bits))), offset+uint64(4*len(o.bits))+64)
+		*o = o.Union(&extended)
 	}
 	o.Add(offset)
 }
@@ -261,19 +261,19 @@ func (o *Offsets) append(dst []byte) []byte {
 }
 
 // maxOffsetRange limits the range of a decoded set. It is far more than the number of events in a segment.
-const mostOffsets = 1 << 28
+const maxOffsetRange = 1 << 28
 
-func (r *payload) offsets() (o Offsets) {
-	way := r.take(1)
+func (r *payloadReader) offsets() (o Offsets) {
+	encoding := r.take(1)
 	if r.err != nil {
 		return o
 	}
-	if way[0] == offsetsAsBits {
-		o.first = r.uvarint(math.MaxUint64 - mostOffsets)
+	if encoding[0] == offsetsAsBits {
+		o.first = r.uvarint(math.MaxUint64 - maxOffsetRange)
 		o.bits = append([]byte(nil), r.bytes()...)
 		return o
 	}
-	if way[0] != offsetsAsRuns {
+	if encoding[0] != offsetsAsRuns {
 		r.err = errs.New(errs.Unsupported, "removal record uses an unknown offset encoding; run the version that wrote it or a newer one")
 		return o
 	}
@@ -282,8 +282,8 @@ func (r *payload) offsets() (o Offsets) {
 	next := uint64(0)
 	for count := r.uvarint(uint64(len(r.b))); count > 0 && r.err == nil; count-- {
 		first := next + r.uvarint(math.MaxInt64)
-		all = append(all, run{first, r.uvarint(mostOffsets)})
-		if next = first + all[len(all)-1].n; next-all[0].first > mostOffsets || next < first {
+		all = append(all, run{first, r.uvarint(maxOffsetRange)})
+		if next = first + all[len(all)-1].n; next-all[0].first > maxOffsetRange || next < first {
 			r.fail("has an offset range that is too large")
 		}
 	}

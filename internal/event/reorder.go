@@ -14,31 +14,31 @@ import (
 // contain the stream's index, so they are derived again. This allows comparing the digest of a stored commit with that
 // of a retry that lists its streams in another order.
 func (c *Commit) Reordered(order []int) *Commit {
-	again := *c
-	again.Streams = make([]Append, len(order))
+	reordered := *c
+	reordered.Streams = make([]Append, len(order))
 	for i, from := range order {
-		again.Streams[i] = c.Streams[from]
+		reordered.Streams[i] = c.Streams[from]
 	}
 	if len(c.CommandID) == 0 {
-		return &again
+		return &reordered
 	}
-	before, after := c.commandSeed(), again.commandSeed()
+	before, after := c.commandSeed(), reordered.commandSeed()
 	for i, from := range order {
-		s := &again.Streams[i]
+		s := &reordered.Streams[i]
 		events := make([]Prepared, len(s.Events))
 		for j, e := range s.Events {
 			if bytes.Equal(e.ID, derivedID(before, from, j)) {
-				e = e.renamed(derivedID(after, i, j))
+				e = e.withID(derivedID(after, i, j))
 			}
 			events[j] = e
 		}
 		s.Events = events
 	}
-	return &again
+	return &reordered
 }
 
 // withID returns a copy of the event with another ID, which is the first field of the canonical encoding.
-func (p Prepared) renamed(id []byte) Prepared {
+func (p Prepared) withID(id []byte) Prepared {
 	var f wire.Field
 	rest, _ := f.Next(p.Bytes)
 	b := append(appendBytes(make([]byte, 0, len(p.Bytes)+len(id)), 1, id), rest...)

@@ -10,7 +10,7 @@ import (
 )
 
 // traceparentOverhead is the number of bytes that a traceparent adds to an event.
-const traceparentRoom = 4 + 2 + len(eventwire.Traceparent) + eventwire.TraceparentSize
+const traceparentOverhead = 4 + 2 + len(eventwire.Traceparent) + eventwire.TraceparentSize
 
 // DecodeTraced is like DecodeAppendRequest, but adds the caller's traceparent to each event that has none in its
 // metadata. The traceparent is ignored if it is malformed or would exceed the limits, so tracing never makes an append

@@ -137,7 +137,7 @@ func (g *gaps) explained(from, to uint64) uint64 {
 }
 
 // allCompacted reports whether the entries from from through to are all in compacted segments, which may omit them.
-func (g *gaps) leftOut(from, to uint64) bool {
+func (g *gaps) allCompacted(from, to uint64) bool {
 	for _, s := range g.sealed {
 		if s.First <= from && from <= s.Last && s.Generation > 0 {
 			from = s.Last + 1

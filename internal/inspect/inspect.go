@@ -130,7 +130,7 @@ func (r *Report) meta(o Options) error {
 	dir, before := filepath.Join(o.Dir, MetaDir), len(r.Findings)
 	n, damages, err := meta.Verify(o.FS, dir)
 	r.Topics = n
-	r.damages(damages)
+	r.addCorruption(damages)
 	r.add(err, dir)
 	advice := "; this file belongs to the meta group and has no other replica, so restore its directory from the latest intact backup"
 	if replica.HasPeers(o.FS, dir) {
@@ -146,7 +146,7 @@ func (r *Report) meta(o Options) error {
 	return nil
 }
 
-func (r *Report) damages(ds []seglog.Damage) {
+func (r *Report) addCorruption(ds []seglog.Damage) {
 	for _, d := range ds {
 		r.Findings = append(r.Findings, Finding{File: d.File, Offset: d.Offset, Message: d.Reason, Doubtful: d.Doubtful})
 	}

@@ -28,7 +28,7 @@ type checker struct {
 	index   *index.Index
 	indexed uint64
 	last    uint64 // index of the previous entry
-	lost    bool   // replay stopped at corruption, because later offsets and revisions cannot be checked
+	stopped bool   // replay stopped at corruption, because later offsets and revisions cannot be checked
 	gaps    *gaps  // nil if nothing was removed
 	missing uint64 // the highest missing offset
 }
@@ -44,7 +44,7 @@ func newChecker(o Options, all *Report, number uint32) *checker {
 
 func (c *checker) check() error {
 	if note, ok := shard.Installing(c.o.FS, c.dir); ok {
-		c.find(Finding{File: note, Doubtful: true, Message: "the node stopped while installing segments from a peer; start it to finish the installation, then check again"})
+		c.report(Finding{File: note, Doubtful: true, Message: "the node stopped while installing segments from a peer; start it to finish the installation, then check again"})
 		c.all.Shards = append(c.all.Shards, c.shard)
 		return nil
 	}
@@ -62,9 +62,9 @@ func (c *checker) check() error {
 	if err != nil {
 		return err
 	}
-	c.all.damages(report.Damages)
+	c.all.addCorruption(report.Damages)
 	if len(report.Segments) == 0 && len(report.Damages) == 0 {
-		c.find(Finding{File: c.dir, Message: "directory contains no log segments; " + replica.Remedy})
+		c.report(Finding{File: c.dir, Message: "directory contains no log segments; " + replica.Remedy})
 	}
 	c.all.add(replica.VerifyState(c.o.FS, c.dir), c.dir)
 	c.all.add(replica.VerifyOpenings(c.o.FS, c.dir), c.dir)
@@ -86,7 +86,7 @@ func (c *checker) check() error {
 func (c *checker) findGaps(log seglog.Options) error {
 	gaps, why, err := findGaps(log)
 	if why != "" {
-		c.find(Finding{File: c.dir, Message: why + "; " + replica.Remedy})
+		c.report(Finding{File: c.dir, Message: why + "; " + replica.Remedy})
 	}
 	c.gaps, c.fold.Compacted = gaps, gaps != nil
 	return err
@@ -100,7 +100,7 @@ func (c *checker) openIndex() error {
 	}
 	ix, err := index.Open(index.Options{Dir: dir, BlockCacheBytes: 64 << 20, HeadsCacheBytes: 16 << 20, ReadOnly: true})
 	if err != nil {
-		c.find(Finding{File: dir, Message: fmt.Sprintf("cannot open the index (%v); delete the directory, and the next start rebuilds it", err)})
+		c.report(Finding{File: dir, Message: fmt.Sprintf("cannot open the index (%v); delete the directory, and the next start rebuilds it", err)})
 		return nil
 	}
 	c.index = ix
@@ -112,8 +112,8 @@ func (c *checker) openIndex() error {
 
 // tables verifies the checksums of the index tables, both next to the segments and in the index directory.
 func (c *checker) tables() error {
-	folder := ShardDir(c.o.Dir, IndexDir, c.shard.Number)
-	for _, in := range []struct{ dir, ext string }{{c.dir, ".idx"}, {folder, ".sst"}, {folder, ".merged"}} {
+	indexDir := ShardDir(c.o.Dir, IndexDir, c.shard.Number)
+	for _, in := range []struct{ dir, ext string }{{c.dir, ".idx"}, {indexDir, ".sst"}, {indexDir, ".merged"}} {
 		names, err := c.o.FS.List(in.dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -127,7 +127,7 @@ func (c *checker) tables() error {
 	return nil
 }
 
-func (c *checker) find(f Finding) { c.all.Findings = append(c.all.Findings, f) }
+func (c *checker) report(f Finding) { c.all.Findings = append(c.all.Findings, f) }
 
 // entry is called for every intact entry, in order.
 func (c *checker) entry(e seglog.Entry, segment string, pos int64) error {
@@ -136,14 +136,14 @@ func (c *checker) entry(e seglog.Entry, segment string, pos int64) error {
 		c.o.Progress(c.shard.Number, c.shard.Bytes)
 	}
 	// After a gap, which is already reported as corruption, offsets and revisions cannot be checked.
-	c.lost = c.lost || c.last > 0 && e.Index != c.last+1 && (c.gaps == nil || !c.gaps.leftOut(c.last+1, e.Index-1))
+	c.stopped = c.stopped || c.last > 0 && e.Index != c.last+1 && (c.gaps == nil || !c.gaps.allCompacted(c.last+1, e.Index-1))
 	c.last = e.Index
-	if c.lost || e.Type != seglog.TypeRecords || len(e.Data) == 0 {
+	if c.stopped || e.Type != seglog.TypeRecords || len(e.Data) == 0 {
 		return nil
 	}
 	if err := c.fold.Entry(e); err != nil {
-		c.lost = true
-		c.find(Finding{File: segment, Offset: pos, Message: errs.As(err).Message})
+		c.stopped = true
+		c.report(Finding{File: segment, Offset: pos, Message: errs.As(err).Message})
 		return nil
 	}
 	if c.gaps != nil {
@@ -157,7 +157,7 @@ func (c *checker) entry(e seglog.Entry, segment string, pos int64) error {
 
 func (c *checker) event(e *index.Event, segment string, pos int64) {
 	if c.gaps != nil {
-		c.follows(e.Offset, segment, pos)
+		c.checkOffset(e.Offset, segment, pos)
 	}
 	if c.shard.FirstOffset == 0 {
 		c.shard.FirstOffset = e.Offset
@@ -171,7 +171,7 @@ func (c *checker) event(e *index.Event, segment string, pos int64) {
 	}
 	removed := c.missing > before.offset && e.Revision > before.revision
 	if due := before.revision + 1; e.Revision != due && !removed {
-		c.find(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("stream %s/%s has revision %d, expected %d", e.Topic, e.Key, e.Revision, due)})
+		c.report(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("stream %s/%s has revision %d, expected %d", e.Topic, e.Key, e.Revision, due)})
 	}
 	c.heads[stream] = head{e.Revision, e.Offset}
 	if c.index == nil || e.Offset > c.indexed {
@@ -179,33 +179,33 @@ func (c *checker) event(e *index.Event, segment string, pos int64) {
 	}
 	c.shard.Indexed++
 	if loc, err := c.index.Locate(e.Offset); err != nil || loc != e.Loc {
-		c.find(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: "index has a wrong entry for offset " + strconv.FormatUint(e.Offset, 10) + "; delete the directory, and the next start rebuilds it"})
+		c.report(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: "index has a wrong entry for offset " + strconv.FormatUint(e.Offset, 10) + "; delete the directory, and the next start rebuilds it"})
 		c.indexed = 0 // the index must be rebuilt, so further mismatches are irrelevant
 	}
 }
 
 // checkOffset checks that removal records explain any gap between an event's offset and the previous one.
-func (c *checker) follows(offset uint64, segment string, pos int64) {
+func (c *checker) checkOffset(offset uint64, segment string, pos int64) {
 	due := c.shard.LastOffset + 1
 	if offset == due {
 		return
 	}
 	c.missing = offset - 1
 	if at := due + c.gaps.explained(due, offset); at < offset {
-		c.find(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("events before offset %d are missing, starting at offset %d, and no removal record accounts for them", offset, at)})
+		c.report(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("events before offset %d are missing, starting at offset %d, and no removal record accounts for them", offset, at)})
 	}
 }
 
 // compareHeads compares the head of every stream with the index, if the index covers the whole log.
 func (c *checker) compareHeads() {
-	if c.index == nil || c.lost || c.indexed != c.shard.LastOffset {
+	if c.index == nil || c.stopped || c.indexed != c.shard.LastOffset {
 		return
 	}
 	for stream, want := range c.heads {
 		topic, key, _ := strings.Cut(stream, "\x00")
 		h, _, err := c.index.Head([]byte(topic), []byte(key))
 		if err != nil || h.Revision != want.revision {
-			c.find(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: fmt.Sprintf("stream %s/%s ends at revision %d in the index but at %d in the log; delete the directory, and the next start rebuilds it", topic, key, h.Revision, want.revision)})
+			c.report(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: fmt.Sprintf("stream %s/%s ends at revision %d in the index but at %d in the log; delete the directory, and the next start rebuilds it", topic, key, h.Revision, want.revision)})
 			return
 		}
 	}

@@ -17,8 +17,8 @@ func OS() FS { return osFS{} }
 type osFS struct{}
 
 const (
-	filePerm   = 0o640
-	folderPerm = 0o750
+	filePerm = 0o640
+	dirPerm  = 0o750
 )
 
 func (osFS) Create(name string) (File, error) {
@@ -28,7 +28,7 @@ func (osFS) Create(name string) (File, error) {
 func (osFS) Open(name string) (File, error) { return openFile(name, os.O_RDWR) }
 
 func openFile(name string, flag int) (f File, err error) {
-	err = patiently(func() error {
+	err = retryOnFileLimit(func() error {
 		f, err = openOnce(name, flag)
 		return err
 	})
@@ -52,7 +52,7 @@ func (osFS) Remove(name string) error { return os.Remove(name) }
 
 func (osFS) RemoveAll(name string) error { return os.RemoveAll(name) }
 
-func (osFS) MkdirAll(name string) error { return os.MkdirAll(name, folderPerm) }
+func (osFS) MkdirAll(name string) error { return os.MkdirAll(name, dirPerm) }
 
 // Link falls back to a copy if the volume does not support hard links. The copy is synced, so it is as durable as the
 // original.
@@ -99,7 +99,7 @@ func (osFS) List(dir string) ([]string, error) {
 
 func (osFS) Stat(name string) (fs.FileInfo, error) { return os.Stat(name) }
 
-func (osFS) SyncDir(dir string) error { return patiently(func() error { return syncDir(dir) }) }
+func (osFS) SyncDir(dir string) error { return retryOnFileLimit(func() error { return syncDir(dir) }) }
 
 func (osFS) Free(dir string) (uint64, error) { return free(dir) }
 

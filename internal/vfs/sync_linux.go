@@ -8,15 +8,15 @@ import (
 
 // syncData uses fdatasync, which skips the file's timestamps and so avoids a journal commit for each batch.
 func syncData(f *os.File) error {
-	return whole(f, "fdatasync", unix.Fdatasync)
+	return fdCall(f, "fdatasync", unix.Fdatasync)
 }
 
 func uncache(f *os.File) {
-	_ = whole(f, "fadvise", func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
+	_ = fdCall(f, "fadvise", func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 }
 
 func push(f *os.File, from, length int64) error {
-	return whole(f, "sync_file_range", func(fd int) error {
+	return fdCall(f, "sync_file_range", func(fd int) error {
 		err := unix.SyncFileRange(fd, from, length, unix.SYNC_FILE_RANGE_WRITE)
 		if err != nil || from < length {
 			return err

@@ -14,7 +14,7 @@ func openShared(name string, flag int) (*os.File, error) { return os.OpenFile(na
 func rename(from, to string) error { return os.Rename(from, to) }
 
 // fdCall runs a system call on f's descriptor and retries it on EINTR.
-func whole(f *os.File, name string, call func(fd int) error) error {
+func fdCall(f *os.File, name string, call func(fd int) error) error {
 	conn, err := f.SyscallConn()
 	if err != nil {
 		return err
@@ -56,5 +56,5 @@ func free(dir string) (uint64, error) {
 // lock uses flock, which belongs to the open file. It is released however the process exits, and it also excludes other
 // opens in the same process.
 func lock(f *os.File) error {
-	return whole(f, "flock", func(fd int) error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) })
+	return fdCall(f, "flock", func(fd int) error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) })
 }

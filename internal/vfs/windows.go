@@ -48,7 +48,7 @@ func rename(from, to string) error {
 // renameInfo is FILE_RENAME_INFO with room for the longest possible name.
 type renameInfo struct {
 	flags  uint32
-	folder windows.Handle
+	root   windows.Handle
 	length uint32 // length of name in bytes
 	name   [windows.MAX_LONG_PATH]uint16
 }

@@ -5,77 +5,77 @@ func (d *FS) Clone() *FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	rng := *d.rng
-	twin := newFS(&rng)
-	twin.capacity, twin.crashed = d.capacity, d.crashed
-	c := cloning{disk: twin, nodes: map[*inode]*inode{}, changes: map[*change]*change{}, folders: map[*folder]*folder{}}
-	twin.folders = nil
-	twin.root = c.node(d.root)
-	c.keepOrder(d.folders)
-	return twin
+	clone := newFS(&rng)
+	clone.capacity, clone.crashed = d.capacity, d.crashed
+	c := cloning{disk: clone, nodes: map[*inode]*inode{}, changes: map[*change]*change{}, dirs: map[*dir]*dir{}}
+	clone.dirs = nil
+	clone.root = c.node(d.root)
+	c.keepOrder(d.dirs)
+	return clone
 }
 
 type cloning struct {
 	disk    *FS
 	nodes   map[*inode]*inode
 	changes map[*change]*change
-	folders map[*folder]*folder
+	dirs    map[*dir]*dir
 }
 
-func (c *cloning) node(was *inode) *inode {
-	if was == nil {
+func (c *cloning) node(old *inode) *inode {
+	if old == nil {
 		return nil
 	}
-	if known := c.nodes[was]; known != nil {
+	if known := c.nodes[old]; known != nil {
 		return known
 	}
-	is := &inode{links: was.links}
-	c.nodes[was] = is
-	if was.data != nil {
-		is.data = was.data.clone()
-		if is.links > 0 {
-			c.disk.used += uint64(is.data.size)
+	copied := &inode{links: old.links}
+	c.nodes[old] = copied
+	if old.data != nil {
+		copied.data = old.data.clone()
+		if copied.links > 0 {
+			c.disk.used += uint64(copied.data.size)
 		}
-		return is
+		return copied
 	}
-	is.folder = c.folder(was.folder)
-	return is
+	copied.dir = c.dir(old.dir)
+	return copied
 }
 
-func (c *cloning) folder(was *folder) *folder {
-	if known := c.folders[was]; known != nil {
+func (c *cloning) dir(old *dir) *dir {
+	if known := c.dirs[old]; known != nil {
 		return known
 	}
-	is := &folder{entries: map[string]*inode{}, durable: map[string]*inode{}}
-	c.folders[was] = is
-	for name, node := range was.entries {
-		is.entries[name] = c.node(node)
+	copied := &dir{entries: map[string]*inode{}, durable: map[string]*inode{}}
+	c.dirs[old] = copied
+	for name, node := range old.entries {
+		copied.entries[name] = c.node(node)
 	}
-	for name, node := range was.durable {
-		is.durable[name] = c.node(node)
+	for name, node := range old.durable {
+		copied.durable[name] = c.node(node)
 	}
-	for _, p := range was.pending {
-		is.pending = append(is.pending, c.change(p))
+	for _, p := range old.pending {
+		copied.pending = append(copied.pending, c.change(p))
 	}
-	return is
+	return copied
 }
 
-func (c *cloning) change(was *change) *change {
-	if was == nil || c.changes[was] != nil {
-		return c.changes[was]
+func (c *cloning) change(old *change) *change {
+	if old == nil || c.changes[old] != nil {
+		return c.changes[old]
 	}
-	is := &change{done: was.done}
-	c.changes[was] = is
-	is.in = c.folder(was.in)
-	is.needs = c.change(was.needs)
-	for i, n := range was.names {
-		is.names[i] = named{n.name, c.node(n.node)}
+	copied := &change{done: old.done}
+	c.changes[old] = copied
+	copied.in = c.dir(old.in)
+	copied.needs = c.change(old.needs)
+	for i, n := range old.names {
+		copied.names[i] = named{n.name, c.node(n.node)}
 	}
-	return is
+	return copied
 }
 
 // keepOrder lists the cloned directories in the original order, which determines the order of random choices.
-func (c *cloning) keepOrder(folders []*folder) {
-	for _, was := range folders {
-		c.disk.folders = append(c.disk.folders, c.folder(was))
+func (c *cloning) keepOrder(dirs []*dir) {
+	for _, old := range dirs {
+		c.disk.dirs = append(c.disk.dirs, c.dir(old))
 	}
 }

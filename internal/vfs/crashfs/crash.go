@@ -42,13 +42,13 @@ func (d *FS) Forget() {
 }
 
 // crashPolicy decides which unsynced changes survive a crash.
-type fate interface {
+type crashPolicy interface {
 	from(*rand.Rand)
 	changes(n int) int             // returns how many of a directory's n changes survive
 	bytes(writes []write, d *data) // applies the surviving parts of the writes
 }
 
-func (d *FS) crash(f fate) *FS {
+func (d *FS) crash(f crashPolicy) *FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.crashed = true
@@ -56,22 +56,22 @@ func (d *FS) crash(f fate) *FS {
 	kept := d.survivors(f)
 	after := newFS(rand.NewPCG(d.rng.Uint64(), d.rng.Uint64()))
 	after.capacity = d.capacity
-	b := rebuild{disk: after, fate: f, kept: kept, nodes: map[*inode]*inode{}}
-	b.folder(d.root.folder, after.root.folder)
+	b := rebuild{disk: after, policy: f, kept: kept, nodes: map[*inode]*inode{}}
+	b.dir(d.root.dir, after.root.dir)
 	return after
 }
 
 // survivors chooses how many of each directory's changes survive, and then drops those that depend on a lost change.
-func (d *FS) survivors(f fate) map[*folder]int {
-	kept := map[*folder]int{}
-	for _, in := range d.folders {
+func (d *FS) survivors(f crashPolicy) map[*dir]int {
+	kept := map[*dir]int{}
+	for _, in := range d.dirs {
 		if len(in.pending) > 0 {
 			kept[in] = f.changes(len(in.pending))
 		}
 	}
 	for again := true; again; {
 		again = false
-		for _, in := range d.folders {
+		for _, in := range d.dirs {
 			if n := in.supported(kept); n < kept[in] {
 				kept[in], again = n, true
 			}
@@ -81,7 +81,7 @@ func (d *FS) survivors(f fate) map[*folder]int {
 }
 
 // supported returns the number of the directory's surviving changes before the first that depends on a lost change.
-func (f *folder) supported(kept map[*folder]int) int {
+func (f *dir) supported(kept map[*dir]int) int {
 	for i, c := range f.pending[:kept[f]] {
 		if c.needs == nil || c.needs.done {
 			continue
@@ -95,42 +95,42 @@ func (f *folder) supported(kept map[*folder]int) int {
 
 // rebuild builds the file tree after a crash.
 type rebuild struct {
-	disk  *FS
-	fate  fate
-	kept  map[*folder]int
-	nodes map[*inode]*inode
+	disk   *FS
+	policy crashPolicy
+	kept   map[*dir]int
+	nodes  map[*inode]*inode
 }
 
 // dir fills a directory with its surviving entries. It visits them in name order, so that random choices are
 // reproducible.
-func (b *rebuild) folder(was, is *folder) {
-	names := maps.Clone(was.durable)
-	for _, c := range was.pending[:b.kept[was]] {
+func (b *rebuild) dir(old, copied *dir) {
+	names := maps.Clone(old.durable)
+	for _, c := range old.pending[:b.kept[old]] {
 		c.apply(names)
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		node := b.node(names[name])
 		node.links++
-		is.entries[name], is.durable[name] = node, node
+		copied.entries[name], copied.durable[name] = node, node
 	}
 }
 
-func (b *rebuild) node(was *inode) *inode {
-	if known := b.nodes[was]; known != nil {
+func (b *rebuild) node(old *inode) *inode {
+	if known := b.nodes[old]; known != nil {
 		return known
 	}
-	is := new(inode)
-	b.nodes[was] = is
-	if was.folder != nil {
-		is.folder = b.disk.newFolder()
-		b.folder(was.folder, is.folder)
-		return is
+	copied := new(inode)
+	b.nodes[old] = copied
+	if old.dir != nil {
+		copied.dir = b.disk.newDir()
+		b.dir(old.dir, copied.dir)
+		return copied
 	}
-	is.data = was.data.lastSynced()
-	b.fate.bytes(was.data.pending, is.data)
-	is.data.settle()
-	b.disk.used += uint64(is.data.size)
-	return is
+	copied.data = old.data.lastSynced()
+	b.policy.bytes(old.data.pending, copied.data)
+	copied.data.settle()
+	b.disk.used += uint64(copied.data.size)
+	return copied
 }
 
 // fixed is the crashPolicy that keeps everything or nothing.

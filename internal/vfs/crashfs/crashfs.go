@@ -48,7 +48,7 @@ type FS struct {
 	mu       sync.RWMutex
 	rng      *rand.PCG
 	root     *inode
-	folders  []*folder // in creation order
+	dirs     []*dir // in creation order
 	locked   map[*inode]bool
 	capacity uint64
 	used     uint64
@@ -72,7 +72,7 @@ func New(seed uint64) *FS { return newFS(rand.NewPCG(seed, 0x6765737461)) }
 
 func newFS(rng *rand.PCG) *FS {
 	d := &FS{rng: rng, locked: map[*inode]bool{}, capacity: DefaultCapacity}
-	d.root = &inode{folder: d.newFolder()}
+	d.root = &inode{dir: d.newDir()}
 	return d
 }
 
@@ -109,7 +109,7 @@ func (d *FS) Reseed(seed uint64) {
 // Create creates an empty file.
 func (d *FS) Create(name string) (vfs.File, error) {
 	var made *file
-	err := d.change("create", name, func(in *folder, base string) error {
+	err := d.change("create", name, func(in *dir, base string) error {
 		if in.entries[base] != nil {
 			return fs.ErrExist
 		}
@@ -129,7 +129,7 @@ func (d *FS) Open(name string) (vfs.File, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	node, err := d.find(name)
-	if err == nil && node.folder != nil {
+	if err == nil && node.dir != nil {
 		err = syscall.EISDIR
 	}
 	if err != nil {
@@ -140,16 +140,16 @@ func (d *FS) Open(name string) (vfs.File, error) {
 
 // Rename replaces to with from.
 func (d *FS) Rename(from, to string) error {
-	return d.change2("rename", from, to, func(a *folder, x string, b *folder, y string) error {
+	return d.change2("rename", from, to, func(a *dir, x string, b *dir, y string) error {
 		node := a.entries[x]
 		switch old := b.entries[y]; {
 		case node == nil:
 			return fs.ErrNotExist
 		case old == node:
 			return nil
-		case old != nil && old.folder != nil && len(old.folder.entries) > 0:
+		case old != nil && old.dir != nil && len(old.dir.entries) > 0:
 			return syscall.ENOTEMPTY
-		case old != nil && (old.folder != nil) != (node.folder != nil):
+		case old != nil && (old.dir != nil) != (node.dir != nil):
 			return fs.ErrExist
 		case old != nil:
 			d.unlink(old)
@@ -161,12 +161,12 @@ func (d *FS) Rename(from, to string) error {
 
 // Remove removes a file or an empty directory.
 func (d *FS) Remove(name string) error {
-	return d.change("remove", name, func(in *folder, base string) error {
+	return d.change("remove", name, func(in *dir, base string) error {
 		node := in.entries[base]
 		switch {
 		case node == nil:
 			return fs.ErrNotExist
-		case node.folder != nil && len(node.folder.entries) > 0:
+		case node.dir != nil && len(node.dir.entries) > 0:
 			return syscall.ENOTEMPTY
 		}
 		d.unlink(node)
@@ -177,7 +177,7 @@ func (d *FS) Remove(name string) error {
 
 // RemoveAll removes a tree depth first, in name order. A missing tree is not an error.
 func (d *FS) RemoveAll(name string) error {
-	err := d.change("removeall", name, func(in *folder, base string) error {
+	err := d.change("removeall", name, func(in *dir, base string) error {
 		if in.entries[base] != nil {
 			d.removeTree(in, base)
 		}
@@ -189,11 +189,11 @@ func (d *FS) RemoveAll(name string) error {
 	return err
 }
 
-func (d *FS) removeTree(in *folder, base string) {
+func (d *FS) removeTree(in *dir, base string) {
 	node := in.entries[base]
-	if node.folder != nil {
-		for _, below := range slices.Sorted(maps.Keys(node.folder.entries)) {
-			d.removeTree(node.folder, below)
+	if node.dir != nil {
+		for _, below := range slices.Sorted(maps.Keys(node.dir.entries)) {
+			d.removeTree(node.dir, below)
 		}
 	}
 	d.unlink(node)
@@ -220,12 +220,12 @@ func (d *FS) MkdirAll(name string) error {
 
 // step returns the subdirectory named part, creating it if necessary.
 func (d *FS) step(at *inode, part string) (*inode, error) {
-	next := at.folder.entries[part]
+	next := at.dir.entries[part]
 	if next == nil {
-		next = &inode{folder: d.newFolder()}
-		at.folder.set(part, next)
+		next = &inode{dir: d.newDir()}
+		at.dir.set(part, next)
 	}
-	if next.folder == nil {
+	if next.dir == nil {
 		return nil, syscall.ENOTDIR
 	}
 	return next, nil
@@ -233,12 +233,12 @@ func (d *FS) step(at *inode, part string) (*inode, error) {
 
 // Link creates a hard link.
 func (d *FS) Link(from, to string) error {
-	return d.change2("link", from, to, func(a *folder, x string, b *folder, y string) error {
+	return d.change2("link", from, to, func(a *dir, x string, b *dir, y string) error {
 		node := a.entries[x]
 		switch {
 		case node == nil:
 			return fs.ErrNotExist
-		case node.folder != nil:
+		case node.dir != nil:
 			return syscall.EPERM
 		case b.entries[y] != nil:
 			return fs.ErrExist
@@ -250,12 +250,12 @@ func (d *FS) Link(from, to string) error {
 }
 
 // List returns the sorted names in a directory.
-func (d *FS) List(dir string) ([]string, error) {
+func (d *FS) List(name string) ([]string, error) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	in, err := d.findFolder(dir)
+	in, err := d.findDir(name)
 	if err != nil {
-		return nil, &fs.PathError{Op: "list", Path: dir, Err: err}
+		return nil, &fs.PathError{Op: "list", Path: name, Err: err}
 	}
 	return slices.Sorted(maps.Keys(in.entries)), nil
 }
@@ -272,12 +272,12 @@ func (d *FS) Stat(name string) (fs.FileInfo, error) {
 }
 
 // SyncDir makes the directory's entries durable.
-func (d *FS) SyncDir(dir string) error {
+func (d *FS) SyncDir(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	in, err := d.findFolder(dir)
+	in, err := d.findDir(name)
 	if err != nil {
-		return &fs.PathError{Op: "syncdir", Path: dir, Err: err}
+		return &fs.PathError{Op: "syncdir", Path: name, Err: err}
 	}
 	d.counts.dirSyncs.Add(1)
 	in.sync()
@@ -285,11 +285,11 @@ func (d *FS) SyncDir(dir string) error {
 }
 
 // Free returns the capacity minus the total file size.
-func (d *FS) Free(dir string) (uint64, error) {
+func (d *FS) Free(name string) (uint64, error) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	if _, err := d.findFolder(dir); err != nil {
-		return 0, &fs.PathError{Op: "free", Path: dir, Err: err}
+	if _, err := d.findDir(name); err != nil {
+		return 0, &fs.PathError{Op: "free", Path: name, Err: err}
 	}
 	return d.capacity - min(d.used, d.capacity), nil
 }
@@ -297,7 +297,7 @@ func (d *FS) Free(dir string) (uint64, error) {
 // Lock locks a file, creating it if necessary. A crash releases the lock.
 func (d *FS) Lock(name string) (io.Closer, error) {
 	var held *lock
-	err := d.change("lock", name, func(in *folder, base string) error {
+	err := d.change("lock", name, func(in *dir, base string) error {
 		node := in.entries[base]
 		if node == nil {
 			node = newFile()
@@ -340,7 +340,7 @@ func (d *FS) alive() error {
 }
 
 // change calls do with the parent directory and base name of name.
-func (d *FS) change(op, name string, do func(in *folder, base string) error) error {
+func (d *FS) change(op, name string, do func(in *dir, base string) error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	in, base, err := d.parent(name)
@@ -354,8 +354,8 @@ func (d *FS) change(op, name string, do func(in *folder, base string) error) err
 }
 
 // change2 is like change for two names.
-func (d *FS) change2(op, from, to string, do func(a *folder, x string, b *folder, y string) error) error {
-	return d.change(op, from, func(a *folder, x string) error {
+func (d *FS) change2(op, from, to string, do func(a *dir, x string, b *dir, y string) error) error {
+	return d.change(op, from, func(a *dir, x string) error {
 		b, y, err := d.parent(to)
 		if err != nil {
 			return err

@@ -232,7 +232,7 @@ func TestKilledThenPowerCut(t *testing.T) {
 
 // What a failed sync was to write is read and never written, until it is written again or read from the disk.
 func TestAFailedSyncLeavesCleanPages(t *testing.T) {
-	was, is := strings.Repeat("o", 3*pageBytes), strings.Repeat("n", 3*pageBytes)
+	old, copied := strings.Repeat("o", 3*pageBytes), strings.Repeat("n", 3*pageBytes)
 	pages := func(d *FS) [3]string {
 		all := content(t, d, "a")
 		return [3]string{all[:pageBytes], all[pageBytes : 2*pageBytes], all[2*pageBytes:]}
@@ -241,36 +241,36 @@ func TestAFailedSyncLeavesCleanPages(t *testing.T) {
 	for seed := range uint64(100) {
 		d := New(seed)
 		f := create(t, d, "a")
-		put(t, f, was, 0)
+		put(t, f, old, 0)
 		must(t, f.SyncData())
 		must(t, d.SyncDir("."))
-		put(t, f, is, 0)
+		put(t, f, copied, 0)
 		d.FailSync()
 		if err := f.SyncData(); !errors.Is(err, syscall.EIO) {
 			t.Fatalf("got %v", err)
 		}
 		must(t, f.SyncData())
-		if content(t, d, "a") != is {
+		if content(t, d, "a") != copied {
 			t.Fatalf("seed %d: other bytes are read", seed)
 		}
 		forgot := d.Clone()
 		forgot.Forget()
 		read := pages(forgot)
 		for i, disk := range pages(forgot.CrashKeepSynced()) {
-			if read[i] != disk && read[i] != is[:pageBytes] {
+			if read[i] != disk && read[i] != copied[:pageBytes] {
 				t.Fatalf("seed %d: page %d is neither the disk's nor the memory's", seed, i)
 			}
-			if read[i] != is[:pageBytes] {
+			if read[i] != copied[:pageBytes] {
 				seen++
 			}
 		}
-		put(t, f, is[:10], pageBytes)
+		put(t, f, copied[:10], pageBytes)
 		must(t, f.SyncData())
 		after := pages(d.CrashKeepSynced())
-		if after[1] != is[:pageBytes] {
+		if after[1] != copied[:pageBytes] {
 			t.Fatalf("seed %d: a page that was changed again is not written whole", seed)
 		}
-		if after[0] != is[:pageBytes] || after[2] != is[:pageBytes] {
+		if after[0] != copied[:pageBytes] || after[2] != copied[:pageBytes] {
 			lost++
 		}
 	}
@@ -331,7 +331,7 @@ func history(t *testing.T, seed uint64) string {
 			must(t, d.Rename(name, name+"x"))
 		}
 		must(t, d.SyncDir("."))
-		if twin := dump(t, d.Clone().Crash(), "."); twin != dump(t, d.Clone().Crash(), ".") {
+		if clone := dump(t, d.Clone().Crash(), "."); clone != dump(t, d.Clone().Crash(), ".") {
 			t.Fatalf("seed %d: two clones crash differently", seed)
 		}
 		d = d.Crash()
@@ -359,12 +359,12 @@ func TestCloneIsApart(t *testing.T) {
 	d := New(3)
 	f := create(t, d, "a")
 	put(t, f, "both", 0)
-	twin := d.Clone()
+	clone := d.Clone()
 	put(t, f, "this", 0)
-	g, err := twin.Open("a")
+	g, err := clone.Open("a")
 	must(t, err)
 	put(t, g, "that", 0)
-	if a, b := content(t, d, "a"), content(t, twin, "a"); a != "this" || b != "that" {
+	if a, b := content(t, d, "a"), content(t, clone, "a"); a != "this" || b != "that" {
 		t.Fatalf("got %q and %q", a, b)
 	}
 }

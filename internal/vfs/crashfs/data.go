@@ -25,14 +25,14 @@ var zeros [pageBytes]byte
 // data is a file's contents: the current bytes, plus the information to restore the synced state and replay later
 // writes.
 type data struct {
-	pages      []*page // enough pages for size
-	size       int64
-	owner      *owner        // replaced at each sync, so that synced pages are copied on write
-	synced     map[int]*page // the on-disk versions of pages that have changed
-	clean      map[int]bool  // pages that a failed sync marked clean; not written until they change again
-	syncedSize int64
-	pending    []write
-	refused    int // number of pending writes that a failed sync covered
+	pages        []*page // enough pages for size
+	size         int64
+	owner        *owner        // replaced at each sync, so that synced pages are copied on write
+	synced       map[int]*page // the on-disk versions of pages that have changed
+	clean        map[int]bool  // pages that a failed sync marked clean; not written until they change again
+	syncedSize   int64
+	pending      []write
+	failedWrites int // number of pending writes that a failed sync covered
 }
 
 // write is a write or a truncation since the last sync.
@@ -48,8 +48,8 @@ func newData() *data { return &data{owner: new(owner), synced: map[int]*page{}, 
 func pagesFor(size int64) int { return int((size + pageBytes - 1) / pageBytes) }
 
 // sync makes the dirty pages durable. f decides the outcome of the writes that an earlier sync failed to persist.
-func (d *data) sync(f fate) {
-	if len(d.pending) == d.refused {
+func (d *data) sync(f crashPolicy) {
+	if len(d.pending) == d.failedWrites {
 		return
 	}
 	d.decide(f)
@@ -75,36 +75,36 @@ func (d *data) reached() int64 {
 
 // fail simulates a failed sync: the pages are marked clean, and their on-disk content is undetermined.
 func (d *data) fail() {
-	for _, w := range d.pending[d.refused:] {
+	for _, w := range d.pending[d.failedWrites:] {
 		for i := int(w.off / pageBytes); i < pagesFor(w.off+w.length); i++ {
 			d.clean[i] = true
 		}
 	}
-	d.refused = len(d.pending)
+	d.failedWrites = len(d.pending)
 	d.owner = new(owner)
 }
 
 // decide determines which of the writes covered by a failed sync reached the disk.
-func (d *data) decide(f fate) {
-	if d.refused == 0 {
+func (d *data) decide(f crashPolicy) {
+	if d.failedWrites == 0 {
 		return
 	}
 	disk := d.lastSynced()
-	f.bytes(d.pending[:d.refused], disk)
+	f.bytes(d.pending[:d.failedWrites], disk)
 	clear(d.synced)
 	for i := range max(len(d.pages), len(disk.pages)) {
-		if was := disk.at(i); !was.equal(d.at(i)) {
-			d.synced[i] = was
+		if old := disk.at(i); !old.equal(d.at(i)) {
+			d.synced[i] = old
 		}
 	}
 	d.syncedSize = disk.size
-	d.pending, d.refused = d.pending[d.refused:], 0
+	d.pending, d.failedWrites = d.pending[d.failedWrites:], 0
 }
 
 // forget evicts a clean page, so that reads return its on-disk version.
 func (d *data) forget(i int) {
-	if was, other := d.synced[i]; other && i < len(d.pages) {
-		d.pages[i] = was
+	if old, other := d.synced[i]; other && i < len(d.pages) {
+		d.pages[i] = old
 	}
 	delete(d.synced, i)
 	delete(d.clean, i)
@@ -247,8 +247,8 @@ func (d *data) resize(size int64) {
 // flip inverts the lowest bit of one byte, in both the current and the synced data.
 func (d *data) flip(off int64) {
 	i, in := int(off/pageBytes), off%pageBytes
-	if was, changed := d.synced[i]; changed {
-		d.synced[i] = was.flipped(in)
+	if old, changed := d.synced[i]; changed {
+		d.synced[i] = old.flipped(in)
 	}
 	d.pages[i] = d.pages[i].flipped(in)
 }

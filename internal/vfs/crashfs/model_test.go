@@ -112,11 +112,11 @@ func allowed(t *rapid.T, d *FS, m *model) []byte {
 		t.Fatalf("%d bytes left of %d synced", len(found), len(m.synced))
 	}
 	for i, c := range found {
-		was := byte(0)
+		old := byte(0)
 		if i < len(m.synced) {
-			was = m.synced[i]
+			old = m.synced[i]
 		}
-		if c != was && !slices.Contains(m.may[i], c) {
+		if c != old && !slices.Contains(m.may[i], c) {
 			t.Fatalf("byte %d is %d: neither synced nor written", i, c)
 		}
 	}

@@ -126,7 +126,7 @@ type fault struct {
 
 // inject applies the matching rule's delays. It returns the rule's error and the number of bytes that a write still
 // passes on.
-func (f *FS) meet(op Op, paths ...string) (short int, err error) {
+func (f *FS) inject(op Op, paths ...string) (short int, err error) {
 	met := f.choose(op, paths)
 	if met.block != nil {
 		met.block()
@@ -147,14 +147,14 @@ func (f *FS) choose(op Op, paths []string) fault {
 		}
 	}
 	for _, r := range f.rules {
-		if r.meets(op, paths) {
+		if r.applies(op, paths) {
 			return fault{err: r.Err, short: r.Short, delay: r.Delay, block: r.Block}
 		}
 	}
 	return fault{}
 }
 
-func (r *active) meets(op Op, paths []string) bool {
+func (r *active) applies(op Op, paths []string) bool {
 	if r.Op&op == 0 || !r.matches(paths) {
 		return false
 	}
@@ -179,14 +179,14 @@ func (r *active) matches(paths []string) bool {
 
 // do runs the operation unless a rule fails it.
 func (f *FS) do(op Op, name string, inner func() error) error {
-	if _, err := f.meet(op, name); err != nil {
+	if _, err := f.inject(op, name); err != nil {
 		return &fs.PathError{Op: op.String(), Path: name, Err: err}
 	}
 	return inner()
 }
 
 func (f *FS) do2(op Op, from, to string, inner func(from, to string) error) error {
-	if _, err := f.meet(op, from, to); err != nil {
+	if _, err := f.inject(op, from, to); err != nil {
 		return &fs.PathError{Op: op.String(), Path: to, Err: err}
 	}
 	return inner(from, to)

@@ -15,14 +15,14 @@ type file struct {
 }
 
 func (f *file) ReadAt(b []byte, off int64) (int, error) {
-	if _, err := f.fs.meet(Read, f.name); err != nil {
+	if _, err := f.fs.inject(Read, f.name); err != nil {
 		return 0, f.fail(Read, err)
 	}
 	return f.inner.ReadAt(b, off)
 }
 
 func (f *file) WriteAt(b []byte, off int64) (int, error) {
-	short, err := f.fs.meet(Write, f.name)
+	short, err := f.fs.inject(Write, f.name)
 	if err == nil {
 		return f.inner.WriteAt(b, off)
 	}
@@ -36,7 +36,7 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 // SyncData notifies a simulated disk of an injected failure, so that it marks the unsynced pages clean without writing
 // them.
 func (f *file) SyncData() error {
-	_, err := f.fs.meet(SyncData, f.name)
+	_, err := f.fs.inject(SyncData, f.name)
 	if err == nil {
 		return f.inner.SyncData()
 	}
@@ -54,7 +54,7 @@ func (f *file) Size() (int64, error) { return get(f.fs, Size, f.name, f.inner.Si
 
 // Close closes the inner file even if a rule fails the call, so that tests do not leak files.
 func (f *file) Close() error {
-	_, err := f.fs.meet(Close, f.name)
+	_, err := f.fs.inject(Close, f.name)
 	if err != nil {
 		err = f.fail(Close, err)
 	}

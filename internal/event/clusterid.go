@@ -6,7 +6,7 @@ import "strings"
 // a new cluster with the same logs. The new ID is the original one followed by a dash and a suffix.
 
 // RecoveredCluster returns the ID of the cluster that a forced recovery creates from cluster. suffix must be unique.
-func RecoveredCluster(cluster, drawn string) string { return FoundedCluster(cluster) + "-" + drawn }
+func RecoveredCluster(cluster, suffix string) string { return FoundedCluster(cluster) + "-" + suffix }
 
 // FoundedCluster returns a cluster's original ID from before any forced recovery. The logs contain this ID, and all
 // clusters with a common origin share it.

@@ -41,7 +41,7 @@ func TestWaitsForAFileDescriptor(t *testing.T) {
 			}
 			taken = append(taken, f)
 		}
-		time.AfterFunc(2*filesRetry, func() {
+		time.AfterFunc(2*openRetryInterval, func() {
 			for _, f := range taken {
 				_ = f.Close()
 			}

@@ -13,7 +13,7 @@ import (
 
 // builder validates and builds one commit, from the wire format or from Go values. Builders are pooled to reuse their
 // slices.
-type maker struct {
+type builder struct {
 	lim   *limits.Limits
 	newID func() string
 	// traceparent, if not nil, is added to events that have none.
@@ -28,28 +28,28 @@ type maker struct {
 	// Scratch slices for the current event.
 	metadata []pair
 	tags     [][]byte
-	seen     seen
+	seen     dupFinder
 }
 
-var makers = sync.Pool{New: func() any { return new(maker) }}
+var builders = sync.Pool{New: func() any { return new(builder) }}
 
-func newMaker(lim *limits.Limits, newID func() string, traceparent []byte) *maker {
-	m := makers.Get().(*maker)
+func newBuilder(lim *limits.Limits, newID func() string, traceparent []byte) *builder {
+	m := builders.Get().(*builder)
 	m.lim, m.newID, m.traceparent = lim, newID, traceparent
 	m.stream, m.event = -1, -1
 	return m
 }
 
 // release returns the builder to the pool. It keeps the scratch slices but no references to the request.
-func (m *maker) release() {
+func (m *builder) release() {
 	clear(m.metadata[:cap(m.metadata)])
 	clear(m.tags[:cap(m.tags)])
-	*m = maker{metadata: m.metadata[:0], tags: m.tags[:0], seen: m.seen}
-	makers.Put(m)
+	*m = builder{metadata: m.metadata[:0], tags: m.tags[:0], seen: m.seen}
+	builders.Put(m)
 }
 
 // singleEventCommit lets a commit with one event be made in a single allocation.
-type one struct {
+type singleEventCommit struct {
 	commit  Commit
 	streams [1]Append
 	events  [1]Prepared
@@ -57,19 +57,19 @@ type one struct {
 
 // begin checks the numbers of streams and events against the limits and then allocates the commit. The returned list
 // has room for the events of all streams.
-func (m *maker) begin(streams, events, size int) (list []Prepared, err error) {
+func (m *builder) begin(streams, events, size int) (list []Prepared, err error) {
 	switch {
 	case streams == 0:
-		return nil, m.refuse("streams", invalid("must contain at least one stream"))
+		return nil, m.reject("streams", invalid("must contain at least one stream"))
 	case streams > m.lim.CommitStreams:
-		return nil, m.refuse("streams", over("commit_streams", streams, m.lim.CommitStreams, "streams"))
+		return nil, m.reject("streams", over("commit_streams", streams, m.lim.CommitStreams, "streams"))
 	case events > m.lim.CommitEvents:
-		return nil, m.refuse("events", over("commit_events", events, m.lim.CommitEvents, "events in total"))
+		return nil, m.reject("events", over("commit_events", events, m.lim.CommitEvents, "events in total"))
 	}
 	if m.traceparent != nil {
-		size += events * traceparentRoom
+		size += events * traceparentOverhead
 	}
-	o := new(one)
+	o := new(singleEventCommit)
 	m.commit, m.slab = &o.commit, make([]byte, 0, size)
 	if o.commit.Streams = o.streams[:]; streams > 1 {
 		o.commit.Streams = make([]Append, streams)
@@ -81,27 +81,27 @@ func (m *maker) begin(streams, events, size int) (list []Prepared, err error) {
 }
 
 // setStream validates and sets the topic and key of an append.
-func (m *maker) name(s *Append, topic, key []byte) error {
+func (m *builder) setStream(s *Append, topic, key []byte) error {
 	if bad := topicProblem(topic, m.lim.TopicBytes); bad != nil {
-		return m.refuse("topic", bad)
+		return m.reject("topic", bad)
 	}
 	if bad := textProblem(key, "key_bytes", m.lim.KeyBytes); bad != nil {
-		return m.refuse("key", bad)
+		return m.reject("key", bad)
 	}
-	s.Topic, s.Key = m.keep(topic), m.keep(key)
+	s.Topic, s.Key = m.copyBytes(topic), m.copyBytes(key)
 	return nil
 }
 
-func (m *maker) setCommandID(id []byte) error {
+func (m *builder) setCommandID(id []byte) error {
 	if bad := idProblem(id, m.lim); bad != nil {
-		return m.refuse("command_id", bad)
+		return m.reject("command_id", bad)
 	}
-	m.commit.CommandID = m.keep(id)
+	m.commit.CommandID = m.copyBytes(id)
 	return nil
 }
 
 // prepare validates one event and encodes it canonically.
-func (m *maker) prepare(p *parts, to *Prepared) error {
+func (m *builder) prepare(p *parts, to *Prepared) error {
 	if m.traceparent != nil {
 		p.trace(m.traceparent)
 	}
@@ -110,11 +110,11 @@ func (m *maker) prepare(p *parts, to *Prepared) error {
 		p.id = m.makeID()
 	}
 	if name, bad := p.check(m.lim, &m.seen); bad != nil {
-		return m.refuse(name, bad)
+		return m.reject(name, bad)
 	}
 	if string(p.typ) == Tombstone {
 		if name, bad := m.deletionProblem(p); bad != nil {
-			return m.refuse(name, bad)
+			return m.reject(name, bad)
 		}
 	}
 	start := len(m.slab)
@@ -133,7 +133,7 @@ func idAndType(b []byte, id, typ int) (idBytes, typeBytes []byte) {
 	return b[i : i+id : i+id], b[t : t+typ : t+typ]
 }
 
-func (m *maker) makeID() []byte {
+func (m *builder) makeID() []byte {
 	if len(m.commit.CommandID) == 0 {
 		return []byte(m.newID())
 	}
@@ -144,24 +144,24 @@ func (m *maker) makeID() []byte {
 }
 
 // endStream assigns the first n events of list to the current stream and returns the rest.
-func (m *maker) endStream(list []Prepared, n int) (rest []Prepared, err error) {
+func (m *builder) endStream(list []Prepared, n int) (rest []Prepared, err error) {
 	if err := m.checkDeletions(list[:n]); err != nil {
 		return nil, err
 	}
 	m.event = -1
 	if n == 0 {
-		return nil, m.refuse("events", invalid("must contain at least one event"))
+		return nil, m.reject("events", invalid("must contain at least one event"))
 	}
 	m.commit.Streams[m.stream].Events = list[:n:n]
 	return list[n:], nil
 }
 
 // checkCommit validates the conditions that concern the commit as a whole.
-func (m *maker) checkWhole() error {
+func (m *builder) checkCommit() error {
 	m.stream = -1
 	c := m.commit
 	if c.Bytes > m.lim.CommitBytes {
-		return m.refuse("events", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total"))
+		return m.reject("events", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total"))
 	}
 	for i := range c.Streams {
 		if err := m.checkIDs(i); err != nil {
@@ -174,32 +174,32 @@ func (m *maker) checkWhole() error {
 	equal := func(i, j int) bool {
 		return bytes.Equal(c.Streams[i].Topic, c.Streams[j].Topic) && bytes.Equal(c.Streams[i].Key, c.Streams[j].Key)
 	}
-	if first, second, found := m.seen.twins(len(c.Streams), hash, equal); found {
+	if first, second, found := m.seen.firstDuplicate(len(c.Streams), hash, equal); found {
 		m.stream = second
-		return m.refuse("", invalid("is the same stream as streams[%d]; merge their events", first))
+		return m.reject("", invalid("is the same stream as streams[%d]; merge their events", first))
 	}
 	return nil
 }
 
-func (m *maker) checkIDs(stream int) error {
+func (m *builder) checkIDs(stream int) error {
 	events := m.commit.Streams[stream].Events
-	if first, second, found := m.seen.sameEvents(events); found {
+	if first, second, found := m.seen.duplicateEvents(events); found {
 		m.stream, m.event = stream, second
-		return m.refuse("id", invalid("%.80q duplicates events[%d] of the same stream and source; IDs must be unique",
+		return m.reject("id", invalid("%.80q duplicates events[%d] of the same stream and source; IDs must be unique",
 			events[second].ID, first))
 	}
 	return nil
 }
 
 // copyBytes copies b into the commit's own memory.
-func (m *maker) keep(b []byte) []byte {
+func (m *builder) copyBytes(b []byte) []byte {
 	start := len(m.slab)
 	m.slab = append(m.slab, b...)
 	return m.slab[start:len(m.slab):len(m.slab)]
 }
 
 // reject returns an error for p that names the full path of the field.
-func (m *maker) refuse(name string, p *problem) error {
+func (m *builder) reject(name string, p *problem) error {
 	path := ""
 	if m.stream >= 0 {
 		path = "streams[" + strconv.Itoa(m.stream) + "]"

@@ -9,15 +9,15 @@ import (
 
 // inode is a file or a directory.
 type inode struct {
-	folder *folder
-	data   *data
-	links  int
+	dir   *dir
+	data  *data
+	links int
 }
 
 func newFile() *inode { return &inode{data: newData(), links: 1} }
 
 // dir is a directory: its current entries, its entries at the last sync, and the changes in between.
-type folder struct {
+type dir struct {
 	entries map[string]*inode
 	durable map[string]*inode
 	pending []*change
@@ -25,7 +25,7 @@ type folder struct {
 
 // change is one atomic change to a directory. It maps each name to its new inode, or to nil for a removal.
 type change struct {
-	in    *folder
+	in    *dir
 	names [2]named // a rename has two
 	// needs is a change in another directory that must survive for this one to survive. It ensures that a moved file is
 	// not removed from the source directory before it is in the target.
@@ -38,20 +38,20 @@ type named struct {
 	node *inode
 }
 
-func (d *FS) newFolder() *folder {
-	f := &folder{entries: map[string]*inode{}, durable: map[string]*inode{}}
-	d.folders = append(d.folders, f)
+func (d *FS) newDir() *dir {
+	f := &dir{entries: map[string]*inode{}, durable: map[string]*inode{}}
+	d.dirs = append(d.dirs, f)
 	return f
 }
 
-func (f *folder) set(name string, node *inode) *change {
+func (f *dir) set(name string, node *inode) *change {
 	return f.do(&change{names: [2]named{{name, node}}})
 }
 
-func (f *folder) unset(name string) *change { return f.set(name, nil) }
+func (f *dir) unset(name string) *change { return f.set(name, nil) }
 
 // move renames node from x in a to y in b.
-func move(a *folder, x string, b *folder, y string, node *inode) {
+func move(a *dir, x string, b *dir, y string, node *inode) {
 	if a == b {
 		a.do(&change{names: [2]named{{y, node}, {x, nil}}})
 		return
@@ -60,7 +60,7 @@ func move(a *folder, x string, b *folder, y string, node *inode) {
 	a.do(&change{names: [2]named{{x, nil}}, needs: put})
 }
 
-func (f *folder) do(c *change) *change {
+func (f *dir) do(c *change) *change {
 	c.in = f
 	c.apply(f.entries)
 	f.pending = append(f.pending, c)
@@ -80,10 +80,10 @@ func (c *change) apply(to map[string]*inode) {
 }
 
 // sync makes all changes durable.
-func (f *folder) sync() { f.keep(len(f.pending)) }
+func (f *dir) sync() { f.keep(len(f.pending)) }
 
 // keep makes the first n changes durable, along with the changes that they depend on.
-func (f *folder) keep(n int) {
+func (f *dir) keep(n int) {
 	kept := f.pending[:n]
 	f.pending = f.pending[n:]
 	for _, c := range kept {
@@ -95,7 +95,7 @@ func (f *folder) keep(n int) {
 	}
 }
 
-func (f *folder) keepThrough(c *change) {
+func (f *dir) keepThrough(c *change) {
 	for i, p := range f.pending {
 		if p == c {
 			f.keep(i + 1)
@@ -106,7 +106,7 @@ func (f *folder) keepThrough(c *change) {
 
 // files returns the data of all linked files, in a deterministic order.
 func (d *FS) files() (all []*data) {
-	for _, in := range d.folders {
+	for _, in := range d.dirs {
 		for _, name := range slices.Sorted(maps.Keys(in.entries)) {
 			if node := in.entries[name]; node.data != nil {
 				all = append(all, node.data)
@@ -117,25 +117,25 @@ func (d *FS) files() (all []*data) {
 }
 
 type info struct {
-	name   string
-	size   int64
-	folder bool
+	name string
+	size int64
+	dir  bool
 }
 
 func (n *inode) info(name string) fs.FileInfo {
-	if n.folder != nil {
-		return info{name: name, folder: true}
+	if n.dir != nil {
+		return info{name: name, dir: true}
 	}
 	return info{name: name, size: n.data.size}
 }
 
 func (i info) Name() string       { return i.name }
 func (i info) Size() int64        { return i.size }
-func (i info) IsDir() bool        { return i.folder }
+func (i info) IsDir() bool        { return i.dir }
 func (i info) ModTime() time.Time { return time.Time{} }
 func (i info) Sys() any           { return nil }
 func (i info) Mode() fs.FileMode {
-	if i.folder {
+	if i.dir {
 		return fs.ModeDir | 0o750
 	}
 	return 0o640

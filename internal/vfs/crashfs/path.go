@@ -13,7 +13,7 @@ func parts(name string) []string {
 	return strings.FieldsFunc(clean, func(r rune) bool { return r == '/' })
 }
 
-func (d *FS) parent(name string) (*folder, string, error) {
+func (d *FS) parent(name string) (*dir, string, error) {
 	all := parts(name)
 	if len(all) == 0 || name == "." {
 		return nil, "", fs.ErrInvalid
@@ -23,10 +23,10 @@ func (d *FS) parent(name string) (*folder, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	if node.folder == nil {
+	if node.dir == nil {
 		return nil, "", syscall.ENOTDIR
 	}
-	return node.folder, all[last], nil
+	return node.dir, all[last], nil
 }
 
 func (d *FS) find(name string) (*inode, error) {
@@ -37,15 +37,15 @@ func (d *FS) find(name string) (*inode, error) {
 	return d.walk(all)
 }
 
-func (d *FS) findFolder(name string) (*folder, error) {
+func (d *FS) findDir(name string) (*dir, error) {
 	node, err := d.find(name)
 	if err != nil {
 		return nil, err
 	}
-	if node.folder == nil {
+	if node.dir == nil {
 		return nil, syscall.ENOTDIR
 	}
-	return node.folder, nil
+	return node.dir, nil
 }
 
 func (d *FS) walk(names []string) (*inode, error) {
@@ -54,10 +54,10 @@ func (d *FS) walk(names []string) (*inode, error) {
 	}
 	at := d.root
 	for _, part := range names {
-		if at.folder == nil {
+		if at.dir == nil {
 			return nil, syscall.ENOTDIR
 		}
-		if at = at.folder.entries[part]; at == nil {
+		if at = at.dir.entries[part]; at == nil {
 			return nil, fs.ErrNotExist
 		}
 	}

@@ -4,17 +4,17 @@ import "hash/maphash"
 
 // dupFinder finds duplicates in a list using an open-addressing hash table of indexes. It does not allocate once it has
 // grown.
-type seen struct {
+type dupFinder struct {
 	slots []uint32 // index+1; 0 means empty
 	seed  maphash.Seed
 }
 
 // maxPairwise is the list size up to which comparing all pairs is cheaper than using the table.
-const few = 8
+const maxPairwise = 8
 
 // begin resets the table for a list of n elements.
-func (s *seen) begin(n int) {
-	size := 4 * few
+func (s *dupFinder) begin(n int) {
+	size := 4 * maxPairwise
 	for size < 2*n {
 		size *= 2
 	}
@@ -26,7 +26,7 @@ func (s *seen) begin(n int) {
 }
 
 // add inserts element i and returns the index of an equal earlier element, or -1.
-func (s *seen) add(hash uint64, i int, equal func(j int) bool) (twin int) {
+func (s *dupFinder) add(hash uint64, i int, equal func(j int) bool) (duplicate int) {
 	mask := uint64(len(s.slots) - 1)
 	for at := hash & mask; ; at = (at + 1) & mask {
 		slot := s.slots[at]
@@ -41,8 +41,8 @@ func (s *seen) add(hash uint64, i int, equal func(j int) bool) (twin int) {
 }
 
 // firstDuplicate returns the indexes of the first two equal elements of a list.
-func (s *seen) twins(n int, hash func(maphash.Seed, int) uint64, equal func(i, j int) bool) (first, second int, found bool) {
-	if n <= few {
+func (s *dupFinder) firstDuplicate(n int, hash func(maphash.Seed, int) uint64, equal func(i, j int) bool) (first, second int, found bool) {
+	if n <= maxPairwise {
 		return pairs(n, equal)
 	}
 	s.begin(n)

@@ -12,10 +12,10 @@ import (
 // between retries of a call. It ignores whitespace in JSON data, because exports are written on one line. It also
 // ignores the Kafka partition and offset, which are known only after the write.
 func SameContent(a, b []byte) bool {
-	return bytes.Equal(a, b) || sameButTrace(a, b) || sameButBlanks(a, b)
+	return bytes.Equal(a, b) || sameIgnoringTrace(a, b) || sameIgnoringWhitespace(a, b)
 }
 
-func sameButTrace(a, b []byte) bool {
+func sameIgnoringTrace(a, b []byte) bool {
 	a1, _, a2 := content(a)
 	b1, _, b2 := content(b)
 	if len(a1)+len(a2) != len(b1)+len(b2) {
@@ -31,7 +31,7 @@ func sameButTrace(a, b []byte) bool {
 
 // sameIgnoringWhitespace compares the data as JSON if the content type is JSON or empty, and all other fields exactly.
 // It also treats untyped text as equal to text with the default content type, which the first release did not add.
-func sameButBlanks(a, b []byte) bool {
+func sameIgnoringWhitespace(a, b []byte) bool {
 	var x, y parts
 	if !x.read(a) || !y.read(b) {
 		return false
