@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// oldest is how long a connection is used: then its name is looked up again.
+// maxConnAge limits how long connections are reused, so that the host name is resolved again periodically.
 const oldest = 5 * time.Minute
 
-// client makes requests, over connections that are given up together. The zero value is ready.
+// client sends requests over a transport that is replaced as a whole. The zero value is ready to use.
 type client struct {
 	mu        sync.Mutex
 	transport *http.Transport
 	since     time.Time
 }
 
-// do makes a request without following where the answer may lead.
+// do sends a request without following redirects.
 func (c *client) do(request *http.Request) (*http.Response, error) {
 	of := http.Client{Transport: c.current(time.Now()), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return of.Do(request)
@@ -36,27 +36,28 @@ func (c *client) current(now time.Time) *http.Transport {
 	return c.transport
 }
 
-// newTransport makes one that has nothing of http.DefaultTransport: a program with a node inside may have put its own there.
+// newTransport returns a transport that is independent of http.DefaultTransport, which a program that embeds a node may
+// have replaced.
 func newTransport() *http.Transport {
 	return &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		DialContext:         (&net.Dialer{Timeout: 30 * time.Second}).DialContext,
 		TLSHandshakeTimeout: 10 * time.Second,
 		ForceAttemptHTTP2:   true,
-		MaxIdleConnsPerHost: 64, // as many as deliveries may be under way
+		MaxIdleConnsPerHost: 64, // one for each delivery that can be in flight
 		IdleConnTimeout:     20 * time.Second,
 		HTTP2:               &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 10 * time.Second},
 	}
 }
 
-// renew lets the next request have a new connection.
+// renew makes the next request use a new connection.
 func (c *client) renew() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.giveUp()
 }
 
-// giveUp leaves connections to the requests that use them; they end soon after these do.
+// dropTransport closes idle connections. Connections in use are closed shortly after their requests finish.
 func (c *client) giveUp() {
 	if c.transport != nil {
 		c.transport.CloseIdleConnections()

@@ -1,22 +1,25 @@
-// Package http posts events to a URL: CloudEvents, or a body that the declaration's expression makes.
+// Package http implements the webhook sink. It posts events to a URL, either as CloudEvents or as a body that an
+// expression builds. Delivery is at least once. Start with Sink.Deliver in sink.go.
 //
-// # What it promises
+// # Guarantees
 //
-//   - Only an answer of 2xx is success. No redirect is followed, since a client would repeat the POST without its body.
-//   - A single event has the same Idempotency-Key at each try, and another one after a restart of the subscription. So it has when the log was
-//     moved: the key is made of what names the event, not of where it lies.
-//   - Each try is signed with its own time.
-//   - Whose fault a failure is, the status decides. Where that could be both, the worker asks another stream's event.
-//   - A connection that has gone silent is closed, and none is kept for long, so that a name that points elsewhere is noticed.
+//   - Only a 2xx response is a success. Redirects are not followed, because a client would repeat the POST without
+//     its body.
+//   - A single event has the same Idempotency-Key on every attempt, and a new one after the subscription is restarted.
+//     The key derives from the event's identity rather than its offset, so it is stable if the log is moved.
+//   - Each attempt is signed with its own timestamp.
+//   - The status code classifies a failure. If it is ambiguous, the worker compares with another stream's event.
+//   - Unresponsive connections are closed, and all connections have a limited lifetime, so DNS changes take effect.
 //
-// # What is posted
+// # Request bodies
 //
-//	one event             application/cloudevents+json
-//	batches               application/cloudevents-batch+json, a list
-//	with state            application/json: {"event": …, "state": …}, or a list of them; state is null after a deletion
-//	with a body           application/json: what the expression gives, or a list of it
+//	one event     application/cloudevents+json
+//	batch         application/cloudevents-batch+json: an array
+//	with state    application/json: {"event": …, "state": …} or an array of these; state is null after a deletion
+//	custom body   application/json: the result of the expression, or an array of results
 //
-// A CloudEvent has gestarestart beside gestarevision: who keeps the newest pair is safe from events that come late or again. gestarepeated
-// and gestalate are true for what went out before, and for what was parked alone. Single events with a body of their own have these as
-// headers: Gesta-Restart, Gesta-Revision, Gesta-Repeated, Gesta-Late.
+// A CloudEvent has the attributes gestarestart and gestarevision. A receiver that tracks the highest pair can discard
+// late and duplicate events. gestarepeated is true for an event that was delivered before a rewind, and gestalate for
+// one that was parked individually. A single event with a custom body carries these values in the headers
+// Gesta-Restart, Gesta-Revision, Gesta-Repeated and Gesta-Late.
 package http

@@ -14,14 +14,14 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// faults are whose fault a status is. All others could be both's.
+// faults classifies HTTP status codes. All others are FaultUnclear.
 var faults = map[int]subscription.Fault{
 	http.StatusUnauthorized: subscription.FaultReceiver, http.StatusForbidden: subscription.FaultReceiver, http.StatusProxyAuthRequired: subscription.FaultReceiver,
 	http.StatusTooManyRequests: subscription.FaultReceiver, http.StatusInsufficientStorage: subscription.FaultReceiver,
 	http.StatusRequestEntityTooLarge: subscription.FaultSize, http.StatusGone: subscription.FaultStop,
 }
 
-// slow are the statuses of time-outs: of a batch, half may pass in time.
+// isTimeout reports whether the status indicates a timeout, in which case a smaller batch may succeed.
 func slow(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout
 }
@@ -50,10 +50,10 @@ func (o *Sink) refused(answer *http.Response, said []byte, events int) error {
 	return f
 }
 
-// mostPatience bounds what a receiver can ask for.
+// maxRetryAfter limits the delay that a receiver can request.
 const mostPatience = time.Hour
 
-// retryAfter reads seconds, or a date.
+// retryAfter parses a Retry-After header, which is either a number of seconds or a date.
 func retryAfter(header string, now time.Time) time.Duration {
 	wait, err := time.ParseDuration(header + "s")
 	if err != nil {
@@ -66,7 +66,7 @@ func retryAfter(header string, now time.Time) time.Duration {
 	return min(max(wait, 0), mostPatience)
 }
 
-// unanswered says what a request without an answer means. One that never left is no event's fault.
+// requestFailure classifies a request that got no response. A request that was never sent is not the event's fault.
 func (o *Sink) unanswered(err error, events int) error {
 	f := &subscription.Failure{Words: o.words.Cut(err.Error())}
 	var dial *net.OpError

@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// message is a request's body with its headers.
+// message is the body and headers of a request.
 type message struct {
 	body   []byte
 	header http.Header
@@ -49,7 +49,8 @@ func (o *Sink) message(events []subscription.Event) (*message, error) {
 		m.body = append(m.body, ']')
 	}
 	m.id = hex.EncodeToString(names.Sum(nil))
-	// Net/http repeats a request whose connection the receiver had closed only with this header, which it does not send when it is empty.
+	// net/http retries a POST on a connection that the server has closed only if this header is present. An empty
+	// header is not sent.
 	m.header["Idempotency-Key"] = nil
 	if !o.batch {
 		m.header.Set("Idempotency-Key", m.id)
@@ -60,7 +61,7 @@ func (o *Sink) message(events []subscription.Event) (*message, error) {
 	return m, nil
 }
 
-// inJSON gives an event its data as JSON, where they are of another form that a schema describes.
+// convertToJSON replaces an event's non-JSON data with its JSON form, if a schema describes it.
 func inJSON(of *eventwire.Recorded, v *eventwire.View) {
 	if v.JSON == nil || jsondata.IsType(of.ContentType) {
 		return
@@ -88,7 +89,7 @@ func (o *Sink) contentType() string {
 	return "application/cloudevents+json"
 }
 
-// item writes one event.
+// appendItem appends the encoding of one event to dst.
 func (o *Sink) item(dst []byte, of *eventwire.Recorded, e *subscription.Event) ([]byte, error) {
 	if o.body != nil {
 		return o.custom(dst, e)
@@ -123,13 +124,13 @@ func (o *Sink) custom(dst []byte, e *subscription.Event) ([]byte, error) {
 	return body.AppendJSON(dst), err
 }
 
-// cloudEvent writes a CloudEvent with what is about its delivery.
+// cloudEvent appends a CloudEvent with the delivery attributes to dst.
 func cloudEvent(dst []byte, of *eventwire.Recorded, e *subscription.Event) ([]byte, error) {
 	dst, err := cloudevents.AppendJSON(dst, of)
 	if err != nil {
 		return nil, err
 	}
-	dst = append(dst[:len(dst)-1], `,"gestarestart":"`...) // beyond the integers of CloudEvents
+	dst = append(dst[:len(dst)-1], `,"gestarestart":"`...) // a string, because CloudEvents integers have 32 bits
 	dst = append(append(dst, itoa(e.Restart)...), '"')
 	if e.Repeated {
 		dst = append(dst, `,"gestarepeated":true`...)
@@ -140,7 +141,7 @@ func cloudEvent(dst []byte, of *eventwire.Recorded, e *subscription.Event) ([]by
 	return append(dst, '}'), nil
 }
 
-// describe says the same in headers.
+// setDeliveryHeaders adds the delivery attributes as headers.
 func describe(h http.Header, e *subscription.Event) {
 	h.Set("Gesta-Restart", itoa(e.Restart))
 	h.Set("Gesta-Revision", itoa(e.View.Revision))
@@ -152,10 +153,11 @@ func describe(h http.Header, e *subscription.Event) {
 	}
 }
 
-// signer is a secret of Standard Webhooks.
+// signer is a Standard Webhooks signing secret.
 type signer []byte
 
-// newSigner reads a secret as the libraries of Standard Webhooks do: base64, perhaps behind whsec_. Any other text stands for its bytes.
+// newSigner parses a secret like the Standard Webhooks libraries do: as base64 with an optional whsec_ prefix. Any
+// other string is used as raw bytes.
 func newSigner(key string) (signer, error) {
 	text, marked := strings.CutPrefix(key, "whsec_")
 	bytes, err := base64.StdEncoding.DecodeString(text)
@@ -170,7 +172,7 @@ func newSigner(key string) (signer, error) {
 	return bytes, nil
 }
 
-// sign adds the signatures of all secrets: receivers may know the old one or the new one.
+// sign adds a signature for each secret, so that secrets can be rotated.
 func sign(h http.Header, signers []signer, m *message, now time.Time) {
 	at := itoa(now.Unix())
 	var all []string

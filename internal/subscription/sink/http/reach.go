@@ -10,7 +10,8 @@ import (
 	"net/url"
 )
 
-// Reach reports whether somebody listens at the URL, or at the proxy on the way. Nothing is sent: a receiver may take any request for an event.
+// Reach checks that the URL's host, or its proxy, accepts connections. It sends no request, because a receiver could
+// mistake any request for an event.
 func (o *Sink) Reach(ctx context.Context) error {
 	to, err := url.Parse(o.url)
 	if err != nil {
@@ -26,7 +27,7 @@ func (o *Sink) Reach(ctx context.Context) error {
 	var d interface {
 		DialContext(ctx context.Context, network, address string) (net.Conn, error)
 	} = &net.Dialer{}
-	if to.Scheme == "https" { // its certificate counts too
+	if to.Scheme == "https" { // also verifies the certificate
 		d = &tls.Dialer{}
 	}
 	conn, err := d.DialContext(ctx, "tcp", net.JoinHostPort(to.Hostname(), cmp.Or(to.Port(), port)))

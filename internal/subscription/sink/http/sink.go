@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Sink is a subscription's way to a URL. It may be used for several deliveries at once.
+// Sink posts a subscription's events to a URL. It is safe for concurrent use.
 type Sink struct {
 	url       string
 	host      string
@@ -35,16 +35,16 @@ type Sink struct {
 var _ subscription.Sink = (*Sink)(nil)
 
 const (
-	// usualTimeout is what Standard Webhooks recommend to give a receiver.
+	// defaultTimeout is the request timeout that Standard Webhooks recommends.
 	usualTimeout = 30 * time.Second
-	// mostAnswer is how much of an answer is read, so that its connection can be used again.
+	// maxResponseBytes is how much of a response body is read so that the connection can be reused.
 	mostAnswer = 64 << 10
-	// mostWords is how much of it is shown.
+	// maxMessageBytes is how much of the response appears in a failure message.
 	mostWords = 500
 )
 
-// Open makes a subscription's sink. text gives what a declaration wrote down, or the secret that it names. It connects when it is first used;
-// an error is one of the declaration.
+// Open returns the sink for a subscription. text resolves a literal value or a secret reference. The sink connects on
+// first use. An error means that the definition is invalid.
 func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (*Sink, error) {
 	to := s.To.HTTP
 	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), batch: to.Batch > 0, withState: s.WithState}
@@ -93,7 +93,7 @@ func refuse(field, format string, args ...any) error {
 	return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 }
 
-// checkURL does not repeat the address: it may hold a password.
+// checkURL validates a URL. The error does not quote it, because it may contain a password.
 func checkURL(address string) error {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -102,7 +102,7 @@ func checkURL(address string) error {
 	return nil
 }
 
-// What a header can be made of (RFC 9110).
+// The syntax of header names and values (RFC 9110).
 var (
 	headerName  = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
 	headerValue = regexp.MustCompile(`^[^\x00-\x08\x0a-\x1f\x7f]*$`)
@@ -126,10 +126,10 @@ func (o *Sink) readHeaders(from map[string]resource.Text, text func(resource.Tex
 	return nil
 }
 
-// Close lets go of connections.
+// Close releases the sink's connections.
 func (o *Sink) Close() { o.client.close() }
 
-// Deliver posts events: all in one request, or each in its own.
+// Deliver posts the events, in one request if batching is enabled and otherwise one by one.
 func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	if events = o.sayable(events); len(events) == 0 {
 		return nil
@@ -145,7 +145,7 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	return nil
 }
 
-// sayable leaves out events that only remove a stream, where the declared body needs the data that they do not have.
+// dropUnencodable omits tombstones for which the custom body cannot be built because they have no data.
 func (o *Sink) sayable(events []subscription.Event) []subscription.Event {
 	mute := func(e subscription.Event) bool {
 		if o.body == nil || !e.Removes() {
@@ -201,7 +201,8 @@ func (o *Sink) send(request *http.Request, events int) error {
 		return o.unanswered(err, events)
 	}
 	defer answer.Body.Close()
-	said, _ := io.ReadAll(io.LimitReader(answer.Body, mostAnswer)) // the status counts, whatever became of the rest
+	// only the status matters, so read errors are ignored
+	said, _ := io.ReadAll(io.LimitReader(answer.Body, mostAnswer))
 	if answer.StatusCode/100 == 2 {
 		return nil
 	}

@@ -19,11 +19,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// checkID begins the transactional ids that are taken while something is declared, to see whether there are any.
+// checkID is the prefix of the transactional IDs that are used to test for transaction support during apply.
 const checkID = "gesta-check-"
 
-// check asks the brokers for everything that deliveries need, and writes nothing. The questions go out together, since
-// whoever declares something waits.
+// check verifies that the brokers provide everything that delivery needs, without writing records. The checks run
+// concurrently, because the caller of apply is waiting.
 func (c *common) check(ctx context.Context, at declared) (notes []string, err error) {
 	var questions []func() error
 	if c.to.Exact() {
@@ -54,7 +54,7 @@ func (c *common) check(ctx context.Context, at declared) (notes []string, err er
 	return notes, nil
 }
 
-// first asks all at once, and gives the error of the first that has one.
+// runChecks runs all checks concurrently and returns the first error in slice order.
 func first(questions []func() error) error {
 	answers := make([]error, len(questions))
 	var asked sync.WaitGroup
@@ -65,9 +65,9 @@ func first(questions []func() error) error {
 	return cmp.Or(answers...)
 }
 
-// checkTransactions takes an id that nobody works with.
+// checkTransactions initializes an unused transactional ID.
 func checkTransactions(ctx context.Context, at declared) error {
-	p, _, err := at.Take(ctx, checkID+rand.Text(), nil) // other nodes take theirs at the same time
+	p, _, err := at.Take(ctx, checkID+rand.Text(), nil) // random, because other nodes check concurrently
 	if err == nil {
 		p.Close()
 		return nil
@@ -78,7 +78,7 @@ func checkTransactions(ctx context.Context, at declared) error {
 	return fmt.Errorf("Kafka transactions are unavailable; if the brokers do not support them, set exactly_once: false: %w", err)
 }
 
-// checkTopic names the rights that are missing on a topic, or what keeps it from being made.
+// checkTopic reports missing permissions on a topic, or the reason why it cannot be created.
 func checkTopic(ctx context.Context, at declared, name string, partitions int, settings map[string]string, rights ...string) error {
 	found, err := at.Topic(ctx, name)
 	if err != nil {
@@ -96,10 +96,10 @@ func checkTopic(ctx context.Context, at declared, name string, partitions int, s
 	return nil
 }
 
-// largestEvent is what an event may have, unless a node is set to take more.
+// defaultMaxEventSize is the largest event that a node accepts with default settings.
 const largestEvent = 1 << 20
 
-// suits holds a topic against what is to be written there.
+// validateTopic checks a topic's settings against the records that will be written to it.
 func (m *maker) suits(t *kafka.Topic) (notes []string, err error) {
 	if strings.Contains(t.Settings["cleanup.policy"], "compact") {
 		if m.key != nil {

@@ -9,35 +9,35 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Cluster is what a Ledger needs of Kafka.
+// Cluster is the subset of Kafka that a TxSink uses. Tests substitute a simulation.
 type Cluster interface {
-	// TakeOver is kafka.Cluster.TakeOver.
+	// TakeOver corresponds to kafka.Cluster.TakeOver.
 	TakeOver(ctx context.Context, id string, written []kafka.Partition) (Producer, kafka.Mark, error)
-	// Read is kafka.Cluster.Read.
+	// Read corresponds to kafka.Cluster.Read.
 	Read(topic string, from map[int32]kafka.Place) (Reader, error)
-	// Topic is kafka.Cluster.Topic.
+	// Topic corresponds to kafka.Cluster.Topic.
 	Topic(ctx context.Context, name string) (*kafka.Topic, error)
-	// Create is kafka.Cluster.Create.
+	// Create corresponds to kafka.Cluster.Create.
 	Create(ctx context.Context, name string, partitions int, settings map[string]string) error
 }
 
-// Producer is what a Ledger needs of kafka.Producer. The partition of a record is its key's, or what kafka.In has
-// chosen. Close may come while a Commit is under way, which ends soon then.
+// Producer is the subset of kafka.Producer that a TxSink uses. A record's partition derives from its key, unless it was
+// set with kafka.In. Close may be called during a Commit, which then returns promptly.
 type Producer interface {
 	Commit(records []*kgo.Record) error
-	// Settled waits a moment for the end of the transaction before.
+	// Settled waits briefly for the previous transaction to complete.
 	Settled()
 	Over() bool
 	Close()
 }
 
-// Reader is what a Ledger needs of kafka.Reader.
+// Reader is the subset of kafka.Reader that a TxSink uses.
 type Reader interface {
 	Next(ctx context.Context) ([]*kgo.Record, error)
 	Close()
 }
 
-// declared is a cluster whose producers write as a declaration says.
+// configuredCluster is a Cluster whose producers use the subscription's options.
 type declared struct {
 	*kafka.Cluster
 	options []kgo.Opt
@@ -46,7 +46,7 @@ type declared struct {
 func (d declared) TakeOver(ctx context.Context, id string, written []kafka.Partition) (Producer, kafka.Mark, error) {
 	p, mark, err := d.Cluster.TakeOver(ctx, id, written, d.options...)
 	if err != nil {
-		return nil, mark, err // not an interface that holds nil
+		return nil, mark, err // avoids a non-nil interface that holds a nil pointer
 	}
 	return p, mark, nil
 }

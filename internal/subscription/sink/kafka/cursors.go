@@ -12,15 +12,17 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// settings are those of the topic of cursors. Small segments are compacted soon, and a leader reads little.
+// checkpointSettings configures the checkpoint topic. Small segments are compacted early, so a new leader has little to
+// read.
 var settings = map[string]string{
 	"cleanup.policy": "compact", "segment.bytes": "16777216", "min.cleanable.dirty.ratio": "0.1", "unclean.leader.election.enable": "false",
 }
 
-// leastSettings are for brokers that let nobody choose the others.
+// minimalSettings is the fallback for brokers that reject checkpointSettings.
 var leastSettings = map[string]string{"cleanup.policy": "compact"}
 
-// cursors makes the topic of cursors when it is missing, and refuses one that would forget them.
+// ensureCheckpointTopic creates the checkpoint topic if it is missing, and rejects one whose cleanup policy would lose
+// checkpoints.
 func (l *Ledger) cursors(ctx context.Context) error {
 	name := l.to.Cursors
 	found, err := l.cluster.Topic(ctx, name)
@@ -59,11 +61,12 @@ func checkCursors(name string, t *kafka.Topic) error {
 	return f
 }
 
-// readWithin is how long others may have transactions open in front of a mark: the brokers abort them sooner.
+// readTimeout limits the wait for other producers' open transactions that precede a marker. Brokers abort them sooner.
 const readWithin = 2 * time.Minute
 
-// take takes a lane's transactional id, and reads what earlier holders have left of its cursor: up to the mark, since
-// nothing else says that they write no more. There are marks too in the topics that they may have written events to.
+// takeOver acquires a transactional ID and reads the lane's checkpoint up to the marker, which is the only proof that
+// earlier producers can write nothing more. It also writes markers to the given topics, in which those producers may
+// have written events.
 func (l *Ledger) take(ctx context.Context, id string, lane subscription.Lane, topics ...string) (Producer, *place, error) {
 	written, err := l.topics.parts(ctx, topics)
 	if err != nil {

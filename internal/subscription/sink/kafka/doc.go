@@ -1,33 +1,35 @@
-// Package kafka writes events to topics of Kafka, each exactly once for whoever reads what is committed: the place of
-// the subscription is a record of a compacted topic, and moves in the transaction that has the events.
+// Package kafka implements the Kafka sink. Consumers that read committed records see each event exactly once, because
+// the checkpoint is a record in a compacted topic that is written in the same transaction as the events. Start with
+// TxSink in txsink.go.
 //
-// # What it promises
+// # Guarantees
 //
-//   - A worker takes its lane's transactional id first, and leaves a mark in the partition of the cursor: the end of
-//     an empty transaction. Then it reads the cursor up to the mark. So it has found all that earlier workers wrote,
-//     and they write nothing more. An offset that a broker names would promise neither: somebody else's open
-//     transaction ends what can be read before it, and a deposed broker names an old one.
-//   - Kafka 4.4 gives a transaction no end in partitions that have no leader just then, as after a crash. Who takes the
-//     id ends it there as the coordinator has decided: in the cursor's partition, and in the topics with its events,
-//     which only the process that wrote them knows where events make their names. The coordinator forgets it when the
-//     id is taken: should that fail half-way, or two leaders do it at once, then events can be missing, or come twice.
-//     So they can where one in front of the last transaction has no end.
-//   - A request without an answer ends the Producer. Nothing is repeated: who takes the id again finds out what
-//     became of the transaction.
-//   - A worker that was fenced and still leads its shard takes the id back once. When somebody else has written again
-//     by then, it stops.
-//   - Whose fault a failure is, Kafka's codes decide, never words.
-//   - Topics are made before a batch, never within one.
+//   - A worker first acquires its lane's transactional ID and writes a marker (the end of an empty transaction) to the
+//     checkpoint's partition. It then reads the checkpoint up to the marker. This proves that it has seen everything
+//     that earlier workers wrote and that they are fenced. An end offset from a broker would prove neither: another
+//     producer's open transaction lowers the readable offset, and a deposed broker reports a stale one.
+//   - Kafka 4.4 does not write a transaction's end marker to partitions that have no leader at the time, for example
+//     after a crash. The worker that acquires the ID therefore ends the transaction as the coordinator decided, in the
+//     checkpoint's partition and in the event topics. If topic names are computed from events, only the process that
+//     wrote them knows these topics. The coordinator forgets its decision once the ID is acquired. If the takeover
+//     fails halfway, or two leaders run it concurrently, events can be lost or duplicated. The same applies if a
+//     transaction before the last one has no end marker.
+//   - A request without a response invalidates the Producer and is never retried. The next takeover of the ID
+//     determines the transaction's outcome.
+//   - A worker that is fenced while it still leads its shard reacquires the ID once. If another producer writes again,
+//     the worker stops.
+//   - Failures are classified by Kafka error code, never by message text.
+//   - Topics are created before a batch, never within one.
 //
-// # The topic of cursors
+// # The checkpoint topic
 //
-// A lane's record has the key subscription/shard/lane and the cursor as its value. Its headers are the rest of the row:
-// counter, paused, the id of the topic that was written to, and who wrote it. Where many streams wait, each has a
-// record of its own, whose key begins with the lane's. Lanes are spread over eight partitions, since an open
-// transaction holds up whoever reads its partition.
+// A lane's record has the key subscription/shard/lane, and the checkpoint as its value. Its headers hold the rest of
+// the row: the counter, the pause flag, the ID of the destination topic and the writer. If many streams are blocked,
+// each hold has its own record, whose key starts with the lane's key. Lanes are spread over eight partitions, because
+// an open transaction blocks the readers of its partition.
 //
 // # Without transactions
 //
-// A Sink writes what it is given and keeps no cursor. The records for a partition go in one batch, which holds whole or
-// not at all, and the next waits for its answer: so an event may come twice, and none passes one before it.
+// Sink delivers at least once and stores no checkpoint. The records for a partition form one atomic batch, and the next
+// batch waits for its acknowledgment. An event may therefore be duplicated, but never overtakes an earlier one.
 package kafka

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// meaning is what a code of Kafka's says of a failure, and what a person can do.
+// errorClass is the classification of a Kafka error code, with a hint for the operator.
 type meaning struct {
 	fault subscription.Fault
 	hint  string
@@ -22,8 +22,7 @@ const (
 	hintRights      = "the Kafka user needs Write and Describe on the topic, Read on the checkpoint topic, and Write on the transactional ID prefix gesta-"
 )
 
-// meanings are those of codes that no other attempt will change, or that name who is at fault. All others are the
-// brokers' own trouble.
+// errorClasses lists the codes that are permanent or have a known cause. All others are treated as FaultSink.
 var meanings = map[int16]meaning{
 	kerr.MessageTooLarge.Code:    {subscription.FaultSize, "the record exceeds the topic's max.message.bytes"},
 	kerr.RecordListTooLarge.Code: {subscription.FaultSize, "the batch exceeds the topic's segment size"},
@@ -41,7 +40,7 @@ var meanings = map[int16]meaning{
 	kerr.ClusterAuthorizationFailed.Code:         {subscription.FaultReceiver, hintRights},
 }
 
-// failure says whose fault an error is: Kafka's codes decide, never words.
+// failure classifies an error by its Kafka error code, never by its text.
 func (c *common) failure(err error) error {
 	if subscription.Classified(err) {
 		return err
@@ -62,8 +61,8 @@ func (c *common) failure(err error) error {
 	return f
 }
 
-// fenced reports whether the transactional id is another's now, or the brokers have ended the transaction, which looks
-// the same.
+// fenced reports whether another producer has taken the transactional ID, or the brokers have aborted the transaction.
+// The two cases are indistinguishable.
 func fenced(err error) bool {
 	return slices.ContainsFunc([]*kerr.Error{
 		kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping, kerr.InvalidTxnState, kerr.UnknownProducerID, kerr.TransactionAbortable,

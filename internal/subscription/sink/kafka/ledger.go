@@ -15,11 +15,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Ledger is a subscription's way to Kafka, exactly once. It may be used for several lanes at once.
+// TxSink writes a subscription's events to Kafka exactly once. It may be used by several lanes concurrently.
 type Ledger struct {
 	common
 	cluster Cluster
-	name    string // by which it knows its own records
+	name    string // random writer ID that identifies this sink's checkpoint records
 
 	mu    sync.Mutex
 	lanes map[subscription.Lane]*held
@@ -31,13 +31,14 @@ func newLedger(c common, at Cluster) *Ledger {
 	return &Ledger{common: c, cluster: at, name: rand.Text(), lanes: map[subscription.Lane]*held{}}
 }
 
-// held is a lane whose transactional id was taken here. It is used by one goroutine at a time.
+// laneState is the state of a lane whose transactional ID this sink has acquired. It is used by one goroutine at a
+// time.
 type held struct {
-	producer Producer // nil: the id must be taken, and the cursor read
-	place    *place   // as the last transaction left it
-	wrote    []string // the topics in which the last transaction has events, as far as they are known
+	producer Producer // nil if the ID must be acquired and the checkpoint read
+	place    *place   // as of the last transaction
+	wrote    []string // the known topics to which the last transaction wrote events
 	rivals   rivals
-	lost     bool // a person must say how to go on
+	lost     bool // an operator must decide how to continue
 }
 
 func (h *held) leave() {
@@ -61,7 +62,7 @@ func (l *Ledger) lane(of subscription.Lane) *held {
 	return h
 }
 
-// Close lets go of the connections.
+// Close closes the producers of all lanes.
 func (l *Ledger) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,7 +71,7 @@ func (l *Ledger) Close() {
 	}
 }
 
-// Load takes the lane's transactional id from whoever has it, and gives the row as he left it.
+// Load acquires the lane's transactional ID, fencing its previous owner, and returns the last committed row.
 func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
 	row, err := l.load(ctx, lane, l.lane(lane))
 	return row, l.failure(err)
@@ -106,18 +107,18 @@ func (l *Ledger) load(ctx context.Context, lane subscription.Lane, h *held) (row
 	return row, err
 }
 
-// compare refuses to go on in another topic than the one that has the events up to here.
+// checkTopicID stops the lane if the destination topic has been recreated since the checkpoint was written.
 func (l *Ledger) compare(p *place, now *kafka.Topic) error {
 	if p.topic == [16]byte{} || p.topic == now.ID {
 		p.topic = now.ID
 		return nil
 	}
-	p.topic = now.ID // from the next transaction on, which a person wants
+	p.topic = now.ID // stored by the next transaction, once an operator resumes
 	return &subscription.Failure{Fault: subscription.FaultStop, Words: fmt.Sprintf("Kafka topic %s was deleted and recreated, so it lacks the events delivered "+
 		"so far; restart the subscription to write them again, or resume it to continue with the next event", l.maker.topic)}
 }
 
-// Commit writes the records of events and the next cursor in one transaction.
+// Commit writes the events' records and the next checkpoint in one transaction.
 func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	return l.failure(l.commit(ctx, lane, l.lane(lane), known, next, events))
 }
@@ -161,7 +162,7 @@ func topicsOf(records []*kgo.Record) (names []string) {
 	return names
 }
 
-// write is Commit that ends soon when ctx does. What became of the transaction is not known then.
+// write calls p.Commit, and interrupts it if ctx is done. The transaction's outcome is then unknown.
 func write(ctx context.Context, p Producer, records []*kgo.Record) error {
 	defer context.AfterFunc(ctx, func() {
 		defer errs.Contain(ctx)
@@ -170,11 +171,11 @@ func write(ctx context.Context, p Producer, records []*kgo.Record) error {
 	return p.Commit(records)
 }
 
-// tooLong is when less may do better.
+// slowTransaction is the duration after which a failed transaction is retried with a smaller batch.
 const tooLong = 10 * time.Second
 
-// refused says what a transaction that failed means, and has the id taken anew where the Producer is of no use any
-// more.
+// commitFailure classifies a failed transaction. If the Producer is no longer usable, it is closed, so that the ID is
+// acquired again.
 func (l *Ledger) refused(h *held, err error, took time.Duration, events int) error {
 	over := h.producer.Over()
 	if over {
@@ -195,8 +196,8 @@ func (l *Ledger) refused(h *held, err error, took time.Duration, events int) err
 	return err
 }
 
-// Pause lets no batch begin any more, or ends that. Who writes for the lane finds its transactional id taken, and reads
-// the row.
+// Pause sets or clears the lane's pause flag. It takes over the transactional ID, which fences the lane's worker and
+// makes it reload the row.
 func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
 	return l.failure(l.pause(ctx, lane, paused))
 }
@@ -205,7 +206,7 @@ func (l *Ledger) pause(ctx context.Context, lane subscription.Lane, paused bool)
 	if err := l.cursors(ctx); err != nil {
 		return err
 	}
-	if !paused { // a lane that was not paused keeps its worker: to look takes another id
+	if !paused { // read with another ID, so that an unpaused lane is not fenced
 		p, found, err := l.take(ctx, idOf(lane)+"-look", lane)
 		if err != nil {
 			return err

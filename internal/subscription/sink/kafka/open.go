@@ -10,18 +10,17 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// common is what both ways to Kafka have.
+// common holds the state that Sink and TxSink share.
 type common struct {
 	to     *resource.Kafka
 	maker  *maker
 	topics *topics
 	words  redact.Words
-	at     *declared // nil: there are no brokers
+	at     *declared // nil if the cluster is simulated
 }
 
-// Open makes what a subscription is declared to deliver to: a Ledger, or a Sink where the brokers have no transactions.
-// text gives what a declaration wrote down, or the secret that it names. Nothing is connected before it is used; an
-// error is one of the declaration.
+// Open returns the subscription's sink: a TxSink, or a Sink if exactly-once delivery is disabled. text resolves a
+// literal value or a secret reference. The sink connects on first use. An error means that the definition is invalid.
 func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (subscription.Receiver, error) {
 	to := s.To.Kafka
 	words, err := hidden(to.SASL, text)
@@ -29,7 +28,7 @@ func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (s
 		return subscription.Receiver{}, err
 	}
 	cluster, err := kafka.New(&to.KafkaCluster, text)
-	if err != nil { // a file of this node
+	if err != nil { // a TLS file on this node is unreadable
 		return subscription.Receiver{}, errs.New(errs.Unavailable, "to.kafka.%w", err).With("field", "to.kafka.tls")
 	}
 	d := declared{cluster, optionsOf(to)}
@@ -44,7 +43,7 @@ func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (s
 	return subscription.Receiver{Sink: &Sink{common: c, turn: make(chan struct{}, 1)}}, nil
 }
 
-// New makes a subscription's Ledger at a cluster.
+// New returns a TxSink that writes to the given cluster.
 func New(s *resource.Subscription, at Cluster) (*Ledger, error) {
 	c, err := newCommon(s, at)
 	if err != nil {
@@ -60,7 +59,7 @@ func newCommon(s *resource.Subscription, at Cluster) (c common, err error) {
 	return c, err
 }
 
-// Check reports whether events could be written, and what a person should know although they can. It writes none.
+// Check verifies that events could be written, without writing any. The notes are warnings for the operator.
 func (c *common) Check(ctx context.Context) (notes []string, err error) {
 	if c.at == nil {
 		return nil, nil
@@ -69,7 +68,7 @@ func (c *common) Check(ctx context.Context) (notes []string, err error) {
 	return notes, c.failure(err)
 }
 
-// hidden are the words that let somebody in.
+// saslSecrets returns the credentials that must be redacted from errors.
 func hidden(s *resource.KafkaSASL, text func(resource.Text) (string, error)) (redact.Words, error) {
 	var all []string
 	if s != nil {

@@ -17,21 +17,21 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// place is what the topic of cursors has of a lane: a record whose value is the cursor, with the rest of the row in its
-// headers. Where the streams that wait would make it large, each of them has a record of its own, whose key begins like
-// the lane's.
+// checkpoint is a lane's state in the checkpoint topic. It is one record with the encoded cursor as its value and the
+// rest of the row in its headers. If the holds would make it too large, each hold has its own record, whose key starts
+// with the lane's key.
 type place struct {
-	subscription.Row // without the streams in apart
-	// topic is the id of the one that was written to up to here; zero: several, or none.
+	subscription.Row // excludes the holds in splitHolds
+	// topic is the ID of the destination topic so far. It is zero if there are several or none.
 	topic [16]byte
-	// by is who wrote the record.
+	// writer identifies the TxSink that wrote the record.
 	by string
-	// apart are the streams that wait in records of their own, by the keys of these, if isApart.
+	// If isSplit is set, splitHolds contains the holds that have their own records, by record key.
 	apart   map[string][]byte
 	isApart bool
 }
 
-// The headers of a lane's record.
+// The headers of a lane's checkpoint record.
 const (
 	headerCounter = "counter"
 	headerPaused  = "paused"
@@ -41,31 +41,31 @@ const (
 )
 
 const (
-	// largeCursor is what a record has at most before the streams that wait get their own, and smallCursor when they
-	// come back.
+	// Holds move to their own records when the cursor exceeds largeCursor, and move back when it shrinks to
+	// smallCursor.
 	largeCursor, smallCursor = 64 << 10, 32 << 10
-	// partitions are those of the topic that have cursors. Others that somebody adds stay empty.
+	// partitions is the number of partitions that hold checkpoints. Partitions that are added later remain unused.
 	partitions = 8
 )
 
-// keyOf names a lane's record.
+// keyOf returns the key of a lane's checkpoint record.
 func keyOf(l subscription.Lane) string {
 	return fmt.Sprintf("%s/%d/%d", l.Subscription, l.Shard, l.Number)
 }
 
-// idOf is a lane's transactional id.
+// idOf returns a lane's transactional ID.
 func idOf(l subscription.Lane) string {
 	return fmt.Sprintf("gesta-%s-%d-%d", l.Subscription, l.Shard, l.Number)
 }
 
-// partitionOf is where a lane's records are, for ever.
+// partitionOf returns the partition of a lane's records. The mapping must never change.
 func partitionOf(l subscription.Lane) int32 {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(keyOf(l))) // never fails
 	return int32(h.Sum32() % partitions)
 }
 
-// take applies a record of the topic, if it is of the lane with that key.
+// apply applies a record of the checkpoint topic, if it belongs to the lane with the given key.
 func (p *place) take(key string, r *kgo.Record) error {
 	rest, ours := strings.CutPrefix(string(r.Key), key)
 	if !ours || rest != "" && rest[0] != '/' {
@@ -104,7 +104,7 @@ func (p *place) take(key string, r *kgo.Record) error {
 	return nil
 }
 
-// row gives the lane's row, with the streams that wait.
+// row returns the lane's row, with all holds merged into the cursor.
 func (p *place) row() (subscription.Row, error) {
 	row := p.Row
 	if !p.isApart {
@@ -125,13 +125,13 @@ func (p *place) row() (subscription.Row, error) {
 	return row, nil
 }
 
-// hold is a stream that waits, in a record of its own.
+// hold is the value of a record that stores a single hold.
 type hold struct {
 	subscription.Place
 	subscription.Hold
 }
 
-// move gives the place with the next cursor, written by somebody, and the records that make it so.
+// advance returns the checkpoint that has next as its cursor and the given writer, and the records that store it.
 func (p *place) move(lane subscription.Lane, topic, by string, next []byte) (now *place, records []*kgo.Record, err error) {
 	key := keyOf(lane)
 	now = &place{Row: subscription.Row{Counter: p.Counter + 1, Cursor: next, Paused: p.Paused}, topic: p.topic, by: by}
@@ -156,13 +156,13 @@ func (p *place) move(lane subscription.Lane, topic, by string, next []byte) (now
 		}
 	}
 	if now.Cursor == nil {
-		now.Cursor = []byte{} // null would delete the record
+		now.Cursor = []byte{} // a null value would delete the record
 	}
 	record(key, now.Cursor).Headers = now.headers()
 	return now, records, nil
 }
 
-// part takes the streams that wait out of the cursor.
+// split moves the holds from the cursor to splitHolds.
 func (p *place) part(key string) error {
 	var c subscription.Cursor
 	if err := c.Fold(p.Cursor); err != nil {

@@ -18,14 +18,14 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// maker makes records of events.
+// recordBuilder converts events to Kafka records.
 type maker struct {
-	topic                string // in Kafka; empty where expressions are in its name
+	topic                string // the Kafka topic; empty if its name contains expressions
 	name                 []part
 	key, data, timestamp *filter.Value
 }
 
-// part is one of the name of a topic: a text, or else an expression.
+// namePart is one part of a topic name template: literal text or an expression.
 type part struct {
 	text  string
 	value *filter.Value
@@ -64,24 +64,24 @@ func newMaker(to *resource.Kafka, withState bool) (*maker, error) {
 	return m, nil
 }
 
-// What metadata says of a record that an event was made of.
+// The metadata entries of an event that was ingested from a Kafka record.
 const (
 	metaPartition = "kafka_partition"
 	metaOffset    = "kafka_offset"
 )
 
-// The attributes that say what is about a delivery, as at a webhook.
+// The delivery attributes, which are the same as for webhooks.
 const (
 	nameRestart  = "gestarestart"
 	nameRepeated = "gestarepeated"
 	nameLate     = "gestalate"
 )
 
-// notPassedOn is metadata of the place that an event came from: the record says its own.
+// droppedMetadata lists the metadata that describes where an event came from. The new record has its own values.
 var notPassedOn = []string{metaPartition, metaOffset, kafka.OriginName, nameRestart, nameRepeated, nameLate}
 
-// records makes one for each event, in their order, with room for more. What removed its stream's events has none where expressions need their data. The error is that of the first event that has
-// none.
+// records returns one record per event, in order, with spare capacity for more records. It omits a tombstone if the
+// expressions need data that it lacks. It fails on the first other event that cannot be converted.
 func (m *maker) records(events []subscription.Event, more int, now time.Time) ([]*kgo.Record, error) {
 	room := make([]kgo.Record, len(events))
 	all := make([]*kgo.Record, 0, len(events)+more)
@@ -94,7 +94,7 @@ func (m *maker) records(events []subscription.Event, more int, now time.Time) ([
 			all = append(all, &room[i])
 			continue
 		}
-		// A removal has no data to make a record of, so it is dropped if that fails.
+		// A tombstone has no data to build a record from, so it is dropped if the conversion fails.
 		if !events[i].Removes() || errs.AsPanic(err) != nil {
 			var f *subscription.Failure
 			if !errors.As(err, &f) {
@@ -120,7 +120,7 @@ func (m *maker) fill(r *kgo.Record, e *subscription.Event, scope *filter.Scope, 
 		return err
 	}
 	if e.Removes() {
-		r.Value = nil // which deletes the key in a compacted topic
+		r.Value = nil // deletes the key in a compacted topic
 	} else if err := m.fillValue(r, &of, scope); err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func (m *maker) topicOf(scope *filter.Scope) (string, error) {
 	return name.String(), nil
 }
 
-// textOf is a value as a text without quotes.
+// textOf returns a value as an unquoted string.
 func textOf(r filter.Result) string {
 	switch r.Kind {
 	case filter.Text, filter.Time, filter.Bytes:
@@ -189,11 +189,11 @@ func (m *maker) fillKey(r *kgo.Record, of *eventwire.Recorded, scope *filter.Sco
 	return err
 }
 
-// fillValue gives the payload as it is, or what an expression makes of it.
+// fillValue sets the record's value to the event's payload, or to the result of the data expression.
 func (m *maker) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
 	if m.data == nil {
 		if r.Value = of.Data; of.Data == nil && of.Type != kafka.TombstoneType {
-			r.Value = []byte{} // null would delete the key in a compacted topic
+			r.Value = []byte{} // a null value would delete the key in a compacted topic
 		}
 		return nil
 	}
@@ -211,17 +211,17 @@ func (m *maker) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *filter.S
 	return nil
 }
 
-// registryPrefix is how many bytes a schema registry has put before a value: expressions do not see them.
+// registryPrefix is the length of the schema registry header that precedes a value. Expressions do not see it.
 const registryPrefix = 5
 
-// isWhole reports whether an expression gave the payload itself, which goes out as it is then, whatever it is.
+// isPayload reports whether an expression returned the payload itself, which is then written byte for byte.
 func isWhole(r filter.Result, data []byte) bool {
 	whole := bytes.TrimSpace(data)
 	return len(data) > 0 && r.Text != "" && (string(whole) == r.Text ||
 		data[0] == 0 && len(data) > registryPrefix && string(bytes.TrimSpace(data[registryPrefix:])) == r.Text)
 }
 
-// timeOf reads a time, or a number of milliseconds since 1970.
+// timeOf evaluates an expression that returns a time or Unix milliseconds.
 func timeOf(x *filter.Value, scope *filter.Scope) (time.Time, error) {
 	result, err := valueOf(x, scope)
 	if err != nil {
@@ -240,15 +240,15 @@ func timeOf(x *filter.Value, scope *filter.Scope) (time.Time, error) {
 	return time.Time{}, errors.New(x.Field() + ": " + strconv.Quote(result.Text) + " is not a valid time; use RFC 3339 or Unix milliseconds")
 }
 
-// fillHeaders says what event the record is, in the attributes of CloudEvents; then come the headers that it had in
-// Kafka before.
+// fillHeaders writes the event's CloudEvents attributes, followed by the headers of the Kafka record that it was
+// ingested from, if any.
 func fillHeaders(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, room *kafka.Room) error {
 	origin := of.Metadata[kafka.OriginName]
 	others, broken := []kgo.RecordHeader(nil), error(nil)
 	if list := of.Metadata[kafka.HeadersName]; list != "" {
 		others, broken = kafka.ParseHeaders(nil, list)
 	}
-	if broken == nil { // else the entry is somebody's own
+	if broken == nil { // otherwise, the entry is ordinary user metadata
 		delete(of.Metadata, kafka.HeadersName)
 	}
 	for _, name := range notPassedOn {
@@ -272,7 +272,8 @@ func fillHeaders(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, r
 	if e.Late {
 		room.Attribute(nameLate, "true")
 	}
-	room.Append(slices.DeleteFunc(others, func(h kgo.RecordHeader) bool { return kafka.IsAttribute(&h) })...) // they were another event's
+	// these described the original record
+	room.Append(slices.DeleteFunc(others, func(h kgo.RecordHeader) bool { return kafka.IsAttribute(&h) })...)
 	r.Headers = room.Take()
 	return nil
 }

@@ -8,24 +8,24 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// rivals is what is known of others who take a lane's transactional id. The next leader of the shard does; so does a
-// copy of the cluster that runs beside it, or a person who pauses the lane, and a transaction that took too long looks
-// the same.
+// fencing tracks how often other producers have taken a lane's transactional ID. The shard's next leader does so, as
+// does a concurrently running copy of the cluster or an operator who pauses the lane. A transaction timeout looks the
+// same.
 type rivals struct {
-	fenced bool // the id was taken from us
-	times  int  // in a row without a transaction of ours
-	wrote  int  // how often somebody else had moved the cursor then
+	fenced bool // the ID was taken from this sink
+	times  int  // consecutive fencings without a successful transaction
+	wrote  int  // fencings after which another writer had moved the checkpoint
 }
 
 const (
-	// stepDown is how long a leader may take to notice that it is none any more: its worker ends meanwhile, and takes
-	// nothing back.
+	// stepDownDelay is how long a deposed leader may take to notice. Its worker stops within this time and does not
+	// reacquire the ID.
 	stepDown = 2 * time.Second
-	// mostTimes is how often in a row the id is taken back for nothing.
+	// maxFencings is how many consecutive fencings stop the lane.
 	mostTimes = 4
 )
 
-// wait lets a worker end whose shard has another leader.
+// wait delays reacquiring the ID after a fencing, so that the worker of a deposed leader can stop first.
 func (r *rivals) wait(ctx context.Context) error {
 	if !r.fenced {
 		return nil
@@ -37,7 +37,8 @@ func (r *rivals) wait(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// judge takes what was found when the id was taken back: that is done once, and then somebody else uses it.
+// check evaluates the checkpoint that was found after reacquiring the ID. It tolerates one write by another producer,
+// and returns a FaultStop failure after the second.
 func (r *rivals) judge(id string, stranger bool) error {
 	if !r.fenced {
 		return nil
@@ -55,5 +56,5 @@ func (r *rivals) judge(id string, stranger bool) error {
 		"of this cluster or a stale process; stop it, then resume the subscription", id)}
 }
 
-// passed notes a transaction of ours.
+// committed records a successful transaction.
 func (r *rivals) passed() { r.times = 0 }

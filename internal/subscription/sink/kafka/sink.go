@@ -8,17 +8,17 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Sink is a subscription's way to brokers without transactions: an event may come twice, and none passes one before it.
-// Deliveries take turns.
+// Sink writes a subscription's events to Kafka without transactions. An event may be duplicated, but never overtakes an
+// earlier one. Deliveries are serialized.
 type Sink struct {
 	common
 	turn   chan struct{}
-	writer *kafka.Writer // nil: there is none yet, or the last one has failed
+	writer *kafka.Writer // nil before the first delivery and after a failure
 }
 
 var _ subscription.Sink = (*Sink)(nil)
 
-// Deliver writes the records of events.
+// Deliver writes one record per event.
 func (s *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	select {
 	case s.turn <- struct{}{}:
@@ -42,14 +42,14 @@ func (s *Sink) deliver(ctx context.Context, events []subscription.Event) (err er
 			return err
 		}
 	}
-	if err = s.writer.Write(ctx, records); err != nil { // what it still has must not come after the next attempt
+	if err = s.writer.Write(ctx, records); err != nil { // close, so that buffered records cannot follow the retry
 		s.topics.forget()
 		s.Close()
 	}
 	return err
 }
 
-// Close lets go of the connections.
+// Close closes the writer.
 func (s *Sink) Close() {
 	if s.writer != nil {
 		s.writer.Close()

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// topics makes those that events go to when they are missing, before anything is written.
+// topics creates missing destination topics before records are written to them.
 type topics struct {
 	at interface {
 		Topic(ctx context.Context, name string) (*kafka.Topic, error)
@@ -23,10 +23,10 @@ type topics struct {
 	known map[string]bool
 }
 
-// mostKnown bounds what is remembered: where names are made of events, there may be many.
+// maxKnownTopics limits the cache, because names that are computed from events can be numerous.
 const mostKnown = 10_000
 
-// need makes the topics of records that are not there.
+// ensure creates the records' topics if they do not exist.
 func (t *topics) need(ctx context.Context, records []*kgo.Record) error {
 	last := ""
 	for _, r := range records {
@@ -49,7 +49,7 @@ func (t *topics) has(name string) bool {
 	return t.known[name]
 }
 
-// describe gives a topic, which it makes first if it is missing.
+// describe returns a topic's metadata, creating the topic if it is missing.
 func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error) {
 	found, err := t.at.Topic(ctx, name)
 	if err == nil && found == nil {
@@ -72,7 +72,7 @@ func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error
 	return found, nil
 }
 
-// parts are all partitions of topics, as far as there are such.
+// allPartitions returns all partitions of those named topics that exist.
 func (t *topics) parts(ctx context.Context, names []string) (parts []kafka.Partition, err error) {
 	for _, name := range names {
 		found, err := t.at.Topic(ctx, name)
@@ -86,7 +86,7 @@ func (t *topics) parts(ctx context.Context, names []string) (parts []kafka.Parti
 	return parts, nil
 }
 
-// forget has the next records look whether their topics are there.
+// forget clears the cache, so that the next batch checks its topics again.
 func (t *topics) forget() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// blame looks twice before an event is called faulty. Where the table is not as it was known, the batch is to be
-// written anew.
+// recheckFailure rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
+// becomes transient or ErrMoved, so that the batch is written again.
 func (l *Ledger) blame(ctx context.Context, s session, err error) error {
 	var f *subscription.Failure
 	known := l.known.Load()
@@ -22,9 +22,9 @@ func (l *Ledger) blame(ctx context.Context, s session, err error) error {
 	case failed != nil:
 		return err
 	case now.there != known.there || now.mark != known.mark:
-		return subscription.ErrMoved // what that means is for Load to judge
+		return subscription.ErrMoved // Load decides how to handle the replaced table
 	case f.Code == "" && reflect.DeepEqual(known.find(f.Column), now.find(f.Column)):
-		return err // it was refused here, and the column is as it was
+		return err // rejected by this package, and the column is unchanged
 	case l.fit(ctx, s, now) == nil && !reflect.DeepEqual(known, now):
 		l.known.Store(now)
 		f.Fault = subscription.FaultPassing
@@ -32,8 +32,8 @@ func (l *Ledger) blame(ctx context.Context, s session, err error) error {
 	return err
 }
 
-// aboutRows reports whether a failure may come from a table that is not as it was: it is an event's, or a table or a
-// column is missing.
+// mayBeSchemaChange reports whether a changed table could explain the failure: it is attributed to an event, or a table
+// or column is missing.
 func aboutRows(f *subscription.Failure) bool {
 	return f.Fault == subscription.FaultEvent || f.Fault == subscription.FaultUnclear || f.Code == "1146" || f.Code == "1054"
 }

@@ -15,11 +15,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// The tables of this package.
+// The internal tables that this package maintains.
 const cursors, deleted = "gesta_cursors", "gesta_deleted"
 
-// makeOwn makes this package's tables. That they are there is asked first: an ordinary user may not even say "if not
-// exists".
+// createInternalTables creates the internal tables. It checks for them first, because an unprivileged user may not run
+// even CREATE TABLE IF NOT EXISTS.
 func (l *Ledger) makeOwn(ctx context.Context, s session) error {
 	answers, err := s.query(ctx, fmt.Sprintf(`select table_name from information_schema.tables
 		where table_schema = %s and table_name in ('%s', '%s')`, text(l.database), cursors, deleted))
@@ -38,7 +38,7 @@ func (l *Ledger) makeOwn(ctx context.Context, s session) error {
 	return nil
 }
 
-// missing are the statements that make what is not there.
+// internalDDL returns the statements that create the internal tables that are not listed in have.
 func (l *Ledger) missing(have []string, maria bool) (all []string) {
 	is := func(name string) bool { return strings.Contains(" "+strings.Join(have, " ")+" ", " "+name+" ") }
 	if !is(cursors) {
@@ -54,7 +54,8 @@ func (l *Ledger) missing(have []string, maria bool) (all []string) {
 	return all
 }
 
-// own makes a table of this package. Behind a $ stand names that are words of SQL.
+// internalTableDDL returns the CREATE statement for an internal table. In columns, a $ marks a name that must be quoted
+// because it is a reserved word.
 func (l *Ledger) own(name string, maria bool, columns string) string {
 	columns = reserved.ReplaceAllString(columns, "`$1`")
 	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", l.qualified(name), columns, options, exact[maria])
@@ -62,15 +63,15 @@ func (l *Ledger) own(name string, maria bool, columns string) string {
 
 var reserved = regexp.MustCompile(`\$(\w+)`)
 
-// locked is a lane's row while its transaction lasts.
+// lockedRow is a lane's checkpoint row, locked by the current transaction.
 type locked struct {
 	subscription.Row
-	// mark is that of the table which the cursor stands for, now that of the declared one. Empty: its name alone is
-	// known; not valid: none.
+	// mark identifies the table that the checkpoint belongs to, and currentMark the table that now has the configured
+	// name. An empty string means that the table is known only by name. NULL means that there is no table.
 	mark, now sql.NullString
 }
 
-// lost reports whether the cursor's table is gone, or another one.
+// lost reports whether the checkpoint's table has been dropped or replaced.
 func (r *locked) lost() bool { return r.mark.Valid && r.mark != r.now }
 
 func ofLane(lane subscription.Lane) string {
@@ -78,15 +79,16 @@ func ofLane(lane subscription.Lane) string {
 	return fmt.Sprintf(where, text(lane.Subscription), lane.Shard, lane.Number)
 }
 
-// ensure makes the lane's row if it is missing.
+// ensure returns a statement that creates the lane's row if it is missing.
 func (l *Ledger) ensure(lane subscription.Lane) string {
 	const insert = "insert into %s (subscription, shard, lane, `cursor`) values (%s, %d, %d, '') " +
 		"on duplicate key update lane = lane; "
 	return fmt.Sprintf(insert, l.qualified(cursors), text(lane.Subscription), lane.Shard, lane.Number)
 }
 
-// lock begins a transaction with the lane's row. Without a row there is ErrMoved. A row that another transaction has is
-// waited for only if wait says so: connections are few, and whoever has it may need others to come to an end.
+// lock begins a transaction and locks the lane's row. It returns ErrMoved if there is no row. It waits for another
+// transaction's lock only if wait is set, because connections are scarce and the lock holder may need another one to
+// finish.
 func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*locked, error) {
 	how, first := " for update nowait; ", ""
 	if wait {
@@ -98,7 +100,7 @@ func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wa
 	r := &locked{}
 	var said *driver.MySQLError
 	if errors.As(err, &said) && said.Number == 1146 || err == nil && len(answers[0]) == 0 {
-		return r, subscription.ErrMoved // somebody dropped the cursors, or this one
+		return r, subscription.ErrMoved // the checkpoint table or this row was deleted
 	} else if err != nil {
 		return r, err
 	}
@@ -114,15 +116,15 @@ func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wa
 	return r, err
 }
 
-// see takes what the catalogue says of the declared table.
+// setCurrentMark records the catalog's entry for the target table.
 func (r *locked) see(comment result) {
 	if r.now = (sql.NullString{}); len(comment) > 0 {
 		r.now = sql.NullString{String: markIn(comment[0][0].String), Valid: true}
 	}
 }
 
-// lookAgain makes sure that the table is gone, or another one. While somebody alters it, MariaDB's catalogue may lack it for a moment; who reads from the
-// table waits until that is over.
+// confirmLost verifies that the table has been dropped or replaced. During ALTER TABLE, MariaDB's catalog can briefly
+// omit the table. Reading from the table waits for the statement to finish.
 func (l *Ledger) lookAgain(ctx context.Context, s session, r *locked) error {
 	_, err := s.query(ctx, "select 1 from "+l.target()+" limit 0")
 	var said *driver.MySQLError
@@ -138,7 +140,7 @@ func (l *Ledger) lookAgain(ctx context.Context, s session, r *locked) error {
 	return err
 }
 
-// moved reports whether the row is not as a worker knows it, or lets no batch begin.
+// moved returns ErrMoved if the row differs from the worker's copy or does not permit a batch.
 func (r *locked) moved(known subscription.Row, batch bool) error {
 	if r.Counter != known.Counter || r.Paused && batch || r.lost() && !known.Lost {
 		return subscription.ErrMoved
@@ -146,8 +148,9 @@ func (r *locked) moved(known subscription.Row, batch bool) error {
 	return nil
 }
 
-// move writes the cursor at the end of a batch. Should a made table have been replaced since the row was locked, then
-// the counter has no value and the transaction fails: from the batch's own statements on nobody can replace it.
+// updateCheckpoint returns the statement that writes the checkpoint at the end of a batch. If a managed table has been
+// replaced since the row was locked, the counter becomes NULL and the transaction fails. Once the batch's statements
+// have run, their locks prevent a replacement.
 func (l *Ledger) move(lane subscription.Lane, next []byte, now sql.NullString) string {
 	counter, mark := "counter + 1", "null"
 	if now.Valid {
@@ -161,7 +164,7 @@ func (l *Ledger) move(lane subscription.Lane, next []byte, now sql.NullString) s
 		l.qualified(cursors), counter, appendBytes(nil, next), text(l.target()), mark, ofLane(lane))
 }
 
-// lose decides what becomes of a cursor whose table is gone, or another one.
+// handleLostTable applies on_loss to a checkpoint whose table has been dropped or replaced.
 func (l *Ledger) lose(ctx context.Context, s session, lane subscription.Lane, r *locked) error {
 	if l.to.OnLoss != "refill" {
 		return sqlsink.Lost(l.plan.Table, l.target(), !r.now.Valid)
@@ -171,7 +174,7 @@ func (l *Ledger) lose(ctx context.Context, s session, lane subscription.Lane, r 
 	return s.run(ctx, "update "+l.qualified(cursors)+forget+ofLane(lane))
 }
 
-// Pause lets no batch begin any more, or ends that. A row that was not paused stays as it is when it is resumed.
+// Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
 func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
 	s, err := l.session(ctx)
 	if err != nil {

@@ -1,30 +1,31 @@
-// Package mysql writes events into tables of MySQL and MariaDB, each exactly once: the cursor is a row of the same
-// server, and moves in the transaction that has the effect.
+// Package mysql implements the transactional sink for MySQL and MariaDB. Delivery is exactly-once, because the
+// checkpoint is a row on the same server and is updated in the same transaction as the data. Package sqlsink maps
+// events to row changes. Start with TxSink.Commit in txsink.go.
 //
-// # What it promises
+// # Guarantees
 //
-//   - A batch begins by locking the cursor's row, and goes on only where the row's counter, its table and its pause are
-//     as they were known. So of two workers one finds out, and nothing is written twice.
-//   - After a COMMIT without an answer the outcome is unknown; Load then waits for the old session's lock.
-//   - After any error the whole transaction is rolled back: the server itself often undoes one statement only.
-//   - A row is written by the columns that name it, and by no other unique index. Keys that differ are rows that differ,
-//     also where a column's collation takes them for one: then the second is refused.
-//   - Tables are made before a batch, never within one, since definitions end a transaction here.
-//   - Whose fault a failure is, the error's number decides, never its words.
+//   - A batch first locks the checkpoint row, and proceeds only if the row's counter, table and pause flag are as
+//     expected. If two workers compete, one detects the other, and nothing is written twice.
+//   - If COMMIT gets no response, the outcome is unknown. Load then waits for the old session's lock.
+//   - Any error rolls back the whole transaction, since the server often undoes only the failed statement.
+//   - A row is matched only by its key columns, never by another unique index. Different keys are different rows. If
+//     a column's collation treats two keys as equal, the second is rejected.
+//   - Tables are created before a batch, never within one, because DDL ends the transaction.
+//   - Failures are classified by error number, never by message text.
 //
-// # How a batch is written
+// # Writing a batch
 //
-// Two round trips: one locks the row, one has all statements and COMMIT. Values are literals in the text of the
-// statements; each is written so that it means the same in every mode of the server. A statement has as many rows as
-// fit, and each packet stays below half of max_allowed_packet. Where an insert would be held against more than types
-// and the key, the keys are looked up first.
+// A batch takes two round trips: one locks the row, and one sends all statements and COMMIT. Values are SQL literals,
+// written to have the same meaning in every SQL mode. A statement holds as many rows as fit, and each packet stays
+// below half of max_allowed_packet. If an insert would be checked against more than the column types and the key, the
+// keys are looked up first.
 //
-// # Tables of its own
+// # Internal tables
 //
-//	gesta_cursors   a row for each lane: counter, cursor, pause, and the table that it stands for
-//	gesta_deleted   where a version guards the rows: keys and versions of those that were deleted
+//	gesta_cursors   one row per lane: counter, checkpoint, pause flag and target table
+//	gesta_deleted   keys and versions of deleted rows, for tables with a version column
 //
-// They lie in the database of the declared table. Tables have no number that outlives a change of theirs, so a made one
-// is known by a word in its comment; of others the name alone is known. Made columns have a comment too, so that one
-// that was removed does not come back.
+// They are in the database of the target table. MySQL has no table ID that survives ALTER TABLE, so a managed table
+// (one that this package created) is identified by a random mark in its comment. Other tables are known only by name.
+// Managed columns have a comment too, so that a dropped column is not recreated.
 package mysql

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// effects are what a batch of events does: changes to the declared table, or calls of the user's statements.
+// effects holds the result of mapping a batch of events: changes to the target table, or calls of custom statements.
 type effects struct {
 	*Ledger
 	events int
@@ -34,13 +34,13 @@ func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e
 			err = checkMembers(e.batch.Columns)
 		}
 		if e.batch != nil && e.batch.Empty() {
-			e.batch = nil // no event is about a row
+			e.batch = nil // no event affects a row
 		}
 	}
 	return e, err
 }
 
-// checkMembers refuses names of columns that events bring and no table can have.
+// checkFieldNames rejects event fields whose names are not valid column names.
 func checkMembers(names []string) error {
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
@@ -58,7 +58,8 @@ func isName(s string) bool {
 	return s != "" && len([]rune(s)) <= mostName && !strings.Contains(s, "\x00") && !strings.HasSuffix(s, " ")
 }
 
-// recall reports whether the catalogue is known as far as the effects need it, and nothing is to be made.
+// useCachedSchema loads the cached catalog data. It reports whether that is sufficient for the batch and no DDL is
+// needed.
 func (e *effects) recall(s session) bool {
 	if e.batch == nil {
 		own := e.Ledger.calls.Load()
@@ -71,7 +72,7 @@ func (e *effects) recall(s session) bool {
 	return e.table != nil && e.table.there && len(e.change(e.table, e.batch, s.about.maria)) == 0
 }
 
-// learn reads the catalogue, and makes what is missing.
+// loadSchema reads the catalog and creates any missing table or columns.
 func (e *effects) learn(ctx context.Context, s session) (err error) {
 	if e.batch == nil {
 		e.own, err = e.prepareCalls(ctx, s)
@@ -93,13 +94,13 @@ func (e *effects) columns(names []string) []*column {
 	columns := make([]*column, len(names))
 	for i, name := range names {
 		if columns[i] = e.table.find(name); columns[i] == nil {
-			columns[i] = &column{name: name, scale: -1} // the server says that it is not there
+			columns[i] = &column{name: name, scale: -1} // let the server report the missing column
 		}
 	}
 	return columns
 }
 
-// clear deletes all rows of streams that were deleted.
+// clear deletes all rows that belong to deleted streams.
 func (e *effects) clear(to *script) {
 	w := &writer{target: e.target(), keys: e.columns(e.batch.OfStream), script: to}
 	keys := e.batch.GoneKeys(func(i int, value filter.Result) (string, error) { return w.keys[i].key(value) })
@@ -108,7 +109,7 @@ func (e *effects) clear(to *script) {
 	}
 }
 
-// write adds the statements that have the effects. The transaction has begun.
+// write adds the batch's statements to the script. The transaction must have begun.
 func (e *effects) write(ctx context.Context, s session, to *script) (err error) {
 	w := &writer{session: s, ctx: ctx, target: e.target(), table: e.table, keys: e.keyColumns(), batch: e.batch,
 		open: e.plan.Open, script: to}
@@ -134,19 +135,19 @@ func (e *effects) write(ctx context.Context, s session, to *script) (err error) 
 	return w.apart(changes)
 }
 
-// mark names the table among those whose deleted rows are kept.
+// mark returns the table's identifier in gesta_deleted.
 func (e *effects) mark() string { return markOfRows(e.target(), e.table) }
 
 func markOfRows(target string, t *table) string { return target + " " + t.mark }
 
-// hash stands for a key in an index, which has no room for long ones.
+// hash returns a key's digest as a literal. Long keys do not fit in an index.
 func hash(key string) string {
 	sum := sha256.Sum256([]byte(key))
 	return string(appendBytes(nil, sum[:]))
 }
 
-// versions reads those of the rows that a batch touches, and of those that were deleted. Workers take turns from here
-// on.
+// versions reads the versions of the existing and deleted rows that the batch touches. It takes a lock that serializes
+// workers until the transaction ends.
 func (e *effects) versions(ctx context.Context, s session, w *writer) (map[string]*sqlsink.Version, error) {
 	seen, hashes := map[string]bool{}, []string(nil)
 	var keys [][]string
@@ -161,7 +162,8 @@ func (e *effects) versions(ctx context.Context, s session, w *writer) (map[strin
 		guard = &column{name: e.plan.Version}
 	}
 	gone, mark := e.qualified(deleted), text(e.mark())
-	turn := "insert into %s values (%s, %s, '', '') on duplicate key update version = version" // until the end
+	// locks until the transaction ends
+	turn := "insert into %s values (%s, %s, '', '') on duplicate key update version = version"
 	answers, err := s.query(ctx, strings.Join([]string{
 		fmt.Sprintf(turn, gone, mark, hash("")),
 		fmt.Sprintf("select %s, %s from %s where %s", each(w.keys, "?", ", "), quote(guard.name), w.target, w.in(keys)),
@@ -186,7 +188,7 @@ func (e *effects) versions(ctx context.Context, s session, w *writer) (map[strin
 	return known, nil
 }
 
-// versionText writes a time of a column as RFC 3339.
+// versionText converts a DATETIME value to RFC 3339, and returns other values unchanged.
 func versionText(s string) string {
 	if t, err := time.Parse("2006-01-02 15:04:05", s); err == nil {
 		return t.Format(time.RFC3339Nano)
@@ -194,7 +196,7 @@ func versionText(s string) string {
 	return s
 }
 
-// remember keeps the versions of deleted rows, and forgets those of rows that are there again.
+// recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.
 func (e *effects) remember(changes []*sqlsink.Change, to *script) {
 	if e.plan.Version == "" {
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// faults are whose fault an error is, by its number. Of all others another stream's event decides.
+// faults classifies server error numbers. All others are FaultUnclear.
 var faults = map[subscription.Fault][]uint16{
 	subscription.FaultEvent: {
 		1048, 1062, 1216, 1217, 1264, 1265, 1292, 1364, 1366, 1367, 1406, 1411, 1416, 1451, 1452, 1525, 1690,
@@ -20,7 +20,7 @@ var faults = map[subscription.Fault][]uint16{
 	},
 	subscription.FaultPassing: {
 		1205, 1213, 1412, 1615, 3572,
-		1060, // another worker has made the column
+		1060, // another worker has added the column
 	},
 	subscription.FaultSize: {1153, 1317, 1969, 3024},
 	subscription.FaultReceiver: {
@@ -30,10 +30,10 @@ var faults = map[subscription.Fault][]uint16{
 	},
 }
 
-// readOnly are the errors of a server that takes no changes: after a failover an old connection may lead to such a one.
+// readOnly lists the errors of a read-only server. After a failover, an old connection may still lead to one.
 var readOnly = []uint16{1290, 1792, 1836}
 
-// ended are the errors with which a server ends a session, so that nobody knows what it has done.
+// sessionEnded lists the errors with which a server terminates a session, leaving the outcome unknown.
 var ended = []uint16{1053, 1180, 1927, 4031}
 
 var faultOf = func() map[uint16]subscription.Fault {
@@ -46,7 +46,7 @@ var faultOf = func() map[uint16]subscription.Fault {
 	return all
 }()
 
-// failure says what an error means.
+// failure classifies an error.
 func (l *Ledger) failure(err error) error {
 	if subscription.Classified(err) {
 		return err
@@ -62,7 +62,7 @@ func (l *Ledger) failure(err error) error {
 	}
 	f.Fault, f.Code = faultOf[said.Number], strconv.Itoa(int(said.Number))
 	f.Words = l.pool.words.Cut(said.Message + l.hint(said.Number))
-	if said.Number == 1054 && l.plan.Open { // a column that is not there may be one event's mistake
+	if said.Number == 1054 && l.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}
 	if f.Fault == subscription.FaultEvent {
@@ -76,7 +76,7 @@ func (l *Ledger) failure(err error) error {
 	return f
 }
 
-// hint is what a person can do.
+// hint returns the remedy for an error number, if there is one.
 func (l *Ledger) hint(number uint16) string {
 	switch number {
 	case 1044, 1142:
@@ -88,10 +88,10 @@ func (l *Ledger) hint(number uint16) string {
 	return ""
 }
 
-// quoted are the names in the server's words, whatever language they are in.
+// quoted matches the quoted names in a server message, in any language.
 var quoted = regexp.MustCompile("['`]([^'`]+)['`]")
 
-// columnIn finds the column that an error is about; there is no other way to learn it.
+// columnIn extracts the column name from an error message. The server does not report it in any other way.
 func (l *Ledger) columnIn(words string) (name string) {
 	t := l.known.Load()
 	if t == nil {
@@ -105,7 +105,8 @@ func (l *Ledger) columnIn(words string) (name string) {
 	return name
 }
 
-// unanswered reports whether an error leaves open what the server did: it said nothing, or ended the session.
+// outcomeUnknown reports whether err leaves the outcome unknown, because the server did not respond or ended the
+// session.
 func unanswered(err error) bool {
 	var said *driver.MySQLError
 	if !errors.As(err, &said) {

@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// fit refuses a table that cannot keep what it is promised: whatever its engine, keys and triggers are, an event has
-// its effect once or not at all.
+// validateTable rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
+// exactly once.
 func (l *Ledger) fit(ctx context.Context, s session, t *table) error {
 	switch {
 	case !t.there:
@@ -47,13 +47,12 @@ func (l *Ledger) fit(ctx context.Context, s session, t *table) error {
 	return nil
 }
 
-// refuse is the failure of a declaration, or of the server, that a person has to mend.
+// configFailure returns a failure that an operator must fix in the definition or on the server.
 func (l *Ledger) refuse(format string, args ...any) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultReceiver, Table: l.plan.Table, Words: fmt.Sprintf(format, args...)}
 }
 
-// engine is the one that takes back what a transaction did. With others a batch that failed would leave half of its
-// rows.
+// engine is the storage engine that supports rollback. With any other, a failed batch would be partially applied.
 const engine = "InnoDB"
 
 func sameNames(index, keys []string) bool {
@@ -68,7 +67,7 @@ func sameNames(index, keys []string) bool {
 	return true
 }
 
-// transactional refuses a text that names a table whose rows stay when a transaction is taken back.
+// checkTransactional rejects a statement that refers to a non-transactional table.
 func (l *Ledger) transactional(ctx context.Context, s session, who, statement string) error {
 	answers, err := s.query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
 		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, text(l.database), engine))

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// Ledger is a subscription's way into a database. It may be used for several lanes at once.
+// TxSink writes a subscription's events to a database. It may be used by several lanes concurrently.
 type Ledger struct {
 	pools    *Pools
 	pool     *pool
@@ -20,18 +20,18 @@ type Ledger struct {
 	database string
 	to       *resource.MySQL
 	plan     *sqlsink.Plan
-	// known is what the catalogue said last of the user's table.
+	// known caches the catalog's description of the target table.
 	known atomic.Pointer[table]
-	// calls are the user's statements, once the server has read them.
+	// calls caches the custom statements after the server has validated them.
 	calls atomic.Pointer[[]call]
-	// live is the name of the declared table, while another one is filled beside it; else "".
+	// live is the name of the live table while this sink fills a shadow table, and "" otherwise.
 	live string
 }
 
 var _ subscription.Ledger = (*Ledger)(nil)
 
-// Open makes a subscription's ledger. url is the address, with its secrets in place. It connects when it is first used;
-// an error is one of the declaration.
+// Open returns the sink for a subscription. url is the database URL with its secrets resolved. The sink connects on
+// first use. An error means that the definition is invalid.
 func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 	const at = "to.mysql"
 	to := s.To.MySQL
@@ -59,7 +59,7 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 	return l, nil
 }
 
-// Close lets go of the connections, unless others use them.
+// Close releases the sink's reference to the connection pool.
 func (l *Ledger) Close() { l.pools.leave(l.url) }
 
 func (l *Ledger) session(ctx context.Context) (session, error) {
@@ -74,8 +74,8 @@ func (l *Ledger) session(ctx context.Context) (session, error) {
 	return s, err
 }
 
-// Load waits for transactions that hold the lane's row, and gives it. The row comes with a failure whose fault is
-// FaultStop too: a Commit with it goes on with the table as it is.
+// Load returns the lane's row, after waiting for any transaction that has locked it. It also returns the row with a
+// FaultStop failure. Passing that row to Commit continues with the table in its current state.
 func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -95,7 +95,8 @@ func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (s
 		err = l.lose(ctx, s, lane, r)
 	}
 	if err == nil {
-		l.known.Store(nil) // not before: a worker of another lane could make a table anew that a person is asked about
+		// not earlier, or another lane could recreate a lost table that awaits an operator's decision
+		l.known.Store(nil)
 		l.calls.Store(nil)
 		err = s.run(ctx, "commit")
 	}
@@ -105,7 +106,7 @@ func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (s
 	return r.Row, err
 }
 
-// Commit writes the effects of events and the next cursor.
+// Commit writes the events and the next checkpoint in one transaction.
 func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte,
 	events []subscription.Event) error {
 	s, err := l.session(ctx)
@@ -128,7 +129,7 @@ func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, 
 	if err = cmp.Or(err, failed, r.moved(known, len(events) > 0)); err != nil {
 		return err
 	}
-	if !e.recall(s) { // what is missing is made before a batch, never within one
+	if !e.recall(s) { // DDL runs before a batch, never within one
 		s.rollback()
 		if err := e.learn(ctx, s); err != nil {
 			return err
@@ -151,7 +152,7 @@ func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, 
 	return l.finish(ctx, s, w)
 }
 
-// lockAside locks the row while something is done that needs no server.
+// lockAsync locks the row in the background, so that events can be mapped during the round trip.
 func (l *Ledger) lockAside(ctx context.Context, s session, lane subscription.Lane) (wait func() (*locked, error)) {
 	var r *locked
 	var err error
@@ -167,7 +168,7 @@ func (l *Ledger) lockAside(ctx context.Context, s session, lane subscription.Lan
 	}
 }
 
-// finish runs what is left of a batch and commits.
+// finish runs the remaining statements of a batch and commits.
 func (l *Ledger) finish(ctx context.Context, s session, w *script) error {
 	w.add("commit")
 	w.flush()

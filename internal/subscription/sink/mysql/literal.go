@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// appendText writes a text as a literal that means the same whether or not the server's mode gives backslashes a
-// meaning.
+// appendText appends a string literal that has the same meaning with and without NO_BACKSLASH_ESCAPES.
 func appendText(dst []byte, s string) []byte {
 	if strings.ContainsAny(s, "\\\x00\x1a") {
 		dst = hex.AppendEncode(append(dst, "_utf8mb4 x'"...), []byte(s))
@@ -32,26 +31,26 @@ func appendBytes(dst []byte, b []byte) []byte {
 
 func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
-// script is a list of statements, which go out in as few packets as they fit into.
+// script collects statements into as few packets as possible.
 type script struct {
-	// most is how many bytes a packet has, if a single statement is not larger.
+	// limit is the maximum packet size in bytes, unless a single statement is larger.
 	most    int
 	packets []string
 	now     []byte
 }
 
-// add adds a whole statement.
+// add appends a complete statement.
 func (s *script) add(statement string) {
 	if len(s.now) > 0 && len(s.now)+len(statement) > s.most {
 		s.flush()
 	}
 	if len(s.now) > 0 {
-		s.now = append(s.now, "\n;\n"...) // the line's end ends a comment
+		s.now = append(s.now, "\n;\n"...) // the newline terminates a trailing comment
 	}
 	s.now = append(s.now, statement...)
 }
 
-// send runs the packets that are ready.
+// send executes the completed packets.
 func (s *script) send(ctx context.Context, to session) error {
 	for _, packet := range s.packets {
 		if err := to.run(ctx, packet); err != nil {

@@ -13,9 +13,9 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// size is what a column of numbers must hold.
+// numberSize describes the values that a numeric column must hold.
 type size struct {
-	// scale is how many digits come after the point; large: there are more before it than an integer has.
+	// scale is the number of fractional digits. large is set if the integer part may exceed a bigint.
 	scale int
 	large bool
 }
@@ -42,20 +42,19 @@ func (z size) String() string {
 		return "bigint"
 	}
 	scale := z.scale
-	if scale == 1 { // sums of money have two, and may begin with one
+	if scale == 1 { // monetary amounts need two, even if the first value has one
 		scale = 2
 	}
 	return fmt.Sprintf("decimal(%d,%d)", mostDigits, scale)
 }
 
-// wanted is what a batch asks of a column.
+// requirement is the kind and size of the values that a batch has for a column.
 type wanted struct {
 	kind filter.Kind
 	size size
 }
 
-// wants looks at the values of a batch that are for columns which are missing, or may have to grow. They are sorted by
-// their names.
+// requirements examines the batch's values for columns that are missing or may need widening. The names are sorted.
 func (l *Ledger) wants(t *table, b *sqlsink.Batch) (names []string, all map[string]*wanted) {
 	kinds := b.Kinds(l.plan, func(name string) bool { c := t.find(name); return c == nil || c.scale >= 0 })
 	all = make(map[string]*wanted, len(kinds))
@@ -85,7 +84,7 @@ func (l *Ledger) wants(t *table, b *sqlsink.Batch) (names []string, all map[stri
 	return kinds.Names(), all
 }
 
-// typeOf is the type of a column that is made, with its comment; "" while nothing says which.
+// typeOf returns the type and comment for a new column, or "" if the type is not known yet.
 func (l *Ledger) typeOf(c *sqlsink.Column, w *wanted, maria bool) string {
 	if w == nil {
 		w = &wanted{}
@@ -99,7 +98,7 @@ func (l *Ledger) typeOf(c *sqlsink.Column, w *wanted, maria bool) string {
 	case c.Type != "":
 		return c.Type + " comment 'Gesta'"
 	case c.Document:
-		return "longtext comment 'Gesta: JSON'" // takes what the type json refuses, and keeps all digits
+		return "longtext comment 'Gesta: JSON'" // accepts values that json rejects, and preserves all digits
 	case c.Whole:
 		return "bigint comment 'Gesta'"
 	case kind == filter.Number:
@@ -117,15 +116,16 @@ func (l *Ledger) typeOf(c *sqlsink.Column, w *wanted, maria bool) string {
 	}[kind]
 }
 
-// mostKey is how many bytes an index has room for.
+// maxKeyBytes is the maximum size of an index key.
 const mostKey = 3072
 
-// exact are the collations that take no two texts for one, by whether the server is MariaDB.
+// binaryCollation holds the collation that distinguishes all strings. The map key is true for MariaDB.
 var exact = map[bool]string{false: "utf8mb4_0900_bin", true: "utf8mb4_nopad_bin"}
 
 const options = " engine=InnoDB default charset=utf8mb4"
 
-// create makes the table, with the columns whose types are known. It is empty while a column of the key has none.
+// create returns the CREATE TABLE statement, with the columns whose types are known. It returns "" if the type of a key
+// column is not known yet.
 func (l *Ledger) create(names []string, wants map[string]*wanted, maria bool) string {
 	var columns, keys []string
 	for _, c := range l.plan.Keys {
@@ -139,7 +139,7 @@ func (l *Ledger) create(names []string, wants map[string]*wanted, maria bool) st
 	for _, name := range names {
 		named := func(c sqlsink.Column) bool { return strings.EqualFold(c.Name, name) }
 		if !slices.ContainsFunc(l.plan.Keys, named) && !slices.ContainsFunc(others, named) {
-			others = append(others, sqlsink.Column{Name: name}) // events bring it
+			others = append(others, sqlsink.Column{Name: name}) // a column derived from event fields
 		}
 	}
 	for _, c := range others {
@@ -154,7 +154,8 @@ func (l *Ledger) create(names []string, wants map[string]*wanted, maria bool) st
 
 func notNull(of string) string { return strings.Replace(of, " comment ", " not null comment ", 1) }
 
-// change are the definitions that a batch needs and that may be made; without a batch, those that need no events.
+// neededDDL returns the DDL statements that a batch needs and that are permitted. If b is nil, it returns those that do
+// not depend on events.
 func (l *Ledger) change(t *table, b *sqlsink.Batch, maria bool) []string {
 	switch {
 	case l.live != "" && !t.there:
@@ -175,7 +176,7 @@ func (l *Ledger) change(t *table, b *sqlsink.Batch, maria bool) []string {
 	return l.alter(t, names, wants, maria)
 }
 
-// alter adds the columns that a batch brings, and makes room for numbers with more digits.
+// alter returns statements that add a batch's new columns and widen numeric ones.
 func (l *Ledger) alter(t *table, names []string, wants map[string]*wanted, maria bool) (all []string) {
 	var parts []string
 	added := 0
@@ -185,7 +186,8 @@ func (l *Ledger) alter(t *table, names []string, wants map[string]*wanted, maria
 		case has == nil:
 			parts, added = append(parts, fmt.Sprintf("add column %s %s", quote(name), l.typeOf(&c, w, maria))), added+1
 		case has.scale >= 0 && w.kind == filter.Number && !has.holds(w.size):
-			w.size.scale = max(w.size.scale, min(2*has.scale, mostScale)) // a large table is not to grow often
+			// grow in steps, because altering a large table is slow
+			w.size.scale = max(w.size.scale, min(2*has.scale, mostScale))
 			of := l.typeOf(&c, w, maria)
 			if has.needed {
 				of = notNull(of)
@@ -196,16 +198,16 @@ func (l *Ledger) alter(t *table, names []string, wants map[string]*wanted, maria
 	if len(parts) > 0 {
 		all = append(all, "alter table "+l.target()+" "+strings.Join(parts, ", "))
 	}
-	if added > 0 { // by itself, since the first is done at once only alone
+	if added > 0 { // separate, because ADD COLUMN is instant only on its own
 		all = append(all, fmt.Sprintf("alter table %s comment=%s", l.target(), text(commentOf(t.mark, t.made+added))))
 	}
 	return all
 }
 
-// holds reports whether a made column has room for numbers.
+// holds reports whether a managed numeric column can store values of the given size.
 func (c *column) holds(z size) bool { return z.scale <= c.scale && (!z.large || c.class != whole) }
 
-// column is what the declaration says of a column.
+// column returns the configured definition of a column.
 func (l *Ledger) column(name string) sqlsink.Column {
 	for _, c := range slices.Concat(l.plan.Keys, l.plan.Columns) {
 		if c.Name == name {
@@ -215,8 +217,8 @@ func (l *Ledger) column(name string) sqlsink.Column {
 	return sqlsink.Column{Name: name}
 }
 
-// prepare makes the table, or the columns, that a batch needs and that may be made, and reads the catalogue. Without a
-// batch it makes the table if that needs no events. Another worker may do the same.
+// prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
+// the table only if its types do not depend on events. Another worker may do the same concurrently.
 func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
 	t, err := l.read(ctx, s, l.name())
 	if err != nil {

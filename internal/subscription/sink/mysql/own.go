@@ -15,10 +15,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// call is a statement of the user's, taken apart where its parameters stand.
+// call is a custom statement, split at its parameter placeholders.
 type call []string
 
-// beside is what a question mark may stand in without being a parameter.
+// placeholderScanner matches placeholders, and the strings, identifiers and comments in which a question mark is not a
+// placeholder.
 var beside = regexp.MustCompile(`'(?:[^'\\]|\\(?s:.)|'')*'|"(?:[^"\\]|\\(?s:.)|"")*"|` + "`[^`]*`" +
 	`|--(?:\n|[^\S\n][^\n]*)|#[^\n]*|(?s:/\*.*?\*/)|\?`)
 
@@ -33,7 +34,7 @@ func apart(statement string) (c call) {
 	return append(c, statement[from:])
 }
 
-// with puts an event's values in their places.
+// bind substitutes an event's values for the placeholders.
 func (c call) with(args []filter.Result) (string, error) {
 	dst := []byte(c[0])
 	for i, arg := range args {
@@ -46,16 +47,16 @@ func (c call) with(args []filter.Result) (string, error) {
 	return string(dst), nil
 }
 
-// anyNumber is how JSON writes one.
+// jsonNumber matches a JSON number.
 var anyNumber = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 
-// appendValue writes a value as it is, since nobody says what it is for.
+// appendValue appends a literal of the value's own type, because the target type is unknown.
 func appendValue(dst []byte, v filter.Result) ([]byte, error) {
 	switch {
 	case v.Kind == filter.Bool:
 		return append(dst, v.Text...), nil
 	case v.Kind == filter.Number && anyNumber.MatchString(v.Text):
-		if v.Text[0] == '-' { // behind another one it would begin a comment
+		if v.Text[0] == '-' { // after a minus sign, it would start a comment
 			return append(append(append(dst, '('), v.Text...), ')'), nil
 		}
 		return append(dst, v.Text...), nil
@@ -65,8 +66,8 @@ func appendValue(dst []byte, v filter.Result) ([]byte, error) {
 	return (&column{}).write(dst, v)
 }
 
-// prepareCalls lets the server read the user's statements: each must be one, with as many parameters as it is given
-// values.
+// prepareCalls has the server validate the custom statements. Each must be a single statement with one parameter per
+// argument.
 func (l *Ledger) prepareCalls(ctx context.Context, s session) ([]call, error) {
 	if known := l.calls.Load(); known != nil {
 		return *known, nil
@@ -94,8 +95,8 @@ func (l *Ledger) prepareCalls(ctx context.Context, s session) ([]call, error) {
 	return all, nil
 }
 
-// parameters has the server read a single statement, and says how many parameters it has. Rights and names are looked
-// at; nothing is done.
+// parameters prepares a single statement and returns its number of parameters. The server checks privileges and names,
+// but executes nothing.
 func (s session) parameters(ctx context.Context, statement string) (n int, err error) {
 	err = s.Raw(func(c any) error {
 		read, err := c.(driver.ConnPrepareContext).PrepareContext(ctx, statement)
@@ -116,15 +117,15 @@ func (l *Ledger) inStatement(s *sqlsink.Statement, err error) error {
 	return err
 }
 
-// A savepoint is gone when something has ended the transaction: a procedure can, by a COMMIT or a definition. Then what
-// came before it stands, whatever follows.
+// A missing savepoint shows that the transaction was ended, which a procedure can do with COMMIT or DDL. Earlier
+// statements are then committed regardless of what follows.
 const (
 	savepoint = "savepoint gesta_batch"
 	release   = "release savepoint gesta_batch"
 	missing   = 1305
 )
 
-// callAll runs the user's statements, then moves the cursor and commits.
+// callAll runs the custom statements, updates the checkpoint and commits.
 func (e *effects) callAll(ctx context.Context, s session, move string) error {
 	if err := e.runCalls(ctx, s); err != nil {
 		return err
@@ -135,15 +136,15 @@ func (e *effects) callAll(ctx context.Context, s session, move string) error {
 	if err := s.run(ctx, release); err != nil {
 		var f *subscription.Failure
 		if err = e.ended(ctx, s, err); errors.As(err, &f) {
-			err = cmp.Or(s.run(ctx, "commit"), err) // all have been run: with the cursor behind them nothing is done twice
+			err = cmp.Or(s.run(ctx, "commit"), err) // all statements ran; commit the checkpoint to avoid repeats
 		}
 		return err
 	}
 	return e.finish(ctx, s, &script{})
 }
 
-// runCalls sends the statements of many events together. Those of one go out one by one, so that a failure has its
-// statement's name.
+// runCalls sends the statements of several events together. The statements of a single event are sent one at a time, so
+// that a failure can name its statement.
 func (e *effects) runCalls(ctx context.Context, s session) error {
 	w := &script{most: min(s.about.packet/2, mostPacket)}
 	w.add(savepoint)
@@ -171,11 +172,12 @@ func (e *effects) runCalls(ctx context.Context, s session) error {
 	return nil
 }
 
-// ended finds out whether something has ended the transaction of a batch.
+// checkImplicitCommit returns a FaultStop failure if a statement has committed the batch's transaction, and err
+// otherwise.
 func (e *effects) ended(ctx context.Context, s session, err error) error {
 	var said *mysqldriver.MySQLError
 	if !errors.As(err, &said) || said.Number == 1213 || said.Number == 1205 || unanswered(err) {
-		return err // these end it too, and take all of it back
+		return err // these also end the transaction, but roll it back
 	}
 	if !errors.As(s.run(ctx, release), &said) || said.Number != missing {
 		return err

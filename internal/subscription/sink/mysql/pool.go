@@ -19,19 +19,19 @@ import (
 )
 
 const (
-	// usualConnections is how many connections a node opens to one address, for all its shards and subscriptions:
-	// databases have few.
+	// maxConnections is how many connections a node opens per URL, for all shards and subscriptions together. Databases
+	// allow only a limited number.
 	usualConnections = 4
-	// idleTransaction is after how many seconds the server ends a session that says nothing: a dead leader holds its
-	// locks no longer.
+	// idleTransaction is the number of seconds after which the server ends a silent session, which releases the locks
+	// of a dead leader.
 	idleTransaction = 30
-	// idleConnection is below that.
+	// idleConnection must be shorter than idleTransaction.
 	idleConnection = 20 * time.Second
-	// mostPacket bounds the memory of a batch's text where the server takes more.
+	// maxPacketBytes limits the memory for a batch's SQL text, even if the server accepts larger packets.
 	mostPacket = 4 << 20
 )
 
-// variables are those of every session.
+// variables are the session variables of every connection.
 var variables = map[string]string{
 	"sql_mode":                 mode,
 	"wait_timeout":             strconv.Itoa(idleTransaction),
@@ -39,13 +39,13 @@ var variables = map[string]string{
 	"lock_wait_timeout":        "10",
 }
 
-// Pools has one pool of connections for each address. The zero value is ready.
+// Pools holds one connection pool per database URL. The zero value is ready to use.
 type Pools struct {
 	mu    sync.Mutex
 	pools map[string]*pool
 }
 
-// pool is shared by all that use its address.
+// pool is shared by all sinks with the same URL.
 type pool struct {
 	*sql.DB
 	user, database string
@@ -57,15 +57,15 @@ type pool struct {
 	about  *server
 }
 
-// server is what there is to know of one.
+// serverInfo describes a database server.
 type server struct {
 	maria bool
-	// packet is how many bytes a packet may have.
+	// packet is the server's max_allowed_packet, in bytes.
 	packet int
 }
 
-// open gives the pool of an address. Nothing is connected before it is needed. hidden: the whole address is a secret,
-// not its password alone.
+// open returns the pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors, not
+// only its password.
 func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,7 +101,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	return of, nil
 }
 
-// leave closes the pool when nobody uses it any more.
+// release drops a reference to a pool, and closes the pool after the last one.
 func (p *Pools) leave(url string) {
 	p.mu.Lock()
 	of := p.pools[url]
@@ -116,7 +116,7 @@ func (p *Pools) leave(url string) {
 	}
 }
 
-// Connections is how many there are, to all addresses.
+// Connections returns the number of open connections in all pools.
 func (p *Pools) Connections() (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -126,7 +126,7 @@ func (p *Pools) Connections() (n int) {
 	return n
 }
 
-// renew has all connections made anew: the address may lead to another server by now.
+// renew discards all connections, because the URL may now lead to another server.
 func (p *pool) renew() {
 	p.renewed.Add(1)
 	p.SetMaxIdleConns(0)
@@ -138,10 +138,10 @@ func (p *pool) renew() {
 
 var version = regexp.MustCompile(`^(\d+)\.(\d+)\.(\d+)`)
 
-// oldest are the first versions that have all that is needed here.
+// minVersion holds the oldest supported server versions. The map key is true for MariaDB.
 var oldest = map[bool][3]int{false: {8, 0, 17}, true: {10, 5, 0}}
 
-// ask finds out what the server is.
+// detectServer returns the server's flavor and limits, and rejects unsupported versions. The result is cached.
 func (p *pool) ask(ctx context.Context, s session) (*server, error) {
 	p.server.Lock()
 	defer p.server.Unlock()

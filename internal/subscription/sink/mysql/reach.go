@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// Reach tries what a declaration needs, by the code that delivers: the server reads the statements that make tables and
-// write rows, and runs none of them.
+// Reach validates the subscription against the database, using the delivery code. The server prepares the statements
+// that create tables and write rows, but executes none of them.
 func (l *Ledger) Reach(ctx context.Context) error {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -50,7 +50,8 @@ func (l *Ledger) check(ctx context.Context, s session) error {
 	}
 	names, wants := []string(nil), map[string]*wanted{}
 	for _, c := range append(l.plan.Keys[:len(l.plan.Keys):len(l.plan.Keys)], l.plan.Columns...) {
-		names, wants[c.Name] = append(names, c.Name), &wanted{kind: filter.Text} // nothing is known of events
+		// no events are available, so assume strings
+		names, wants[c.Name] = append(names, c.Name), &wanted{kind: filter.Text}
 	}
 	return s.reads(ctx, append(l.missing(nil, s.about.maria), l.create(names, wants, s.about.maria)))
 }
@@ -64,7 +65,7 @@ func (s session) reads(ctx context.Context, statements []string) error {
 	return nil
 }
 
-// trial are the statements of a batch that has no values.
+// trialStatements returns the statements of a batch with placeholder values, for validation.
 func (l *Ledger) trial(t *table) []string {
 	var names, set []string
 	for _, c := range append(l.plan.Keys[:len(l.plan.Keys):len(l.plan.Keys)], l.plan.Columns...) {

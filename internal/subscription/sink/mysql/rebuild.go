@@ -15,24 +15,25 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// A rebuilt table gives its rows to the one that is in use, and not its name. So whatever knows that one stays with it:
-// grants, views, foreign keys, triggers, and columns that others fill. Only rows that differ are written.
+// A rebuild copies the shadow table's rows into the live table instead of renaming it. This preserves the live table's
+// grants, views, foreign keys, triggers and any columns that other writers fill. Only rows that differ are written.
 
 var _ subscription.Rebuilder = (*Ledger)(nil)
 
-// Shadow has the ledger fill another table, made like the declared one.
+// Shadow redirects the sink to a shadow table, which is created like the live table.
 func (l *Ledger) Shadow(name string) {
 	other := *l.plan
 	other.Table = l.database + "." + name
 	l.live, l.plan = l.name(), &other
 }
 
-// copyTable makes the shadow table. It gets new columns as the declared one does.
+// copyTable returns the statement that creates the shadow table. It gains new columns in the same way as the live
+// table.
 func (l *Ledger) copyTable() []string {
 	return []string{fmt.Sprintf("create table if not exists %s like %s", l.target(), l.qualified(l.live))}
 }
 
-// Rebuildable makes the shadow table, and removes it again.
+// Rebuildable checks that a rebuild is possible by creating and dropping a shadow table.
 func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -71,7 +72,7 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 
 func (l *Ledger) drop() string { return "drop table if exists " + l.target() }
 
-// Replace gives the live table the rows of the rebuilt one. The live cursors are locked meanwhile.
+// Replace copies the shadow table's rows to the live table, while holding locks on the live checkpoints.
 func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -81,7 +82,7 @@ func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done 
 	done, err = l.replace(ctx, s, &r)
 	if err == nil && done {
 		s.rollback()
-		err = s.run(ctx, l.drop()) // by itself: a definition ends a transaction
+		err = s.run(ctx, l.drop()) // separately, because DDL ends a transaction
 	}
 	return done && err == nil, l.failure(err)
 }
@@ -102,7 +103,7 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 	if _, err := s.query(ctx, begin+lock); err != nil {
 		var said *driver.MySQLError
 		if errors.As(err, &said) && said.Number == 1205 {
-			return false, nil // another node does it
+			return false, nil // another node is performing the switch
 		}
 		return false, err
 	}
@@ -114,7 +115,7 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 		return err == nil, err
 	}
 	if behind, err := p.Behind(); err != nil || behind > 0 {
-		return false, err // somebody has restarted it meanwhile
+		return false, err // the rebuild was restarted in the meantime
 	}
 	both, err := l.share(ctx, s, false)
 	if err != nil || both == nil {
@@ -123,7 +124,7 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 	return l.takePlace(ctx, s, both, r)
 }
 
-// progress compares the cursors of both subscriptions.
+// progress reads the checkpoints of the live subscription and the rebuild.
 func (l *Ledger) progress(ctx context.Context, s session, r *subscription.Replacement, how string) (*sqlsink.Progress, error) {
 	const both = "select subscription, concat(shard, '/', lane), `cursor`, table_name from %s " +
 		"where subscription in (%s, %s) and lane < %d order by subscription, shard, lane%s"
@@ -138,14 +139,14 @@ func (l *Ledger) progress(ctx context.Context, s session, r *subscription.Replac
 	return p, nil
 }
 
-// shared are the tables, and the columns that the live one gets from the rebuilt one.
+// copyPlan holds both tables and the columns that are copied from the shadow table to the live table.
 type shared struct {
 	live, rebuilt *table
 	keys, others  []*column
 }
 
-// share finds those columns. The live table may lack some: with add they are made, if the table was made here;
-// otherwise nothing can be done, since a definition would end the transaction, and the answer is nil.
+// planCopy determines the columns to copy. If add is set, it adds or widens columns of a managed live table as needed.
+// Otherwise, it returns nil if that would be necessary, because DDL would end the transaction.
 func (l *Ledger) share(ctx context.Context, s session, add bool) (*shared, error) {
 	live, err := l.read(ctx, s, l.live)
 	if err != nil {
@@ -169,7 +170,7 @@ func (l *Ledger) share(ctx context.Context, s session, add bool) (*shared, error
 			continue
 		case has == nil:
 			change = "add"
-		case has.declared != c.declared && live.ours: // it has grown
+		case has.declared != c.declared && live.ours: // the column was widened
 			change = "modify"
 		}
 		both.others = append(both.others, c)
@@ -194,7 +195,7 @@ func (l *Ledger) share(ctx context.Context, s session, add bool) (*shared, error
 	return both, nil
 }
 
-// takePlace makes the live table like the rebuilt one, and moves its cursors.
+// switchOver makes the live table equal to the shadow table and transfers the checkpoints.
 func (l *Ledger) takePlace(ctx context.Context, s session, both *shared, r *subscription.Replacement) (bool, error) {
 	w, live := &script{most: mostPacket}, l.qualified(l.live)
 	for _, statement := range merge(live, l.target(), both.keys, both.others) {
@@ -216,8 +217,8 @@ func (l *Ledger) takePlace(ctx context.Context, s session, both *shared, r *subs
 	return err == nil, err
 }
 
-// merge makes the rows of a table like those of another one. They are compared byte by byte, since collations take
-// different texts for one.
+// merge returns statements that make the rows of into equal to those of from. They compare bytes, because collations
+// treat some different strings as equal.
 func merge(into, from string, keys, others []*column) (all []string) {
 	same := each(keys, "t.? = n.?", " and ")
 	all = append(all, fmt.Sprintf("delete t from %s as t left join %s as n on %s where %s",
@@ -233,7 +234,7 @@ func merge(into, from string, keys, others []*column) (all []string) {
 		into, each(columns, "?", ", "), each(columns, "n.?", ", "), from, into, same))
 }
 
-// Abandon removes the shadow table.
+// Abandon drops the shadow table.
 func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -246,8 +247,8 @@ func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
 	return l.failure(s.run(ctx, begin+l.retire(subscription, "")+"; commit; "+l.drop()))
 }
 
-// retire keeps the cursors of a shadow table, paused, so that no worker that is late makes it again; they name the
-// table that has its rows.
+// retire returns a statement that pauses the rebuild's checkpoints, so that a late worker cannot recreate the shadow
+// table. The rows record which table received the data.
 func (l *Ledger) retire(subscription, into string) string {
 	const pause = "update %s set counter = counter + 1, paused = true, `cursor` = '', table_name = %s, mark = null " +
 		"where subscription = %s"

@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// session is a connection that is used for one transaction after another. Texts of several statements are taken.
+// session is a connection that runs one transaction at a time. It accepts multi-statement queries.
 type session struct {
 	*sql.Conn
 	of    *pool
 	about *server
-	// made is how often connections had been renewed when it was taken.
+	// generation is the pool's renewal count when the connection was acquired.
 	made int32
-	// committed: the last that was done is a COMMIT, so there is nothing to take back.
+	// committed is set if the last statement was a COMMIT, so that no rollback is needed.
 	committed *bool
 }
 
-// leave gives the connection back, unless it is to be renewed.
+// release returns the connection to the pool, or discards it if the pool has been renewed.
 func (s session) leave() {
 	if !*s.committed {
 		s.rollback()
@@ -31,16 +31,16 @@ func (s session) leave() {
 
 func (s session) discard() { _ = s.Raw(func(any) error { return driver.ErrBadConn }) }
 
-// run executes statements. The first error ends them all.
+// run executes statements, stopping at the first error.
 func (s session) run(ctx context.Context, statements string) error {
 	_, err := s.ExecContext(ctx, statements)
 	return err
 }
 
-// result are the rows of a query.
+// result holds the rows of one query.
 type result [][]sql.NullString
 
-// query executes statements, and gives the rows of those that have any.
+// query executes statements and returns a result for each one that produces rows.
 func (s session) query(ctx context.Context, statements string) (all []result, err error) {
 	found, err := s.QueryContext(ctx, statements)
 	if err != nil {
@@ -75,7 +75,7 @@ func (s session) query(ctx context.Context, statements string) (all []result, er
 	return all, found.Err()
 }
 
-// rollback ends a transaction that is still open. Where that fails, the connection is of no more use.
+// rollback rolls back any open transaction. If that fails, the connection is discarded.
 func (s session) rollback() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -84,10 +84,10 @@ func (s session) rollback() {
 	}
 }
 
-// mode is the same on every server: what does not fit is refused, and nothing is changed in silence.
+// mode is the SQL mode on every server. It rejects invalid values instead of silently altering them.
 const mode = "'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO'"
 
-// begin opens a transaction. What a procedure may have set in the session is set back. Others see no gaps between keys
-// locked, so they meet less often. A server that only reads says so at once.
+// begin starts a transaction. It resets session settings that a procedure may have changed. READ COMMITTED avoids gap
+// locks, which reduces contention, and READ WRITE makes a read-only server fail immediately.
 const begin = "set autocommit = 1, sql_mode = " + mode + ", time_zone = '+00:00'; " +
 	"set transaction isolation level read committed; start transaction read write; "

@@ -12,45 +12,48 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// mostName is how many characters a name may have.
+// maxNameLength is the maximum length of an identifier, in characters.
 const mostName = 64
 
-// table is what the catalogue says of the user's. It is not changed once it was read.
+// table is the catalog's description of a user table. It is immutable once read.
 type table struct {
 	there, view bool
 	engine      string
 	columns     []column
-	// mark names a made table.
+	// mark is the random identifier of a table that this package created.
 	mark string
-	// ours: it was made here, and nobody has removed a column since. Columns that events bring are added.
+	// managed is set if this package created the table and no column has been dropped since. New event fields are then
+	// added as columns.
 	ours bool
-	// made is how many columns were.
+	// createdColumns is the number of columns that this package has created.
 	made int
-	// unique are the columns of each unique index, by its name.
+	// unique maps the name of each unique index to its columns.
 	unique map[string][]string
-	// strict: something looks at rows that are inserted beyond their types.
+	// strict is set if constraints or triggers check inserted rows beyond their column types.
 	strict bool
-	// clashes: an insert can meet another row than that of its key. first: not before it has met that one.
+	// otherUnique is set if an insert can conflict on a unique index other than the key. keyIsPrimary is set if the key
+	// is checked first.
 	clashes, first bool
-	// triggers are their texts, by their names.
+	// triggers maps trigger names to their bodies.
 	triggers map[string]string
 }
 
 type column struct {
 	name, declared string
 	class          class
-	precision      int // of a time
-	// scale is how many digits a made column has after the point, while it takes any number; else -1.
+	precision      int // fractional second digits of a time column
+	// scale is the number of fractional digits of a managed column that is widened on demand, and -1 otherwise.
 	scale int
-	// needed: an insert must have a value for it. generated: it has its value by itself.
+	// required is set if an insert must supply a value. generated is set if the server computes it.
 	needed, generated bool
-	// folds: texts that differ may be the same value.
+	// folds is set if the collation treats some different strings as equal.
 	folds bool
-	// textual: documents are texts, as MariaDB keeps them, and so come as texts from there.
+	// textual is set for a JSON column that is stored as text, as in MariaDB. Values captured from such columns arrive
+	// as strings.
 	textual bool
 }
 
-// find knows names as the server does, whatever their case is.
+// find returns the named column, or nil. Like the server, it ignores case.
 func (t *table) find(name string) *column {
 	i := slices.IndexFunc(t.columns, func(c column) bool { return strings.EqualFold(c.name, name) })
 	if i < 0 {
@@ -59,7 +62,7 @@ func (t *table) find(name string) *column {
 	return &t.columns[i]
 }
 
-// names takes apart database and table.
+// splitName splits a table name into its database and table parts.
 func names(declared string) (database, name string) {
 	database, name, ok := strings.Cut(declared, ".")
 	if !ok {
@@ -68,24 +71,24 @@ func names(declared string) (database, name string) {
 	return database, name
 }
 
-// qualified is the quoted name of a table in the database of the declared one.
+// qualified returns the quoted name of a table in the target table's database.
 func (l *Ledger) qualified(name string) string { return quote(l.database) + "." + quote(name) }
 
-// name is that of the table that is filled, without its database.
+// name returns the name of the target table, without its database.
 func (l *Ledger) name() string {
 	_, name := names(l.plan.Table)
 	return name
 }
 
-// target is its quoted name.
+// target returns the quoted, qualified name of the target table.
 func (l *Ledger) target() string { return l.qualified(l.name()) }
 
-// whereTable is the condition by which the catalogue finds it.
+// whereTable returns the WHERE clause that selects the target table in information_schema.
 func (l *Ledger) whereTable() string {
 	return " where table_schema = " + text(l.database) + " and table_name = " + text(l.name())
 }
 
-// checkNames refuses names that the server does not take, or takes for one.
+// checkNames rejects names that are too long or that differ only in case.
 func checkNames(p *sqlsink.Plan, at string) error {
 	refuse := func(field, format string, args ...any) error {
 		field = at + "." + field
@@ -109,7 +112,7 @@ func checkNames(p *sqlsink.Plan, at string) error {
 	return nil
 }
 
-// The comments by which made tables and columns are known.
+// The comments that identify managed tables and columns.
 var (
 	tableComment  = regexp.MustCompile(`^Made by Gesta as ([A-Z0-9]+), with (\d+) columns`)
 	columnComment = regexp.MustCompile(`^Gesta(?:: (JSON|any number))?$`)
@@ -120,7 +123,7 @@ func commentOf(mark string, columns int) string {
 	return fmt.Sprintf(made, mark, columns)
 }
 
-// markIn gives the word by which a made table is known.
+// markIn extracts the mark from a table comment, or returns "" if there is none.
 func markIn(comment string) string {
 	if at := tableComment.FindStringSubmatch(comment); at != nil {
 		return at[1]
@@ -128,7 +131,7 @@ func markIn(comment string) string {
 	return ""
 }
 
-// describe are the queries that read the catalogue.
+// describe returns the catalog queries for a table.
 func (l *Ledger) describe(name string, maria bool) string {
 	at := func(schema, table string) string {
 		return fmt.Sprintf(" where %s = %s and %s = %s", schema, text(l.database), table, text(name))
@@ -154,7 +157,7 @@ func (l *Ledger) describe(name string, maria bool) string {
 	}, "; ")
 }
 
-// read describes a table of the declared one's database.
+// read returns the description of a table in the target table's database.
 func (l *Ledger) read(ctx context.Context, s session, name string) (*table, error) {
 	answers, err := s.query(ctx, l.describe(name, s.about.maria))
 	if err != nil {
@@ -201,7 +204,7 @@ func described(answers []result) *table {
 	return t
 }
 
-// note takes what a made column's comment says.
+// applyComment applies the type annotation in a managed column's comment.
 func (c *column) note(said string) {
 	switch said {
 	case "JSON":
@@ -214,7 +217,7 @@ func (c *column) note(said string) {
 	}
 }
 
-// validJSON is the check by which MariaDB has columns of the type json.
+// validJSON matches the check constraint with which MariaDB implements the json type.
 var validJSON = regexp.MustCompile("^\\(?json_valid\\(`([^`]+)`\\)\\)?$")
 
 func (t *table) check(clause string) {

@@ -13,11 +13,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// class is how values are written for a type.
+// class groups column types by how their values are encoded.
 type class uint8
 
 const (
-	plain class = iota // as it stands
+	plain class = iota // written unchanged
 	whole
 	decimal
 	float
@@ -76,12 +76,12 @@ func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
 	}
 }
 
-// isDocument reports whether a text is JSON that nobody takes for an ordinary one.
+// isDocument reports whether s is JSON that cannot be mistaken for an ordinary string.
 func isDocument(s string) bool {
 	return s != "" && strings.IndexByte(`{["`, s[0]) >= 0 && json.Valid([]byte(s))
 }
 
-// form gives a value as the column writes it.
+// format returns a value's text in the column's format.
 func (c *column) form(v filter.Result) string {
 	switch c.class {
 	case whole, decimal, float:
@@ -115,19 +115,20 @@ func (c *column) form(v filter.Result) string {
 	return v.Text
 }
 
-// moment cuts a time to the digits that the column has, which the server would round.
+// formatTime truncates a time to the column's precision, because the server would round it.
 func (c *column) moment(s string) string {
 	layout := "2006-01-02 15:04:05"
 	if c.precision > 0 {
 		layout += "." + strings.Repeat("0", c.precision)
 	}
-	if t, err := time.Parse("2006-01-02T15:04:05.999999999", s); err == nil { // without a zone, as a column has it too
+	// a time without a zone, as captured from a column
+	if t, err := time.Parse("2006-01-02T15:04:05.999999999", s); err == nil {
 		return t.Format(layout)
 	}
 	return sqlsink.Moment(s, layout)
 }
 
-// key writes a column that names the row, so that what is the same to the server is the same text.
+// key returns the canonical text of a key value, so that values that are equal on the server have equal text.
 func (c *column) key(v filter.Result) (string, error) {
 	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
 		return "", sqlsink.Refuse(c.name, errHalf)
@@ -148,12 +149,12 @@ func (c *column) key(v filter.Result) (string, error) {
 	return s, nil
 }
 
-// readable reports whether a text is a time as a column gives it.
+// isColumnTime reports whether s is a time in the format that the server returns.
 func readable(s string) bool { return givenTime.MatchString(s) }
 
 var givenTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d( \d\d:\d\d:\d\d(\.\d{1,6})?)?$`)
 
-// given is key for what the server says that a row has.
+// keyFromServer is like key for a value that the server returned.
 func (c *column) given(s string) string {
 	switch c.class {
 	case decimal:
@@ -164,8 +165,8 @@ func (c *column) given(s string) string {
 	return s
 }
 
-// appendKey writes what key gave as a literal that is compared with the column. A number is none as a text: both would
-// become doubles.
+// appendKey appends the result of key as a literal for comparison with the column. Numbers are not quoted, because
+// comparing a number with a string converts both to doubles.
 func (c *column) appendKey(dst []byte, s string) []byte {
 	switch {
 	case c.class == whole, c.class == decimal && anyDigits.MatchString(s):

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// writer makes statements of changes to rows.
+// writer converts row changes to SQL statements.
 type writer struct {
 	session
 	ctx    context.Context
@@ -21,19 +21,19 @@ type writer struct {
 	table  *table
 	keys   []*column
 	batch  *sqlsink.Batch
-	// open: the columns are what events bring.
+	// open is set if the columns are derived from event fields.
 	open   bool
 	script *script
 }
 
-// shape is a set of columns that some rows have in common: one statement writes them all.
+// shape is a group of changes that set the same columns and can be written by one statement.
 type shape struct {
-	columns []*column // those of the key first
-	at      []int     // where the others are in the batch
+	columns []*column // key columns first
+	at      []int     // index in the batch of each non-key column
 	changes []*sqlsink.Change
 }
 
-// statements delete what goes, then write what stays.
+// statements adds the statements for the changes: first the deletes, then the writes.
 func (w *writer) statements(changes []*sqlsink.Change) error {
 	var gone [][]string
 	var shapes []*shape
@@ -62,7 +62,7 @@ func (w *writer) statements(changes []*sqlsink.Change) error {
 	return nil
 }
 
-// columns gives the places of the values that a change has, and a name for them.
+// columns returns the indexes of the values that a change sets, and a map key for that set.
 func (w *writer) columns(c *sqlsink.Change) (set []int, name string) {
 	places := make([]byte, 0, 2*len(c.Values))
 	for i, v := range c.Values {
@@ -71,7 +71,7 @@ func (w *writer) columns(c *sqlsink.Change) (set []int, name string) {
 		}
 		of := w.table.find(w.batch.Columns[i])
 		if of == nil && v.Kind == filter.Null && w.table.ours || of != nil && of.generated && w.open || slices.Contains(w.keys, of) {
-			continue // it is made with its first value, or has one already
+			continue // not created until it has a value, or already has one
 		}
 		set, places = append(set, i), append(places, byte(i), byte(i>>8))
 	}
@@ -83,14 +83,14 @@ func (w *writer) shape(at []int) *shape {
 	for _, i := range at {
 		c := w.table.find(w.batch.Columns[i])
 		if c == nil {
-			c = &column{name: w.batch.Columns[i], scale: -1} // the server says that it is not there
+			c = &column{name: w.batch.Columns[i], scale: -1} // let the server report the missing column
 		}
 		s.columns = append(s.columns, c)
 	}
 	return s
 }
 
-// lacks reports whether a new row needs a value that the shape has not.
+// lacks reports whether the shape omits a column that an insert requires.
 func (w *writer) lacks(s *shape) bool {
 	for i := range w.table.columns {
 		if c := &w.table.columns[i]; c.needed && !c.generated && !slices.Contains(s.columns, c) {
@@ -100,7 +100,7 @@ func (w *writer) lacks(s *shape) bool {
 	return false
 }
 
-// each joins what a format makes of the columns' names.
+// joinColumns substitutes each quoted column name for ? in format and joins the results.
 func each(columns []*column, format, between string) string {
 	parts := make([]string, len(columns))
 	for i, c := range columns {
@@ -109,7 +109,7 @@ func each(columns []*column, format, between string) string {
 	return strings.Join(parts, between)
 }
 
-// row appends a row's values between brackets.
+// row appends a parenthesized list of a row's values.
 func (w *writer) row(dst []byte, s *shape, c *sqlsink.Change) (_ []byte, err error) {
 	dst = append(dst, '(')
 	for i, part := range c.Key {
@@ -125,9 +125,9 @@ func (w *writer) row(dst []byte, s *shape, c *sqlsink.Change) (_ []byte, err err
 	return dst, nil
 }
 
-// fits refuses an event that the server would not take even alone.
+// fits rejects a row that exceeds the server's packet limit on its own.
 func (w *writer) fits(bytes int) error {
-	const others = 64 << 10 // for the rest of the statements
+	const others = 64 << 10 // reserved for the other statements
 	if bytes+others < w.about.packet {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (w *writer) fits(bytes int) error {
 		"the row has %d bytes, but the server's max_allowed_packet is %d", bytes, w.about.packet)}
 }
 
-// upsert writes rows, many by one statement.
+// upsert writes rows with multi-row INSERT ... ON DUPLICATE KEY UPDATE statements.
 func (w *writer) upsert(s *shape) error {
 	change := w.sameRow()
 	if others := s.columns[len(w.keys):]; len(others) > 0 {
@@ -144,8 +144,9 @@ func (w *writer) upsert(s *shape) error {
 	return w.insert(s, " on duplicate key update "+change)
 }
 
-// sameRow leaves the key as it is, and fails with 1690 where that is another one: somebody may have made a unique index
-// since the catalogue was read, and the server would change the row that it meets there.
+// sameRow returns an assignment that leaves the key unchanged, but fails with error 1690 if the conflicting row has a
+// different key. A unique index may have been added since the catalog was read, and the server would otherwise update
+// the wrong row.
 func (w *writer) sameRow() string {
 	same := each(w.keys, w.target+".? = values(?)", " and ")
 	name := quote(w.keys[0].name)
@@ -171,7 +172,7 @@ func (w *writer) insert(s *shape, tail string) error {
 		if err := w.fits(len(now) - begin); err != nil {
 			return err
 		}
-		if len(now) > w.script.most && begin > len(head) { // the last row begins a statement of its own
+		if len(now) > w.script.most && begin > len(head) { // move the last row to a new statement
 			last := string(now[begin+1:])
 			w.script.add(string(now[:begin]) + tail)
 			now = append(append(now[:0], head...), last...)
@@ -181,9 +182,9 @@ func (w *writer) insert(s *shape, tail string) error {
 	return nil
 }
 
-// write has the rows of a shape written. Where an insert would be held against constraints that the row fulfils and the
-// change alone does not, or could meet another row in another unique index, the keys are looked up first, and those
-// that are missing are inserted plainly.
+// write writes the rows of a shape. An upsert is unsafe if the insert would be checked against constraints that the
+// full row satisfies but the partial change does not, or if it could conflict on another unique index. In those cases,
+// the keys are looked up first and missing rows are written with a plain INSERT.
 func (w *writer) write(s *shape) error {
 	single := w.table.strict || w.lacks(s)
 	if !single && !w.table.clashes {
@@ -210,7 +211,7 @@ func (w *writer) write(s *shape) error {
 	return cmp.Or(err, w.insert(&add, ""))
 }
 
-// update changes rows one by one.
+// update writes one UPDATE statement per row.
 func (w *writer) update(s *shape) (err error) {
 	others := s.columns[len(w.keys):]
 	if len(others) == 0 {
@@ -233,7 +234,7 @@ func (w *writer) update(s *shape) (err error) {
 	return nil
 }
 
-// lock finds the rows that are there, by the names of their keys, and lets nobody else change them.
+// lock locks the existing rows among the changes and returns the set of their key names.
 func (w *writer) lock(changes []*sqlsink.Change) (map[string]bool, error) {
 	there := map[string]bool{}
 	for part := range slices.Chunk(changes, mostKeys) {
@@ -248,7 +249,7 @@ func (w *writer) lock(changes []*sqlsink.Change) (map[string]bool, error) {
 	return there, nil
 }
 
-// find asks for the keys of rows.
+// find selects the keys of the existing rows among the changes.
 func (w *writer) find(changes []*sqlsink.Change, how string) (result, error) {
 	keys := make([][]string, len(changes))
 	for i, c := range changes {
@@ -261,7 +262,8 @@ func (w *writer) find(changes []*sqlsink.Change, how string) (result, error) {
 	return answers[0], nil
 }
 
-// in is the condition that a row has one of the keys. MariaDB finds a list of one by no index.
+// in returns a condition that matches any of the keys. A single key uses equality, because MariaDB uses no index for a
+// one-element list.
 func (w *writer) in(keys [][]string) string {
 	var b []byte
 	if len(keys) == 1 {
@@ -287,7 +289,7 @@ func (w *writer) in(keys [][]string) string {
 	return "(" + each(w.keys, "?", ", ") + ") in (" + string(b) + ")"
 }
 
-// mostKeys is how many keys stand in one condition.
+// maxKeysPerQuery limits the number of keys in one condition.
 const mostKeys = 1000
 
 func (w *writer) delete(keys [][]string) {
@@ -297,7 +299,7 @@ func (w *writer) delete(keys [][]string) {
 			w.script.add("delete from " + w.target + " where " + w.in(part))
 			continue
 		}
-		for _, key := range part { // a row whose key only looks the same to the column stays
+		for _, key := range part { // keep rows whose keys match only under the collation
 			condition := w.in([][]string{key})
 			for i, c := range w.keys {
 				if c.folds {
@@ -314,7 +316,7 @@ func (w *writer) folds() bool {
 	return slices.ContainsFunc(w.keys, func(c *column) bool { return c.folds })
 }
 
-// keyOf is the key that a row of an answer begins with.
+// keyOf returns the canonical key from the leading columns of a result row.
 func (w *writer) keyOf(row []sql.NullString) []string {
 	key := make([]string, len(w.keys))
 	for i, c := range w.keys {
@@ -323,8 +325,8 @@ func (w *writer) keyOf(row []sql.NullString) []string {
 	return key
 }
 
-// apart refuses a batch in which a row was written whose key is another one's to the column: only the server can tell.
-// What was to be run is run before.
+// checkCollisions rejects a batch that wrote a key that equals another row's key under the column's collation. Only the
+// server can detect this, so the pending statements are executed first.
 func (w *writer) apart(changes []*sqlsink.Change) error {
 	if !w.folds() {
 		return nil

@@ -10,12 +10,13 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// blame looks twice before an event is called faulty. Where the table is not as it was known, the batch is to be written anew. Of an event
-// alone it finds the column, which the server names for few errors.
+// recheckFailure rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
+// becomes transient or ErrMoved, so that the batch is written again. For a single event, it also identifies the column,
+// which the server reports for only a few errors.
 func (l *Ledger) blame(ctx context.Context, s session, e *effects, err error) error {
 	var f *subscription.Failure
 	if errors.As(err, &f) && f.Code == "57014" && e.events == 1 {
-		f.Fault = subscription.FaultUnclear // a smaller batch there is not, and the server may be slow for all
+		f.Fault = subscription.FaultUnclear // the batch cannot shrink, and the server may be slow in general
 	}
 	if !errors.As(err, &f) || f.Code == "" || f.Fault == subscription.FaultPassing || f.Fault == subscription.FaultSize {
 		return err
@@ -34,7 +35,7 @@ func (l *Ledger) blame(ctx context.Context, s session, e *effects, err error) er
 	return f
 }
 
-// difference is how far the catalogue is from what was known.
+// schemaChange describes how the catalog differs from the cached copy.
 type difference uint8
 
 const (
@@ -43,7 +44,7 @@ const (
 	replacedTable
 )
 
-// outdated reads the catalogue anew. That the table was replaced is for Load to judge.
+// detectSchemaChange rereads the catalog and compares it with the cache. A replaced table is left for Load to handle.
 func (l *Ledger) outdated(ctx context.Context, s session) difference {
 	if takes := l.takes.Swap(nil); takes != nil {
 		if now, err := l.parameters(ctx, s); err == nil && !reflect.DeepEqual(takes, now) {
@@ -69,7 +70,8 @@ func (l *Ledger) outdated(ctx context.Context, s session) difference {
 	return otherColumns
 }
 
-// refused finds the column whose value the server refuses with a code, by reading each value as the table's columns do.
+// findRejectedColumn returns the column whose value fails with the given SQLSTATE. It has the server convert each value
+// separately.
 func (e *effects) refused(ctx context.Context, s session, code string) string {
 	t := e.batch.Touches[0]
 	for i, value := range t.Values {

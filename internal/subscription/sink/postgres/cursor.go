@@ -13,14 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// own are the tables of this package.
+// internalTables lists the tables that this package maintains.
 var own = []struct{ name, columns string }{
 	{"gesta_cursors", `subscription text not null, shard bigint not null, lane bigint not null, counter bigint not null default 0,
 		cursor bytea not null default '', paused boolean not null default false, table_name text, table_oid oid, primary key (subscription, shard, lane)`},
 	{"gesta_deleted", `table_oid oid not null, key text not null, version numeric not null, primary key (table_oid, key)`},
 }
 
-// ownStatements make what is missing of them.
+// internalDDL returns the statements that create the missing internal tables.
 func (l *Ledger) ownStatements(have *pgconn.Result) (all []query) {
 	for i, t := range own {
 		if have.Rows[0][i] == nil && (i == 0 || l.plan.Version != "") {
@@ -34,7 +34,8 @@ func (l *Ledger) haveOwn() query {
 	return query{sql: "select to_regclass($1), to_regclass($2)", params: []param{text(l.qualified(own[0].name)), text(l.qualified(own[1].name))}}
 }
 
-// makeOwn makes this package's tables. That they are there is asked first: an ordinary user may not even say "if not exists".
+// createInternalTables creates the internal tables. It checks for them first, because an unprivileged user may not run
+// even CREATE TABLE IF NOT EXISTS.
 func (l *Ledger) makeOwn(ctx context.Context, s session) error {
 	answers, err := s.run(ctx, l.haveOwn())
 	if err != nil || len(l.ownStatements(answers[0])) == 0 {
@@ -48,14 +49,15 @@ func (l *Ledger) makeOwn(ctx context.Context, s session) error {
 	return l.explain(err)
 }
 
-// locked is a lane's row while its transaction lasts.
+// lockedRow is a lane's checkpoint row, locked by the current transaction.
 type locked struct {
 	subscription.Row
-	// table and oid are what the cursor stands for, now is the oid of the declared table; empty: none.
+	// table and oid identify the table that the checkpoint belongs to. currentOID is the OID of the table that now has
+	// the configured name. Empty means none.
 	table, oid, now string
 }
 
-// lost reports whether the cursor's table is gone, or another one.
+// lost reports whether the checkpoint's table has been dropped or replaced.
 func (r *locked) lost() bool { return r.oid != "" && r.oid != r.now }
 
 func place(lane subscription.Lane) []param {
@@ -64,13 +66,14 @@ func place(lane subscription.Lane) []param {
 
 const ofLane = " where subscription = $1 and shard = $2 and lane = $3"
 
-// ensure makes the lane's row if it is missing.
+// ensure returns a statement that creates the lane's row if it is missing.
 func (l *Ledger) ensure(lane subscription.Lane) query {
 	return query{sql: "insert into " + l.qualified(own[0].name) + " (subscription, shard, lane) values ($1, $2, $3) on conflict do nothing", params: place(lane)}
 }
 
-// lock begins a transaction with the lane's row. Without a row there is ErrMoved. A row that another transaction has is waited
-// for only if wait says so: connections are few, and whoever has it may need others to come to an end.
+// lock begins a transaction and locks the lane's row. It returns ErrMoved if there is no row. It waits for another
+// transaction's lock only if wait is set, because connections are scarce and the lock holder may need another one to
+// finish.
 func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*locked, error) {
 	forUpdate := " for update nowait"
 	if wait {
@@ -78,12 +81,13 @@ func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wa
 	}
 	answers, err := s.run(ctx, append(begin(),
 		query{sql: "select counter, encode(cursor, 'hex'), paused, table_name, table_oid::text from " + l.qualified(own[0].name) + ofLane + forUpdate, params: place(lane)},
-		query{sql: "select to_regclass($1)::oid::text", params: []param{text(l.target())}}, // when the lock is there, not when it was asked for
+		// a separate query, so that it runs after the lock is granted
+		query{sql: "select to_regclass($1)::oid::text", params: []param{text(l.target())}},
 	)...)
 	r := &locked{}
 	var said *pgconn.PgError
 	if errors.As(err, &said) && said.Code == "42P01" {
-		return r, subscription.ErrMoved // somebody dropped the cursors: there is none any more
+		return r, subscription.ErrMoved // the checkpoint table was dropped
 	} else if err != nil {
 		return r, err
 	}
@@ -93,7 +97,7 @@ func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wa
 	}
 	r.table, r.oid, r.now = string(rows[0][3]), string(rows[0][4]), string(now[0][0])
 	if l.plan.Own() {
-		r.oid = "" // the user's statements name their tables themselves
+		r.oid = "" // custom statements have no single target table
 	}
 	r.Paused = string(rows[0][2]) == "t"
 	if r.Counter, err = strconv.ParseUint(string(rows[0][0]), 10, 64); err == nil && len(rows[0][1]) > 0 {
@@ -102,7 +106,7 @@ func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wa
 	return r, err
 }
 
-// moved reports whether the row is not as a worker knows it, or lets no batch begin.
+// moved returns ErrMoved if the row differs from the worker's copy or does not permit a batch.
 func (r *locked) moved(known subscription.Row, batch bool) error {
 	if r.Counter != known.Counter || r.Paused && batch || r.lost() && !known.Lost {
 		return subscription.ErrMoved
@@ -110,8 +114,9 @@ func (r *locked) moved(known subscription.Row, batch bool) error {
 	return nil
 }
 
-// move writes the cursor at the end of a batch. Should the table have been replaced since the row was locked, then the counter has no value
-// and the transaction fails: from the batch's own statements on nobody can replace it.
+// updateCheckpoint returns the statement that writes the checkpoint at the end of a batch. If the table has been
+// replaced since the row was locked, the counter becomes NULL and the transaction fails. Once the batch's statements
+// have run, their locks prevent a replacement.
 func (l *Ledger) move(lane subscription.Lane, next []byte, table string) query {
 	return query{
 		sql: "update " + l.qualified(own[0].name) + ` set counter = case when to_regclass($5)::oid::text is not distinct from nullif($6, '') then counter + 1 end,
@@ -120,13 +125,13 @@ func (l *Ledger) move(lane subscription.Lane, next []byte, table string) query {
 	}
 }
 
-// replaced reports whether move found another table.
+// replaced reports whether err shows that updateCheckpoint found a replaced table.
 func replaced(err error) bool {
 	var said *pgconn.PgError
 	return errors.As(err, &said) && said.Code == "23502" && said.TableName == own[0].name
 }
 
-// lose decides what becomes of a cursor whose table is gone, or another one.
+// handleLostTable applies on_loss to a checkpoint whose table has been dropped or replaced.
 func (l *Ledger) lose(ctx context.Context, s session, lane subscription.Lane, r *locked) error {
 	if l.to.OnLoss == "refill" {
 		r.Counter, r.Cursor = r.Counter+1, nil
@@ -137,7 +142,7 @@ func (l *Ledger) lose(ctx context.Context, s session, lane subscription.Lane, r 
 	return sqlsink.Lost(l.plan.Table, l.target(), r.now == "")
 }
 
-// Pause lets no batch begin any more, or ends that. A row that was not paused stays as it is when it is resumed.
+// Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
 func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
 	s, err := l.session(ctx)
 	if err != nil {

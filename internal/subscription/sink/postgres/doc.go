@@ -1,25 +1,29 @@
-// Package postgres writes events into tables of PostgreSQL, each exactly once: the cursor is a row of the same database, and moves in the
-// transaction that has the effect.
+// Package postgres implements the transactional sink for PostgreSQL. Delivery is exactly-once, because the checkpoint
+// is a row in the same database and is updated in the same transaction as the data. Package sqlsink maps events to row
+// changes. Start with TxSink.Commit in txsink.go.
 //
-// # What it promises
+// # Guarantees
 //
-//   - A batch begins by locking the cursor's row, and goes on only where the row's counter, its table and its pause are as they were known.
-//     So of two workers one finds out, and nothing is written twice.
-//   - Only the answer COMMIT is success. Where there is none, the outcome is unknown; Load then waits for the old session's lock.
-//   - Tables are made before a batch, never within one. A made column has the declared type, or that of its first value.
-//   - Whose fault a failure is, codes decide (SQLSTATE), never words.
-//   - Nothing outlives a transaction in a session, so it works behind poolers of transactions: no prepared statements, no settings.
+//   - A batch first locks the checkpoint row, and proceeds only if the row's counter, table and pause flag are as
+//     expected. If two workers compete, one detects the other, and nothing is written twice.
+//   - Only the command tag COMMIT is a success. Without a response, the outcome is unknown, and Load waits for the old
+//     session's lock.
+//   - Tables are created before a batch, never within one. A new column has its configured type, or else the type of
+//     its first value.
+//   - Failures are classified by SQLSTATE, never by message text.
+//   - No session state (prepared statements or settings) outlives a transaction, so transaction poolers are supported.
 //
-// # How a batch is written
+// # Writing a batch
 //
-// Two round trips: one locks the row, one has all statements and COMMIT. Each column goes out as one array of texts, which the server
-// casts to the column's type, so digits stay as they are whatever the type is. Rows that exist are updated first, since an insert would be
-// held against constraints that the row fulfils and the change alone does not; then come the keys that were not there.
+// A batch takes two round trips: one locks the row, and one sends all statements and COMMIT. Each column is sent as a
+// text array that the server casts to the column's type, which preserves all digits for any type. If an insert would be
+// checked against constraints that the full row satisfies but a partial change does not, existing rows are updated
+// first and the remaining keys are inserted afterwards.
 //
-// # Tables of its own
+// # Internal tables
 //
-//	gesta_cursors   a row for each lane: counter, cursor, pause, and the table that it stands for, with its oid
-//	gesta_deleted   where a version guards the rows: keys and versions of those that were deleted
+//	gesta_cursors   one row per lane: counter, checkpoint, pause flag, and the target table with its OID
+//	gesta_deleted   keys and versions of deleted rows, for tables with a version column
 //
-// They lie in the schema of the declared table, or in the one where the user's new tables go.
+// They are in the schema of the target table, or else in the user's default schema.
 package postgres

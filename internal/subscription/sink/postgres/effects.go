@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// effects are what a batch of events does: changes to the declared table, or calls of the user's statements.
+// effects holds the result of mapping a batch of events: changes to the target table, or calls of custom statements.
 type effects struct {
 	*Ledger
 	events int
@@ -35,13 +35,13 @@ func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e
 			err = checkMembers(e.batch.Columns[len(l.plan.Columns):])
 		}
 		if e.batch != nil && e.batch.Empty() {
-			e.batch = nil // no event is about a row
+			e.batch = nil // no event affects a row
 		}
 	}
 	return e, err
 }
 
-// checkMembers refuses names of columns that events bring and no table can have.
+// checkFieldNames rejects event fields whose names are not valid column names.
 func checkMembers(names []string) error {
 	for _, name := range names {
 		if name == "" || len(name) > mostName || strings.Contains(name, "\x00") || slices.Contains(taken, name) {
@@ -51,10 +51,11 @@ func checkMembers(names []string) error {
 	return nil
 }
 
-// taken are the names of columns that each table has already, though nobody sees them.
+// systemColumns lists the hidden columns that every table has.
 var taken = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 
-// recall reports whether the catalogue is known as far as the effects need it, and nothing is to be made.
+// useCachedSchema loads the cached catalog data. It reports whether that is sufficient for the batch and no DDL is
+// needed.
 func (e *effects) recall() bool {
 	e.table, e.takes = e.known.Load(), e.Ledger.takes.Load()
 	if e.batch == nil {
@@ -63,7 +64,7 @@ func (e *effects) recall() bool {
 	return e.table != nil && e.table.oid != "" && len(e.change(e.table, e.batch)) == 0
 }
 
-// learn reads the catalogue, and makes what is missing.
+// loadSchema reads the catalog and creates any missing table or columns.
 func (e *effects) learn(ctx context.Context, s session) (err error) {
 	if e.batch == nil {
 		e.takes, err = e.parameters(ctx, s)
@@ -85,16 +86,17 @@ func (e *effects) columns(names []string) []*column {
 	columns := make([]*column, len(names))
 	for i, name := range names {
 		if columns[i] = e.table.find(name); columns[i] == nil {
-			columns[i] = &column{name: name, cast: "text"} // the server says that it is not there
+			columns[i] = &column{name: name, cast: "text"} // let the server report the missing column
 		}
 	}
 	return columns
 }
 
-// guarded reports whether versions are to be read before it is known what a batch does.
+// versioned reports whether row versions must be read before the batch's changes can be computed.
 func (e *effects) guarded() bool { return e.plan.Version != "" && e.table.oid != "" }
 
-// reads asks for the versions of the rows that a batch touches, and of those that were deleted. Workers take turns from here on.
+// versionQueries returns the queries for the versions of the existing and deleted rows that the batch touches. They
+// take a lock that serializes workers until the transaction ends.
 func (e *effects) reads() []query {
 	w := writer{target: e.target(), table: e.table, keys: e.keyColumns()}
 	shape, names := w.shape(nil), texts{}
@@ -122,7 +124,7 @@ func (e *effects) reads() []query {
 	}
 }
 
-// versions reads the answers to reads.
+// versions parses the results of versionQueries.
 func (e *effects) versions(answers []*pgconn.Result) map[string]*sqlsink.Version {
 	known := map[string]*sqlsink.Version{}
 	for _, row := range answers[1].Rows {
@@ -142,7 +144,7 @@ func (e *effects) versions(answers []*pgconn.Result) map[string]*sqlsink.Version
 	return known
 }
 
-// statements are those that have the effects. The transaction has begun.
+// statements returns the statements that apply the batch. The transaction must have begun.
 func (e *effects) statements(ctx context.Context, s session) ([]query, error) {
 	if e.batch == nil {
 		return e.callAll()
@@ -169,7 +171,7 @@ func (e *effects) statements(ctx context.Context, s session) ([]query, error) {
 	return slices.Concat(e.clear(), all, e.remember(changes)), err
 }
 
-// clear deletes all rows of streams that were deleted.
+// clear returns a statement that deletes all rows that belong to deleted streams.
 func (e *effects) clear() []query {
 	columns := e.columns(e.batch.OfStream)
 	keys := e.batch.GoneKeys(func(i int, value filter.Result) (string, error) { return columns[i].key(value) })
@@ -184,7 +186,8 @@ func (e *effects) clear() []query {
 	return []query{w.delete(gone)}
 }
 
-// remember keeps the versions of deleted rows, and forgets those of rows that are there again.
+// recordDeletions returns statements that store the versions of deleted rows and remove the entries of rows that exist
+// again.
 func (e *effects) remember(changes []*sqlsink.Change) []query {
 	if e.plan.Version == "" {
 		return nil
@@ -206,7 +209,7 @@ func (e *effects) remember(changes []*sqlsink.Change) []query {
 	}
 }
 
-// callAll writes each value as the statement takes it.
+// callAll returns the custom statements, with each argument encoded for its parameter type.
 func (e *effects) callAll() (all []query, err error) {
 	for _, call := range e.calls {
 		own := call.Number()

@@ -10,11 +10,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// class is how the texts of a type are written.
+// class groups column types by how their values are encoded.
 type class uint8
 
 const (
-	plain class = iota // as it stands
+	plain class = iota // written unchanged
 	whole
 	decimal
 	document
@@ -34,12 +34,12 @@ func classOf(base string, isArray bool) class {
 	}[base]
 }
 
-// inUTC names the zone, since a column without one leaves it out.
+// inUTC is the layout for timestamps. It includes the zone, which the server ignores for a column without one.
 const inUTC = "2006-01-02T15:04:05.999999Z07:00"
 
 var errZero = errors.New("the string contains U+0000 or an unpaired surrogate, which this column cannot store; use a json column")
 
-// write gives a value as the server reads it for a column. null is for what is null.
+// write returns a value in the column's input format. null is true for SQL NULL.
 func (c *column) write(v filter.Result) (s string, null bool, err error) {
 	if v.Kind <= filter.Null {
 		return "", true, nil
@@ -67,7 +67,7 @@ func (c *column) write(v filter.Result) (s string, null bool, err error) {
 	return v.Text, false, nil
 }
 
-// key writes a column that names the row, so that what is the same to the server is the same text.
+// key returns the canonical text of a key value, so that values that are equal on the server have equal text.
 func (c *column) key(v filter.Result) (string, error) {
 	s, _, err := c.write(v)
 	switch {
@@ -83,7 +83,7 @@ func (c *column) key(v filter.Result) (string, error) {
 	return s, nil
 }
 
-// micros cuts a time in UTC to microseconds.
+// micros truncates a UTC timestamp to microseconds.
 func micros(s string) string {
 	const whole = len("2006-01-02T15:04:05.000000")
 	if len(s) <= whole {
@@ -92,7 +92,7 @@ func micros(s string) string {
 	return s[:whole] + "Z"
 }
 
-// arrayOf writes a list as an array's text.
+// arrayOf converts a JSON array to an array literal.
 func arrayOf(v filter.Result) string {
 	if v.Kind != filter.JSON || v.IsObject() {
 		return v.Text

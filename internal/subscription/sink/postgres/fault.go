@@ -9,15 +9,15 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// faults are whose fault an SQLSTATE is: the longest beginning counts.
+// faults classifies SQLSTATE codes by their longest matching prefix.
 var faults = map[string]subscription.Fault{
 	"22": subscription.FaultEvent, "23": subscription.FaultEvent, "54000": subscription.FaultEvent, "44": subscription.FaultEvent,
 
 	"40001": subscription.FaultPassing, "40P01": subscription.FaultPassing, "55P03": subscription.FaultPassing, "26000": subscription.FaultPassing,
 	"42P05": subscription.FaultPassing, "25P03": subscription.FaultPassing,
 
-	"57014": subscription.FaultSize, // cancelled, also by a time-out
-	"21000": subscription.FaultSize, // two keys that are written differently name the same row
+	"57014": subscription.FaultSize, // canceled, including by a timeout
+	"21000": subscription.FaultSize, // two different keys are equal on the server
 
 	"08": subscription.FaultReceiver, "28": subscription.FaultReceiver, "3D": subscription.FaultReceiver, "3F": subscription.FaultReceiver,
 	"42": subscription.FaultReceiver, "53": subscription.FaultReceiver, "57P": subscription.FaultReceiver, "58": subscription.FaultReceiver,
@@ -36,7 +36,7 @@ func faultOf(e *pgconn.PgError) subscription.Fault {
 	return subscription.FaultUnclear
 }
 
-// failure says what an error means. After one of a server that only reads, all connections are made anew.
+// failure classifies an error. If the server is read-only, it also resets the pool's connections.
 func (l *Ledger) failure(err error) error {
 	if subscription.Classified(err) {
 		return err
@@ -47,7 +47,7 @@ func (l *Ledger) failure(err error) error {
 		f.Fault, f.Code, f.Table, f.Column = faultOf(said), said.Code, said.TableName, said.ColumnName
 		f.Words = l.pool.words.Cut(words(said))
 	}
-	if f.Code == "42703" && l.plan.Open { // a column that is not there may be one event's mistake
+	if f.Code == "42703" && l.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}
 	if f.Code == "25006" {
@@ -60,7 +60,7 @@ func (l *Ledger) failure(err error) error {
 	return f
 }
 
-// reason leaves out what a failed connection repeats of the address, and gives one line.
+// reason returns an error's text on one line, without the address that a connection error repeats.
 func reason(err error) string {
 	var connecting *pgconn.ConnectError
 	if errors.As(err, &connecting) {
@@ -79,7 +79,8 @@ func words(e *pgconn.PgError) string {
 	return strings.Join(parts, "; ")
 }
 
-// unanswered reports whether an error leaves open what the server did: it said nothing, or ended the session.
+// outcomeUnknown reports whether err leaves the outcome unknown, because the server did not respond or ended the
+// session.
 func unanswered(err error) bool {
 	var said *pgconn.PgError
 	return !errors.As(err, &said) || said.SeverityUnlocalized == "FATAL" || said.SeverityUnlocalized == "PANIC"

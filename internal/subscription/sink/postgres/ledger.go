@@ -15,25 +15,25 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// Ledger is a subscription's way into a database. It may be used for several lanes at once.
+// TxSink writes a subscription's events to a database. It may be used by several lanes concurrently.
 type Ledger struct {
 	pools *Pools
 	pool  *pool
 	url   string
 	to    *resource.Postgres
 	plan  *sqlsink.Plan
-	// known is what the catalogue said last of the user's table.
+	// known caches the catalog's description of the target table.
 	known atomic.Pointer[table]
-	// takes are the parameters of the user's statements, as the server understands them.
+	// paramTypes caches the parameter types that the server inferred for the custom statements.
 	takes atomic.Pointer[[][]column]
-	// live is the quoted name of the declared table, while another one is filled beside it; else "".
+	// live is the quoted name of the live table while this sink fills a shadow table, and "" otherwise.
 	live string
 }
 
 var _ subscription.Ledger = (*Ledger)(nil)
 
-// Open makes a subscription's ledger. url is the address, with its secrets in place. It connects when it is first used; an error is one of
-// the declaration.
+// Open returns the sink for a subscription. url is the database URL with its secrets resolved. The sink connects on
+// first use. An error means that the definition is invalid.
 func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 	const at = "to.postgres"
 	to := s.To.Postgres
@@ -51,7 +51,7 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 	return &Ledger{pools: p, pool: of, url: url, to: to, plan: plan}, nil
 }
 
-// Close lets go of the connections, unless others use them.
+// Close releases the sink's reference to the connection pool.
 func (l *Ledger) Close() { l.pools.leave(l.url) }
 
 func (l *Ledger) session(ctx context.Context) (session, error) {
@@ -59,8 +59,8 @@ func (l *Ledger) session(ctx context.Context) (session, error) {
 	return session{c}, err
 }
 
-// Load waits for transactions that hold the lane's row, and gives it. The row comes with a failure whose fault is FaultStop too: a Commit
-// with it goes on with the table as it is.
+// Load returns the lane's row, after waiting for any transaction that has locked it. It also returns the row with a
+// FaultStop failure. Passing that row to Commit continues with the table in its current state.
 func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -83,7 +83,8 @@ func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (s
 		err = l.lose(ctx, s, lane, r)
 	}
 	if err == nil {
-		l.known.Store(nil) // not before: a worker of another lane could make a table anew that a person is asked about
+		// not earlier, or another lane could recreate a lost table that awaits an operator's decision
+		l.known.Store(nil)
 		l.takes.Store(nil)
 		_, err = s.run(ctx, query{sql: "commit"})
 	}
@@ -93,7 +94,7 @@ func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (s
 	return r.Row, err
 }
 
-// Commit writes the effects of events and the next cursor.
+// Commit writes the events and the next checkpoint in one transaction.
 func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -115,7 +116,7 @@ func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, 
 	if err = cmp.Or(err, failed, r.moved(known, len(events) > 0)); err != nil {
 		return e, err
 	}
-	if !e.recall() { // what is missing is made before a batch, never within one
+	if !e.recall() { // DDL runs before a batch, never within one
 		s.rollback()
 		if err := e.learn(ctx, s); err != nil {
 			return e, err
@@ -132,7 +133,7 @@ func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, 
 	return e, l.finish(ctx, s, append(all, l.move(lane, next, r.now)))
 }
 
-// lockAside locks the row while something is done that needs no server.
+// lockAsync locks the row in the background, so that events can be mapped during the round trip.
 func (l *Ledger) lockAside(ctx context.Context, s session, lane subscription.Lane) (wait func() (*locked, error)) {
 	var r *locked
 	var err error
@@ -165,7 +166,7 @@ func (l *Ledger) finish(ctx context.Context, s session, all []query) error {
 	return nil
 }
 
-// explain adds to a refusal what a person can do.
+// addGrantHint adds the required GRANT statement to a permission error.
 func (l *Ledger) explain(err error) error {
 	var said *pgconn.PgError
 	if errors.As(err, &said) && said.Code == "42501" {

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// parameters asks what the user's statements take.
+// parameters returns the parameter types of the custom statements, asking the server if they are not cached.
 func (l *Ledger) parameters(ctx context.Context, s session) (*[][]column, error) {
 	if known := l.takes.Load(); known != nil {
 		return known, nil
@@ -31,7 +31,7 @@ func (l *Ledger) parameters(ctx context.Context, s session) (*[][]column, error)
 	return &takes, err
 }
 
-// types finds how values of types are written.
+// types looks up the encoding class of each parameter type OID.
 func (l *Ledger) types(ctx context.Context, s session, all [][]uint32) ([][]column, error) {
 	takes := make([][]column, len(all))
 	for i, oids := range all {
@@ -49,8 +49,8 @@ func (l *Ledger) types(ctx context.Context, s session, all [][]uint32) ([][]colu
 	return takes, nil
 }
 
-// Reach tries what a declaration needs, by the code that delivers: it reaches the server, makes what is missing, writes no row, and takes
-// all of it back.
+// Reach validates the subscription against the database, using the delivery code. It connects, creates any missing
+// tables, runs an empty batch and rolls everything back.
 func (l *Ledger) Reach(ctx context.Context) error {
 	s, err := l.session(ctx)
 	if err != nil {

@@ -13,17 +13,17 @@ import (
 	"github.com/gesta-db/gesta/internal/redact"
 )
 
-// usualConnections is how many connections a node opens to one address, for all its shards and subscriptions: databases have few. The
-// address can say another number, as pool_max_conns.
+// defaultMaxConns is how many connections a node opens per URL, for all shards and subscriptions together. Databases
+// allow only a limited number. The URL parameter pool_max_conns overrides it.
 const usualConnections = 4
 
-// Pools has one pool of connections for each address. The zero value is ready.
+// Pools holds one connection pool per database URL. The zero value is ready to use.
 type Pools struct {
 	mu    sync.Mutex
 	pools map[string]*pool
 }
 
-// pool is shared by all that use its address.
+// pool is shared by all sinks with the same URL.
 type pool struct {
 	*pgxpool.Pool
 	user  string
@@ -31,7 +31,8 @@ type pool struct {
 	users int
 }
 
-// open gives the pool of an address. Nothing is connected before it is needed. hidden: the whole address is a secret, not its password alone.
+// open returns the pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors, not
+// only its password.
 func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -50,7 +51,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	if !strings.Contains(url, "pool_max_conns") {
 		config.MaxConns = usualConnections
 	}
-	if config.ConnConfig.ValidateConnect == nil { // after a failover the old server may still answer, and only read
+	if config.ConnConfig.ValidateConnect == nil { // after a failover, the old primary may be up but read-only
 		config.ConnConfig.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}
 	if config.ConnConfig.RuntimeParams["application_name"] == "" {
@@ -71,7 +72,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	return of, nil
 }
 
-// leave closes the pool when nobody uses it any more.
+// release drops a reference to a pool, and closes the pool after the last one.
 func (p *Pools) leave(url string) {
 	p.mu.Lock()
 	of := p.pools[url]
@@ -86,7 +87,7 @@ func (p *Pools) leave(url string) {
 	}
 }
 
-// Connections is how many there are, to all addresses.
+// Connections returns the number of open connections in all pools.
 func (p *Pools) Connections() (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

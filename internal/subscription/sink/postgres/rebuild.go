@@ -12,12 +12,13 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// A rebuilt table gives its rows to the one that is in use, and not its name. So whatever knows that one stays with it:
-// grants, views, foreign keys, triggers, publications, and columns that others fill. Only rows that differ are written.
+// A rebuild copies the shadow table's rows into the live table instead of renaming it. This preserves the live table's
+// grants, views, foreign keys, triggers, publications and any columns that other writers fill. Only rows that differ
+// are written.
 
 var _ subscription.Rebuilder = (*Ledger)(nil)
 
-// Shadow has the ledger fill another table, made like the declared one.
+// Shadow redirects the sink to a shadow table, which is created like the live table.
 func (l *Ledger) Shadow(name string) {
 	other := *l.plan
 	if schema, _ := names(l.plan.Table); schema != "" {
@@ -27,7 +28,8 @@ func (l *Ledger) Shadow(name string) {
 	l.live, l.plan = l.target(), &other
 }
 
-// copyTable makes the shadow table. It gets new columns as the declared one does.
+// copyTable returns the statements that create the shadow table. It gains new columns in the same way as the live
+// table.
 func (l *Ledger) copyTable() []query {
 	text := func(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 	mark := fmt.Sprintf("comment on table %s is %s", l.target(), text(ourComment))
@@ -39,7 +41,7 @@ func (l *Ledger) copyTable() []query {
 	}
 }
 
-// Rebuildable makes the shadow table, and takes that back.
+// Rebuildable checks that a rebuild is possible by creating a shadow table and rolling back.
 func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -74,7 +76,7 @@ from pg_class c where c.oid = to_regclass($1)`})...)
 	return notes, l.failure(l.explain(err))
 }
 
-// Replace gives the live table the rows of the rebuilt one. The live cursors are locked meanwhile.
+// Replace copies the shadow table's rows to the live table, while holding locks on the live checkpoints.
 func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -97,7 +99,7 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 	answers, err := s.run(ctx, append(begin(),
 		query{sql: "select pg_try_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta rebuild " + l.live)}})...)
 	if err != nil || string(answers[len(answers)-1].Rows[0][0]) != "t" {
-		return false, err // another node does it
+		return false, err // another node is performing the switch
 	}
 	lock := query{sql: "select from " + cursors + " where subscription = $1 order by shard, lane for update", params: []param{text(r.Live)}}
 	if _, err := s.run(ctx, lock); err != nil {
@@ -110,7 +112,7 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 		return err == nil, err
 	}
 	if behind, err := p.Behind(); err != nil || behind > 0 {
-		return false, err // somebody has restarted it meanwhile
+		return false, err // the rebuild was restarted in the meantime
 	}
 	answers, err = s.run(ctx, describeTable(l.live), describeTable(l.target()))
 	if err != nil {
@@ -120,7 +122,7 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 	return true, l.finish(ctx, s, all)
 }
 
-// progress compares the cursors of both subscriptions.
+// progress reads the checkpoints of the live subscription and the rebuild.
 func (l *Ledger) progress(ctx context.Context, s session, r *subscription.Replacement, lock string) (*sqlsink.Progress, error) {
 	answers, err := s.run(ctx, query{params: []param{text(r.Live), text(r.Rebuilt), number(r.Lanes)},
 		sql: "select subscription, shard, lane, encode(cursor, 'hex'), table_name from " + l.qualified(own[0].name) +
@@ -139,7 +141,8 @@ func (l *Ledger) progress(ctx context.Context, s session, r *subscription.Replac
 	return p, nil
 }
 
-// takePlace are the statements that make the live table like the rebuilt one, move its cursors, and remove what is left.
+// switchOver returns the statements that make the live table equal to the shadow table, transfer the checkpoints and
+// drop the shadow table.
 func (l *Ledger) takePlace(live, rebuilt *table, r *subscription.Replacement) []query {
 	keys, others, added := l.shared(live, rebuilt)
 	var all []query
@@ -161,7 +164,8 @@ func (l *Ledger) takePlace(live, rebuilt *table, r *subscription.Replacement) []
 	return append(all, l.remove(r.Rebuilt, l.live)...)
 }
 
-// shared lists the columns that the live table gets from the rebuilt one. Those that it lacks are to be added, if it was made here.
+// columnsToCopy returns the columns to copy from the shadow table. added lists those that must first be added to a
+// managed live table.
 func (l *Ledger) shared(live, rebuilt *table) (keys, others, added []*column) {
 	for i := range rebuilt.columns {
 		c := &rebuilt.columns[i]
@@ -179,7 +183,8 @@ func (l *Ledger) shared(live, rebuilt *table) (keys, others, added []*column) {
 	return keys, others, added
 }
 
-// merge makes the rows of a table like those of another one. They are compared as texts, since json has no equality.
+// merge returns statements that make the rows of into equal to those of from. They compare text, because json has no
+// equality operator.
 func merge(into, from string, keys, others []*column) (all []query) {
 	same := each(keys, "t.? = n.?", " and ")
 	all = append(all, query{sql: fmt.Sprintf("delete from %s as t where not exists (select from %s as n where %s)", into, from, same)})
@@ -193,7 +198,7 @@ func merge(into, from string, keys, others []*column) (all []query) {
 		into, each(columns, "?", ", "), each(columns, "n.?", ", "), from, into, same)})
 }
 
-// Abandon removes the shadow table.
+// Abandon drops the shadow table.
 func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -206,8 +211,8 @@ func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
 	return l.failure(l.finish(ctx, s, l.remove(subscription, "")))
 }
 
-// remove drops the shadow table. Its cursors stay, paused, so that no worker that is late makes it again; they name the
-// table that has its rows.
+// dropShadow returns statements that drop the shadow table and pause its checkpoints, so that a late worker cannot
+// recreate it. The rows record which table received the data.
 func (l *Ledger) remove(subscription, into string) []query {
 	return []query{
 		{params: []param{text(subscription), text(into)}, sql: "update " + l.qualified(own[0].name) +

@@ -15,18 +15,18 @@ import (
 type query struct {
 	sql    string
 	params []param
-	// own is the number of the user's statement that it is, from 1.
+	// custom is the 1-based index of the custom statement, or 0 for a generated one.
 	own int
 }
 
-// param is a value in the form and type that it goes out in. Type 0 lets the server find out what it takes.
+// param is an encoded parameter value and its type. With OID 0, the server infers the type.
 type param struct {
 	value  []byte
 	oid    uint32
 	binary bool
 }
 
-// The types of parameters.
+// The OIDs of parameter types.
 const (
 	oidBytea, oidInt8, oidText, oidTexts = 17, 20, 25, 1009
 )
@@ -44,7 +44,7 @@ func raw(b []byte) param {
 	return param{value: b, oid: oidBytea, binary: true}
 }
 
-// texts is an array of texts, of which some may be null.
+// textArray builds a text[] parameter in binary format. Elements may be NULL.
 type texts struct {
 	values []byte
 	count  int
@@ -75,12 +75,12 @@ func (t *texts) param() param {
 	return param{value: append(head, t.values...), oid: oidTexts, binary: true}
 }
 
-// session is a connection that is used for one transaction after another.
+// session is a connection that runs one transaction at a time.
 type session struct {
 	*pgxpool.Conn
 }
 
-// failedQuery is an error with the statement that had it.
+// failedQuery is an error together with the custom statement that caused it, if any.
 type failedQuery struct {
 	error
 	own int
@@ -88,7 +88,7 @@ type failedQuery struct {
 
 func (f *failedQuery) Unwrap() error { return f.error }
 
-// run sends statements in one go, and gives their results. The first error ends them all.
+// run sends statements in one pipeline and returns their results. It stops at the first error.
 func (s session) run(ctx context.Context, all ...query) ([]*pgconn.Result, error) {
 	pipeline := s.Conn.Conn().PgConn().StartPipeline(ctx)
 	for _, q := range all {
@@ -105,7 +105,7 @@ func (s session) run(ctx context.Context, all ...query) ([]*pgconn.Result, error
 	return results, errors.Join(err, ignoreServer(pipeline.Close()))
 }
 
-// ignoreServer leaves out what the server said, which collect has seen.
+// ignoreServer drops server errors, which collect has already reported.
 func ignoreServer(err error) error {
 	var said *pgconn.PgError
 	if errors.As(err, &said) {
@@ -135,23 +135,23 @@ func collect(pipeline *pgconn.Pipeline, all []query) ([]*pgconn.Result, error) {
 	return results, nil
 }
 
-// rollback ends a transaction that is still open.
+// rollback rolls back any open transaction.
 func (s session) rollback() {
 	if c := s.Conn.Conn(); !c.IsClosed() && c.PgConn().TxStatus() != 'I' {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		_, _ = s.run(ctx, query{sql: "rollback"}) // Release closes what is still in a transaction
+		_, _ = s.run(ctx, query{sql: "rollback"}) // Release closes a connection that is still in a transaction
 	}
 }
 
-// leave gives the connection back.
+// release returns the connection to the pool.
 func (s session) leave() {
 	s.rollback()
 	s.Release()
 }
 
-// begin opens a transaction whose limits end with it. A dead leader holds its locks for 30 s at most, and a lock that somebody else holds
-// is reported before the server's own time-out would blame the statement.
+// begin returns the statements that start a transaction and set its local timeouts. A dead leader holds its locks for
+// at most 30 s. A lock wait fails with its own error before a statement timeout could make the batch look too large.
 func begin() []query {
 	return []query{
 		{sql: "begin isolation level read committed read write"},

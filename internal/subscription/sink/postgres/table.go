@@ -13,25 +13,27 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// mostName is how many bytes a name may have: the server cuts longer ones without a word.
+// maxNameLength is the maximum length of an identifier, in bytes. The server silently truncates longer ones.
 const mostName = 63
 
-// table is what the catalogue says of the user's. It is not changed once it was read.
+// table is the catalog's description of a user table. It is immutable once read.
 type table struct {
-	oid     string // empty: there is none
+	oid     string // empty if the table does not exist
 	columns []column
-	// strict: something looks at rows that are inserted beyond their types, so that what is an update must not begin as an insert.
+	// strict is set if constraints or triggers check inserted rows beyond their column types. An update must then not
+	// be attempted as an insert.
 	strict bool
-	// ours: it was made here, and nobody has removed a column since. Columns that events bring are added.
+	// managed is set if this package created the table and no column has been dropped since. New event fields are then
+	// added as columns.
 	ours bool
 }
 
 type column struct {
 	name, cast string
 	class      class
-	// needed: an insert must have a value for it. generated: it has its value by itself.
+	// required is set if an insert must supply a value. generated is set if the server computes it.
 	needed, generated bool
-	// folds: texts that differ may be the same value.
+	// folds is set if different strings can denote the same value.
 	folds bool
 }
 
@@ -45,7 +47,7 @@ func (t *table) find(name string) *column {
 
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
-// names takes apart schema and table.
+// splitName splits a table name into its schema and table parts.
 func names(declared string) (schema, name string) {
 	schema, name, ok := strings.Cut(declared, ".")
 	if !ok {
@@ -54,7 +56,7 @@ func names(declared string) (schema, name string) {
 	return schema, name
 }
 
-// qualified is the quoted name of a table in the schema of the declared one.
+// qualified returns the quoted name of a table in the target table's schema.
 func (l *Ledger) qualified(name string) string {
 	if schema, _ := names(l.plan.Table); schema != "" {
 		return quote(schema) + "." + quote(name)
@@ -62,13 +64,13 @@ func (l *Ledger) qualified(name string) string {
 	return quote(name)
 }
 
-// target is the quoted name of the table that is filled.
+// target returns the quoted name of the target table.
 func (l *Ledger) target() string {
 	_, name := names(l.plan.Table)
 	return l.qualified(name)
 }
 
-// checkNames refuses names that the server would cut.
+// checkNames rejects names that the server would truncate.
 func checkNames(p *sqlsink.Plan, at string) error {
 	schema, name := names(p.Table)
 	all := map[string]string{schema: "table", name: "table"}
@@ -83,7 +85,8 @@ func checkNames(p *sqlsink.Plan, at string) error {
 	return nil
 }
 
-// describe reads the catalogue. The casts are without lengths, since a cast to varchar(3) would cut a text that an assignment refuses.
+// describe is the catalog query for a table. The cast types omit lengths, because a cast to varchar(3) would truncate a
+// string that an assignment rejects.
 const describe = `
 select c.oid::text, a.attname, format_type(a.atttypid, -1), case t.typtype when 'd' then format_type(t.typbasetype, -1) else format_type(a.atttypid, -1) end,
 	t.typcategory = 'A', a.attnotnull and not a.atthasdef and a.attidentity = '',
@@ -114,7 +117,7 @@ func described(r *pgconn.Result) *table {
 	return t
 }
 
-// typeOf is the type of a column that is made; "" while nothing says which.
+// typeOf returns the type for a new column, or "" if it is not known yet.
 func typeOf(c *sqlsink.Column, seen filter.Kind) string {
 	kind := c.Kind
 	if kind == filter.None {
@@ -124,7 +127,7 @@ func typeOf(c *sqlsink.Column, seen filter.Kind) string {
 	case c.Type != "":
 		return c.Type
 	case c.Document:
-		return "json" // takes what text and jsonb refuse
+		return "json" // accepts values that text and jsonb reject
 	case c.Whole:
 		return "bigint"
 	}
@@ -132,10 +135,11 @@ func typeOf(c *sqlsink.Column, seen filter.Kind) string {
 		filter.Bytes: "bytea", filter.JSON: "jsonb"}[kind]
 }
 
-// ourComment marks tables that were made here; describe looks for its beginning.
+// managedComment marks tables that this package created. describe matches its prefix.
 const ourComment = "Made by Gesta, which adds columns as events bring them until one is removed"
 
-// create makes the table, with the columns whose types are known. It is empty while a column of the key has none.
+// create returns the statements that create the table, with the columns whose types are known. It returns nil if the
+// type of a key column is not known yet.
 func (l *Ledger) create(seen sqlsink.Kinds) []query {
 	var columns, keys []string
 	for _, c := range l.plan.Keys {
@@ -149,7 +153,8 @@ func (l *Ledger) create(seen sqlsink.Kinds) []query {
 	for _, name := range seen.Names() {
 		named := func(c sqlsink.Column) bool { return c.Name == name }
 		if !slices.ContainsFunc(l.plan.Keys, named) && !slices.ContainsFunc(others, named) {
-			others = append(others[:len(others):len(others)], sqlsink.Column{Name: name}) // events bring it
+			// a column derived from event fields
+			others = append(others[:len(others):len(others)], sqlsink.Column{Name: name})
 		}
 	}
 	for _, c := range others {
@@ -163,7 +168,8 @@ func (l *Ledger) create(seen sqlsink.Kinds) []query {
 	}
 }
 
-// add makes the columns that a batch brings: those without a declared type get that of their first value.
+// add returns a statement that adds a batch's new columns. A column without a configured type gets the type of its
+// first value.
 func (l *Ledger) add(t *table, seen sqlsink.Kinds) []query {
 	var add []string
 	for _, name := range seen.Names() {
@@ -181,8 +187,8 @@ func (l *Ledger) add(t *table, seen sqlsink.Kinds) []query {
 	return []query{{sql: "alter table " + l.target() + " " + strings.Join(add, ", ")}}
 }
 
-// prepare makes the table, or the columns, that a batch needs and that may be made, and reads the catalogue. Without a batch it makes the
-// table if that needs no events.
+// prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
+// the table only if its types do not depend on events.
 func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
 	t := l.known.Load()
 	if t == nil || t.oid == "" {
@@ -223,7 +229,8 @@ func (l *Ledger) change(t *table, b *sqlsink.Batch) []query {
 	return l.create(b.Kinds(l.plan, absent))
 }
 
-// make changes the user's table in a transaction of its own. Workers of several shards take turns: who comes second finds it made.
+// runDDL creates or alters the target table in a separate transaction. Workers are serialized, so a later one sees that
+// the table already exists.
 func (l *Ledger) make(ctx context.Context, s session, create bool, change []query) (*table, error) {
 	answers, err := s.run(ctx, append(begin(), l.turn(), l.describe())...)
 	if err != nil {
@@ -239,7 +246,8 @@ func (l *Ledger) make(ctx context.Context, s session, create bool, change []quer
 	return described(answers[len(change)]), nil
 }
 
-// turn waits for others that make the same table, or write to it where a version guards its rows. It ends with the transaction.
+// tableLock returns a statement that takes a transaction-level advisory lock. It serializes DDL on the table, and also
+// writes if the table has a version column.
 func (l *Ledger) turn() query {
 	return query{sql: "select pg_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta " + l.target())}}
 }

@@ -10,24 +10,24 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// writer makes statements of changes to rows.
+// writer converts row changes to SQL statements.
 type writer struct {
 	target string
 	table  *table
 	keys   []*column
 	batch  *sqlsink.Batch
-	// open: the columns are what events bring.
+	// open is set if the columns are derived from event fields.
 	open bool
 }
 
-// shape is a set of columns that some rows have in common: one statement writes them all.
+// shape is a group of changes that set the same columns and can be written by one statement.
 type shape struct {
-	columns []*column // those of the key first
-	at      []int     // where the others are in the batch
+	columns []*column // key columns first
+	at      []int     // index in the batch of each non-key column
 	values  []texts
 }
 
-// statements delete what goes, then write what stays.
+// statements returns the statements for the changes: first the deletes, then the writes.
 func (w *writer) statements(changes []*sqlsink.Change) (all []query, err error) {
 	gone := w.shape(nil)
 	var shapes []*shape
@@ -61,7 +61,7 @@ func (w *writer) statements(changes []*sqlsink.Change) (all []query, err error) 
 	return all, nil
 }
 
-// columns gives the places of the values that a change has, and a name for them.
+// columns returns the indexes of the values that a change sets, and a map key for that set.
 func (w *writer) columns(c *sqlsink.Change) (set []int, name string) {
 	var b strings.Builder
 	for i, v := range c.Values {
@@ -70,7 +70,7 @@ func (w *writer) columns(c *sqlsink.Change) (set []int, name string) {
 		}
 		of := w.table.find(w.batch.Columns[i])
 		if of == nil && v.Kind == filter.Null && w.table.ours || of != nil && of.generated && w.open {
-			continue // it is made with its first value, or has one by itself
+			continue // not created until it has a value, or generated
 		}
 		set = append(set, i)
 		fmt.Fprint(&b, i, " ")
@@ -83,7 +83,7 @@ func (w *writer) shape(at []int) *shape {
 	for _, i := range at {
 		c := w.table.find(w.batch.Columns[i])
 		if c == nil {
-			c = &column{name: w.batch.Columns[i], cast: "text"} // the server says that it is not there
+			c = &column{name: w.batch.Columns[i], cast: "text"} // let the server report the missing column
 		}
 		s.columns = append(s.columns, c)
 	}
@@ -113,7 +113,8 @@ func (s *shape) add(c *sqlsink.Change) error {
 	return nil
 }
 
-// given is the list of values as a table n, whose columns are called as those that they are for. The texts are there too, as sent.
+// fromClause returns a subquery n that exposes the shape's values under their column names. It also exposes the uncast
+// strings, under the names from rawColumn.
 func (s *shape) given() (from string, params []param) {
 	var cast, names, unnest []string
 	for i, c := range s.columns {
@@ -126,7 +127,7 @@ func (s *shape) given() (from string, params []param) {
 
 func sent(i int) string { return quote(fmt.Sprint("sent ", i)) }
 
-// each joins what a format makes of the columns' names.
+// joinColumns substitutes each quoted column name for ? in format and joins the results.
 func each(columns []*column, format, between string) string {
 	parts := make([]string, len(columns))
 	for i, c := range columns {
@@ -135,7 +136,8 @@ func each(columns []*column, format, between string) string {
 	return strings.Join(parts, between)
 }
 
-// apart fails with 21000 when several keys name the same row, which only the server can tell: then a smaller batch is written.
+// checkCollisions returns a query that fails with SQLSTATE 21000 if several keys denote the same row, which only the
+// server can detect. The batch is then split.
 func (w *writer) apart(changes []*sqlsink.Change) query {
 	s := w.shape(nil)
 	for _, c := range changes {
@@ -150,7 +152,8 @@ func (w *writer) delete(s *shape) query {
 	return query{sql: fmt.Sprintf("delete from %s as t using %s where %s", w.target, from, each(w.keys, "t.? = n.?", " and ")), params: params}
 }
 
-// upsert writes rows. Where an insert would be held against more than types, those that exist are updated first.
+// upsert returns the statements that write a shape's rows. If an insert would be checked against more than the column
+// types, existing rows are updated first.
 func (w *writer) upsert(s *shape) (all []query) {
 	from, params := s.given()
 	others := s.columns[len(w.keys):]
@@ -169,7 +172,7 @@ func (w *writer) upsert(s *shape) (all []query) {
 		w.target, each(s.columns, "?", ", "), each(s.columns, "n.?", ", "), from, only, each(w.keys, "?", ", "), conflict)})
 }
 
-// lacks reports whether a new row needs a value that the shape has not.
+// lacks reports whether the shape omits a column that an insert requires.
 func (w *writer) lacks(s *shape) bool {
 	for _, c := range w.table.columns {
 		found := !c.needed
@@ -183,7 +186,8 @@ func (w *writer) lacks(s *shape) bool {
 	return false
 }
 
-// tryWrite runs the statements of a batch that has no rows: the server looks at names, rights and the key's unique index all the same.
+// tryWrite runs the statements of an empty batch, so that the server checks names, privileges and the key's unique
+// index.
 func (l *Ledger) tryWrite(ctx context.Context, s session, t *table) error {
 	e := effects{Ledger: l, table: t}
 	w := writer{target: l.target(), table: t, keys: e.keyColumns(), batch: &sqlsink.Batch{}}
@@ -199,7 +203,7 @@ func (l *Ledger) tryWrite(ctx context.Context, s session, t *table) error {
 	return err
 }
 
-// anything stands for events of which nothing is known: texts.
+// assumeText returns the column kinds to use when no events are available.
 func (l *Ledger) anything() sqlsink.Kinds {
 	k := sqlsink.Kinds{}
 	for _, c := range slices.Concat(l.plan.Keys, l.plan.Columns) {

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// own are the tables of this package.
+// internalDDL creates the internal tables that this package maintains.
 const own = `create table if not exists gesta_cursors (subscription text not null, shard integer not null, lane integer not null, counter integer not null default 0,
 	cursor blob not null default x'', paused integer not null default 0, table_name text, mark text, primary key (subscription, shard, lane)) strict;
 create table if not exists gesta_deleted (mark text not null, key text not null, version text not null, primary key (mark, key)) strict;
@@ -18,13 +18,13 @@ func makeOwn(ctx context.Context, tx *sql.Tx) error {
 	return err
 }
 
-// locked is a lane's row while its transaction lasts.
+// lockedRow is a lane's checkpoint row, locked by the current transaction.
 type locked struct {
 	subscription.Row
 	mark sql.NullString
 }
 
-// identity names a table for as long as it is the same: a made one by its mark.
+// identity returns the value that identifies the table in the checkpoint row: its mark, or nil if it does not exist.
 func (t *table) identity() any {
 	if !t.there {
 		return nil
@@ -32,14 +32,14 @@ func (t *table) identity() any {
 	return t.mark
 }
 
-// lost reports whether the cursor's table is gone, or another one.
+// lost reports whether the checkpoint's table has been dropped or replaced.
 func (r *locked) lost(t *table) bool { return r.mark.Valid && (!t.there || t.mark != r.mark.String) }
 
 const ofLane = " where subscription = ?1 and shard = ?2 and lane = ?3"
 
 func place(lane subscription.Lane) []any { return []any{lane.Subscription, lane.Shard, lane.Number} }
 
-// lock reads the lane's row, which is made if it is missing, and what there is of the declared table.
+// lock returns the lane's row, creating it if necessary, and the description of the target table.
 func (l *Ledger) lock(ctx context.Context, tx *sql.Tx, lane subscription.Lane) (*locked, *table, error) {
 	if err := makeOwn(ctx, tx); err != nil {
 		return nil, nil, err
@@ -55,12 +55,12 @@ func (l *Ledger) lock(ctx context.Context, tx *sql.Tx, lane subscription.Lane) (
 	return r, t, err
 }
 
-// moved reports whether the row is not as a worker knows it, or lets no batch begin.
+// moved reports whether the row differs from the worker's copy or does not permit a batch.
 func (r *locked) moved(known subscription.Row, t *table, batch bool) bool {
 	return r.Counter != known.Counter || r.Paused && batch || r.lost(t) && !known.Lost
 }
 
-// Pause lets no batch begin any more, or ends that. A row that was not paused stays as it is when it is resumed.
+// Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
 func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
 	return l.transaction(ctx, true, func(tx *sql.Tx) error {
 		if _, _, err := l.lock(ctx, tx, lane); err != nil {

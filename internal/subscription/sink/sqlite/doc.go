@@ -1,22 +1,25 @@
-// Package sqlite writes events into tables of SQLite files, each exactly once: the cursor is a row of the same file, and moves in the
-// transaction that has the effect.
+// Package sqlite implements the transactional sink for SQLite files. Delivery is exactly-once, because the checkpoint
+// is a row in the same file and is updated in the same transaction as the data. Package sqlsink maps events to row
+// changes. Start with TxSink.Commit in txsink.go.
 //
-// # What it promises
+// # Guarantees
 //
-//   - A batch begins by taking the file's only lock for writing, so two workers, or another program, never meet within one.
-//   - Made tables are STRICT, and their values are what they were: numbers are stored as numbers where those hold all digits, else as their
-//     text. Keys are text, since 007 is not 7. Times are RFC 3339 in UTC with six digits of the second, which sort as text.
-//   - A file that is locked, full or gone is never an event's failure.
-//   - The write-ahead log shrinks when nothing happens, and never stays above a limit once its readers are gone.
+//   - A batch first takes the file's write lock, so it never interleaves with another worker or program.
+//   - Tables that this package creates are STRICT and preserve values. A number is stored as a number if that keeps
+//     all its digits, and as text otherwise. Keys are text, because 007 is not 7. Times are RFC 3339 in UTC with six
+//     fractional digits, so that they sort as text.
+//   - A locked, full or missing file is never attributed to an event.
+//   - The write-ahead log is truncated when the file is idle, and returns to its size limit once readers finish.
 //
-// Programs in the same process read a file through Reader: file locks belong to the process, and closing a second SQLite library's handle
-// would drop those of this one.
+// Code in the same process must read a file through Files.Reader. File locks belong to the process, so closing a handle
+// of a second SQLite library would release the locks of this one.
 //
-// # Tables of its own
+// # Internal tables
 //
-//	gesta_cursors   a row for each lane: counter, cursor, pause, and the table that it stands for
-//	gesta_deleted   where a version guards the rows: keys and versions of those that were deleted
-//	gesta_columns   the columns that made tables had: one that somebody has removed is not made again
+//	gesta_cursors   one row per lane: counter, checkpoint, pause flag and target table
+//	gesta_deleted   keys and versions of deleted rows, for tables with a version column
+//	gesta_columns   every column ever created in a managed table, so that a dropped one is not recreated
 //
-// A made table has a comment in its declaration that names it; so a table that was dropped and made anew by somebody is another one.
+// A managed table (one that this package created) has a comment with a random mark in its definition. This
+// distinguishes it from a table that was dropped and recreated under the same name.
 package sqlite

@@ -11,16 +11,17 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// faults are whose fault a result code is. All others are the receiver's.
+// faults classifies primary result codes. All others are FaultSink.
 var faults = map[int]subscription.Fault{
 	lib.SQLITE_CONSTRAINT: subscription.FaultEvent, lib.SQLITE_MISMATCH: subscription.FaultEvent, lib.SQLITE_TOOBIG: subscription.FaultEvent,
 	lib.SQLITE_BUSY: subscription.FaultPassing, lib.SQLITE_LOCKED: subscription.FaultPassing, lib.SQLITE_SCHEMA: subscription.FaultPassing,
 }
 
-// inWords finds table and column in SQLite's words; it has no other way to name them.
+// columnInMessage extracts the table and column from an error message. SQLite does not report them in any other way.
 var inWords = regexp.MustCompile(`([^\s.,]+)\.([^\s.,]+?)(?:, .*)?(?: \(\d+\))?$`)
 
-// failure says what an error means. running is for one of a statement that was understood: then it may be about a value.
+// failure classifies an error. running is set if the statement was prepared successfully, in which case a value may be
+// the cause.
 func failure(err error, running bool) error {
 	if subscription.Classified(err) {
 		return err

@@ -10,37 +10,37 @@ import (
 	"sync"
 	"time"
 
-	_ "modernc.org/sqlite" // the driver that is called sqlite
+	_ "modernc.org/sqlite" // registers the "sqlite" driver
 
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// settings are given to each connection. The write-ahead log is cut to 64 MiB once it has been copied into the file.
+// settings applies to each connection. The write-ahead log is truncated to 64 MiB after it has been checkpointed.
 var settings = url.Values{"_txlock": {"immediate"}, "_pragma": {
 	"busy_timeout(10000)", "journal_mode(wal)", "journal_size_limit(67108864)", "synchronous(full)",
 }}
 
-// Files are those of a folder. Each is opened once, for all that write to it.
+// Files manages the SQLite files in a directory. Each file is opened once and shared by all its writers.
 type Files struct {
-	// Folder is where they lie. It is made when the first file is.
+	// Dir is the directory. It is created together with the first file.
 	Folder string
 
 	mu   sync.Mutex
 	open map[string]*file
 }
 
-// file is one with a single connection for writing: SQLite has one writer at a time.
+// file is an open database with a single connection, because SQLite allows one writer at a time.
 type file struct {
 	*sql.DB
 	path  string
 	users int
 	idle  *time.Timer
-	was   os.FileInfo // what the connection has open; only who has the connection looks at it
-	// held are subscriptions that write nothing until a channel is closed.
+	was   os.FileInfo // the file that the connection has open; guarded by holding the connection
+	// held maps each blocked subscription to a channel that is closed when it may write again.
 	held sync.Map
 }
 
-// hold lets a subscription write nothing until the returned function is called.
+// hold blocks a subscription's writes until the returned function is called.
 func (f *file) hold(sub string) (release func()) {
 	over := make(chan struct{})
 	f.held.Store(sub, over)
@@ -50,7 +50,7 @@ func (f *file) hold(sub string) (release func()) {
 	}
 }
 
-// await waits while a subscription is held.
+// await waits while a subscription is blocked by hold.
 func (f *file) await(ctx context.Context, sub string) error {
 	over, held := f.held.Load(sub)
 	if !held {
@@ -64,7 +64,7 @@ func (f *file) await(ctx context.Context, sub string) error {
 	}
 }
 
-// idleAfter is how long nothing is written before the log is emptied.
+// idleAfter is the time without writes after which the write-ahead log is truncated.
 const idleAfter = 5 * time.Second
 
 func (f *Files) acquire(name string) (*file, error) {
@@ -97,20 +97,21 @@ func (f *Files) acquire(name string) (*file, error) {
 	return of, nil
 }
 
-// address names a file whatever characters are in its path. A misspelt column in double quotes is an error, not a text.
+// dataSourceName returns the URI for a path that may contain any character. It disables double-quoted strings, so that
+// a misspelled column name is an error.
 func address(path string, options url.Values) string {
 	options.Set("_dqs", "0")
 	return "file:" + (&url.URL{Path: filepath.ToSlash(path)}).EscapedPath() + "?" + options.Encode()
 }
 
-// rest copies the log into the file and empties it. Where somebody reads or writes, the next time will do.
+// truncateWAL checkpoints and truncates the write-ahead log. If the file is busy, a later call does so.
 func (f *file) rest() {
 	defer errs.Contain(context.Background()) // the file belongs to no single subscription
 	_, _ = f.Exec("pragma wal_checkpoint(truncate)")
 }
 
-// look ends the connection when somebody has removed or replaced the file that the path names: it would go on writing into the old one, which
-// nobody sees any more.
+// reopenIfReplaced discards the connection if the file has been deleted or replaced. It would otherwise keep writing to
+// the unlinked file.
 func (f *file) look(ctx context.Context) error {
 	c, err := f.Conn(ctx)
 	if err != nil {
@@ -139,12 +140,12 @@ func (f *Files) leave(name string) {
 	}
 }
 
-// Reader opens a file for reading, for a program that has the node inside. It must be closed before the node is.
+// Reader opens a file read-only, for a program that embeds the node. Close it before closing the node.
 func (f *Files) Reader(name string) (*sql.DB, error) {
 	return sql.Open("sqlite", address(filepath.Join(f.Folder, name), url.Values{"mode": {"ro"}, "_pragma": {"busy_timeout(10000)"}}))
 }
 
-// Size is what the files and their logs take on the disk.
+// Size returns the disk usage of the open files, including their write-ahead logs.
 func (f *Files) Size() (bytes int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

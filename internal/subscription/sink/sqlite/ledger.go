@@ -16,19 +16,19 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// Ledger is a subscription's way into a file. It may be used for several lanes at once; their batches take turns.
+// TxSink writes a subscription's events to a file. It may be used by several lanes, whose batches are serialized.
 type Ledger struct {
 	files *Files
 	file  *file
 	to    *resource.SQLite
 	plan  *sqlsink.Plan
-	// live is the name of the declared table, while another one is filled beside it; else "".
+	// live is the name of the live table while this sink fills a shadow table, and "" otherwise.
 	live string
 }
 
 var _ subscription.Ledger = (*Ledger)(nil)
 
-// Open makes a subscription's ledger. An error is one of the declaration, or of the folder.
+// Open returns the sink for a subscription. An error means that the definition is invalid or the directory is unusable.
 func (f *Files) Open(s *resource.Subscription) (*Ledger, error) {
 	to := s.To.SQLite
 	plan, err := sqlsink.Compile(&to.Table, "to.sqlite", s.WithState)
@@ -47,10 +47,11 @@ func (f *Files) Open(s *resource.Subscription) (*Ledger, error) {
 	return &Ledger{files: f, file: of, to: to, plan: plan}, nil
 }
 
-// Close lets go of the file, unless others use it.
+// Close releases the sink's reference to the file.
 func (l *Ledger) Close() { l.files.leave(l.to.File) }
 
-// transaction runs f with the file's lock for writing. keep: what it did stays, if it has no error.
+// transaction runs f while holding the file's write lock. It commits if keep is set and f succeeds, and rolls back
+// otherwise.
 func (l *Ledger) transaction(ctx context.Context, keep bool, f func(tx *sql.Tx) error) error {
 	if err := l.file.look(ctx); err != nil {
 		return failure(err, false)
@@ -61,7 +62,7 @@ func (l *Ledger) transaction(ctx context.Context, keep bool, f func(tx *sql.Tx) 
 	}
 	defer tx.Rollback()
 	if err := f(tx); err != nil {
-		return failure(err, l.plan.Open) // a column that is not there may be one event's mistake
+		return failure(err, l.plan.Open) // a single bad event may name an unknown column
 	}
 	if !keep {
 		return nil
@@ -70,7 +71,7 @@ func (l *Ledger) transaction(ctx context.Context, keep bool, f func(tx *sql.Tx) 
 	return committed(tx.Commit())
 }
 
-// committed says what an error of COMMIT means: only a lock leaves no doubt.
+// commitFailure classifies an error from COMMIT. Only SQLITE_BUSY proves that nothing was committed.
 func committed(err error) error {
 	var said *driver.Error
 	if err == nil || errors.As(err, &said) && said.Code()&0xff == lib.SQLITE_BUSY {
@@ -79,7 +80,7 @@ func committed(err error) error {
 	return fmt.Errorf("%w: %w", subscription.ErrUnknown, err)
 }
 
-// Load gives the lane's row. It comes with a failure whose fault is FaultStop too.
+// Load returns the lane's row. It also returns the row with a FaultStop failure.
 func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
 	var lost error
 	err = l.transaction(ctx, true, func(tx *sql.Tx) error {
@@ -113,7 +114,7 @@ func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (row subscrip
 	return row, err
 }
 
-// Peek gives the lane's row as it stands, and makes and writes nothing: without a file there is none.
+// Peek returns the lane's row without creating or writing anything. If the file does not exist, the row is empty.
 func (l *Ledger) Peek(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
 	if _, err := os.Stat(l.file.path); errors.Is(err, fs.ErrNotExist) {
 		return row, nil
@@ -131,7 +132,7 @@ func (l *Ledger) Peek(ctx context.Context, lane subscription.Lane) (row subscrip
 	return row, err
 }
 
-// Commit writes the effects of events and the next cursor.
+// Commit writes the events and the next checkpoint in one transaction.
 func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	var batch *sqlsink.Batch
 	var calls []sqlsink.Call
@@ -175,7 +176,7 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 	})
 }
 
-// Reach tries what a declaration needs, by the code that delivers, and takes all of it back.
+// Reach validates the subscription against the file, using the delivery code, and rolls everything back.
 func (l *Ledger) Reach(ctx context.Context) error {
 	return l.transaction(ctx, false, func(tx *sql.Tx) error {
 		if err := makeOwn(ctx, tx); err != nil {

@@ -9,10 +9,10 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// quoted is what a semicolon may stand in.
+// quoted matches the strings, identifiers and comments in which a semicolon does not end a statement.
 var quoted = regexp.MustCompile(`'(?:[^']|'')*'|"(?:[^"]|"")*"|` + "`[^`]*`" + `|\[[^\]]*\]|--[^\n]*|(?s:/\*.*?\*/)`)
 
-// single refuses a text with several statements, all of which the driver would run.
+// checkSingleStatement rejects SQL with several statements, because the driver would run all of them.
 func single(s *sqlsink.Statement) error {
 	if _, more, _ := strings.Cut(quoted.ReplaceAllString(s.SQL, " "), ";"); strings.TrimSpace(more) != "" {
 		return errs.New(errs.Invalid, "%s contains multiple statements; use a list instead", s.Field).With("field", s.Field)
@@ -20,7 +20,7 @@ func single(s *sqlsink.Statement) error {
 	return nil
 }
 
-// callAll runs the user's statements.
+// callAll runs the custom statements.
 func (w *writer) callAll(calls []sqlsink.Call) error {
 	plain := &column{}
 	for _, call := range calls {
@@ -38,7 +38,7 @@ func (w *writer) callAll(calls []sqlsink.Call) error {
 	return nil
 }
 
-// tryCalls lets SQLite read the user's statements with as many values as they are given.
+// tryCalls has SQLite compile each custom statement with its number of arguments.
 func (w *writer) tryCalls() error {
 	for _, s := range w.plan.Statements() {
 		found, err := w.tx.QueryContext(w.ctx, "explain "+s.SQL, make([]any, s.Args())...)

@@ -14,19 +14,20 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// A rebuilt table gives its rows to the one that is in use, and not its name. So indexes, views and triggers stay, and
-// columns that others fill. Only rows that differ are written.
+// A rebuild copies the shadow table's rows into the live table instead of renaming it. This preserves the live table's
+// indexes, views, triggers and any columns that other writers fill. Only rows that differ are written.
 
 var _ subscription.Rebuilder = (*Ledger)(nil)
 
-// Shadow has the ledger fill another table, made like the declared one.
+// Shadow redirects the sink to a shadow table, which is created like the live table.
 func (l *Ledger) Shadow(name string) {
 	other := *l.plan
 	other.Table = name
 	l.live, l.plan = l.plan.Table, &other
 }
 
-// copyTable makes the shadow table. What indexes and triggers of the live one refuse, they refuse when it gets the rows.
+// copyTable creates the shadow table. The live table's indexes and triggers are not copied, so they apply only during
+// the switch.
 func (l *Ledger) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 	live, err := describe(ctx, tx, l.live)
 	if err != nil {
@@ -71,7 +72,7 @@ func (l *Ledger) names(columns []sqlsink.Column, name string) bool {
 	return slices.ContainsFunc(columns, func(c sqlsink.Column) bool { return strings.EqualFold(c.Name, name) })
 }
 
-// Rebuildable makes the shadow table, and takes that back.
+// Rebuildable checks that a rebuild is possible by creating a shadow table and rolling back.
 func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 	var unfit error
 	err = l.transaction(ctx, false, func(tx *sql.Tx) error {
@@ -102,7 +103,8 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 	return notes, cmp.Or(unfit, err)
 }
 
-// Replace gives the live table the rows of the rebuilt one. The live subscription is held up when that is near.
+// Replace copies the shadow table's rows to the live table. It blocks the live subscription once the rebuild has almost
+// caught up.
 func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
 	p, err := l.replace(ctx, &r)
 	if err != nil || p.Done {
@@ -116,7 +118,7 @@ func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done 
 	return err == nil && p.Done, err
 }
 
-// replace does it if nothing is behind.
+// replace performs the switch if the rebuild has caught up.
 func (l *Ledger) replace(ctx context.Context, r *subscription.Replacement) (p *sqlsink.Progress, err error) {
 	err = l.transaction(ctx, true, func(tx *sql.Tx) error {
 		if p, err = l.progress(ctx, tx, r); err != nil || p.Done {
@@ -139,7 +141,7 @@ func (l *Ledger) replace(ctx context.Context, r *subscription.Replacement) (p *s
 	return p, err
 }
 
-// progress compares the cursors of both subscriptions.
+// progress reads the checkpoints of the live subscription and the rebuild.
 func (l *Ledger) progress(ctx context.Context, tx *sql.Tx, r *subscription.Replacement) (*sqlsink.Progress, error) {
 	found, err := tx.QueryContext(ctx, `select subscription, shard || '/' || lane, cursor, coalesce(table_name, '') from gesta_cursors
 		where subscription in (?, ?) and lane < ?`, r.Live, r.Rebuilt, r.Lanes)
@@ -159,7 +161,7 @@ func (l *Ledger) progress(ctx context.Context, tx *sql.Tx, r *subscription.Repla
 	return p, found.Err()
 }
 
-// takePlace makes the live table like the rebuilt one, moves its cursors, and removes what is left.
+// switchOver makes the live table equal to the shadow table, transfers the checkpoints and drops the shadow table.
 func (l *Ledger) takePlace(ctx context.Context, tx *sql.Tx, live, rebuilt *table, r *subscription.Replacement) error {
 	keys, others, err := l.shared(ctx, tx, live, rebuilt)
 	if err != nil {
@@ -188,7 +190,7 @@ func (l *Ledger) takePlace(ctx context.Context, tx *sql.Tx, live, rebuilt *table
 	return l.remove(ctx, tx, r.Rebuilt, l.live)
 }
 
-// shared lists the columns that the live table gets from the rebuilt one. Those that it lacks are added, if it was made here.
+// columnsToCopy returns the columns to copy from the shadow table. It adds missing ones to a managed live table.
 func (l *Ledger) shared(ctx context.Context, tx *sql.Tx, live, rebuilt *table) (keys, others []*column, err error) {
 	for i := range rebuilt.columns {
 		c := &rebuilt.columns[i]
@@ -211,7 +213,7 @@ func (l *Ledger) shared(ctx context.Context, tx *sql.Tx, live, rebuilt *table) (
 	return keys, others, nil
 }
 
-// merge makes the rows of a table like those of another one.
+// merge returns statements that make the rows of into equal to those of from.
 func merge(into, from string, keys, others []*column) (all []string) {
 	same := each(keys, "t.? = n.?", " and ")
 	all = append(all, fmt.Sprintf("delete from %s as t where not exists (select 1 from %s as n where %s)", into, from, same))
@@ -224,7 +226,7 @@ func merge(into, from string, keys, others []*column) (all []string) {
 		into, each(columns, "?", ", "), each(columns, "n.?", ", "), from, into, same))
 }
 
-// Abandon removes the shadow table.
+// Abandon drops the shadow table.
 func (l *Ledger) Abandon(ctx context.Context, sub string) error {
 	return l.transaction(ctx, true, func(tx *sql.Tx) error {
 		if err := makeOwn(ctx, tx); err != nil {
@@ -234,8 +236,8 @@ func (l *Ledger) Abandon(ctx context.Context, sub string) error {
 	})
 }
 
-// remove drops the shadow table. Its cursors stay, paused, so that no worker that is late makes it again; they name the
-// table that has its rows.
+// dropShadow drops the shadow table and pauses its checkpoints, so that a late worker cannot recreate it. The rows
+// record which table received the data.
 func (l *Ledger) remove(ctx context.Context, tx *sql.Tx, sub, into string) error {
 	_, err := tx.ExecContext(ctx, `update gesta_cursors set counter = counter + 1, paused = 1, cursor = x'', table_name = ?2, mark = null
 		where subscription = ?1`, sub, into)

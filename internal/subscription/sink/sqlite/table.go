@@ -14,25 +14,26 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// table is what the file says of the user's.
+// table is the schema of a user table.
 type table struct {
 	there   bool
 	columns []column
-	// mark names a made table; columns that events bring are added to it.
+	// mark is the random identifier of a table that this package created. New event fields are added to it as columns.
 	mark string
-	// strict: something looks at rows that are inserted beyond their types.
+	// strict is set if constraints or triggers check inserted rows beyond their column types.
 	strict bool
 }
 
 type column struct {
 	name     string
-	declared string // its type
+	declared string // the declared type
 	affinity affinity
 	needed   bool
 }
 
 func (t *table) find(name string) *column {
-	i := slices.IndexFunc(t.columns, func(c column) bool { return strings.EqualFold(c.name, name) }) // as SQLite compares names
+	// SQLite ignores case in names
+	i := slices.IndexFunc(t.columns, func(c column) bool { return strings.EqualFold(c.name, name) })
 	if i < 0 {
 		return nil
 	}
@@ -82,7 +83,7 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 	return t, found.Err()
 }
 
-// typeOf is the type of a column that is made: any keeps each value as it is.
+// typeOf returns the type for a new column. The type "any" stores each value unchanged.
 func typeOf(c *sqlsink.Column) string {
 	switch {
 	case c.Type != "":
@@ -95,7 +96,7 @@ func typeOf(c *sqlsink.Column) string {
 	return "any"
 }
 
-// make creates the table, or adds the columns that are new in the declaration or that a batch brings, where that is allowed.
+// ensureTable creates the table, or adds the columns that are new in the definition or the batch, if permitted.
 func (l *Ledger) make(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
 	if err := apart(names); err != nil {
 		return nil, err
@@ -117,7 +118,7 @@ func (l *Ledger) make(ctx context.Context, tx *sql.Tx, names []string) (*table, 
 		}
 	}
 	columns := slices.Clone(l.plan.Columns)
-	for _, name := range names[min(len(columns), len(names)):] { // those that events brought
+	for _, name := range names[min(len(columns), len(names)):] { // columns derived from event fields
 		columns = append(columns, sqlsink.Column{Name: name})
 	}
 	changed := false
@@ -137,7 +138,8 @@ func (l *Ledger) make(ctx context.Context, tx *sql.Tx, names []string) (*table, 
 	return l.describe(ctx, tx)
 }
 
-// add notes that a table has a column, and makes it unless it is there. One that it had before was removed by somebody, and stays away.
+// add records a column in gesta_columns and creates it if it is missing. A column that was recorded earlier has been
+// dropped by the user and is not recreated.
 func (l *Ledger) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Column) (added bool, err error) {
 	noted, err := tx.ExecContext(ctx, "insert into gesta_columns values (?, ?) on conflict do nothing", t.mark, c.Name)
 	if err != nil || t.find(c.Name) != nil {
@@ -150,7 +152,7 @@ func (l *Ledger) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Colum
 	return true, err
 }
 
-// apart refuses an event with two members that SQLite takes for one column.
+// checkFieldNames rejects event fields whose names are invalid or differ only in case.
 func apart(names []string) error {
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
@@ -178,7 +180,7 @@ func (l *Ledger) create() string {
 	return fmt.Sprintf("create table %s ( /* made by Gesta: %s */ %s, primary key (%s)) strict", quote(l.plan.Table), rand.Text(), strings.Join(columns, ", "), strings.Join(keys, ", "))
 }
 
-// checkKeys refuses a table whose key would change what it is given.
+// checkKeys rejects a table whose key column would convert the values that it is given.
 func (l *Ledger) checkKeys(t *table) error {
 	for _, k := range l.plan.Keys {
 		c := t.find(k.Name)

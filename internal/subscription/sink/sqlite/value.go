@@ -11,18 +11,18 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// affinity is what a column makes of its values.
+// affinity is a column's SQLite type affinity.
 type affinity uint8
 
 const (
-	anything affinity = iota // ANY, NUMERIC and the like
+	anything affinity = iota // ANY, NUMERIC and similar types
 	integer
 	float
 	text
 	blob
 )
 
-// affinityOf follows SQLite's own rules for the names of types.
+// affinityOf returns the affinity of a declared type, following SQLite's rules.
 func affinityOf(declared string) affinity {
 	declared = strings.ToUpper(declared)
 	has := func(parts ...string) bool {
@@ -46,15 +46,15 @@ func affinityOf(declared string) affinity {
 	return anything
 }
 
-// strict are the types that a made table may have.
+// strictTypes maps each affinity to the type that is used in STRICT tables.
 var strict = map[affinity]string{anything: "any", integer: "integer", float: "real", text: "text", blob: "blob"}
 
-// sortable has all digits, so that times sort as text, and SQLite's functions read them.
+// sortable is a fixed-width time layout that sorts as text and that SQLite's date functions accept.
 const sortable = "2006-01-02T15:04:05.000000Z"
 
 var errHalf = errors.New("the string contains an unpaired surrogate, which SQLite cannot store")
 
-// write gives a value as a column keeps it.
+// write converts a value to the form in which the column stores it.
 func (c *column) write(v filter.Result) (any, error) {
 	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
 		return nil, sqlsink.Refuse(c.name, errHalf)
@@ -78,7 +78,7 @@ func (c *column) write(v filter.Result) (any, error) {
 	return v.Text, nil
 }
 
-// number is an integer or a double where one holds all digits, else their text.
+// number returns an int64 or a float64 if that preserves all digits, and the text otherwise.
 func number(digits string, float bool) any {
 	if n, err := strconv.ParseInt(digits, 10, 64); err == nil && !float {
 		return n
@@ -90,10 +90,10 @@ func number(digits string, float bool) any {
 	return f
 }
 
-// exactDigits is how many digits every double keeps.
+// exactDigits is the number of decimal digits that a float64 always preserves.
 const exactDigits = 15
 
-// sameNumber compares a text with that of the double next to it, digit by digit.
+// sameNumber reports whether two decimal strings denote exactly the same number.
 func sameNumber(a, b string) bool {
 	if len(a) <= exactDigits && !strings.ContainsAny(a, "eE") {
 		return true
@@ -107,7 +107,8 @@ func sameNumber(a, b string) bool {
 	return err1 == nil && err2 == nil && x.Cmp(y) == 0
 }
 
-// key writes a column that names the row. One that keeps integers takes only what is written as it would write it: 007 is not 7.
+// key returns the text of a key value. An integer column accepts only canonical integers, because 007 would collide
+// with 7.
 func (c *column) key(v filter.Result) (string, error) {
 	value, err := c.write(v)
 	switch value := value.(type) {

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// writer has the effects of one batch.
+// writer applies one batch.
 type writer struct {
 	ctx        context.Context
 	tx         *sql.Tx
@@ -20,7 +20,7 @@ type writer struct {
 	statements map[string]*sql.Stmt
 }
 
-// run executes a statement that is prepared once for the batch.
+// run executes a statement, preparing it once per batch.
 func (w *writer) run(text string, args ...any) (sql.Result, error) {
 	s := w.statements[text]
 	if s == nil {
@@ -46,16 +46,16 @@ func (w *writer) columns(names []string) []*column {
 	columns := make([]*column, len(names))
 	for i, name := range names {
 		if columns[i] = w.table.find(name); columns[i] == nil {
-			columns[i] = &column{name: name} // SQLite says that it is not there
+			columns[i] = &column{name: name} // let SQLite report the missing column
 		}
 	}
 	return columns
 }
 
-// clearAtOnce is how many streams one statement looks for: most have no index here.
+// clearBatchSize is the number of streams per DELETE statement. Most tables have no index for this lookup.
 const clearAtOnce = 500
 
-// clear deletes all rows of streams that were deleted.
+// clear deletes all rows that belong to deleted streams.
 func (w *writer) clear(b *sqlsink.Batch) error {
 	if !w.table.there {
 		return nil
@@ -91,7 +91,7 @@ func (w *writer) write(b *sqlsink.Batch) error {
 	}
 	u := newUpsert(w, b, columns)
 	ctx := w.ctx
-	w.ctx = context.WithoutCancel(ctx) // the driver starts a goroutine for each statement that can be cancelled
+	w.ctx = context.WithoutCancel(ctx) // the driver starts a goroutine for each cancelable statement
 	defer func() { w.ctx = ctx }()
 	for _, c := range changes {
 		if ctx.Err() != nil {
@@ -104,7 +104,7 @@ func (w *writer) write(b *sqlsink.Batch) error {
 	return w.remember(changes)
 }
 
-// versions reads those of the rows that a batch touches, and of those that were deleted.
+// versions reads the versions of the existing and deleted rows that the batch touches.
 func (w *writer) versions(keys [][]string) (map[string]*sqlsink.Version, error) {
 	known := map[string]*sqlsink.Version{}
 	if w.plan.Version == "" {
@@ -149,7 +149,7 @@ func anyOf(key []string) []any {
 	return all
 }
 
-// remember keeps the versions of deleted rows, and forgets those of rows that are there again.
+// recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.
 func (w *writer) remember(changes []*sqlsink.Change) (err error) {
 	if w.plan.Version == "" {
 		return nil
@@ -167,11 +167,11 @@ func (w *writer) remember(changes []*sqlsink.Change) (err error) {
 	return nil
 }
 
-// upsert writes changes, with one statement for each set of columns.
+// upsert writes row changes, with one prepared statement per set of columns.
 type upsert struct {
 	*writer
 	keys    []*column
-	columns []*column // of the batch
+	columns []*column // the batch's columns
 	remove  string
 	update  map[string]string
 	insert  map[string]string
@@ -183,7 +183,7 @@ func newUpsert(w *writer, b *sqlsink.Batch, keys []*column) *upsert {
 	for _, name := range b.Columns {
 		c := w.table.find(name)
 		if c == nil {
-			c = &column{name: name} // SQLite says that it is not there
+			c = &column{name: name} // let SQLite report the missing column
 		}
 		u.columns = append(u.columns, c)
 	}
@@ -215,7 +215,8 @@ func (u *upsert) change(c *sqlsink.Change) error {
 	return u.put(string(name), set, append(args, anyOf(c.Key)...))
 }
 
-// put updates the row that is there, and inserts it otherwise. Where nothing looks at an insert beyond its types, one statement does both.
+// put updates a row if it exists and inserts it otherwise. A single upsert does both if inserts are checked only
+// against column types.
 func (u *upsert) put(name string, set []*column, args []any) error {
 	if u.insert[name] == "" {
 		u.prepare(name, set)
@@ -246,7 +247,7 @@ func (u *upsert) prepare(name string, set []*column) {
 	u.insert[name] = fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s", table, each(all, "?", ", "), each(all, "%", ", "), keys, conflict)
 }
 
-// lacks reports whether a new row needs a value that is not among the columns.
+// lacks reports whether columns omits a column that an insert requires.
 func (t *table) lacks(columns []*column) bool {
 	for _, c := range t.columns {
 		found := !c.needed
@@ -260,7 +261,8 @@ func (t *table) lacks(columns []*column) bool {
 	return false
 }
 
-// each joins what a format makes of columns: ? is the name, % a parameter.
+// joinColumns expands format for each column and joins the results. In format, ? is the column name and % is a
+// parameter.
 func each(columns []*column, format, between string) string {
 	parts := make([]string, len(columns))
 	for i, c := range columns {
@@ -273,7 +275,7 @@ func each(columns []*column, format, between string) string {
 	return strings.Join(parts, between)
 }
 
-// tryWrite lets SQLite read the statements of a batch.
+// tryWrite has SQLite compile the statements of a batch.
 func (w *writer) tryWrite() error {
 	b := &sqlsink.Batch{}
 	var set []*column

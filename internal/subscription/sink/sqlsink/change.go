@@ -9,23 +9,23 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// Change is what a batch does to one row: first Clear, then Write.
+// Change is the net effect of a batch on one row. Clear applies before Write.
 type Change struct {
-	// Key are the columns that name the row, as they are written.
+	// Key holds the canonical text of the row's key columns.
 	Key []string
-	// Clear: the row that is there goes, with all that it has.
+	// Clear is set if the existing row must be deleted.
 	Clear bool
-	// Write: there is a row afterwards.
+	// Write is set if the row exists after the batch.
 	Write bool
-	// Values are those of the batch's columns. One of the kind None, or beyond the end, leaves the column alone.
+	// Values is parallel to Batch.Columns. A value that is missing or of kind None leaves the column unchanged.
 	Values []filter.Result
-	// Version is the row's, also when it is gone; nil without one.
+	// Version is the row's version, even if the row is deleted. It is nil without a version column.
 	Version *Version
-	// Event is the number of the last event that counted.
+	// Event is the index of the last event that was applied.
 	Event int
 }
 
-// Name is a row's in a map.
+// Name encodes a row key as an unambiguous map key.
 func Name(key []string) string {
 	if len(key) == 1 {
 		return key[0]
@@ -38,7 +38,8 @@ func Name(key []string) string {
 	return strings.Join(parts, "\x00\x00")
 }
 
-// Key writes the columns that name the row which each touch is for. What deletes a row that the columns cannot have is left out.
+// Key returns the canonical key of each touch, using write to encode the values. It drops tombstone deletions whose key
+// the columns cannot represent, because no such row exists.
 func (b *Batch) Key(write func(column int, value filter.Result) (string, error)) ([][]string, error) {
 	keys, touches := make([][]string, 0, len(b.Touches)), b.Touches[:0]
 next:
@@ -58,9 +59,9 @@ next:
 	return keys, nil
 }
 
-// Changes merges what was done to the same row. keys are those of the touches. version is the name of the column that guards the rows, or
-// ""; then known has the versions of rows that are there, or were deleted, by Name. The changes are in the order of their keys, so that
-// two workers lock rows in the same order.
+// Changes merges the touches of each row into one change. keys is the result of Key. version names the version column,
+// or is empty. If it is set, known must hold the versions of existing and deleted rows by Name. The changes are sorted
+// by key, so that concurrent workers lock rows in the same order.
 func (b *Batch) Changes(keys [][]string, version string, known map[string]*Version) ([]*Change, error) {
 	guard := slices.Index(b.Columns, version)
 	byName := make(map[string]*Change, len(keys))
@@ -92,7 +93,7 @@ func (b *Batch) Changes(keys [][]string, version string, known map[string]*Versi
 	return changes, nil
 }
 
-// merge lets a later event count.
+// merge applies a later touch to the change.
 func (c *Change) merge(t *Touch) {
 	c.Event = t.Event
 	if t.Delete {
@@ -114,13 +115,13 @@ func (c *Change) merge(t *Touch) {
 	}
 }
 
-// Version orders the events of a row: a number, or a time cut to microseconds, as databases keep it.
+// Version orders the events of a row. It is a number, or a time truncated to microseconds as databases store it.
 type Version big.Float
 
-// versionBits are enough for some 150 digits.
+// versionBits is enough precision for about 150 decimal digits.
 const versionBits = 512
 
-// NumberVersion reads a number, as JSON or a database writes it.
+// NumberVersion parses a number in JSON or database format.
 func NumberVersion(digits string) (*Version, bool) {
 	f, _, err := big.ParseFloat(digits, 10, versionBits, big.ToNearestEven)
 	return (*Version)(f), err == nil && !f.IsInf()
@@ -131,7 +132,7 @@ func timeVersion(text string) (*Version, bool) {
 	return (*Version)(new(big.Float).SetPrec(versionBits).SetInt64(t.UnixMicro())), err == nil
 }
 
-// String is its digits; NumberVersion reads them. A time is in microseconds since 1970.
+// String returns the version in a form that NumberVersion parses. A time is in Unix microseconds.
 func (v *Version) String() string { return (*big.Float)(v).Text('f', -1) }
 
 func (v *Version) less(than *Version) bool { return (*big.Float)(v).Cmp((*big.Float)(than)) < 0 }
@@ -154,7 +155,7 @@ func versionOf(t *Touch, guard int, name string) (v *Version, err error) {
 	return v, nil
 }
 
-// ReadVersion reads one as a database keeps it: a number, or a time; nil for anything else.
+// ReadVersion parses a stored version, which is a number or a time. It returns nil for anything else.
 func ReadVersion(text string) *Version {
 	if v, ok := NumberVersion(text); ok {
 		return v

@@ -1,13 +1,14 @@
-// Package sqlsink says what events do to the rows of SQL tables, as far as it is the same for every database.
+// Package sqlsink maps events to row changes. It holds the logic that the PostgreSQL, MySQL and SQLite sinks share.
+// Compile builds a Plan, Plan.Touches maps a batch of events, and Batch.Changes merges the result by row.
 //
-// # What it promises
+// # Guarantees
 //
-//   - A batch becomes one change for each row, column by column and in the order of the events, deletions included: applying the changes
-//     gives the same table as applying the events one by one.
-//   - A column for which an event has no value, or which it names in data.unchanged, keeps what it has; null writes NULL.
-//   - Where a version guards the rows, an event whose version is lower than the row's changes nothing. In a tie the later one counts.
-//   - A stream that was removed has no rows any more, as far as its name is in columns that each of them has.
-//   - An event that cannot be mapped is refused as a whole, as its own fault, with the name of the column.
+//   - A batch becomes one change per row, merged column by column in event order, including deletions. Applying the
+//     changes yields the same table as applying the events one by one.
+//   - A column keeps its value if the event has none for it or lists it in data.unchanged. A null writes NULL.
+//   - With a version column, an event with a lower version than the row has no effect. In a tie, the later event wins.
+//   - Deleting a stream deletes its rows, provided that each row has columns that identify the stream.
+//   - An event that cannot be mapped is rejected as a whole, with FaultEvent and the name of the column.
 //
-// It knows no SQL, no types of columns and no connections. How a value is written in a column is its user's to say.
+// The package does not generate SQL and knows nothing about column types or connections. The caller encodes the values.
 package sqlsink

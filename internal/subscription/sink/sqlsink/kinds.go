@@ -7,13 +7,13 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// Kinds are those of the values that columns got, by their names. What got nothing but null is not there.
+// Kinds maps column names to the kind of their values. Columns with only null values are omitted.
 type Kinds map[string]filter.Kind
 
-// Names are sorted.
+// Names returns the sorted column names.
 func (k Kinds) Names() []string { return slices.Sorted(maps.Keys(k)) }
 
-// Kinds looks at the values of the plan's keys and of the columns that are wanted.
+// Kinds returns the value kinds of the plan's key columns and of the columns that wanted selects.
 func (b *Batch) Kinds(p *Plan, wanted func(column string) bool) Kinds {
 	k := Kinds{}
 	for i, name := range b.Columns {
@@ -34,7 +34,7 @@ func (b *Batch) Kinds(p *Plan, wanted func(column string) bool) Kinds {
 	return k
 }
 
-// add finds a kind that holds both.
+// add widens a column's kind so that it can also hold values of the given kind.
 func (k Kinds) add(name string, kind filter.Kind) {
 	before := k[name]
 	switch {

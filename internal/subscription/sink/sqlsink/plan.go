@@ -11,18 +11,19 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Plan is a table's declaration made ready for events. It is safe for concurrent use.
+// Plan is a compiled table mapping. It is safe for concurrent use.
 type Plan struct {
-	// Table is the name as it was declared; empty with statements.
+	// Table is the configured table name. It is empty with custom statements.
 	Table string
-	// Keys name a row. The other columns are those declared, in the order of their names; events may bring more if Open.
+	// Keys identify a row. Columns are the other configured columns, sorted by name. If Open is set, events may add
+	// more.
 	Keys, Columns []Column
-	// Open: the columns are the members of an object.
+	// Open is set if the columns are the fields of an object that an expression returns.
 	Open bool
-	// Version is the name of the column that only grows, or "".
+	// Version is the name of the version column, or "".
 	Version string
 
-	// stream are the columns that have the same values in all rows of a stream, and in no other's: places in Keys, and behind them in Columns.
+	// stream lists the columns that identify a row's stream, as indexes into Keys followed by Columns.
 	stream     []int
 	members    *filter.Value
 	delete     *filter.Value
@@ -31,22 +32,22 @@ type Plan struct {
 	all        []*Statement
 }
 
-// Column is one whose value is an expression.
+// Column is a column whose value is computed from the event.
 type Column struct {
 	Name string
-	// Type is the declared one, or "".
+	// Type is the configured SQL type, or "".
 	Type string
-	// Kind is that of its values, when they all have one; Whole if they are whole numbers.
+	// Kind is the kind of all values, if it is known statically. Whole is set if they are integers.
 	Kind  filter.Kind
 	Whole bool
-	// Document: its value is an event's whole data.
+	// Document is set if the value is the event's entire payload.
 	Document bool
 
 	value source
 }
 
-// Compile makes a declaration ready. at is the field that it stands in, like to.postgres; errors begin with the field that is wrong.
-// Without withState expressions have no state.
+// Compile compiles a table mapping. at is the path of its field, such as to.postgres, and errors start with the path of
+// the invalid field. Expressions can use the entity state only if withState is set.
 func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 	c := compiler{language: filter.NewValues(withState), at: at}
 	p := &Plan{Table: t.Table, Version: t.Version, Open: t.Columns.Members != ""}
@@ -68,7 +69,8 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 	return p, c.err
 }
 
-// ofStream finds the columns by which a stream's rows are known. Without its key there are none.
+// streamColumns returns the indexes of the columns that identify a row's stream, or nil if none of them is the stream
+// key.
 func ofStream(columns []Column) (places []int) {
 	known := false
 	for i, c := range columns {
@@ -84,7 +86,7 @@ func ofStream(columns []Column) (places []int) {
 	return places
 }
 
-// compiler keeps the first mistake.
+// compiler compiles expressions and records the first error.
 type compiler struct {
 	language *filter.Language
 	at       string
@@ -131,7 +133,7 @@ func (c *compiler) column(field, name string, from resource.Column) Column {
 	return column
 }
 
-// typeName keeps what is no type out of statements. Whether there is such a type, the database says.
+// typeName keeps anything but a type name out of generated SQL. The database checks whether the type exists.
 var typeName = regexp.MustCompile(`^[\pL_][\pL\pN_ .]*(\([0-9]+( ?, ?[0-9]+)?\))?[\pL ]*(\[\])?$`)
 
 func (c *compiler) refuse(field, format string, args ...any) {
@@ -141,7 +143,8 @@ func (c *compiler) refuse(field, format string, args ...any) {
 	}
 }
 
-// version finds the column that guards the rows. One that is named like what every event has, and is declared nowhere, is that.
+// version resolves the version column. If it is not configured but is named after a monotonic event attribute, that
+// attribute is added as a column.
 func (c *compiler) version(p *Plan) {
 	named := func(column Column) bool { return column.Name == p.Version }
 	if p.Version == "" || p.Open || slices.ContainsFunc(p.Columns, named) {
@@ -155,7 +158,8 @@ func (c *compiler) version(p *Plan) {
 	slices.SortFunc(p.Columns, func(a, b Column) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// everyEvent is the plan of a table that has a row for each event: the names that filters use, and the shard.
+// eventTableColumns returns the columns of a table with one row per event: the attributes that filters use, and the
+// shard.
 func (c *compiler) everyEvent() (keys, columns []Column) {
 	keys = []Column{
 		{Name: "shard", Kind: filter.Number, Whole: true, value: shard{}},

@@ -7,17 +7,17 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Progress compares the cursors of a live table with those of the one that is rebuilt for it.
+// Progress compares the checkpoints of a live subscription with those of its rebuild.
 type Progress struct {
 	subscription.Replacement
-	// Table is the live one's name, as cursors have it.
+	// Table is the live table's name as it appears in checkpoint rows.
 	Table string
-	// Done: the rebuilt table has taken its place before.
+	// Done is set if the switch to the rebuilt table has already happened.
 	Done          bool
 	live, rebuilt map[string][]byte
 }
 
-// Add takes a cursor: whose it is, its lane, and the table that it stands for.
+// Add records a checkpoint row: its subscription, lane, encoded cursor and table.
 func (p *Progress) Add(subscription, lane string, cursor []byte, table string) {
 	if p.live == nil {
 		p.live, p.rebuilt = map[string][]byte{}, map[string][]byte{}
@@ -29,7 +29,7 @@ func (p *Progress) Add(subscription, lane string, cursor []byte, table string) {
 	p.rebuilt[lane], p.Done = cursor, p.Done || table == p.Table
 }
 
-// Behind is how many events the lane has to go that is behind most.
+// Behind returns the rebuild's largest lag over all lanes, in events.
 func (p *Progress) Behind() (most uint64, err error) {
 	if len(p.rebuilt) == 0 {
 		most = 1
@@ -45,12 +45,13 @@ func (p *Progress) Behind() (most uint64, err error) {
 }
 
 const (
-	// ReplaceTimeout is how long a live table is held up while the last events arrive in the rebuilt one.
+	// ReplaceTimeout is how long the live table may be blocked while the rebuild catches up.
 	ReplaceTimeout  = 5 * time.Second
 	replaceInterval = 20 * time.Millisecond
 )
 
-// CatchUp asks for the progress until nothing is behind, or the rebuilt table has taken its place.
+// CatchUp polls the progress until the rebuild has caught up or the switch has happened. It returns ErrBehind after
+// ReplaceTimeout.
 func CatchUp(ctx context.Context, look func() (*Progress, error)) (*Progress, error) {
 	for until := time.Now().Add(ReplaceTimeout); ; time.Sleep(replaceInterval) {
 		p, err := look()

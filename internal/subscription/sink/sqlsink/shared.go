@@ -12,13 +12,13 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// KeyText writes a row's key for the table of those that were deleted; ReadKey reads it.
+// KeyText encodes a row key for the gesta_deleted table.
 func KeyText(key []string) string {
-	text, _ := json.Marshal(key) // texts always can be
+	text, _ := json.Marshal(key) // encoding strings cannot fail
 	return string(text)
 }
 
-// ReadKey is nil for what KeyText did not write.
+// ReadKey decodes the result of KeyText. It returns nil for any other input.
 func ReadKey(text string) (key []string) {
 	if json.Unmarshal([]byte(text), &key) != nil {
 		return nil
@@ -26,7 +26,8 @@ func ReadKey(text string) (key []string) {
 	return key
 }
 
-// Moment writes a time in UTC, cut to microseconds, as databases keep it; what is no time stays as it is.
+// FormatTime reformats an RFC 3339 time in UTC, truncated to microseconds as databases store it. It returns other
+// strings unchanged.
 func Moment(s, layout string) string {
 	t, err := time.Parse(time.RFC3339Nano, s)
 	if err != nil {
@@ -35,8 +36,7 @@ func Moment(s, layout string) string {
 	return t.UTC().Truncate(time.Microsecond).Format(layout)
 }
 
-// Integer writes a number without the fraction that it does not have: JSON has 1.0 and 1e2 for whole numbers too. All
-// others stay as they are.
+// Integer formats an integral JSON number, such as 1.0 or 1e2, as a plain integer. It returns other values unchanged.
 func Integer(v filter.Result) string {
 	if v.Kind != filter.Number || len(v.Text) > 40 || !strings.ContainsAny(v.Text, ".eE") {
 		return v.Text
@@ -48,7 +48,7 @@ func Integer(v filter.Result) string {
 	return f.Text('f', 0)
 }
 
-// WholeKey refuses a key that is not written as a column of whole numbers would write it.
+// WholeKey rejects a key that is not an integer in canonical form.
 func WholeKey(column, s string) error {
 	if n, err := strconv.ParseInt(s, 10, 64); err == nil && strconv.FormatInt(n, 10) == s {
 		return nil
@@ -61,7 +61,7 @@ func WholeKey(column, s string) error {
 
 var errNotWhole = fmt.Errorf("the key is not an integer in canonical form (for example, 007 would collide with 7)")
 
-// ShortDecimal leaves out the zeros at the end of a fraction: 1.50 and 1.5 are one key.
+// ShortDecimal removes trailing zeros from a fraction, so that 1.50 and 1.5 are the same key.
 func ShortDecimal(s string) string {
 	whole, fraction, ok := strings.Cut(s, ".")
 	if !ok || strings.ContainsAny(s, "eE") {
@@ -70,7 +70,8 @@ func ShortDecimal(s string) string {
 	return strings.TrimSuffix(whole+"."+strings.TrimRight(fraction, "0"), ".")
 }
 
-// Lost is the failure of a cursor whose table is gone, or another one. target is the declared table, for people.
+// Lost returns the failure for a checkpoint whose table has been dropped or replaced. target is the table's display
+// name.
 func Lost(table, target string, gone bool) *subscription.Failure {
 	what := "was replaced"
 	if gone {
@@ -81,7 +82,7 @@ func Lost(table, target string, gone bool) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultStop, Table: table, Words: fmt.Sprintf(words, what, target)}
 }
 
-// Missing is the failure of a declaration whose table is not there, and is not to be made.
+// Missing returns the failure for a table that does not exist and may not be created.
 func Missing(table, target string) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultReceiver, Table: table,
 		Words: "table " + target + " does not exist; create it, or remove no_create"}

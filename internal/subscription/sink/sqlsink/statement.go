@@ -11,21 +11,21 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Statement is one of the user's own.
+// Statement is a custom SQL statement.
 type Statement struct {
-	// Field is where it stands in the declaration.
+	// Field is the statement's path in the subscription's definition.
 	Field, SQL string
 	number     int
 	args       []*filter.Value
 }
 
-// Call is a statement with the values of an event.
+// Call is a statement with its arguments for one event.
 type Call struct {
 	*Statement
 	Args []filter.Result
 }
 
-// changesRows finds what a statement begins with, behind comments and brackets.
+// beforeStatement matches leading comments and parentheses. changesRows matches the allowed first keywords.
 var (
 	beforeStatement = regexp.MustCompile(`^(?:\s+|--[^\n]*(?:\n|$)|(?s:/\*.*?\*/)|\()+`)
 	changesRows     = regexp.MustCompile(`(?i)^(insert|update|delete|merge|with|select|replace|values|call)\b`)
@@ -49,16 +49,17 @@ func (c *compiler) statements(p *Plan, from map[string]resource.Statements) {
 	}
 }
 
-// Statements lists all of them; each knows its place there.
+// Statements returns all custom statements.
 func (p *Plan) Statements() []*Statement { return p.all }
 
-// Number is the statement's place in Statements.
+// Number returns the statement's index in Plan.Statements.
 func (s *Statement) Number() int { return s.number }
 
-// Args is how many values the statement is given.
+// Args returns the statement's number of arguments.
 func (s *Statement) Args() int { return len(s.args) }
 
-// Calls gives the statements that events ask for, in their order. A missing value is null. An error is a *subscription.Failure.
+// Calls returns the statements to run for the events, in order. A missing value is null. An error is a
+// *subscription.Failure.
 func (p *Plan) Calls(events []subscription.Event) (calls []Call, err error) {
 	m := mapping{Plan: p}
 	for i := range events {
@@ -80,5 +81,5 @@ func (p *Plan) Calls(events []subscription.Event) (calls []Call, err error) {
 	return calls, nil
 }
 
-// Own reports whether the plan is the user's own statements.
+// Custom reports whether the plan consists of custom statements.
 func (p *Plan) Own() bool { return p.statements != nil }

@@ -11,34 +11,35 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Batch is what events do to rows, in their order.
+// Batch holds the effects of events on rows, in event order.
 type Batch struct {
-	// Columns are the names that Touch.Values follow: the plan's, then those that events brought.
+	// Columns names the elements of Touch.Values: first the plan's columns, then those derived from event fields.
 	Columns []string
 	Touches []Touch
-	// Gone are streams that were deleted, by the values of the columns OfStream: before anything is written, all rows go that have them.
+	// Gone identifies deleted streams by their values for the columns in OfStream. All matching rows are deleted before
+	// anything is written.
 	Gone     [][]filter.Result
 	OfStream []string
 }
 
-// Touch is what one event does to a row.
+// Touch is the effect of one event on a row.
 type Touch struct {
-	// Event is the number of the event in its batch.
+	// Event is the event's index in the batch.
 	Event  int
 	Key    []filter.Result
 	Delete bool
-	// Forget: the row goes whatever its version, since all that it was made of is gone.
+	// Forget deletes the row regardless of its version, because its stream has been deleted.
 	Forget bool
-	// Values are those of the batch's columns. One of the kind None, or beyond the end, leaves the column alone.
+	// Values is parallel to Batch.Columns. A value that is missing or of kind None leaves the column unchanged.
 	Values []filter.Result
 }
 
-// source gives a column's value.
+// source computes a column's value.
 type source interface {
 	of(m *mapping) (filter.Result, error)
 }
 
-// mapping is a plan at work on one event after another.
+// mapping holds the state for applying a plan to a sequence of events.
 type mapping struct {
 	*Plan
 	lane  subscription.Lane
@@ -56,14 +57,14 @@ func (shard) of(m *mapping) (filter.Result, error) {
 	return filter.Whole(int64(m.lane.Shard)), nil
 }
 
-// payload is an event's data, whatever it is.
+// payload is the source for an event's data, in any format.
 type payload struct{}
 
 func (payload) of(m *mapping) (filter.Result, error) { return m.scope.Payload(), nil }
 
 var errNoVersion = errors.New("the row version must be a number or a time")
 
-// Touches maps events. An error is a *subscription.Failure.
+// Touches maps events to their effects on rows. An error is a *subscription.Failure.
 func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Batch, error) {
 	b := &Batch{Touches: make([]Touch, len(events))}
 	for _, c := range p.Columns {
@@ -83,14 +84,14 @@ func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Ba
 	return b, err
 }
 
-// worthHalving is how many events are mapped by two processors: the database waits meanwhile.
+// parallelThreshold is the batch size from which two goroutines map the events, since the database is idle meanwhile.
 const worthHalving = 100
 
 func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.Event, from, to int) (err error) {
 	m := mapping{Plan: p, lane: lane, batch: b}
 	for i := from; i < to; i++ {
 		if p.unchanged != nil && resource.NamesNoRow(string(events[i].View.Type)) {
-			continue // the touch stays without a key
+			continue // a touch without a key is dropped later
 		}
 		m.see(&events[i])
 		if events[i].Removes() && !p.everyEvent() {
@@ -100,7 +101,7 @@ func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.
 				}
 				b.Touches[i].Event = i
 			}
-			continue // else clear has its rows deleted, as far as they are known
+			continue // otherwise, clear deletes the rows that it can identify
 		}
 		if b.Touches[i], err = m.touch(); err != nil {
 			return err
@@ -114,10 +115,11 @@ func (m *mapping) see(e *subscription.Event) {
 	m.scope.Set(&e.View, e.StateData())
 }
 
-// everyEvent reports whether the table has a row for each event.
+// rowPerEvent reports whether the table has one row per event.
 func (p *Plan) everyEvent() bool { return len(p.Keys) > 0 && p.Keys[0].value == shard{} }
 
-// forget deletes the row of a stream that was deleted, where a stream has one row. Without a value for the key there is none.
+// forget returns the touch that deletes a deleted stream's row, for tables with one row per stream. If the key has no
+// value, there is no such row.
 func (m *mapping) forget() (Touch, error) {
 	t := Touch{Key: make([]filter.Result, len(m.Keys)), Delete: true, Forget: true}
 	for i, c := range m.Keys {
@@ -132,7 +134,8 @@ func (m *mapping) forget() (Touch, error) {
 	return t, nil
 }
 
-// clear deletes the rows of streams that were deleted, where a stream has several: those of the batch here, and those of the table by Gone.
+// clear handles deleted streams for tables with several rows per stream. It turns the batch's earlier touches into
+// deletions, and adds the stream to Batch.Gone for the stored rows.
 func (p *Plan) clear(b *Batch, events []subscription.Event) (err error) {
 	if len(p.stream) == 0 || len(p.stream) == len(p.Keys) && !p.everyEvent() {
 		return nil
@@ -165,7 +168,7 @@ func (p *Plan) clear(b *Batch, events []subscription.Event) (err error) {
 	return nil
 }
 
-// has reports whether a touch is for a row of a stream.
+// has reports whether a touch affects a row of the given stream.
 func (p *Plan) has(t *Touch, stream []filter.Result) bool {
 	for n, at := range p.stream {
 		values := t.Key
@@ -179,7 +182,8 @@ func (p *Plan) has(t *Touch, stream []filter.Result) bool {
 	return true
 }
 
-// GoneKeys writes Gone as the columns OfStream have it. What a column cannot have is left out: there are no such rows.
+// GoneKeys encodes Gone for the columns in OfStream. It omits values that a column cannot represent, because no such
+// rows exist.
 func (b *Batch) GoneKeys(write func(column int, value filter.Result) (string, error)) (keys [][]string) {
 next:
 	for _, gone := range b.Gone {
@@ -195,7 +199,7 @@ next:
 	return keys
 }
 
-// Empty reports whether no row is changed.
+// Empty reports whether the batch changes no row.
 func (b *Batch) Empty() bool { return len(b.Touches)+len(b.Gone) == 0 }
 
 func (m *mapping) touch() (t Touch, err error) {
@@ -234,7 +238,7 @@ func (m *mapping) values() (values []filter.Result, err error) {
 	return values, m.keep(values)
 }
 
-// open adds the members of an object. Those that name the row have their values already.
+// appendFields adds the fields of the columns object to values. It skips key columns, which already have their values.
 func (m *mapping) open(values []filter.Result) ([]filter.Result, error) {
 	object, err := m.members.Of(&m.scope)
 	switch {
@@ -262,7 +266,7 @@ func (m *mapping) open(values []filter.Result) ([]filter.Result, error) {
 	return values, nil
 }
 
-// keep takes out the values that the event says it does not know: it names them, or the field that they come from, in data.unchanged.
+// omitUnchanged clears the values that the event lists in data.unchanged, by column name or by source field.
 func (m *mapping) keep(values []filter.Result) error {
 	if m.unchanged == nil || !m.scope.Mentions(`"unchanged"`) {
 		return nil
@@ -288,7 +292,7 @@ func (c *Column) last() string {
 	return ""
 }
 
-// Refuse is the failure of an event that cannot be mapped.
+// Refuse returns the failure for an event that cannot be mapped.
 func Refuse(column string, why error) *subscription.Failure {
 	f := subscription.EventFailure(why)
 	f.Column = column
